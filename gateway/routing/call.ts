@@ -37,6 +37,9 @@ const PLACEHOLDER = /^(\{\s*\}|\[\s*\]|null|""|)$/;
 /** A JSON or form field that has the name of a condition or of a query parameter. */
 const OPTION =
   /(^|["&])(if[\w-]{1,20}|keep[\w-]{0,10}|revision|expect|value|add|by|before|guard|ttl|wait|shared|slots|prefix|since|from|last|limit)("\s*:|=)/i;
+/** A field with a fencing token, `17` or `LOCK:17`, or with an expected state. A webhook's own token is other text. */
+const FENCE =
+  /(^|["&])(([\w-]{0,10}token|fence)("\s*:\s*"?|=)([^"&:]{1,255}:)?\d+\s*($|["&,}])|(expected[\w-]{0,10}|(prev|mod)[_-]?revision)("\s*:|=))/i;
 /** A setting that a serializer has written as unset. A null condition, value or amount may have been meant, and stays. */
 const UNSET_SETTING = /"(?!if|revision|expect|value|add|by|before)[\w-]{1,32}"\s*:\s*null\s*,?/gi;
 
@@ -50,7 +53,7 @@ function mayIgnoreBody(route: RouteSpec, body: Buffer, isLegacy: boolean): boole
   if (OPTION.test(text)) return false;
   if (route.method === 'GET' || route.toleratesBody) return true;
   // A route has a hint if its body is probably data for another method. An object may be a webhook's payload.
-  return isLegacy && (route.bodyHint === undefined || text.startsWith('{'));
+  return isLegacy && !FENCE.test(text) && (route.bodyHint === undefined || text.startsWith('{'));
 }
 
 export interface CallOptions {
