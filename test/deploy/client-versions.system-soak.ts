@@ -7,7 +7,7 @@ import { buildNpmPackage } from '../../deploy/build/foreign-packages.ts';
 import { identityOfCheckout } from '../../deploy/build/identity.ts';
 import { condaProgram } from '../support/conda.ts';
 import { output } from '../support/containers/network.ts';
-import { freePort, startProgram, temporaryFolder } from '../support/processes.ts';
+import { acquireMutex, freePort, startProgram, temporaryFolder } from '../support/processes.ts';
 import { PYTHON_PACKAGE } from '../support/python.ts';
 
 const PROGRAM = `require('./package').connect().then(async (client) => {
@@ -16,6 +16,7 @@ const PROGRAM = `require('./package').connect().then(async (client) => {
 });`;
 
 test.serial('Node 20 and 26 run the npm package’s server, commands, gateway and library', async (t) => {
+  await acquireMutex(t, 'npm-package');
   const folder = temporaryFolder(t);
   await output(t, 'tar', [
     '-C',

@@ -7,7 +7,13 @@ import { cpSync, existsSync, mkdirSync, readdirSync, symlinkSync, writeFileSync 
 import { delimiter, join } from 'node:path';
 import process from 'node:process';
 import test, { type ExecutionContext } from 'ava';
-import { cleanEnvironment, freePort, startProgram, temporaryFolder } from '../support/processes.ts';
+import {
+  acquireMutex,
+  cleanEnvironment,
+  freePort,
+  startProgram,
+  temporaryFolder,
+} from '../support/processes.ts';
 
 const ROOT = join(import.meta.dirname, '..', '..');
 const COMPILER = join(ROOT, 'node_modules', 'typescript', 'bin', 'tsc');
@@ -80,6 +86,8 @@ const SOURCES: Readonly<Record<string, (t: ExecutionContext) => readonly string[
 
 for (const [source, packageOf] of Object.entries(SOURCES)) {
   test.serial(`npm install of ${source}: the command serves, and the library takes a lock`, async (t) => {
+    // The package is built inside the checkout, where another test may build it too.
+    await acquireMutex(t, 'npm-package');
     const project = temporaryFolder(t);
     writeFileSync(join(project, 'package.json'), '{ "name": "empty", "private": true }');
     run(t, project, ['npm', 'install', ...packageOf(t)]);
