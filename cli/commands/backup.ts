@@ -22,7 +22,7 @@ export const BACKUP: Command = {
   summary: 'Back up all logs, keys and settings to a file',
   details: [
     'The backup is a point-in-time snapshot, taken while the cluster keeps serving requests. The file is not encrypted, so protect it as you do the servers. An earlier backup or an empty file is replaced when the new backup is complete. Any other file is refused.',
-    'Use --data if the cluster has permanently lost its quorum. It backs up the state of one stopped server, which may lack the latest writes. The directory is not modified.',
+    'Use --data if the cluster has permanently lost its quorum. It backs up the state of one stopped server, which may lack the latest writes. Its data is not modified.',
   ],
   positionals: [{ name: 'FILE' }],
   flags: [DIRECTORY_FLAG, ...CLIENT_FLAGS],

@@ -14,7 +14,7 @@ export const LOG_LIST: Command = {
   words: ['log', 'list'],
   summary: 'List the logs with their guards, retention and consumers',
   details: [
-    'BYTES counts all records ever appended, including trimmed ones. On a server, DIR/files/NAME holds all retained records, unless the server warns that a full disk has made it partial. It may still begin with trimmed records.',
+    'BYTES counts all records ever appended, including trimmed ones; after a restore, each record trimmed before the backup counts as one byte. On a server, DIR/files/NAME holds all retained records, unless the server warns that a full disk has made it partial. It may still begin with trimmed records.',
     'With --json, each line is {"log","guard","start","count","bytes","keep"}. count is the next offset. keep is the retention policy, and is absent if retention is unlimited.',
     'If a log has consumers, the table gets a column with their lag: the number of records that each has not consumed. With --json, the log gets "consumers":[{"name","offset","lag","state"}]. An observer key cannot see consumers.',
   ],
