@@ -53,6 +53,12 @@ func stream(name string) jetstream.Stream {
 	})
 }
 
+// publish appends a record. It retries while nobody responds, because the other servers learn of a new stream later.
+func publish(client jetstream.JetStream, name string, value []byte) {
+	_, err := client.Publish(ctx, name, value, jetstream.WithRetryAttempts(40))
+	must(err)
+}
+
 // bucket opens a key-value bucket through a connection. A key expires `ttl` after its last write.
 func bucket(index int, name string, ttl time.Duration) jetstream.KeyValue {
 	return setUp(func(attempt context.Context) (jetstream.KeyValue, error) {
@@ -87,8 +93,7 @@ func scan(size, count int) func() {
 	name := fmt.Sprintf("scan-%d", size)
 	log := stream(name)
 	harness.Concurrently(count-int(log.CachedInfo().State.Msgs), func(int) {
-		_, err := connection(0).Publish(ctx, name, harness.Random(size))
-		must(err)
+		publish(connection(0), name, harness.Random(size))
 	})
 	remaining := 0
 	return func() {
@@ -146,7 +151,7 @@ func steps(round harness.Round) []func() {
 			}
 		case "append":
 			client := connection(index)
-			steps[caller] = func() { _, err := client.Publish(ctx, "bench", value); must(err) }
+			steps[caller] = func() { publish(client, "bench", value) }
 		default:
 			must(fmt.Errorf("NATS has no workload %q", workload.Type))
 		}
