@@ -26,6 +26,7 @@ export interface GatewayConfig {
   /** Allowed CORS origins, in the form that browsers send. `*` allows all. */
   readonly allowedOrigins: readonly string[];
   readonly isLegacy: boolean;
+  readonly fencesAcquires: boolean;
 }
 
 export interface CertificateFiles {
@@ -87,6 +88,7 @@ export function readGatewayConfig({ settings, folder }: Context): GatewayConfig 
     tokensFile: tokensFile ?? optionalTokensFile,
     certificate: certFile === null || tlsKeyFile === null ? null : { certFile, keyFile: tlsKeyFile },
     isLegacy: settings.switch('legacy-requests'),
+    fencesAcquires: settings.switch('fence-acquires'),
     hostNames: settings.list('host-names') ?? [],
     allowedOrigins: (settings.list('allow-origin') ?? []).map((item) =>
       parseOrigin(item, tokensFile !== null),

@@ -74,6 +74,7 @@ export async function runGateway(context: Context): Promise<number> {
     leaseAcquires: new LeaseAcquires(),
     leaseStreams,
     isLegacy: config.isLegacy,
+    fencesAcquires: config.fencesAcquires,
     stopping: stopping.signal,
   });
   const server = new GatewayServer({ dispatcher, clock: nodeClock, logger, metrics, certificate });

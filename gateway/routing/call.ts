@@ -30,6 +30,8 @@ export interface Components {
   readonly leaseStreams: LeaseStreams;
   /** Whether ambiguous requests mean what they did before release 0.9.0 (`--legacy-requests`). */
   readonly isLegacy: boolean;
+  /** Whether acquires and requests for a client id check `Bramble-Token` (`--fence-acquires`). */
+  readonly fencesAcquires: boolean;
   /** Aborts when the gateway shuts down. */
   readonly stopping: AbortSignal;
 }
@@ -151,8 +153,8 @@ export class Call {
    */
   async checkFences(): Promise<void> {
     const { toleratesBody = false } = this.#route;
-    // Before 0.9.0, a program could send the header with every request, even with the one that replaces a lost lock.
-    if (this.parts.isLegacy && !toleratesBody) return;
+    // A program may send the header with every request, even with the one that replaces a lost lock.
+    if (!toleratesBody && !this.parts.fencesAcquires) return;
     for (const fence of this.#undeclaredFences()) {
       // A lease's name is enough to renew or release it, whatever the API token's scope.
       if (fence.lock !== null && !toleratesBody) this.checkScope(fence.lock);

@@ -10,7 +10,7 @@ const site = shared(test, async (scope) => {
   const server = await startServer(scope);
   const client = await connectTo(scope, server);
   const gateways = await Promise.all(
-    [[], ['--legacy-requests']].map((flags) =>
+    [[], ['--legacy-requests'], ['--fence-acquires']].map((flags) =>
       startGateway(scope, [server.address], { flags: ['--insecure', ...flags] }),
     ),
   );
@@ -20,8 +20,8 @@ const site = shared(test, async (scope) => {
     (await client.leases.acquire('deploy', { lease: LEASE, ttlMs: 600_000 })).token as number;
   const stale = await acquire();
   await client.leases.release(LEASE);
-  const [url, legacyUrl] = gateways.map((gateway) => gateway.url) as [string, string];
-  return { acquire, stale, url, legacyUrl };
+  const [url, legacyUrl, fencingUrl] = gateways.map((gateway) => gateway.url) as [string, string, string];
+  return { acquire, stale, url, legacyUrl, fencingUrl };
 });
 
 const withToken = (token: number): RequestInit[] => [
@@ -42,7 +42,7 @@ async function statusOf(url: string, method: string, init: RequestInit): Promise
 }
 
 test.serial('every route that changes something refuses a stale token', async (t) => {
-  const { acquire, stale, url, legacyUrl } = site();
+  const { acquire, stale, url, legacyUrl, fencingUrl } = site();
   await acquire();
   const { paths } = (await (await fetch(`${url}/v1/openapi.json`)).json()) as {
     paths: Record<string, Record<string, { operationId: string; requestBody?: object }>>;
@@ -62,7 +62,7 @@ test.serial('every route that changes something refuses a stale token', async (t
       for (const init of requestBody === undefined ? withToken(stale) : [data]) {
         const acceptsHeader =
           /^(acquireLease|holdLock|createClientId)$/.test(operationId) && 'headers' in init;
-        for (const base of acceptsHeader ? [url] : [url, legacyUrl]) {
+        for (const base of acceptsHeader ? [fencingUrl] : [url, legacyUrl]) {
           const status = await statusOf(base + target + query, method, init);
           t.true(
             status === 400 || status === 409,
@@ -71,6 +71,15 @@ test.serial('every route that changes something refuses a stale token', async (t
         }
       }
   }
+});
+
+test.serial('a client that sends its last token with every request can replace a lost lock', async (t) => {
+  const { acquire, stale, url } = site();
+  await acquire();
+  const init = { headers: { 'bramble-token': `deploy:${stale}` } };
+  t.is(await statusOf(`${url}/v1/leases/${LEASE}?lock=deploy`, 'PUT', init), 200);
+  t.is(await statusOf(`${url}/v1/locks/other`, 'POST', init), 200);
+  t.is(await statusOf(`${url}/v1/clients`, 'POST', init), 201);
 });
 
 test.serial('a renewal and a release get 409 with a stale token, and 200 with the current one', async (t) => {
