@@ -124,7 +124,8 @@ function newSlab(size: number): Slab {
 }
 
 function recycle(slab: Slab): void {
-  if (slab.bytes.length === SLAB_BYTES && spareSlabs.length < SPARE_SLABS_MAX) spareSlabs.push(slab);
+  if (slab.bytes.length > SLAB_BYTES) discard(slab.bytes);
+  else if (slab.bytes.length === SLAB_BYTES && spareSlabs.length < SPARE_SLABS_MAX) spareSlabs.push(slab);
 }
 
 /** Replaces the buffer of a Writer that has finished, or whose buffer is in use by `lend`. */
@@ -286,13 +287,12 @@ export class Writer {
     const { bytes } = slab;
     assert(slab !== NO_SLAB, 'the writer has already finished');
     this.#slab = NO_SLAB;
-    if (bytes.length > SLAB_BYTES) {
-      // Return a nearly full buffer without copying, since it wastes little memory.
-      const isNearlyFull = this.#offset >= bytes.length - (bytes.length >>> 3);
-      return isNearlyFull ? bytes.subarray(0, this.#offset) : bytes.slice(0, this.#offset);
-    }
+    // Return a large, nearly full buffer without copying, since it wastes little memory.
+    if (bytes.length > SLAB_BYTES && this.#offset >= bytes.length - (bytes.length >>> 3))
+      return bytes.subarray(0, this.#offset);
+    const written = bytes.slice(0, this.#offset);
     recycle(slab);
-    return bytes.slice(0, this.#offset);
+    return written;
   }
 }
 

@@ -77,3 +77,13 @@ test('discard: empties a large buffer and its views, and leaves a small buffer a
   t.is(large.length + view.length, 0);
   t.is(view[0], undefined);
 });
+
+test('Writer: frees a large buffer that it has outgrown, and keeps the bytes', (t) => {
+  const part = new Uint8Array(20_000).fill(7);
+  const writer = new Writer().raw(part);
+  const views: Uint8Array[] = [];
+  writer.clear((written) => views.push(written));
+  const bytes = writer.raw(part).raw(part).raw(part).finish();
+  t.is(views[0]?.length, 0);
+  same(t, bytes, new Uint8Array(60_000).fill(7));
+});

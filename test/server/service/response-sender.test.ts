@@ -42,3 +42,18 @@ test('ResponseSender: while a fragmented response is in flight, the server only 
   answers.reply(from, answer(4, 100_000));
   t.false(answers.acknowledgeIfInFlight(from, encoded(4, 2)), 'it was never sent');
 });
+
+test('ResponseSender: frees a large response once it is delivered, and not before', (t) => {
+  const settlers: ((isDelivered: boolean) => void)[] = [];
+  const reply = (_to: unknown, _message: Uint8Array, settle: (isDelivered: boolean) => void): boolean =>
+    settlers.push(settle) > 0;
+  const sender = new ResponseSender({ reply } as unknown as Endpoint, new Counters());
+  const messages = [200_000, 200_000, 20_000].map((size) => new Uint8Array(size));
+  for (const message of messages) sender.reply({ boot: 'a' } as Remote, message);
+  t.is(messages[0]?.length, 200_000);
+  for (const [at, settle] of settlers.entries()) settle(at !== 1);
+  t.deepEqual(
+    messages.map(({ length }) => length),
+    [0, 200_000, 20_000],
+  );
+});

@@ -7,7 +7,8 @@
  * Invariant: a response is tracked until the endpoint has delivered or abandoned it.
  */
 
-import { DATAGRAM_BYTES_MAX } from '../../../base/limits.ts';
+import { discard } from '../../../base/bytes.ts';
+import { DATAGRAM_BYTES_ACCEPTED, DATAGRAM_BYTES_MAX } from '../../../base/limits.ts';
 import type { Endpoint, Remote } from '../../../transport/interface.ts';
 import { encodeResponse, requestHead, responseHead } from '../../../wire/client-codec.ts';
 import type { Counters } from '../../counters.ts';
@@ -34,9 +35,13 @@ export class ResponseSender {
     const head = message.length > DATAGRAM_BYTES_MAX ? responseHead(message) : null;
     const key = head === null ? null : `${to.boot} ${head.request}`;
     if (key !== null) this.#inFlight.add(key);
-    const untrack = (): void => void (key === null || this.#inFlight.delete(key));
-    if (this.#endpoint.reply(to, message, untrack)) return;
-    untrack();
+    const settle = (isDelivered: boolean): void => {
+      if (key !== null) this.#inFlight.delete(key);
+      // A message of this size is fragmented on every path. Once it is delivered, its buffer is never read again.
+      if (isDelivered && message.length > DATAGRAM_BYTES_ACCEPTED) discard(message);
+    };
+    if (this.#endpoint.reply(to, message, settle)) return;
+    settle(false);
     this.#counters.add('dropped.reply');
   }
 
