@@ -3,8 +3,8 @@
 // Each test continues with the nodes of the one before, and the address is sampled throughout.
 
 import { execFileSync } from 'node:child_process';
-import { globSync, readFileSync } from 'node:fs';
-import { basename, join } from 'node:path';
+import { readFileSync } from 'node:fs';
+import { join } from 'node:path';
 import test, { type ExecutionContext } from 'ava';
 import { VipObserver } from '../../bench/vip-observer.ts';
 import { ROOT } from '../../deploy/build/places.ts';
@@ -12,7 +12,7 @@ import { packageFor } from '../support/build.ts';
 import { documentedVacancyMs } from '../support/lan.ts';
 import { Bed, type TestNode } from '../support/nodes/bed.ts';
 import { Deployment } from '../support/nodes/deployment.ts';
-import { cachedImage, nodeImage } from '../support/nodes/image.ts';
+import { offerPackages } from '../support/nodes/repository.ts';
 import { eventually, Scope } from '../support/processes.ts';
 
 const TIMEOUT_MS = 20 * 60_000;
@@ -27,15 +27,6 @@ const PACKAGES = [
   'avahi-utils',
   'curl',
 ];
-/** Offers the downloaded packages to apt, so that the manual's `apt install` works. */
-const LOCAL_REPOSITORY = `mkdir /srv/debs; mv ~pi/*.deb /srv/debs; cd /srv/debs; dpkg --install bramble_*.deb; rm bramble_*.deb
-  number=0; for deb in *.deb; do
-    number=$((number + 1)); mv $deb $number.pkg; dpkg-deb --field $number.pkg
-    printf 'Filename: ./%s\\nSize: %s\\nSHA256: %s\\n\\n' $number.pkg $(stat -c %s $number.pkg) $(sha256sum <$number.pkg | cut -c-64)
-  done >Packages
-  ip route delete default; echo 'deb [trusted=yes] file:/srv/debs ./' >/etc/apt/sources.list.d/local.list
-  echo 'APT::Get::Assume-Yes "true";' >/etc/apt/apt.conf.d/yes
-  apt-get update --no-list-cleanup -o Dir::Etc::SourceList=sources.list.d/local.list -o Dir::Etc::SourceParts=-`;
 
 const suite = new Scope();
 let bed: Bed;
@@ -91,15 +82,17 @@ test.before(async (t) => {
   vip = bed.node(43).address;
   [unit, file] = [`bramble-vip@${vip}`, `/etc/bramble/vip/${vip}.env`];
   deployment = new Deployment(suite, bed);
-  const image = await nodeImage();
-  const script = join(ROOT, 'test/support/nodes/packages.sh');
-  const tools = await cachedImage([basename(image), ...PACKAGES].join('+'), script, image, ...PACKAGES);
-  const packages = [await packageFor(deployment.packages), ...globSync(`${tools}/*.deb`)];
+  const deb = await packageFor(deployment.packages);
   const networks = new Map<string, number>();
   const prepare = async (node: TestNode): Promise<void> => {
     await bed.start(node);
-    execFileSync('scp', ['-q', ...bed.sshOptions, ...packages, `pi@${node.address}:`]);
-    await bed.on(node, `set -e; ${LOCAL_REPOSITORY}`);
+    await offerPackages(bed, node, PACKAGES);
+    execFileSync('scp', ['-q', ...bed.sshOptions, deb, `pi@${node.address}:`]);
+    await bed.on(
+      node,
+      `set -e; dpkg --install ~pi/bramble_*.deb; ip route delete default
+      echo 'APT::Get::Assume-Yes "true";' >/etc/apt/apt.conf.d/yes`,
+    );
     networks.set(node.name, await bed.enterNetwork(node));
   };
   await Promise.all([pi1, pi2, pi3].map(prepare));

@@ -1,64 +1,34 @@
 // The life of a cluster at home, by the manual: three Debian 13 nodes with NetworkManager, DHCP, Avahi and a sudo
 // password. The test logs how many commands the owner types for each step, and checks all data after each.
 
-import { copyFileSync, globSync, mkdirSync, writeFileSync } from 'node:fs';
+import { globSync, writeFileSync } from 'node:fs';
 import { basename, join } from 'node:path';
 import test, { type ExecutionContext } from 'ava';
-import { packageFor, programFor } from '../support/build.ts';
-import { Bed, type TestNode } from '../support/nodes/bed.ts';
-import { Deployment } from '../support/nodes/deployment.ts';
-import { SUDO_PASSWORD } from '../support/nodes/image.ts';
-import { Laptop, manualSteps } from '../support/nodes/laptop.ts';
+import {
+  boot,
+  host,
+  NAMES,
+  type Home as Network,
+  on,
+  onAll,
+  openHome,
+  playSite,
+  replaceRouter,
+  subnetOf,
+  until,
+} from '../support/nodes/home.ts';
+import { manualSteps } from '../support/nodes/laptop.ts';
 import { buildRelease } from '../support/nodes/release-package.ts';
-import { eventually, temporaryFolder } from '../support/processes.ts';
+import { eventually, Scope } from '../support/processes.ts';
 
 const TIMEOUT_MS = 30 * 60_000;
-const NAMES = ['pi1', 'pi2', 'pi3'];
 const UNITS = 'bramble bramble-agent bramble-gateway';
-const subnetOf = (address: string): string => address.replace(/\.\d+$/, '');
 
-interface Home {
+interface Home extends Network {
   readonly t: ExecutionContext;
-  readonly bed: Bed;
-  readonly laptop: Laptop;
-  readonly deployment: Deployment;
-  readonly packages: { readonly current: string; readonly released: string };
+  readonly releasedPackage: string;
   /** Each finished step has written a key and a record. */
   readonly steps: string[];
-  stopRouter(): Promise<unknown>;
-}
-
-const host = ({ laptop }: Home, name: string): TestNode => laptop.hosts.get(name)!;
-const on = (home: Home, name: string, line: string): Promise<string> => home.bed.on(host(home, name), line);
-const onAll = (home: Home, line: string) => Promise.all(NAMES.map((name) => on(home, name, line)));
-const until = (home: Home, name: string, line: string): Promise<void> =>
-  eventually(async () => (await home.bed.ssh(host(home, name), line)).code === 0, `on ${name}: ${line}`);
-
-async function openHome(t: ExecutionContext): Promise<Home> {
-  const undos: (() => Promise<void> | void)[] = [];
-  const suite = { teardown: (undo: () => Promise<void> | void) => void undos.push(undo) };
-  t.teardown(async () => {
-    for (const undo of undos.reverse()) await undo();
-  });
-  const released = globSync(join(buildRelease('ba92ad20'), 'dist/*.deb'))[0]!;
-  const current = await packageFor(temporaryFolder(suite));
-  const bed = await Bed.openHome(suite);
-  const laptop = new Laptop(suite, bed, await programFor());
-  const nodes = [1, 2, 3].map((index) => bed.node(index));
-  const stopRouter = await bed.startRouter(
-    subnetOf(bed.controller),
-    new Map(nodes.map((node) => [node, node.address])),
-  );
-  for (const node of nodes) laptop.hosts.set(node.name, node);
-  const deployment = new Deployment(suite, bed);
-  const home = { t, bed, laptop, deployment, packages: { current, released }, steps: [], stopRouter };
-  await Promise.all(NAMES.map((name) => boot(home, name)));
-  return home;
-}
-
-async function boot(home: Home, name: string): Promise<void> {
-  await home.bed.start(host(home, name));
-  await until(home, name, 'nmcli device | grep -q "ethernet *connected" && systemctl is-active avahi-daemon');
 }
 
 async function install(home: Home, deb: string, names = NAMES): Promise<void> {
@@ -134,21 +104,6 @@ async function injectFault(home: Home): Promise<void> {
   t.not((await laptop.run(`bramble fault clear --agents ${host(home, 'pi1').address}`)).code, 0);
 }
 
-async function replaceRouter(home: Home): Promise<void> {
-  const { bed, laptop } = home;
-  const subnet = subnetOf(bed.controller).replace('10.87.', '10.187.');
-  const machines = [1, 2, 3, 4, 5].map((index) => bed.node(index));
-  const renumber = ({ name, address }: TestNode) => ({
-    name,
-    address: address.replace(subnetOf(address), subnet),
-  });
-  await home.stopRouter();
-  await bed.startRouter(subnet, new Map(machines.map((node) => [node, renumber(node).address])));
-  await onAll(home, 'systemd-run --on-active=1 --timer-property=AccuracySec=1ms nmcli connection up eth0');
-  for (const node of machines) laptop.hosts.set(node.name, renumber(node));
-  for (const name of NAMES) await until(home, name, 'true');
-}
-
 async function move(home: Home, { isUpgraded }: { isUpgraded: boolean }): Promise<void> {
   const { t, bed, laptop } = home;
   const vip = bed.node(43).address;
@@ -210,9 +165,8 @@ async function refuseClone(home: Home): Promise<void> {
 
 /** Every unit of 0.10.0 must start on the files that this release has written. */
 async function rollBack(home: Home): Promise<void> {
-  const { released, current } = home.packages;
   const restart = `systemctl restart ${UNITS} && bramble follow-members && bramble lock door -- true`;
-  for (const deb of [released, current]) {
+  for (const deb of [home.releasedPackage, home.package]) {
     await install(home, deb, ['pi3']);
     await on(home, 'pi3', restart);
   }
@@ -232,24 +186,9 @@ async function copyBackups(home: Home): Promise<void> {
 }
 
 async function addMonitoring(home: Home): Promise<void> {
-  const { t, bed, laptop, deployment } = home;
-  const [print, change, play] = manualSteps('install.md', 'bramble inventory');
-  mkdirSync(join(laptop.folder, 'ansible'));
-  await laptop.type(print!);
-  copyFileSync(join(laptop.folder, 'ansible/inventory.yml'), deployment.inventory);
-  copyFileSync(home.packages.current, join(deployment.packages, basename(home.packages.current)));
-  t.is(play, 'ansible-playbook site.yml --ask-become-pass');
-  for (const line of [change!, play!]) laptop.count(line);
-  const password = join(laptop.folder, 'password');
-  writeFileSync(password, SUDO_PASSWORD);
-  const variables = {
-    ansible_ssh_private_key_file: bed.sshKey,
-    ansible_ssh_common_args: `-o UserKnownHostsFile=${bed.knownHosts}`,
-    bramble_packages: deployment.packages,
-    // The nodes cannot reach Grafana's repository.
-    monitoring_grafana: false,
-  };
-  await deployment.succeed('site.yml', '--become-password-file', password, '-e', JSON.stringify(variables));
+  const [print, ...rest] = manualSteps('install.md', 'bramble inventory');
+  await home.laptop.type(print!);
+  await playSite(home, rest);
   const query = `http://127.0.0.1:9090/api/v1/query?query=sum(bramble_has_leader)`;
   await until(
     home,
@@ -269,7 +208,7 @@ async function restore(home: Home): Promise<void> {
     await bed.wipe(host(home, name));
   }
   await Promise.all(NAMES.map((name) => boot(home, name)));
-  await install(home, home.packages.current);
+  await install(home, home.package);
   await laptop.type(`scp pi4:${newest} last.backup`);
   await laptop.type('scp last.backup pi1:');
   await form(home, '--restore last.backup');
@@ -284,14 +223,17 @@ for (const isUpgraded of [false, true]) {
     `${title} keeps its data through a fault, a new router, Ansible and the loss of all nodes`,
     async (t) => {
       t.timeout(TIMEOUT_MS);
-      const home = await openHome(t);
-      const { laptop, packages } = home;
-      await install(home, isUpgraded ? packages.released : packages.current);
+      const scope = new Scope();
+      t.teardown(scope.close);
+      const releasedPackage = globSync(join(buildRelease('ba92ad20'), 'dist/*.deb'))[0]!;
+      const home: Home = { ...(await openHome(scope)), t, releasedPackage, steps: [] };
+      const { laptop } = home;
+      await install(home, isUpgraded ? releasedPackage : home.package);
       await form(home);
       await joinLaptop(home);
       await finishStep(home, 'form the cluster');
       if (isUpgraded) {
-        await install(home, packages.current);
+        await install(home, home.package);
         for (const name of NAMES) await laptop.type(`ssh -t ${name} sudo bramble auto-backup enable`);
         await finishStep(home, 'upgrade');
       } else await checkClientName(home);

@@ -63,18 +63,17 @@ export class Laptop {
       ssh() { t=; [ "$1" = -t ] && t=-tt && shift; host=$(resolve "$1"); shift; command ssh $t ${options} "$host" "$@"; }`;
     const running = startProgram(this.#t, 'sh', ['-c', `${profile}\n${line}`], {
       folder: this.folder,
-      environment: { XDG_CONFIG_HOME: this.folder },
+      environment: { HOME: this.folder, XDG_CONFIG_HOME: this.folder },
       keepStdin: true,
     });
     const { stdin, stdout } = running.child;
-    if (line === 'bramble join') stdin!.end(this.#clipboard);
-    const replies = new Map([
-      ['password for pi', SUDO_PASSWORD],
-      ['Paste the invitation', this.#clipboard],
-    ]);
+    if (/(?:^|; )bramble join$/.test(line)) stdin!.end(this.#clipboard);
+    let answered = 0;
     stdout!.on('data', () => {
-      for (const [prompt, reply] of replies)
-        if (running.stdout.includes(prompt) && replies.delete(prompt)) stdin!.write(`${reply}\n`);
+      const prompts = running.stdout.match(/password for pi|Paste the invitation/g) ?? [];
+      for (const prompt of prompts.slice(answered))
+        stdin!.write(`${prompt === 'password for pi' ? SUDO_PASSWORD : this.#clipboard}\n`);
+      answered = prompts.length;
     });
     const { code } = await running.ended;
     this.#clipboard = /bramble-invitation-\S+/.exec(running.stdout)?.[0] ?? this.#clipboard;

@@ -1,0 +1,95 @@
+// Types the tutorial's commands on a network at home, in their order, and compares what they print with the page.
+// Grafana's server is not installed, so the dashboard's own queries go to the Prometheus that the tutorial deploys.
+
+import { copyFileSync, mkdirSync, writeFileSync } from 'node:fs';
+import { basename, join } from 'node:path';
+import test from 'ava';
+import { readText } from '../../docs/tools/files.ts';
+import { tableOf } from '../dashboards/grafana-data.ts';
+import { committedDashboard } from '../dashboards/pictures.ts';
+import { Prometheus } from '../dashboards/prometheus.ts';
+import { outputMatches, stepsOf } from '../docs/page.ts';
+import { boot, type Home, host, NAMES, openHome, playSite, subnetOf } from '../support/nodes/home.ts';
+import { offerPackages } from '../support/nodes/repository.ts';
+import { eventually, freePort, Scope, startProgram, type Teardown } from '../support/processes.ts';
+
+/** Types a block of commands, and returns what the terminal shows. */
+async function typeBlock(home: Home, block: string): Promise<string> {
+  const commands: string[] = block.match(/^for .*?^done$|^[^\n]+$/gms) ?? [];
+  const ansible = commands.includes('cd ansible') ? commands.splice(commands.indexOf('cd ansible')) : null;
+  let output = '';
+  for (const command of commands) output += await home.laptop.type(`set -e; ${command}`);
+  return ansible === null ? output : playSite(home, ansible);
+}
+
+/** Waits until a table of the Cluster dashboard has a row that matches. */
+async function dashboardShows(t: Teardown, home: Home, title: string, row: RegExp): Promise<void> {
+  const port = await freePort();
+  const tunnel = ['-N', '-L', `${port}:127.0.0.1:9090`, `pi@${host(home, 'pi1').address}`];
+  startProgram(t, 'ssh', [...home.bed.sshOptions, ...tunnel]);
+  const prometheus = new Prometheus(`http://127.0.0.1:${port}`);
+  const panel = committedDashboard('cluster').panels.find((each) => each.title === title)!;
+  const rows = async (): Promise<string[]> => {
+    const to = Date.now() / 1_000;
+    const columns = await tableOf(
+      await prometheus.panelData(panel, { cluster: 'bramble' }, { from: to - 300, to }),
+    );
+    return (columns[0]?.cells ?? []).map((_, at) => columns.map(({ cells }) => cells[at]!.text).join(' '));
+  };
+  await eventually(
+    async () => (await rows().catch(() => [])).some((text) => row.test(text)),
+    `${title}: ${row}`,
+  );
+}
+
+test('the tutorial prints what it shows, and its fault appears on the dashboard', async (t) => {
+  t.timeout(30 * 60_000);
+  const scope = new Scope();
+  t.teardown(scope.close);
+  const home = await openHome(scope);
+  const { bed, laptop } = home;
+  await Promise.all(NAMES.map((name) => offerPackages(bed, host(home, name), ['dnsmasq', 'bind9-host'])));
+  mkdirSync(join(laptop.folder, 'dist'));
+  copyFileSync(home.package, join(laptop.folder, 'dist', basename(home.package)));
+
+  /** What the page's prose tells the reader to do before a block. */
+  const actions = new Map<RegExp, () => Promise<unknown>>([
+    [
+      /^host .*\nbramble status/,
+      () => bed.on(host(home, 'pi1'), 'sync').then(() => bed.cutPower(host(home, 'pi1'))),
+    ],
+    [/^bramble status\n$/, () => boot(home, 'pi1')],
+    [/fault add/, () => dashboardShows(scope, home, 'Problems', /No problem/)],
+  ]);
+  let block = '';
+  const page = readText('docs/tutorial.md').replaceAll('192.168.1.', `${subnetOf(bed.controller)}.`);
+  for (const step of stepsOf(page)) {
+    if (step.type === 'file') {
+      block = step.text;
+      writeFileSync(join(laptop.folder, step.name), block);
+    }
+    if (step.type !== 'command') continue;
+    for (const [pattern, action] of actions)
+      if (pattern.test(block) && actions.delete(pattern)) await action();
+    let output = '';
+    const matches = async (): Promise<boolean> => {
+      output = await typeBlock(home, block).catch(String);
+      return outputMatches(step.output, output.trimEnd().split('\n'), []);
+    };
+    // Only a block that changes nothing may be typed again, as a reader would after waiting.
+    const isQuery = /^(?:(?:host|bramble status).*\n)+$/.test(block);
+    const isMatch = await (isQuery
+      ? eventually(matches, block).then(
+          () => true,
+          () => false,
+        )
+      : matches());
+    t.log(`${block}${output.slice(-1_500)}`);
+    t.true(isMatch, `line ${step.line}`);
+  }
+  t.deepEqual([...actions.keys()], []);
+  await dashboardShows(scope, home, 'Problems', /Node is cut off pi3/);
+  await dashboardShows(scope, home, 'Injected faults', /partition.*pi3|pi3.*partition/);
+  t.regex(await laptop.type(`host -t A nas.home.arpa ${bed.node(43).address}`), /has address/);
+  t.is(await laptop.type('bramble kv get greeting'), 'hello\n');
+});

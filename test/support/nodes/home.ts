@@ -1,0 +1,86 @@
+// A network at home: a router, the owner's laptop, and three Debian 13 nodes with NetworkManager, Avahi and a sudo
+// password.
+
+import assert from 'node:assert';
+import { copyFileSync, mkdirSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { packageFor, programFor } from '../build.ts';
+import { eventually, type Teardown } from '../processes.ts';
+import { Bed, type TestNode } from './bed.ts';
+import { Deployment } from './deployment.ts';
+import { SUDO_PASSWORD } from './image.ts';
+import { Laptop } from './laptop.ts';
+
+export const NAMES = ['pi1', 'pi2', 'pi3'];
+
+export interface Home {
+  readonly bed: Bed;
+  readonly laptop: Laptop;
+  readonly deployment: Deployment;
+  /** Today's Debian package. */
+  readonly package: string;
+  stopRouter(): Promise<unknown>;
+}
+
+export const subnetOf = (address: string): string => address.replace(/\.\d+$/, '');
+export const host = ({ laptop }: Home, name: string): TestNode => laptop.hosts.get(name)!;
+export const on = (home: Home, name: string, line: string): Promise<string> =>
+  home.bed.on(host(home, name), line);
+export const onAll = (home: Home, line: string) => Promise.all(NAMES.map((name) => on(home, name, line)));
+export const until = (home: Home, name: string, line: string): Promise<void> =>
+  eventually(async () => (await home.bed.ssh(host(home, name), line)).code === 0, `on ${name}: ${line}`);
+
+export async function openHome(suite: Teardown): Promise<Home> {
+  const bed = await Bed.openHome(suite);
+  const deployment = new Deployment(suite, bed);
+  const deb = await packageFor(deployment.packages);
+  const laptop = new Laptop(suite, bed, await programFor());
+  mkdirSync(join(laptop.folder, 'ansible'));
+  const nodes = [1, 2, 3].map((index) => bed.node(index));
+  const stopRouter = await bed.startRouter(
+    subnetOf(bed.controller),
+    new Map(nodes.map((node) => [node, node.address])),
+  );
+  for (const node of nodes) laptop.hosts.set(node.name, node);
+  const home = { bed, laptop, deployment, package: deb, stopRouter };
+  await Promise.all(NAMES.map((name) => boot(home, name)));
+  return home;
+}
+
+export async function boot(home: Home, name: string): Promise<void> {
+  await home.bed.start(host(home, name));
+  await until(home, name, 'nmcli device | grep -q "ethernet *connected" && systemctl is-active avahi-daemon');
+}
+
+export async function replaceRouter(home: Home): Promise<void> {
+  const { bed, laptop } = home;
+  const subnet = subnetOf(bed.controller).replace('10.87.', '10.187.');
+  const machines = [1, 2, 3, 4, 5].map((index) => bed.node(index));
+  const renumber = ({ name, address }: TestNode) => ({
+    name,
+    address: address.replace(subnetOf(address), subnet),
+  });
+  await home.stopRouter();
+  await bed.startRouter(subnet, new Map(machines.map((node) => [node, renumber(node).address])));
+  await onAll(home, 'systemd-run --on-active=1 --timer-property=AccuracySec=1ms nmcli connection up eth0');
+  for (const node of machines) laptop.hosts.set(node.name, renumber(node));
+  for (const name of NAMES) await until(home, name, 'true');
+}
+
+/** Stands in for the manual's `lines` that run site.yml with the laptop's inventory, and returns its output. */
+export async function playSite({ bed, laptop, deployment }: Home, lines: readonly string[]): Promise<string> {
+  assert.deepEqual(lines, ['cd ansible', 'ansible-playbook site.yml --ask-become-pass']);
+  for (const line of lines) laptop.count(line);
+  copyFileSync(join(laptop.folder, 'ansible/inventory.yml'), deployment.inventory);
+  const password = join(laptop.folder, 'password');
+  writeFileSync(password, SUDO_PASSWORD);
+  const variables = {
+    ansible_ssh_private_key_file: bed.sshKey,
+    ansible_ssh_common_args: `-o UserKnownHostsFile=${bed.knownHosts}`,
+    bramble_packages: deployment.packages,
+    // The nodes cannot reach Grafana's repository.
+    monitoring_grafana: false,
+  };
+  const args = ['--become-password-file', password, '-e', JSON.stringify(variables)];
+  return (await deployment.succeed('site.yml', ...args)).output;
+}
