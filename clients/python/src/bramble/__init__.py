@@ -40,7 +40,7 @@ from ._recipes._job_record import JobInfo, JobRun
 from ._recipes._jobs import JobContext, JobResult
 from ._recipes._services import AsyncRegistration, Instance, Registration, ServiceState
 
-__version__ = "0.10.0"
+__version__ = "0.11.0"
 __all__ = [
     "AccessDenied",
     "Add",
