@@ -54,10 +54,10 @@ export interface ConsumerInfo {
   readonly state: 'ok' | 'trimmed' | 'log-replaced' | 'log-deleted';
 }
 
-const checkOptions = knownOptions<ConsumeOptions>("{ from: 'end' }", {
+// Without waitMs, whose synonyms would be refused: releases up to 0.10.0 ignore a stray `timeoutMs` or `wait` here.
+const checkOptions = knownOptions<Omit<ConsumeOptions, 'waitMs'>>("{ from: 'end' }", {
   from: 'value',
   follow: 'switch',
-  waitMs: 'value',
   ttlMs: 'value',
   timeLimitMs: 'value',
   holder: 'value',
@@ -71,7 +71,7 @@ function checkConsumeArguments(handler: RecordHandler, options: ConsumeOptions, 
   if (typeof handler !== 'function') throw new UsageError(`${action}: the handler is not a function`);
   checkOptions(options, action);
   checkSignal(options.signal, action);
-  if (options.waitMs !== undefined) checkWait(options.waitMs, action);
+  checkWait(options.waitMs ?? 0, action);
   checkTimeLimit(options.timeLimitMs, action);
   checkFunction(options.onGap, 'onGap', action);
   checkFunction(options.onOutage, 'onOutage', action);
