@@ -69,6 +69,19 @@ test.serial(
   },
 );
 
+test.serial('an upgrade from 0.10.0 keeps the user of a unit that has left its sandbox', async (t) => {
+  const dropIns = { a: 'DynamicUser=no', b: 'DynamicUser=no\nUser=pi', c: 'Nice=1' };
+  await run(ROLL_BACK);
+  for (const [name, lines] of Object.entries(dropIns)) {
+    const folder = `/etc/systemd/system/bramble-failover@${name}.service.d`;
+    await run(`mkdir ${folder}; echo '[Service]\n${lines}' >${folder}/override.conf`);
+  }
+  t.regex(await run(INSTALL), /@a\.service\.d\/00-root\.conf/);
+  const units = Object.keys(dropIns).map((name) => `bramble-failover@${name}`);
+  const users = await run(`systemctl show --value --property=User ${units.join(' ')}`);
+  t.deepEqual(users.trim().split(/\n+/), ['root', 'pi', 'bramble-service']);
+});
+
 test.serial('auto-backup enable: copies to another machine, and applies the other settings', async (t) => {
   await run('mkdir -p /var/lib/prometheus/node-exporter');
   const enable = 'bramble auto-backup enable';
