@@ -1,11 +1,12 @@
-// Writes a run's results into the manual's benchmark page and the README's headline.
+// Writes a run's results into the manual's benchmark page and the README.
 
 import { readFileSync, writeFileSync } from 'node:fs';
 import { fileURLToPath } from 'node:url';
 import { formatNumber, formatSpread } from './format.ts';
 import { BRIDGE_MTU } from './network.ts';
-import { type Metric, median, type Results, type SystemName } from './results.ts';
-import { comparisonTable, hasNats, tableFailures, valuesOf } from './table.ts';
+import type { Results } from './results.ts';
+import { SUMMARY_START, summaryOf } from './summary.ts';
+import { comparisonTable, hasNats, tableFailures } from './table.ts';
 
 const resolvePath = (name: string): string => fileURLToPath(new URL(name, import.meta.url));
 export const RESULTS_FILE = resolvePath('./results/full.json');
@@ -13,19 +14,18 @@ export const PAGE_FILE = resolvePath('../docs/internals/benchmarks.md');
 export const README_FILE = resolvePath('../README.md');
 
 const HEADING = '## Comparison with etcd';
-const HEADLINE_START = 'With 64 clients on a connection each';
 
 /** Above this CPU use of other processes, as a percentage of one core, a row counts as disturbed. */
 const QUIET_PERCENT_MAX = 10;
 
 /** The network of a run, and what else ran on its machine. */
-export function describeConditions({ network, rows, loadAverage }: Results): string {
+export function describeConditions({ network, rows }: Results): string {
   const where =
     network === 'bridge'
       ? `Each server, and the clients together, had a network namespace on a bridge with an MTU of ${formatNumber(BRIDGE_MTU)}.`
       : 'All processes used loopback, whose large datagrams flatter the figures of bramble for large records.';
   const percents = rows.flatMap(({ otherCpuPercent }) => otherCpuPercent ?? []);
-  if (percents.length === 0) return `${where} The load average before the run was ${loadAverage}.`;
+  if (percents.length === 0) return where;
   const disturbed = percents.filter((percent) => percent > QUIET_PERCENT_MAX).length;
   const warning = disturbed === 0 ? '' : `, and disturbed ${disturbed} of ${percents.length} rows`;
   return `${where} Other processes used at most ${Math.ceil(Math.max(...percents))} % of a core during a row${warning}.`;
@@ -45,64 +45,23 @@ function comparisonSection(results: Results): string {
   ].join('\n\n');
 }
 
-/** Replaces the comparison section of the page, and keeps the other sections. */
-export function updatePage(page: string, results: Results): string {
-  const start = page.indexOf(HEADING);
-  if (start < 0) throw new Error(`Cannot update the benchmark page: it has no heading "${HEADING}"`);
-  const end = page.indexOf('\n## ', start);
-  return `${page.slice(0, start)}${comparisonSection(results)}\n${end < 0 ? '' : page.slice(end)}`;
+/** Replaces the text from `first` to the next heading. */
+function replaceSection(text: string, first: string, section: string): string {
+  const start = text.indexOf(first);
+  if (start < 0) throw new Error(`Cannot write the results: the page has no heading or line "${first}"`);
+  const end = text.indexOf('\n## ', start);
+  return `${text.slice(0, start)}${section}\n${end < 0 ? '' : text.slice(end)}`;
 }
 
-/** Replaces the README's paragraph of figures. Returns null if the results lack one of them. */
-export function updateReadme(readme: string, { rows, versions, machine, network }: Results): string | null {
-  const paragraph = new RegExp(`^${HEADLINE_START}.*$`, 'm');
-  if (!paragraph.test(readme))
-    throw new Error(`Cannot update the README: no line starts with "${HEADLINE_START}"`);
-  const figure = (id: string, name: SystemName, metric: Metric): number =>
-    median(
-      valuesOf(
-        rows.find((row) => row.id === id),
-        name,
-        metric,
-      ),
-    );
-  const ratio = (id: string, metric: Metric, other: SystemName = 'etcd'): number =>
-    figure(id, 'bramble', metric) / figure(id, other, metric);
-  const figures = [
-    ...['lock-64', 'append-64', 'read-64'].map((id) => ratio(id, 'perSecond')),
-    figure('failover', 'bramble', 'outageMs') / 1_000,
-    figure('failover-idle', 'bramble', 'outageMs') / 1_000,
-    figure('failover', 'etcd', 'outageMs') / 1_000,
-    ...['memory-fresh', 'memory-rested'].map((id) => figure(id, 'bramble', 'privateMebibytes')),
-    ratio('idle', 'leaderPercent'),
-  ];
-  if (!figures.every(Number.isFinite)) return null;
-  const [locks, appends, reads, outage, idleOutage, etcdOutage, freshMemory, restedMemory, idleCpu] =
-    figures.map(formatNumber);
-  const throughput = (id: string, action: string): string[] => {
-    const rate = (name: SystemName): number => figure(id, name, 'megabytesPerSecond');
-    const others = (['etcd', 'NATS'] as const)
-      .filter((name) => Number.isFinite(rate(name)))
-      .map((name) => `${name}: ${formatNumber(rate(name))}`);
-    if (!Number.isFinite(rate('bramble')) || others.length === 0) return [];
-    return [
-      ` It ${action} records of 64 KiB at ${formatNumber(rate('bramble'))} MB/s (${others.join(', ')}).`,
-    ];
-  };
-  const natsRatios = ['lock-64', 'append-64'].map((id) => ratio(id, 'perSecond', 'NATS'));
-  const [natsLocks, natsAppends] = natsRatios.map(formatNumber);
-  const sentences = [
-    natsRatios.every(Number.isFinite)
-      ? ` Against NATS with synced writes, the factors were ${natsLocks} for locks and ${natsAppends} for small appends.`
-      : '',
-    ...throughput('append-64k', 'appended'),
-    ...throughput('scan-64k', 'read'),
-  ].join('');
-  const path = network === 'bridge' ? 'with Ethernet-sized packets' : 'over loopback';
-  return readme.replace(
-    paragraph,
-    `${HEADLINE_START}, bramble had ${locks} times the throughput of etcd ${versions.etcd} for locks, ${appends} times for small appends and ${reads} times for reads.${sentences} Writes resumed ${outage} s after the leader was killed, or ${idleOutage} s in an idle cluster (etcd: ${etcdOutage} s). The largest server needed ${freshMemory} MiB of private memory at start and ${restedMemory} MiB within a minute after load, and an idle leader ${idleCpu} times etcd's CPU time. These [benchmarks](docs/internals/benchmarks.md) ran three servers on one machine with ${machine.cores} cores, ${path}; [\`bramble bench\`](docs/operations/benchmark.md) measures your own cluster.`,
-  );
+/** Replaces the comparison section of the page, and keeps the other sections. */
+export function updatePage(page: string, results: Results): string {
+  return replaceSection(page, HEADING, comparisonSection(results));
+}
+
+/** Replaces the README's summary. Returns null if the results lack one of its figures. */
+export function updateReadme(readme: string, results: Results): string | null {
+  const summary = summaryOf(results);
+  return summary === null ? null : replaceSection(readme, SUMMARY_START, summary);
 }
 
 /** The format of earlier releases, whose clients shared one connection. */

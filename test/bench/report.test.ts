@@ -75,24 +75,30 @@ test('updatePage: replaces only the comparison, and names the cipher and every f
   t.throws(() => updatePage('# Title\n', RESULTS), { message: /no heading/ });
 });
 
-test('updateReadme: replaces one paragraph, but only if the results have all its figures', (t) => {
-  const readme = readFileSync(README_FILE, 'utf8');
-  t.is(updateReadme(readme, RESULTS), null);
-  const rows = [
-    ...RESULTS.rows,
-    row('lock-64', { bramble: rates(450), etcd: rates(100) }),
-    row('append-64', { bramble: rates(50), etcd: rates(100) }),
-    row('failover-idle', { bramble: [{ outageMs: 600 }] }),
-    row('idle', { bramble: [{ leaderPercent: 1 }], etcd: [{ leaderPercent: 2 }] }),
-    row('memory-rested', { bramble: [{ privateMebibytes: 80 }], etcd: [{ privateMebibytes: 20 }] }),
-  ];
-  const lines = (updateReadme(readme, { ...RESULTS, rows }) as string).split('\n');
-  const changed = lines.filter((line, index) => line !== readme.split('\n')[index]);
-  t.is(changed.length, 1);
-  t.regex(
-    changed.join(),
-    /4\.5 times .* locks, 0\.5 times .* 3 times for reads\. .* 0\.25 s .* 0\.6 s .*etcd: 1 s.* needed 30 MiB .* 80 MiB within a minute after load.* 0\.5 times/,
-  );
+/** bramble has twice etcd's figure in every row, and the same as NATS. */
+const SUMMARY_ROWS = Object.entries({
+  'lock-64': 'perSecond',
+  'append-64': 'perSecond',
+  'read-64': 'perSecond',
+  'append-64k': 'megabytesPerSecond',
+  'scan-64k': 'megabytesPerSecond',
+  'failover-idle': 'outageMs',
+  idle: 'leaderPercent',
+  'idle-holders': 'leaderPercent',
+  'memory-rested': 'privateMebibytes',
+}).map(([id, metric]) =>
+  row(id, { bramble: [{ [metric]: 20 }], etcd: [{ [metric]: 10 }], NATS: [{ [metric]: 21 }] }),
+);
+const README = '# Title\n\nThese [benchmarks] are obsolete.\n\n| old |\n\n## Limits\n\nKept.\n';
+
+test('updateReadme: replaces the summary, but only if the results have all its figures', (t) => {
+  t.is(updateReadme(README, { ...RESULTS, rows: SUMMARY_ROWS.slice(1) }), null);
+  const results = { ...RESULTS, rows: SUMMARY_ROWS };
+  const readme = updateReadme(README, results) as string;
+  t.true(readme.startsWith('# Title\n\nThese') && readme.endsWith('.\n\n## Limits\n\nKept.\n'));
+  t.notRegex(readme, /obsolete|\| old|idle node/);
+  t.regex(readme, /over loopback.*^\| large appends in MB\/s \| 20 \| 10 \| 21 \|$/ms);
+  t.is(updateReadme(readme, results), readme);
 });
 
 test('the benchmark page and the README match the stored results', (t) => {
@@ -126,26 +132,15 @@ test('comparisonTable: adds columns for NATS, and shows the memory of the larges
   t.is(line, '| memory-loaded: private | MiB | 60 | – | – | – | – | 30 | 2 |');
 });
 
-test('updateReadme: the sentences about large records, NATS and the network follow from the results', (t) => {
-  const stored = JSON.parse(readFileSync(RESULTS_FILE, 'utf8')) as Results;
-  const megabytes = (megabytesPerSecond: number): Sample[] => [{ megabytesPerSecond }];
-  const rows = [
-    row('append-64k', { bramble: megabytes(20), etcd: megabytes(22), NATS: megabytes(33) }),
-    row('scan-64k', { bramble: megabytes(120), etcd: megabytes(300) }),
-    row('lock-64', { bramble: rates(300), etcd: rates(100), NATS: rates(200) }),
-    row('append-64', { bramble: rates(100), etcd: rates(100), NATS: rates(200) }),
-    ...stored.rows,
-  ];
-  const readme = updateReadme(readFileSync(README_FILE, 'utf8'), {
-    ...stored,
-    network: 'bridge',
-    rows,
-  }) as string;
-  t.regex(readme, /NATS with synced writes, the factors were 1\.5 for locks and 0\.5 for small appends\./);
+test('updateReadme: where bramble leads and trails, and what a node needs, follow from the results', (t) => {
+  const node = row('idle-node', { bramble: [{ nodePercent: 3.3, privateMebibytes: 97 }] });
+  const readme = updateReadme(README, { ...RESULTS, network: 'bridge', rows: [...SUMMARY_ROWS, node] }) ?? '';
   t.regex(
     readme,
-    /appended .* 20 MB\/s \(etcd: 22, NATS: 33\)\. It read .* 120 MB\/s \(etcd: 300\)\..*Ethernet-sized/,
+    /^- Against etcd, bramble leads in lock cycles, .* and large reads\. It trails in failover time, .* and memory\.$/m,
   );
+  t.regex(readme, /^- Against NATS, bramble is level in lock cycles, [^.]* and memory\.$/m);
+  t.regex(readme, /Ethernet-sized.*3\.3 % of a core and 97 MiB/s);
 });
 
 test('describeConditions: names the network, and says if other processes disturbed the run', (t) => {
