@@ -38,8 +38,8 @@ const LONGEST = [
   'storage',
 ];
 
-/** These measure throughput, so they run last and alone. */
-const ALONE = ['test/python/throughput.system-soak.ts'];
+/** These measure throughput or start dozens of processes at once, so they run last and alone. */
+const ALONE = ['test/python/throughput.system-soak.ts', 'test/compatibility/examples.system-soak.ts'];
 
 const AVA = join(ROOT, 'node_modules', 'ava', 'entrypoints', 'cli.js');
 
