@@ -41,6 +41,9 @@ const CACHE = join(ROOT, '.artifacts', 'differential-cache');
 const VOLATILE =
   /(Ms|Ns|At|Index|PerSecond|\.(pid|time|seed|version|commit|token|revision|lease|session|term|index|clusterId|client|message|operations|address|floor|bytes))$|^\.(\w+\.)*(metrics|latency)/;
 
+/** A release's number, but not part of an IP address. */
+const RELEASE_NUMBER = /(?<![\d.])\d+\.\d+\.\d+(?!\.?\d)/g;
+
 /** These print measurements and random events. */
 const RANDOM_OUTPUT = /bramble (bench|lab|chaos)\b(?! --list)/;
 
@@ -49,7 +52,8 @@ function factsOf(json: unknown, path: string): string[] {
   if (Array.isArray(json)) return json.flatMap((item) => factsOf(item, path));
   if (typeof json === 'object' && json !== null)
     return Object.entries(json).flatMap(([name, value]) => factsOf(value, `${path}.${name}`));
-  return [`${path}=${VOLATILE.test(path) ? typeof json : JSON.stringify(json)}`];
+  const value = VOLATILE.test(path) ? typeof json : JSON.stringify(json).replace(RELEASE_NUMBER, 'X.Y.Z');
+  return [`${path}=${value}`];
 }
 
 /** The machine-readable part of stdout: JSON, and lines of bare values. Sentences and tables have spaces. */
