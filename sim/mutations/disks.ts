@@ -141,8 +141,8 @@ export const DISKS: readonly Mutation[] = [
     also: [
       { file: 'core/server/replica/policy.ts', from: 'options.accepts?.(progress) === false', to: 'false' },
     ],
-    within: 2_000,
-    first: 1_374,
+    within: 100,
+    scenarios: ['unapplied-entries'],
   },
   {
     title: 'a response is queued for each heartbeat during a disk stall',

@@ -15,6 +15,7 @@ import { retryMembershipChange } from './repeated-change.ts';
 import { overwritePendingWrites } from './replaced-write.ts';
 import { regainLeadership } from './second-term.ts';
 import { rejoinWithSlowDisk } from './slow-return.ts';
+import { stallDisksInTurn } from './spreading-stall.ts';
 import { deliverDelayedEntries } from './stuck-entries.ts';
 import { suspendClient } from './suspended-client.ts';
 import { stallWithUnappliedEntries } from './unapplied-entries.ts';
@@ -66,6 +67,7 @@ export function* runConvergedScenarios(
       return true;
     case 'unapplied-entries':
       yield* stallWithUnappliedEntries(context);
+      yield* stallDisksInTurn(context);
       return true;
   }
 }
