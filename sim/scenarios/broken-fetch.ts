@@ -11,8 +11,9 @@ const WORK_MS_MAX = 30_000;
 const RECOVERY_MS_MAX = 30_000;
 /** A server fetches this log first, since a snapshot lists the logs by name. */
 const FIRST_LOG = 'a';
-const LATER_LOGS = ['x', 'y', 'z'];
-const RECORDS = 5;
+/** More than a server prefetches, so that the transfer is still incomplete when the first log has arrived. */
+const LATER_LOGS = [...'klmnopqrstuvwxyz'];
+const RECORDS = 2;
 
 export function* interruptSnapshotFetch(context: ScenarioContext): Steps {
   const { servers, leader, isServing, administer, advance, fail } = context;
