@@ -192,12 +192,13 @@ function moveWarnings(recipes: readonly string[]): string[] {
     .filter((vip) => !addresses.some((own) => isInSubnet(vip, own)));
   const warnings = stranded.map((vip) => {
     const settings = configPath(`vip/${vip}.env`);
-    return [
-      `the virtual address ${vip} is outside this node’s new subnet. Choose an unused address NEW in it, give that to the service’s clients, and run on every node:`,
-      `  sudo systemctl disable --now bramble-vip@${vip}`,
-      ...(existsSync(settings) ? [`  sudo mv ${settings} ${configPath('vip/NEW.env')}`] : []),
-      '  sudo systemctl enable --now bramble-vip@NEW',
-    ].join('\n');
+    // Chained, so that a node without the settings does not become a standby without a health check.
+    const commands = [
+      `sudo systemctl disable --now bramble-vip@${vip}`,
+      ...(existsSync(settings) ? [`sudo mv ${settings} ${configPath('vip/NEW.env')}`] : []),
+      'sudo systemctl enable --now bramble-vip@NEW',
+    ];
+    return `the virtual address ${vip} is outside this node’s new subnet. Choose an unused address NEW in it, and give that to the service’s clients. Then run this here, and only on the other nodes that print this warning:\n  ${commands.join(' &&\n  ')}`;
   });
   if (followsMembers()) return warnings;
   return [

@@ -121,7 +121,10 @@ async function move(home: Home, { isUpgraded }: { isUpgraded: boolean }): Promis
     laptop.type(example!.replace('pi1', name).replace(/[\d.]+$/, host(home, name).address));
   const first = await moveNode('pi2');
   t.log(first);
-  t.regex(first, /Not found yet: pi1, pi3.*invite --client.*outside this node’s new subnet/s);
+  t.regex(
+    first,
+    /Not found yet: pi1, pi3.*invite --client.*outside this node’s new subnet.*only on the other nodes that print this warning.* &&\n/s,
+  );
   await bed.cutPower(host(home, 'pi2'));
   await boot(home, 'pi2');
   await until(home, 'pi2', 'systemctl is-active bramble && systemctl is-active bramble-move');

@@ -19,7 +19,7 @@ async function typeBlock(home: Home, block: string): Promise<string> {
   const ansible = commands.includes('cd ansible') ? commands.splice(commands.indexOf('cd ansible')) : null;
   let output = '';
   for (const command of commands) output += await home.laptop.type(`set -e; ${command}`);
-  return ansible === null ? output : playSite(home, ansible);
+  return ansible === null ? output : playSite(home, ansible.slice(0, ansible.indexOf('cd ..')));
 }
 
 /** Waits until a table of the Cluster dashboard has a row that matches. */
