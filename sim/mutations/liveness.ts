@@ -85,6 +85,8 @@ export const LIVENESS: readonly Mutation[] = [
     file: 'core/client/request/retry-policy.ts',
     from: 'isSameServer ? this.#unanswered : this.#unansweredAtServer',
     to: 'this.#unansweredAtServer',
+    // The search for the leader repeats the handshake too.
+    also: [{ file: 'core/client/request/leader-search.ts', from: 'endpoint.suspect(to);', to: ';' }],
     ...ANY,
   },
   {
