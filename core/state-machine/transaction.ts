@@ -6,7 +6,7 @@
 import { assert } from '../base/assert.ts';
 import { utf8Bytes } from '../base/bytes.ts';
 import { CODES, type Code, type Reason } from '../base/codes.ts';
-import { KEYS_MAX, VALUES_BYTES_MAX } from '../base/limits.ts';
+import { KEYS_MAX, VALUE_BYTES_MAX, VALUES_BYTES_MAX } from '../base/limits.ts';
 import type { OperationResult, TransactionWrite } from './commands.ts';
 import { done, type EffectsDraft, refused } from './effects.ts';
 import type { KeyExpiryImage } from './image.ts';
@@ -152,7 +152,10 @@ export class Transaction {
     const previous = this.#keyState(key).value;
     if (previous === null && this.#keyCount >= KEYS_MAX)
       return { code: CODES.badRequest, reason: 'too-many-keys' };
-    const valueBytes = this.#valueBytes + utf8Bytes(value) - utf8Bytes(previous ?? '');
+    const bytes = utf8Bytes(value);
+    // Validation does not see a value that a step computes, and a snapshot with a larger one could not be decoded.
+    if (bytes > VALUE_BYTES_MAX) return { code: CODES.badRequest, reason: 'bad-value' };
+    const valueBytes = this.#valueBytes + bytes - utf8Bytes(previous ?? '');
     if (valueBytes > VALUES_BYTES_MAX) return { code: CODES.badRequest, reason: 'values-full' };
     this.#valueBytes = valueBytes;
     if (previous === null) this.#keyCount += 1;

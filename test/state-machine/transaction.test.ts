@@ -1,6 +1,8 @@
 import test from 'ava';
 import { Prng } from '#core/base/prng.ts';
 import type { TransactionWrite } from '#core/state-machine/commands.ts';
+import { emptyEffects } from '#core/state-machine/effects.ts';
+import { Transaction } from '#core/state-machine/transaction.ts';
 import { same } from '../support/same.ts';
 import { Driver, refusal } from './kit.ts';
 
@@ -116,4 +118,10 @@ test('transaction: a random one has the same effect as its writes one by one, or
     same(t, entriesOf(driver), entriesOf(single.driver));
   }
   t.true(done > 500 && session > 0);
+});
+
+test('transaction: a step cannot store a value that is too large, even if validation has missed it', (t) => {
+  const { kv } = new Driver().machine;
+  const transaction = new Transaction(kv as never, null as never, null as never, 0);
+  t.like(transaction.run([put('a', 'x'.repeat(65_537))], emptyEffects()), { reason: 'bad-value', value: 1 });
 });
