@@ -104,7 +104,10 @@ export const METRICS = {
     'peer',
   ),
   bramble_peer_round_trip_seconds: gauge('Smoothed round-trip time to the peer.', 'peer'),
-  bramble_peer_datagram_bytes: gauge('The largest datagram that is known to reach the peer.', 'peer'),
+  bramble_peer_datagram_bytes: gauge(
+    'The largest datagram that is known to reach the peer in one packet.',
+    'peer',
+  ),
   bramble_peer_datagrams_sent_total: counter('Datagrams sent to the peer.', 'peer'),
   bramble_peer_datagrams_received_total: counter('Datagrams received from the peer.', 'peer'),
   bramble_peer_datagrams_lost_total: counter('Datagrams from the peer that never arrived.', 'peer'),

@@ -80,6 +80,7 @@ test.serial('an upgrade from 0.10.0 keeps the user of a unit that has left its s
   const units = Object.keys(dropIns).map((name) => `bramble-failover@${name}`);
   const users = await run(`systemctl show --value --property=User ${units.join(' ')}`);
   t.deepEqual(users.trim().split(/\n+/), ['root', 'pi', 'bramble-service']);
+  await run('rm -r /etc/systemd/system/bramble-failover@[abc].service.d');
 });
 
 test.serial('auto-backup enable: copies to another machine, and applies the other settings', async (t) => {

@@ -74,7 +74,7 @@ test('the tutorial prints what it shows, and its fault appears on the dashboard'
     let output = '';
     const matches = async (): Promise<boolean> => {
       output = await typeBlock(home, block).catch(String);
-      return outputMatches(step.output, output.trimEnd().split('\n'), []);
+      return outputMatches(step.output, output.split('\n').filter(Boolean), []);
     };
     // Only a block that changes nothing may be typed again, as a reader would after waiting.
     const isQuery = /^(?:(?:host|bramble status).*\n)+$/.test(block);

@@ -2,7 +2,7 @@
 // password.
 
 import assert from 'node:assert';
-import { copyFileSync, mkdirSync, writeFileSync } from 'node:fs';
+import { copyFileSync, cpSync, mkdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { packageFor, programFor } from '../build.ts';
 import { eventually, type Teardown } from '../processes.ts';
@@ -82,5 +82,7 @@ export async function playSite({ bed, laptop, deployment }: Home, lines: readonl
     monitoring_grafana: false,
   };
   const args = ['--become-password-file', password, '-e', JSON.stringify(variables)];
-  return (await deployment.succeed('site.yml', ...args)).output;
+  const { output } = await deployment.succeed('site.yml', ...args);
+  cpSync(join(deployment.folder, 'keys'), join(laptop.folder, 'ansible/keys'), { recursive: true });
+  return output;
 }
