@@ -1,8 +1,7 @@
 /** Counts a client's requests in flight, so that `close` can wait for them unless the servers make no progress. */
 
 import { CLOSE_TIMEOUT_MS, TRANSFER_BYTES_PER_MS_MIN } from '../../base/limits.ts';
-import { stepBytes } from '../../base/step-bytes.ts';
-import type { Operation } from '../../state-machine/commands.ts';
+import type { Operation, TransactionWrite } from '../../state-machine/commands.ts';
 import type { Channel } from '../request/channel.ts';
 
 export class InFlightRequests {
@@ -54,15 +53,21 @@ export class InFlightRequests {
   }
 }
 
-/** How many bytes of records, keys and values an operation carries. */
+/** How many bytes of records and values an operation carries. */
 export function contentBytes(operation: Operation): number {
   switch (operation.type) {
     case 'once':
     case 'fenced':
       return contentBytes(operation.operation);
     case 'batch':
-      return operation.writes.reduce((bytes, write) => bytes + stepBytes(write), 0);
+      return operation.writes.reduce((bytes, write) => bytes + writeBytes(write), 0);
     default:
-      return stepBytes(operation);
+      return writeBytes(operation);
   }
+}
+
+function writeBytes(write: Operation | TransactionWrite): number {
+  if (write.type === 'append') return write.data.length;
+  const value = 'value' in write ? write.value.length : 0;
+  return write.type === 'kv-cas' ? value + (write.expect ?? '').length : value;
 }
