@@ -59,11 +59,18 @@ export class Vacancy {
 
   /** Learns each holder's MAC address until `end`. A holder publishes its value only after it found the address vacant. */
   async observeHolders(virtual: VirtualAddress, election: string, end: AbortSignal): Promise<void> {
+    let publishedToken: number | null = null;
     const observe = async (): Promise<void> => {
-      const leader = await this.#client.elections.leader(election);
-      if (end.aborted || !leader?.value || leader.token === this.#observed?.token) return;
+      // Polling a key would keep the cluster from becoming idle, and a lock listing does not.
+      const token = (await this.#client.locks.find(election))?.grants[0]?.token;
+      if (token === undefined || token === this.#observed?.token) return;
+      if (token !== publishedToken) {
+        const leader = await this.#client.elections.leader(election);
+        if (leader?.value) publishedToken = leader.token;
+      }
+      if (end.aborted || token !== publishedToken) return;
       const mac = await virtual.probe(FIRST_PROBE_MS);
-      if (mac !== null && !end.aborted) this.#observed = { token: leader.token, mac };
+      if (mac !== null && !end.aborted) this.#observed = { token, mac };
     };
     for (; !end.aborted; await sleep(OBSERVE_INTERVAL_MS, undefined, { ref: false }))
       await observe().catch(() => {});
