@@ -172,7 +172,7 @@ test.serial('preflight.yml: refuses to change the addresses of a majority at onc
     at('pi3', '10.0.0.13:7700'),
   ];
   const many = await play(t, { nodes: { pi1: one, pi2: two, pi3: three }, tasks });
-  t.regex(many('pi2'), /addresses or ports of pi2, pi3 have changed.*one of them in the inventory/);
+  t.regex(many('pi2'), /addresses or ports of pi2, pi3 have changed.*bramble init --listen NEW-ADDRESS/);
   const few = await play(t, { nodes: { pi1: one, pi2: two, pi3: at('pi3', '192.168.1.13:7700') }, tasks });
   for (const node of ['pi1', 'pi2', 'pi3']) t.notRegex(few(node), /FAILED/);
 });
