@@ -305,7 +305,7 @@ test.serial('console: shows a scenario while it runs, and its verdict', async (t
   t.is(code, 0, `${stdout}${stderr}`);
   await scenario.and(page.locator('.passed')).waitFor();
   await page.screenshot({ path: artifactPath('verdict.png') });
-  // The old verdict must not seem to cover the next fault.
+  // The old verdict must not seem to cover the next fault. On a busy machine the lab's own check may outlast that fault.
   await injectFault(page, 'Cut n1 ↔ n2 for 20 s');
-  await scenario.filter({ hasText: /will be checked/ }).waitFor();
+  await scenario.filter({ hasText: /will be checked|checking the history/ }).waitFor();
 });

@@ -167,7 +167,8 @@ async function services(task: Task): Promise<void> {
   await openPage(page, 'Services');
   await row(page, 'Services', `home-${id}electionn1value: ${MARKUP}`).waitFor();
   await row(page, 'Services', `secret-${id}service${MARKUP}1 instance`).waitFor();
-  t.regex((await row(page, 'Services', /./).nth(1).textContent())!, /^no standby192\.0\.2\.53.*held for/);
+  const first = row(page, 'Services', /./).nth(1);
+  await first.filter({ hasText: /^no standby192\.0\.2\.53.*held for/ }).waitFor();
   await assertUsable(task, page);
 
   const guest = await open(`${origin}/services`);
