@@ -34,9 +34,12 @@ interface Home extends Network {
 async function install(home: Home, deb: string, names = NAMES): Promise<void> {
   const [command] = manualSteps('install.md', 'apt install');
   const one = async (name: string): Promise<void> => {
+    // The manual's pattern would also match an earlier copy, and apt takes the last of several files.
+    await on(home, name, 'rm -f ~pi/bramble_*.deb');
     await home.laptop.type(`scp ${deb} ${name}:${basename(deb)}`);
     // A build between two releases has the version of the earlier one.
     await home.laptop.type(`ssh -t ${name} '${command} --yes --reinstall --allow-downgrades'`);
+    home.t.is(await on(home, name, 'dpkg-query --show bramble'), `bramble\t${basename(deb).split('_')[1]}\n`);
   };
   await Promise.all(names.map(one));
 }
