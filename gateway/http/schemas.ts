@@ -48,11 +48,12 @@ export const LockName = stringMatching(LOCK_NAME_PATTERN, 'bad-name of a lock');
 export const LeaseName = stringMatching(/^[0-9a-f]{32}$/, 'malformed');
 export const IdempotencyKey = stringMatching(/^[\x20-\x7e]{1,255}$/, 'bad-idempotency-key');
 export const ClientId = stringMatching(/^[1-9][0-9]{0,21}$/, 'the digits that POST /v1/clients returned');
-/** The name of the lock ends at the last colon. */
+/** The name of the lock ends at the last colon. The client library checks that name, and has the clearer message. */
 export const Fence = stringMatching(
   /^[A-Za-z0-9._:/-]{1,64}:[0-9]{1,16}$/,
   'LOCK:TOKEN, such as files:17',
 ).meta({
+  pattern: LOCK_NAME_PATTERN.source.replace(/\$$/, ':[0-9]{1,16}$'),
   examples: ['files:17'],
 });
 export const EntityTags = stringMatching(

@@ -33,8 +33,9 @@ function simplifyForGenerators(key: string, value: unknown): unknown {
   const { anyOf, ...rest } = (value ?? {}) as { readonly anyOf?: readonly JsonSchema[] };
   if (anyOf === undefined) return value;
   const [first, second] = anyOf;
-  return second?.type === 'null'
-    ? { ...first, type: [first?.type, 'null'], ...rest }
+  // A reference has no type to extend.
+  return second?.type === 'null' && first?.type !== undefined
+    ? { ...first, type: [first.type, 'null'], ...rest }
     : { oneOf: anyOf, ...rest };
 }
 

@@ -21,6 +21,13 @@ test('openApi: a valid description with every route of the table', async (t) => 
   t.deepEqual([...described].sort(), [...served].sort());
 });
 
+test('openApi: each schema names its types, which the validator does not check', (t) => {
+  const description = JSON.stringify(openApi(routes, { version: '1.2.3', isOpen: true }));
+  const unions = description.match(/"type":\[.*?\]/g) ?? [];
+  t.true(unions.length > 0);
+  for (const union of unions) t.regex(union, /^"type":\["[a-z]+","null"\]$/);
+});
+
 test('the table: each route describes itself, and declares no parameter twice', (t) => {
   for (const { method, path, summary, details, parameters, responses } of routes) {
     const names = parameters.map(({ name }) => name.toLowerCase());
