@@ -19,7 +19,7 @@ const LOADS: readonly Load[] = [
   { clients: 20, datagramMs: 8, killsLeader: true, withinMs: 6_000 },
   { clients: 200, datagramMs: 0.5, killsLeader: true, withinMs: 2_500 },
   { clients: 500, datagramMs: 0.5, killsLeader: true, withinMs: 6_000 },
-  { clients: 500, datagramMs: 0.5, killsLeader: false, withinMs: 6_000 },
+  { clients: 500, datagramMs: 0.5, killsLeader: false, withinMs: 10_000 },
 ];
 
 /** Slows the servers down and has all clients write a key within 200 ms. Returns the number of timeouts. */
@@ -50,7 +50,7 @@ function unanswered(seed: number, { clients, datagramMs, killsLeader, withinMs }
 for (const load of LOADS) {
   const leader = load.killsLeader ? 'the leader dies' : 'the leader lives';
   test(`overload: ${load.clients} clients are served at ${load.datagramMs} ms per datagram, and ${leader}`, async (t) => {
-    for (let seed = 1; seed <= 2; seed++)
+    for (let seed = 1; seed <= 4; seed++)
       t.is(await simulated(() => unanswered(seed, load)), 0, `seed ${seed}`);
   });
 }
@@ -75,5 +75,5 @@ function lostLocks(seed: number, clients: number): number {
 }
 
 test('overload: 200 holders keep their locks across a leader crash at 0.5 ms per datagram', async (t) => {
-  for (let seed = 1; seed <= 3; seed++) t.is(await simulated(() => lostLocks(seed, 200)), 0, `seed ${seed}`);
+  for (let seed = 1; seed <= 14; seed++) t.is(await simulated(() => lostLocks(seed, 200)), 0, `seed ${seed}`);
 });

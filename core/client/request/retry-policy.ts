@@ -152,6 +152,8 @@ export class RetryPolicy {
   #isExpedited = false;
   /** True from a response until the next attempt, unless it was an ACK that a result follows soon. */
   #isParked = false;
+  /** When this request may next be sent to a hinted leader that has timed out. */
+  #nextProbeAt = Number.NEGATIVE_INFINITY;
 
   constructor(ports: RetryPorts, options: RetryOptions, attempts: Transmissions) {
     this.#ports = ports;
@@ -406,7 +408,8 @@ export class RetryPolicy {
 
   /**
    * n2 may name n1 as the leader although n1 has just timed out. That hint is stale: n2 will soon name the next leader,
-   * so the client backs off instead of following it. It still sends n1 one probe, because n1 may be alive.
+   * so the client backs off instead of following it. It still probes n1, because n1 may be alive, but not after
+   * every hint: n1 may be slow because it is overloaded, and the probes of many clients would keep it so.
    */
   #redirectOrBackOff(
     { reason, leader, retryAfterMs = 0 }: Refusal,
@@ -433,8 +436,10 @@ export class RetryPolicy {
       return wait(Math.max(retryAfterMs, this.#backoff.afterRefusal(this.#refusals)));
     const delayMs = (probes: number): number =>
       Math.max(tracker.retryAfterMs(clock.now()), this.#backoff.afterRefusal(probes));
-    const probe = isHintStale && this.#attempts.latest.isSmall ? leader : null;
-    return { type: 'await-leader', turn: { delayMs, withinMs: this.remainingMs }, probe };
+    const isProbeDue = isHintStale && this.#attempts.latest.isSmall && clock.now() >= this.#nextProbeAt;
+    if (isProbeDue) this.#nextProbeAt = clock.now() + RESEND_INITIAL_MS;
+    const turn = { delayMs, withinMs: this.remainingMs };
+    return { type: 'await-leader', turn, probe: isProbeDue ? leader : null };
   }
 }
 
