@@ -167,7 +167,10 @@ async function services(task: Task): Promise<void> {
   await openPage(page, 'Services');
   await row(page, 'Services', `home-${id}electionn1value: ${MARKUP}`).waitFor();
   await row(page, 'Services', `secret-${id}service${MARKUP}1 instance`).waitFor();
-  const first = row(page, 'Services', /./).nth(1);
+  // A phone shows no header row.
+  const first = row(page, 'Services', /./)
+    .filter({ has: page.getByRole('cell') })
+    .first();
   await first.filter({ hasText: /^no standby192\.0\.2\.53.*held for/ }).waitFor();
   await assertUsable(task, page);
 
