@@ -125,13 +125,16 @@ async function runRound({ workload, seconds, warmUpSeconds, gateway }: RoundRequ
   await Promise.all(Array.from({ length: workload.clients }, (_, index) => operation(index)));
   const datagramsSent = (): number => connections.reduce((sum, each) => sum + each.datagrams(), 0);
   const latenciesMs: number[] = [];
+  const firstSample = Promise.withResolvers<void>();
   let phase: 'warm-up' | 'measuring' | 'done' = 'warm-up';
   const loops = Promise.all(
     Array.from({ length: workload.clients }, async (_, index) => {
       while (phase !== 'done') {
         const startedAt = performance.now();
         await operation(index);
-        if (phase === 'measuring') latenciesMs.push(performance.now() - startedAt);
+        if (phase !== 'measuring') continue;
+        latenciesMs.push(performance.now() - startedAt);
+        firstSample.resolve();
       }
     }),
   );
@@ -139,7 +142,8 @@ async function runRound({ workload, seconds, warmUpSeconds, gateway }: RoundRequ
   const before = { cpu: process.cpuUsage(), datagrams: datagramsSent(), at: performance.now() };
   phase = 'measuring';
   process.stdout.write('begin\n');
-  await Promise.race([sleep(seconds * 1_000), loops]);
+  // On a slow machine, one operation can outlast a short round, which would then have no figure.
+  await Promise.race([Promise.all([sleep(seconds * 1_000), firstSample.promise]), loops]);
   phase = 'done';
   process.stdout.write('end\n');
   const elapsedSeconds = (performance.now() - before.at) / 1_000;
