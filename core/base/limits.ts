@@ -186,7 +186,7 @@ export const ROUND_TRIP_MS_MAX = 2_000;
 export const SYNC_MS_MAX = 3_000;
 /** Where the election timeout's backoff ends: twice the time of a vote with the slowest links and disks. */
 export const ELECTION_TIMEOUT_MS_MAX = 2 * (ROUND_TRIP_MS_MAX + 2 * SYNC_MS_MAX);
-/** What a candidate allows at most for votes to be written, before any backoff. Later votes still count. */
+/** What a candidate allows at most for votes to be written, unless its syncs are always slow. Later votes still count. */
 export const VOTE_WRITE_MS_MAX = 1_000;
 /**
  * Holders renew every ttl / 4, and waiting acquires are resent as often. `bramble lock` needs ttl / 8 to kill its job.
@@ -415,12 +415,14 @@ export const RESEND_CEILING_MS = 2_000;
 export const SUSPECT_AFTER_TIMEOUTS = 2;
 export const ROTATE_AFTER_TIMEOUTS = 3;
 /**
- * The retry delay while there is no leader. It stays constant for the first retries, because most elections end within
- * them and a longer delay would add latency. Then it doubles, up to the maximum.
+ * The retry delay while there is no leader. It stays constant for as long as a failover may take, because a longer
+ * delay could cost a lock. Then it doubles, up to the maximum.
  */
 export const NO_LEADER_PAUSE_MS = 25;
-export const NO_LEADER_CONSTANT_RETRIES = 12;
+export const NO_LEADER_CONSTANT_RETRIES = FAILOVER_BOUND_MS / NO_LEADER_PAUSE_MS;
 export const NO_LEADER_PAUSE_MAX_MS = 200;
+/** A server that is busy gets the same delays, but they double after this many retries. */
+export const BUSY_CONSTANT_RETRIES = 12;
 /** The client considers a fragmented message lost if its throughput is below this. */
 export const TRANSFER_BYTES_PER_MS_MIN = 256;
 /** If no fragment of a response arrives for this time, the server may have abandoned it, and the client retries. */

@@ -12,6 +12,15 @@ test.serial('liveness simulation: each script finds no violation', async (t) => 
       t.is((await runLivenessSeed(seed, { scenarios: [name] })).failure, null, `${name}, seed ${seed}`);
 });
 
+for (const [title, scenario, seeds] of [
+  ['a holder with the shortest TTL survives a failover after stalls', 'failover-after-stalls', [10, 19, 51]],
+  ['a candidate waits for the votes of disks that need 3 s for a sync', 'advised-ttl', [1075]],
+] as const)
+  test.serial(`liveness simulation: ${title}`, async (t) => {
+    for (const seed of seeds)
+      t.is((await runLivenessSeed(seed, { scenarios: [scenario] })).failure, null, `seed ${seed}`);
+  });
+
 /** Slows the links between the servers and all disks, and waits until the cluster has adapted. */
 async function slowDown({ cluster, a, pause }: Scene, roundTripMs: number, syncMs: number): Promise<void> {
   await a.kv.put('key', 'value');

@@ -4,10 +4,10 @@
  */
 
 import {
+  BUSY_CONSTANT_RETRIES,
   COURSEWORK_ACK_PAUSE_MS,
   COURSEWORK_RESEND_MS,
   COURSEWORK_TRIES,
-  NO_LEADER_CONSTANT_RETRIES,
   NO_LEADER_PAUSE_MAX_MS,
   NO_LEADER_PAUSE_MS,
   RESEND_CEILING_MS,
@@ -25,8 +25,8 @@ export interface Backoff {
   afterTimeout(step: number, timeoutMs: number): number;
   /** The delay after an ACK (code 3), which means that a server is processing the request. */
   afterAck(timeoutMs: number): number;
-  /** The delay after the `refusals`th consecutive retriable refusal, starting at 1. */
-  afterRefusal(refusals: number): number;
+  /** The delay after the `refusals`th consecutive retriable refusal, starting at 1. It grows after `constantRetries`. */
+  afterRefusal(refusals: number, constantRetries?: number): number;
 }
 
 /**
@@ -64,8 +64,8 @@ class AdaptiveBackoff implements Backoff {
     return this.#ackDelayMs ?? this.#jitter(Math.min(RESEND_CEILING_MS, 4 * timeoutMs));
   }
 
-  afterRefusal(refusals: number): number {
-    const doublings = Math.min(Math.max(0, refusals - NO_LEADER_CONSTANT_RETRIES), 16);
+  afterRefusal(refusals: number, constantRetries = BUSY_CONSTANT_RETRIES): number {
+    const doublings = Math.min(Math.max(0, refusals - constantRetries), 16);
     return this.#jitter(Math.min(NO_LEADER_PAUSE_MAX_MS, NO_LEADER_PAUSE_MS * 2 ** doublings));
   }
 }

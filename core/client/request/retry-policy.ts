@@ -51,6 +51,7 @@ import { CODES, type Reason } from '../../base/codes.ts';
 import {
   DATAGRAM_BYTES_MAX,
   DEFERRED_RELEASE_RESEND_MS,
+  NO_LEADER_CONSTANT_RETRIES,
   NO_LEADER_PAUSE_MS,
   RESEND_CEILING_MS,
   RESEND_INITIAL_MS,
@@ -435,7 +436,10 @@ export class RetryPolicy {
     if (this.#backoff.triesMax !== null || !NO_LEADER_REASONS.includes(reason))
       return wait(Math.max(retryAfterMs, this.#backoff.afterRefusal(this.#refusals)));
     const delayMs = (probes: number): number =>
-      Math.max(tracker.retryAfterMs(clock.now()), this.#backoff.afterRefusal(probes));
+      Math.max(
+        tracker.retryAfterMs(clock.now()),
+        this.#backoff.afterRefusal(probes, NO_LEADER_CONSTANT_RETRIES),
+      );
     const isProbeDue = isHintStale && this.#attempts.latest.isSmall && clock.now() >= this.#nextProbeAt;
     if (isProbeDue) this.#nextProbeAt = clock.now() + RESEND_INITIAL_MS;
     const turn = { delayMs, withinMs: this.remainingMs };

@@ -11,6 +11,7 @@ import {
   ELECTION_TIMEOUT_FLOOR_MS,
   ELECTION_TIMEOUT_MS_MAX,
   IDLE_AFTER_MS,
+  SYNC_MS_MAX,
   VOTE_WRITE_MS_MAX,
 } from '../../base/limits.ts';
 import type { Timing } from '../../raft/interface.ts';
@@ -41,7 +42,8 @@ export function timingFor(measurements: Measurements, quietMs = 0): Timing {
     electionTimeoutMs: Math.min(Math.max(clampedMs, 2 * linkMs), ELECTION_TIMEOUT_MS_MAX),
     // A longer timeout spans more heartbeats instead of slowing them, so that it also tolerates more packet loss.
     heartbeatMs: clampedMs / 3,
-    voteWriteMs: Math.min(2 * syncP99Ms, VOTE_WRITE_MS_MAX),
+    // A candidate that gives up before the votes can be on disk may discard an election that it has won.
+    voteWriteMs: Math.max(Math.min(2 * syncP99Ms, VOTE_WRITE_MS_MAX), 2 * Math.min(syncMs, SYNC_MS_MAX)),
     staggerMs: staggerMs(linkMs, syncMs),
     stallMsMax: Math.min(STALL_TIMEOUT_MS_MAX + 10 * linkMs + 3 * syncMs, ELECTION_TIMEOUT_MS_MAX),
     idle:
