@@ -2,7 +2,7 @@
 
 import test from 'ava';
 import { type BrambleError, RefusedError, UnknownOutcomeError, UnreachableError } from '#core/base/errors.ts';
-import { RECORD_BYTES_MAX, SENT_TIMES_KEPT } from '#core/base/limits.ts';
+import { NO_LEADER_CONSTANT_RETRIES, RECORD_BYTES_MAX, SENT_TIMES_KEPT } from '#core/base/limits.ts';
 import { Prng } from '#core/base/prng.ts';
 import { Exchange, type ExchangeOptions } from '#core/client/request/exchange.ts';
 import { LeaderTracker } from '#core/client/request/leader-tracker.ts';
@@ -170,7 +170,8 @@ test('Exchange: the client backs off between attempts when servers name each oth
     instanceOf: UnreachableError,
   });
   t.regex((error as Error).message, /no server that responded is the leader.*the request was not executed/s);
-  t.true(servers.of('append').length < 100);
+  // Each retry follows two redirects. After the constant delay, fewer than 20 retries fit into the timeout.
+  t.true(servers.of('append').length < 3 * (NO_LEADER_CONSTANT_RETRIES + 20));
 });
 
 test('Exchange: after no-leader the client retries until its timeout, and then reports that the request was not executed', async (t) => {

@@ -1,6 +1,7 @@
 // Many requests of one client while no server leads.
 
 import test from 'ava';
+import { FAILOVER_BOUND_MS } from '#core/base/limits.ts';
 import { RetryQueue } from '#core/client/request/retry-queue.ts';
 import { oneServer, pass, refused } from '../support/fake-servers.ts';
 import { ManualClock } from '../support/manual-clock.ts';
@@ -14,7 +15,7 @@ test('RetryQueue: hundreds of waiting requests retry no more often than one woul
   );
   let answered = 0;
   for (let count = 0; count < 300; count++) void client.kv.get('key').then(() => answered++);
-  await pass(clock, 500);
+  await pass(clock, FAILOVER_BOUND_MS + 200);
   const { length } = servers.of('kv-get');
   await pass(clock, 10_000);
   const requested = servers.of('kv-get').length - length;
