@@ -42,6 +42,7 @@ export const LIVENESS: readonly Mutation[] = [
     file: 'core/raft/raft.ts',
     from: "this.#role = 'pre-candidate';",
     to: "this.#role = 'pre-candidate'; this.#election = null; this.#timer.termsWithoutCommit = 0;",
+    also: [UNMEASURED],
     ...script('slow-votes'),
   },
   {
