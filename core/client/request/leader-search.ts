@@ -61,7 +61,7 @@ export class LeaderSearch {
   /** The leaders that this search has tried. A hint that names one of them is no news. */
   readonly #tried = new Set<Address>();
   #lastProbed: Address | null = null;
-  /** How long the response to a request's next attempt may take, judging by the last refusal, and when that time ends. */
+  /** How long probes pause after a request's next attempt, judging by the last refusal, and when that pause ends. */
   #refusalMs = 0;
   #probeFrom: number | null = null;
 
@@ -92,9 +92,12 @@ export class LeaderSearch {
     for (const table of [this.#probes, this.#silences, this.#tried]) table.clear();
   }
 
-  /** A server has refused a request because it does not lead. While requests get responses, probes would only add load. */
+  /**
+   * A server has refused a request because it does not lead. Probes would only add to the load that delayed the refusal,
+   * so they pause for that delay. They do not pause for distance: a request visits only one server in each round trip.
+   */
   onRefused(roundTripMs: number): void {
-    this.#refusalMs = 1.5 * roundTripMs;
+    this.#refusalMs = 1.5 * this.#host.tracker.lateMs(roundTripMs);
     this.#probeFrom = null;
   }
 
