@@ -162,7 +162,7 @@ export interface Storage {
   onFatal(listener: (error: Error) => void): void;
   /** Bytes that are queued or being written, and not yet durable. */
   readonly unpersistedBytes: number;
-  /** How long the current disk operation has been running, in milliseconds; 0 if none is. */
+  /** How long the current disk operation, which includes one sync, has been running, in milliseconds; 0 if none is. */
   readonly stalledMs: number;
   readonly space: SpaceState;
   readonly freeBytes: number;

@@ -16,6 +16,11 @@ for (const [title, scenario, seeds] of [
   ['a holder with the shortest TTL survives a failover after stalls', 'failover-after-stalls', [10, 19, 51]],
   ['a candidate waits for the votes of disks that need 3 s for a sync', 'advised-ttl', [1075]],
   ['a distant holder probes for the leader while its renewal is refused', 'advised-ttl', [1673767036876]],
+  [
+    'a new WAL segment does not move the leadership between equally slow disks',
+    'lasting-faults',
+    [4061316047801],
+  ],
 ] as const)
   test.serial(`liveness simulation: ${title}`, async (t) => {
     for (const seed of seeds)

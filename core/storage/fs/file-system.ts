@@ -199,12 +199,13 @@ export async function readWhole(fileSystem: FileSystem, path: string): Promise<U
  * Replaces a file atomically: writes a temporary file, syncs it, renames it and syncs the directory.
  *
  * After a crash, `path` holds either its previous contents or the complete new file. A temporary file may remain; the
- * next start removes or replaces it. After a "no space" error nothing has changed.
+ * next start removes or replaces it. After a "no space" error nothing has changed. `onRenamed` runs between the syncs.
  */
 export async function writeAtomically(
   fileSystem: FileSystem,
   target: { readonly directory: string; readonly name: string },
   fill: (file: OpenFile) => Promise<void>,
+  onRenamed?: () => void,
 ): Promise<void> {
   const path = target.directory === '.' ? target.name : `${target.directory}/${target.name}`;
   const temporary = `${path}${TEMPORARY_SUFFIX}`;
@@ -219,6 +220,7 @@ export async function writeAtomically(
     await fileSystem.remove(temporary).catch(() => {});
     throw error;
   }
+  onRenamed?.();
   try {
     await fileSystem.syncDirectory(target.directory);
   } catch (error) {

@@ -50,16 +50,17 @@ export type RecordBody =
     }
   | { readonly type: 'seal' };
 
-/** Creates a segment. It is durable when this returns. */
+/** Creates a segment. It is durable when this returns. `onRenamed` runs between its two syncs. */
 export async function createSegment(
   fileSystem: FileSystem,
   entropy: Entropy,
   header: Omit<SegmentHeader, 'salt' | 'marker'>,
+  onRenamed?: () => void,
 ): Promise<{ readonly header: SegmentHeader; readonly size: number }> {
   const fullHeader = { ...header, salt: entropy.bytes(SALT_BYTES), marker: entropy.bytes(8) };
   const bytes = encodeSegmentHeader(fullHeader);
-  const name = segmentName(header.number);
-  await writeAtomically(fileSystem, { directory: WAL_DIRECTORY, name }, (file) => file.write(bytes, 0));
+  const target = { directory: WAL_DIRECTORY, name: segmentName(header.number) };
+  await writeAtomically(fileSystem, target, (file) => file.write(bytes, 0), onRenamed);
   return { header: fullHeader, size: bytes.length };
 }
 
@@ -231,13 +232,15 @@ export class WalSegments {
     const headerFields = { storageId: this.#header.storageId, number, previousSize: this.size, hardState };
     let size = 0;
     let header = this.#header;
+    // Each of the three syncs is timed alone. Their sum would make this disk look slower than the same disk elsewhere.
+    const restartTimer = (): void => {
+      this.#operationStartedAt = this.#clock.now();
+    };
     await this.#timed(async () => {
       await this.trim();
-      ({ header, size } = await createSegment(this.#fileSystem, this.#entropy, {
-        ...headerFields,
-        lastIndex: last.index,
-        lastTerm: last.term,
-      }));
+      restartTimer();
+      const fields = { ...headerFields, lastIndex: last.index, lastTerm: last.term };
+      ({ header, size } = await createSegment(this.#fileSystem, this.#entropy, fields, restartTimer));
     });
     const previousFile = this.#file;
     this.#file = null;
