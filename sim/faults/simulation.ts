@@ -6,7 +6,7 @@
  */
 
 import { checkHistory, readHistory } from '../../checker/index.ts';
-import { SEGMENT_BYTES } from '../../core/base/limits.ts';
+import { SEGMENT_BYTES, SPACE_CHECK_MS } from '../../core/base/limits.ts';
 import type { Raft } from '../../core/raft/raft.ts';
 import type { Endpoint } from '../../core/transport/interface.ts';
 import { newClusterKey } from '../../core/wire/keys.ts';
@@ -47,6 +47,8 @@ const WORK_MS_MAX = 60_000;
  * short for a watch that misses the notification and waits for its next poll.
  */
 const WATCH_DELAY_MS_MAX = 6_500;
+/** The scenarios need room. A follower finds it at its next check, and the leader trusts its last report for a second. */
+const SPACE_NOTICED_MS = SPACE_CHECK_MS + 1_100;
 
 export interface FaultOptions extends RunOptions {
   /** The indexes of the scheduled faults to inject; null injects all. */
@@ -259,6 +261,7 @@ export class Simulation {
       const [member] = yield* awaitConvergence(this.#context);
       return this.#recipes.checkFinalState(member!.server!.inside.machine);
     }
+    if (this.#nemesis?.faultCounts.has('full-disk')) yield* this.#runner.advance(SPACE_NOTICED_MS);
     yield* this.#eavesdropper.replay(this.#context);
     yield* runSlowScenarios(this.#options.seed, this.#scenarios, this.#context);
     yield* this.#runFinalScenarios(yield* awaitConvergence(this.#context));

@@ -91,3 +91,10 @@ test.serial(
 test('simulate: an unknown scenario is refused with the known names', async (t) => {
   await t.throwsAsync(runSeed(1, { scenarios: ['idel'] }), { message: /no scenario "idel".* idle,/ });
 });
+
+test.serial(
+  'simulate: a scenario starts only after the leader has noticed that full disks have room',
+  async (t) => {
+    t.is((await runSeed(1_381_942_622_017, { faults: [0, 1, 2, 4, 5] })).failure, null);
+  },
+);
