@@ -40,8 +40,8 @@ let nodes: TestNode[];
 
 const onAll = (line: string): Promise<string[]> => Promise.all(nodes.map((node) => bed.on(node, line)));
 
-async function show(node: TestNode, property: string): Promise<string> {
-  return (await bed.on(node, `systemctl show --property=${property} --value ${UNIT}`)).trim();
+async function show(node: TestNode, property: string, unit = UNIT): Promise<string> {
+  return (await bed.on(node, `systemctl show --property=${property} --value ${unit}`)).trim();
 }
 
 async function isServing({ address }: TestNode): Promise<boolean> {
@@ -137,6 +137,22 @@ test.serial('the template: a stopped unit and a killed wrapper hand the service 
   await twoStandbys();
   t.is(await show(second, 'NRestarts'), '1');
   t.regex(await bed.on(second, `journalctl -u ${UNIT} --output=cat`), /bramble-failover@web.*KILL/);
+});
+
+test.serial('the template: the upgrade page’s drop-in restarts after exit code 2, but not 78', async (t) => {
+  const page = readFileSync(new URL('../../docs/operations/upgrade.md', import.meta.url), 'utf8');
+  const unit = 'bramble-failover@withdraws.service';
+  await bed.on(
+    nodes[0]!,
+    `set -e; mkdir /etc/systemd/system/${unit}.d
+    echo '${/```ini\n([^`]+)```/.exec(page)![1]}' >/etc/systemd/system/${unit}.d/override.conf
+    echo 'FAILOVER_COMMAND=sh -c "mkdir ran && exit 2; exit 78"' >/etc/bramble/failover/withdraws.env
+    systemctl daemon-reload; systemctl start ${unit}`,
+  );
+  await eventually(async () => (await show(nodes[0]!, 'SubState', unit)) === 'failed', 'the unit gives up');
+  t.is(await show(nodes[0]!, 'ExecMainStatus', unit), '78');
+  t.is(await show(nodes[0]!, 'NRestarts', unit), '1');
+  await bed.on(nodes[0]!, `rm -r /etc/systemd/system/${unit}.d`);
 });
 
 test.serial('cron: one node fails, a second repeats the job, and the third skips it silently', async (t) => {
