@@ -55,15 +55,21 @@ export function* awaitConvergence({
   servers,
 }: ScenarioContext): Steps<readonly ServerProcess[]> {
   const converged = (): readonly ServerProcess[] | null => convergedMembers(servers, leader());
-  if (!(yield* advance(HEALING_MS_MAX, () => converged() !== null)))
-    throw new RunAborted(
-      `the servers had not converged a minute after all faults healed: ${describeProgress(servers)}`,
-    );
-  const members = converged() as readonly ServerProcess[];
-  let flushedCount = 0;
-  for (const { storage } of members) void storage?.filesWritten().then(() => flushedCount++);
-  yield* advance(10_000, () => flushedCount === members.length);
-  const divergence = findDivergence(members);
-  if (divergence !== null) throw new RunAborted(divergence);
-  return members;
+  for (let tries = 0; tries < 100; tries++) {
+    if (!(yield* advance(HEALING_MS_MAX, () => converged() !== null)))
+      throw new RunAborted(
+        `the servers had not converged a minute after all faults healed: ${describeProgress(servers)}`,
+      );
+    const members = converged() as readonly ServerProcess[];
+    const progress = describeProgress(members);
+    let flushedCount = 0;
+    for (const { storage } of members) void storage?.filesWritten().then(() => flushedCount++);
+    yield* advance(10_000, () => flushedCount === members.length);
+    // An expiry or a new leader's entry may have reached only some members meanwhile.
+    if (describeProgress(members) !== progress) continue;
+    const divergence = findDivergence(members);
+    if (divergence !== null) throw new RunAborted(divergence);
+    return members;
+  }
+  throw new RunAborted(`the servers never stayed converged: ${describeProgress(servers)}`);
 }

@@ -98,3 +98,7 @@ test.serial(
     t.is((await runSeed(1_381_942_622_017, { faults: [0, 1, 2, 4, 5] })).failure, null);
   },
 );
+
+test.serial('simulate: state machines are compared only at the same applied index', async (t) => {
+  t.is((await runSeed(2_080_175_009_009, { faults: [3, 5, 6, 11] })).failure, null);
+});
