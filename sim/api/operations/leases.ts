@@ -22,8 +22,8 @@ export interface NamedLease {
   grantRecord: GrantRecord | null;
   /** The start time of the first release with an unknown outcome. That release may also end a later grant. */
   indefiniteReleaseMs: number;
-  /** The start time of the last renewal that confirmed the lock. */
-  renewedMs: number;
+  /** The last renewal that confirmed the lock. It does not protect a later grant under the same name. */
+  renewal: { readonly token: number; readonly fromMs: number } | null;
   isBusy: boolean;
 }
 
@@ -42,7 +42,7 @@ function newLease(user: User, lock: string, ttlMs: number): NamedLease {
     requestedGrants: [],
     grantRecord: null,
     indefiniteReleaseMs: NEVER,
-    renewedMs: Number.NEGATIVE_INFINITY,
+    renewal: null,
     isBusy: false,
   };
 }
@@ -159,7 +159,7 @@ async function renew(user: User, lease: NamedLease): Promise<void> {
   if (call.type === 'refused') observeNotHeld(user, lease, call);
   if (call.type !== 'ok') return;
   user.check(call, mismatch(options.token ?? call.value.token, call.value.token));
-  if (call.value.token !== null) lease.renewedMs = call.fromMs;
+  if (call.value.token !== null) lease.renewal = { token: call.value.token, fromMs: call.fromMs };
   const [first] = lease.requestedGrants as [Grant];
   recordGrant(
     user,
@@ -182,8 +182,10 @@ async function releaseLease(user: User, lease: NamedLease, withinMs: number | nu
   if (call.type === 'refused') observeNotHeld(user, lease, call);
   if (call.type === 'unknown') lease.indefiniteReleaseMs = Math.min(lease.indefiniteReleaseMs, call.fromMs);
   if (call.type !== 'unknown' && !(call.type === 'ok' && call.value)) return;
+  const { renewal, grantRecord } = lease;
+  const isRenewed = renewal !== null && renewal.token >= (grantRecord?.token ?? 0);
   // The lease was renewed within `withinMs`, so this call cannot have released it: it had already ended.
-  if (call.type === 'ok' && withinMs !== null && lease.renewedMs >= call.fromMs - withinMs)
+  if (call.type === 'ok' && withinMs !== null && isRenewed && renewal.fromMs >= call.fromMs - withinMs)
     return observeNotHeld(user, lease, call);
   lease.grantRecord?.recordReleaseStart(call.fromMs);
   if (call.type === 'ok') lease.grantRecord?.recordReleaseEnd(call.toMs);

@@ -70,6 +70,10 @@ test.serial('api simulation: a session from before the upgrade reaches the limit
   t.is((await runApiSeed(3_070_977_989_031)).failure, null);
 });
 
+test.serial('api simulation: a renewal does not protect a later lease of the same name', async (t) => {
+  t.is((await runApiSeed(2_080_175_009_193)).failure, null);
+});
+
 const grant = (token: number, fromMs: number, toMs: number): Step => ({
   label: `grant ${token}`,
   fromMs,
