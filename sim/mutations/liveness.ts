@@ -79,6 +79,10 @@ export const LIVENESS: readonly Mutation[] = [
     file: 'core/client/request/retry-policy.ts',
     from: ' && !isSlowServer',
     to: '',
+    // The search for the leader follows the redirects too.
+    also: [
+      { file: 'core/client/request/leader-search.ts', from: 'if (!needsLeader) return;', to: 'return;' },
+    ],
     ...script('distant-client'),
   },
   {
