@@ -16,6 +16,7 @@ for (const [title, scenario, seeds] of [
   ['a holder with the shortest TTL survives a failover after stalls', 'failover-after-stalls', [10, 19, 51]],
   ['a candidate waits for the votes of disks that need 3 s for a sync', 'advised-ttl', [1075]],
   ['a distant holder probes for the leader while its renewal is refused', 'advised-ttl', [1673767036876]],
+  ['a leader does not count on a follower that it hears but cannot reach', 'lasting-faults', [2080175009384]],
   [
     'a new WAL segment does not move the leadership between equally slow disks',
     'lasting-faults',

@@ -89,6 +89,47 @@ for (const named of ['a slow follower', 'the slow leader'])
     }),
   );
 
+for (const [title, { isOneWay = false, isNamed = false, valueBytes = 1 }] of Object.entries({
+  'cut links': {},
+  'links that are cut in one direction': { isOneWay: true },
+  'such links and large writes': { isOneWay: true, valueBytes: 60_000 },
+  'cut links, although an operator named it': { isNamed: true },
+}) as [string, { isOneWay?: boolean; isNamed?: boolean; valueBytes?: number }][])
+  test.serial(`a leader whose only majority includes a stalled disk hands over: ${title}`, (t) =>
+    inCluster(
+      async ({ cluster, a, pause }) => {
+        await a.kv.put('key', 'value');
+        if (isNamed) await a.members.transferLeader(cluster.followers[0]!.node);
+        await pause(3_000);
+        const [leader, [healthy, stalled, ...cutOff]] = [cluster.leader!, cluster.followers];
+        stalled!.disk.stalledUntil = Number.MAX_SAFE_INTEGER;
+        for (const { host } of cutOff) {
+          cluster.network.cut(leader.host, host, 1);
+          if (!isOneWay) cluster.network.cut(host, leader.host, 1);
+        }
+        const { client } = cluster.connect({ timeoutMs: 60_000 });
+        await Promise.all(['a', 'b', 'c'].map((key) => client.kv.put(key, 'x'.repeat(valueBytes))));
+        t.is(cluster.leader?.node, healthy!.node);
+      },
+      { size: 5 },
+    ),
+  );
+
+test.serial('a leader that cannot commit stays if no other voter could', (t) =>
+  inCluster(
+    async ({ cluster, a, pause }) => {
+      await a.kv.put('key', 'value');
+      const { term, leader, followers } = cluster;
+      followers[0]!.disk.stalledUntil = Number.MAX_SAFE_INTEGER;
+      for (const dead of followers.slice(2)) dead.kill();
+      await t.throwsAsync(a.kv.put('key', 'other'));
+      await pause(60_000);
+      t.deepEqual([cluster.term, cluster.leader?.node], [term, leader!.node]);
+    },
+    { size: 5 },
+  ),
+);
+
 test.serial('a leader whose own large records fill its links does not hand over', (t) =>
   inCluster(async ({ cluster, a }) => {
     await a.logs.create('log');

@@ -16,7 +16,7 @@ import type { ServerId } from '../../raft/types.ts';
 import type { Storage } from '../../storage/interface.ts';
 import type { Endpoint } from '../../transport/interface.ts';
 import type { PauseAwareClock } from '../pause-aware-clock.ts';
-import type { Succession, Successor } from './succession.ts';
+import { type Succession, type Successor, UNREACHABLE_MS } from './succession.ts';
 
 /** The minimum time between two transfer attempts. */
 const TRANSFER_RETRY_MS = 5_000;
@@ -179,8 +179,12 @@ export class Policy {
     if (elapsedMs < SLOW_CHECK_MS) return;
     this.#slowCheckedAt = now;
     const { ownCommitMs } = succession;
-    const best = ownCommitMs > SLOWER_MS && !raft.isNamedLeader ? this.#bestOf({ needsRoom: true }) : null;
-    if (best === null || ownCommitMs <= SLOWER_FACTOR * best.commitMs + SLOWER_MS || raft.transferring) {
+    // A follower with a stalled disk passes the quorum check, so a leader can keep its role although it cannot commit.
+    const isBlocked = ownCommitMs >= UNREACHABLE_MS;
+    const mayLeave = isBlocked || (ownCommitMs > SLOWER_MS && !raft.isNamedLeader);
+    const best = mayLeave ? this.#bestOf({ needsRoom: true }) : null;
+    const limitMs = isBlocked ? UNREACHABLE_MS / 2 : (ownCommitMs - SLOWER_MS) / SLOWER_FACTOR;
+    if (best === null || best.commitMs >= limitMs || raft.transferring) {
       this.#slowSince = null;
       return;
     }

@@ -21,7 +21,7 @@ const REPORT_TTL_MS = 3 * REPORT_EVERY_MS + ROUND_TRIP_MS_MAX;
 const EQUAL_FACTOR = 1.5;
 const EQUAL_MS = 10;
 /** The round-trip time of a link that is down or not measured. It is finite, so that the disks still decide a tie. */
-const UNREACHABLE_MS = 10 * ROUND_TRIP_MS_MAX;
+export const UNREACHABLE_MS = 10 * ROUND_TRIP_MS_MAX;
 
 export interface Successor {
   readonly node: string;
@@ -83,8 +83,12 @@ export class Succession {
 
   /** How long this leader takes to commit an entry, by the same estimate. */
   get ownCommitMs(): number {
-    const { raft, peers } = this.#options;
-    return this.#quorumMs(raft.self.node, peers.linksMs);
+    const { raft, peers, clock } = this.#options;
+    // A follower that receives nothing from this leader still sends to it, so only its replies show that the link works.
+    const links = [...peers.linksMs].filter(
+      ([node]) => clock.now() - (raft.progress(node)?.heardAt ?? 0) < REPORT_TTL_MS,
+    );
+    return this.#quorumMs(raft.self.node, new Map(links));
   }
 
   #syncMs(node: string): number {
