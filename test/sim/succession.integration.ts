@@ -89,31 +89,61 @@ for (const named of ['a slow follower', 'the slow leader'])
     }),
   );
 
-for (const [title, { isOneWay = false, isNamed = false, valueBytes = 1 }] of Object.entries({
-  'cut links': {},
-  'links that are cut in one direction': { isOneWay: true },
-  'such links and large writes': { isOneWay: true, valueBytes: 60_000 },
-  'cut links, although an operator named it': { isNamed: true },
-}) as [string, { isOneWay?: boolean; isNamed?: boolean; valueBytes?: number }][])
+for (const title of [
+  'cut links',
+  'one-way links',
+  'one-way links and large writes',
+  'large reads',
+  'a named leader',
+])
   test.serial(`a leader whose only majority includes a stalled disk hands over: ${title}`, (t) =>
     inCluster(
       async ({ cluster, a, pause }) => {
         await a.kv.put('key', 'value');
-        if (isNamed) await a.members.transferLeader(cluster.followers[0]!.node);
+        const large = 'x'.repeat(60_000);
+        await a.kv.put('large', large);
+        if (title.includes('named')) await a.members.transferLeader(cluster.followers[0]!.node);
         await pause(3_000);
         const [leader, [healthy, stalled, ...cutOff]] = [cluster.leader!, cluster.followers];
         stalled!.disk.stalledUntil = Number.MAX_SAFE_INTEGER;
         for (const { host } of cutOff) {
           cluster.network.cut(leader.host, host, 1);
-          if (!isOneWay) cluster.network.cut(host, leader.host, 1);
+          if (!title.includes('one-way')) cluster.network.cut(host, leader.host, 1);
+        }
+        if (title.includes('reads')) {
+          const { client: reader } = cluster.connect({
+            host: { name: 'reader', now: () => cluster.events.now },
+          });
+          cluster.network.links.set(`${leader.host}>reader`, { delayMs: 5, loss: 0, bytesPerMs: 100 });
+          const read = (): Promise<unknown> | null =>
+            cluster.leader === leader ? reader.kv.get('large').then(read, () => pause(100).then(read)) : null;
+          void Promise.all([read(), read()]);
         }
         const { client } = cluster.connect({ timeoutMs: 60_000 });
-        await Promise.all(['a', 'b', 'c'].map((key) => client.kv.put(key, 'x'.repeat(valueBytes))));
+        await Promise.all(
+          ['a', 'b', 'c'].map((key) => client.kv.put(key, title.includes('writes') ? large : 'x')),
+        );
         t.is(cluster.leader?.node, healthy!.node);
       },
       { size: 5 },
     ),
   );
+
+test.serial('a leader does not hand over to a voter that has the same one-way links', (t) =>
+  inCluster(
+    async ({ cluster, a, pause }) => {
+      await a.kv.put('key', 'value');
+      await pause(3_000);
+      const [leader, term, [healthy, slow, ...cutOff]] = [cluster.leader!, cluster.term, cluster.followers];
+      slow!.disk.syncMs = [300, 300];
+      for (const from of [leader, healthy!])
+        for (const { host } of cutOff) cluster.network.cut(from.host, host, 1);
+      for (let count = 0; count < 40; count++, await pause(1_000)) await a.kv.put('key', 'value');
+      t.is(cluster.term, term);
+    },
+    { size: 5 },
+  ),
+);
 
 test.serial('a leader that cannot commit stays if no other voter could', (t) =>
   inCluster(

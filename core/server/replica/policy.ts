@@ -190,7 +190,8 @@ export class Policy {
     }
     // Time behind this leader's own bulk data does not count, because that load would follow the leadership.
     if (this.#slowSince === null) this.#slowSince = now;
-    else if ((this.#options.endpoint?.queuedBytes ?? 0) >= BULK_QUEUED_BYTES) this.#slowSince += elapsedMs;
+    else if (!isBlocked && (this.#options.endpoint?.queuedBytes ?? 0) >= BULK_QUEUED_BYTES)
+      this.#slowSince += elapsedMs;
     this.#slowTransfersAt = this.#slowTransfersAt.filter((at) => now - at < SLOW_BACKOFF_MS);
     if (now - this.#slowSince < SLOW_FOR_MS * 2 ** this.#slowTransfersAt.length) return;
     this.#slowTransfersAt = [...this.#slowTransfersAt, now];

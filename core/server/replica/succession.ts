@@ -83,12 +83,8 @@ export class Succession {
 
   /** How long this leader takes to commit an entry, by the same estimate. */
   get ownCommitMs(): number {
-    const { raft, peers, clock } = this.#options;
-    // A follower that receives nothing from this leader still sends to it, so only its replies show that the link works.
-    const links = [...peers.linksMs].filter(
-      ([node]) => clock.now() - (raft.progress(node)?.heardAt ?? 0) < REPORT_TTL_MS,
-    );
-    return this.#quorumMs(raft.self.node, new Map(links));
+    const { raft, peers } = this.#options;
+    return this.#quorumMs(raft.self.node, peers.linksMs);
   }
 
   #syncMs(node: string): number {

@@ -300,12 +300,19 @@ export class Peers {
     });
   }
 
+  /** Whether a member is heard but does not reply, so that the last measurement no longer describes the link. */
+  #isOneWay(node: string): boolean {
+    const repliedAt = this.#probes.get(node)?.repliedAt ?? 0;
+    return (this.#lastContactAt.get(node) ?? 0) - repliedAt > RECENT_PROBES * PROBE_EVERY_MS;
+  }
+
   /**
-   * The round-trip times to the other responsive voters. Only each one's fastest recent probe counts, since slower ones
+   * The round-trip times to the other voters that reply. Only each one's fastest recent probe counts, since slower ones
    * may indicate a pause.
    */
   get linksMs(): Map<string, number> {
-    return new Map(this.#responsiveProbes().map(([node, { recentMs }]) => [node, Math.min(...recentMs)]));
+    const probes = this.#responsiveProbes().filter(([node]) => !this.#isOneWay(node));
+    return new Map(probes.map(([node, { recentMs }]) => [node, Math.min(...recentMs)]));
   }
 
   /** The round-trip time to the nearest responsive majority; 0 if there is none. */
@@ -338,9 +345,8 @@ export class Peers {
       const link = endpoint.watch(address, source);
       const path = endpoint.pathInfo(address);
       const lastContactAt = this.#lastContactAt.get(node);
-      const { roundTripMs = null, repliedAt = 0 } = this.#probes.get(node) ?? {};
-      // The member is heard but does not reply, so the last measurement no longer describes the link.
-      const isStale = (lastContactAt ?? 0) - repliedAt > RECENT_PROBES * PROBE_EVERY_MS;
+      const { roundTripMs = null } = this.#probes.get(node) ?? {};
+      const isStale = this.#isOneWay(node);
       return [
         ...(lastContactAt === undefined
           ? []
