@@ -42,8 +42,8 @@ test('connect: the holder and the queue are listed by name, in order, each with 
 
 test('connect: a client has a name by default, and none if it gives an empty name', async (t) => {
   const [program, nameless] = [await named(t), await named(t, '')];
-  await using _one = await program.lock('program');
-  await using _two = await nameless.lock('nameless');
+  await using _one = await program.lock('program', { ttlMs: 60_000 });
+  await using _two = await nameless.lock('nameless', { ttlMs: 60_000 });
   await eventually(
     async () => (await find(program, 'program'))?.grants[0]?.client !== undefined,
     'it is known',

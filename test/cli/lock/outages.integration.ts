@@ -10,7 +10,7 @@ test('an outage longer than --timeout: a client keeps waiting for a lock if it i
   const first = await startServer(t);
   const brief = ['--timeout', '300ms'];
   const job = ['--', 'echo', 'ran'];
-  const holder = first.start(['lock', 'outage']);
+  const holder = first.start(['lock', 'outage', '--ttl', '10m']);
   await holder.line(/\d/);
   // With BRAMBLE_LOCK set to the same lock, the client prints a warning once it knows that it is queued.
   const environment = { BRAMBLE_LOCK: 'outage' };
@@ -26,6 +26,7 @@ test('an outage longer than --timeout: a client keeps waiting for a lock if it i
     t.is((await first.run(['lock', 'outage', ...brief, ...bound, ...job])).code, 5);
   }
   await startServer(t, { dataDir: first.dataDir, listen: first.address });
+  holder.kill('SIGINT');
   for (const each of [...queued, late]) {
     const ended = await each.ended;
     t.is(ended.code, 0, ended.stderr);

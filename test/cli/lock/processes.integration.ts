@@ -147,7 +147,7 @@ for (const [name, script] of [
 ] as const) {
   const run = name.startsWith('a daemon') ? onLinux : test.serial;
   run(`a lost lock ends everything that CMD started: ${name}`, async (t) => {
-    const wrapper = server().start(['lock', 'groups', '--', 'bash', '-c', script, LONG_JOB]);
+    const wrapper = server().start(['lock', 'groups', '--ttl', '10s', '--', 'bash', '-c', script, LONG_JOB]);
     const pids = await jobPids(wrapper);
     t.is((await server().run(['lock', 'release', 'groups', '--force'])).code, 0);
     const ended = await wrapper.ended;
