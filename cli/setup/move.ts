@@ -95,11 +95,13 @@ async function findOriginal(
   const ownHosts = thisMachine().addresses.map(({ address }) => address);
   const isForeign = (address: string): boolean => !ownHosts.includes(hostOf(address));
   const agent = readJson<{ listen: string }>(configPath('agent.json'))?.listen ?? agentOf(former);
-  const [atFormer, elsewhere, view] = await Promise.all([
-    findServers([former].filter(isForeign), key, QUERY_TIMEOUT_MS),
-    findServers(candidatesFor(listen, [former, ...others]).filter(isForeign), key, SEARCH_TIMEOUT_MS),
+  const [view, atFormer] = await Promise.all([
     isForeign(former) ? readAgentView(`${hostOf(former)}:${portOf(agent)}`, QUERY_TIMEOUT_MS) : null,
+    findServers([former].filter(isForeign), key, QUERY_TIMEOUT_MS),
   ]);
+  // The search runs afterwards, because it would take a slow board's processor from those queries.
+  const candidates = candidatesFor(listen, [former, ...others]).filter(isForeign);
+  const elsewhere = await findServers(candidates, key, SEARCH_TIMEOUT_MS);
   const original = [...atFormer, ...elsewhere].find(({ status }) => status.node === node);
   return original?.address ?? (view?.node === node ? hostOf(former) : null);
 }

@@ -3,6 +3,7 @@
  * only a server with the cluster's key responds, and a server of any release does.
  */
 
+import { setTimeout as sleep } from 'node:timers/promises';
 import { UnreachableError } from '../../core/base/errors.ts';
 import { connect } from '../../core/index.ts';
 import type { ServerStatus } from '../../core/wire/client-messages.ts';
@@ -17,6 +18,8 @@ const PREFIX_MIN = 22;
 /** Datagrams that wait for an ARP reply fill their socket's buffer, so each socket gets only a few addresses. */
 const ADDRESSES_PER_CLIENT = 16;
 const ADDRESSES_AT_ONCE = 256;
+/** The idle time between the starts of two clients. */
+const IDLE_MS = 20;
 /** Less than the second after which a client starts to diagnose an unresponsive address. */
 export const SEARCH_TIMEOUT_MS = 900;
 
@@ -39,10 +42,20 @@ export async function findServers(
 ): Promise<Found[]> {
   const found: Found[] = [];
   for (const round of chunks([...new Set(addresses)], ADDRESSES_AT_ONCE)) {
-    const queries = chunks(round, ADDRESSES_PER_CLIENT).map((servers) => query(servers, key, timeoutMs));
+    let turn = Promise.resolve();
+    const queries = chunks(round, ADDRESSES_PER_CLIENT).map((servers, index) => {
+      if (index > 0) turn = turn.then(waitForIdleTime);
+      return turn.then(() => query(servers, key, timeoutMs));
+    });
     found.push(...(await Promise.all(queries)).flat());
   }
   return found;
+}
+
+/** A slow board that started all handshakes at once would reach the timeout before it read the first response. */
+async function waitForIdleTime(): Promise<void> {
+  const start = performance.eventLoopUtilization();
+  while (performance.eventLoopUtilization(start).idle < IDLE_MS) await sleep(IDLE_MS / 4);
 }
 
 function chunks(items: readonly string[], size: number): string[][] {
