@@ -40,7 +40,7 @@ import { findServers, SEARCH_TIMEOUT_MS, subnetHosts } from './search.ts';
 const RETRY_MS = 500;
 /** How long the command waits for servers that have found each other to elect a leader. */
 const ELECTION_WAIT_MS = 45_000;
-/** Long enough for a second search, since a busy node may miss the first. */
+/** How long the command waits for nodes that the search has not found. */
 const SEARCH_WAIT_MS = 7_000;
 const NODE_UNITS = ['bramble-agent', 'bramble-gateway', 'bramble'];
 

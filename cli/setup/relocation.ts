@@ -25,7 +25,7 @@ const SEARCH_PAUSE_MS_MAX = 60_000;
 
 export type Progress =
   | { readonly type: 'recorded' }
-  /** `missing` names the voters that were not found, if the others are no majority. */
+  /** `missing` names the voters that two searches did not find, if the others are no majority. */
   | { readonly type: 'waiting'; readonly missing: readonly string[] }
   | { readonly type: 'clone'; readonly evidence: string }
   | { readonly type: 'removed' };
@@ -48,6 +48,7 @@ export class Relocation {
   readonly #contacts: Set<string>;
   /** Every address at which a server has responded. */
   readonly #seen = new Set<string>();
+  #searches = 0;
   #searchAt = Number.NEGATIVE_INFINITY;
   #searchPauseMs = SEARCH_PAUSE_MS_MIN;
   /** Since when the leader has been in contact with this member, but not with this server. */
@@ -84,6 +85,8 @@ export class Relocation {
     const strangers = others.map(({ address }) => address).filter((address) => !this.#contacts.has(address));
     if (strangers.length > 0) await introduce(strangers);
     for (const address of strangers) this.#contacts.add(address);
+    // A busy node may miss one search.
+    if (this.#searches < 2) return WAITING;
     const voters = own.status.members.filter(({ voter }) => voter).map(({ id }) => id);
     const missing = voters.filter((id) => ![own, ...others].some(({ status }) => status.node === id));
     return voters.length - missing.length >= majority(Math.max(voters.length, 1))
@@ -102,6 +105,7 @@ export class Relocation {
     if (nodeClock.now() >= this.#searchAt) {
       for (const { address, status } of await find(candidates, SEARCH_TIMEOUT_MS))
         for (const each of [address, ...status.members.map((member) => member.address)]) this.#seen.add(each);
+      this.#searches++;
       this.#searchAt = nodeClock.now() + this.#searchPauseMs;
       this.#searchPauseMs = Math.min(2 * this.#searchPauseMs, SEARCH_PAUSE_MS_MAX);
     }

@@ -125,7 +125,11 @@ test.serial('all servers move one after another, and the first waits for a major
   const [n1, n2, n3] = trio(network);
   await network.stopAll();
   const first = await network.start(n3);
-  t.deepEqual(await first.relocation.advance(), { type: 'waiting', missing: ['n1', 'n2'] });
+  t.deepEqual(await first.relocation.advance(), { type: 'waiting', missing: [] }, 'one search is no proof');
+  await eventually(async () => {
+    const progress = await first.relocation.advance();
+    return progress.type === 'waiting' && progress.missing.join() === 'n1,n2';
+  }, 'the second search reports n1 and n2 as missing');
   const second = await network.start(n1);
   t.deepEqual(await Promise.all([first.finish(), second.finish()]), [RECORDED, RECORDED]);
   t.deepEqual(await (await network.start(n2)).finish(), RECORDED);
