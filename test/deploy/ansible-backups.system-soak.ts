@@ -11,7 +11,7 @@ const FOLDER = '/mnt/my backups';
 
 test('backups continue after upgrade.yml, site.yml and rollback.yml, and with an older bramble_version', async (t) => {
   t.timeout(30 * 60_000);
-  const checkout = buildRelease('ba92ad20');
+  const checkout = await buildRelease('ba92ad20');
   const older = ['-e', `bramble_packages=${join(checkout, 'dist')}`, '-e', 'bramble_version=0.10.0'];
   const bed = await Bed.open(t);
   const node = bed.node(1);

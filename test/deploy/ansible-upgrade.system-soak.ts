@@ -14,7 +14,7 @@ const { version } = identityOfCheckout();
 
 for (const commit of Object.keys(RELEASES)) {
   test.serial(`upgrade.yml: upgrades the package of ${commit}, and rollback.yml returns to it`, async (t) => {
-    const checkout = buildRelease(commit);
+    const checkout = await buildRelease(commit);
     const earlier: string = JSON.parse(readFileSync(join(checkout, 'agent/package.json'), 'utf8')).version;
     const bed = await Bed.open(t, 'oldest');
     const node = bed.node(1);

@@ -31,7 +31,7 @@ test.before(async (t) => {
   t.timeout(TIMEOUT_MS);
   const packages = {
     new: await packageFor(temporaryFolder(suite)),
-    old: globSync(join(buildRelease('ba92ad20'), 'dist/*.deb'))[0]!,
+    old: globSync(join(await buildRelease('ba92ad20'), 'dist/*.deb'))[0]!,
   };
   bed = await Bed.open(suite);
   [pi1, pi2] = [bed.node(1), bed.node(2)];

@@ -231,7 +231,7 @@ for (const isUpgraded of [false, true]) {
       t.timeout(TIMEOUT_MS);
       const scope = new Scope();
       t.teardown(scope.close);
-      const releasedPackage = globSync(join(buildRelease('ba92ad20'), 'dist/*.deb'))[0]!;
+      const releasedPackage = globSync(join(await buildRelease('ba92ad20'), 'dist/*.deb'))[0]!;
       const home: Home = { ...(await openHome(scope)), t, releasedPackage, steps: [] };
       const { laptop } = home;
       await install(home, isUpgraded ? releasedPackage : home.package);

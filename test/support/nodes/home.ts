@@ -27,8 +27,17 @@ export const host = ({ laptop }: Home, name: string): TestNode => laptop.hosts.g
 export const on = (home: Home, name: string, line: string): Promise<string> =>
   home.bed.on(host(home, name), line);
 export const onAll = (home: Home, line: string) => Promise.all(NAMES.map((name) => on(home, name, line)));
-export const until = (home: Home, name: string, line: string): Promise<void> =>
-  eventually(async () => (await home.bed.ssh(host(home, name), line)).code === 0, `on ${name}: ${line}`);
+
+/** Repeats `line` until it succeeds. A timeout reports its output and the end of the node's journal. */
+export async function until(home: Home, name: string, line: string): Promise<void> {
+  const run = (command: string) => home.bed.ssh(host(home, name), command);
+  try {
+    await eventually(async () => (await run(line)).code === 0, `on ${name}: ${line}`);
+  } catch (error) {
+    const { stdout } = await run(`(${line}) 2>&1; journalctl -o short-precise -u 'bramble*' -n 200`);
+    throw new Error(`${(error as Error).message}\n${stdout}`);
+  }
+}
 
 export async function openHome(suite: Teardown): Promise<Home> {
   const bed = await Bed.openHome(suite);

@@ -4,9 +4,20 @@ import { execFileSync } from 'node:child_process';
 import { existsSync, mkdirSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { CACHE, ROOT } from '../../../deploy/build/places.ts';
+import { acquireMutex, Scope } from '../processes.ts';
 
 /** Returns a cached checkout of the release, with its package in dist/. It hard-links this checkout's dependencies. */
-export function buildRelease(commit: string): string {
+export async function buildRelease(commit: string): Promise<string> {
+  const scope = new Scope();
+  try {
+    await acquireMutex(scope, `release-${commit}`);
+    return buildUnlessCached(commit);
+  } finally {
+    await scope.close();
+  }
+}
+
+function buildUnlessCached(commit: string): string {
   const folder = join(CACHE, `release-${commit}`);
   if (existsSync(join(folder, 'complete'))) return folder;
   rmSync(folder, { recursive: true, force: true });
