@@ -5,10 +5,16 @@ import type { Logger } from 'bramble';
 import type { LocalServer } from './local-server.ts';
 
 const INTERVAL_MS = 1_000;
+/**
+ * systemd ignores a write while the unit that it has triggered is still exiting. That unit restarts the agent, so the
+ * agent's first write often comes at that moment. Each write is therefore repeated once, after this many intervals.
+ */
+const REPEAT_AFTER_INTERVALS = 10;
 
-/** Writes the file once, and then after each membership change. */
+/** Writes the file at the start, and after each membership change. */
 export function recordMembers(path: string, server: Pick<LocalServer, 'status'>, logger: Logger): void {
   let written = '';
+  let unchangedIntervals = 0;
   let hasWarned = false;
   setInterval(() => {
     const { status } = server;
@@ -16,7 +22,8 @@ export function recordMembers(path: string, server: Pick<LocalServer, 'status'>,
     if (status?.leader == null || !status.members.some(({ id }) => id === status.node)) return;
     const members = status.members.toSorted((a, b) => (a.id < b.id ? -1 : 1));
     const text = members.map(({ address }) => `${address}\n`).join('');
-    if (text === written) return;
+    unchangedIntervals = text === written ? unchangedIntervals + 1 : 0;
+    if (text === written && unchangedIntervals !== REPEAT_AFTER_INTERVALS) return;
     try {
       writeFileSync(`${path}.new`, text);
       renameSync(`${path}.new`, path);
