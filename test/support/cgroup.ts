@@ -2,11 +2,14 @@
 
 import { existsSync, mkdirSync, readFileSync, rmdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
+import { allowedCpus } from './cpus.ts';
 import { eventually, type Running, startProgram, type Teardown } from './processes.ts';
 
 const ROOT = '/sys/fs/cgroup';
 /** With the default period of 100 ms, a quota would act like long pauses instead of a slow core. */
 const PERIOD_MICROSECONDS = 20_000;
+
+let groupCount = 0;
 
 export interface Limited {
   start(program: string, args: readonly string[]): Running;
@@ -50,7 +53,11 @@ export function limited(
       };
   for (const [file, value] of Object.entries(settings))
     writeFileSync(join(file.startsWith('cpu') ? cpu : memory, file), String(value));
-  const enter = `echo $$ >${cpu}/cgroup.procs && echo $$ >${memory}/cgroup.procs && exec "$0" "$@"`;
+  // Priorities apply only among the processes on one CPU. On a second CPU, a process with a low priority would use up
+  // the shared quota as fast as one with a high priority, which cannot happen on a slow core.
+  const cpus = allowedCpus();
+  const pin = `taskset -c ${cpus[groupCount++ % cpus.length]}`;
+  const enter = `echo $$ >${cpu}/cgroup.procs && echo $$ >${memory}/cgroup.procs && exec ${pin} "$0" "$@"`;
   const options = { environment: { BRAMBLE_PARENT_PIPE: '1' }, keepStdin: true };
   return {
     start: (program, args) => startProgram(t, 'sh', ['-c', enter, program, ...args], options),

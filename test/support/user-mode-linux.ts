@@ -1,8 +1,9 @@
 // Runs a program in user-mode Linux, whose kernel has netem.
 
 import { type ChildProcess, spawn } from 'node:child_process';
-import { readdirSync, readFileSync } from 'node:fs';
+import { readdirSync } from 'node:fs';
 import { join } from 'node:path';
+import { allowedCpus } from './cpus.ts';
 import { type Teardown, temporaryFolder } from './processes.ts';
 
 const MODULES = '/usr/lib/uml/modules';
@@ -14,8 +15,7 @@ export function startGuest(
   terminal?: readonly [number, number],
 ): ChildProcess {
   // Each system call of the guest switches between two host processes, which is faster on one core.
-  const [, core = '0'] =
-    /^Cpus_allowed_list:.*?(\d+)$/m.exec(readFileSync('/proc/self/status', 'utf8')) ?? [];
+  const core = String(allowedCpus().at(-1));
   const guest = spawn(
     'taskset',
     [
