@@ -54,5 +54,5 @@ if (import.meta.main) {
     process.exit(2);
   }
   setVersion(ROOT, version);
-  console.log(`Now add ${version} to CHANGELOG.md and to the table in docs/operations/upgrade.md.`);
+  console.log(`Now add ${version} to CHANGELOG.md, and run npm run docs:reference.`);
 }

@@ -13,6 +13,8 @@ import {
 } from 'node:fs';
 import { join } from 'node:path';
 import { fileURLToPath, pathToFileURL } from 'node:url';
+import { CLUSTER_VERSION } from '../../core/base/cluster-version.ts';
+import { RELEASES } from '../release-list.ts';
 import { earlierRelease } from '../world/earlier-release.ts';
 import type { Release } from '../world/server-process.ts';
 
@@ -20,14 +22,14 @@ const ROOT = fileURLToPath(new URL('../..', import.meta.url));
 const CACHE = join(ROOT, '.artifacts', 'releases');
 
 /** The releases that share today's cluster version, so that a server may move between any of them. */
-const SIMULATED = { '0.9.0': 'c07638f2', '0.10.0': 'ba92ad20' };
+const SIMULATED = RELEASES.filter(({ clusterVersion }) => clusterVersion === CLUSTER_VERSION);
 
 export function loadReleases(): Promise<Release[]> {
   return Promise.all(
-    Object.entries(SIMULATED).map(async ([name, commit]) => {
+    SIMULATED.map(async ({ version, commit }) => {
       const file = join(extractRelease(commit), 'sim/world/server-process.ts');
       const { ServerProcess } = await import(pathToFileURL(file).href);
-      return earlierRelease(name, ServerProcess);
+      return earlierRelease(version, ServerProcess);
     }),
   );
 }

@@ -1,10 +1,11 @@
 // Clusters of the real earlier releases are upgraded one server at a time. No request may fail, and nothing may be lost.
 
 import test from 'ava';
-import { CURRENT, RELEASES, release } from '../support/releases.ts';
+import { RELEASES } from '#sim/release-list.ts';
+import { CURRENT, release } from '../support/releases.ts';
 import { Upgrade } from './release-upgrade.ts';
 
-for (const commit of Object.keys(RELEASES) as (keyof typeof RELEASES)[]) {
+for (const { commit } of RELEASES) {
   test.serial(
     `a cluster of ${commit} is upgraded, rolled back and raised under the full workload`,
     async (t) => {

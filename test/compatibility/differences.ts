@@ -2,8 +2,8 @@
 // compatibility promise allows it (docs/operations/upgrade.md). An entry covers only what differs, so the rest of that
 // test or example is still compared.
 
+import type { ReleaseCommit } from '#sim/release-list.ts';
 import type { StateName } from './states.ts';
-import type { Release } from './suites.ts';
 
 /** Replaces all matches in the release's test files. An edit that matches nothing is an error. */
 type Edit = readonly [before: string | RegExp, after: string];
@@ -31,7 +31,7 @@ type Kind =
 
 type Difference = Kind & {
   readonly reason: string;
-  readonly releases: readonly Release[];
+  readonly releases: readonly ReleaseCommit[];
   readonly edits?: readonly Edit[];
   readonly examples?: readonly ChangedExamples[];
 };
@@ -144,7 +144,7 @@ export const DIFFERENCES: readonly Difference[] = [
   {
     kind: 'internals',
     reason: 'This test imports a private module of the Python package.',
-    releases: ['c07638f2', 'ba92ad20'],
+    releases: ['c07638f2', 'ba92ad20', '3d35284f'],
     // Skipped, since the promise covers only public names.
     edits: [[/test\((\s*'Python and TypeScript compute)/g, 'test.skip($1']],
   },
@@ -185,7 +185,7 @@ export const DIFFERENCES: readonly Difference[] = [
     kind: 'internals',
     reason:
       'These tests call an internal function of their own release, so they say nothing about today’s build.',
-    releases: [...BEFORE_0_9, 'c07638f2', 'ba92ad20'],
+    releases: [...BEFORE_0_9, 'c07638f2', 'ba92ad20', '3d35284f'],
     // Skipped, since they would test the release against itself.
     edits: [[/test\((\s*'(?:copyLogs|serviceManager):)/g, 'test.skip($1']],
   },

@@ -6,18 +6,18 @@
 
 import process from 'node:process';
 import test from 'ava';
-import { CURRENT, RELEASES, release } from '../support/releases.ts';
+import { PREVIOUS_RELEASE, type ReleaseCommit } from '#sim/release-list.ts';
+import { CURRENT, release } from '../support/releases.ts';
 import { DIFFERENCES } from './differences.ts';
 import { compareBuilds, type Finding } from './differential.ts';
 import { examplesOf } from './examples.ts';
 import { STATES, type StateName } from './states.ts';
-import type { Release } from './suites.ts';
 
 const { BRAMBLE_TEST_COMPARE: commits, BRAMBLE_TEST_EXAMPLES: selection = '' } = process.env;
-const [before, after] = (commits?.split(',') ?? Object.keys(RELEASES).slice(-1)) as [Release, Release?];
+const [before, after] = (commits?.split(',') ?? [PREVIOUS_RELEASE.commit]) as [ReleaseCommit, ReleaseCommit?];
 
 /** The findings with the changes that differences.ts does not list for programs of `commit`. */
-function unlisted(commit: Release, findings: readonly Finding[]): Finding[] {
+function unlisted(commit: ReleaseCommit, findings: readonly Finding[]): Finding[] {
   const listed = DIFFERENCES.filter(({ releases }) => releases.includes(commit)).flatMap(
     ({ examples = [] }) => examples,
   );

@@ -15,11 +15,12 @@ import { join } from 'node:path';
 import process from 'node:process';
 import { pathToFileURL } from 'node:url';
 import type { ExecutionContext, TestFn } from 'ava';
+import type { ReleaseCommit } from '#sim/release-list.ts';
 import { compileCache } from '../runner/compile-cache.ts';
 import { ENTRY, startProgram } from '../support/processes.ts';
 import { PYTHON_PACKAGE, pythonTools } from '../support/python.ts';
 import { DIFFERENCES } from './differences.ts';
-import { type Release, SUITES } from './suites.ts';
+import { SUITES } from './suites.ts';
 
 const ROOT = join(import.meta.dirname, '..', '..');
 const AVA = join(ROOT, 'node_modules', '.bin', 'ava');
@@ -41,7 +42,7 @@ const FORWARDED: Readonly<Record<string, string>> = {
 };
 
 /** Returns the folder. It shares the packages of this checkout. */
-export function extractTests(release: Release): string {
+export function extractTests(release: ReleaseCommit): string {
   mkdirSync(join(ROOT, '.artifacts'), { recursive: true });
   const folder = mkdtempSync(join(ROOT, '.artifacts', `tests-${release}-`));
   const archive = join(folder, 'sources.tar');
@@ -60,7 +61,7 @@ export function extractTests(release: Release): string {
   return folder;
 }
 
-function applyDifferences(release: Release, folder: string): void {
+function applyDifferences(release: ReleaseCommit, folder: string): void {
   const paths = SUITES[release].map((file) => join(folder, 'test', file));
   let sources = paths.map((path) => readFileSync(path, 'utf8'));
   const edits = DIFFERENCES.filter(({ releases }) => releases.includes(release)).flatMap(
@@ -91,7 +92,7 @@ async function passes(
 }
 
 /** Declares one test for each of the release's test files. */
-export function testRelease(test: TestFn, release: Release, files: readonly string[]): void {
+export function testRelease(test: TestFn, release: ReleaseCommit, files: readonly string[]): void {
   let folder: string | undefined;
   test.after.always(`remove the tests of ${release}`, () => {
     if (folder !== undefined) rmSync(folder, { recursive: true, force: true });
@@ -107,7 +108,7 @@ export function testRelease(test: TestFn, release: Release, files: readonly stri
 /** Runs the pytest suite of a release against today's gateway, with today's Python package or with the release's own. */
 export async function pytestPasses(
   t: ExecutionContext,
-  release: Release,
+  release: ReleaseCommit,
   client: 'current' | 'released',
 ): Promise<void> {
   const folder = extractTests(release);

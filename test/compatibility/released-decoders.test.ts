@@ -16,6 +16,7 @@ import * as clientCodec from '#core/wire/client-codec.ts';
 import type { RequestBody } from '#core/wire/client-messages.ts';
 import * as codec from '#core/wire/command-codec.ts';
 import { requiredClusterVersion } from '#core/wire/traits.ts';
+import { RELEASES, type ReleaseCommit } from '#sim/release-list.ts';
 import {
   COMMAND_TYPES,
   command,
@@ -24,7 +25,7 @@ import {
   STEP_TYPES,
   step,
 } from '../support/arbitrary.ts';
-import { RELEASES, releaseFolder } from '../support/releases.ts';
+import { releaseFolder } from '../support/releases.ts';
 import { scale } from '../support/scale.ts';
 
 /** A request whose envelope needs only version 1, so that its operation alone decides. */
@@ -47,10 +48,9 @@ const SAMPLES: readonly Command[] = Array.from({ length: scale(1_000) }, () => [
 const describe = (sample: Command): string =>
   inspect(sample, { depth: 5, maxStringLength: 70, maxArrayLength: 8 });
 
-type Commit = keyof typeof RELEASES;
 type Reader = typeof codec & typeof clientCodec & typeof validation;
 
-async function load(commit: Commit): Promise<Reader> {
+async function load(commit: ReleaseCommit): Promise<Reader> {
   const files = ['wire/command-codec.ts', 'wire/client-codec.ts', 'state-machine/validate.ts'];
   const urls = files.map((file) => pathToFileURL(join(releaseFolder(commit), 'core', file)).href);
   return Object.assign({}, ...(await Promise.all(urls.map((url) => import(url)))));
@@ -67,9 +67,9 @@ function problemOf(release: Reader, sample: Command): string | null {
   return isValid && release.validateOperation(decoded.value.operation) !== null ? 'refuses' : null;
 }
 
-for (const [commit, version] of Object.entries(RELEASES))
+for (const { commit, clusterVersion: version } of RELEASES)
   test(`release ${commit} decodes and accepts every command that cluster version ${version} allows`, async (t) => {
-    const release = await load(commit as Commit);
+    const release = await load(commit);
     const allowed = SAMPLES.filter((sample) => requiredClusterVersion(sample) <= version);
     t.true(allowed.length > SAMPLES.length / 10);
     for (const sample of allowed) {
@@ -112,15 +112,9 @@ const FEATURE_REQUESTS: Readonly<Record<Feature, RequestBody>> = {
   'renewal-groups': { type: 'renew-group', add: [], remove: [] },
 };
 
-const COMMITS: Readonly<Record<(typeof FEATURE_RELEASES)[number], Commit>> = {
-  '0.1.0': 'a7961ef',
-  '0.2.0': 'f2b6ee89',
-  '0.9.0': 'c07638f2',
-};
-
 test('FEATURES: each row names the first release that decodes its request', async (t) => {
   for (const [index, name] of FEATURE_RELEASES.entries()) {
-    const release = await load(COMMITS[name]);
+    const release = await load(RELEASES.find(({ version }) => version === name)!.commit);
     for (const feature of Object.keys(FEATURES) as Feature[]) {
       const body = FEATURE_REQUESTS[feature];
       const bytes = clientCodec.encodeRequest({ request: 1, attempt: 1, session: 1, sequence: 1, body });

@@ -1,5 +1,7 @@
 // The black-box test files of each release, by their paths in its test/ folder. They reach bramble through the program,
-// the library, HTTP or Python. Add a release here when it is tagged.
+// the library, HTTP or Python. The type check fails until each listed release has its files.
+
+import type { ReleaseCommit } from '#sim/release-list.ts';
 
 const named = (folder: string, kind: string, names: string): string[] =>
   names.split(' ').map((name) => `${folder}/${name}.${kind}.ts`);
@@ -29,7 +31,13 @@ const SINCE_0_9 = [
   'lab/lab.integration.ts',
 ];
 
-export const SUITES = {
+const SINCE_0_10 = [
+  ...SINCE_0_9,
+  ...named('cli', 'integration', 'recipes/health setup/join'),
+  'gateway/earlier-requests.integration.ts',
+];
+
+export const SUITES: Readonly<Record<ReleaseCommit, readonly string[]>> = {
   a7961ef: FIRST,
   f2b6ee89: [
     ...FIRST,
@@ -41,11 +49,12 @@ export const SUITES = {
     ...named('integration', 'test', 'cli-lock-processes gateway gateway-access gateway-python'),
   ],
   c07638f2: SINCE_0_9,
-  ba92ad20: [
-    ...SINCE_0_9,
-    ...named('cli', 'integration', 'recipes/health setup/join'),
-    'gateway/earlier-requests.integration.ts',
+  ba92ad20: SINCE_0_10,
+  '3d35284f': [
+    ...SINCE_0_10,
+    ...named('cli', 'integration', 'overview recipes/preference'),
+    ...named('gateway', 'integration', 'fencing key-ttl'),
+    'client/key-ttl.integration.ts',
+    'recipes/full-table.integration.ts',
   ],
-} as const satisfies Record<string, readonly string[]>;
-
-export type Release = keyof typeof SUITES;
+};

@@ -3,8 +3,9 @@
 import { readFileSync } from 'node:fs';
 import { pathToFileURL } from 'node:url';
 import test from 'ava';
+import { RELEASES } from '#sim/release-list.ts';
 import { METRICS, type Metric } from '../../agent/metrics/table.ts';
-import { RELEASES, release } from '../support/releases.ts';
+import { release } from '../support/releases.ts';
 
 const RULES = 'dashboards/prometheus/rules/bramble.yml';
 
@@ -14,7 +15,7 @@ const metricFacts = (metrics: Readonly<Record<string, Metric>>): string[] =>
   );
 const alertNames = (rules: URL): string[] => readFileSync(rules, 'utf8').match(/alert: \w+/g)!;
 
-for (const commit of Object.keys(RELEASES) as (keyof typeof RELEASES)[]) {
+for (const { commit } of RELEASES) {
   test(`release ${commit}: its metrics with their labels and buckets, and its alerts, still exist`, async (t) => {
     const root = new URL('..', pathToFileURL((await release(commit)).entry));
     const table = await import(new URL('agent/metrics/table.ts', root).href);

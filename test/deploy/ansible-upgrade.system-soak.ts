@@ -4,15 +4,16 @@
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import test from 'ava';
+import { PREVIOUS_RELEASE, RELEASES } from '#sim/release-list.ts';
 import { identityOfCheckout } from '../../deploy/build/identity.ts';
 import { Bed } from '../support/nodes/bed.ts';
 import { Deployment, PLAYBOOKS } from '../support/nodes/deployment.ts';
 import { buildRelease } from '../support/nodes/release-package.ts';
-import { RELEASES } from '../support/releases.ts';
 
 const { version } = identityOfCheckout();
 
-for (const commit of Object.keys(RELEASES)) {
+// Each upgrade needs a build and a node. cluster/release-upgrade.soak.ts covers the data of the releases between.
+for (const { commit } of [RELEASES[0], PREVIOUS_RELEASE]) {
   test.serial(`upgrade.yml: upgrades the package of ${commit}, and rollback.yml returns to it`, async (t) => {
     const checkout = await buildRelease(commit);
     const earlier: string = JSON.parse(readFileSync(join(checkout, 'agent/package.json'), 'utf8')).version;

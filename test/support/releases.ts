@@ -5,10 +5,8 @@ import { pathToFileURL } from 'node:url';
 import { CLUSTER_VERSION } from '#core/base/cluster-version.ts';
 import { connect } from '#core/index.ts';
 import { extractRelease } from '#sim/cli/releases.ts';
+import { type ListedRelease, RELEASES, type ReleaseCommit } from '#sim/release-list.ts';
 import { ENTRY } from './processes.ts';
-
-/** The cluster version that each release writes, by commit. */
-export const RELEASES = { a7961ef: 2, f2b6ee89: 4, c07638f2: 5, ba92ad20: 5 } as const;
 
 export interface Program {
   readonly name: string;
@@ -23,16 +21,17 @@ export interface Program {
 export const CURRENT: Program = { name: 'current', version: CLUSTER_VERSION, entry: ENTRY, connect };
 
 /** The folder with a release's sources. */
-export function releaseFolder(commit: keyof typeof RELEASES): string {
+export function releaseFolder(commit: ReleaseCommit): string {
   return extractRelease(commit);
 }
 
-export async function release(commit: keyof typeof RELEASES): Promise<Program> {
+export async function release(commit: ReleaseCommit): Promise<Program> {
   const folder = releaseFolder(commit);
   const library = (await import(pathToFileURL(join(folder, 'core', 'index.ts')).href)) as Pick<
     Program,
     'connect'
   >;
   const entry = join(folder, 'agent', 'main.js');
-  return { name: commit, version: RELEASES[commit], entry, connect: library.connect };
+  const { clusterVersion } = RELEASES.find((each) => each.commit === commit) as ListedRelease;
+  return { name: commit, version: clusterVersion, entry, connect: library.connect };
 }
