@@ -16,14 +16,15 @@ export function startGuest(
 ): ChildProcess {
   // Each system call of the guest switches between two host processes, which is faster on one core.
   const core = String(allowedCpus().at(-1));
+  const folder = temporaryFolder(t);
   const guest = spawn(
     'taskset',
     [
-      ...['-c', core, 'linux.uml'],
+      ...['-c', core, join(import.meta.dirname, 'uml-kernel.sh'), folder],
       ...['mem=2048M', 'root=/dev/root', 'rootfstype=hostfs', 'rootflags=/', 'ro', 'quiet', 'con=null'],
       ...[
         `con0=${terminal ? 'fd:0' : 'null'},fd:1`,
-        `uml_dir=${temporaryFolder(t)}`,
+        `uml_dir=${folder}`,
         'umid=netem',
         `init=${join(import.meta.dirname, 'netem-guest.sh')}`,
       ],

@@ -28,7 +28,8 @@ $pin true 2>/dev/null || pin=
 export TMPDIR="$disk"
 echo "pkill -KILL -g $$" >"$disk/cut-power"
 # Without gro=1, bulk TCP is very slow. The masked services would dominate the boot time, and no test needs them here.
-exec setsid $pin linux.uml mem=768M umid="$name" uml_dir="$disk" con=null con0=null,fd:1 con1=null \
+exec setsid $pin "${0%/*}/../uml-kernel.sh" "$disk" \
+  mem=768M umid="$name" uml_dir="$disk" con=null con0=null,fd:1 con1=null \
   root=/dev/root rootfstype=hostfs rootflags="$root" ro ubd0="$disk/written" init=/run/init \
   vec0:transport=tap,ifname="$name-uml",gro=1,mac="$MAC" ADDRESS="$address" quiet \
   systemd.mask=systemd-udevd.service systemd.mask=systemd-udev-trigger.service \
