@@ -7,11 +7,11 @@
 
 import { assert } from './assert.ts';
 import { RESEND_CEILING_MS, RESEND_FLOOR_MS, RESEND_INITIAL_MS } from './limits.ts';
+import { SmoothedTime } from './smoothing.ts';
 
 export class RoundTripEstimate {
   readonly #floorMs: number;
-  #smoothedMs: number | null = null;
-  #variationMs = 0;
+  #time = new SmoothedTime();
   #isRough = false;
 
   constructor(floorMs = RESEND_FLOOR_MS) {
@@ -20,12 +20,12 @@ export class RoundTripEstimate {
 
   /** The smoothed round trip in milliseconds, or null before the first sample. */
   get smoothedMs(): number | null {
-    return this.#smoothedMs;
+    return this.#time.meanMs;
   }
 
   get timeoutMs(): number {
-    if (this.#smoothedMs === null) return RESEND_INITIAL_MS;
-    const timeoutMs = this.#smoothedMs + 4 * this.#variationMs;
+    if (this.#time.meanMs === null) return RESEND_INITIAL_MS;
+    const timeoutMs = this.#time.meanMs + 4 * this.#time.variationMs;
     return Math.min(
       this.#isRough ? RESEND_INITIAL_MS : RESEND_CEILING_MS,
       Math.max(this.#floorMs, timeoutMs),
@@ -38,15 +38,9 @@ export class RoundTripEstimate {
    */
   sample(roundTripMs: number, isRough = false): void {
     assert(roundTripMs >= 0, () => `negative round-trip time: ${roundTripMs} ms`);
-    if (isRough && this.#smoothedMs !== null) return;
-    if (this.#smoothedMs === null || this.#isRough) {
-      this.#isRough = isRough;
-      this.#smoothedMs = roundTripMs;
-      this.#variationMs = roundTripMs / 2;
-      return;
-    }
-    // β = 1/4 before α = 1/8, each with the old smoothed value (rule 2.3).
-    this.#variationMs = (3 / 4) * this.#variationMs + (1 / 4) * Math.abs(this.#smoothedMs - roundTripMs);
-    this.#smoothedMs = (7 / 8) * this.#smoothedMs + (1 / 8) * roundTripMs;
+    if (isRough && this.#time.meanMs !== null) return;
+    if (this.#isRough) this.#time = new SmoothedTime();
+    this.#isRough = isRough;
+    this.#time.sample(roundTripMs);
   }
 }
