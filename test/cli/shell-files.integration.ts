@@ -12,7 +12,7 @@ import { ALL_COMMANDS } from '../../bin/commands.ts';
 import { temporaryFolder, WAIT_TIMEOUT_MS } from '../support/processes.ts';
 import { probe } from './support.ts';
 
-// Skipped where a program is missing. .ci/run installs all of them.
+// Skipped where a program is missing. .ci/install has all of them.
 const testWith = (...programs: string[]) =>
   programs.every((name) => findProgram(name) !== null) ? test : test.skip;
 

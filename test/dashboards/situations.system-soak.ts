@@ -1,10 +1,10 @@
 // In each of eight situations, the Cluster dashboard's first screen and the console's Services page say what is wrong
-// and where. The cluster is real, and so is Prometheus 3. The screenshots are kept in .artifacts/console.
+// and where. The cluster and Prometheus are real; deploy/versions.system-weekly.ts repeats this with Prometheus 3. The
+// screenshots are kept in .artifacts/console.
 
 import test from 'ava';
 import { artifactPath, openBrowser } from '../support/browser.ts';
 import { eventually } from '../support/processes.ts';
-import { prometheus3 } from '../support/prometheus-3.ts';
 import { tableOf } from './grafana-data.ts';
 import { API_TOKEN, SITUATIONS, type Situation, startHomeSite } from './home-site.ts';
 import { PAGE_WIDTH, SCREEN_HEIGHT } from './page.ts';
@@ -14,7 +14,6 @@ const TIMEOUT_MS = 90_000;
 
 test('the dashboard and the console name what is wrong and where', async (t) => {
   t.timeout(15 * 60_000);
-  process.env.PATH = `${prometheus3()}:${process.env.PATH}`;
   const site = await startHomeSite(t);
   const browser = await openBrowser(t);
   const viewport = { width: PAGE_WIDTH, height: SCREEN_HEIGHT };

@@ -38,8 +38,13 @@ const LONGEST = [
   'storage',
 ];
 
-/** These measure throughput or start dozens of processes at once, so they run last and alone. */
-const ALONE = ['test/python/throughput.system-soak.ts', 'test/compatibility/examples.system-soak.ts'];
+/** These depend on the processor's speed or start dozens of processes at once, so they run last and alone. */
+const ALONE = [
+  'test/deploy/first-boot.system-weekly.ts',
+  'test/cluster/small-machine.system-weekly.ts',
+  'test/python/throughput.system-weekly.ts',
+  'test/compatibility/examples.system-soak.ts',
+];
 
 const AVA = join(ROOT, 'node_modules', 'ava', 'entrypoints', 'cli.js');
 
@@ -78,7 +83,7 @@ export function jobOf({ name, kind, files }: Group, titles: readonly string[]): 
   if (ALONE.includes(name)) return { ...job, weight: Number.POSITIVE_INFINITY };
   // The simulator has no real clock, so it can use the time that the other tests leave.
   if (kind === 'sim') return { ...job, weight: 0, lane: 'sim', isBackground: true };
-  if (kind === 'soak')
+  if (kind === 'soak' || kind === 'weekly')
     return { ...job, environment: { BRAMBLE_TEST_SCALE: process.env.BRAMBLE_TEST_SCALE ?? 'full' } };
   return needsRoot ? { ...job, weight: CAPACITY_PER_CORE, after: PREPARE.name } : job;
 }

@@ -1,6 +1,6 @@
 // The kinds of test files. A file's suffix is its kind, and each kind belongs to one tier.
 
-export type Tier = 'quick' | 'ci' | 'long';
+export type Tier = 'quick' | 'ci' | 'long' | 'weekly';
 
 export interface KindSettings {
   readonly tier: Tier;
@@ -17,6 +17,8 @@ export const KINDS = {
   // These run at the lowest priority, so they may get no processor for a long time.
   sim: { tier: 'long', needsRoot: false, timeout: '180m' },
   'system-soak': { tier: 'long', needsRoot: true, timeout: '15m' },
+  weekly: { tier: 'weekly', needsRoot: false, timeout: '30m' },
+  'system-weekly': { tier: 'weekly', needsRoot: true, timeout: '30m' },
 } as const satisfies Record<string, KindSettings>;
 
 export type Kind = keyof typeof KINDS;

@@ -20,9 +20,9 @@ An AREA is a folder below test/, such as storage or gateway. A FILE runs whateve
   -m, --match TITLE    only tests with this title; * matches any characters
   -v, --verbose        print every test and its log; the default for a single file
   -c, --concurrency N  how many processes run at a time; a system test counts as two
-      --tier LIST      tiers (quick, ci, long) or kinds (${Object.keys(KINDS).join(', ')})
+      --tier LIST      tiers (quick, ci, long, weekly) or kinds (${Object.keys(KINDS).join(', ')})
       --checks         also run lint and types, unless an area or a file is named
-      --fresh          also run the long tier's files that have passed at this commit
+      --fresh          also run the files of the long and weekly tiers that have passed at this commit
       --list           print the selected files and run nothing`;
 
 const OPTIONS = {
@@ -48,7 +48,7 @@ interface Plan {
   readonly resumed: ReadonlyMap<string, Outcome>;
 }
 
-const isLong = (name: string): boolean => KINDS[kindOf(name) ?? 'test'].tier === 'long';
+const isLong = (name: string): boolean => ['long', 'weekly'].includes(KINDS[kindOf(name) ?? 'test'].tier);
 
 /** Returns null if the arguments ask only for a listing. */
 function planOf(args: string[]): Plan | null {

@@ -1,4 +1,4 @@
-// Remembers the results of the long tier for the current commit, so that an interrupted run resumes.
+// Remembers the results of the long and weekly tiers for the current commit, so that an interrupted run resumes.
 
 import { spawnSync } from 'node:child_process';
 import { existsSync, mkdirSync, readFileSync, renameSync, writeFileSync } from 'node:fs';

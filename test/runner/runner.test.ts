@@ -29,8 +29,8 @@ test('repository: a file with a suffix in test/ is of a known kind, so that no t
   );
 });
 
-test('kindsNamed: the three tiers hold every kind once, and an unknown name is refused', (t) => {
-  t.deepEqual(kindsNamed('quick,ci,long'), ALL_KINDS);
+test('kindsNamed: the four tiers hold every kind once, and an unknown name is refused', (t) => {
+  t.deepEqual(kindsNamed('quick,ci,long,weekly'), ALL_KINDS);
   t.throws(() => kindsNamed('ci,slow'), { message: /"slow" is neither/ });
 });
 

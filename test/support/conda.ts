@@ -1,4 +1,4 @@
-// Programs from conda-forge, for the tests of the long tier. Each package is installed once, in the build's cache.
+// Programs from conda-forge, for tests. Each package is installed once, in the build's cache.
 
 import { execFile } from 'node:child_process';
 import { existsSync, mkdirSync } from 'node:fs';

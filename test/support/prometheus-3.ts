@@ -1,29 +1,30 @@
-// Prometheus 3 for the long tier. Of Debian's suites only unstable has it, so its packages are unpacked into the build's
-// cache, with package lists of their own.
+// Prometheus 3 for the weekly tier. No stable suite of Debian has it, and neither does conda-forge, so Go builds a pinned
+// version into the build's cache. The first build takes about ten minutes.
 
-import { execFileSync } from 'node:child_process';
+import { execFile } from 'node:child_process';
 import { mkdirSync } from 'node:fs';
 import { join } from 'node:path';
+import { promisify } from 'node:util';
 import { CACHE } from '../../deploy/build/places.ts';
+import { condaProgram } from './conda.ts';
 
-const UNPACK = `set -e
+const VERSION = { release: '3.5.1', module: 'v0.305.1' };
+
+// `go install` refuses this module by version, because its go.mod replaces a dependency.
+const BUILD = `set -e
 [ -e complete ] && exit
-mkdir -p lists/partial
-mirror=$(apt-get indextargets --format '$(REPO_URI)' 'Label: Debian' | head -n 1)
-echo "deb [signed-by=/usr/share/keyrings/debian-archive-keyring.gpg] $mirror unstable main" >sources.list
-for step in update 'download prometheus promtool'; do
-  apt-get -qq -o Dir::Etc::SourceList="$PWD/sources.list" -o Dir::Etc::SourceParts=- -o Dir::State::Lists="$PWD/lists" \\
-    -o Dir::State::status=/dev/null -o Dir::Cache="$PWD" -o Acquire::Languages=none $step
-done
-for package in *.deb; do dpkg-deb --extract "$package" .; done
-rm -rf lists *.deb *.bin
-usr/bin/prometheus --version | grep -q 'version 3\\.'
+echo 'module tools' >go.mod
+"$0" get -tool github.com/prometheus/prometheus/cmd/prometheus@$1 github.com/prometheus/prometheus/cmd/promtool@$1
+"$0" build -buildvcs=false -ldflags "-s -X github.com/prometheus/common/version.Version=$2" -o bin/ tool
 touch complete`;
 
-/** Returns the folder of `prometheus` and `promtool`. */
-export function prometheus3(): string {
-  const folder = join(CACHE, 'prometheus-3');
+/** Resolves to the folder of `prometheus` and `promtool`. */
+export async function prometheus3(): Promise<string> {
+  const folder = join(CACHE, `prometheus-${VERSION.release}`);
   mkdirSync(folder, { recursive: true });
-  execFileSync('flock', [`${folder}.lock`, 'sh', '-c', UNPACK], { cwd: folder, stdio: 'pipe' });
-  return join(folder, 'usr', 'bin');
+  // Debian 12's Go is too old for it.
+  const go = await condaProgram('go-nocgo', 'go');
+  const args = [`${folder}.lock`, 'sh', '-c', BUILD, go, VERSION.module, VERSION.release];
+  await promisify(execFile)('flock', args, { cwd: folder });
+  return join(folder, 'bin');
 }

@@ -1,5 +1,5 @@
 // Tests both ends of the manual's ranges for Prometheus and Helm, and that its table names the tested versions.
-// ansible-oldest.system-soak.ts covers Ansible and Debian, and client-versions.system-soak.ts Node and Python.
+// ansible-oldest.system-weekly.ts covers Ansible and Debian, and client-versions.system-weekly.ts Node and Python.
 
 import { globSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
@@ -40,11 +40,16 @@ async function debianPromtool(t: ExecutionContext, end: End): Promise<string> {
   return folder;
 }
 
-async function testRules(t: ExecutionContext, folder: string): Promise<string | undefined> {
+/** Runs test files with the programs in `folder`. */
+function runTests(t: ExecutionContext, folder: string, files: readonly string[]): Promise<string> {
   const options = { folder: ROOT, environment: { PATH: `${folder}:${process.env.PATH}` } };
-  const files = ['alerts', 'expressions'].map((name) => `test/dashboards/${name}.system.ts`);
-  await run(t, process.execPath, ['node_modules/ava/entrypoints/cli.js', '--serial', ...files], options);
-  return /version (\d+\.\d+)/.exec(await run(t, 'promtool', ['--version'], options))?.[1];
+  return run(t, process.execPath, ['node_modules/ava/entrypoints/cli.js', '--serial', ...files], options);
+}
+
+/** Resolves to the version of the promtool in `folder`. */
+async function testRules(t: ExecutionContext, folder: string): Promise<string | undefined> {
+  await runTests(t, folder, ['test/dashboards/alerts.system.ts', 'test/dashboards/expressions.system.ts']);
+  return /version (\d+\.\d+)/.exec(await run(t, join(folder, 'promtool'), ['--version']))?.[1];
 }
 
 test.serial(
@@ -53,6 +58,10 @@ test.serial(
     t.is(await testRules(t, await debianPromtool(t, 'newest')), '2.53');
   },
 );
+
+test.serial('the dashboard shows each situation with the newest Prometheus', async (t) => {
+  await runTests(t, await prometheus3(), ['test/dashboards/situations.system-soak.ts']);
+});
 
 for (const end of ['oldest', 'newest'] as const) {
   const listed = (name: string) =>
@@ -67,7 +76,7 @@ for (const end of ['oldest', 'newest'] as const) {
   test.serial(
     `the alerts and the dashboards' expressions pass their tests on the ${end} Prometheus`,
     async (t) => {
-      const folder = end === 'newest' ? prometheus3() : await debianPromtool(t, end);
+      const folder = end === 'newest' ? await prometheus3() : await debianPromtool(t, end);
       t.is(await testRules(t, folder), listed('Prometheus'));
     },
   );
