@@ -1,4 +1,5 @@
-# Checks each push on Linux, macOS and Windows, and publishes a release for each version tag.
+# Runs .ci/run and, on Linux, macOS and Windows, the quick tier for each push. Once all have passed, it publishes a
+# release for a version tag.
 name: CI
 
 on:
@@ -39,9 +40,14 @@ jobs:
           node bin/main.js key new cluster.key
           npx ava test/wire/*.test.ts test/node/resolve.test.ts test/client/server-names.test.ts
 
+  ci:
+    uses: ./.github/workflows/tier.yml
+    with:
+      tier: ci
+
   release:
     if: startsWith(github.ref, 'refs/tags/v')
-    needs: test
+    needs: [test, ci]
     runs-on: ubuntu-24.04
     # The tests run the build with Debian 12's tools.
     container: node:24-bookworm

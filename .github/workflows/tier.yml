@@ -1,0 +1,34 @@
+# Runs one tier of the tests through .ci/run, for the other workflows.
+name: Tier
+
+on:
+  workflow_call:
+    inputs:
+      tier:
+        description: ci, long or weekly
+        required: true
+        type: string
+
+permissions:
+  contents: read
+
+jobs:
+  test:
+    runs-on: ubuntu-24.04
+    # The system tests need root on Debian, and create namespaces, mounts and containers.
+    container:
+      image: node:24-bookworm
+      options: --privileged --init --shm-size 2g
+      # The storage tests need a disk's file system instead of the container's overlay.
+      volumes: [/tmp]
+    timeout-minutes: 360
+    steps:
+      - uses: actions/checkout@v7
+        with:
+          # The compatibility tests take the earlier releases from the history.
+          fetch-depth: 0
+          persist-credentials: false
+      - uses: ./.github/actions/debian
+      - run: .ci/run "$TIER"
+        env:
+          TIER: ${{ inputs.tier }}
