@@ -1,13 +1,13 @@
 /** Flags for the agents' addresses and the agent token, and their parsers. */
 
-import { existsSync } from 'node:fs';
+import { AGENT_PORT, localAddress } from '../cli/installation/addresses.ts';
+import { thisNode } from '../cli/installation/node-config.ts';
 import { parseAddress } from '../cli/parsing/addresses.ts';
 import type { Context, Flag } from '../cli/parsing/command.ts';
 import { isRootOnNode } from '../cli/parsing/default-config.ts';
 import { CONFIG_FLAG } from '../cli/parsing/flags.ts';
 import { fromFolder } from '../cli/parsing/paths.ts';
 import { badConfiguration } from '../cli/process/exit.ts';
-import { readUserJson } from '../core/node/user-file.ts';
 import { AgentsClient } from './faults/agents-client.ts';
 import { readToken, SEND_TOKEN_FLAG } from './token.ts';
 
@@ -29,9 +29,6 @@ export const AGENTS_FLAGS: readonly Flag[] = [
   SEND_TOKEN_FLAG,
   CONFIG_FLAG,
 ];
-
-const AGENT_PORT = 7_710;
-const NODE_AGENT_CONFIG = '/etc/bramble/agent.json';
 
 /** Parses an agent's `host:port`, or returns null if it is invalid. `anyPort` allows port 0. */
 export function agentAddress(text: string, options: { readonly anyPort?: boolean } = {}): string | null {
@@ -56,22 +53,12 @@ export interface NodeAgents {
 }
 
 /** Reads the configuration of a node's agent. Null if there is none. */
-export function readNodeAgents(path = NODE_AGENT_CONFIG): NodeAgents | null {
-  if (!existsSync(path)) return null;
-  try {
-    const { listen = '127.0.0.1', agents = [], tokenFile = null } = readUserJson(path, () => {}) as AgentFile;
-    const listed = typeof agents === 'string' ? agents.split(',') : agents;
-    const all = [listen.replace(/^0\.0\.0\.0/, '127.0.0.1'), ...listed];
-    return { agents: [...new Set(all.flatMap((text) => agentAddress(text.trim()) ?? []))], tokenFile };
-  } catch (error) {
-    throw badConfiguration(`Cannot read the configuration ${path}: ${(error as Error).message}`);
-  }
-}
-
-interface AgentFile {
-  readonly listen?: string;
-  readonly agents?: string | readonly string[];
-  readonly tokenFile?: string;
+export function readNodeAgents(config = thisNode): NodeAgents | null {
+  const file = config.read('agent');
+  if (file === null) return null;
+  const { listen = '127.0.0.1', agents = [], tokenFile = null } = file;
+  const all = [localAddress(listen), ...agents];
+  return { agents: [...new Set(all.flatMap((text) => agentAddress(text.trim()) ?? []))], tokenFile };
 }
 
 /**

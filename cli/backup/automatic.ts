@@ -6,23 +6,17 @@
 import { existsSync, rmdirSync, rmSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { findProgram } from '../../core/node/programs.ts';
+import { ENABLE_COMMAND, PYTHON, readNodeBackups, TIMER } from '../installation/backups.ts';
+import { readText, writeFile } from '../installation/files.ts';
+import { thisNode } from '../installation/node-config.ts';
+import { BACKUP_DEFAULTS, type BackupSettings } from '../installation/schema.ts';
+import { requireRoot } from '../installation/units.ts';
 import { confirm, notice } from '../io/report.ts';
 import type { Context } from '../parsing/command.ts';
 import { parseLongDuration } from '../parsing/durations.ts';
 import { fromFolder, shellWord } from '../parsing/paths.ts';
 import { badConfiguration, CommandError, EXIT, wrongUsage } from '../process/exit.ts';
 import { runTool, tryTool } from '../process/system-tool.ts';
-import { readText, updateJson, writeFile } from '../setup/files.ts';
-import { configPath, requireRoot } from '../setup/installation.ts';
-import {
-  type BackupSettings,
-  DEFAULT_SETTINGS,
-  ENABLE_COMMAND,
-  PYTHON,
-  readBackupSettings,
-  readNodeBackups,
-  TIMER,
-} from './node-backups.ts';
 
 const SERVICE = 'bramble-backup.service';
 /** The name sorts before the owner's drop-ins, which therefore win. */
@@ -32,7 +26,7 @@ const dropInOf = (unit: string): string => `/etc/systemd/system/${unit}.d/10-bra
 export async function enableBackups(context: Context): Promise<void> {
   try {
     await enableTimer();
-    const { folder, copy_to: copyTo } = readBackupSettings();
+    const { folder, copy_to: copyTo } = thisNode.backupSettings();
     const advice = `To copy them to another machine, run:\n  ${ENABLE_COMMAND} --copy-to USER@HOST:FOLDER`;
     notice(context, `Nightly backups go to ${folder}${copyTo ? ` and to ${copyTo}.` : `. ${advice}`}`);
   } catch (error) {
@@ -44,7 +38,7 @@ export async function enableBackups(context: Context): Promise<void> {
 /** A purge keeps the backups, but retention cannot tell them from those of a new cluster. */
 export function warnOfEarlierBackups({ output }: Context, server: { cluster: string; node: string }): void {
   const prefix = `${server.cluster}-${server.node}`;
-  const { folder, ageMs } = readNodeBackups({ ...DEFAULT_SETTINGS, prefix });
+  const { folder, ageMs } = readNodeBackups({ ...BACKUP_DEFAULTS, prefix });
   if (ageMs !== null)
     output.message(
       `Warning: ${folder} has backups of an earlier cluster, which this one’s will replace within a week. To keep them, move them to another folder.`,
@@ -60,13 +54,13 @@ async function enableTimer(): Promise<void> {
 export async function enableCommand(context: Context): Promise<number> {
   const changes = readChanges(context);
   requireRoot(context);
-  if (!existsSync(configPath('client.json')))
+  if (!thisNode.has('client.json'))
     throw badConfiguration(
-      `Cannot enable backups: ${configPath('client.json')} does not exist. Run sudo bramble init or sudo bramble join first`,
+      `Cannot enable backups: ${thisNode.path('client.json')} does not exist. Run sudo bramble init or sudo bramble join first`,
     );
   const schedule = context.settings.text('schedule')?.trim() ?? null;
   if (schedule !== null) await checkSchedule(schedule);
-  const previous = readBackupSettings();
+  const previous = thisNode.backupSettings();
   const settings = { ...previous, ...changes };
   const { folder, keep, copy_to: copyTo } = settings;
   await prepareFolder(folder);
@@ -79,7 +73,7 @@ export async function enableCommand(context: Context): Promise<number> {
   if (schedule !== null) writeFile(dropInOf(TIMER), `[Timer]\nOnCalendar=\nOnCalendar=${schedule}\n`);
   // Otherwise the last copy to the former destination would count for this one.
   if (copyTo !== previous.copy_to) rmSync(join(settings.state, 'remote'), { force: true });
-  updateJson(configPath('backup.json'), changes);
+  thisNode.setBackupSettings(changes);
   await runTool('systemctl', 'daemon-reload');
   await enableTimer();
   notice(context, 'The timer is enabled. Taking a backup to test the settings.');
@@ -207,18 +201,18 @@ export async function disableCommand(context: Context): Promise<number> {
   const environment = await runTool('systemctl', 'show', '--property=Environment', '--value', SERVICE);
   const metrics = /METRICS_FOLDER=([^"\n]+?)(?:"| \w+=|$)/m.exec(environment)?.[1];
   if (metrics !== undefined) rmSync(join(metrics, 'bramble-backup.prom'), { force: true });
-  const text = `This node takes no more backups. Those in ${readBackupSettings().folder} stay.`;
+  const text = `This node takes no more backups. Those in ${thisNode.backupSettings().folder} stay.`;
   await confirm(context, { enabled: false }, text);
   return EXIT.fine;
 }
 
 /** The Ansible variables with which site.yml keeps this node's settings. Defaults are omitted. */
 export function backupVariables(): Record<string, string | number> {
-  const settings = readBackupSettings();
+  const settings = thisNode.backupSettings();
   const variables: Record<string, string | number> = {};
   for (const name of ['folder', 'keep', 'copy_to', 'copy_port'] as const)
-    if (settings[name] !== DEFAULT_SETTINGS[name]) variables[`bramble_backup_${name}`] = settings[name];
-  if (settings.max_age_seconds !== DEFAULT_SETTINGS.max_age_seconds)
+    if (settings[name] !== BACKUP_DEFAULTS[name]) variables[`bramble_backup_${name}`] = settings[name];
+  if (settings.max_age_seconds !== BACKUP_DEFAULTS.max_age_seconds)
     variables.bramble_backup_max_age_hours = settings.max_age_seconds / 3_600;
   const timer = existsSync(dropInOf(TIMER)) ? readText(dropInOf(TIMER)) : '';
   const schedule = /^OnCalendar=(.+)$/m.exec(timer)?.[1];

@@ -25,13 +25,14 @@ import { realFileSystem } from '../../core/storage/fs/real-file-system.ts';
 import type { NewSnapshot, Storage } from '../../core/storage/interface.ts';
 import { readSnapshotHead, type SnapshotHead } from '../../core/wire/peer-codec.ts';
 import { captureMachine, readMachine } from '../../core/wire/snapshot-codec.ts';
+import { thisNode } from '../installation/node-config.ts';
+import { DATA_FOLDER } from '../installation/paths.ts';
 import type { Context } from '../parsing/command.ts';
 import { fromFolder, shellWord } from '../parsing/paths.ts';
 import { badConfiguration, CommandError, EXIT } from '../process/exit.ts';
 import { RESTORE_MARKER } from '../server/data-directory.ts';
 import { limitHeapGrowth } from '../server/heap-growth.ts';
 import { readIdentity, SERVER_FLAGS } from '../server/server-config.ts';
-import { DATA_FOLDER } from '../setup/installation.ts';
 import { progressCounter } from './backup.ts';
 import { BackupReader } from './backup-file.ts';
 import { chooseFloor, type FloorInput, isoTime } from './restore-floor.ts';
@@ -262,7 +263,7 @@ async function report(context: Context, { data, logs, floor }: RestoreSummary): 
 function adviseNode({ positionals }: Context, isNodeData: boolean): string {
   const command = `sudo bramble init --restore ${shellWord(positionals[0] as string)}`;
   if (!isNodeData) return `To start this machine’s services from the backup instead, run: ${command}`;
-  if (existsSync('/etc/bramble/server.json'))
+  if (thisNode.has('server.json'))
     return `Next, run: sudo chown -R bramble: ${DATA_FOLDER} && sudo systemctl start bramble bramble-gateway bramble-agent`;
   return `This node has no keys or settings yet. One command creates them, restores the backup and starts the services. It needs an empty ${DATA_FOLDER}, which now has only what the backup has:\n  sudo find ${DATA_FOLDER} -mindepth 1 -delete && ${command}`;
 }

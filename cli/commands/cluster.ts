@@ -51,7 +51,7 @@ export const STATUS: Command = {
       const status = await client.status({ everyMember: true });
       const tables = tableUsage(status);
       const slow = slowness(status);
-      const { backupOfNode, describeBackup } = await import('../backup/node-backups.ts');
+      const { backupOfNode, describeBackup } = await import('../installation/backups.ts');
       const backup = backupOfNode(status);
       // Imported lazily, so that other commands start faster.
       const { readServices, serviceLines } = await import('../services/summary.ts');

@@ -6,6 +6,7 @@ import process from 'node:process';
 import { readKeyFile } from '../../core/node/keys-file.ts';
 import { readServers } from '../client.ts';
 import { type Finding, ok, warning, wrong } from '../doctor/finding.ts';
+import { DATA_FOLDER, SERVER_CONFIG } from '../installation/paths.ts';
 import type { Command, Context } from '../parsing/command.ts';
 import { findDefaultConfig } from '../parsing/default-config.ts';
 import { JSON_FLAG } from '../parsing/flags.ts';
@@ -23,7 +24,7 @@ interface InstalledPaths {
 }
 
 /** The configuration file and data directory that the Debian package's systemd unit uses. */
-const INSTALLED_PATHS: InstalledPaths = { config: '/etc/bramble/server.json', data: '/var/lib/bramble' };
+const INSTALLED_PATHS: InstalledPaths = { config: SERVER_CONFIG, data: DATA_FOLDER };
 
 const COLOURS = { ok: 'green', warning: 'yellow', wrong: 'red' } as const;
 /** The findings of checks that could not determine their subject. */

@@ -8,10 +8,10 @@ import {
   type NodeBackups,
   PACKAGED_TIMER,
   PYTHON,
-  readBackupSettings,
   readNodeBackups,
   TIMER,
-} from '../backup/node-backups.ts';
+} from '../installation/backups.ts';
+import { thisNode } from '../installation/node-config.ts';
 import { CommandError } from '../process/exit.ts';
 import { tryTool } from '../process/system-tool.ts';
 import { type Finding, ok, warning } from './finding.ts';
@@ -29,7 +29,7 @@ export async function checkBackups(server: { cluster: string; node: string }): P
   if (!existsSync(PACKAGED_TIMER)) return [];
   const succeeds = async (...args: string[]) => (await tryTool('systemctl', args, 5_000)).problem === null;
   try {
-    const settings = { prefix: `${server.cluster}-${server.node}`, ...readBackupSettings() };
+    const settings = { prefix: `${server.cluster}-${server.node}`, ...thisNode.backupSettings() };
     const state = {
       ...readNodeBackups(settings),
       isEnabled: (await succeeds('is-enabled', TIMER)) && (await succeeds('is-active', TIMER)),

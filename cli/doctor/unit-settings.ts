@@ -8,10 +8,10 @@
 import { readdirSync, readFileSync } from 'node:fs';
 import { isIPv4 } from 'node:net';
 import { join } from 'node:path';
+import { type Entry, parseEnvironmentFile } from '../installation/environment-file.ts';
 import { closestMatch } from '../parsing/arguments.ts';
 import type { Command } from '../parsing/command.ts';
 import { variableName } from '../parsing/read-settings.ts';
-import { type Entry, parseEnvironmentFile } from '../units/environment-file.ts';
 import { type Finding, ok, warning } from './finding.ts';
 
 const ABOUT = 'unit settings';

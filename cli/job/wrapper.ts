@@ -21,6 +21,7 @@ import { unreachable } from '../../core/base/assert.ts';
 import { nodeClock } from '../../core/node/clock.ts';
 import type { Output } from '../io/output.ts';
 import { EXIT } from '../process/exit.ts';
+import { isUnderNohup } from '../process/nohup.ts';
 import { spawnSelf } from '../process/self.ts';
 import { Signals } from '../process/signals.ts';
 import { GroupProbe } from './group-probe.ts';
@@ -28,7 +29,6 @@ import { inheritedStdio, setVariables, spawnWithEnvironment } from './inherited.
 import { enterJobCgroup, type JobCgroup, removeJobCgroup } from './job-cgroup.ts';
 import { JobGuard, signalProcess } from './job-guard.ts';
 import { listJobProcesses } from './job-processes.ts';
-import { isUnderNohup } from './nohup.ts';
 import { MALLOC_TRIM_VARIABLES, trimHeapPeriodically } from './trim-heap.ts';
 import {
   type FromWrapper,

@@ -4,14 +4,12 @@ import { accessSync, constants, existsSync } from 'node:fs';
 import { isAbsolute, join } from 'node:path';
 import process from 'node:process';
 import { readUserText } from '../../core/node/user-file.ts';
+import { CLIENT_CONFIG, CLIENT_KEY, CLIENT_VARIABLES } from '../installation/paths.ts';
 import { badConfiguration } from '../process/exit.ts';
 import type { Surroundings } from './command.ts';
 
-export const NODE_CONFIG = '/etc/bramble/client.json';
-const NODE_VARIABLES = '/etc/bramble/client.env';
-
 /** The name that `init` or `join` has saved for this node's clients, or null. systemd reads the same file for units. */
-export function savedClientName(path = NODE_VARIABLES): string | null {
+export function savedClientName(path = CLIENT_VARIABLES): string | null {
   try {
     const [, , name] =
       [...readUserText(path, () => {}).matchAll(/^\s*BRAMBLE_CLIENT_NAME=(["']?)(.*?)\1\s*$/gm)].at(-1) ?? [];
@@ -24,7 +22,7 @@ export function savedClientName(path = NODE_VARIABLES): string | null {
 export const NEW_ADDRESSES_HINT =
   'If the nodes have new addresses, run sudo bramble invite --client on one, and bramble join here';
 
-export const isRootOnNode = (): boolean => process.getuid?.() === 0 && existsSync(NODE_CONFIG);
+export const isRootOnNode = (): boolean => process.getuid?.() === 0 && existsSync(CLIENT_CONFIG);
 
 /** Null if the user has no home folder. */
 export function userConfigPath({
@@ -39,12 +37,12 @@ export function userConfigPath({
 
 /** Returns the user's file, or else the node's, or null. On a node, root always gets the node's own cluster. */
 export function findDefaultConfig(environment: Surroundings['environment']): string | null {
-  if (isRootOnNode()) return NODE_CONFIG;
+  if (isRootOnNode()) return CLIENT_CONFIG;
   const own = userConfigPath(environment);
   if (own !== null && existsSync(own)) return own;
-  if (!existsSync(NODE_CONFIG)) return null;
+  if (!existsSync(CLIENT_CONFIG)) return null;
   try {
-    accessSync('/etc/bramble/client.key', constants.R_OK);
+    accessSync(CLIENT_KEY, constants.R_OK);
   } catch (error) {
     if ((error as NodeJS.ErrnoException).code === 'EACCES') {
       throw badConfiguration(
@@ -52,5 +50,5 @@ export function findDefaultConfig(environment: Surroundings['environment']): str
       );
     }
   }
-  return NODE_CONFIG;
+  return CLIENT_CONFIG;
 }

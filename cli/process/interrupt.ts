@@ -5,8 +5,8 @@
 
 import { constants } from 'node:os';
 import process from 'node:process';
-import { isUnderNohup } from '../job/nohup.ts';
 import { EXIT } from './exit.ts';
+import { isUnderNohup } from './nohup.ts';
 
 const TERMINATION_SIGNALS = ['SIGINT', 'SIGTERM', 'SIGHUP'] as const;
 

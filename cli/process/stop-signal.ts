@@ -2,8 +2,8 @@
 
 import { once } from 'node:events';
 import process from 'node:process';
-import { isUnderNohup } from '../job/nohup.ts';
 import type { Context } from '../parsing/command.ts';
+import { isUnderNohup } from './nohup.ts';
 import { watchParentPipe } from './parent-pipe.ts';
 import { Signals } from './signals.ts';
 

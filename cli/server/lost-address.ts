@@ -1,21 +1,17 @@
 /** Detects that this machine no longer has the address of its server, as after a new DHCP lease or a new router. */
 
-import { existsSync } from 'node:fs';
 import { isIPv4 } from 'node:net';
 import { networkInterfaces } from 'node:os';
 import type { Logger } from '../../core/base/ports.ts';
 import { parseAddress } from '../../core/transport/address.ts';
+import { thisNode } from '../installation/node-config.ts';
+import { DATA_FOLDER } from '../installation/paths.ts';
 import type { ServerConfig } from './server-config.ts';
 
 const CHECK_INTERVAL_MS = 5_000;
-/** The data directory of the package's unit, whose server `bramble init` can move. */
-const INSTALLED_DATA = '/var/lib/bramble';
 
-/** Holds a node's former address until its cluster has recorded the new one. */
-export const MOVING_FILE = '/etc/bramble/moving';
-
-export const isMoving = (dataDir = INSTALLED_DATA): boolean =>
-  dataDir === INSTALLED_DATA && existsSync(MOVING_FILE);
+/** Only the server of the package's unit can be moved by `bramble init`. */
+export const isMoving = (dataDir: string): boolean => dataDir === DATA_FOLDER && thisNode.isMoving();
 
 export interface LostAddress {
   readonly cause: string;
@@ -46,7 +42,7 @@ export function lostAddress(
   const cause = `this machine no longer has the address ${host}; it has ${current.join(', ') || 'none'}`;
   const next = current.length === 1 ? current[0] : 'NEW-ADDRESS';
   const move =
-    dataDir === INSTALLED_DATA
+    dataDir === DATA_FOLDER
       ? `move the node with its data: sudo bramble init --listen ${next}`
       : `change --listen to ${next}, and record that address with bramble members add`;
   const first = current.length === 0 ? 'connect it to the network. If it gets another address, ' : '';

@@ -4,12 +4,14 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { UnreachableError } from '../../core/base/errors.ts';
 import { type Client, type ClusterStatus, connect } from '../../core/index.ts';
 import { nodeClock } from '../../core/node/clock.ts';
+import { agentOf, hostOf, portOf } from '../installation/addresses.ts';
+import { clientSteps, nodeSteps } from '../installation/advice.ts';
+import { thisNode } from '../installation/node-config.ts';
+import type { Identity } from '../installation/schema.ts';
 import { confirm } from '../io/report.ts';
 import { clusterVersions } from '../io/versions.ts';
 import type { Context } from '../parsing/command.ts';
 import { CommandError, EXIT } from '../process/exit.ts';
-import { clientSteps, nodeSteps } from './advice.ts';
-import { agentOf, hostOf, type Identity, portOf } from './installation.ts';
 
 export const POLL_MS = 250;
 /** Long enough for an election, or for a member that has just started. */
@@ -108,7 +110,7 @@ export async function reportNode(
   const lines = [
     `${node} is a voter at ${listen}. Keep that address fixed, for example with a DHCP reservation.`,
     `Nodes:    ${voters.join(', ')}${tolerated > 0 ? ` (${tolerated} may fail)` : ''}`,
-    `Console:  ${url} (its API token is in /etc/bramble/tokens.json)`,
+    `Console:  ${url} (its API token is in ${thisNode.path('tokens.json')})`,
     tolerated > 0
       ? `Next, to use the cluster from your computer, ${clientSteps(login)}`
       : `Next, to add a node, ${nodeSteps(login)}`,

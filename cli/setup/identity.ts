@@ -4,11 +4,12 @@ import { globSync } from 'node:fs';
 import { BlockList } from 'node:net';
 import { hostname, networkInterfaces } from 'node:os';
 import { NODE_ID_PATTERN } from '../../core/base/limits.ts';
+import { hostOf, portOf } from '../installation/addresses.ts';
+import { CLONE_ADVICE, ERASE_ADVICE } from '../installation/advice.ts';
+import type { Identity } from '../installation/schema.ts';
 import { parseServerAddress } from '../parsing/addresses.ts';
 import type { Settings } from '../parsing/settings.ts';
 import { CommandError, EXIT, wrongUsage } from '../process/exit.ts';
-import { CLONE_ADVICE, ERASE_ADVICE } from './advice.ts';
-import { hostOf, type Identity, portOf } from './installation.ts';
 
 /** The bridges of container and VM managers, which other machines cannot reach. */
 const PRIVATE_DEVICES = /^(docker|br-[0-9a-f]{12}|veth|virbr|lx[cd]br|cni|flannel|podman)/;

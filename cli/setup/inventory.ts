@@ -5,20 +5,12 @@
 
 import { userInfo } from 'node:os';
 import { backupVariables } from '../backup/automatic.ts';
+import { AGENT_PORT, GATEWAY_ADDRESS, hostOf, localAddress, portOf } from '../installation/addresses.ts';
+import { readAgentView } from '../installation/agent-view.ts';
+import { thisNode } from '../installation/node-config.ts';
 import { notice, print } from '../io/report.ts';
 import type { Context } from '../parsing/command.ts';
 import { CommandError, EXIT } from '../process/exit.ts';
-import { readJson } from './files.ts';
-import {
-  AGENT_PORT,
-  agentOf,
-  configPath,
-  GATEWAY_ADDRESS,
-  hostOf,
-  portOf,
-  readAgentView,
-  type ServerFile,
-} from './installation.ts';
 
 const AGENT_TIMEOUT_MS = 10_000;
 const SERVER_PORT = 7_700;
@@ -27,16 +19,16 @@ type Mapping = { readonly [key: string]: unknown };
 
 export async function inventory(context: Context): Promise<number> {
   const refuse = (reason: string) => new CommandError(`Cannot print an inventory: ${reason}`, EXIT.no);
-  const server = readJson<ServerFile & { allowFaultInjection: boolean }>(configPath('server.json'));
+  const server = thisNode.read('server');
   if (server?.node === undefined || server.listen === undefined)
     throw refuse('this machine is not a node. Run: ssh NODE bramble inventory > inventory.yml');
-  const agent = readJson<{ listen: string }>(configPath('agent.json'))?.listen ?? agentOf(server.listen);
-  const view = await readAgentView(agent.replace(/^0\.0\.0\.0/, '127.0.0.1'), AGENT_TIMEOUT_MS);
+  const agent = thisNode.agentAddress(server.listen);
+  const view = await readAgentView(localAddress(agent), AGENT_TIMEOUT_MS);
   if (view === null) throw refuse(`the agent does not respond at ${agent}. Run sudo bramble doctor`);
   // site.yml removes the members that an inventory lacks, so the list must be current.
   if (view.leader === null || !view.nodes.some(({ id }) => id === server.node))
     throw refuse('this node has no leader, so it may not know all members. Run sudo bramble doctor');
-  const gateway = readJson<{ listen: string }>(configPath('gateway.json'))?.listen ?? GATEWAY_ADDRESS;
+  const gateway = thisNode.gatewayAddress();
   const user = context.environment.SUDO_USER || userInfo().username;
   const result = describeCluster(view.nodes, server.node, {
     ansible_user: user,

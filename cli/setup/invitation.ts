@@ -5,18 +5,12 @@
 
 import { deflateSync, inflateSync } from 'node:zlib';
 import { parseKeyFile } from '../../core/wire/keys.ts';
+import type { NodeSecrets } from '../installation/schema.ts';
 import { parseServerAddress } from '../parsing/addresses.ts';
 import { wrongUsage } from '../process/exit.ts';
 
 export const INVITATION_PREFIX = 'bramble-invitation-';
 export const INVITATION_BYTES_MAX = 1_048_576;
-
-/** The texts of files. They are copied verbatim, because the playbooks compare key files by checksum. */
-export interface NodeSecrets {
-  readonly key: string;
-  readonly agentToken: string;
-  readonly apiTokens: string;
-}
 
 export type Invitation = { readonly servers: readonly string[] } & (
   | { readonly type: 'client'; readonly key: string }

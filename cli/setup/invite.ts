@@ -1,10 +1,12 @@
 /** Prints an invitation from this node's secrets and the cluster's current members. */
 
+import { localAddress } from '../installation/addresses.ts';
+import { deriveKeyFile, readText } from '../installation/files.ts';
+import { thisNode } from '../installation/node-config.ts';
+import { requireRoot } from '../installation/units.ts';
 import type { Context } from '../parsing/command.ts';
 import { CommandError, EXIT } from '../process/exit.ts';
 import { addressesOf, connectTo, readStatus } from './cluster.ts';
-import { deriveKeyFile, readJson, readText } from './files.ts';
-import { configPath, followsMembers, requireRoot, type ServerFile } from './installation.ts';
 import { encodeInvitation } from './invitation.ts';
 
 export async function invite(context: Context): Promise<number> {
@@ -12,28 +14,30 @@ export async function invite(context: Context): Promise<number> {
   const refuse = (reason: string) => new CommandError(`Cannot invite: ${reason}`, EXIT.no);
   requireRoot(context);
   const role = settings.switch('client') ? 'client' : 'node';
-  const server = readJson<ServerFile>(configPath('server.json'));
+  const server = thisNode.read('server');
   if (server === null)
     throw refuse('this machine is in no cluster. Run sudo bramble init first, or invite from a node');
   if (server.keyFile === undefined) throw refuse('this server has no encryption key');
   if (role === 'node' && server.previousKeyFile !== undefined)
     throw refuse('a key rotation is in progress. Finish it first');
   const key = readText(server.keyFile);
-  const seeds = [
-    server.listen?.replace(/^0\.0\.0\.0/, '127.0.0.1') ?? '127.0.0.1',
-    ...(Array.isArray(server.join) ? server.join : []),
-  ];
+  const seeds = [localAddress(server.listen ?? '127.0.0.1'), ...(server.join ?? [])];
   const servers = addressesOf((await readStatus(await connectTo(context, seeds, key))).members);
-  const secret = (name: string): string => readText(configPath(name));
   const invitation = encodeInvitation(
     role === 'client'
       ? { type: role, servers, key: deriveKeyFile(key, role) as string }
-      : { type: role, servers, key, agentToken: secret('agent.token'), apiTokens: secret('tokens.json') },
+      : {
+          type: role,
+          servers,
+          key,
+          agentToken: thisNode.secret('agent.token'),
+          apiTokens: thisNode.secret('tokens.json'),
+        },
   );
   const contents =
     role === 'client' ? 'the client key, which gives access to all data' : 'all keys of the cluster';
   output.message(`This invitation is a secret: it contains ${contents}. Pass it only to bramble join.`);
-  if (role === 'node' && !followsMembers()) {
+  if (role === 'node' && !thisNode.followsMembers()) {
     output.message(
       'Warning: this node does not update its configuration for new members. If Ansible manages the cluster, add the new node to the inventory, or site.yml will remove it.',
     );

@@ -9,12 +9,17 @@ import { RefusedError } from '../../core/base/errors.ts';
 import type { Client, ClusterStatus } from '../../core/index.ts';
 import { nodeClock } from '../../core/node/clock.ts';
 import { enableBackups } from '../backup/automatic.ts';
+import { AGENT_PORT, agentOf, portOf } from '../installation/addresses.ts';
+import { ERASE_ADVICE } from '../installation/advice.ts';
+import { hasOtherKey, readJson, updateJson, writeFile } from '../installation/files.ts';
+import { thisNode } from '../installation/node-config.ts';
+import type { ClientFile, Identity, NodeSecrets } from '../installation/schema.ts';
+import { isRunning, lockInstallation, requireRoot, startUnits } from '../installation/units.ts';
 import { confirm, notice } from '../io/report.ts';
 import type { Context } from '../parsing/command.ts';
 import { isRootOnNode, userConfigPath } from '../parsing/default-config.ts';
 import { badConfiguration, CommandError, EXIT, wrongUsage } from '../process/exit.ts';
 import { SUPPORTED_VERSION_MAX } from '../server/data-directory.ts';
-import { ERASE_ADVICE } from './advice.ts';
 import {
   addressesOf,
   connectTo,
@@ -25,23 +30,9 @@ import {
   reportNode,
   viewOf,
 } from './cluster.ts';
-import { hasOtherKey, readJson, updateJson, writeFile } from './files.ts';
+import { readExistingServer } from './existing.ts';
 import { chooseIdentity } from './identity.ts';
-import {
-  AGENT_PORT,
-  agentOf,
-  configPath,
-  type Identity,
-  isRunning,
-  KEY_ROLES,
-  lockInstallation,
-  portOf,
-  readServerFile,
-  requireRoot,
-  startUnits,
-  writeMissingFiles,
-} from './installation.ts';
-import type { Invitation, NodeSecrets } from './invitation.ts';
+import type { Invitation } from './invitation.ts';
 import { probeInbound, refuseTakenPorts } from './ports.ts';
 import { readInvitation } from './read-invitation.ts';
 
@@ -67,7 +58,7 @@ async function joinAsClient(context: Context, { servers: seeds, key }: Invitatio
   const config = userConfigPath(environment);
   if (config === null) throw badConfiguration('Cannot join: neither HOME nor XDG_CONFIG_HOME is set');
   const keyFile = joinPath(dirname(config), 'client.key');
-  const previous = readJson<{ keyFile: string }>(config);
+  const previous = readJson<ClientFile>(config);
   if (hasOtherKey(keyFile, key, 'client') || (previous !== null && previous.keyFile !== keyFile))
     throw cannotJoin(
       `${dirname(config)} is for another cluster, or has a key from before a rotation. Rename that folder first, which keeps its key`,
@@ -88,9 +79,9 @@ async function joinAsClient(context: Context, { servers: seeds, key }: Invitatio
 async function joinAsNode(context: Context, invitation: Invitation & NodeSecrets): Promise<number> {
   requireRoot(context, '. This invitation is for a node; a client needs one from bramble invite --client');
   await lockInstallation(context);
-  const existing = readServerFile();
+  const existing = readExistingServer();
   const isOwnFounder = existing?.peers?.length === 1 && !invitation.servers.includes(existing.listen);
-  if (isOwnFounder || KEY_ROLES.some((role) => hasOtherKey(configPath(`${role}.key`), invitation.key, role)))
+  if (isOwnFounder || thisNode.hasOtherKey(invitation.key))
     throw cannotJoin(
       `this machine belongs to another cluster; only the first node runs bramble init. ${ERASE_ADVICE}`,
     );
@@ -113,7 +104,7 @@ async function joinAsNode(context: Context, invitation: Invitation & NodeSecrets
 
   notice(context, `Starting the server, the gateway and the agent as ${node}.`);
   const server = { ...identity, cluster: status.cluster, join: addressesOf(others) };
-  await writeMissingFiles(server, addressesOf([...others, { id: node, address: listen }]), invitation);
+  await thisNode.create(server, addressesOf([...others, { id: node, address: listen }]), invitation);
   await startUnits();
   await enableBackups(context);
   notice(context, `Adding ${node} to the cluster, and waiting until it votes.`);

@@ -1,39 +1,28 @@
 /**
  * Moves a node to a new address, for `bramble init --listen`.
  *
- * MOVING_FILE holds the former address until the cluster has recorded the new one. That needs a majority, which may
+ * /etc/bramble/moving holds the former address until the cluster has recorded the new one. That needs a majority, which may
  * appear long after the command has ended, so bramble-move.service continues the move while the file exists.
  */
 
-import { existsSync, globSync, rmSync } from 'node:fs';
+import { globSync } from 'node:fs';
 import { basename } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { nodeClock } from '../../core/node/clock.ts';
 import { lockFile } from '../../core/storage/fs/flock.ts';
+import { hostOf, portOf } from '../installation/addresses.ts';
+import { CLONE_ADVICE, clientSteps } from '../installation/advice.ts';
+import { readAgentView } from '../installation/agent-view.ts';
+import { thisNode } from '../installation/node-config.ts';
+import type { Identity, ServerFile } from '../installation/schema.ts';
+import { SETUP_LOCK } from '../installation/units.ts';
 import { confirm, notice } from '../io/report.ts';
 import { parseServerAddress } from '../parsing/addresses.ts';
 import type { Context } from '../parsing/command.ts';
 import { CommandError, EXIT, wrongUsage } from '../process/exit.ts';
 import { runTool, tryTool } from '../process/system-tool.ts';
-import { isMoving, MOVING_FILE } from '../server/lost-address.ts';
-import { CLONE_ADVICE, clientSteps } from './advice.ts';
 import { connectTo, isVoting, loginOf, readStatus, summaryOf } from './cluster.ts';
-import { readJson, readText, writeFile } from './files.ts';
-import { applyMembers } from './follow-members.ts';
 import { isInSubnet, thisMachine } from './identity.ts';
-import {
-  agentOf,
-  CONFIG_FOLDER,
-  configPath,
-  followsMembers,
-  hostOf,
-  type Identity,
-  portOf,
-  readAgentView,
-  SETUP_LOCK,
-  type ServerFile,
-} from './installation.ts';
-import { applyAddress, otherServers } from './move-files.ts';
 import { type Progress, QUERY_TIMEOUT_MS, Relocation } from './relocation.ts';
 import { findServers, SEARCH_TIMEOUT_MS, subnetHosts } from './search.ts';
 
@@ -44,7 +33,7 @@ const ELECTION_WAIT_MS = 45_000;
 const SEARCH_WAIT_MS = 7_000;
 const NODE_UNITS = ['bramble-agent', 'bramble-gateway', 'bramble'];
 
-const readServer = (): ServerFile => readJson<ServerFile>(configPath('server.json')) as ServerFile;
+const readServer = (): ServerFile => thisNode.read('server') as ServerFile;
 
 /** Refuses a clone before anything changes. Otherwise stops the node's units, and rewrites its files. */
 export async function beginMove(
@@ -53,7 +42,7 @@ export async function beginMove(
   listen: string,
   key: string,
 ): Promise<void> {
-  const others = [...otherServers(CONFIG_FOLDER), ...readPeers(context).filter((peer) => peer !== listen)];
+  const others = [...thisNode.otherServers(), ...readPeers(context).filter((peer) => peer !== listen)];
   if (listen !== server.listen) {
     notice(context, `Checking that no other machine runs ${server.node}.`);
     const original = await findOriginal(server, listen, others, key);
@@ -65,8 +54,8 @@ export async function beginMove(
   }
   // The last two would otherwise write to the same files.
   await runTool('systemctl', 'stop', ...NODE_UNITS, 'bramble-move', 'bramble-members.service');
-  if (listen !== server.listen) writeFile(MOVING_FILE, `${server.listen}\n`);
-  applyAddress(CONFIG_FOLDER, server, listen, others);
+  if (listen !== server.listen) thisNode.beginMove(server.listen);
+  thisNode.setAddress(server, listen, others);
 }
 
 function readPeers({ settings }: Context): string[] {
@@ -94,7 +83,7 @@ async function findOriginal(
 ): Promise<string | null> {
   const ownHosts = thisMachine().addresses.map(({ address }) => address);
   const isForeign = (address: string): boolean => !ownHosts.includes(hostOf(address));
-  const agent = readJson<{ listen: string }>(configPath('agent.json'))?.listen ?? agentOf(former);
+  const agent = thisNode.agentAddress(former);
   const [view, atFormer] = await Promise.all([
     isForeign(former) ? readAgentView(`${hostOf(former)}:${portOf(agent)}`, QUERY_TIMEOUT_MS) : null,
     findServers([former].filter(isForeign), key, QUERY_TIMEOUT_MS),
@@ -117,14 +106,14 @@ function cloneError(node: string, evidence: string): CommandError {
 async function pursueMove(key: string, mayPause: (missing: readonly string[]) => boolean): Promise<Progress> {
   const identity = readServer();
   const { node, listen } = identity;
-  const contacts = otherServers(CONFIG_FOLDER);
+  const contacts = thisNode.otherServers();
   const relocation = new Relocation({
     identity,
     key,
     contacts,
     candidates: candidatesFor(listen, contacts),
     async introduce(addresses) {
-      applyMembers(CONFIG_FOLDER, [...new Set([listen, ...addresses, ...otherServers(CONFIG_FOLDER)])]);
+      thisNode.setMembers([...new Set([listen, ...addresses, ...thisNode.otherServers()])]);
       await runTool('systemctl', 'try-restart', ...NODE_UNITS, 'bramble-vip@*');
     },
   });
@@ -136,10 +125,9 @@ async function pursueMove(key: string, mayPause: (missing: readonly string[]) =>
   }
   if (progress.type === 'clone') {
     await runTool('systemctl', 'stop', ...NODE_UNITS);
-    applyAddress(CONFIG_FOLDER, identity, readText(MOVING_FILE).trim(), contacts);
+    thisNode.setAddress(identity, thisNode.formerAddress(), contacts);
   }
-  rmSync(MOVING_FILE, { force: true });
-  await runTool('sync', CONFIG_FOLDER);
+  await thisNode.endMove();
   if (progress.type === 'clone') throw cloneError(node, progress.evidence);
   if (progress.type === 'recorded') return progress;
   throw new CommandError(
@@ -193,16 +181,18 @@ function moveWarnings(recipes: readonly string[]): string[] {
     .flatMap((unit) => /^bramble-vip@([\d.]+)$/.exec(unit)?.[1] ?? [])
     .filter((vip) => !addresses.some((own) => isInSubnet(vip, own)));
   const warnings = stranded.map((vip) => {
-    const settings = configPath(`vip/${vip}.env`);
+    const settings = `vip/${vip}.env` as const;
     // Chained, so that a node without the settings does not become a standby without a health check.
     const commands = [
       `sudo systemctl disable --now bramble-vip@${vip}`,
-      ...(existsSync(settings) ? [`sudo mv ${settings} ${configPath('vip/NEW.env')}`] : []),
+      ...(thisNode.has(settings)
+        ? [`sudo mv ${thisNode.path(settings)} ${thisNode.path('vip/NEW.env')}`]
+        : []),
       'sudo systemctl enable --now bramble-vip@NEW',
     ];
     return `the virtual address ${vip} is outside this node’s new subnet. Choose an unused address NEW in it, and give that to the service’s clients. Then run this here, and only on the other nodes that print this warning:\n  ${commands.join(' &&\n  ')}`;
   });
-  if (followsMembers()) return warnings;
+  if (thisNode.followsMembers()) return warnings;
   return [
     ...warnings,
     'if Ansible manages this cluster, put the new addresses into the inventory once all nodes have moved, and run site.yml. That updates the monitoring and the remaining settings.',
@@ -215,10 +205,10 @@ export async function finishMove(context: Context): Promise<number> {
   let lock = await lockFile(SETUP_LOCK);
   for (; lock.type === 'taken'; lock = await lockFile(SETUP_LOCK)) await sleep(RETRY_MS);
   if (lock.type === 'held') await lock.release();
-  if (!isMoving()) return EXIT.fine;
+  if (!thisNode.isMoving()) return EXIT.fine;
   const { node, listen } = readServer();
   notice(context, `Waiting for a majority of the nodes, to record that ${node} is at ${listen}.`);
-  await pursueMove(readText(configPath('client.key')), () => false);
+  await pursueMove(thisNode.secret('client.key'), () => false);
   notice(context, `${node} has moved to ${listen}.`);
   return EXIT.fine;
 }

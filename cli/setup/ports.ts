@@ -5,20 +5,20 @@ import { once } from 'node:events';
 import { get } from 'node:http';
 import { createServer } from 'node:net';
 import { setTimeout as sleep } from 'node:timers/promises';
+import { hostOf, portOf } from '../installation/addresses.ts';
+import { thisNode } from '../installation/node-config.ts';
+import { isRunning } from '../installation/units.ts';
 import { CommandError, EXIT } from '../process/exit.ts';
-import { readJson } from './files.ts';
-import { agentOf, configPath, GATEWAY_ADDRESS, hostOf, isRunning, portOf } from './installation.ts';
 
 const PROBE_ATTEMPTS = 4;
 const PROBE_WAIT_MS = 500;
 const AGENT_TIMEOUT_MS = 15_000;
 
 export async function refuseTakenPorts(listen: string): Promise<void> {
-  const configured = (name: string) => readJson<{ listen: string }>(configPath(name))?.listen;
   for (const [unit, protocol, address] of [
     ['bramble', 'UDP', listen],
-    ['bramble-agent', 'TCP', configured('agent.json') ?? agentOf(listen)],
-    ['bramble-gateway', 'TCP', configured('gateway.json') ?? GATEWAY_ADDRESS],
+    ['bramble-agent', 'TCP', thisNode.agentAddress(listen)],
+    ['bramble-gateway', 'TCP', thisNode.gatewayAddress()],
   ] as const) {
     const [host, port] = [hostOf(address), portOf(address)];
     if (!(port > 0) || (await isRunning(unit))) continue;

@@ -14,7 +14,7 @@ import { connect } from '../../core/index.ts';
 import { nodeClock } from '../../core/node/clock.ts';
 import { majority } from '../../core/raft/quorum.ts';
 import type { ServerStatus } from '../../core/wire/client-messages.ts';
-import type { Identity } from './installation.ts';
+import type { Identity } from '../installation/schema.ts';
 import { type Found, findServers, SEARCH_TIMEOUT_MS } from './search.ts';
 
 export const QUERY_TIMEOUT_MS = 2_000;

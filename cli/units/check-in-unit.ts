@@ -5,14 +5,15 @@
  * systemd itself therefore reads the variables and builds the sandbox.
  */
 
-import { existsSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { isIPv4 } from 'node:net';
 import process from 'node:process';
+import { thisNode } from '../installation/node-config.ts';
+import { requireRoot } from '../installation/units.ts';
 import type { Context } from '../parsing/command.ts';
 import { badConfiguration, CommandError, EXIT } from '../process/exit.ts';
 import { onInterrupt } from '../process/interrupt.ts';
 import { runTool, tryTool } from '../process/system-tool.ts';
-import { configPath, requireRoot } from '../setup/installation.ts';
 
 /** What the hidden command `run-check` prints. */
 export interface CheckResult {
@@ -34,10 +35,10 @@ export async function checkInUnit(context: Context, name: string): Promise<Check
   const [, template, instance = ''] = /^(?:bramble-(vip|failover)@)?(.*?)(?:\.service)?$/s.exec(name) ?? [];
   const kind = template ?? (isIPv4(instance) ? 'vip' : 'failover');
   const unit = `bramble-${kind}@${instance}.service`;
-  const file = configPath(`${kind}/${instance}.env`);
-  if (!/^[\w.:-]+$/.test(instance) || (kind === 'failover' && !existsSync(file)))
+  const file = `${kind}/${instance}.env` as const;
+  if (!/^[\w.:-]+$/.test(instance) || (kind === 'failover' && !thisNode.has(file)))
     throw badConfiguration(
-      `Cannot check ${JSON.stringify(name)}: it is no IPv4 address, and ${file} does not exist`,
+      `Cannot check ${JSON.stringify(name)}: it is no IPv4 address, and ${thisNode.path(file)} does not exist`,
     );
   const copy = `bramble-check-${process.pid}@${instance}.service`;
   const paths = { unit: `/run/systemd/system/${copy}`, output: `/run/bramble-check-${process.pid}.out` };

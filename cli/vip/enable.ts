@@ -1,18 +1,22 @@
 /** `bramble vip enable`: saves an address's settings, and enables and starts its unit. */
 
-import { existsSync } from 'node:fs';
 import process from 'node:process';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { findProgram } from '../../core/node/programs.ts';
+import { type AgentView, readAgentView } from '../installation/agent-view.ts';
+import {
+  formatAssignment,
+  formatCommandLine,
+  parseEnvironmentFile,
+} from '../installation/environment-file.ts';
+import { thisNode } from '../installation/node-config.ts';
+import { requireRoot } from '../installation/units.ts';
 import { print } from '../io/report.ts';
 import type { Context, Flag } from '../parsing/command.ts';
 import { formatDuration } from '../parsing/durations.ts';
 import { variableName } from '../parsing/read-settings.ts';
 import { badConfiguration, CommandError, EXIT } from '../process/exit.ts';
 import { runTool, tryTool } from '../process/system-tool.ts';
-import { readJson, readText, writeFile } from '../setup/files.ts';
-import { type AgentView, configPath, readAgentView, requireRoot } from '../setup/installation.ts';
-import { formatAssignment, formatCommandLine, parseEnvironmentFile } from '../units/environment-file.ts';
 import { hiddenPaths, requireProgram, unknownPreference } from './mistakes.ts';
 import { checkRequirements, listLinks, requireInterface } from './network.ts';
 import { VIP_FLAGS, type VipOptions } from './vip-flags.ts';
@@ -31,7 +35,7 @@ export async function enableVip(context: Context, options: VipOptions): Promise<
   const command = context.child ?? [];
   if (command[0] !== undefined) requireProgram(command[0]);
   requireRoot(context);
-  if (!existsSync(configPath('client.key')))
+  if (!thisNode.has('client.key'))
     throw badConfiguration(
       `Cannot enable ${address}: run sudo bramble init or sudo bramble join on this node first`,
     );
@@ -48,9 +52,9 @@ export async function enableVip(context: Context, options: VipOptions): Promise<
   );
   requireInterface(isOnlyAddress ? links : others, address, device);
   await installArping(context);
-  const file = configPath(`vip/${address}.env`);
+  const file = thisNode.path(`vip/${address}.env`);
   const unit = `bramble-vip@${address}.service`;
-  const { isChanged, dropped } = saveSettings(context, file);
+  const { isChanged, dropped } = saveSettings(context, address);
   await runTool('systemctl', 'enable', unit);
   await runTool('sync', '/etc/systemd/system/multi-user.target.wants');
   await runTool('systemctl', isChanged ? 'restart' : 'start', unit);
@@ -74,7 +78,7 @@ export async function enableVip(context: Context, options: VipOptions): Promise<
 
 /** Empty if this node's agent does not respond. */
 async function readMembers(): Promise<AgentView['nodes']> {
-  const agent = readJson<{ listen: string }>(configPath('agent.json'))?.listen;
+  const agent = thisNode.read('agent')?.listen;
   return (agent === undefined ? null : await readAgentView(agent, AGENT_TIMEOUT_MS))?.nodes ?? [];
 }
 
@@ -90,7 +94,12 @@ async function installArping({ output }: Context): Promise<void> {
 }
 
 /** Replaces the variables that this command can set, and keeps all other lines. `dropped` has those that are now unset. */
-function saveSettings({ settings, child }: Context, file: string): { isChanged: boolean; dropped: string[] } {
+function saveSettings(
+  { settings, child }: Context,
+  address: string,
+): { isChanged: boolean; dropped: string[] } {
+  const name = `vip/${address}.env` as const;
+  const file = thisNode.path(name);
   const format = ({ name, type }: Flag): string => {
     if (type === 'text') return settings.text(name) as string;
     if (type === 'switch') return String(Number(settings.switch(name)));
@@ -100,7 +109,7 @@ function saveSettings({ settings, child }: Context, file: string): { isChanged: 
   const given = VIP_FLAGS.filter(({ name }) => settings.source(name) === 'flag');
   const lines = given.map((flag) => formatAssignment(variableName(flag), format(flag)));
   if (child !== null) lines.push(formatAssignment(COMMAND_VARIABLE, formatCommandLine(child)));
-  const previous = existsSync(file) ? readText(file) : null;
+  const previous = thisNode.unitSettings(name);
   if (previous !== null && lines.length === 0) return { isChanged: false, dropped: [] };
   if (previous?.startsWith('# Written by Ansible'))
     throw badConfiguration(`Cannot change ${file}: site.yml would overwrite it. Change bramble_vips instead`);
@@ -110,8 +119,7 @@ function saveSettings({ settings, child }: Context, file: string): { isChanged: 
   );
   const kept = old.reduce((rest, entry) => rest.replace(`\n${entry.text}`, ''), `\n${previous ?? ''}`);
   const text = [kept.trim(), ...lines].flatMap((line) => (line === '' ? [] : `${line}\n`)).join('');
-  // A check may contain a password.
-  if (text !== previous) writeFile(file, text, { mode: 0o600 });
+  if (text !== previous) thisNode.setUnitSettings(name, text);
   const dropped = old.filter(
     ({ name }) => replaced.includes(name) && !lines.some((line) => line.startsWith(`${name}=`)),
   );

@@ -5,9 +5,10 @@
 
 import { basename, dirname, isAbsolute, normalize } from 'node:path';
 import { findProgram } from '../../core/node/programs.ts';
+import { hostOf } from '../installation/addresses.ts';
+import type { AgentView } from '../installation/agent-view.ts';
 import { type PreferredNode, shortName } from '../lock/prefer-flags.ts';
 import { wrongUsage } from '../process/exit.ts';
-import { type AgentView, hostOf } from '../setup/installation.ts';
 
 /** systemd's PATH for services. */
 const UNIT_PATH = '/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin';

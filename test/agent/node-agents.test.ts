@@ -1,16 +1,20 @@
 // Which agents and which token the fault commands use for root on a node.
 
-import { join } from 'node:path';
 import test from 'ava';
-import { updateJson } from '#cli/setup/files.ts';
+import { updateJson } from '#cli/installation/files.ts';
+import { NodeConfig } from '#cli/installation/node-config.ts';
 import { AGENTS_FLAGS, chooseAgents, readNodeAgents } from '../../agent/agents-flags.ts';
 import { probe, runCli } from '../cli/support.ts';
 import { temporaryFolder } from '../support/processes.ts';
 
 test('a node’s agents and token complete the flags, and never mix with those of another cluster', async (t) => {
-  const path = join(temporaryFolder(t), 'agent.json');
-  t.is(readNodeAgents(path), null);
-  updateJson(path, { listen: 'b:7710', agents: ['a:7710', 'b:7710'], tokenFile: '/node.token' });
+  const config = new NodeConfig(temporaryFolder(t));
+  t.is(readNodeAgents(config), null);
+  updateJson(config.path('agent.json'), {
+    listen: 'b:7710',
+    agents: ['a:7710', 'b:7710'],
+    tokenFile: '/node.token',
+  });
   const command = probe({ flags: AGENTS_FLAGS });
   for (const [args, expected] of [
     [[], 'b:7710,a:7710 /node.token'],
@@ -20,7 +24,7 @@ test('a node’s agents and token complete the flags, and never mix with those o
     [['--token-file', '/lab.token'], '127.0.0.1:7710 /lab.token'],
   ] as const) {
     await runCli(['probe', ...args], { commands: [command] });
-    const { agents, tokenFile } = chooseAgents(command.seen.context!, readNodeAgents(path));
+    const { agents, tokenFile } = chooseAgents(command.seen.context!, readNodeAgents(config));
     t.is(`${agents} ${tokenFile}`, expected);
   }
 });

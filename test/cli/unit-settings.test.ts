@@ -4,8 +4,8 @@ import { mkdirSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import test, { type ExecutionContext } from 'ava';
 import { checkUnitSettings } from '#cli/doctor/unit-settings.ts';
+import { formatAssignment, parseEnvironmentFile } from '#cli/installation/environment-file.ts';
 import { COMMANDS } from '#cli/table.ts';
-import { formatAssignment, parseEnvironmentFile } from '#cli/units/environment-file.ts';
 import { temporaryFolder } from '../support/processes.ts';
 
 const VIP = 'vip/10.0.0.53.env';

@@ -3,7 +3,7 @@
 import { globSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import test from 'ava';
-import { CLONE_ADVICE, ERASE_ADVICE } from '#cli/setup/advice.ts';
+import { CLONE_ADVICE, ERASE_ADVICE } from '#cli/installation/advice.ts';
 import { ROOT } from '../../deploy/build/places.ts';
 
 const ERASES = /(?:run|with|sudo) `?(?:sudo )?(?:apt purge|reset\.yml)|volume rm|delete pvc/i;

@@ -4,9 +4,11 @@ import { mkdirSync, readFileSync, utimesSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import test from 'ava';
 import { parse } from 'yaml';
-import { backupOfNode, DEFAULT_SETTINGS, describeBackup } from '#cli/backup/node-backups.ts';
 import { AUTO_BACKUP_ENABLE } from '#cli/commands/auto-backup.ts';
 import { assessBackups, type BackupState } from '#cli/doctor/backups.ts';
+import { backupOfNode, describeBackup } from '#cli/installation/backups.ts';
+import { NodeConfig } from '#cli/installation/node-config.ts';
+import { BACKUP_DEFAULTS } from '#cli/installation/schema.ts';
 import { temporaryFolder } from '../../support/processes.ts';
 import { runCli } from '../support.ts';
 
@@ -21,7 +23,7 @@ test('backupOfNode: gives the age of the newest backup of this node, and only fo
     utimesSync(join(root, path), time, time);
   };
   const read = (address = '10.0.0.1:7700') =>
-    backupOfNode({ cluster: 'c', members: [{ id: 'n1', address }] }, root);
+    backupOfNode({ cluster: 'c', members: [{ id: 'n1', address }] }, new NodeConfig(root));
   t.is(read(), null);
   put('server.json', { node: 'n1', listen: '10.0.0.1:7700' });
   put('backup.json', { folder, state: root, copy_to: 'me@nas:b' });
@@ -80,13 +82,13 @@ test('the commands, the script, the timer and the role have the same defaults', 
   const read = (path: string): string =>
     readFileSync(new URL(`../../../ansible/roles/bramble/${path}`, import.meta.url), 'utf8');
   const role = parse(read('defaults/main.yml'));
-  for (const [name, value] of Object.entries(DEFAULT_SETTINGS)) {
+  for (const [name, value] of Object.entries(BACKUP_DEFAULTS)) {
     const inScript = new RegExp(`^    ${name}: \\w+ = (.*)$`, 'm').exec(read('files/backup.py'))?.[1];
     t.is(inScript, JSON.stringify(value));
   }
   for (const name of ['folder', 'keep', 'copy_to', 'copy_port'] as const)
-    t.is(role[`bramble_backup_${name}`], DEFAULT_SETTINGS[name]);
-  t.is(role.bramble_backup_max_age_hours * 3_600, DEFAULT_SETTINGS.max_age_seconds);
+    t.is(role[`bramble_backup_${name}`], BACKUP_DEFAULTS[name]);
+  t.is(role.bramble_backup_max_age_hours * 3_600, BACKUP_DEFAULTS.max_age_seconds);
   t.deepEqual(read('files/bramble-backup.timer').match(/(?<=^(OnCalendar|RandomizedDelaySec)=).*/gm), [
     role.bramble_backup_schedule,
     role.bramble_backup_jitter,

@@ -6,7 +6,7 @@ import { createServer } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { join } from 'node:path';
 import test from 'ava';
-import { deriveKeyFile } from '#cli/setup/files.ts';
+import { deriveKeyFile } from '#cli/installation/files.ts';
 import { encodeInvitation } from '#cli/setup/invitation.ts';
 import { probeInbound } from '#cli/setup/ports.ts';
 import { formatKeyFile } from '#core/wire/keys.ts';

@@ -3,7 +3,7 @@
 import { cpSync } from 'node:fs';
 import { join } from 'node:path';
 import test, { type ExecutionContext } from 'ava';
-import { writeFile } from '#cli/setup/files.ts';
+import { writeFile } from '#cli/installation/files.ts';
 import { type Progress, Relocation } from '#cli/setup/relocation.ts';
 import { findServers } from '#cli/setup/search.ts';
 import { type Client, connect } from '#core/index.ts';

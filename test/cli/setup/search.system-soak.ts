@@ -3,7 +3,7 @@
 import { setPriority } from 'node:os';
 import { join } from 'node:path';
 import test from 'ava';
-import { writeFile } from '#cli/setup/files.ts';
+import { writeFile } from '#cli/installation/files.ts';
 import { subnetHosts } from '#cli/setup/search.ts';
 import { formatKeyFile } from '#core/wire/keys.ts';
 import { limited } from '../../support/cgroup.ts';

@@ -4,17 +4,16 @@ import { join } from 'node:path';
 import test from 'ava';
 import { parse } from 'yaml';
 import { JOIN } from '#cli/commands/setup.ts';
+import { readJson, readText, updateJson, writeFile } from '#cli/installation/files.ts';
+import { NodeConfig } from '#cli/installation/node-config.ts';
 import { savedClientName } from '#cli/parsing/default-config.ts';
 import { CLIENT_FLAGS } from '#cli/parsing/flags.ts';
 import { Settings } from '#cli/parsing/settings.ts';
 import { lostAddress } from '#cli/server/lost-address.ts';
 import { joinProblem } from '#cli/setup/cluster.ts';
-import { readJson, readText, updateJson, writeFile } from '#cli/setup/files.ts';
-import { applyMembers } from '#cli/setup/follow-members.ts';
 import { chooseIdentity } from '#cli/setup/identity.ts';
 import { describeCluster, yamlLines } from '#cli/setup/inventory.ts';
 import { decodeInvitation, encodeInvitation, type Invitation } from '#cli/setup/invitation.ts';
-import { applyAddress, otherServers } from '#cli/setup/move-files.ts';
 import { subnetHosts } from '#cli/setup/search.ts';
 import type { ClusterStatus } from '#core/index.ts';
 import { formatKeyFile } from '#core/wire/keys.ts';
@@ -94,7 +93,8 @@ test('a move rewrites the node’s own address everywhere, and adds no setting',
   updateJson(join(folder, 'client.json'), { servers: `${own}, ${other}` });
   updateJson(join(folder, 'backup.json'), { servers: own });
   writeFile(join(folder, 'agent.env'), 'BRAMBLE_GATEWAY=http://10.0.0.1:80\n');
-  for (let run = 0; run < 2; run++) applyAddress(folder, server, next, otherServers(folder));
+  for (let run = 0; run < 2; run++)
+    new NodeConfig(folder).setAddress(server, next, new NodeConfig(folder).otherServers());
   t.deepEqual(read('server.json'), { node: 'a', cluster: 'c', listen: next, join: [other] });
   t.deepEqual(read('agent.json'), {
     listen: '10.0.0.11:9000',
@@ -112,7 +112,7 @@ test('only a cluster of one lists no other server after a move', (t) => {
   const server = { node: 'a', cluster: 'c', listen: '10.0.0.1:7700' };
   const moved = (others: string[]) => {
     updateJson(join(folder, 'server.json'), server);
-    applyAddress(folder, server, '10.0.0.2:7700', others);
+    new NodeConfig(folder).setAddress(server, '10.0.0.2:7700', others);
     return readJson(join(folder, 'server.json'));
   };
   t.like(moved([]), { peers: ['a=10.0.0.2:7700'], join: undefined });
@@ -122,10 +122,7 @@ test('only a cluster of one lists no other server after a move', (t) => {
 test('virtual addresses restart when a member moves, but not when a large cluster grows or shrinks', (t) => {
   const folder = temporaryFolder(t);
   const apply = (...hosts: number[]) =>
-    applyMembers(
-      folder,
-      hosts.map((host) => `10.0.0.${host}:7700`),
-    );
+    new NodeConfig(folder).setMembers(hosts.map((host) => `10.0.0.${host}:7700`));
   updateJson(join(folder, 'client.json'), { servers: ['10.0.0.1:7700'] });
   t.deepEqual(
     [apply(1, 2, 3), apply(1, 2, 3, 4), apply(1, 2, 3), apply(1, 2, 9)],
@@ -227,11 +224,11 @@ test('new members reach the configuration once, and the owner’s settings stay'
   const servers = ['10.0.0.1:7700', '10.0.0.2:7700'];
   updateJson(join(folder, 'server.json'), { listen: servers[0], peers: [`a=${servers[0]}`] });
   updateJson(join(folder, 'gateway.json'), { listen: '0.0.0.0:80', servers: [servers[0]] });
-  t.deepEqual(applyMembers(folder, servers), ['bramble-gateway']);
-  t.deepEqual(applyMembers(folder, servers), []);
+  t.deepEqual(new NodeConfig(folder).setMembers(servers), ['bramble-gateway']);
+  t.deepEqual(new NodeConfig(folder).setMembers(servers), []);
   t.deepEqual(readJson(join(folder, 'gateway.json')), { listen: '0.0.0.0:80', servers });
   t.deepEqual(readJson(join(folder, 'server.json')), { listen: servers[0], join: [servers[1]] });
-  t.throws(() => applyMembers(folder, ['']));
+  t.throws(() => new NodeConfig(folder).setMembers(['']));
 });
 
 test('saved settings apply only to a command without a key, --insecure or --config', async (t) => {

@@ -1,27 +1,15 @@
-/** Reads the settings and the results of a node's backup timer, which runs backup.py. */
+/** Reads the results of a node's backup timer, which runs backup.py. */
 
-import { existsSync, readdirSync, statSync } from 'node:fs';
+import { readdirSync, statSync } from 'node:fs';
 import { join } from 'node:path';
 import { compactDuration } from '../parsing/durations.ts';
-import { readJson } from '../setup/files.ts';
+import { thisNode } from './node-config.ts';
+import type { BackupSettings } from './schema.ts';
 
 export const TIMER = 'bramble-backup.timer';
 export const PACKAGED_TIMER = `/usr/lib/systemd/system/${TIMER}`;
 export const PYTHON = '/usr/bin/python3';
 export const ENABLE_COMMAND = 'sudo bramble auto-backup enable';
-
-/** The fields of backup.json that the commands use, with the defaults of backup.py. */
-export const DEFAULT_SETTINGS = {
-  folder: '/var/backups/bramble',
-  keep: 7,
-  copy_to: '',
-  copy_port: 22,
-  ssh_key: '/etc/bramble/backup-ssh.key',
-  max_age_seconds: 36 * 3_600,
-  state: '/var/lib/bramble-backup',
-};
-
-export type BackupSettings = typeof DEFAULT_SETTINGS & { readonly prefix?: string };
 
 export interface NodeBackups {
   readonly folder: string;
@@ -30,10 +18,6 @@ export interface NodeBackups {
   /** Null if the node makes no copies. */
   readonly copyTo: string | null;
   readonly copyAgeMs: number | null;
-}
-
-export function readBackupSettings(configFolder = '/etc/bramble'): BackupSettings {
-  return { ...DEFAULT_SETTINGS, ...readJson<BackupSettings>(join(configFolder, 'backup.json')) };
 }
 
 export function readNodeBackups(settings: BackupSettings, nowMs = Date.now()): NodeBackups {
@@ -64,14 +48,13 @@ function listBackups({ folder, prefix }: BackupSettings): string[] | null {
 /** Null unless this machine is one of these members, and its files can be read. */
 export function backupOfNode(
   { cluster, members }: { cluster: string; members: readonly { id: string; address: string }[] },
-  configFolder = '/etc/bramble',
+  config = thisNode,
 ): NodeBackups | null {
-  if (!existsSync(configFolder)) return null;
   try {
-    const server = readJson<Record<string, string>>(join(configFolder, 'server.json'));
+    const server = config.read('server');
     const isMember = members.some(({ id, address }) => id === server?.node && address === server.listen);
     if (!isMember) return null;
-    return readNodeBackups({ prefix: `${cluster}-${server?.node}`, ...readBackupSettings(configFolder) });
+    return readNodeBackups({ prefix: `${cluster}-${server?.node}`, ...config.backupSettings() });
   } catch {
     // `doctor` reports a damaged file, which must not hide the cluster's status.
     return null;

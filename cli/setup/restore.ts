@@ -5,20 +5,22 @@
  * interruption leaves a node that would start an empty cluster.
  */
 
-import { existsSync, readdirSync, rmSync } from 'node:fs';
+import { existsSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
+import { restoreInto } from '../backup/restore.ts';
+import { thisNode } from '../installation/node-config.ts';
+import { DATA_FOLDER } from '../installation/paths.ts';
+import type { Identity } from '../installation/schema.ts';
+import { isRunning } from '../installation/units.ts';
 import { notice } from '../io/report.ts';
 import type { Context } from '../parsing/command.ts';
 import { fromFolder } from '../parsing/paths.ts';
 import { CommandError, EXIT, wrongUsage } from '../process/exit.ts';
 import { runTool } from '../process/system-tool.ts';
 import { RESTORE_MARKER } from '../server/data-directory.ts';
-import { readText } from '../setup/files.ts';
-import { CONFIG_FOLDER, configPath, DATA_FOLDER, type Identity, isRunning } from '../setup/installation.ts';
-import { otherServers } from '../setup/move-files.ts';
-import { QUERY_TIMEOUT_MS } from '../setup/relocation.ts';
-import { findServers } from '../setup/search.ts';
-import { restoreInto } from './restore.ts';
+import { dataFiles } from './existing.ts';
+import { QUERY_TIMEOUT_MS } from './relocation.ts';
+import { findServers } from './search.ts';
 
 const MARKER = join(DATA_FOLDER, RESTORE_MARKER);
 
@@ -27,12 +29,9 @@ const SET_DATA_ASIDE = [
   `  sudo find ${DATA_FOLDER} -mindepth 1 -maxdepth 1 -exec mv -t "$(sudo mktemp -d /var/lib/bramble.old.XXXX)" {} +`,
 ];
 
-const dataFiles = (): string[] =>
-  existsSync(DATA_FOLDER) ? readdirSync(DATA_FOLDER).filter((name) => name !== 'lost+found') : [];
-
 /** Refuses a node that has data, unless an interrupted restore has left it. No server has run on such data. */
 export async function prepareRestore({ settings }: Context): Promise<void> {
-  const wasInterrupted = existsSync(MARKER) && !existsSync(configPath('server.json'));
+  const wasInterrupted = existsSync(MARKER) && !thisNode.has('server.json');
   if (settings.text('restore') === null) {
     if (settings.number('floor') !== null) throw wrongUsage('bramble init: --floor needs --restore');
     if (!wasInterrupted) return;
@@ -80,8 +79,8 @@ export async function restoreThen(
 ): Promise<void> {
   const file = context.settings.text('restore');
   if (file === null) return configure();
-  const hadKey = existsSync(configPath('cluster.key'));
-  if (hadKey) await refuseRunningServers(otherServers(CONFIG_FOLDER), readText(configPath('cluster.key')));
+  const hadKey = thisNode.has('cluster.key');
+  if (hadKey) await refuseRunningServers(thisNode.otherServers(), thisNode.secret('cluster.key'));
   const path = fromFolder(context.folder, file);
   const target = { path, directory: DATA_FOLDER, node, cluster, address: listen };
   const { floor } = await restoreInto(context, target);

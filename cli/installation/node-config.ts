@@ -1,0 +1,264 @@
+/**
+ * A node's configuration in /etc/bramble. No other code of the program reads or writes fields of these files, except
+ * that each daemon parses its own file as its flags. The Ansible role `bramble` writes the same files.
+ *
+ * Invariants:
+ * - server.json is written first, so a repeated command knows whether the node was to start or to join a cluster.
+ * - No existing key or token is replaced.
+ * - Each change is idempotent, and keeps the fields that the owner has added.
+ */
+
+import { existsSync, rmSync } from 'node:fs';
+import { hostname } from 'node:os';
+import { join } from 'node:path';
+import { parseServerAddress } from '../parsing/addresses.ts';
+import { badConfiguration } from '../process/exit.ts';
+import { runTool } from '../process/system-tool.ts';
+import { AGENT_PORT, agentOf, GATEWAY_ADDRESS, hostOf, portOf } from './addresses.ts';
+import {
+  deriveKeyFile,
+  formatJson,
+  hasOtherKey,
+  readJson,
+  readText,
+  updateJson,
+  writeFile,
+} from './files.ts';
+import { CONFIG_FOLDER, MEMBERS_FILE } from './paths.ts';
+import {
+  BACKUP_DEFAULTS,
+  type BackupSettings,
+  FIELDS,
+  type JsonFiles,
+  type NodeSecrets,
+  type ServerFile,
+} from './schema.ts';
+
+const KEY_ROLES = ['cluster', 'client', 'observer', 'gateway'] as const;
+
+/** The files with a secret, each with the only user who may read it. */
+export const SECRET_READERS = {
+  'cluster.key': 'bramble',
+  'client.key': 'root',
+  'observer.key': 'bramble-agent',
+  'gateway.key': 'bramble-gateway',
+  'agent.token': 'bramble-agent',
+  'tokens.json': 'bramble-gateway',
+} as const;
+
+type Secret = keyof typeof SECRET_READERS;
+type FileName = `${keyof JsonFiles}.json` | Secret | 'agent.env' | 'client.env' | 'moving' | UnitFile;
+/** The settings of an instance of `bramble-vip@` or `bramble-failover@`. */
+type UnitFile = `${string}/${string}.env`;
+/** `undefined` removes a field. */
+type Changes<File> = { readonly [Field in keyof File]?: File[Field] | undefined };
+
+export class NodeConfig {
+  readonly folder: string;
+
+  constructor(folder = CONFIG_FOLDER) {
+    this.folder = folder;
+  }
+
+  path(name: FileName): string {
+    return join(this.folder, name);
+  }
+
+  has(name: FileName): boolean {
+    return existsSync(this.path(name));
+  }
+
+  /** Null if the file does not exist. A file that was written by hand may lack any field. */
+  read<File extends keyof JsonFiles>(file: File): Partial<JsonFiles[File]> | null {
+    const fields = readJson<Record<string, unknown>>(this.path(`${file}.json`));
+    if (fields === null) return null;
+    for (const [name, type] of Object.entries(FIELDS[file])) {
+      const value = fields[name];
+      if (value === null) delete fields[name];
+      if (type === 'list' && typeof value === 'string')
+        fields[name] = value.split(',').map((item) => item.trim());
+    }
+    return fields as Partial<JsonFiles[File]>;
+  }
+
+  /** Returns true if the file has changed. A program that is not configured stays so. */
+  #update<File extends keyof JsonFiles>(file: File, fields: Changes<JsonFiles[File]>): boolean {
+    return this.has(`${file}.json`) && updateJson(this.path(`${file}.json`), fields);
+  }
+
+  secret(name: Secret): string {
+    return readText(this.path(name));
+  }
+
+  /** The paths of the key files that exist. */
+  keyFiles(): string[] {
+    return KEY_ROLES.map((role) => this.path(`${role}.key`)).filter((path) => existsSync(path));
+  }
+
+  /** Whether one of the node's keys does not derive from this cluster key. */
+  hasOtherKey(key: string): boolean {
+    return KEY_ROLES.some((role) => hasOtherKey(this.path(`${role}.key`), key, role));
+  }
+
+  /** Where the agent listens, or would listen beside the server at `server`. */
+  agentAddress(server: string): string {
+    return this.read('agent')?.listen ?? agentOf(server);
+  }
+
+  gatewayAddress(): string {
+    return this.read('gateway')?.listen ?? GATEWAY_ADDRESS;
+  }
+
+  /** The addresses of the other servers that any file lists. */
+  otherServers(): string[] {
+    const { node, listen, peers = [], join: seeds = [] } = this.read('server') ?? {};
+    const founders = peers
+      .filter((peer) => !peer.startsWith(`${node}=`))
+      .map((peer) => peer.replace(/^.*=/, ''));
+    // Ansible leaves the server's own lists as they were when the node joined.
+    const all = [...seeds, ...founders, ...(this.read('client')?.servers ?? [])];
+    return [...new Set(all)].filter((each) => each !== listen);
+  }
+
+  /** Whether the node updates its own files after a membership change. It does not once Ansible manages it. */
+  followsMembers(): boolean {
+    return this.has('agent.env') && readText(this.path('agent.env')).includes(MEMBERS_FILE);
+  }
+
+  /** Writes the files that are missing. `servers` are the addresses of all members, including this one. */
+  async create(server: ServerFile, servers: readonly string[], secrets: NodeSecrets): Promise<void> {
+    for (const [name, text] of Object.entries(initialFiles(server, servers, secrets)) as [
+      FileName,
+      string,
+    ][]) {
+      if (this.has(name)) continue;
+      const reader: string | undefined = SECRET_READERS[name as Secret];
+      writeFile(
+        this.path(name),
+        text,
+        reader === undefined ? undefined : { mode: 0o600, owner: await userIds(reader) },
+      );
+    }
+    // The name goes in client.env, because release 0.10.0 would refuse it in client.json. An owner's own name stays.
+    const variables = readText(this.path('client.env'));
+    if (server.node === hostname().split('.')[0] || /^\s*BRAMBLE_CLIENT_NAME=/m.test(variables)) return;
+    writeFile(this.path('client.env'), `${variables.trimEnd()}\nBRAMBLE_CLIENT_NAME=${server.node}\n`);
+  }
+
+  /** Writes the members' addresses into each file that lists them, and returns the units that must restart. */
+  setMembers(servers: readonly string[]): string[] {
+    if (servers.some((server) => parseServerAddress(server) !== server))
+      throw badConfiguration(`${MEMBERS_FILE} must have one server’s address on each line`);
+    const listen = this.read('server')?.listen;
+    const others = servers.filter((server) => server !== listen);
+    // A server that listed only itself would start a second cluster after losing its data, instead of recovering it.
+    if (others.length > 0) this.#update('server', { peers: undefined, join: others });
+    if (this.read('backup')?.servers !== undefined) this.#update('backup', { servers: servers.join(',') });
+    // A restart moves a virtual address. A client that knows three servers finds further ones by itself.
+    const known = this.read('client')?.servers ?? [];
+    const knewFew = servers.filter((server) => known.includes(server)).length < Math.min(3, servers.length);
+    const agentPort = portOf(this.read('agent')?.listen ?? '') || AGENT_PORT;
+    const agents = servers.map((server) => `${hostOf(server)}:${agentPort}`);
+    return [
+      ...(this.#update('client', { servers }) && knewFew ? ['bramble-vip@*'] : []),
+      ...(this.#update('gateway', { servers }) ? ['bramble-gateway'] : []),
+      ...(this.#update('agent', { agents }) ? ['bramble-agent'] : []),
+    ];
+  }
+
+  /** Replaces the address of `server` by `listen`, in server.json last. `others` are the other servers' addresses. */
+  setAddress(server: ServerFile, listen: string, others: readonly string[]): void {
+    const [oldHost, host] = [hostOf(server.listen), hostOf(listen)];
+    for (const file of ['agent', 'gateway'] as const) {
+      const own = this.read(file)?.listen;
+      if (own !== undefined && hostOf(own) === oldHost)
+        this.#update(file, { listen: `${host}:${portOf(own)}` });
+    }
+    this.#update('agent', { server: listen });
+    const variables = this.path('agent.env');
+    if (this.has('agent.env'))
+      writeFile(variables, readText(variables).replaceAll(`//${oldHost}:`, `//${host}:`));
+    // A node that has taken another's old address must not end up listing only itself, as a cluster of one does.
+    const contacts = [...new Set(others.map((other) => (other === listen ? server.listen : other)))];
+    this.setMembers([listen, ...contacts]);
+    this.#update('server', {
+      listen,
+      advertise: undefined,
+      peers: contacts.length === 0 ? [`${server.node}=${listen}`] : undefined,
+      join: contacts.length === 0 ? undefined : contacts,
+    });
+  }
+
+  /** Whether the node has a new address that its cluster has not recorded yet. */
+  isMoving(): boolean {
+    return this.has('moving');
+  }
+
+  /** The address from which the node is moving. */
+  formerAddress(): string {
+    return readText(this.path('moving')).trim();
+  }
+
+  beginMove(formerAddress: string): void {
+    writeFile(this.path('moving'), `${formerAddress}\n`);
+  }
+
+  async endMove(): Promise<void> {
+    rmSync(this.path('moving'), { force: true });
+    await runTool('sync', this.folder);
+  }
+
+  backupSettings(): BackupSettings {
+    return { ...BACKUP_DEFAULTS, ...this.read('backup') };
+  }
+
+  setBackupSettings(changes: Partial<BackupSettings>): void {
+    updateJson(this.path('backup.json'), changes);
+  }
+
+  /** The text of a unit's environment file, or null if there is none. */
+  unitSettings(name: UnitFile): string | null {
+    return this.has(name) ? readText(this.path(name)) : null;
+  }
+
+  /** Only root may read the file, because a check may contain a password. */
+  setUnitSettings(name: UnitFile, text: string): void {
+    writeFile(this.path(name), text, { mode: 0o600 });
+  }
+}
+
+/** The configuration of this machine. */
+export const thisNode = new NodeConfig();
+
+/** The files of a new node, in the order in which they are written. */
+export function initialFiles(server: ServerFile, servers: readonly string[], secrets: NodeSecrets) {
+  const { node, listen } = server;
+  const derived = (role: (typeof KEY_ROLES)[number]) => deriveKeyFile(secrets.key, role) as string;
+  const path = (name: FileName): string => `${CONFIG_FOLDER}/${name}`;
+  const json = <File extends keyof JsonFiles>(fields: JsonFiles[File]): string => formatJson(fields);
+  return {
+    'server.json': json<'server'>({ ...server, keyFile: path('cluster.key'), allowFaultInjection: false }),
+    'cluster.key': secrets.key,
+    'client.key': derived('client'),
+    'observer.key': derived('observer'),
+    'gateway.key': derived('gateway'),
+    'agent.token': secrets.agentToken,
+    'tokens.json': secrets.apiTokens,
+    'agent.env': `BRAMBLE_GATEWAY=http://${GATEWAY_ADDRESS}\nBRAMBLE_MEMBERS_FILE=${MEMBERS_FILE}\n`,
+    'agent.json': json<'agent'>({
+      ...{ node, listen: agentOf(listen), server: listen, agents: servers.map(agentOf) },
+      ...{ keyFile: path('observer.key'), tokenFile: path('agent.token') },
+    }),
+    'gateway.json': json<'gateway'>({
+      ...{ listen: GATEWAY_ADDRESS, servers },
+      ...{ keyFile: path('gateway.key'), tokens: path('tokens.json') },
+    }),
+    'client.json': json<'client'>({ servers, keyFile: path('client.key') }),
+    'client.env': `BRAMBLE_CONFIG=${path('client.json')}\n`,
+  } satisfies Partial<Record<FileName, string>>;
+}
+
+async function userIds(user: string): Promise<[number, number]> {
+  const [, , uid, gid] = (await runTool('getent', 'passwd', user)).split(':');
+  return [Number(uid), Number(gid)];
+}

@@ -1,0 +1,11 @@
+/** Where the Debian package and the playbooks keep a node's files. Client commands load this file, so it imports nothing. */
+
+export const CONFIG_FOLDER = '/etc/bramble';
+export const DATA_FOLDER = '/var/lib/bramble';
+/** The agent records the cluster's members here. */
+export const MEMBERS_FILE = '/var/lib/bramble-agent/members';
+
+export const SERVER_CONFIG = `${CONFIG_FOLDER}/server.json`;
+export const CLIENT_CONFIG = `${CONFIG_FOLDER}/client.json`;
+export const CLIENT_KEY = `${CONFIG_FOLDER}/client.key`;
+export const CLIENT_VARIABLES = `${CONFIG_FOLDER}/client.env`;
