@@ -1,7 +1,10 @@
 /**
- * Every limit, with the reason for it. Sizes are in bytes, times in milliseconds. At a limit the service refuses with a
- * reason and counts the refusal. So no queue grows without bound, and nothing is dropped without a counter.
+ * Every limit, with the reason for it. Sizes are in bytes; the limits on time come from timeouts.ts. At a limit the
+ * service refuses with a reason and counts the refusal. So no queue grows without bound, and nothing is dropped without
+ * a counter.
  */
+
+export * from './timeouts.ts';
 
 // --- names and values ------------------------------------------------------------------------------------------------
 
@@ -51,11 +54,6 @@ export const LOGS_MAX = 10_000;
  */
 export const LOG_MARKS_PER_AGE = 4;
 export const LOG_MARKS_MAX = 2 * LOG_MARKS_PER_AGE + 3;
-/**
- * While a log with an age limit has records, the leader commits the cluster time this often, or once per mark interval.
- * A restart of all servers adds at most that much to a record's lifetime.
- */
-export const TIME_ENTRY_INTERVAL_MS = 3_600_000;
 /** The maximum number of keys in a cluster. */
 export const KEYS_MAX = 100_000;
 /** The total size of all values. A Raspberry Pi with 2 GB can still write that into a snapshot. */
@@ -79,15 +77,8 @@ export const SLOTS_MAX = 1_000;
  * as its session lives, even across a restart.
  */
 export const HOLDERS_MAX = 500_000;
-/** A leader writes a deferred release with the next entry, and after this time at the latest. */
-export const DEFERRED_RELEASE_DELAY_MS_MAX = 5_000;
 /** The maximum number of deferred releases. They all go into one batch of entries, ahead of a waiting request. */
 export const DEFERRED_RELEASES_MAX = 256;
-/**
- * How often a client retransmits a deferred release, so that it detects a new leader. That costs no more than renewing
- * a lock with the default TTL.
- */
-export const DEFERRED_RELEASE_RESEND_MS = 500;
 /**
  * The maximum number of client names that a leader stores. Each takes up to half a kilobyte. A client without a name is
  * shown by its session id.
@@ -114,8 +105,6 @@ export const IDEMPOTENCY_KEY_PATTERN = /^[\x20-\x7e]{1,255}$/;
 export const IDEMPOTENCY_KEY_BYTES_MAX = 255;
 /** The stored prefix of a request's SHA-256, which detects an idempotency key reused for different content. */
 export const DIGEST_BYTES = 16;
-/** How long the idempotency table keeps a result, in cluster time (the time during which the cluster had a leader). */
-export const CACHED_RESULT_TTL_MS = 600_000;
 /**
  * The memory of the idempotency table. Each cached result takes a fixed size plus its key, and a transaction a few
  * bytes more for each write. With 36-character keys it holds 280,000 results: 470 requests per second for ten minutes.
@@ -128,8 +117,6 @@ export const CACHED_RESULT_BYTES_PER_WRITE = 8;
  * without use.
  */
 export const CLIENT_IDS_MAX = 20_000;
-/** How long a client id lasts without a write. */
-export const CLIENT_ID_KEPT_MS = 600_000;
 /**
  * A client id ends in this many random digits, which the server checks on every write. A wiped cluster issues ids from
  * 1 again, and would otherwise give one client the stored responses of another.
@@ -137,8 +124,6 @@ export const CLIENT_ID_KEPT_MS = 600_000;
 export const CLIENT_ID_SALT_DIGITS = 6;
 /** A client id keeps the responses to this many sequence numbers, up to the highest that it has used. */
 export const SEQUENCE_WINDOW = 8;
-/** The longest TTL of a key. A larger value most likely has the wrong unit. */
-export const KEY_TTL_MAX_MS = 365 * 86_400_000;
 /** How many expired keys one entry deletes, so that no entry blocks the loop for long. */
 export const KEYS_EXPIRED_AT_ONCE = 512;
 /** The encoded size of a cached result. */
@@ -157,78 +142,8 @@ export const KV_CHANGES_BYTES_MAX = 16 * 1_048_576;
 export const COMMAND_LIST_MAX = 4_096;
 /** Up to this value tokens, ids and revisions are exact as JavaScript numbers. */
 export const COUNTER_MAX = Number.MAX_SAFE_INTEGER;
-
-// --- time ------------------------------------------------------------------------------------------------------------
-
-/** The default TTL of a lock. */
-export const TTL_DEFAULT_MS = 2_000;
-/** The longest TTL of a lock. */
-export const TTL_MAX_MS = 3_600_000;
-/**
- * The published limit on a healthy cluster's time without a leader. docs/internals/protocol.md derives it from the ceiling of
- * the election timeout.
- */
-export const FAILOVER_BOUND_MS = 1_000;
-/**
- * The bounds of the election timeout in a healthy cluster. With a shorter one, a busy event loop alone would depose
- * leaders. With a longer one, failover would take too long.
- */
-export const ELECTION_TIMEOUT_FLOOR_MS = 150;
-export const ELECTION_TIMEOUT_CEILING_MS = 500;
-/**
- * After this time without a write or a read, the leader announces the longest of these timeouts and slows its
- * heartbeats. Renewals, watches and monitoring do not count.
- */
-export const IDLE_AFTER_MS = 4_000;
-/** A majority serves with round trips between its servers up to this time. */
-export const ROUND_TRIP_MS_MAX = 2_000;
-/** A majority serves with disk syncs up to this time. */
-export const SYNC_MS_MAX = 3_000;
-/** Where the election timeout's backoff ends: twice the time of a vote with the slowest links and disks. */
-export const ELECTION_TIMEOUT_MS_MAX = 2 * (ROUND_TRIP_MS_MAX + 2 * SYNC_MS_MAX);
-/** What a candidate allows at most for votes to be written, unless its syncs are always slow. Later votes still count. */
-export const VOTE_WRITE_MS_MAX = 1_000;
-/**
- * Holders renew every ttl / 4, and waiting acquires are resent as often. `bramble lock` needs ttl / 8 to kill its job.
- */
-export const RENEW_FRACTION = 1 / 4;
-export const KILL_GRACE_FRACTION = 1 / 8;
 /** How many locks one request adds to a renewal group, and how many it removes. The request fits in one datagram. */
 export const RENEWAL_TOKENS_MAX = 64;
-/**
- * The watchdog of `bramble lock` kills the job this fraction of the ttl before the lease ends, because timers fire that
- * late on a busy machine.
- */
-export const KILL_MARGIN_FRACTION = 1 / 40;
-export const KILL_MARGIN_MS_MAX = 1_000;
-/** The time between TERM and KILL for a job that must end at once (lock lost, wrapper killed), within its lease. */
-export const STOP_GRACE_MS_MAX = 1_000;
-/**
- * A ttl must be at least failover bound + ttl / 4 + ttl / 8, so that a failover alone never costs a lock. A shorter ttl
- * is raised to this value.
- */
-export const TTL_MIN_MS = FAILOVER_BOUND_MS / (1 - RENEW_FRACTION - KILL_GRACE_FRACTION);
-/** The stated clock drift ε: if the rates of two monotonic clocks differ by at most this, no lock has two holders. */
-export const CLOCK_DRIFT_MAX = 0.005;
-/** The leader ends the session of a client that is unresponsive for this long. */
-export const SESSION_TIMEOUT_MS = 30_000;
-/** A client that sends nothing else sends a keep-alive this often. */
-export const KEEP_ALIVE_MS = 10_000;
-/** A client fetches the member list after this time. Shorter-lived commands skip the request. */
-export const MEMBER_DISCOVERY_DELAY_MS = 1_000;
-/** A waiter that misses this many retransmission intervals is skipped when the lock is granted. */
-export const WAITER_MISSED_INTERVALS = 3;
-/** The maximum duration of a long poll (tail, watch). The server then responds even without changes. */
-export const LONG_POLL_MS_MAX = 20_000;
-
-// The fixed timing of the coursework API (core/rpc.ts).
-export const COURSEWORK_TTL_MS = 2_000;
-export const COURSEWORK_RESEND_MS = 2_000;
-export const COURSEWORK_ACK_PAUSE_MS = 1_000;
-export const COURSEWORK_TRIES = 5;
-
-/** The approximate retry interval of a membership change that has to wait. */
-export const MEMBER_RETRY_MS = 500;
 
 // --- datagrams and messages ------------------------------------------------------------------------------------------
 
@@ -243,14 +158,6 @@ export const DATAGRAM_BYTES_MAX = 1_232;
  * The sender's own kernel would fragment larger datagrams, and a probe could not detect that.
  */
 export const PATH_BYTES_PROBED: readonly number[] = [1_452, 1_372];
-/**
- * An MTU probe that is not acknowledged within this time counts as lost. After PROBE_TRIES lost probes, the next
- * smaller size is tried (RFC 8899 section 5.1.2).
- */
-export const MTU_PROBE_TIMEOUT_MS = 1_000;
-export const PROBE_TRIES = 3;
-/** After this time larger sizes are tried again, since the path may have changed (RFC 8899's PMTU_RAISE_TIMER). */
-export const MTU_REPROBE_INTERVAL_MS = 600_000;
 /** After this many retransmission timeouts without progress, a path falls back to small datagrams. */
 export const SHRINK_AFTER_TIMEOUTS = 3;
 /** The largest datagram that a receiver accepts. It is UDP's own limit: on loopback, senders use larger datagrams. */
@@ -297,34 +204,14 @@ export const FRAGMENT_WINDOW_MAX = 256;
 /** Fragments in one burst: as many as a small socket buffer holds. The rest is spread over the round trip. */
 export const FRAGMENT_BURST_MAX = 16;
 /**
- * The retransmission timeout for fragments (RFC 6298) before the first measurement, and its bounds. Receivers do not
- * delay acknowledgements, but their event loop may be busy. The timeout matters only for a message's last fragments:
- * the acknowledgements of later fragments reveal any earlier loss sooner.
- */
-export const RESEND_START_MS = 200;
-export const RESEND_MIN_MS = 60;
-export const RESEND_MAX_MS = 1.5 * ROUND_TRIP_MS_MAX;
-/** A transfer is abandoned if no fragment was acknowledged for this time. */
-export const TRANSFER_STALL_MS = 10_000;
-/**
  * The send queue limits: for one address, and for all peers or all clients. A Raspberry Pi's network drains them in two
  * seconds.
  */
 export const SEND_QUEUE_BYTES_PER_REMOTE = 16 * 1_048_576;
 export const SEND_QUEUE_BYTES_TOTAL = 64 * 1_048_576;
 export const SEND_QUEUE_MESSAGES_PER_REMOTE = 8_192;
-/**
- * The handshake's initial and maximum retransmission timeouts, and the minimum interval between hellos to one address.
- */
-export const HELLO_RESEND_START_MS = 100;
-export const HELLO_RESEND_MAX_MS = 1_000;
-export const HELLO_INTERVAL_MIN_MS = 100;
-/** Messages are dropped after this time if the handshake does not complete. */
-export const HANDSHAKE_TIMEOUT_MS = 10_000;
 /** How many addresses an endpoint initiates traffic to (`send`). Nearly all of them are servers. */
 export const DESTINATIONS_MAX = 256;
-/** An incomplete message is dropped if no fragment arrived for this time. */
-export const REASSEMBLY_IDLE_MS = 10_000;
 /** How many counters a receiver remembers for each sender's boot. RFC 6479 calls this the anti-replay window. */
 export const REPLAY_WINDOW = 1_024;
 /** How many boots (process incarnations) a receiver remembers, separately for clients and peers. */
@@ -336,7 +223,6 @@ export const PEER_BOOTS_MAX = 64;
  * A live client sends something every KEEP_ALIVE_MS.
  */
 export const IDLE_CLIENT_CHANNELS_MAX = 256;
-export const CLIENT_DORMANT_AFTER_MS = 120_000;
 /**
  * How many keys a server derives for new boots each second, and how many handshakes it accepts. This limits what a
  * flood of forged boots can cost.
@@ -361,13 +247,6 @@ export const SOCKET_BUFFER_BYTES = 4 * 1_048_576;
 export const SNAPSHOT_SYNC_BYTES = 8 * 1_048_576;
 /** The size of one part of a snapshot's state on the wire: a few hundred datagrams. */
 export const SNAPSHOT_PART_BYTES = 262_144;
-/** If a follower fetches nothing for this time, the leader abandons the snapshot transfer. */
-export const SNAPSHOT_IDLE_MS = 10_000;
-/**
- * Servers send each other probes with the first housekeeping after this interval. It is less than the time after which
- * an unresponsive server is suspected.
- */
-export const PROBE_EVERY_MS = 250;
 /** How many servers one server remembers: members, and servers that request to join. */
 export const PEERS_KNOWN_MAX = 64;
 
@@ -390,23 +269,9 @@ export const SNAPSHOT_AFTER_ENTRIES = 100_000;
 export const SNAPSHOT_FREES_BYTES_MIN = 1_048_576;
 /** The largest group commit. */
 export const BATCH_BYTES_MAX = 4 * 1_048_576;
-/** A disk operation that takes longer counts as a stall. */
-export const STALL_LIMIT_MS = 1_000;
 
 // --- the client ------------------------------------------------------------------------------------------------------
 
-/** The default request timeout. It never limits the wait for a lock. */
-export const REQUEST_TIMEOUT_MS = 10_000;
-/** The retransmission timer before the first measurement: above a local network's round trip with one fsync. */
-export const RESEND_INITIAL_MS = 250;
-/** The shortest retransmission timer. Below it, the jitter of timers and of fsync is larger than the round trip. */
-export const RESEND_FLOOR_MS = 20;
-/**
- * The shortest retransmission timer between servers. A retransmission there costs one datagram and delays no client.
- */
-export const PEER_RESEND_FLOOR_MS = 10;
-/** The longest retransmission timer. Waiting longer only delays the caller. RFC 6298 allows a maximum (rule 2.5). */
-export const RESEND_CEILING_MS = 2_000;
 /**
  * After SUSPECT_AFTER_TIMEOUTS consecutive timeouts, the client checks whether the server has restarted. After
  * ROTATE_AFTER_TIMEOUTS it tries another server: the backoff doubles, so a further attempt would cost more than getting
@@ -414,23 +279,8 @@ export const RESEND_CEILING_MS = 2_000;
  */
 export const SUSPECT_AFTER_TIMEOUTS = 2;
 export const ROTATE_AFTER_TIMEOUTS = 3;
-/**
- * The retry delay while there is no leader. It stays constant for as long as a failover may take, because a longer
- * delay could cost a lock. Then it doubles, up to the maximum.
- */
-export const NO_LEADER_PAUSE_MS = 25;
-export const NO_LEADER_CONSTANT_RETRIES = FAILOVER_BOUND_MS / NO_LEADER_PAUSE_MS;
-export const NO_LEADER_PAUSE_MAX_MS = 200;
-/** A server that is busy gets the same delays, but they double after this many retries. */
-export const BUSY_CONSTANT_RETRIES = 12;
 /** The client considers a fragmented message lost if its throughput is below this. */
 export const TRANSFER_BYTES_PER_MS_MIN = 256;
-/** If no fragment of a response arrives for this time, the server may have abandoned it, and the client retries. */
-export const RESPONSE_STALL_MS = 1_500;
-/** A client retransmits a long poll this often, so one lost datagram delays an update by at most this time. */
-export const LONG_POLL_RESEND_MS = 1_000;
-/** The duration of a client's long poll. It is well below LONG_POLL_MS_MAX and the session timeout. */
-export const LONG_POLL_MS_DEFAULT = 10_000;
 /**
  * How many send times are kept for one request. If a grant confirms an older attempt, the holder counts its lease
  * from the first attempt.
@@ -457,16 +307,10 @@ export const BUSY_RECORD_BYTES_MAX = 16_384;
  * about half of the send queue to one server.
  */
 export const LARGE_RECORD_UNIT_BYTES = SEND_QUEUE_BYTES_PER_REMOTE / 2 / SESSION_WINDOW;
-/** After the first response to a status or ping, the client waits this long for the other servers. */
-export const STATUS_GRACE_MS = 1_000;
-/** The timeout of the request that closes a session. */
-export const CLOSE_TIMEOUT_MS = 2_000;
 /** How many servers one client remembers, including leader hints. */
 export const SERVERS_MAX = 64;
 /** How many records `read` returns if the caller sets no limit. */
 export const READ_RECORDS_DEFAULT = 4_096;
-/** The server polls the free disk space at most this often, and retries a blocked write at the same interval. */
-export const SPACE_CHECK_MS = 250;
 /**
  * The size of the reserve file, which the server shrinks when the disk is full. It frees space for a few thousand small
  * commands, one batch and one snapshot of a small cluster.
@@ -482,11 +326,6 @@ export const RESERVE_BYTES_MIN = 262_144;
 export const RESERVE_STEP_BYTES = 65_536;
 /** How many files storage keeps open at once. 100 logs have 200 files, and a process may open 1,024. */
 export const OPEN_FILES_MAX = 64;
-/**
- * How long a stopping server may write into the logs' files. This is far below the 30 s after which systemd kills it,
- * so that a slow SD card has time for the rest of the stop, and a restart is short.
- */
-export const CLOSE_FILES_MS = 1_000;
 /**
  * For how many logs a server checks the files before it serves. That takes a slow SD card a few milliseconds for each
  * log. With more logs the server checks all of them while it serves.
@@ -525,10 +364,6 @@ export const FILE_BUFFER_BYTES_MAX = SNAPSHOT_AFTER_BYTES;
  * each log is compared at once, and the rest later.
  */
 export const VERIFY_AT_OPEN_BYTES = 256 * 1_048_576;
-/**
- * The pause between two steps of the background scrubber. It then reads 10 MB/s, a tenth of an SD card's throughput.
- */
-export const SCRUB_PAUSE_MS = 100;
 
 // --- files that users write ------------------------------------------------------------------------------------------
 

@@ -1,10 +1,10 @@
-/** The reference of limits: the constants of core/base/limits.ts by section, followed by the gateway's limits. */
+/** The reference of limits: the constants of limits.ts and timeouts.ts by section, followed by the gateway's limits. */
 
 import { globSync } from 'node:fs';
 import * as limits from '../../../core/base/limits.ts';
 import { ROOT } from '../files.ts';
 import { blocks, code, escapeProse, sentence, table } from '../markdown.ts';
-import { type Declaration, declarationsOf, exportsOf, sourceOf, textOf } from './sources.ts';
+import { type Declaration, declarationsOf, sourceOf, textOf } from './sources.ts';
 
 const TABLE_HEADER = ['Limit', 'Value', 'Description'];
 const BYTE_UNITS = { MiB: 1_048_576, KiB: 1_024, bytes: 1 };
@@ -55,9 +55,9 @@ function gatewayRows(): string[][] {
 
 export function limitsReference(): string {
   const values: Readonly<Record<string, unknown>> = limits;
-  const constants = exportsOf(sourceOf('core/base/limits.ts')).filter(
-    ({ name }) => name in values && typeof values[name] !== 'function',
-  );
+  const constants = ['core/base/limits.ts', 'core/base/timeouts.ts']
+    .flatMap((path) => declarationsOf(sourceOf(path)))
+    .filter(({ name }) => name in values && typeof values[name] !== 'function');
   const sections = [...Map.groupBy(constants, sectionOf)].map(([title, group]) => {
     const rows = group.map((constant) => row(constant, values[constant.name]));
     return blocks(`## ${title}`, table(TABLE_HEADER, rows));
