@@ -15,6 +15,7 @@ import { useResolverForConnections } from '../core/node/host-lookup.ts';
 import { GATEWAY_COMMANDS } from '../gateway/command.ts';
 import { CHAOS } from '../lab/chaos/chaos.ts';
 import { LAB } from '../lab/interactive/lab.ts';
+import { TEST_SERVER } from '../lab/test-server/command.ts';
 
 const COMMANDS_BY_LINK_NAME: Readonly<Record<string, string>> = {
   brambled: 'server',
@@ -43,6 +44,7 @@ function allCommands(commands: readonly Command[]): Command[] {
     ...GATEWAY_COMMANDS,
     LAB,
     CHAOS,
+    TEST_SERVER,
     ...faultCommands,
     ...others,
     CHECK,

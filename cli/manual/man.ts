@@ -8,6 +8,7 @@ import {
   exitMeanings,
   flagSyntax,
   flagText,
+  hasVariables,
   settingSourcesNote,
   synopsis,
   TAGLINE,
@@ -67,7 +68,7 @@ function commandPage(command: Command, commands: readonly Command[], version: st
     DESCRIPTION: paragraphs([`${command.summary}.`, ...(command.details ?? [])]),
     OPTIONS: [
       ...[...command.flags, HELP_FLAG].flatMap((flag) => taggedParagraph(flagSyntax(flag), flagText(flag))),
-      ...paragraphs(command.flags.length === 0 ? [] : [settingSourcesNote(command)]),
+      ...paragraphs(hasVariables(command) ? [settingSourcesNote(command)] : []),
     ],
     'EXIT STATUS': [
       ...meanings.flatMap(([code, meaning]) => taggedParagraph(String(code), meaning)),

@@ -21,7 +21,7 @@ const GROUPS: Readonly<Record<string, readonly string[]>> = {
     'key',
   ],
   Daemons: ['server', 'agent', 'gateway'],
-  Testing: ['lab', 'bench', 'chaos', 'fault', 'check'],
+  Testing: ['lab', 'bench', 'chaos', 'fault', 'check', 'test-server'],
 };
 
 export interface CommandGroup {

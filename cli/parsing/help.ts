@@ -56,8 +56,11 @@ function flagRows(flags: readonly Flag[]): string[] {
 
 function allFlags(command: Command): string[] {
   const rows = flagRows([...command.flags, HELP_FLAG]);
-  return command.flags.length === 0 ? rows : [...rows, '', ...wrap(settingSourcesNote(command), 0)];
+  return hasVariables(command) ? [...rows, '', ...wrap(settingSourcesNote(command), 0)] : rows;
 }
+
+/** Whether the environment can set one of the command's flags. */
+export const hasVariables = ({ flags }: Command): boolean => flags.some(({ isFlagOnly }) => !isFlagOnly);
 
 /** Explains the command's own flags, and only names those that every client command has. */
 function briefFlags({ flags }: Command): string[] {

@@ -45,6 +45,8 @@ export class StartError extends Error {
 }
 
 export class Child {
+  /** The address in the process's `listening` event. */
+  address = '';
   readonly #options: ChildOptions;
   #process: ChildProcess | null = null;
   #log: WriteStream | null = null;
@@ -85,6 +87,7 @@ export class Child {
       );
       readLines(child.stdout, (line) => {
         if (!line.includes('"listening"')) return;
+        this.address = /"address":"([^"]*)"/.exec(line)?.[1] ?? '';
         ready = true;
         clearTimeout(timer);
         resolve();

@@ -4,6 +4,7 @@ import { ALL_COMMANDS } from '../../../bin/commands.ts';
 import { usageLine } from '../../../cli/parsing/arguments.ts';
 import type { Command, Flag } from '../../../cli/parsing/command.ts';
 import { CLIENT_FLAGS } from '../../../cli/parsing/flags.ts';
+import { hasVariables } from '../../../cli/parsing/help.ts';
 import { camelCase, variableName } from '../../../cli/parsing/read-settings.ts';
 import { EXIT_MEANINGS } from '../../../cli/process/exit.ts';
 import { blocks, code, codeBlock, escapeProse, sentence, slug, table } from '../markdown.ts';
@@ -72,7 +73,7 @@ function familySection(family: string, members: readonly Command[]): string {
         ({ command }) => `[${command.words.join(' ')}](cli.md#${slug(titleOf(command))})`,
       );
       const isUniform = group.every((use) => use.flag.help === flag.help);
-      const readers = members.length === 1 || isCommon(group) ? '' : links.join(', ');
+      const readers = members.filter(hasVariables).length === 1 || isCommon(group) ? '' : links.join(', ');
       return [
         code(variable),
         hasFile && flag.name !== 'config' ? code(camelCase(flag.name)) : '',
