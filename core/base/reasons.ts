@@ -110,7 +110,7 @@ export const REASON_TABLE: Readonly<Record<Reason, ReasonRow>> = {
     'Retry. If it lasts, run `bramble status` and start the missing servers.',
   ),
   'disk-full': row(
-    'The leader has no space for new data. Reads, renewals, releases and deletions still work.',
+    'The leader has no space for new data. Reads, locks, elections and deletions still work.',
     'Trim or delete a log, or free other space. Writes resume automatically.',
   ),
   'disk-stalled': row(

@@ -235,7 +235,9 @@ class DiskStorage implements Storage {
       () => `snapshot ${snapshot.index} is older than the current one`,
     );
     if (snapshot.index === this.#snapshotIndex && this.replacedBytes === 0) return true;
-    const saving = this.#save(snapshot).finally(() => this.#space.unclaim());
+    const saving = this.#save(snapshot).finally(() =>
+      this.#space.unclaim().then(() => this.#space.reclaim()),
+    );
     const work = saving.catch((error) => {
       // The storage was closed while the snapshot waited for free space. The previous snapshot stays valid.
       if (error instanceof ClosingError) return false;
@@ -354,6 +356,7 @@ class DiskStorage implements Storage {
     await this.#records.close();
     try {
       await this.#wal.close({ seal: this.#fatalError === null });
+      if (this.#fatalError === null) await this.#space.reclaim();
     } catch (error) {
       this.#fail(error);
     }

@@ -5,7 +5,8 @@
  *
  * Invariants:
  * - The file never exceeds its target size, and is never refilled while a write waits or a snapshot is written.
- * - It is refilled in steps, each only if twice the step's size is free.
+ * - It is refilled in steps, each only if twice the step's size is free. Only what the server itself has just freed
+ *   returns to it at once, because the program that has filled the disk would otherwise get the reserve bit by bit.
  * - Once the file is empty, a write waits for free space. No data is lost meanwhile.
  */
 
@@ -89,7 +90,7 @@ export class Space {
     this.#reserveFileBytes = (await this.#fileSystem.status(RESERVE_FILE_NAME))?.size ?? 0;
     // The reserve file keeps its size until the server reports the size of its state.
     this.#extraBytes = Math.max(0, this.#reserveFileBytes - this.#reserveBytes);
-    await this.#serialize(() => this.#refill());
+    await this.#serialize(() => this.#refill({ takesAll: this.#reserveFileBytes > 0 }));
     this.#reportState();
   }
 
@@ -259,6 +260,15 @@ export class Space {
     });
   }
 
+  /** Returns free space to a reserve file that has shrunk, however little it is. */
+  async reclaim(): Promise<void> {
+    while (this.#currentState() === 'low' && this.#reserveFileBytes < this.#reserveTargetBytes) {
+      const bytesBefore = this.#reserveFileBytes;
+      await this.#serialize(() => this.#sampleFreeSpace().then(() => this.#refill({ takesAll: true })));
+      if (this.#closed || this.#reserveFileBytes <= bytesBefore) return;
+    }
+  }
+
   /** Waits until `bytes` appear to be free. Throws a ClosingError if the storage is closed meanwhile. */
   async waitForRoom(bytes: number): Promise<void> {
     this.#waitingWrites += 1;
@@ -298,16 +308,19 @@ export class Space {
     });
   }
 
-  async #refill(): Promise<void> {
+  async #refill({ takesAll = false } = {}): Promise<void> {
     const reserveBytes = this.#reserveBytes;
     // Other writes may need the reserve meanwhile, so one step adds at most the base size.
-    const targetBytes =
+    const stepEndBytes =
       this.#reserveFileBytes < reserveBytes
         ? reserveBytes
         : Math.min(this.#reserveTargetBytes, this.#reserveFileBytes + reserveBytes);
+    const targetBytes = takesAll
+      ? Math.min(stepEndBytes, this.#reserveFileBytes + this.#freeBytes)
+      : stepEndBytes;
     const missingBytes = targetBytes - this.#reserveFileBytes;
-    if (missingBytes <= 0 || this.#freeBytes < 2 * missingBytes || this.#refilling || this.#claimedBytes > 0)
-      return;
+    const fits = takesAll || this.#freeBytes >= 2 * missingBytes;
+    if (missingBytes <= 0 || !fits || this.#refilling || this.#claimedBytes > 0) return;
     this.#refilling = true;
     let size = this.#reserveFileBytes;
     try {
@@ -317,7 +330,7 @@ export class Space {
         // Random bytes are incompressible, so the file really occupies its size. File systems compress each part of a
         // file separately, so the same random chunk can be repeated.
         const random = this.#entropy.bytes(Math.min(FILE_CHUNK_BYTES, missingBytes));
-        while (size < targetBytes && !this.#closed && this.#waitingWrites === 0) {
+        while (size < targetBytes && (takesAll || !this.#closed) && this.#waitingWrites === 0) {
           const chunk = random.subarray(0, targetBytes - size);
           await file.write(chunk, size);
           size += chunk.length;

@@ -13,6 +13,7 @@ import {
   MESSAGE_FAMILIES,
   struct,
   text,
+  trailing,
   U32,
   union,
   VARINT,
@@ -47,7 +48,7 @@ const PEER_MESSAGE = union<PeerMessage>('message', {
   'snapshot-result': [9, { from: SERVER, index: VARINT, installed: BOOL }],
   'no-member': [10, { from: SERVER, seenAt: ADDRESS }],
   committed: [11, { from: SERVER, index: VARINT, entryTerm: VARINT }],
-  room: [12, { from: SERVER, index: VARINT, bytes: VARINT }],
+  room: [12, { from: SERVER, index: VARINT, bytes: VARINT, takeoverBytes: trailing(VARINT) }],
   'activity-fetch': [13, ACTIVITY],
   activity: [
     14,

@@ -119,9 +119,15 @@ type PeerBody =
   | { readonly type: 'snapshot-result'; readonly index: number; readonly installed: boolean }
   /**
    * A follower that is low on disk space reports its free bytes after writing and applying the Raft log up to `index`.
-   * Earlier releases drop this message as malformed.
+   * Earlier releases drop this message as malformed. `takeoverBytes` includes the part of the reserve that is lent to
+   * takeovers. Releases up to 0.11.0 drop a report with it, so it is sent only if Raft reports a full disk anyway.
    */
-  | { readonly type: 'room'; readonly index: number; readonly bytes: number }
+  | {
+      readonly type: 'room';
+      readonly index: number;
+      readonly bytes: number;
+      readonly takeoverBytes?: number | undefined;
+    }
   /**
    * A follower notifies the leader that the entry at `index`, of term `entryTerm`, is committed. The follower has
    * fetched part of a former leader's snapshot, and snapshots cover only committed entries. Earlier releases ignore

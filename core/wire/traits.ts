@@ -27,11 +27,17 @@ type Trait<Item, Value> = Value | ((item: Item) => Value);
 /** Whether the log of this name has a retention limit by age. */
 type HasAgeLimit = (log: string) => boolean;
 
+/** `while-held`: what it adds ends with a grant, so a full disk lends it part of the reserve. */
+export type Growth = boolean | 'while-held';
+
+/** The keys in which an election's leader and a service's instances publish their values. */
+const RECIPE_KEY = /^_bramble\/(elections|services)\//;
+
 interface Traits<Item> {
   /** The cluster version that introduced it. Anything new needs a version that no release has yet. */
   readonly version: Trait<Item, number>;
   /** Whether it permanently grows the log, the record files or the tables. If so, a full disk refuses it. */
-  readonly grows: Trait<Item, boolean>;
+  readonly grows: Trait<Item, Growth>;
   /** Who may send it: any client that may write, or only an operator, which excludes a gateway's key. */
   readonly sender: Trait<Item, 'writer' | 'operator'>;
   /** Whether its effect depends on the cluster time. If so, the leader records the time in the entry. */
@@ -63,7 +69,7 @@ export const STEP_TRAITS: Table<TransactionWrite, 'version' | 'grows' | 'sender'
 export const OPERATION_TRAITS: Table<Operation, keyof Traits<Operation>> = {
   acquire: {
     version: ({ slots }) => (slots === undefined ? 1 : 4),
-    grows: true,
+    grows: 'while-held',
     sender: 'writer',
     needsTime: false,
     lock: ownLock,
@@ -150,7 +156,7 @@ export const OPERATION_TRAITS: Table<Operation, keyof Traits<Operation>> = {
 
   fenced: {
     version: ({ operation }) => Math.max(2, operationVersion(operation)),
-    grows: ({ operation }) => isGrowing(operation),
+    grows: ({ operation }) => growthOf(operation),
     sender: ({ operation }) => senderOf(operation),
     needsTime: ({ operation }, hasAgeLimit) => needsTime(operation, hasAgeLimit),
     lock: fenceLock,
@@ -158,7 +164,8 @@ export const OPERATION_TRAITS: Table<Operation, keyof Traits<Operation>> = {
   },
   batch: {
     version: ({ writes }) => Math.max(4, ...writes.map((step) => read(stepRow(step).version, step))),
-    grows: ({ writes }) => writes.some((step) => read(stepRow(step).grows, step)),
+    grows: ({ writes }) =>
+      isPublication(writes) ? 'while-held' : writes.some((step) => read(stepRow(step).grows, step)),
     sender: ({ writes }) =>
       writes.some((step) => read(stepRow(step).sender, step) === 'operator') ? 'operator' : 'writer',
     needsTime: ({ writes }, hasAgeLimit) => writes.some((step) => readTime(stepRow(step), step, hasAgeLimit)),
@@ -167,7 +174,7 @@ export const OPERATION_TRAITS: Table<Operation, keyof Traits<Operation>> = {
   },
   once: {
     version: ({ key, operation }) => Math.max(typeof key === 'string' ? 4 : 5, operationVersion(operation)),
-    grows: ({ operation }) => isGrowing(operation),
+    grows: ({ operation }) => growthOf(operation),
     sender: ({ operation }) => senderOf(operation),
     needsTime: true,
     lock: ({ operation }) => lockOf(operation),
@@ -211,7 +218,7 @@ export const COMMAND_TRAITS: Table<Command, 'version' | 'grows'> = {
   request: {
     version: ({ operation, slot, timeMs }) =>
       Math.max(operationVersion(operation), slot === undefined ? 1 : 3, timeMs === undefined ? 1 : 4),
-    grows: ({ operation }) => isGrowing(operation),
+    grows: ({ operation }) => growthOf(operation),
   },
   'end-session': { version: 1, grows: false },
   expire: { version: 1, grows: false },
@@ -231,6 +238,12 @@ function fenceLock({ fence }: { readonly fence: Fence | null }): string | null {
 
 function logHasAgeLimit({ log }: { readonly log: string }, hasAgeLimit: HasAgeLimit): boolean {
   return hasAgeLimit(log);
+}
+
+/** Whether a transaction only writes one ephemeral key of a recipe, which completes a takeover. */
+function isPublication([put, bind, ...rest]: readonly TransactionWrite[]): boolean {
+  if (put?.type !== 'kv-put' || bind?.type !== 'kv-bind' || rest.length > 0) return false;
+  return put.key === bind.key && RECIPE_KEY.test(put.key);
 }
 
 /** Version 4 allowed more characters in keys, and larger values. */
@@ -281,11 +294,11 @@ export function requiredClusterVersion(command: Command): number {
   return read(commandRow(command).version, command);
 }
 
-export function isGrowingCommand(command: Command): boolean {
+export function commandGrowth(command: Command): Growth {
   return read(commandRow(command).grows, command);
 }
 
-function isGrowing(operation: Operation): boolean {
+function growthOf(operation: Operation): Growth {
   return read(operationRow(operation).grows, operation);
 }
 

@@ -26,7 +26,6 @@ const QUEUED_RESPONSES_MAX = 10;
 
 /** The operations that add data, which a leader must reject while its disk is full. */
 const DATA_ADDING_OPERATIONS: ReadonlySet<string> = new Set<Operation['type']>([
-  'acquire',
   'append',
   'kv-put',
   'kv-cas',

@@ -40,7 +40,6 @@ test('server: on a full disk it refuses new data until there is room, but serves
     const keys = PREALLOCATE_BYTES / 64;
     await Promise.all(Array.from({ length: keys }, (_, key) => client.kv.put(`key-${key}`, 'x')));
     const held = await client.lock('held');
-    // Wait until the request is queued. On a busy machine it could arrive when the disk is full, and be refused.
     const queued = Promise.withResolvers<void>();
     const waiting = client.lock('held', { onQueued: queued.resolve });
     await queued.promise;
@@ -48,7 +47,7 @@ test('server: on a full disk it refuses new data until there is room, but serves
     await assertRefused(t, 'append', () => client.append('open', 'during\n'));
     await assertRefused(t, 'put', () => client.kv.put('key-0', 'y'));
     await assertRefused(t, 'cas', () => client.kv.cas('key-0', 'x', 'y'));
-    await assertRefused(t, 'acquire', () => client.lock('another'));
+    await (await client.lock('another')).release();
     await assertRefused(t, 'create', () => client.logs.create('more'));
     t.regex(server.server!.status().health, /^disk (nearly )?full/);
     t.is((await client.kv.get('key-0'))?.value, 'x');

@@ -83,23 +83,19 @@ test('server: on a full disk it refuses new data with code 5, still renews and r
   for (const args of [
     ['append', 'open', 'during'],
     ['kv', 'put', 'colour', 'blue'],
-    ['lock', 'another', '--try', '--', 'true'],
   ]) {
     const { code, stderr } = await server.run(args);
     t.is(code, 4, `${args.join(' ')}: ${stderr}`);
     t.regex(stderr, /code 5/, args.join(' '));
     t.regex(stderr, /disk-full/, args.join(' '));
   }
-  for (const refused of [
-    () => client.append('open', 'during\n'),
-    () => client.kv.put('colour', 'blue'),
-    () => client.lock('another'),
-  ]) {
+  for (const refused of [() => client.append('open', 'during\n'), () => client.kv.put('colour', 'blue')]) {
     const error = (await t.throwsAsync(refused)) as Error & { code: number; reason: string };
     t.is(error.code, 5);
     t.is(error.reason, 'disk-full');
   }
   t.is((await client.kv.get('colour'))?.value, 'red', 'reads continue');
+  t.is((await server.run(['elect', 'another', '--value', 'here', '--', 'true'])).code, 0, 'so do takeovers');
   const status = await server.run(['status']);
   t.regex(status.stdout.toString() + status.stderr, /disk (nearly )?full/);
 

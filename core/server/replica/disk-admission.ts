@@ -4,6 +4,8 @@
  * The leader admits such a command only if it fits on its own disk and on the disks of a majority, together with all
  * entries in flight. A follower with less space than that majority stops accepting these commands. It catches up with a
  * snapshot once a deletion has made the data small enough.
+ *
+ * The commands of a takeover may use half of the reserve. Each snapshot returns what they have left in the log.
  */
 
 import { MESSAGE_BYTES_MAX } from '../../base/limits.ts';
@@ -16,7 +18,7 @@ import type { Storage } from '../../storage/interface.ts';
 import { decodeCommand } from '../../wire/command-codec.ts';
 import { encodePeerMessage } from '../../wire/peer-codec.ts';
 import type { PeerMessage } from '../../wire/peer-messages.ts';
-import { isGrowingCommand } from '../../wire/traits.ts';
+import { commandGrowth } from '../../wire/traits.ts';
 import type { ReplicatedState } from './interface.ts';
 import type { Peers } from './peers/peers.ts';
 
@@ -36,7 +38,7 @@ type Append = Extract<RaftBody, { type: 'append' }>;
 export interface DiskAdmissionOptions {
   readonly self: ServerId;
   readonly raft: Raft;
-  readonly storage: Pick<Storage, 'room' | 'requestSpace'>;
+  readonly storage: Pick<Storage, 'room' | 'requestSpace' | 'space'>;
   readonly clock: Clock;
   readonly replica: Pick<ReplicatedState, 'appliedIndex'>;
   readonly peers: Pick<Peers, 'send'>;
@@ -72,7 +74,7 @@ class TailCost {
 
 function isGrowingEntry({ type, data }: LogEntry): boolean {
   const decoded = type === 'command' ? decodeCommand(data) : null;
-  return decoded?.ok === true && isGrowingCommand(decoded.value);
+  return decoded?.ok === true && commandGrowth(decoded.value) !== false;
 }
 
 export class DiskAdmission {
@@ -80,7 +82,7 @@ export class DiskAdmission {
   #ownTail = new TailCost(0);
   readonly #reports = new Map<
     string,
-    { readonly bytes: number; readonly tail: TailCost; readonly at: number }
+    { readonly bytes: number; readonly takeoverBytes: number; readonly tail: TailCost; readonly at: number }
   >();
   /** The uncommitted entry that this follower refuses, and since when. */
   #refused: { readonly index: number; readonly since: number } | null = null;
@@ -112,10 +114,10 @@ export class DiskAdmission {
   }
 
   /** Whether the leader and a majority have room for a command of this size. */
-  admits(dataBytes: number): boolean {
+  admits(dataBytes: number, isTakeover: boolean): boolean {
     const { raft, clock, self } = this.#options;
     const cost = diskCostBytes(dataBytes);
-    if (this.#ownFreeBytes() < cost) {
+    if ((isTakeover ? this.followerFreeBytes : this.#ownFreeBytes()) < cost) {
       this.#options.storage.requestSpace(cost);
       return false;
     }
@@ -127,10 +129,12 @@ export class DiskAdmission {
       const progress = raft.progress(node);
       const report = this.#reports.get(node);
       const isLowOnSpace =
-        report !== undefined && report.at > since && report.bytes - report.tail.cost(raft) < cost;
+        report !== undefined &&
+        report.at > since &&
+        (isTakeover ? report.takeoverBytes : report.bytes) - report.tail.cost(raft) < cost;
       if (node === self.node) votersWithSpace += 1;
       else if (progress === null || progress.heardAt <= since) continue;
-      else if (isLowOnSpace || !progress.disk.roomy) fullVoters += 1;
+      else if (isLowOnSpace || !(isTakeover || progress.disk.roomy)) fullVoters += 1;
       else votersWithSpace += 1;
     }
     // Voters that are merely down are no reason to report a full disk.
@@ -167,19 +171,28 @@ export class DiskAdmission {
    * earlier release ignores the report.
    */
   tick(): void {
-    const { raft, self, peers } = this.#options;
+    const { raft, self, peers, storage } = this.#options;
     const { leader, log } = raft;
     if (leader === null || leader === self.node) return;
     const bytes = Math.max(0, Math.floor(this.#ownFreeBytes()));
     if (bytes >= AMPLE_SPACE_BYTES) return;
-    peers.send(leader, encodePeerMessage({ type: 'room', from: self, index: log.lastIndex, bytes }));
+    const takeoverBytes =
+      storage.space === 'ok' ? undefined : Math.max(0, Math.floor(this.followerFreeBytes));
+    const report = { from: self, index: log.lastIndex, bytes, takeoverBytes };
+    peers.send(leader, encodePeerMessage({ type: 'room', ...report }));
   }
 
-  recordSpaceReport({ from, index, bytes }: Extract<PeerMessage, { type: 'room' }>): void {
+  recordSpaceReport({
+    from,
+    index,
+    bytes,
+    takeoverBytes = bytes,
+  }: Extract<PeerMessage, { type: 'room' }>): void {
     const { raft, clock } = this.#options;
     if (raft.progress(from.node) === null) return;
     this.#reports.set(from.node, {
       bytes,
+      takeoverBytes,
       tail: new TailCost(Math.min(index, raft.log.lastIndex)),
       at: clock.now(),
     });

@@ -5,7 +5,7 @@ import type { Raft } from '../../raft/raft.ts';
 import type { Command } from '../../state-machine/commands.ts';
 import type { Storage } from '../../storage/interface.ts';
 import { encodeCommand } from '../../wire/command-codec.ts';
-import { isGrowingCommand, requiredClusterVersion } from '../../wire/traits.ts';
+import { commandGrowth, requiredClusterVersion } from '../../wire/traits.ts';
 import type { Telemetry } from '../telemetry.ts';
 import { admit } from './admission.ts';
 import type { DiskAdmission } from './disk-admission.ts';
@@ -38,12 +38,14 @@ export class Proposals implements Proposer {
   propose(command: Command): ProposalResult {
     const { raft, policy, diskAdmission, storage, telemetry, loop, replica } = this.#options;
     if (requiredClusterVersion(command) > this.version) return { refused: 'version-too-low' };
-    const growing = isGrowingCommand(command);
-    const space = !growing || policy.majorityHasRoom() ? 'ok' : 'low';
+    const growth = commandGrowth(command);
+    const growing = growth !== false;
+    const space = growth !== true || policy.majorityHasRoom() ? 'ok' : 'low';
     const { unpersistedBytes } = storage;
     let refused = admit(growing, { space, unpersistedBytes, stopping: replica.isStopping });
     const data = refused === null ? encodeCommand(command) : null;
-    if (growing && data !== null && !diskAdmission.admits(data.length)) refused = 'disk-full';
+    if (growing && data !== null && !diskAdmission.admits(data.length, growth === 'while-held'))
+      refused = 'disk-full';
     const index = data === null || refused !== null ? null : critical(() => raft.propose('command', data));
     telemetry.proposed(typeof index === 'number');
     // Leadership is about to move to a voter with free space, so redirect the client instead of reporting a full disk.

@@ -77,8 +77,8 @@ export class WalSegments {
   #file: OpenFile | null = null;
   /** Where the file ends. Between `size` and here there are only zeros. */
   #fileEnd: number;
-  /** Whether to preallocate zeros. False from a write that failed on a full disk until the next segment begins. */
-  #preallocates = true;
+  /** Whether to preallocate zeros. A write that fails on a full disk turns that off. */
+  preallocates = true;
   #durableUpTo: WalPosition;
   #sealed: boolean;
   #operationStartedAt: number | null = null;
@@ -168,7 +168,7 @@ export class WalSegments {
    * if a single write creates many pages, Linux counts all of them as rewritten whenever any part changes.
    */
   async #preallocate(file: OpenFile, recordBytes: number): Promise<void> {
-    if (!this.#preallocates || recordBytes > PREALLOCATE_RECORD_BYTES_MAX) return;
+    if (!this.preallocates || recordBytes > PREALLOCATE_RECORD_BYTES_MAX) return;
     const target = this.size + PREALLOCATE_BYTES;
     const end = target - (target % PAGE_BYTES);
     try {
@@ -210,7 +210,7 @@ export class WalSegments {
 
   /** Truncates a partial write after the disk turned out to be full. */
   async rollBack(): Promise<void> {
-    this.#preallocates = false;
+    this.preallocates = false;
     if (this.#file !== null) await this.#file.truncate(this.size);
     this.#fileEnd = this.size;
   }
@@ -247,7 +247,7 @@ export class WalSegments {
     this.#header = header;
     this.#headerBytes = size;
     this.#fileEnd = size;
-    this.#preallocates = true;
+    this.preallocates = true;
     this.#sealed = false;
     this.#segments.push({ number, size, lastIndex: last.index });
     this.#durableUpTo = { segment: number, offset: size };

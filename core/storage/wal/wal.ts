@@ -259,16 +259,19 @@ export class Wal {
 
   /** Retries `work` while the disk is full. Shrinks the reserve file first, then waits for free space. */
   async #retryWhileFull(bytes: number, work: () => Promise<void>): Promise<void> {
-    for (;;) {
+    for (let isRetry = false; ; isRetry = true) {
       try {
         await work();
+        // Another program would take whatever the WAL leaves of the released space.
+        if (isRetry) this.#space.reclaim().catch((error: unknown) => this.#fail(error));
         return;
       } catch (error) {
         if (!isNoSpace(error)) throw error;
         this.#counters.noSpace += 1;
         // Truncate the partly written batch first.
         await this.#segments.rollBack();
-        if (!(await this.#space.makeRoom(bytes))) await this.#space.waitForRoom(bytes);
+        if (await this.#space.makeRoom(bytes)) this.#segments.preallocates = true;
+        else await this.#space.waitForRoom(bytes);
       }
     }
   }

@@ -132,7 +132,7 @@ export class SnapshotSchedule {
     // A full disk accepts no appends, so the Raft log would never reach its threshold. Take a snapshot if it frees
     // space.
     const freedBytes = replacedBytes + room.walBytes + storage.counters.snapshotBytes - stateBytes;
-    const freedBytesMin = replacedBytes > 0 ? 1 : Math.min(SNAPSHOT_FREES_BYTES_MIN, room.reserveBytes / 4);
+    const freedBytesMin = replacedBytes > 0 ? 1 : Math.min(SNAPSHOT_FREES_BYTES_MIN, room.reserveBytes / 8);
     return isFull && freedBytes >= freedBytesMin;
   }
 
