@@ -1,15 +1,32 @@
 // All black-box tests of every release against today's build.
 
+import { execFileSync } from 'node:child_process';
 import test from 'ava';
-import type { ReleaseCommit } from '#sim/release-list.ts';
+import { RELEASES } from '#sim/release-list.ts';
+import { ROOT } from '../runner/compile-cache.ts';
 import { pytestPasses, testRelease } from './old-tests.ts';
 import { SUITES } from './suites.ts';
 
-for (const [release, files] of Object.entries(SUITES)) testRelease(test, release as ReleaseCommit, files);
+/** Git's ids of the test files that are already declared. */
+const declared = new Set<string>();
 
-for (const release of ['c07638f2', 'ba92ad20'] as const) {
+/** A file that a later release has unchanged runs only as a part of that release. */
+function isNew(commit: string, path: string): boolean {
+  const id = execFileSync('git', ['rev-parse', `${commit}:${path}`], { cwd: ROOT, encoding: 'utf8' });
+  if (declared.has(id)) return false;
+  declared.add(id);
+  return true;
+}
+
+for (const { commit } of RELEASES.toReversed()) {
+  const files = SUITES[commit].filter((file) => isNew(commit, `test/${file}`));
+  testRelease(test, commit, files);
+}
+
+// The Python package began with 0.9.0.
+for (const { commit } of RELEASES.slice(RELEASES.findIndex(({ version }) => version === '0.9.0'))) {
   for (const client of ['current', 'released'] as const)
-    test.serial(`${release}: pytest passes with the ${client} Python package`, (t) =>
-      pytestPasses(t, release, client),
+    test.serial(`${commit}: pytest passes with the ${client} Python package`, (t) =>
+      pytestPasses(t, commit, client),
     );
 }

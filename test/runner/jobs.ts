@@ -18,13 +18,18 @@ export const CAPACITY_PER_CORE = 2;
 
 /** The longest files and areas start first, so that none runs alone at the end. */
 const LONGEST = [
+  'test/compatibility/releases.soak.ts',
   'test/deploy/ansible.system-soak.ts',
-  'test/deploy/operations.system-soak.ts',
-  'test/python/faults.system-soak.ts',
+  'test/deploy/home.system-soak.ts',
+  'test/cluster/release-upgrade.soak.ts',
+  'test/cluster/slow.system-soak.ts',
+  'test/dashboards/failures.system-soak.ts',
+  'test/deploy/operations.system-weekly.ts',
+  'test/python/faults.system-weekly.ts',
   'test/deploy/ansible-owner.system.ts',
   'test/deploy/playbooks.system-soak.ts',
   'test/cluster/chaos.soak.ts',
-  'test/server/flood.soak.ts',
+  'test/server/flood.weekly.ts',
   'test/deploy/package.system.ts',
   'test/cli/data.integration.ts',
   'test/cli/lock/lock.integration.ts',
@@ -45,6 +50,9 @@ const ALONE = [
   'test/python/throughput.system-weekly.ts',
   'test/compatibility/examples.system-soak.ts',
 ];
+
+/** These system tests use less than half a core, because they wait for injected delays and for Prometheus. */
+const WAITING = ['test/cluster/slow.system-soak.ts', 'test/dashboards/dashboards.system-soak.ts'];
 
 const AVA = join(ROOT, 'node_modules', 'ava', 'entrypoints', 'cli.js');
 
@@ -85,6 +93,7 @@ export function jobOf({ name, kind, files }: Group, titles: readonly string[]): 
   if (kind === 'sim') return { ...job, weight: 0, lane: 'sim', isBackground: true };
   if (kind === 'soak' || kind === 'weekly')
     return { ...job, environment: { BRAMBLE_TEST_SCALE: process.env.BRAMBLE_TEST_SCALE ?? 'full' } };
+  if (WAITING.includes(name)) return { ...job, after: PREPARE.name };
   return needsRoot ? { ...job, weight: CAPACITY_PER_CORE, after: PREPARE.name } : job;
 }
 

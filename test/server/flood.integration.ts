@@ -1,4 +1,4 @@
-// A tenth of test/server/flood.soak.ts.
+// A tenth of test/server/flood.weekly.ts.
 
 import test from 'ava';
 import { scale } from '../support/scale.ts';
