@@ -6,8 +6,10 @@ import process from 'node:process';
 import { nodeClock } from '../../core/node/clock.ts';
 import { assertNoForeignFiles, ForeignFilesError } from '../../core/storage/directory/ownership.ts';
 import { diskSpace } from '../../core/storage/fs/disk-space.ts';
-import { rootedFileSystem } from '../../core/storage/fs/file-system.ts';
+import { isNoSpace, rootedFileSystem } from '../../core/storage/fs/file-system.ts';
 import { realFileSystem } from '../../core/storage/fs/real-file-system.ts';
+import { isDiskFailure } from '../server/read-only-disk.ts';
+import { REMEDIES } from '../services/remedies.ts';
 import { type Finding, ok, warning, wrong } from './finding.ts';
 import { detectMedium, type Medium } from './medium.ts';
 
@@ -24,21 +26,17 @@ export async function checkDisk(dataDir: string): Promise<readonly Finding[]> {
   if (stats instanceof Error) {
     return stats.code === 'ENOENT'
       ? [warning('data', `${dataDir} does not exist`, 'start the server, which creates it')]
-      : [
-          wrong(
-            'data',
-            `cannot access ${dataDir}: ${stats.message}`,
-            'run this as root or as the server’s user',
-          ),
-        ];
+      : [assessDiskError('data', `cannot access ${dataDir}`, stats)];
   }
   const { freeBytes, totalBytes } = diskSpace(await statfs(dataDir));
+  const writes = await probeSyncLatency(dataDir);
   return [
     ...(await checkForeignFiles(dataDir)),
     assessSpace(dataDir, freeBytes, totalBytes),
     assessMedium(await detectMedium(dataDir)),
-    await probeSyncLatency(dataDir),
-    ...(await checkLocking(dataDir)),
+    writes,
+    // The lock needs a new file too, and would fail for the same reason.
+    ...(writes.state === 'wrong' ? [] : await checkLocking(dataDir)),
   ];
 }
 
@@ -127,13 +125,28 @@ async function probeSyncLatency(dataDir: string): Promise<Finding> {
       await rm(path, { force: true });
     }
   } catch (error) {
-    const { message } = error as Error;
-    return wrong(
-      'writes',
-      `cannot write to ${dataDir}: ${message}`,
-      'run this as root or as the server’s user',
-    );
+    return assessDiskError('writes', `cannot write to ${dataDir}`, error as Error);
   }
+}
+
+export function assessDiskError(
+  about: string,
+  action: string,
+  error: NodeJS.ErrnoException,
+  isRoot = process.getuid?.() === 0,
+): Finding {
+  const text = `${action}: ${error.message}`;
+  if (isDiskFailure(error))
+    return wrong(about, `the disk is read-only or has failed; ${text}`, REMEDIES.readOnlyDiskHere);
+  if (isNoSpace(error)) return wrong(about, `the disk is full; ${text}`, REMEDIES.fullDisk);
+  const mayNeedRights = !isRoot && (error.code === 'EACCES' || error.code === 'EPERM');
+  return wrong(
+    about,
+    text,
+    mayNeedRights
+      ? 'run this as root or as the server’s user'
+      : 'check the path and its mount, and read sudo dmesg',
+  );
 }
 
 export function assessSyncLatency(timesMs: readonly number[]): Finding {

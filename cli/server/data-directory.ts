@@ -24,6 +24,7 @@ import { realFileSystem } from '../../core/storage/fs/real-file-system.ts';
 import { DamageError, type Storage } from '../../core/storage/interface.ts';
 import { isNumeric } from '../../core/transport/address.ts';
 import { badConfiguration, CommandError, EXIT } from '../process/exit.ts';
+import { isDiskFailure } from './read-only-disk.ts';
 import type { ServerConfig } from './server-config.ts';
 
 /**
@@ -99,7 +100,11 @@ export async function openDataDirectory(
     if (code !== undefined) {
       // Running a server manually as root in the service's directory leaves files that the service's user cannot open.
       const advice =
-        code === 'EACCES' ? '. Make the server’s user the owner of all its files (chown -R)' : '';
+        code === 'EACCES'
+          ? '. Make the server’s user the owner of all its files (chown -R)'
+          : isDiskFailure(error as Error)
+            ? '. The disk is read-only or has failed: run sudo bramble doctor'
+            : '';
       throw new CommandError(`Cannot use data directory ${config.dataDir}: ${message}${advice}`, EXIT.no);
     }
     throw error;

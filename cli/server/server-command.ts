@@ -40,6 +40,7 @@ import {
 import { limitHeapGrowth } from './heap-growth.ts';
 import { watchAddress } from './lost-address.ts';
 import { peerAddresses, warnIfUnreachable } from './own-address.ts';
+import { watchDisk } from './read-only-disk.ts';
 import { checkServer } from './self-check.ts';
 import type { ServerConfig } from './server-config.ts';
 import { listen, UdpNetwork } from './udp-network.ts';
@@ -77,7 +78,8 @@ export async function runServer(config: ServerConfig, context: Context): Promise
   // must not wait for a quorum, which the first server cannot have. A new server has nothing to recover.
   if (!isSingle && stored === null) await announceListening();
   const { promise: failure, resolve: onFatal } = Promise.withResolvers<Error>();
-  const metrics = () => processAndSocketMetrics(network.socket);
+  const disk = watchDisk(config.dataDir, logger);
+  const metrics = () => processAndSocketMetrics(network.socket, disk.isReadOnly);
   const opened = await openServer(
     {
       ...NODE_PORTS,
@@ -200,9 +202,13 @@ async function readKeys(config: ServerConfig, logger: Logger): Promise<KeyRing |
   }
 }
 
-function processAndSocketMetrics({ buffers, errors }: UdpSocket): readonly (readonly [string, number])[] {
+function processAndSocketMetrics(
+  { buffers, errors }: UdpSocket,
+  isDiskReadOnly: boolean,
+): readonly (readonly [string, number])[] {
   return [
     ...processMetrics(),
+    ['disk_read_only', Number(isDiskReadOnly)],
     ['memory_bytes', process.memoryUsage.rss()],
     ['socket_buffer_in', buffers.receiveBytes],
     ['socket_buffer_out', buffers.sendBytes],

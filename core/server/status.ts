@@ -41,6 +41,8 @@ const SPACE_STATES = ['ok', 'low', 'full'] as const;
 /** Returns 'ok' or a description of the problem. */
 function health(input: StatusInput): string {
   if (input.stopping) return 'shutting down';
+  if (input.samples.some(([name, value]) => name === 'disk_read_only' && value === 1))
+    return 'disk read-only: this server cannot vote or store a write';
   if (input.raft.leader === null) return 'no leader';
   if (input.storage.space === 'full') return 'disk full: nothing can be written; make room';
   if (input.storage.space === 'low') return 'disk nearly full: appends are refused; make room';
