@@ -1,19 +1,24 @@
-/** Shows a unit's health to the node's agent: while the check fails, `unhealthy` in its runtime directory says how. */
+/** Shows a unit's state to the node's agent, through files in its runtime directory that anyone may read. */
 
 import { chmodSync, rmSync, writeFileSync } from 'node:fs';
 import type { Context } from '../parsing/command.ts';
 
-/** `problem` is null for a healthy node. Does nothing outside bramble's units. */
-export function writeHealthFile({ environment, output }: Context, problem: string | null): void {
+/** Null removes the file. Does nothing outside bramble's units. */
+export function writeUnitFile({ environment, output }: Context, name: string, text: string | null): void {
   const [folder] = environment.RUNTIME_DIRECTORY?.split(':') ?? [];
   if (environment.BRAMBLE_UNIT === undefined || folder === undefined) return;
-  const path = `${folder}/unhealthy`;
+  const path = `${folder}/${name}`;
   try {
-    if (problem === null) return rmSync(path, { force: true });
-    // The check's output follows the colon. It may contain a secret, and anyone may read this file.
-    writeFileSync(path, `${problem.split(':')[0]}\n`);
+    if (text === null) return rmSync(path, { force: true });
+    writeFileSync(path, `${text}\n`);
     chmodSync(path, 0o644);
   } catch (error) {
     output.message(`Cannot update ${path}: ${(error as Error).message}`);
   }
+}
+
+/** While the check fails, the file `unhealthy` says how. `problem` is null for a healthy node. */
+export function writeHealthFile(context: Context, problem: string | null): void {
+  // The check's output follows the colon, and may contain a secret.
+  writeUnitFile(context, 'unhealthy', problem?.split(':')[0] ?? null);
 }

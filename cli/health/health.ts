@@ -15,7 +15,9 @@ const OUTPUT_CHARACTERS_MAX = 300;
 export class Health {
   /** Counts all failed checks, including those too few to make the node unhealthy. */
   failedChecks = 0;
-  readonly #failuresMax: number;
+  readonly failuresMax: number;
+  /** The same node’s health if a single failure counted. */
+  readonly strict: Health;
   readonly #report: (message: string) => void;
   readonly #events = new EventEmitter();
   #failures = 0;
@@ -23,7 +25,8 @@ export class Health {
   #period: AbortController | null = null;
 
   constructor(failuresMax: number, report: (message: string) => void) {
-    this.#failuresMax = failuresMax;
+    this.failuresMax = failuresMax;
+    this.strict = failuresMax === 1 ? this : new Health(1, () => {});
     this.#report = report;
   }
 
@@ -44,6 +47,7 @@ export class Health {
 
   /** Records the result of a check: why it failed, or null. */
   record(problem: string | null): void {
+    if (this.strict !== this) this.strict.record(problem);
     this.#failures = problem === null ? 0 : this.#failures + 1;
     if (problem !== null) this.failedChecks++;
     if (problem === null) {
@@ -51,7 +55,7 @@ export class Health {
       if (this.#period !== null) this.#report('This node is healthy: the check passed');
       this.#period = new AbortController();
       this.#events.emit('healthy');
-    } else if (this.#period === null || (!this.failed.aborted && this.#failures >= this.#failuresMax)) {
+    } else if (this.#period === null || (!this.failed.aborted && this.#failures >= this.failuresMax)) {
       this.#report(`This node is unhealthy: the check ${problem}`);
       this.#period ??= new AbortController();
       this.#period.abort();

@@ -11,17 +11,18 @@ export interface ToolResult {
   readonly problem: string | null;
 }
 
-/** The program receives SIGINT after `timeoutMs`; 0 means never. */
+/** The program receives SIGINT after `timeoutMs`; 0 means never. A failure to start it is a `problem` too. */
 export function tryTool(name: string, args: readonly string[], timeoutMs = 0): Promise<ToolResult> {
   const env = { ...process.env, LC_ALL: 'C' };
-  return new Promise((resolve) => {
+  return new Promise<ToolResult>((resolve) => {
     // The `timeout` option would discard what the program prints on that signal.
     const child = execFile(programPath(name), args, { env }, (error, stdout, stderr) => {
       clearTimeout(timer);
       resolve({ stdout, problem: error === null ? null : stderr.trim() || error.message.trim() });
     });
     const timer = timeoutMs > 0 ? setTimeout(() => child.kill('SIGINT'), timeoutMs) : undefined;
-  });
+    // Node throws some errors of the start, such as ENOMEM and EIO, and passes the others to the callback.
+  }).catch(({ message }: Error) => ({ stdout: '', problem: message }));
 }
 
 /** Resolves to the program's output, and throws if it fails. */

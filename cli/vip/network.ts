@@ -24,8 +24,11 @@ export interface Link {
 /** Fails at the start, so that a standby does not discover a missing tool only when it must take over. */
 export async function checkRequirements(): Promise<void> {
   if (process.platform !== 'linux') throw badConfiguration('bramble vip needs Linux');
+  const { stdout, problem } = await tryTool('arping', ['-V']);
+  if (problem?.startsWith('spawn') && findProgram('arping') !== null)
+    throw new CommandError(`Cannot start arping: ${problem}`, EXIT.no);
   // Debian's package `arping` is another program, with other flags.
-  if (findProgram('ip') === null || !(await tryTool('arping', ['-V'])).stdout.includes('iputils'))
+  if (findProgram('ip') === null || !stdout.includes('iputils'))
     throw badConfiguration(
       'bramble vip needs ip and iputils’ arping: sudo apt install iproute2 iputils-arping',
     );
@@ -54,7 +57,11 @@ export function chooseInterface(links: readonly Link[], address: string, only: s
       // This is a virtual address, perhaps of a killed predecessor. One from DHCP has its subnet's prefix.
       if (prefixlen === 32 && dynamic) continue;
       if (local === address && !address.startsWith('127.')) {
-        const remedy = 'Stop the daemon that added it, such as keepalived, or choose an unused address';
+        const byHand =
+          prefixlen === 32
+            ? `. If you added it by hand, run: sudo ip address delete ${address}/32 dev ${ifname}`
+            : '';
+        const remedy = `Stop the daemon that added it, such as keepalived, or choose an unused address${byHand}`;
         const message = `Cannot use ${address}: it is this machine’s own address on ${ifname}. ${remedy}`;
         throw badConfiguration(message);
       }

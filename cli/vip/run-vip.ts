@@ -8,13 +8,15 @@
 
 import { hostname } from 'node:os';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { LockLostError } from '../../core/base/errors.ts';
+import { LockLostError, RefusedError } from '../../core/base/errors.ts';
+import { ELECTIONS_PREFIX } from '../../core/client/recipes/layout.ts';
 import { outlastOutage } from '../../core/client/request/retry.ts';
 import type { Client, LockHandle } from '../../core/index.ts';
 import { nodeClock } from '../../core/node/clock.ts';
 import { hasExplicitTimeout, outageReporter, withClient } from '../client.ts';
 import { describeCheck } from '../health/check-flags.ts';
 import { type Health, monitorHealth } from '../health/health.ts';
+import { writeUnitFile } from '../health/health-file.ts';
 import { confirm, notice } from '../io/report.ts';
 import { stoppedWaiting } from '../lock/acquire.ts';
 import { Preference } from '../lock/preference.ts';
@@ -22,6 +24,8 @@ import { type Supervisor, supervise } from '../lock/supervisor.ts';
 import type { Context } from '../parsing/command.ts';
 import { badConfiguration, EXIT } from '../process/exit.ts';
 import { stopSignal, untilAborted } from '../process/stop-signal.ts';
+import { describeConflict, remedyForConflict } from '../services/remedies.ts';
+import { watchForConflict } from './conflict.ts';
 import { acquireWhenVacant, relieved } from './last-resort.ts';
 import { keepAddress } from './lifetime.ts';
 import {
@@ -35,6 +39,7 @@ import { FIRST_PROBE_MS, TAKEOVER_PROBE_MS, Vacancy } from './vacancy.ts';
 import type { VipOptions } from './vip-flags.ts';
 
 const LINK_POLL_MS = 1_000;
+const FULL_DISK_RETRY_MS = 2_000;
 
 export async function runVip(context: Context, options: VipOptions): Promise<number> {
   await checkRequirements();
@@ -121,8 +126,10 @@ class Candidate {
         if (exit !== null) return exit;
       } catch (error) {
         if (stop.aborted) return null;
-        if (virtual.isConnected && !(error instanceof LockLostError)) throw error;
+        const isDiskFull = error instanceof RefusedError && error.reason === 'disk-full';
+        if (virtual.isConnected && !(error instanceof LockLostError) && !isDiskFull) throw error;
         context.output.message(`Cannot hold ${address}: ${(error as Error).message}`);
+        if (isDiskFull) await sleep(FULL_DISK_RETRY_MS);
       }
     }
   }
@@ -146,6 +153,9 @@ class Candidate {
       client.elections.proclaim(lock, name).catch(() => {});
       this.#vacancy.recordHolder(virtual, lock).catch(() => {});
       void virtual.added.then(() => this.#report('holding', `Holding ${address} on ${virtual.device}.`));
+      void watchForConflict(virtual, AbortSignal.any([end, term.signal]), (mac) =>
+        this.#reportConflict(lock, mac),
+      );
       const exit = await this.#hold(virtual, lock, resign).finally(() =>
         this.#report('released', `Released ${address}.`),
       );
@@ -153,6 +163,7 @@ class Candidate {
       return exit;
     } finally {
       term.abort();
+      writeUnitFile(this.#options.context, 'conflict', null);
       const expired = sleep(lock.remainingMs, undefined, { ref: false });
       await Promise.race([lock.release({ durable: true }).catch(() => {}), expired]);
     }
@@ -165,7 +176,8 @@ class Candidate {
   ): Promise<{ lock: LockHandle; probeMs: number } | null> {
     const { context, client, address, ttlMs, isLastResort } = this.#options;
     const waiting = new AbortController();
-    const end = AbortSignal.any([stop, this.#health.failed]);
+    const health = isLastResort ? this.#health.strict : this.#health;
+    const end = AbortSignal.any([stop, health.failed]);
     let probeMs = FIRST_PROBE_MS;
     const onQueued = (): void => {
       if (probeMs === TAKEOVER_PROBE_MS) return;
@@ -179,8 +191,8 @@ class Candidate {
       });
     void this.#vacancy.observeHolders(virtual, this.#lockName, waiting.signal);
     try {
-      const lock = await (isLastResort && this.#health.failed.aborted
-        ? acquireWhenVacant(client, this.#lockName, this.#health, { ttlMs, signal: stop })
+      const lock = await (isLastResort && health.failed.aborted
+        ? acquireWhenVacant(client, this.#lockName, health, { ttlMs, signal: stop })
         : (this.#preference?.acquire(client, request, end, () => virtual.isConnected) ?? request(end)));
       return lock && { lock, probeMs };
     } catch (error) {
@@ -224,6 +236,19 @@ class Candidate {
       done.abort();
       await kept;
     }
+  }
+
+  /** The agent reads the file, and `status` on any machine reads the election's key. */
+  #reportConflict(lock: LockHandle, mac: string | null): void {
+    const { context, client, address, name } = this.#options;
+    context.output.message(
+      mac === null
+        ? `No other machine has ${address} any more.`
+        : `Warning: ${describeConflict(address, mac)}. This node keeps it. To fix that, ${remedyForConflict(address, mac)}`,
+    );
+    writeUnitFile(context, 'conflict', mac);
+    const value = JSON.stringify({ value: name, token: lock.token, conflict: mac ?? undefined });
+    client.kv.put(ELECTIONS_PREFIX + lock.name, value, { lock, bound: true }).catch(() => {});
   }
 
   #report(state: string, text: string): void {

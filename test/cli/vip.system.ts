@@ -3,8 +3,10 @@
 
 import { existsSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
+import { setTimeout as sleep } from 'node:timers/promises';
 import test, { type ExecutionContext } from 'ava';
 import { VipObserver } from '../../bench/vip-observer.ts';
+import { ROOT } from '../../deploy/build/places.ts';
 import { documentedVacancyMs, Lan, type Machine, SUBNET } from '../support/lan.ts';
 import { eventually, type Running, shared, temporaryFolder } from '../support/processes.ts';
 import { release } from '../support/releases.ts';
@@ -192,6 +194,57 @@ test('a last resort keeps or takes the address, until any node recovers, also on
   await heldBy('pi3');
   await afterChecks('pi2', 5);
   expectMoves('pi1', 'pi2', 'pi3');
+});
+
+test('a holder reports another machine with its address, keeps the address, and reports the end', async (t) => {
+  const { address, hold, observer } = scene(t);
+  const holder = await hold('pi1');
+  const status = async () => (await lan().bramble(t, 'laptop', ['status']).ended).stdout.toString();
+  const [, mac] = /ether (\S+)/.exec(lan().shell('laptop', 'ip link show eth0'))!;
+  lan().shell('laptop', `ip address add ${address}/32 dev eth0`);
+  await holder.errorLine(new RegExp(`^Warning: .* ${mac} also has ${address}`));
+  t.true(observer.holders().includes('pi1'));
+  lan().shell('laptop', `ip address delete ${address}/32 dev eth0`);
+  await holder.errorLine(/^No other machine has/);
+  await eventually(async () => !(await status()).includes(mac!), 'status forgets the conflict');
+  t.notRegex(holder.stderr, /Released/);
+});
+
+test('the DNS recipe’s check follows a dead upstream, and stays put through internet outages', async (t) => {
+  const { address, folder, observer, heldBy, expectMoves } = scene(t);
+  const recipe = readFileSync(join(ROOT, 'docs/recipes/dns-filter.md'), 'utf8');
+  const [, flags] = /^sudo bramble vip enable \S+ (.*)$/m.exec(recipe)!;
+  const args = lan().shell('pi1', `printf '%s\\n' ${flags}`).trim().split('\n');
+  const dnsmasq = (node: Machine, ...options: string[]): Running =>
+    lan().run(t, node, ['dnsmasq', '--no-daemon', '--conf-file=/dev/null', '--no-resolv', ...options]);
+  // It knows no name, like a real resolver that is asked for the check's.
+  const upstream = (node: Machine) => dnsmasq(node, '--port=5335', '--local=/#/');
+  const upstreams = { pi1: upstream('pi1'), pi2: upstream('pi2') };
+  const start = (node: Machine): Running => {
+    dnsmasq(node, '--server=127.0.0.1#5335', `--pid-file=${folder}/${node}`);
+    return lan().bramble(t, node, ['vip', address, '--client-name', node, ...args]);
+  };
+  const first = start('pi1');
+  await heldBy('pi1');
+  const second = start('pi2');
+  await second.errorLine(/^Standing by/);
+  observer.takeVacancyMs();
+  const logged = (daemon: Running, text: string, count: number) =>
+    eventually(() => daemon.stderr.split(text).length > count, `${text} ${count} times`);
+  const recoveries = first.stderr.split('is healthy').length;
+  // The holder notices the outage first, and its end last.
+  upstreams.pi1.kill('SIGKILL');
+  await sleep(1_000);
+  upstreams.pi2.kill('SIGKILL');
+  await first.errorLine(/as a last resort/);
+  upstreams.pi2 = upstream('pi2');
+  await logged(second, 'Standing by', 2);
+  upstreams.pi1 = upstream('pi1');
+  await logged(first, 'is healthy', recoveries);
+  expectMoves('pi1');
+  upstreams.pi1.kill('SIGKILL');
+  await heldBy('pi2');
+  expectMoves('pi1', 'pi2');
 });
 
 test('CMD runs on one node at a time and only with the address, under the rules of elect', async (t) => {

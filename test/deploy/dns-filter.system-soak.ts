@@ -1,5 +1,6 @@
 // The recipes for a virtual address, block by block, on Debian nodes with systemd, Avahi and keepalived, and with
-// dnsmasq and then unbound. pi3 only votes. The nodes have no route to the internet, so it is always down.
+// dnsmasq and then unbound. pi3 only votes. The nodes have no route to the internet, so their resolvers answer for
+// example.com by themselves. test/cli/vip.system.ts covers a dead upstream and an outage.
 // Each test continues with the nodes of the one before, and the address is sampled throughout.
 
 import { execFileSync } from 'node:child_process';
@@ -116,6 +117,9 @@ step('the recipe replaces keepalived, and serves the shared list with dnsmasq', 
     bed.on(pi2, 'apt-get install avahi-daemon avahi-utils'),
   ]);
   await onBoth(block('dns-filter', 'install dnsmasq') + block('dns-filter', 'apply-dns-list'));
+  await onBoth(
+    'echo address=/example.com/192.0.2.7 >/etc/dnsmasq.d/internet.conf; systemctl restart dnsmasq',
+  );
   await heldBy('pi1');
   const { code, stdout, stderr } = await bed.ssh(pi1, block('dns-filter', 'vip enable'));
   t.log(stdout, stderr);
@@ -166,7 +170,9 @@ step('the recipe works with unbound, and a last resort shows in the metrics', as
       const text = await (await fetch(`http://${pi1.address}:7710/metrics`)).text();
       return new RegExp(`^bramble_vip_unhealthy.*"${vip}".* ${value}$`, 'm').test(text);
     }, `the agent reports ${value}`);
-  const unbound = block('dns-filter', 'install unbound') + block('dns-filter', 'apply-dns-list');
+  const internet = `mkdir -p /etc/unbound/unbound.conf.d
+    printf 'server:\\n local-zone: example.com static\\n' >/etc/unbound/unbound.conf.d/internet.conf\n`;
+  const unbound = internet + block('dns-filter', 'install unbound') + block('dns-filter', 'apply-dns-list');
   await whileQualified(t, async () => {
     for (const node of [pi2, pi1]) {
       await bed.on(node, 'systemctl disable --now dns-list dnsmasq');

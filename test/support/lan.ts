@@ -75,8 +75,11 @@ export class Lan {
 
   /** `entry` selects an earlier release. */
   bramble(t: Teardown, machine: Machine, args: readonly string[], entry = ENTRY): Running {
+    return this.run(t, machine, [process.execPath, entry, ...args]);
+  }
+
+  run(t: Teardown, machine: Machine, command: readonly string[]): Running {
     const environment = { PATH, BRAMBLE_INSECURE: '1', BRAMBLE_SERVERS: SERVERS.join() };
-    const command = [process.execPath, entry, ...args];
     return startProgram(t, 'nsenter', [...this.#enter(machine), ...command], { environment });
   }
 
