@@ -33,14 +33,14 @@ export class RoundTripEstimate {
   }
 
   /**
-   * Adds a measured round trip. `isRough` marks a sample that may include other delays: it is used only until the first
-   * exact sample arrives.
+   * Adds a measured round trip. `isRough` marks a sample that may include other delays: it can only lower the
+   * estimate. An estimate from rough samples alone is replaced by the first exact one.
    */
   sample(roundTripMs: number, isRough = false): void {
     assert(roundTripMs >= 0, () => `negative round-trip time: ${roundTripMs} ms`);
-    if (isRough && this.#time.meanMs !== null) return;
+    if (isRough && roundTripMs >= (this.#time.meanMs ?? Number.POSITIVE_INFINITY)) return;
     if (this.#isRough) this.#time = new SmoothedTime();
-    this.#isRough = isRough;
+    this.#isRough = isRough && this.#time.meanMs === null;
     this.#time.sample(roundTripMs);
   }
 }

@@ -38,7 +38,7 @@ interface Destination {
   readonly address: Address;
   channel: Channel | null;
   challenge: Uint8Array | null;
-  hellosSent: number;
+  resendMs: number;
   lastHelloAt: number;
   /** Until this time the endpoint sends hellos even without queued messages, to detect a changed boot id. */
   suspectedUntil: number;
@@ -52,6 +52,8 @@ export interface DestinationsHost {
   readonly entropy: Entropy;
   readonly counters: EndpointCounters;
   readonly sendBudget: Budget;
+  /** When the first hello to a suspected address is retransmitted. */
+  readonly suspectResendMs: number;
   sendHello(challenge: Uint8Array, to: Address): void;
   /** Called when a suspected address replies, or on the first reply from another cluster. */
   readonly found: OnFound;
@@ -103,7 +105,7 @@ export class Destinations {
       address,
       channel: null,
       challenge: null,
-      hellosSent: 0,
+      resendMs: HELLO_RESEND_START_MS,
       lastHelloAt: Number.NEGATIVE_INFINITY,
       suspectedUntil: Number.NEGATIVE_INFINITY,
       timer: null,
@@ -149,17 +151,17 @@ export class Destinations {
     if (lastSeenBoot !== undefined && destination.channel?.remote.boot === lastSeenBoot) return;
     if (destination.channel === null && destination.queue.length === 0) return;
     destination.suspectedUntil = this.#host.clock.now() + HANDSHAKE_TIMEOUT_MS;
-    this.#startHandshake(destination);
+    this.#startHandshake(destination, this.#host.suspectResendMs);
   }
 
   /** Sends a hello as soon as the rate limit allows, and retransmits it until a reply arrives or none is needed. */
-  #startHandshake(destination: Destination): void {
+  #startHandshake(destination: Destination, resendMs = HELLO_RESEND_START_MS): void {
     const { clock, entropy } = this.#host;
     if (destination.challenge === null) {
       destination.challenge = entropy.bytes(CHALLENGE_BYTES);
       this.#byChallenge.set(hex(destination.challenge), destination);
     }
-    destination.hellosSent = 0;
+    destination.resendMs = destination.queue.length > 0 ? HELLO_RESEND_START_MS : resendMs;
     const waitMs = destination.lastHelloAt + HELLO_INTERVAL_MIN_MS - clock.now();
     if (waitMs > 0) this.#scheduleHello(destination, waitMs);
     else this.#sendHello(destination);
@@ -180,11 +182,8 @@ export class Destinations {
     const { clock, entropy } = this.#host;
     destination.lastHelloAt = clock.now();
     this.#host.sendHello(destination.challenge as Uint8Array, destination.address);
-    const backoffMs = Math.min(
-      HELLO_RESEND_MAX_MS,
-      HELLO_RESEND_START_MS * 2 ** Math.min(destination.hellosSent, 16),
-    );
-    destination.hellosSent++;
+    const backoffMs = destination.resendMs;
+    destination.resendMs = Math.min(HELLO_RESEND_MAX_MS, 2 * backoffMs);
     // Jitter keeps the clients of a restarted server from sending their hellos at the same moment.
     this.#scheduleHello(destination, backoffMs * (1 + entropy.fraction() / 4));
   }

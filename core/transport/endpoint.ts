@@ -28,6 +28,8 @@ import {
   DATAGRAM_BYTES_LOOPBACK,
   DATAGRAM_BYTES_MIN,
   DERIVATIONS_PER_SECOND_MAX,
+  HELLO_RESEND_MAX_MS,
+  HELLO_RESEND_START_MS,
   MESSAGE_BYTES_MAX,
 } from '../base/limits.ts';
 import type { Clock, Entropy, Logger } from '../base/ports.ts';
@@ -167,6 +169,8 @@ class DatagramEndpoint implements Endpoint {
       entropy,
       counters: this.counters,
       sendBudget: this.#channels.budgets(this.#sendKeyClass).sending,
+      // A client repeats its suspicion as often as its retry budget allows.
+      suspectResendMs: role === 'client' ? HELLO_RESEND_MAX_MS : HELLO_RESEND_START_MS,
       sendHello: (challenge, to) => this.#sendHello(challenge, to),
       found: (...found) => this.#onFound(...found),
     });

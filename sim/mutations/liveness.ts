@@ -81,7 +81,7 @@ export const LIVENESS: readonly Mutation[] = [
     to: '',
     // The search for the leader follows the redirects too.
     also: [
-      { file: 'core/client/request/leader-search.ts', from: 'if (!needsLeader) return;', to: 'return;' },
+      { file: 'core/client/request/leader-search.ts', from: 'if (waiting.length === 0) return;', to: 'return;' },
     ],
     ...script('distant-client'),
   },

@@ -151,8 +151,8 @@ test('Exchange: the client keeps polling a server that names an unresponsive lea
   const requested = servers.of('append').filter(({ at }) => at > diedAt);
   t.deepEqual(
     requested.slice(2, 7).map(({ to }) => to),
-    [B, A, B, B, B],
-    'the unresponsive leader gets one probe, but the client does not wait for it',
+    [B, B, B, B, B],
+    'the unresponsive leader has just got a handshake, and the client does not wait for it',
   );
   t.is(requested.at(-1)?.to, C);
   t.true(clock.now() - diedAt < 400, `${clock.now() - diedAt} ms`);

@@ -2,7 +2,7 @@
 
 import test from 'ava';
 import type { ResponseBody } from '#core/wire/client-messages.ts';
-import { A, B, C, pass, refused, scene, settled, willing } from '../support/fake-servers.ts';
+import { A, B, C, type Handler, pass, refused, scene, settled, willing } from '../support/fake-servers.ts';
 
 const VALUE = { type: 'kv-value', entry: null, revision: 1 } as const;
 const later = (retryAfterMs: number) => ({ ...refused(5, 'no-leader'), retryAfterMs });
@@ -13,12 +13,12 @@ const later = (retryAfterMs: number) => ({ ...refused(5, 'no-leader'), retryAfte
  */
 function cluster(responses: Record<string, () => ResponseBody | null>, timeoutMs = 60_000) {
   const handlers = Object.entries(responses).map(([address, respond]) => {
-    const handler = willing({
-      'kv-get': (_request, reply) => {
-        const body = respond();
-        if (body !== null) reply(body);
-      },
-    });
+    const answer: Handler = (request, reply) => {
+      const body = respond();
+      if (body !== null)
+        reply(body === VALUE && request.body.type === 'keep-alive' ? { type: 'kept-alive' } : body);
+    };
+    const handler = willing({ 'kv-get': answer, 'keep-alive': answer });
     return [address, handler] as const;
   });
   const { clock, servers, client } = scene(Object.fromEntries(handlers), {

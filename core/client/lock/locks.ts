@@ -278,6 +278,7 @@ export class Locks {
         timeoutMs,
         blocking: operation.wait,
         onAck,
+        reportsQueueing: options.onQueued !== undefined,
         finishManually: true,
       });
       this.#announcer.onAcquire(session.id, operation.owner, options.holder);

@@ -85,7 +85,7 @@ export class Channel implements SearchHost {
         this.onOtherCluster(address);
         for (const exchange of [...this.#pending.values()]) exchange.onOtherCluster();
       }
-      this.search.onHandshake(address, hasRestarted);
+      if (hasRestarted) this.tracker.budget.reset(address);
       for (const exchange of [...this.#pending.values()]) exchange.onHandshake(address, hasRestarted);
     });
   }
@@ -94,9 +94,8 @@ export class Channel implements SearchHost {
     return this.#closed;
   }
 
-  get needsLeader(): boolean {
-    for (const exchange of this.#pending.values()) if (exchange.awaitsLeader) return true;
-    return false;
+  get waiting(): readonly Exchange[] {
+    return [...this.#pending.values()].filter(({ awaitsLeader }) => awaitsLeader);
   }
 
   moveTo(leader: Address): void {
@@ -164,8 +163,9 @@ export class Channel implements SearchHost {
       this.counters.malformed++;
       return;
     }
-    if (decoded.value.request === PROBE_REQUEST) return this.search.onResponse(decoded.value);
     const { body } = decoded.value;
+    if (body.type === 'refused' && NO_LEADER_REASONS.includes(body.reason)) this.tracker.onHint(body.leader);
+    if (decoded.value.request === PROBE_REQUEST) return this.search.onResponse(decoded.value);
     const { type } = body;
     if (type !== 'refused') this.lastSuccessAt = this.clock.now();
     if (type === 'answer') this.lastResultAt = this.lastSuccessAt;

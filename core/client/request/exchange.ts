@@ -23,6 +23,7 @@ import type { ClientResponse, RequestHints } from '../../wire/client-messages.ts
 import type { Backoff } from './backoff.ts';
 import type { Outcome } from './outcome.ts';
 import { needsLeader, RESPONSE_TYPES, respondsImmediately } from './response-types.ts';
+import { waiterIntervalMs } from './retry-budget.ts';
 import { type Decision, type RetryOptions, RetryPolicy, type RetryPorts } from './retry-policy.ts';
 import { type Transmission, Transmissions } from './transmissions.ts';
 
@@ -88,7 +89,12 @@ export class Exchange {
   #settled = false;
   #timer: Timer | null = null;
   #timerDueAt = Number.POSITIVE_INFINITY;
-  #lastMeasuredAttempt = 0;
+  /** The attempts up to this one were in flight during a pause of this process. */
+  #lastPausedAttempt = 0;
+  /** False once the response time is recorded, or would include a pause of this process. */
+  #isTimed = true;
+  /** The attempt that started the request on a server, and the latest one that this server has acknowledged. */
+  #started: { readonly by: Transmission; readonly acknowledged: number } | null = null;
 
   constructor(request: number, ports: RetryPorts, options: ExchangeOptions, onDone: () => void) {
     this.request = request;
@@ -124,6 +130,14 @@ export class Exchange {
   /** True if a serving leader would respond soon. */
   get awaitsLeader(): boolean {
     return this.#policy.awaitsLeader;
+  }
+
+  get timeoutMs(): number {
+    return this.#options.timeoutMs;
+  }
+
+  get overdueMs(): number {
+    return this.#policy.overdueMs;
   }
 
   /** True if the request may wait in a lock's queue. */
@@ -201,7 +215,11 @@ export class Exchange {
     const isDeferred = body.type === 'release-deferred' && this.#options.onDeferred !== undefined;
     const isControl = body.type === 'ack' || body.type === 'refused' || isDeferred;
     if (!isControl && body.type !== RESPONSE_TYPES[this.#options.body.type]) return false;
-    if (isControl || respondsImmediately(this.#options.body)) this.#sampleRoundTrip(attempt);
+    if (isControl || respondsImmediately(this.#options.body))
+      this.#sampleRoundTrip(attempt, body.type === 'answer');
+    if (body.type !== 'refused') this.#sampleResponseTime(attempt, body.type === 'ack');
+    // A request that a server has accepted must not be resumed along with those that wait for one.
+    if (body.type !== 'refused') this.#timer?.cancel();
     this.#policy.onResponse(attempt, body);
     if (body.type === 'ack') {
       this.#execute(this.#policy.onAck());
@@ -273,13 +291,16 @@ export class Exchange {
       isFirstContact: tracker.estimate(to).smoothedMs === null,
       isImmediate: isSmall && endpoint.pathInfo(to) !== null,
       isDelivered: isSmall,
+      deliveredAt: clock.now(),
+      isMeasured: false,
       isRefused: false,
     };
     this.#attempts.add(transmission);
-    if (this.#policy.awaitsLeader) this.#ports.search?.onSent();
+    if (this.#policy.awaitsLeader) this.#ports.search?.onSent(this.overdueMs);
     const isSent = endpoint.send(to, message, (isDelivered) => {
       if (transmission.isDelivered) return;
       transmission.isDelivered = isDelivered;
+      transmission.deliveredAt = clock.now();
       if (this.#attempts.count !== attempt || this.#settled) return;
       if (isDelivered) this.#execute(this.#policy.onDelivered(transmission, backoffStep));
       // The transport has abandoned a stalled transfer, so its timeout need not run out.
@@ -303,8 +324,9 @@ export class Exchange {
    * inflated timeout would delay the next failover by seconds.
    */
   #discardSamplesAfterPause(): void {
-    if (this.#ports.clock.now() - this.#timerDueAt > RESEND_CEILING_MS / 2)
-      this.#lastMeasuredAttempt = this.#attempts.count;
+    if (this.#ports.clock.now() - this.#timerDueAt <= RESEND_CEILING_MS / 2) return;
+    this.#lastPausedAttempt = this.#attempts.count;
+    this.#isTimed = false;
   }
 
   #onTimeout(): void {
@@ -313,14 +335,41 @@ export class Exchange {
     if (!this.#settled) this.#execute(this.#policy.onTimeout(this.#partialResponse.nextFragmentBy));
   }
 
-  #sampleRoundTrip(attempt: number): void {
+  #sampleRoundTrip(attempt: number, isWrite = false): void {
     const { clock, tracker } = this.#ports;
     const transmission = this.#attempts.get(attempt);
     this.#discardSamplesAfterPause();
     // Only the first response to an attempt is a valid sample, because the network may deliver a late duplicate.
-    if (transmission === undefined || !transmission.isSmall || attempt <= this.#lastMeasuredAttempt) return;
-    this.#lastMeasuredAttempt = attempt;
-    tracker.sample(transmission.to, clock.now() - transmission.sentAt, transmission.isFirstContact);
+    if (transmission === undefined || !transmission.isSmall || transmission.isMeasured) return;
+    if (attempt <= this.#lastPausedAttempt) return;
+    transmission.isMeasured = true;
+    const now = clock.now();
+    tracker.sample(transmission.to, now - transmission.sentAt, isWrite || transmission.isFirstContact, now);
+  }
+
+  /**
+   * Measures how long an operation took, without the time that a lost datagram cost. Its result names the latest attempt
+   * that has arrived. If the server has acknowledged that attempt, an earlier one had already started the request.
+   */
+  #sampleResponseTime(attempt: number, isAck: boolean): void {
+    const { clock, tracker } = this.#ports;
+    const { body } = this.#options;
+    const transmission = this.#attempts.get(attempt);
+    this.#discardSamplesAfterPause();
+    if (body.type !== 'operation' || transmission === undefined || !this.#isTimed) return;
+    const started = this.#started?.by.to === transmission.to ? this.#started : null;
+    if (isAck) {
+      const previous = this.#attempts.get(attempt - 1);
+      const by = started?.by ?? (previous?.to === transmission.to ? previous : transmission);
+      this.#started = { by, acknowledged: attempt };
+      // This acquire waits for its lock, and so may those before it have. Their times say nothing about the servers.
+      this.#isTimed = transmission.sentAt - by.sentAt < 2 * waiterIntervalMs(body);
+      if (!this.#isTimed) tracker.budget.forget(body.operation.type);
+      return;
+    }
+    this.#isTimed = false;
+    const { deliveredAt } = started?.acknowledged === attempt ? started.by : transmission;
+    tracker.budget.record(body.operation.type, clock.now() - deliveredAt, clock.now());
   }
 
   #settle(outcome: Outcome): void {

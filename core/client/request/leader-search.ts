@@ -8,17 +8,12 @@
  *
  * Invariants:
  *
- * - A client sends one probe at a time, however many requests wait, and observes each server's retry-after time.
+ * - A client sends one probe at a time, however many requests wait, and observes its budget (retry-budget.ts) and
+ *   each server's retry-after time.
  * - A probe's result only chooses a server. It neither completes nor fails a request.
  */
 
-import {
-  NO_LEADER_PAUSE_MAX_MS,
-  NO_LEADER_PAUSE_MS,
-  RESEND_CEILING_MS,
-  RESEND_INITIAL_MS,
-  SENT_TIMES_KEPT,
-} from '../../base/limits.ts';
+import { NO_LEADER_PAUSE_MAX_MS, NO_LEADER_PAUSE_MS, SENT_TIMES_KEPT } from '../../base/limits.ts';
 import type { Clock, Timer } from '../../base/ports.ts';
 import type { Address, Endpoint } from '../../transport/interface.ts';
 import { encodeRequest } from '../../wire/client-codec.ts';
@@ -28,7 +23,7 @@ import { NO_LEADER_REASONS, overloadDelayMs } from './retry-policy.ts';
 
 /** The request number of all probes. Other requests start at 1. */
 export const PROBE_REQUEST = 0;
-/** The search starts when no leader has responded for this time and two round trips. No election ends sooner. */
+/** The search starts when a request is overdue, but not before this time and two round trips. No election ends sooner. */
 const PATIENCE_MS = 100;
 /** The pause between probes grows to this fraction of the search's duration. */
 const PAUSE_FRACTION = 1 / 32;
@@ -37,8 +32,8 @@ export interface SearchHost {
   readonly clock: Clock;
   readonly endpoint: Endpoint;
   readonly tracker: LeaderTracker;
-  /** Whether a request is waiting for a response that a serving leader would send soon. */
-  readonly needsLeader: boolean;
+  /** The requests that wait for a response that a serving leader would send soon. */
+  readonly waiting: readonly { readonly overdueMs: number; readonly timeoutMs: number }[];
   /** Sends the waiting requests to this server. */
   moveTo(leader: Address): void;
 }
@@ -51,13 +46,13 @@ interface Probe {
 export class LeaderSearch {
   readonly #host: SearchHost;
   #timer: Timer | null = null;
+  /** The patience for which the timer was set. */
+  #timerPatienceMs = 0;
   /** Since when requests have waited without a response from a leader; null after a response. */
   #waitingSince: number | null = null;
   #attempts = 0;
   /** The probes of this search that have no response, by attempt. */
   readonly #probes = new Map<number, Probe>();
-  /** By server: how many probes in a row it has not responded to, and when it may get the next. */
-  readonly #silences = new Map<Address, { readonly count: number; readonly until: number }>();
   /** The leaders that this search has tried. A hint that names one of them is no news. */
   readonly #tried = new Set<Address>();
   #lastProbed: Address | null = null;
@@ -69,18 +64,22 @@ export class LeaderSearch {
     this.#host = host;
   }
 
-  get #patienceMs(): number {
-    return PATIENCE_MS + 2 * this.#host.tracker.shortestRoundTripMs;
+  #patienceMs(overdueMs: number): number {
+    return Math.max(overdueMs, PATIENCE_MS + 2 * this.#host.tracker.shortestRoundTripMs);
   }
 
   /** A request for the leader was sent. */
-  onSent(): void {
+  onSent(overdueMs: number): void {
     const { clock } = this.#host;
     const now = clock.now();
     this.#waitingSince ??= now;
     this.#probeFrom ??= now + this.#refusalMs + NO_LEADER_PAUSE_MS;
-    const startsAt = Math.max(this.#probeFrom, this.#waitingSince + this.#patienceMs);
-    this.#timer ??= clock.after(Math.max(0, startsAt - now), () => this.#tick());
+    const patienceMs = this.#patienceMs(overdueMs);
+    if (this.#timer !== null && patienceMs >= this.#timerPatienceMs) return;
+    const startsAt = Math.max(this.#probeFrom, this.#waitingSince + patienceMs);
+    this.#timer?.cancel();
+    this.#timerPatienceMs = patienceMs;
+    this.#timer = clock.after(Math.max(0, startsAt - now), () => this.#tick());
   }
 
   /** A leader has responded, which ends the search. */
@@ -89,7 +88,7 @@ export class LeaderSearch {
     this.#refusalMs = 0;
     if (this.#lastProbed === null) return;
     this.#lastProbed = null;
-    for (const table of [this.#probes, this.#silences, this.#tried]) table.clear();
+    for (const table of [this.#probes, this.#tried]) table.clear();
   }
 
   /**
@@ -109,33 +108,38 @@ export class LeaderSearch {
   }
 
   #tick(): void {
-    const { clock, needsLeader } = this.#host;
+    const { clock, tracker, waiting } = this.#host;
     this.#timer = null;
-    if (!needsLeader) return;
+    if (waiting.length === 0) return;
     const now = clock.now();
     this.#waitingSince ??= now;
     this.#probeFrom ??= now + this.#refusalMs + NO_LEADER_PAUSE_MS;
-    const searchedMs = now - this.#waitingSince - this.#patienceMs;
+    const least = (field: 'overdueMs' | 'timeoutMs'): number =>
+      waiting.reduce((ms, request) => Math.min(ms, request[field]), Number.POSITIVE_INFINITY);
+    const patienceMs = this.#patienceMs(least('overdueMs'));
+    const searchedMs = now - this.#waitingSince - patienceMs;
     const earlyMs = Math.max(-searchedMs, this.#probeFrom - now);
     const pauseMs = Math.min(
       Math.max(NO_LEADER_PAUSE_MS, searchedMs * PAUSE_FRACTION),
       NO_LEADER_PAUSE_MAX_MS,
     );
+    this.#timerPatienceMs = earlyMs > 1 ? patienceMs : 0;
     // A timer may fire slightly early.
     this.#timer = clock.after(earlyMs > 1 ? earlyMs : pauseMs, () => this.#tick());
     if (earlyMs > 1) return;
     // A server that is probably dead gets its probe in passing, so that it delays no other.
-    for (let to = this.#nextServer(now); to !== undefined; to = this.#nextServer(now)) {
-      const isSilent = this.#silences.has(to) || this.#host.tracker.isUnresponsive(to);
+    const timeoutMs = least('timeoutMs');
+    for (let to = this.#nextServer(now, timeoutMs); to !== undefined; to = this.#nextServer(now, timeoutMs)) {
+      const isSilent = tracker.budget.isProbed(to) || tracker.isUnresponsive(to);
       this.#probe(to, now);
       if (!isSilent) return;
     }
   }
 
-  #nextServer(now: number): Address | undefined {
+  #nextServer(now: number, timeoutMs: number): Address | undefined {
     const { tracker } = this.#host;
     const isDue = (address: Address): boolean =>
-      now >= (this.#silences.get(address)?.until ?? now) && !tracker.isTooEarly(address, now);
+      tracker.budget.mayProbe(address, now, timeoutMs) && !tracker.isTooEarly(address, now);
     if (this.#lastProbed === null && isDue(tracker.current)) return tracker.current;
     const servers = [...new Set([...tracker.candidates, tracker.current])];
     const next = servers.indexOf(this.#lastProbed ?? tracker.current) + 1;
@@ -144,23 +148,16 @@ export class LeaderSearch {
 
   #probe(to: Address, now: number): void {
     const { endpoint, tracker } = this.#host;
-    const { count = 0 } = this.#silences.get(to) ?? {};
     // The server may have restarted. The handshake then runs during the election, and not after it.
-    if (count > 0 || !tracker.isAlive(to, now)) endpoint.suspect(to);
-    const timeoutMs = Math.min(RESEND_INITIAL_MS * 2 ** Math.max(0, count - 1), RESEND_CEILING_MS);
-    this.#silences.set(to, { count: count + 1, until: now + timeoutMs });
-    if (this.#lastProbed === null) this.#tried.add(to);
+    if (tracker.budget.isProbed(to) || !tracker.isAlive(to, now)) endpoint.suspect(to);
+    tracker.budget.onProbe(to, now);
+    if (this.#lastProbed === null) this.#tried.add(tracker.current);
     this.#lastProbed = to;
     const attempt = ++this.#attempts;
     this.#probes.set(attempt, { to, sentAt: now });
     this.#probes.delete(attempt - SENT_TIMES_KEPT);
     const head = { request: PROBE_REQUEST, attempt, session: 0, sequence: 0 };
     endpoint.send(to, encodeRequest({ ...head, body: { type: 'keep-alive' } }));
-  }
-
-  /** A server has completed a handshake, so it is up, and a probe to its earlier process was lost. */
-  onHandshake(address: Address, hasRestarted: boolean): void {
-    if (hasRestarted) this.#silences.delete(address);
   }
 
   onResponse({ attempt, body }: ClientResponse): void {
@@ -179,10 +176,9 @@ export class LeaderSearch {
     if (!NO_LEADER_REASONS.includes(body.reason)) return;
     const isImmediate = tracker.isAlive(probe.to, probe.sentAt);
     tracker.onResponse(probe.to, now);
-    this.#silences.delete(probe.to);
     const lateMs = isImmediate ? tracker.lateMs(now - probe.sentAt) : 0;
     tracker.setRetryAfter(probe.to, Math.max(body.retryAfterMs ?? 0, overloadDelayMs(lateMs)), now);
-    if (body.leader === '' || this.#tried.has(body.leader)) return;
+    if (body.leader === '' || this.#tried.has(body.leader) || tracker.budget.isProbed(body.leader)) return;
     this.#tried.add(body.leader);
     this.#host.moveTo(body.leader);
     this.#probe(body.leader, now);

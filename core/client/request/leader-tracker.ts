@@ -12,11 +12,11 @@
 
 import { assert } from '../../base/assert.ts';
 import { ELECTION_TIMEOUT_FLOOR_MS, RESEND_CEILING_MS, SERVERS_MAX } from '../../base/limits.ts';
-import { RoundTripEstimate } from '../../base/round-trip.ts';
 import type { Address } from '../../transport/interface.ts';
 import { MemberRefresh } from './member-refresh.ts';
 import { QueuedAcquires } from './queued-acquires.ts';
 import { RetryAfterTimes } from './retry-after.ts';
+import { ResponseTime, RetryBudget } from './retry-budget.ts';
 import { RetryQueue } from './retry-queue.ts';
 
 /** One server: its address, or several addresses if it may listen on any of them. */
@@ -31,6 +31,7 @@ export class LeaderTracker {
   readonly serverQueue = new RetryQueue();
   /** The acquires that wait in a lock's queue. */
   readonly queuedAcquires = new QueuedAcquires();
+  readonly budget = new RetryBudget(this);
   #current: Address;
   #index = 0;
   #candidates: readonly Address[];
@@ -38,7 +39,7 @@ export class LeaderTracker {
   onUnknownServer: (address: Address) => void = () => {};
   /** Called when all servers have timed out. Their addresses may have changed. */
   onAllTimedOut: () => void = () => {};
-  readonly #estimates = new Map<Address, RoundTripEstimate>();
+  readonly #estimates = new Map<Address, ResponseTime>();
   /** The number of rotations caused by timeouts since a request was last served. */
   #timeouts = 0;
   /** When each unresponsive server timed out. */
@@ -49,6 +50,8 @@ export class LeaderTracker {
   readonly #memberRefresh = new MemberRefresh();
   #knowsMembers = false;
   #lastLeader: Address | null = null;
+  /** The leader according to the latest response; '' if that knew none. */
+  #lastHint = '';
   #shortestRoundTripMs = Number.POSITIVE_INFINITY;
 
   constructor(servers: readonly ServerAddresses[]) {
@@ -112,23 +115,23 @@ export class LeaderTracker {
     return this.#current;
   }
 
-  estimate(address: Address): RoundTripEstimate {
+  estimate(address: Address): ResponseTime {
     let estimate = this.#estimates.get(address);
     if (estimate === undefined) {
       // Leader hints can name any number of addresses, so evict the oldest estimate.
       if (this.#estimates.size >= 2 * SERVERS_MAX) {
         this.#estimates.delete(this.#estimates.keys().next().value as Address);
       }
-      estimate = new RoundTripEstimate();
+      estimate = new ResponseTime();
       this.#estimates.set(address, estimate);
     }
     return estimate;
   }
 
-  /** Records a round-trip time. `isRough` is true if the time may include a handshake. */
-  sample(address: Address, roundTripMs: number, isRough: boolean): void {
+  /** Records a round-trip time. `isRough` is true if the time may include a handshake or a write. */
+  sample(address: Address, roundTripMs: number, isRough: boolean, now = 0): void {
     this.#shortestRoundTripMs = Math.min(this.#shortestRoundTripMs, roundTripMs);
-    this.estimate(address).sample(roundTripMs, isRough);
+    this.estimate(address).record(roundTripMs, now, isRough);
   }
 
   /** Returns by how much a round trip exceeds the shortest one observed, as a measure of the server's overload. */
@@ -148,36 +151,51 @@ export class LeaderTracker {
       : Math.max(...measured.map(({ timeoutMs }) => timeoutMs));
   }
 
-  /** The server at `address` has timed out. Rotates to the next one. */
-  onTimeout(address: Address, now: number): void {
+  /** The server at `address` has timed out. Rotates to the next one that has budget left for a request with `timeoutMs`. */
+  onTimeout(address: Address, now: number, timeoutMs = 0): void {
     if (this.#timedOutAt.size >= 2 * SERVERS_MAX) this.#timedOutAt.clear();
     this.#timedOutAt.set(address, now);
     this.#respondedAt.delete(address);
     this.#retryAfter.record(address, null, now);
     if (address === this.#current) this.#timeouts++;
-    this.rotateFrom(address);
+    const isSpent = (next: Address) =>
+      this.isUnresponsive(next) && !this.budget.mayProbe(next, now, timeoutMs);
+    const mayMove = this.#candidates.some((next) => next !== address && !isSpent(next));
+    if (mayMove && address === this.#current)
+      do this.rotateFrom(this.#current);
+      while (isSpent(this.#current));
     if (this.failedRounds > 0) this.onAllTimedOut();
   }
 
   /**
-   * The server at `address` has responded as the leader. After an outage, it becomes the current server.
+   * The server at `address` has responded as the leader. It becomes the current server after an outage, or if the others name it.
    *
    * n1 may respond to an old request while the client is trying n3. If that response grants a lock, the client must
    * renew it at once, because the lease could expire before the rotation returns to n1.
    */
   onLeaderResponse(address: Address): void {
     this.#lastLeader = address;
-    if (this.failedRounds > 0 && this.#candidates.includes(address)) this.#current = address;
+    const isNamed = address === this.#lastHint;
+    if (isNamed || (this.failedRounds > 0 && this.#candidates.includes(address))) this.#current = address;
+    if (address === this.#current) this.#lastHint = address;
   }
 
   /** A server has acknowledged or completed a request. */
   onServed(): void {
     this.#retryAfter.clear();
     this.#memberRefresh.clear();
+    this.budget.reset();
     this.#timeouts = 0;
   }
 
+  /** A server has named the leader, or '' for none. A newly elected one is worth a probe, whatever it missed before. */
+  onHint(leader: Address): void {
+    if (leader !== this.#lastHint) this.budget.reset(leader);
+    this.#lastHint = leader;
+  }
+
   onResponse(address: Address, now: number): void {
+    this.budget.reset(address);
     this.#timedOutAt.delete(address);
     if (this.#respondedAt.size > 2 * SERVERS_MAX) this.#respondedAt.clear();
     this.#respondedAt.set(address, now);
@@ -268,8 +286,8 @@ export class LeaderTracker {
    */
   onUnavailable(address: Address, now: number): void {
     if (address !== this.#current) return;
-    this.rotateFrom(address);
     const retryAt = now + this.retryAfterMs(now);
+    this.rotateFrom(address);
     const isSkipped = (next: Address) =>
       this.hasTimedOut(next, retryAt) || this.#retryAfter.isTooEarly(next, retryAt);
     for (let left = this.#candidates.length; left > 0 && isSkipped(this.#current); left--)

@@ -43,8 +43,8 @@
  * | a recipe's write         | unavailability, an unknown outcome    | 60 s, every 250 ms     | recipes/steps.ts     |
  * | a long call's first step | an outage                             | the caller's `waitMs`  | retry.ts             |
  *
- * exchange.ts executes the decisions. backoff.ts computes the delays, and leader-tracker.ts holds what all requests of
- * a client know about the servers.
+ * exchange.ts executes the decisions. retry-budget.ts and backoff.ts compute the delays, and leader-tracker.ts holds
+ * what all requests of a client know about the servers.
  */
 
 import { CODES, type Reason } from '../../base/codes.ts';
@@ -121,6 +121,8 @@ export interface RetryOptions {
   readonly timeoutMs: number;
   /** True for an acquire that may wait in a lock's queue. An ACK removes its deadline, until `expedite` sets one. */
   readonly blocking?: boolean;
+  /** True if the caller wants to learn at once that its acquire has to wait. */
+  readonly reportsQueueing?: boolean | undefined;
   /** Sends the request to this server only. */
   readonly pinned?: Address;
 }
@@ -132,7 +134,7 @@ export interface RetryPorts {
   readonly tracker: LeaderTracker;
   /** When the client last received a response other than a refusal. */
   readonly lastSuccessAt: number;
-  readonly search?: { onSent(): void };
+  readonly search?: { onSent(overdueMs: number): void };
 }
 
 /** The retry state of one request. */
@@ -153,8 +155,6 @@ export class RetryPolicy {
   #isExpedited = false;
   /** True from a response until the next attempt, unless it was an ACK that a result follows soon. */
   #isParked = false;
-  /** When this request may next be sent to a hinted leader that has timed out. */
-  #nextProbeAt = Number.NEGATIVE_INFINITY;
 
   constructor(ports: RetryPorts, options: RetryOptions, attempts: Transmissions) {
     this.#ports = ports;
@@ -212,12 +212,12 @@ export class RetryPolicy {
 
   /** Records that an attempt is about to be sent. Returns its backoff step. */
   beforeSend(to: Address): number {
-    const { clock, endpoint, tracker } = this.#ports;
+    const { clock, tracker } = this.#ports;
     if (to !== this.#server) {
       this.#unansweredAtServer = 0;
       // The server may have restarted, and after an outage the backoff is too long to detect that by timeouts. Skip the
       // handshake with a live server: during an election the client switches often, and would double the servers' load.
-      if (!tracker.isAlive(to, clock.now())) endpoint.suspect(to);
+      if (!tracker.isAlive(to, clock.now())) this.#suspect(to);
     }
     this.#server = to;
     this.#isParked = false;
@@ -230,14 +230,35 @@ export class RetryPolicy {
     return this.#options.pinned === undefined ? step : Math.max(step, this.#unansweredAtServer);
   }
 
+  /** Repeats the handshake with a server that may have restarted, if the budget allows it. */
+  #suspect(address: Address): void {
+    const { clock, endpoint, tracker } = this.#ports;
+    if (!tracker.budget.mayProbe(address, clock.now(), this.#options.timeoutMs)) return;
+    tracker.budget.onProbe(address, clock.now());
+    endpoint.suspect(address);
+  }
+
+  get #budgeted() {
+    const { body, timeoutMs, blocking = false, reportsQueueing = false } = this.#options;
+    return { body, timeoutMs, needsAck: blocking && (reportsQueueing || this.#isAcknowledged) };
+  }
+
+  get #timeoutMs(): number {
+    return this.#ports.tracker.budget.timeoutMs(this.#budgeted, this.#server, this.#ports.clock.now());
+  }
+
+  /** See RetryBudget.overdueMs. */
+  get overdueMs(): number {
+    return this.#ports.tracker.budget.overdueMs(this.#budgeted, this.#server, this.#ports.clock.now());
+  }
+
   /** Sets the retransmission timeout of an attempt that was just sent. */
   afterSend(transmission: Transmission, step: number, sizeBytes: number): Decision {
     if (this.isQueued) {
-      const steps = Math.ceil(this.#retransmitDelayMs(transmission, step) / QUEUED_DELAY_STEP_MS);
+      const steps = Math.ceil(this.#retransmitDelayMs(step) / QUEUED_DELAY_STEP_MS);
       return wait(steps * QUEUED_DELAY_STEP_MS);
     }
-    if (transmission.isDelivered || transmission.isRefused)
-      return wait(this.#retransmitDelayMs(transmission, step));
+    if (transmission.isDelivered || transmission.isRefused) return wait(this.#retransmitDelayMs(step));
     // Retransmitting a fragmented message would only slow it down, so the regular timeout starts in `onDelivered`.
     // A distant server behind a lossy link may need two round trips for each fragment.
     const roundTripMs = this.#ports.tracker.estimate(transmission.to).smoothedMs ?? 0;
@@ -248,17 +269,17 @@ export class RetryPolicy {
   /** The last fragment of a large request was delivered. The leader needs about as long again to replicate it. */
   onDelivered(transmission: Transmission, step: number): Decision {
     if (this.#unanswered === 0) return IGNORE;
-    const delayMs = this.#retransmitDelayMs(transmission, step);
+    const delayMs = this.#retransmitDelayMs(step);
     return wait(Math.max(delayMs, RESEND_INITIAL_MS, 2 * (this.#ports.clock.now() - transmission.sentAt)));
   }
 
-  #retransmitDelayMs({ to }: Transmission, step: number): number {
-    return this.#backoff.afterTimeout(step, this.#ports.tracker.timeoutMs(to));
+  #retransmitDelayMs(step: number): number {
+    return this.#backoff.afterTimeout(step, this.#timeoutMs);
   }
 
   /** The timer has fired. `nextFragmentBy` is set while a large response is arriving. */
   onTimeout(nextFragmentBy: number | null): Decision {
-    const { clock, tracker } = this.#ports;
+    const { clock } = this.#ports;
     const { triesMax } = this.#backoff;
     if (nextFragmentBy !== null) {
       this.#deadline = Math.max(this.#deadline, clock.now() + this.#options.timeoutMs);
@@ -273,13 +294,12 @@ export class RetryPolicy {
       return { type: 'send', to: this.nextServer };
     // Dividing by 1.1 removes the backoff's jitter. This request has already waited for its timeout, and must not wait
     // again if it is the only one in the queue.
-    const delayMs = (probes: number) =>
-      this.#backoff.afterTimeout(probes, tracker.timeoutMs(this.#server)) / 1.1;
+    const delayMs = (probes: number) => this.#retransmitDelayMs(probes) / 1.1;
     return { type: 'await-server', turn: { delayMs, withinMs: this.remainingMs, hasWaited: true } };
   }
 
   #rotateIfUnresponsive(): void {
-    const { clock, endpoint, tracker, lastSuccessAt } = this.#ports;
+    const { clock, tracker, lastSuccessAt } = this.#ports;
     // A large request timed out undelivered, and no request has succeeded since it was sent. That is more than one lost
     // datagram, so move to the next server at once.
     const { sentAt, isDelivered, isRefused } = this.#attempts.latest;
@@ -290,13 +310,13 @@ export class RetryPolicy {
     // During an outage every timeout rotates, which restarts the count at a server even if it is the only one.
     const isSameServer = this.#attempts.get(this.#attempts.count - 1)?.to === this.#server;
     if ((isSameServer ? this.#unanswered : this.#unansweredAtServer) >= suspectAfter)
-      endpoint.suspect(this.#server);
+      this.#suspect(this.#server);
     const isDoubtful =
       tracker.estimate(this.#server).smoothedMs === null || tracker.isUnresponsive(this.#server);
     const mustRotate =
       isDoubtful || tracker.failedRounds > 0 || this.#unansweredAtServer >= ROTATE_AFTER_TIMEOUTS;
     if (this.#unansweredAtServer > 0 && this.#options.pinned === undefined && mustRotate) {
-      tracker.onTimeout(this.#server, clock.now());
+      tracker.onTimeout(this.#server, clock.now(), this.#options.timeoutMs);
       this.#unansweredAtServer = 0;
     }
   }
@@ -340,6 +360,8 @@ export class RetryPolicy {
     const { clock, tracker } = this.#ports;
     const from = this.#attempts.get(attempt)?.to;
     if (from !== undefined) tracker.onResponse(from, clock.now());
+    // The request stays with a slow leader that has accepted an earlier attempt.
+    if (body.type !== 'refused' && from === this.nextServer) this.#server = from;
     if (attempt === this.#attempts.count || body.type !== 'refused')
       this.#isParked = body.type !== 'ack' || !respondsImmediately(this.#options.body);
     tracker.serverQueue.resumeAll();
@@ -353,7 +375,7 @@ export class RetryPolicy {
   onAck(): Decision {
     this.#acknowledge();
     if (this.#options.blocking === true && !this.#isExpedited) this.#deadline = Number.POSITIVE_INFINITY;
-    return wait(this.#backoff.afterAck(this.#ports.tracker.timeoutMs(this.#server)));
+    return wait(this.#backoff.afterAck(this.#timeoutMs));
   }
 
   /** The leader has acknowledged a release but not written it. Retransmissions carry it to the next leader. */
@@ -403,14 +425,15 @@ export class RetryPolicy {
     // the round trip exceeds the longest retransmission timeout, the latest attempt is never the one that is refused.
     const { clock, tracker } = this.#ports;
     const isSlowServer = refused?.to === this.#server && clock.now() - refused.sentAt >= RESEND_CEILING_MS;
-    if (attempt < this.#attempts.count && tracker.failedRounds === 0 && !isSlowServer) return IGNORE;
+    const isOutdated = attempt < this.#attempts.count || refused?.to !== this.#server;
+    if (isOutdated && tracker.failedRounds === 0 && !isSlowServer) return IGNORE;
     return this.#redirectOrBackOff(refusal, refused);
   }
 
   /**
    * n2 may name n1 as the leader although n1 has just timed out. That hint is stale: n2 will soon name the next leader,
-   * so the client backs off instead of following it. It still probes n1, because n1 may be alive, but not after
-   * every hint: n1 may be slow because it is overloaded, and the probes of many clients would keep it so.
+   * so the client backs off instead of following it. It still probes n1, because n1 may be alive, but only within
+   * the budget: n1 may be slow because it is overloaded, and the probes of many clients would keep it so.
    */
   #redirectOrBackOff(
     { reason, leader, retryAfterMs = 0 }: Refusal,
@@ -418,7 +441,9 @@ export class RetryPolicy {
   ): Decision {
     const { clock, tracker } = this.#ports;
     const hasHint = reason === 'not-leader' && leader !== '';
-    const isHintStale = hasHint && tracker.hasTimedOut(leader, clock.now());
+    const mayProbe = tracker.budget.mayProbe(leader, clock.now(), this.#options.timeoutMs);
+    const isHintStale =
+      hasHint && (tracker.hasTimedOut(leader, clock.now()) || (tracker.isUnresponsive(leader) && !mayProbe));
     if (hasHint && leader !== this.#server && !isHintStale && this.#redirects < IMMEDIATE_REDIRECTS_MAX) {
       this.#redirects++;
       tracker.follow(leader);
@@ -440,8 +465,7 @@ export class RetryPolicy {
         tracker.retryAfterMs(clock.now()),
         this.#backoff.afterRefusal(probes, NO_LEADER_CONSTANT_RETRIES),
       );
-    const isProbeDue = isHintStale && this.#attempts.latest.isSmall && clock.now() >= this.#nextProbeAt;
-    if (isProbeDue) this.#nextProbeAt = clock.now() + RESEND_INITIAL_MS;
+    const isProbeDue = isHintStale && mayProbe && this.#attempts.latest.isSmall;
     const turn = { delayMs, withinMs: this.remainingMs };
     return { type: 'await-leader', turn, probe: isProbeDue ? leader : null };
   }

@@ -18,6 +18,10 @@ export interface Transmission {
   readonly isImmediate: boolean;
   /** True if every fragment was delivered. */
   isDelivered: boolean;
+  /** When the last fragment was delivered; until then, `sentAt`. */
+  deliveredAt: number;
+  /** True once it has given a round-trip sample. */
+  isMeasured: boolean;
   /** True if this attempt definitely did not start the request: a server refused it, or it was never sent. */
   isRefused: boolean;
 }

@@ -38,6 +38,8 @@ export interface BeginOptions {
   readonly timeoutMs: number;
   readonly blocking?: boolean;
   readonly onAck?: () => void;
+  /** See RetryOptions. */
+  readonly reportsQueueing?: boolean;
   /** If true, the caller calls `finish` itself, because it may have to resend the request. */
   readonly finishManually?: boolean;
   /**
@@ -130,7 +132,10 @@ export class Session {
       if (this.hasTable) this.#options.onCapacity();
     };
     const { backoff, timeoutMs, blocking } = options;
-    const beginOptions: BeginOptions = blocking === true ? { backoff, timeoutMs, blocking, onAck } : options;
+    // A waiting acquire blocks a sliding window until the client knows that it waits.
+    const reportsQueueing = options.reportsQueueing === true || !this.hasTable;
+    const beginOptions: BeginOptions =
+      blocking === true ? { backoff, timeoutMs, blocking, onAck, reportsQueueing } : options;
     const hints = this.#deferredReleases.conditionFor(operation) ?? this.#hints;
     const exchange = this.#start(body, sequence, beginOptions, { onSettled, hints });
     return { session: this, sequence, slot, exchange };
@@ -215,6 +220,7 @@ export class Session {
       backoff: options.backoff,
       timeoutMs: options.timeoutMs,
       blocking: options.blocking ?? false,
+      reportsQueueing: options.reportsQueueing,
       onSettled,
       onDeferred,
       ...(options.onAck === undefined ? {} : { onAck: options.onAck }),

@@ -1,0 +1,141 @@
+/**
+ * What one client may send besides its requests: retransmissions, probes and repeated handshakes.
+ *
+ * A client cannot tell a lost datagram from one that waits in a saturated server's socket buffer, where each further
+ * datagram delays all others. So it sends nothing more until a response is later than its recent ones were. A server
+ * that is still unresponsive after the retransmissions gets one probe per interval, however many requests wait for it.
+ *
+ * Renewals go first: no wait exceeds a third of a request's timeout, which for a renewal is the rest of its lease.
+ */
+
+import { SERVERS_MAX } from '../../base/limits.ts';
+import { RoundTripEstimate } from '../../base/round-trip.ts';
+import { HELLO_RESEND_MAX_MS, RESEND_CEILING_MS, RESEND_INITIAL_MS } from '../../base/timeouts.ts';
+import type { Address } from '../../transport/interface.ts';
+import type { RequestBody } from '../../wire/client-messages.ts';
+
+/** The budget allows at least this many attempts within a request's timeout. */
+const ATTEMPTS_MIN = 3;
+/** At these multiples of its expected response time, a request is retransmitted, and the search for a leader starts. */
+const RETRANSMIT_FACTOR = 1.5;
+const OVERDUE_FACTOR = 2;
+/** A response time is recent for this multiple of itself. */
+const RECENT_FACTOR = 3;
+
+/** A queue grows faster than an average follows, so the latest sample counts in full while it is recent. */
+export class ResponseTime extends RoundTripEstimate {
+  #latestMs = 0;
+  #recentUntil = Number.NEGATIVE_INFINITY;
+
+  record(ms: number, now: number, isRough = false): void {
+    this.sample(ms, isRough);
+    if (isRough) return;
+    this.#latestMs = ms;
+    this.#recentUntil = now + RECENT_FACTOR * Math.min(ms, RESEND_CEILING_MS);
+  }
+
+  expectedMs(now: number): number {
+    return Math.max(this.smoothedMs ?? 0, now < this.#recentUntil ? this.#latestMs : 0);
+  }
+}
+
+interface Request {
+  readonly body: RequestBody;
+  readonly timeoutMs: number;
+  /** True if the next ACK matters as much as the result. A server sends one only for a retransmission. */
+  readonly needsAck: boolean;
+}
+
+interface RoundTrips {
+  estimate(address: Address): ResponseTime;
+  timeoutMs(address: Address): number;
+}
+
+export class RetryBudget {
+  readonly #roundTrips: RoundTrips;
+  /** An operation also waits for the disks, and an acquire for its lock, so each type has its own response time. */
+  readonly #responseTimes = new Map<string, ResponseTime>();
+  /** By server: the number of probes since its last response, and the time of the latest. */
+  readonly #unanswered = new Map<Address, { readonly count: number; readonly sentAt: number }>();
+
+  constructor(roundTrips: RoundTrips) {
+    this.#roundTrips = roundTrips;
+  }
+
+  /** Records how long an operation of this type took. */
+  record(type: string, ms: number, now: number): void {
+    if (!this.#responseTimes.has(type)) this.#responseTimes.set(type, new ResponseTime());
+    this.#responseTimes.get(type)?.record(ms, now);
+  }
+
+  forget(type: string): void {
+    this.#responseTimes.delete(type);
+  }
+
+  #responseTime({ body, needsAck }: Request): ResponseTime | undefined {
+    return body.type === 'operation' && !needsAck ? this.#responseTimes.get(body.operation.type) : undefined;
+  }
+
+  #expectedMs(request: Request, to: Address, now: number): number {
+    const roundTripMs = this.#roundTrips.estimate(to).expectedMs(now);
+    return Math.max(roundTripMs, this.#responseTime(request)?.expectedMs(now) ?? 0);
+  }
+
+  /** The retransmission timeout of a request. */
+  timeoutMs(request: Request, to: Address, now: number): number {
+    const { body, timeoutMs } = request;
+    const responseMs = Math.max(
+      this.#responseTime(request)?.timeoutMs ?? 0,
+      RETRANSMIT_FACTOR * this.#expectedMs(request, to, now),
+    );
+    const roundTripMs = Math.min(this.#roundTrips.timeoutMs(to), longestWaitMs(timeoutMs));
+    return Math.max(roundTripMs, Math.min(responseMs, timeoutMs / ATTEMPTS_MIN, waiterIntervalMs(body)));
+  }
+
+  /**
+   * How long a request waits before the client looks for another leader. It ignores the variation, so that one slow
+   * response in the past does not delay a failover.
+   */
+  overdueMs(request: Request, to: Address, now: number): number {
+    return Math.min(
+      OVERDUE_FACTOR * this.#expectedMs(request, to, now),
+      request.timeoutMs / ATTEMPTS_MIN,
+      RESEND_CEILING_MS,
+    );
+  }
+
+  /** True if a server has not responded since its last probe. */
+  isProbed(address: Address): boolean {
+    return this.#unanswered.has(address);
+  }
+
+  /** Whether a server may get a probe or a handshake for a request with this timeout. The interval doubles. */
+  mayProbe(to: Address, now: number, timeoutMs: number): boolean {
+    const last = this.#unanswered.get(to);
+    if (last === undefined) return true;
+    const backoffMs = Math.min(RESEND_INITIAL_MS * 2 ** (last.count - 1), HELLO_RESEND_MAX_MS);
+    const intervalMs = Math.max(backoffMs, this.#roundTrips.timeoutMs(to));
+    return now >= last.sentAt + Math.min(intervalMs, longestWaitMs(timeoutMs));
+  }
+
+  onProbe(to: Address, now: number): void {
+    if (this.#unanswered.size > 2 * SERVERS_MAX) this.#unanswered.clear();
+    this.#unanswered.set(to, { count: (this.#unanswered.get(to)?.count ?? 0) + 1, sentAt: now });
+  }
+
+  /** A server has responded or has just been elected. Without an address: a leader serves again. */
+  reset(address?: Address): void {
+    if (address !== undefined) this.#unanswered.delete(address);
+    else if (this.#unanswered.size > 0) this.#unanswered.clear();
+  }
+}
+
+/** How often the servers expect a request that waits in a lock's queue; Infinity for any other request. */
+export function waiterIntervalMs(body: RequestBody): number {
+  const operation = body.type === 'operation' ? body.operation : null;
+  return operation?.type === 'acquire' && operation.wait ? operation.resendMs : Number.POSITIVE_INFINITY;
+}
+
+function longestWaitMs(timeoutMs: number): number {
+  return Math.max(RESEND_INITIAL_MS, timeoutMs / ATTEMPTS_MIN);
+}
