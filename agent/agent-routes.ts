@@ -105,6 +105,7 @@ function scraper({ config, server, faultValues, watch, pi, units }: AgentParts) 
       scenario: watch.scenario,
       pi: pi.health,
       units: units.latest,
+      view: watch.view(),
       recipes: await recipes,
       ...(gatewayMetrics === undefined ? {} : { gateway: await gatewayMetrics }),
     });

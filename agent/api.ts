@@ -16,8 +16,10 @@
  * Times are relative (elapsed or remaining milliseconds), because the clocks of a browser and a node differ.
  */
 
+import type { BackupFacts, ClusterBackups } from '../cli/services/backups.ts';
 import type { Unit } from '../cli/services/facts.ts';
 import type { FaultKind } from '../core/base/fault-kinds.ts';
+import type { OtherServer } from '../core/base/other-cluster.ts';
 
 export type { FaultKind };
 
@@ -228,6 +230,12 @@ export interface ClusterView {
   readonly scenario: ScenarioView | null;
   /** The leader's current commit rate in entries per second. Null or absent if unknown. */
   readonly committedPerSecond?: number | null;
+  /** Absent until this node's server has joined a cluster. */
+  readonly clusterId?: string;
+  /** The servers of a second cluster that any agent has found. Absent if there are none. */
+  readonly otherServers?: readonly OtherServer[];
+  /** Absent if no node is known to take automatic backups. */
+  readonly backups?: ClusterBackups;
 }
 
 /** A view with the time at which the agent sent it. */
@@ -297,6 +305,12 @@ export interface NodeReport {
   /** The enabled units of virtual addresses and failover services, and the name under which they take locks. */
   readonly units?: readonly Unit[];
   readonly hostName?: string;
+  /** Tells this server's cluster from one before or after a restore. Absent until the server has joined a cluster. */
+  readonly origin?: { readonly clusterId: string; readonly tokensIssued: number };
+  /** The servers of a second cluster that this agent has found. Absent if there are none. */
+  readonly otherServers?: readonly OtherServer[];
+  /** Only on a node with the Debian package. */
+  readonly backup?: BackupFacts;
 }
 
 /** A node's resources. The server's figures are from its last response. */

@@ -6,8 +6,12 @@
  * exits.
  */
 
+import { join } from 'node:path';
 import process from 'node:process';
 import type { Logger } from 'bramble';
+import { portOf } from '../cli/installation/addresses.ts';
+import { NodeConfig } from '../cli/installation/node-config.ts';
+import { CONFIG_FOLDER } from '../cli/installation/paths.ts';
 import type { Context } from '../cli/parsing/command.ts';
 import { makeOwn } from '../cli/parsing/paths.ts';
 import { cannotListen, EXIT } from '../cli/process/exit.ts';
@@ -19,6 +23,8 @@ import { createLogger } from '../core/node/logger.ts';
 import { type AgentConfig, readAgentConfig } from './agent-config.ts';
 import { agentRoutes } from './agent-routes.ts';
 import { Watch } from './cluster/watch.ts';
+import { Backups } from './collectors/backups.ts';
+import { FormerMembers } from './collectors/former-members.ts';
 import { openLocalServer } from './collectors/local-server.ts';
 import { recordMembers } from './collectors/members-file.ts';
 import { OtherAgents } from './collectors/other-agents.ts';
@@ -69,7 +75,7 @@ export async function runAgent(context: Context): Promise<number> {
   let address: string | null = null;
   const faultValues = new FaultValues();
   const recorder = new Recorder({ node: config.node, clock: nodeClock, server });
-  const sensors = { pi: new Pi(config.sysRoot), units: new Units(nodeClock, config.sysRoot) };
+  const sensors = openSensors(config);
   const watch = new Watch({
     recorder,
     ...sensors,
@@ -115,6 +121,23 @@ export async function runAgent(context: Context): Promise<number> {
   await removePidFile();
   await directory.release();
   return EXIT.fine;
+}
+
+function openSensors({ node, server, sysRoot: root, directory }: AgentConfig) {
+  const sensors = { pi: new Pi(root), units: new Units(nodeClock, root) };
+  const config = new NodeConfig(join(root, CONFIG_FOLDER));
+  // The agent of a lab on the same machine has nothing to do with the installed node.
+  try {
+    const own = config.read('server');
+    if (own?.node !== node || (portOf(own.listen ?? '') || portOf(server)) !== portOf(server)) return sensors;
+  } catch {
+    return sensors;
+  }
+  return {
+    ...sensors,
+    backups: new Backups({ config, root, directory }),
+    formerMembers: new FormerMembers(config),
+  };
 }
 
 /** The server would expire its faults anyway, but an operator who starts or stops an agent expects a clean node. */

@@ -39,6 +39,7 @@ export {
   type ServerFault,
   type StandingFault,
 } from './base/faults.ts';
+export type { OtherServer } from './base/other-cluster.ts';
 export type { Clock, LogFields, Logger, LogLevel, Timer } from './base/ports.ts';
 export type { ClusterStatus, Pinged, ServerView } from './client/admin/status.ts';
 export { Client } from './client/client.ts';

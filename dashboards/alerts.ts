@@ -203,6 +203,22 @@ export const ALERTS: readonly Alert[] = [
     forSeconds: 900,
     summary: 'Cluster {{ $labels.cluster }} has no recent {{ $labels.location }} backup',
   },
+  {
+    name: 'BrambleBackupNotCopied',
+    severity: 'warning',
+    expression: expr.copiesEnded,
+    forSeconds: 900,
+    summary:
+      'No node of {{ $labels.cluster }} copies backups to another machine any more; run sudo bramble auto-backup enable --copy-to on one',
+  },
+  {
+    name: 'BrambleTwoClusters',
+    severity: 'critical',
+    expression: expr.otherServers,
+    forSeconds: 60,
+    summary:
+      'Node {{ $labels.peer }} runs a second cluster beside {{ $labels.cluster }}, as after a restore; run sudo bramble doctor',
+  },
 ];
 
 /**

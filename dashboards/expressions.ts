@@ -343,6 +343,9 @@ function backupExpressions({ series, byCluster }: Promql) {
   return {
     backupAge,
     backupAgeMax,
+    copiesEnded: `${byCluster('max', series('bramble_backup_copies_ended'))} == 1`,
+    /** A restore can leave such servers behind. */
+    otherServers: `max by (cluster, peer) (${series('bramble_other_cluster_server')})`,
     backupTooOld: `${backupAge} > bool on (cluster) group_left () ${backupAgeMax}`,
   };
 }

@@ -37,6 +37,7 @@ export function problems(scope: Scope): string {
     rows(WARNING, problem, expr.vipNodes(state), ['address', 'node'], ' on ');
   const known = [
     rows(FAILURE, 'No leader', `${expr.knowsLeader} == 0`),
+    rows(FAILURE, 'Second cluster runs', expr.otherServers, ['peer']),
     rows(FAILURE, 'Node is down', down, node),
     rows(FAILURE, 'Server is paused', paused, node),
     rows(WARNING, 'Agent is down', expr.withoutAgent, node),
@@ -56,6 +57,7 @@ export function problems(scope: Scope): string {
     rows(WARNING, 'Under-voltage', `${expr.underVoltage} > 0`, node),
     rows(WARNING, 'Board is too hot', `${expr.boardTemperature} > 80`, node),
     rows(WARNING, 'Backup is too old', `(${expr.backupTooOld}) == 1`, ['location']),
+    rows(WARNING, 'No node copies backups', expr.copiesEnded),
   ].join(' or ');
   // Most alerts repeat a row above. The others must at least keep the list from saying that all is well.
   const firing = series('ALERTS', 'alertstate="firing"');

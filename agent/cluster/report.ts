@@ -54,6 +54,9 @@ export function nodeReport(input: ReportInput): NodeReport {
     lateAppendsRefused: metrics.get('append.refused') ?? 0,
     ...(input.incidents === null ? {} : { incidents: input.incidents }),
     committedPerSecond: committedPerSecond(input),
+    ...(status?.clusterId
+      ? { origin: { clusterId: status.clusterId, tokensIssued: metrics.get('tokens_issued') ?? 0 } }
+      : {}),
   };
 }
 

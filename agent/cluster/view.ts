@@ -3,6 +3,7 @@
  * is unresponsive or unknown is described from the other servers' status. No IO.
  */
 
+import { clusterBackups, type MemberBackups } from '../../cli/services/backups.ts';
 import type {
   ClusterView,
   FaultView,
@@ -44,6 +45,10 @@ export function clusterView(own: NodeReport, otherReports: readonly AgedReport[]
     scenarios[0] ??
     lastWithScenario?.report.scenario ??
     null;
+  const otherServers = new Map(
+    freshReports.flatMap((report) => report.otherServers ?? []).map((server) => [server.address, server]),
+  );
+  const backups = clusterBackups(memberBackups(nodes, freshReports));
   return {
     node: own.node.id,
     cluster: freshReports.find(({ cluster }) => cluster !== '')?.cluster ?? '',
@@ -56,8 +61,17 @@ export function clusterView(own: NodeReport, otherReports: readonly AgedReport[]
     committedPerSecond: authoritative.leader === null ? 0 : (leader?.committedPerSecond ?? null),
     faults: reports.flatMap(unexpiredFaults),
     scenario,
+    ...(own.origin === undefined ? {} : { clusterId: own.origin.clusterId }),
+    ...(otherServers.size === 0 ? {} : { otherServers: [...otherServers.values()] }),
+    ...(backups === null ? {} : { backups }),
   };
 }
+
+export const memberBackups = (
+  nodes: readonly NodeView[],
+  freshReports: readonly NodeReport[],
+): MemberBackups =>
+  nodes.map(({ id }) => ({ node: id, facts: freshReports.find(({ node }) => node.id === id)?.backup }));
 
 /** Marks a lock as pausable, and its holder as paused, according to the scenario. */
 function withPause(lock: LockView, scenario: ScenarioView | null): LockView {

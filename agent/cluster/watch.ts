@@ -13,8 +13,11 @@ import {
   type TimelineEvent,
   VIEW_LOCKS_MAX,
 } from '../api.ts';
+import type { Backups } from '../collectors/backups.ts';
+import type { FormerMembers } from '../collectors/former-members.ts';
 import type { LocalServer } from '../collectors/local-server.ts';
 import type { OtherAgents } from '../collectors/other-agents.ts';
+import { otherServer } from '../collectors/other-servers.ts';
 import type { Pi } from '../collectors/pi.ts';
 import type { Recorder } from '../collectors/recorder.ts';
 import type { Units } from '../collectors/units.ts';
@@ -22,7 +25,7 @@ import { eventsBetween, type Observation } from './events.ts';
 import { nodeReport, nodeVitals } from './report.ts';
 import { Timeline } from './timeline.ts';
 import { Trend } from './trend.ts';
-import { ageFaults, clusterView, FRESH_MS } from './view.ts';
+import { ageFaults, clusterView, FRESH_MS, memberBackups } from './view.ts';
 import { WaiterAges } from './waiter-ages.ts';
 
 const POLL_INTERVAL_MS = 1_000;
@@ -56,6 +59,9 @@ export interface WatchOptions {
   readonly recorder?: Pick<Recorder, 'fetch' | 'observe'>;
   readonly pi?: Pi;
   readonly units?: Units;
+  /** Only on a node with the Debian package. */
+  readonly backups?: Backups;
+  readonly formerMembers?: FormerMembers;
 }
 
 export class Watch {
@@ -135,7 +141,19 @@ export class Watch {
       faults: ageFaults(this.#faults, this.#options.clock.now() - this.#faultsObservedAt),
       scenario: this.scenario,
     });
-    const report = units.length === 0 ? measured : { ...measured, units, hostName: hostname() };
+    const { backups, formerMembers } = this.#options;
+    const otherServers = [
+      ...(measured.origin === undefined ? [] : otherAgents.allReports).flatMap(
+        ({ report, msAgo }) => (msAgo < FRESH_MS && otherServer(report, measured)) || [],
+      ),
+      ...(formerMembers?.latest ?? []),
+    ];
+    const report = {
+      ...measured,
+      ...(units.length === 0 ? {} : { units, hostName: hostname() }),
+      ...(otherServers.length === 0 ? {} : { otherServers }),
+      ...(backups?.latest === undefined ? {} : { backup: backups.latest }),
+    };
     if (server.status === null || pi === undefined) return report;
     return { ...report, vitals: nodeVitals(server.status, server.recent, pi.health, pi.celsius) };
   }
@@ -197,11 +215,14 @@ export class Watch {
   }
 
   #pollSensors(): void {
-    const { clock, pi, units } = this.#options;
+    const { clock, pi, units, backups, formerMembers, otherAgents } = this.#options;
     if (clock.now() < this.#sensorsDueAt) return;
     this.#sensorsDueAt = clock.now() + SENSORS_INTERVAL_MS;
     void pi?.poll();
     void units?.poll();
+    void formerMembers?.poll(this.report());
+    const fresh = otherAgents.latestReports.flatMap(({ report, msAgo }) => (msAgo < FRESH_MS ? report : []));
+    backups?.poll(memberBackups(this.view().nodes, [this.report(), ...fresh]));
   }
 
   /** Keeps one request in flight, so that the timeout of an old request cannot overwrite a newer response. */
@@ -213,8 +234,11 @@ export class Watch {
   }
 
   #notify(): void {
+    const { server, otherAgents } = this.#options;
+    const own = this.report();
+    otherAgents.ownReport = server.isResponsive ? own : null;
     const view = this.view();
-    const reports = [this.report(), ...this.#options.otherAgents.latestReports.map(({ report }) => report)];
+    const reports = [own, ...otherAgents.latestReports.map(({ report }) => report)];
     const observation = { view, reports };
     const events =
       this.#lastObservation === null

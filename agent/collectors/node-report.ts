@@ -93,6 +93,20 @@ const report = z.object({
     ),
   ),
   hostName: z.optional(text),
+  origin: z.optional(z.object({ clusterId: text, tokensIssued: number })),
+  otherServers: z.optional(list(z.object({ node: text, address: text, relation: text }))),
+  backup: z.optional(
+    z.object({
+      isEnabled: z.boolean(),
+      copies: z.boolean(),
+      ageMs: z.nullable(number),
+      ageMsMax: number,
+      failed: z.nullable(text),
+      copyAgeMs: z.nullable(number),
+      knownCopy: z.nullable(z.object({ node: text, ageMs: number })),
+      declinedMsAgo: z.nullable(number),
+    }),
+  ),
   vitals: z.optional(
     z.object({
       version: text,

@@ -10,6 +10,7 @@ import type { NodeReport } from '../api.ts';
 import { byAddress, MISDIRECTED } from '../http/by-address.ts';
 import { get } from '../http/get.ts';
 import { readReport } from './node-report.ts';
+import { acrossRestore } from './other-servers.ts';
 
 export interface AgedReport {
   readonly report: NodeReport;
@@ -33,6 +34,8 @@ export class OtherAgents {
   #lastSequence = 0;
   /** This agent's own URL, if the list contains it. */
   ownUrl: string | null = null;
+  /** This node's latest report, while its server responds. */
+  ownReport: NodeReport | null = null;
 
   /** `addresses` may contain this agent's own. */
   constructor(ownNode: string, addresses: readonly string[]) {
@@ -75,7 +78,13 @@ export class OtherAgents {
       this.#urls = this.#urls.map((candidate) => (candidate === url ? numericUrl : candidate));
   }
 
+  /** Omits the nodes from the other side of a restore, whose terms and members would otherwise replace this cluster's. */
   get latestReports(): AgedReport[] {
+    const own = this.ownReport;
+    return this.allReports.filter(({ report }) => own === null || acrossRestore(report, own) === null);
+  }
+
+  get allReports(): AgedReport[] {
     const now = nodeClock.now();
     return [...this.#reports.values()].map(({ report, at }) => ({ report, msAgo: now - at }));
   }

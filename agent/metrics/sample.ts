@@ -2,7 +2,7 @@
 
 import type { ServerStatus } from 'bramble';
 import type { Unit } from '../../cli/services/facts.ts';
-import type { ScenarioView } from '../api.ts';
+import type { ClusterView, ScenarioView } from '../api.ts';
 import type { PiHealth } from '../collectors/pi.ts';
 import type { RecipeMetrics } from '../collectors/recipe-metrics.ts';
 import type { StatusMetrics } from '../collectors/status-metrics.ts';
@@ -31,6 +31,7 @@ export interface SampleInput {
   readonly gateway?: StatusMetrics | null;
   readonly units?: readonly Unit[];
   readonly recipes?: RecipeMetrics | null;
+  readonly view?: Pick<ClusterView, 'backups' | 'otherServers'>;
 }
 
 export class Sample {
@@ -79,6 +80,10 @@ export function buildSample(input: SampleInput): Sample {
   if (input.gateway !== undefined) putGateway(sample, input.gateway);
   if (input.recipes) putRecipes(sample, input.recipes);
   for (const unit of input.units ?? []) if (unit.kind === 'address') putAddress(sample, unit);
+  const { backups, otherServers = [] } = input.view ?? {};
+  if (backups !== undefined) sample.put('bramble_backup_copies_ended', backups.haveCopiesEnded ? 1 : 0);
+  for (const peer of new Set(otherServers.map(({ node }) => node)))
+    sample.put('bramble_other_cluster_server', 1, { peer });
   return sample;
 }
 

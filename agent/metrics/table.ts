@@ -86,6 +86,13 @@ export const METRICS = {
     '1 while the health check of that unit fails, even if it holds the address.',
     'address',
   ),
+  bramble_backup_copies_ended: gauge(
+    '1 if a node has copied backups to another machine, and no node is set up to continue that.',
+  ),
+  bramble_other_cluster_server: gauge(
+    '1 for each member or former member whose server runs a second cluster after a restore.',
+    'peer',
+  ),
   bramble_lock_waiters: gauge('Requests that wait for a lock.'),
   bramble_table_used: gauge(
     'Usage of a bounded table: bytes for values and idempotency-keys, entries for the others.',

@@ -3,10 +3,17 @@
  * these settings instead of adding to them.
  */
 
-import { existsSync, rmdirSync, rmSync } from 'node:fs';
+import { existsSync, rmdirSync, rmSync, statfsSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { findProgram } from '../../core/node/programs.ts';
-import { ENABLE_COMMAND, PYTHON, readNodeBackups, TIMER } from '../installation/backups.ts';
+import {
+  type BackupStep,
+  ENABLE_COMMAND,
+  PYTHON,
+  readFailure,
+  readNodeBackups,
+  TIMER,
+} from '../installation/backups.ts';
 import { readText, writeFile } from '../installation/files.ts';
 import { thisNode } from '../installation/node-config.ts';
 import { BACKUP_DEFAULTS, type BackupSettings } from '../installation/schema.ts';
@@ -19,6 +26,11 @@ import { badConfiguration, CommandError, EXIT, wrongUsage } from '../process/exi
 import { runTool, tryTool } from '../process/system-tool.ts';
 
 const SERVICE = 'bramble-backup.service';
+const RETRY_SERVICE = 'bramble-backup-retry.service';
+/** The magic numbers of FAT, exFAT and FUSE, through which exFAT and NTFS may also be mounted. */
+const FILE_SYSTEMS_WITHOUT_OWNERS = [0x4d44, 0x2011bab0, 0x65735546];
+const MOUNT_ADVICE =
+  'Its file system has no owners. Mount it in /etc/fstab with the options uid=bramble,umask=077,nofail, and at a path that this user may enter, such as /mnt/usb';
 /** The name sorts before the owner's drop-ins, which therefore win. */
 const dropInOf = (unit: string): string => `/etc/systemd/system/${unit}.d/10-bramble.conf`;
 
@@ -65,11 +77,7 @@ export async function enableCommand(context: Context): Promise<number> {
   const { folder, keep, copy_to: copyTo } = settings;
   await prepareFolder(folder);
   if (copyTo !== '') await createSshKey(settings);
-  if (changes.folder !== undefined)
-    writeFile(
-      dropInOf(SERVICE),
-      `[Unit]\nRequiresMountsFor="${folder}"\n[Service]\nReadWritePaths="${folder}"\n`,
-    );
+  const restoreFolder = changes.folder === undefined ? null : allowFolder(folder, previous.folder);
   if (schedule !== null) writeFile(dropInOf(TIMER), `[Timer]\nOnCalendar=\nOnCalendar=${schedule}\n`);
   // Otherwise the last copy to the former destination would count for this one.
   if (copyTo !== previous.copy_to) rmSync(join(settings.state, 'remote'), { force: true });
@@ -77,24 +85,63 @@ export async function enableCommand(context: Context): Promise<number> {
   await runTool('systemctl', 'daemon-reload');
   await enableTimer();
   notice(context, 'The timer is enabled. Taking a backup to test the settings.');
-  const result = await backUpNow(settings);
-  await confirm(context, { enabled: true, folder, keep, copyTo: copyTo || null }, result);
-  return EXIT.fine;
+  const { failedStep, said } = await backUpNow(settings);
+  if (failedStep === null) {
+    await confirm(context, { enabled: true, folder, keep, copyTo: copyTo || null }, said);
+    return EXIT.fine;
+  }
+  if (failedStep === 'local' && restoreFolder !== null && folder !== previous.folder) {
+    await restoreFolder();
+    const advice = `Backups still go to ${previous.folder}; any other settings are saved. To try again, repeat this command`;
+    throw new CommandError(`${said}\n${advice}`, EXIT.no);
+  }
+  const advice = `The settings are saved. To test them again, run: ${ENABLE_COMMAND}`;
+  const lines = [said, ...(failedStep === 'remote' ? await keyAdvice(settings) : []), advice];
+  throw new CommandError(lines.join('\n'), EXIT.no);
+}
+
+/** Opens the unit's sandbox for `folder`. Returns the function that makes `former` the backup folder again. */
+function allowFolder(folder: string, former: string): () => Promise<void> {
+  const path = dropInOf(SERVICE);
+  const dropIn = existsSync(path) ? readText(path) : null;
+  writeFile(path, `[Unit]\nRequiresMountsFor="${folder}"\n[Service]\nReadWritePaths="${folder}"\n`);
+  return async () => {
+    if (dropIn === null) rmSync(path);
+    else writeFile(path, dropIn);
+    thisNode.setBackupSettings({ folder: former });
+    await runTool('systemctl', 'daemon-reload');
+  };
 }
 
 /** Refuses a folder that cannot work, because saving it would end the backups into the former one. */
 async function prepareFolder(folder: string): Promise<void> {
   const isNew = !existsSync(folder);
-  if (isNew) await runTool('install', '-d', '-m', '0700', '-o', 'bramble', '-g', 'bramble', folder);
+  if (isNew) {
+    // On FAT and exFAT, this creates the folder but cannot set its owner.
+    const { problem } = await tryTool('install', [
+      '-d',
+      '-m',
+      '0700',
+      '-o',
+      'bramble',
+      '-g',
+      'bramble',
+      folder,
+    ]);
+    if (!existsSync(folder)) throw new CommandError(`Cannot create ${folder}: ${problem}`, EXIT.no);
+  }
   const user = ['--reuid=bramble', '--regid=bramble', '--init-groups'];
   const passes = async (...test: string[]) =>
     (await tryTool('setpriv', [...user, 'test', ...test])).problem === null;
   if (await passes('-d', folder, '-a', '-w', folder)) return;
-  if (isNew) rmdirSync(folder);
   const remedy = (await passes('-d', folder))
     ? `Choose a new folder with --folder. If nothing else uses this one, run instead: sudo chown bramble: ${shellWord(folder)}`
     : `It is not a folder, or that user may not enter ${dirname(folder)}. Choose another with --folder`;
-  throw badConfiguration(`The user bramble cannot write to ${folder}, so no setting was changed. ${remedy}`);
+  const hasNoOwners = FILE_SYSTEMS_WITHOUT_OWNERS.includes(statfsSync(folder).type);
+  if (isNew) rmdirSync(folder);
+  throw badConfiguration(
+    `The user bramble cannot write to ${folder}, so no setting was changed. ${hasNoOwners ? MOUNT_ADVICE : remedy}`,
+  );
 }
 
 async function checkSchedule(text: string): Promise<void> {
@@ -169,28 +216,28 @@ async function createSshKey({ ssh_key: path }: BackupSettings): Promise<void> {
   await runTool('sync', path);
 }
 
-/** Returns what the script has printed. */
-async function backUpNow({ copy_to: copyTo, ssh_key: key }: BackupSettings): Promise<string> {
+/** `said` is what the script has printed. */
+async function backUpNow(settings: BackupSettings): Promise<{ failedStep: BackupStep | null; said: string }> {
   // A run that has already begun has the old settings.
-  await runTool('systemctl', 'stop', SERVICE);
+  await runTool('systemctl', 'stop', RETRY_SERVICE, SERVICE);
+  // If the script does not start, the failure of an earlier run must not count for this one.
+  for (const step of ['local', 'remote']) rmSync(join(settings.state, `${step}.failed`), { force: true });
   const since = `--since=@${(Date.now() / 1_000).toFixed(3)}`;
   const { problem } = await tryTool('systemctl', ['start', SERVICE]);
   await tryTool('journalctl', ['--sync']);
   const { stdout } = await tryTool('journalctl', ['--identifier=bramble-backup', since, '--output=cat']);
   const said = stdout.trim();
-  if (problem === null) return said || 'Stored and verified a backup.';
-  const lines = [said || problem];
-  if (said.includes('Cannot copy')) {
-    const publicKey = (await runTool('ssh-keygen', '-y', '-f', key)).trim();
-    lines.push(
-      `If ${copyTo.split(':')[0]} does not accept this node’s key yet, add this line to ~/.ssh/authorized_keys there:`,
-      `restrict,command="internal-sftp" ${publicKey}`,
-    );
-  }
-  throw new CommandError(
-    [...lines, `The settings are saved. To test them again, run: ${ENABLE_COMMAND}`].join('\n'),
-    EXIT.no,
-  );
+  if (problem === null) return { failedStep: null, said: said || 'Stored and verified a backup.' };
+  const failure = readFailure(settings);
+  return { failedStep: failure?.step ?? 'local', said: said || failure?.message || problem };
+}
+
+async function keyAdvice({ copy_to: copyTo, ssh_key: key }: BackupSettings): Promise<string[]> {
+  const publicKey = (await runTool('ssh-keygen', '-y', '-f', key)).trim();
+  return [
+    `If ${copyTo.split(':')[0]} does not accept this node’s key yet, add this line to ~/.ssh/authorized_keys there:`,
+    `restrict,command="internal-sftp" ${publicKey}`,
+  ];
 }
 
 export async function disableCommand(context: Context): Promise<number> {

@@ -8,6 +8,7 @@ import { hex } from '../../core/base/bytes.ts';
 import { crc32c } from '../../core/base/crc32c.ts';
 import { DamageError } from '../../core/base/errors.ts';
 import { SPACE_CHECK_MS } from '../../core/base/limits.ts';
+import { escapeControls } from '../../core/base/printable.ts';
 import { atOnce, type Steps } from '../../core/base/steps.ts';
 import { nodeClock } from '../../core/node/clock.ts';
 import { nodeEntropy } from '../../core/node/crypto.ts';
@@ -27,6 +28,7 @@ import { readSnapshotHead, type SnapshotHead } from '../../core/wire/peer-codec.
 import { captureMachine, readMachine } from '../../core/wire/snapshot-codec.ts';
 import { thisNode } from '../installation/node-config.ts';
 import { DATA_FOLDER } from '../installation/paths.ts';
+import type { FormerCluster } from '../installation/schema.ts';
 import type { Context } from '../parsing/command.ts';
 import { fromFolder, shellWord } from '../parsing/paths.ts';
 import { badConfiguration, CommandError, EXIT } from '../process/exit.ts';
@@ -58,6 +60,8 @@ interface RestoreSummary {
   readonly data: string;
   readonly logs: number;
   readonly floor: number;
+  /** The backup's cluster, without the member whose address the restored server takes. */
+  readonly former: FormerCluster;
 }
 
 export async function restore(context: Context): Promise<number> {
@@ -125,7 +129,11 @@ export async function restoreInto(
     const machine = atOnce(atOnce(captureMachine({ ...image, logs })));
     await writeSnapshot(storage, { ...payload, configuration, machine, logs });
     isComplete = true;
-    return { data: directory, logs: logs.length, floor };
+    const { clusterId = '', members = [] } = oldConfiguration.ok ? oldConfiguration.value : {};
+    const others = members.flatMap((each) =>
+      each.address === address ? [] : { id: each.node, address: each.address },
+    );
+    return { data: directory, logs: logs.length, floor, former: { clusterId, members: others } };
   };
   const diskFull = watchForFullDisk(storage, directory);
   try {
@@ -243,11 +251,17 @@ function readFloorFlag({ settings }: Context): number | null {
   throw badConfiguration('Each restore needs its own floor: pass --floor on the command line only');
 }
 
-async function report(context: Context, { data, logs, floor }: RestoreSummary): Promise<void> {
+async function report(context: Context, { data, logs, floor, former }: RestoreSummary): Promise<void> {
   const { settings, output } = context;
   if (settings.switch('json')) return output.json({ data, logs, floor });
   const source = settings.number('floor') === null ? ` (from the clock, ${isoTime(floor / 1_000)})` : '';
   await output.line(`Fencing tokens, revisions and ids continue above ${floor}${source}.`);
+  if (former.members.length > 0) {
+    const names = former.members.map(({ id, address }) => escapeControls(`${id} (${address})`));
+    await output.line(
+      `The old cluster had the servers ${names.join(', ')}. Move their data aside before they start again, or clients will find two clusters.`,
+    );
+  }
   if (existsSync(PACKAGED_UNIT)) {
     const isNodeData = data === DATA_FOLDER;
     await output.line(adviseNode(context, isNodeData));

@@ -55,7 +55,9 @@ export const AUTO_BACKUP_ENABLE: Command = {
     'If Ansible manages the cluster, use its variables instead, because site.yml overwrites these settings. With --json, it prints {"enabled","folder","keep","copyTo"}.',
   ],
   flags: [...SETTING_FLAGS.map((flag) => ({ ...flag, isFlagOnly: true })), JSON_FLAG, QUIET_FLAG],
-  exitNotes: ['1 the backup or its copy failed; the settings are saved nevertheless.'],
+  exitNotes: [
+    '1 the backup or its copy failed; the settings are saved nevertheless, except a folder that got no backup.',
+  ],
   examples: [
     'sudo bramble auto-backup enable',
     'sudo bramble auto-backup enable --copy-to backup@nas.local:bramble',

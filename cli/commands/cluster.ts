@@ -42,6 +42,8 @@ export const STATUS: Command = {
     'If links, disks or stalls make a failover too slow for the default TTL, the command says which TTL a lock needs. --json then adds "slow":{"roundTripMs","syncMs","electionTimeoutMs","neededTtlMs"}.',
     'Virtual addresses, elections, services, periodic jobs and consumers follow, with whatever needs attention first. --json then adds "services":[{"kind","name","level","state","on","standbys","details","problems"}]; level is ok, warning or failure. Of the systemd units, status sees only this machine’s; the console’s Services page has those of all nodes.',
     'On a node, the command also shows the age of its newest automatic backup. --json then adds "backup":{"folder","ageMs","copyTo","copyAgeMs"}; an age is null if there is none.',
+    'If a member’s agent responds, the command shows the ages of the cluster’s newest backup and copy. --json then adds "clusterBackups":{"newest","newestCopy","haveCopiesEnded","overdue","failures"}; the first two are {"node","ageMs"} or null.',
+    'If the servers belong to two clusters, the command shows one that has a leader, and prefers a restored one. It reports the nodes that a restore has left behind; --json then adds "otherServers":[{"node","address","relation"}].',
     'A table is a part of the replicated state with a size limit. A full table rejects new entries.',
   ],
   examples: ['bramble status', 'bramble status --json'],
@@ -55,7 +57,15 @@ export const STATUS: Command = {
       const backup = backupOfNode(status);
       // Imported lazily, so that other commands start faster.
       const { readServices, serviceLines } = await import('../services/summary.ts');
-      const services = await readServices(client, status);
+      const { readAgentFacts, agentFactLines } = await import('../services/agent-facts.ts');
+      // The client might read the services of either cluster.
+      const isAmbiguous = status.servers.some(
+        ({ other }) => other !== undefined && other.relation !== 'unknown',
+      );
+      const [services, facts] = await Promise.all([
+        isAmbiguous ? [] : readServices(client, status),
+        readAgentFacts(status),
+      ]);
       if (settings.switch('json')) {
         await output.json({
           ...status,
@@ -63,6 +73,8 @@ export const STATUS: Command = {
           ...(services.length === 0 ? {} : { services }),
           ...(slow === null ? {} : { slow }),
           ...(backup === null ? {} : { backup }),
+          ...(facts.backups === null ? {} : { clusterBackups: facts.backups }),
+          ...(facts.otherServers.length === 0 ? {} : { otherServers: facts.otherServers }),
         });
         return;
       }
@@ -90,6 +102,7 @@ export const STATUS: Command = {
       for (const size of pathSizes(status))
         if (!isTerminal || size.lostBytes > 0) await output.line(describeDatagramSize(size));
       if (backup !== null) await output.line(describeBackup(backup));
+      for (const line of agentFactLines(facts, output)) await output.line(line);
       const raiseNotice = describeAvailableRaise(status);
       if (raiseNotice !== null) await output.line(`\`bramble cluster-version raise\` is due: ${raiseNotice}`);
       if (!isTerminal) await printTable(serviceLines(services, output));

@@ -8,6 +8,7 @@ import {
   type NodeBackups,
   PACKAGED_TIMER,
   PYTHON,
+  readFailure,
   readNodeBackups,
   TIMER,
 } from '../installation/backups.ts';
@@ -20,6 +21,8 @@ export interface BackupState extends NodeBackups {
   readonly isEnabled: boolean;
   readonly hasPython: boolean;
   readonly hasFailed: boolean;
+  /** What the failed run has reported, if that is known. */
+  readonly failure?: string | undefined;
   /** Whether a run has ever stored a backup. */
   readonly hasStored: boolean;
   readonly ageMsMax: number;
@@ -30,11 +33,14 @@ export async function checkBackups(server: { cluster: string; node: string }): P
   const succeeds = async (...args: string[]) => (await tryTool('systemctl', args, 5_000)).problem === null;
   try {
     const settings = { prefix: `${server.cluster}-${server.node}`, ...thisNode.backupSettings() };
+    const failure = readFailure(settings);
     const state = {
       ...readNodeBackups(settings),
       isEnabled: (await succeeds('is-enabled', TIMER)) && (await succeeds('is-active', TIMER)),
       hasPython: existsSync(PYTHON),
-      hasFailed: await succeeds('is-failed', 'bramble-backup.service'),
+      // systemd forgets a failure at a reboot.
+      hasFailed: failure !== null || (await succeeds('is-failed', 'bramble-backup.service')),
+      failure: failure?.message.split('\n')[0],
       hasStored: existsSync(join(settings.state, 'local')),
       ageMsMax: settings.max_age_seconds * 1_000,
     };
@@ -56,7 +62,9 @@ export function assessBackups(state: BackupState): Finding {
   if (!state.hasPython) return warning('backups', 'they need Python', 'sudo apt install python3');
   const remedy =
     'journalctl -u bramble-backup shows the cause; retry with sudo systemctl start bramble-backup';
-  if (state.hasFailed) return warning('backups', `the last run failed; ${describeBackup(state)}`, remedy);
+  const cause = state.failure ? ` (${state.failure})` : '';
+  if (state.hasFailed)
+    return warning('backups', `the last run failed${cause}; ${describeBackup(state)}`, remedy);
   // A unit whose disk cannot be mounted does not start, so it has not failed either.
   if (ageMs === null && state.hasStored)
     return warning(

@@ -8,9 +8,13 @@ import { adviseTtl, describeSlowness, slowness } from '../io/slowness.ts';
 import { tableUsage } from '../io/tables.ts';
 import { describeAvailableRaise } from '../io/versions.ts';
 import { NEW_ADDRESSES_HINT } from '../parsing/default-config.ts';
+import { compactDuration } from '../parsing/durations.ts';
 import { isMoving, lostAddress } from '../server/lost-address.ts';
 import { connectableAddress } from '../server/self-check.ts';
 import type { ServerConfig } from '../server/server-config.ts';
+import { readAgentFacts } from '../services/agent-facts.ts';
+import { backupProblems } from '../services/backups.ts';
+import { describeOtherServers } from '../services/other-servers.ts';
 import { type Finding, ok, warning, wrong } from './finding.ts';
 import { assessTables } from './tables.ts';
 
@@ -32,7 +36,7 @@ export async function checkCluster(config: ServerConfig, version: string): Promi
     .filter((member) => member.id !== config.node)
     .map((member) => member.address);
   const fullStatus = await query([localAddress, ...otherAddresses]);
-  const findings = assessCluster(fullStatus ?? localStatus, config.node, version);
+  const findings = await assessWithAgents(fullStatus ?? localStatus, config.node, version);
   if (!isMoving(config.dataDir)) return findings;
   const remedy =
     'start the other nodes, and run sudo bramble init --listen ADDRESS on each that has a new address';
@@ -56,7 +60,24 @@ export async function checkServers(
     [...servers, ...seedStatus.members.map(({ address }) => address)],
     keyFile,
   );
-  return assessCluster(fullStatus ?? seedStatus, null, version);
+  return assessWithAgents(fullStatus ?? seedStatus, null, version);
+}
+
+async function assessWithAgents(
+  status: ClusterStatus,
+  node: string | null,
+  version: string,
+): Promise<Finding[]> {
+  const { backups, otherServers } = await readAgentFacts(status);
+  // `checkBackups` reports this node's own failure, with its cause.
+  const ofOthers = backups && { ...backups, failures: backups.failures.filter((each) => each.node !== node) };
+  return [
+    ...assessCluster(status, node, version),
+    ...(ofOthers ? backupProblems(ofOthers, compactDuration) : []).map(({ text, remedy }) =>
+      warning('backups', text, remedy),
+    ),
+    ...describeOtherServers(otherServers).map(({ text, remedy }) => warning('members', text, remedy)),
+  ];
 }
 
 /** Returns null if no server responds. */
@@ -105,12 +126,18 @@ export function assessCluster(
     const remedy = 'a majority of the members must be running and able to reach each other';
     findings.push(wrong('leader', 'no leader, so writes are unavailable', remedy));
   } else findings.push(ok('leader', status.leader));
-  if (status.leader !== null && node !== null && !status.members.some(({ id }) => id === node)) {
+  // `assessWithAgents` explains the servers that a restore has left behind.
+  const leftBehind = status.servers.flatMap(({ other }) =>
+    other && other.relation !== 'unknown' ? other : [],
+  );
+  const isKnown = (id: string): boolean =>
+    status.members.some((member) => member.id === id) || leftBehind.some((other) => other.node === id);
+  if (status.leader !== null && node !== null && !isKnown(node)) {
     const remedy = `stop its server, or add it: bramble members add ${node}=HOST:PORT`;
     findings.push(warning('members', `${node} is not a member of the cluster`, remedy));
   }
   for (const { address, problem } of status.servers) {
-    if (problem === null) continue;
+    if (problem === null || leftBehind.some((other) => other.address === address)) continue;
     const id = status.members.find((member) => member.address === address)?.id ?? address;
     const remedy =
       'check that its server is running, belongs to this cluster, and is reachable on its UDP port';

@@ -1,15 +1,62 @@
 /** Reads the cluster from a node's agent, which needs no key. */
 
+import type { OtherServer } from '../../core/base/other-cluster.ts';
+import { agentOf, hostOf, localAddress, portOf } from './addresses.ts';
+import { thisNode } from './node-config.ts';
+
+/** A firewall may drop the request, and the commands work without the response. */
+const CLUSTER_AGENT_TIMEOUT_MS = 1_500;
+
+/** The part of the agent's ClusterView that the commands use. Earlier releases lack the optional fields. */
 export interface AgentView {
   readonly node: string;
   readonly leader: string | null;
   readonly nodes: readonly { readonly id: string; readonly address: string }[];
+  readonly clusterId?: string;
+  readonly otherServers?: readonly OtherServer[];
 }
 
 /** The cluster as the agent at `address` sees it, or null if no agent responds there. */
-export async function readAgentView(address: string, timeoutMs: number): Promise<AgentView | null> {
-  const view = await fetch(`http://${address}/api/status`, { signal: AbortSignal.timeout(timeoutMs) })
-    .then((response) => response.json() as Promise<AgentView | null>)
-    .catch(() => null);
-  return Array.isArray(view?.nodes) ? view : null;
+export async function readAgentView<View extends AgentView = AgentView>(
+  address: string,
+  timeoutMs: number,
+  signal?: AbortSignal,
+): Promise<View | null> {
+  // `fetch` would first compile its HTTP parser, and cannot cancel a pending connection.
+  const [{ get }, { json }] = await Promise.all([import('node:http'), import('node:stream/consumers')]);
+  const end = AbortSignal.any([AbortSignal.timeout(timeoutMs), ...(signal ? [signal] : [])]);
+  const view = await new Promise<unknown>((resolve, reject) => {
+    const options = { signal: end, agent: false };
+    get(`http://${address}/api/status`, options, (response) => resolve(json(response))).on('error', reject);
+  }).catch(() => null);
+  return Array.isArray((view as View | null)?.nodes) ? (view as View) : null;
+}
+
+/** The view of the first member's agent that responds for this cluster, or null. Also works on a client's machine. */
+export async function readClusterAgent<View extends AgentView = AgentView>(cluster: {
+  readonly clusterId: string;
+  readonly members: readonly { readonly address: string; readonly reachable: boolean }[];
+}): Promise<View | null> {
+  const done = new AbortController();
+  const views = agentAddresses(cluster.members.filter(({ reachable }) => reachable)).map(async (address) => {
+    const view = await readAgentView<View>(address, CLUSTER_AGENT_TIMEOUT_MS, done.signal);
+    return view?.clusterId === cluster.clusterId ? view : Promise.reject();
+  });
+  return Promise.any(views)
+    .catch(() => null)
+    .finally(() => done.abort());
+}
+
+/** A member knows the port of the agents. Servers on the loopback interface share a host, and have no usual port. */
+function agentAddresses(members: readonly { readonly address: string }[]): string[] {
+  let own: { readonly server?: string; readonly listen?: string } | null = null;
+  try {
+    own = thisNode.read('agent');
+  } catch {
+    // `doctor` reports a damaged file.
+  }
+  const port = members.some(({ address }) => address === own?.server) ? portOf(own?.listen ?? '') : 0;
+  return members
+    .filter(({ address }) => !/^(127\.|\[::1\]|localhost:)/.test(localAddress(address)))
+    .map(({ address }) => (port > 0 ? `${hostOf(address)}:${port}` : agentOf(address)));
 }

@@ -1,6 +1,6 @@
 /** Reads the results of a node's backup timer, which runs backup.py. */
 
-import { readdirSync, statSync } from 'node:fs';
+import { readdirSync, readFileSync, statSync } from 'node:fs';
 import { join } from 'node:path';
 import { compactDuration } from '../parsing/durations.ts';
 import { thisNode } from './node-config.ts';
@@ -23,8 +23,8 @@ export interface NodeBackups {
 export function readNodeBackups(settings: BackupSettings, nowMs = Date.now()): NodeBackups {
   const { folder, state, copy_to: copyTo } = settings;
   const newestAge = (paths: readonly string[]): number | null => {
-    const times = paths.flatMap((path) => statSync(path, { throwIfNoEntry: false })?.mtimeMs ?? []);
-    return times.length === 0 ? null : Math.max(0, Math.round(nowMs - Math.max(...times)));
+    const ages = paths.flatMap((path) => fileAgeMs(path, nowMs) ?? []);
+    return ages.length === 0 ? null : Math.min(...ages);
   };
   return {
     folder,
@@ -32,6 +32,32 @@ export function readNodeBackups(settings: BackupSettings, nowMs = Date.now()): N
     copyTo: copyTo || null,
     copyAgeMs: copyTo ? newestAge([join(state, 'remote')]) : null,
   };
+}
+
+/** `local` stores a backup, and `remote` copies it. */
+export type BackupStep = 'local' | 'remote';
+
+/** Null if the file does not exist. */
+export function fileAgeMs(path: string, nowMs = Date.now()): number | null {
+  const time = statSync(path, { throwIfNoEntry: false })?.mtimeMs;
+  return time === undefined ? null : Math.max(0, Math.round(nowMs - time));
+}
+
+/** The step at which the last run has failed, or null. Only root can read the message, which is otherwise empty. */
+export function readFailure({
+  state,
+  copy_to: copyTo,
+}: BackupSettings): { step: BackupStep; message: string } | null {
+  const timeOf = (name: string) => statSync(join(state, name), { throwIfNoEntry: false })?.mtimeMs ?? 0;
+  const steps: BackupStep[] = copyTo ? ['local', 'remote'] : ['local'];
+  // The script of an earlier release leaves the file after a success.
+  const step = steps.find((each) => timeOf(`${each}.failed`) > timeOf(each));
+  if (step === undefined) return null;
+  try {
+    return { step, message: readFileSync(join(state, `${step}.failed`), 'utf8').trim() };
+  } catch {
+    return { step, message: '' };
+  }
 }
 
 /** Null if this user may not read the folder. The script's time stamps in `state` are public. */

@@ -8,7 +8,7 @@
  * - Each change is idempotent, and keeps the fields that the owner has added.
  */
 
-import { existsSync, rmSync } from 'node:fs';
+import { existsSync, rmSync, utimesSync } from 'node:fs';
 import { hostname } from 'node:os';
 import { join } from 'node:path';
 import { parseServerAddress } from '../parsing/addresses.ts';
@@ -29,6 +29,7 @@ import {
   BACKUP_DEFAULTS,
   type BackupSettings,
   FIELDS,
+  type FormerCluster,
   type JsonFiles,
   type NodeSecrets,
   type ServerFile,
@@ -47,7 +48,14 @@ export const SECRET_READERS = {
 } as const;
 
 type Secret = keyof typeof SECRET_READERS;
-type FileName = `${keyof JsonFiles}.json` | Secret | 'agent.env' | 'client.env' | 'moving' | UnitFile;
+type FileName =
+  | `${keyof JsonFiles}.json`
+  | Secret
+  | 'agent.env'
+  | 'client.env'
+  | 'moving'
+  | 'former-cluster.json'
+  | UnitFile;
 /** The settings of an instance of `bramble-vip@` or `bramble-failover@`. */
 type UnitFile = `${string}/${string}.env`;
 /** `undefined` removes a field. */
@@ -208,12 +216,24 @@ export class NodeConfig {
     await runTool('sync', this.folder);
   }
 
+  formerCluster(): FormerCluster | null {
+    const { clusterId, members } = readJson<FormerCluster>(this.path('former-cluster.json')) ?? {};
+    return clusterId === undefined || members === undefined ? null : { clusterId, members };
+  }
+
+  /** The agent then looks for these members. */
+  setFormerCluster(former: FormerCluster): void {
+    writeFile(this.path('former-cluster.json'), `${JSON.stringify(former, null, 4)}\n`);
+  }
+
   backupSettings(): BackupSettings {
     return { ...BACKUP_DEFAULTS, ...this.read('backup') };
   }
 
+  /** The file's time shows when the owner has last declined copies, which ends the warning that none are made. */
   setBackupSettings(changes: Partial<BackupSettings>): void {
     updateJson(this.path('backup.json'), changes);
+    if (changes.copy_to === '') utimesSync(this.path('backup.json'), new Date(), new Date());
   }
 
   /** The text of a unit's environment file, or null if there is none. */

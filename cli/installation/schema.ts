@@ -94,6 +94,12 @@ export const FIELDS: { readonly [File in keyof JsonFiles]: Record<keyof JsonFile
   },
 };
 
+/** former-cluster.json: the cluster that a restore on this node has replaced, without this node. */
+export interface FormerCluster {
+  readonly clusterId: string;
+  readonly members: readonly { readonly id: string; readonly address: string }[];
+}
+
 /** The texts of files. They are copied verbatim, because the playbooks compare key files by checksum. */
 export interface NodeSecrets {
   readonly key: string;

@@ -15,6 +15,12 @@ export interface Unit {
   readonly hasAddress: boolean;
 }
 
+/** A problem, and what the owner should do about it. A remedy's further lines are commands. */
+export interface Advice {
+  readonly text: string;
+  readonly remedy: string;
+}
+
 export interface NodeFacts {
   readonly id: string;
   readonly address: string;

@@ -73,7 +73,8 @@ export function joinProblem(
       return `${listen} is the address of the member ${id}. If this machine replaces that node, pass --node ${id}`;
     const isUp =
       id === status.leader || leader?.members.some((member) => member.id === id && member.reachable);
-    if (id !== node && isUp && viewOf(status, id) === null)
+    const isOtherCluster = status.servers.some(({ other }) => other?.address === address);
+    if (id !== node && isUp && !isOtherCluster && viewOf(status, id) === null)
       return `${id} is up, but does not respond to this machine. Allow UDP port ${portOf(address)} in its firewall`;
   }
   // A member that repeats the command may be the one that the majority lacks.

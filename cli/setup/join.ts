@@ -6,11 +6,11 @@
 import { dirname, join as joinPath } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { RefusedError } from '../../core/base/errors.ts';
-import type { Client, ClusterStatus } from '../../core/index.ts';
+import type { Client, ClusterStatus, ServerStatus } from '../../core/index.ts';
 import { nodeClock } from '../../core/node/clock.ts';
 import { enableBackups } from '../backup/automatic.ts';
 import { AGENT_PORT, agentOf, portOf } from '../installation/addresses.ts';
-import { ERASE_ADVICE } from '../installation/advice.ts';
+import { ERASE_ADVICE, SET_DATA_ASIDE } from '../installation/advice.ts';
 import { hasOtherKey, readJson, updateJson, writeFile } from '../installation/files.ts';
 import { thisNode } from '../installation/node-config.ts';
 import type { ClientFile, Identity, NodeSecrets } from '../installation/schema.ts';
@@ -19,6 +19,7 @@ import { confirm, notice } from '../io/report.ts';
 import type { Context } from '../parsing/command.ts';
 import { isRootOnNode, userConfigPath } from '../parsing/default-config.ts';
 import { badConfiguration, CommandError, EXIT, wrongUsage } from '../process/exit.ts';
+import { runTool } from '../process/system-tool.ts';
 import { SUPPORTED_VERSION_MAX } from '../server/data-directory.ts';
 import {
   addressesOf,
@@ -35,6 +36,8 @@ import { chooseIdentity } from './identity.ts';
 import type { Invitation } from './invitation.ts';
 import { probeInbound, refuseTakenPorts } from './ports.ts';
 import { readInvitation } from './read-invitation.ts';
+import { QUERY_TIMEOUT_MS } from './relocation.ts';
+import { findServers } from './search.ts';
 
 /** Catching up may take any time, but the command gives up when the leader has had no contact for this long. */
 const NO_CONTACT_MS = 60_000;
@@ -100,12 +103,16 @@ async function joinAsNode(context: Context, invitation: Invitation & NodeSecrets
   const problem = problemIn(status);
   if (problem !== null) throw cannotJoin(problem);
   const others = status.members.filter(({ id }) => id !== node);
-  if (!(await isRunning('bramble'))) await checkFirewalls(context, listen, others);
+  if (await isRunning('bramble')) await refuseOtherData(status, identity, invitation.key);
+  else await checkFirewalls(context, listen, others);
 
   notice(context, `Starting the server, the gateway and the agent as ${node}.`);
   const server = { ...identity, cluster: status.cluster, join: addressesOf(others) };
-  await thisNode.create(server, addressesOf([...others, { id: node, address: listen }]), invitation);
+  const servers = addressesOf([...others, { id: node, address: listen }]);
+  await thisNode.create(server, servers, invitation);
+  await forgetFormerMembers(status, servers, identity, invitation.key);
   await startUnits();
+  await refuseOtherData(status, identity, invitation.key);
   await enableBackups(context);
   notice(context, `Adding ${node} to the cluster, and waiting until it votes.`);
   // With an address, this would move a member of the same name that has joined since the check.
@@ -114,6 +121,31 @@ async function joinAsNode(context: Context, invitation: Invitation & NodeSecrets
     throw noContact(identity);
   });
   return reportNode(context, identity, await awaitVote(context, client, identity));
+}
+
+async function ownStatus({ listen }: Identity, key: string): Promise<ServerStatus | undefined> {
+  return (await findServers([listen], key, QUERY_TIMEOUT_MS))[0]?.status;
+}
+
+/** A node that has missed a restore has the right keys, but no leader of the new cluster would ever hear from it. */
+async function refuseOtherData({ clusterId }: ClusterStatus, identity: Identity, key: string): Promise<void> {
+  const own = await ownStatus(identity, key);
+  if (own === undefined || own.clusterId === clusterId || own.members.length === 0) return;
+  throw cannotJoin(
+    `this node has the data of a different cluster (${own.clusterId}), as it does if it was switched off during a restore. To join, first run this here. ${SET_DATA_ASIDE}`,
+  );
+}
+
+/** A server without data joins the first cluster that responds, which could be the old one on a former member. */
+async function forgetFormerMembers(
+  { clusterId }: ClusterStatus,
+  servers: readonly string[],
+  identity: Identity,
+  key: string,
+): Promise<void> {
+  if (thisNode.otherServers().every((address) => servers.includes(address))) return;
+  if ((await isRunning('bramble')) && (await ownStatus(identity, key))?.clusterId === clusterId) return;
+  await runTool('systemctl', 'try-restart', 'bramble', ...thisNode.setMembers(servers));
 }
 
 async function checkFirewalls(

@@ -1,5 +1,5 @@
 /**
- * The steps that `bramble init --restore` adds to `init`.
+ * The steps of `bramble init --restore`.
  *
  * The data is restored before the node gets its settings, so a bad backup leaves a fresh node fresh, and no
  * interruption leaves a node that would start an empty cluster.
@@ -7,10 +7,12 @@
 
 import { existsSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
+import { escapeControls } from '../../core/base/printable.ts';
 import { restoreInto } from '../backup/restore.ts';
+import { SET_DATA_ASIDE } from '../installation/advice.ts';
 import { thisNode } from '../installation/node-config.ts';
 import { DATA_FOLDER } from '../installation/paths.ts';
-import type { Identity } from '../installation/schema.ts';
+import type { FormerCluster, ServerFile } from '../installation/schema.ts';
 import { isRunning } from '../installation/units.ts';
 import { notice } from '../io/report.ts';
 import type { Context } from '../parsing/command.ts';
@@ -20,14 +22,9 @@ import { runTool } from '../process/system-tool.ts';
 import { RESTORE_MARKER } from '../server/data-directory.ts';
 import { dataFiles } from './existing.ts';
 import { QUERY_TIMEOUT_MS } from './relocation.ts';
-import { findServers } from './search.ts';
+import { type Found, findServers } from './search.ts';
 
 const MARKER = join(DATA_FOLDER, RESTORE_MARKER);
-
-const SET_DATA_ASIDE = [
-  '  sudo systemctl stop bramble-gateway bramble-agent bramble',
-  `  sudo find ${DATA_FOLDER} -mindepth 1 -maxdepth 1 -exec mv -t "$(sudo mktemp -d /var/lib/bramble.old.XXXX)" {} +`,
-];
 
 /** Refuses a node that has data, unless an interrupted restore has left it. No server has run on such data. */
 export async function prepareRestore({ settings }: Context): Promise<void> {
@@ -47,45 +44,58 @@ export async function prepareRestore({ settings }: Context): Promise<void> {
     [
       `Cannot restore: this node already has data in ${DATA_FOLDER}. Nothing was changed.`,
       'If an earlier restore has put it there, run sudo bramble init to start the services.',
-      'To return the whole cluster to the backup, which loses all later writes, first run this on every node. It keeps the old data in /var/lib/bramble.old.*:',
-      ...SET_DATA_ASIDE,
+      `To return the whole cluster to the backup, which loses all later writes, first run this on every node. ${SET_DATA_ASIDE}`,
     ].join('\n'),
     EXIT.no,
   );
 }
 
-/** The new cluster would have the keys and an address of the old one, so clients would take their locks from either. */
-export async function refuseRunningServers(addresses: readonly string[], key: string): Promise<void> {
+/**
+ * The new cluster would have the keys and an address of the old one, so clients would take their locks from either.
+ * Returns the servers that have responded without data.
+ */
+export async function refuseRunningServers(addresses: readonly string[], key: string): Promise<Found[]> {
   const found = await findServers(addresses, key, QUERY_TIMEOUT_MS);
   // A server with an empty disk belongs to no cluster yet.
   const nodes = found.filter(({ status }) => status.clusterId !== '').map(({ status }) => status.node);
-  if (nodes.length === 0) return;
+  if (nodes.length === 0) return found;
   throw new CommandError(
     [
       `Cannot restore: the old cluster still runs on ${nodes.sort().join(', ')}, so clients would find two clusters. Nothing was changed.`,
       'To keep its data, run sudo bramble invite there, and sudo bramble join here.',
-      'To return it to the backup, which loses all later writes, first run this there. It keeps the old data in /var/lib/bramble.old.*:',
-      ...SET_DATA_ASIDE,
+      `To return it to the backup, which loses all later writes, first run this there. ${SET_DATA_ASIDE}`,
     ].join('\n'),
     EXIT.no,
   );
 }
 
-/** Restores the backup that --restore names, if any, and then writes the node's files with `configure`. */
-export async function restoreThen(
+/**
+ * Restores the backup at `file`, and then writes the node's files with `configure`. Returns the former members that may
+ * still have the old data.
+ */
+export async function restoreNode(
   context: Context,
-  { node, listen, cluster }: Identity & { readonly cluster: string },
+  file: string,
+  { node, listen, cluster }: ServerFile,
   configure: () => Promise<void>,
-): Promise<void> {
-  const file = context.settings.text('restore');
-  if (file === null) return configure();
+): Promise<FormerCluster['members']> {
   const hadKey = thisNode.has('cluster.key');
-  if (hadKey) await refuseRunningServers(thisNode.otherServers(), thisNode.secret('cluster.key'));
+  const configured = hadKey ? thisNode.otherServers() : [];
+  const empty = hadKey ? await refuseRunningServers(configured, thisNode.secret('cluster.key')) : [];
   const path = fromFolder(context.folder, file);
-  const target = { path, directory: DATA_FOLDER, node, cluster, address: listen };
-  const { floor } = await restoreInto(context, target);
+  const { floor, former } = await restoreInto(context, {
+    path,
+    directory: DATA_FOLDER,
+    node,
+    cluster,
+    address: listen,
+  });
   await runTool('chown', '-R', 'bramble:', `${DATA_FOLDER}/`);
   await runTool('sync', '--file-system', DATA_FOLDER);
+  // A node that has joined since the backup is known only by its address.
+  const later = configured.filter((address) => !former.members.some((member) => member.address === address));
+  const members = [...former.members, ...later.map((address) => ({ id: '', address }))];
+  thisNode.setFormerCluster({ ...former, members });
   await configure();
   rmSync(MARKER);
   notice(context, `Restored ${path}. Fencing tokens, revisions and ids continue above ${floor}.`);
@@ -94,4 +104,15 @@ export async function restoreThen(
       context,
       'A backup has no encryption keys or API tokens, so this cluster has new ones. Each client must move its ~/.config/bramble away and join again.',
     );
+  return members.filter(({ address }) => !empty.some((each) => each.address === address));
+}
+
+/** No response does not prove that a node is gone, and its units start by themselves when it gets power. */
+export function formerMembersWarning(members: FormerCluster['members']): string {
+  const names = members.map(({ id, address }) => escapeControls(id === '' ? address : `${id} (${address})`));
+  return [
+    `Warning: this node cannot tell whether these former members still have the old data: ${names.join(', ')}.`,
+    'One that starts with it revives the old cluster beside this one, so that a job can run twice. bramble status reports such a node.',
+    `Unless you have done so, flash the SD card of each before it gets power again. Or start it without its network, and run this there. ${SET_DATA_ASIDE}`,
+  ].join('\n');
 }

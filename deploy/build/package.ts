@@ -26,13 +26,18 @@ const FILES: Readonly<Record<string, string>> = {
   'systemd/bramble-members.path': 'usr/lib/systemd/system/bramble-members.path',
   'systemd/bramble-members.service': 'usr/lib/systemd/system/bramble-members.service',
   'systemd/bramble-move.service': 'usr/lib/systemd/system/bramble-move.service',
+  'systemd/bramble-backup-retry.service': 'usr/lib/systemd/system/bramble-backup-retry.service',
   [`${BACKUP}/bramble-backup.service`]: 'usr/lib/systemd/system/bramble-backup.service',
   [`${BACKUP}/bramble-backup.timer`]: 'usr/lib/systemd/system/bramble-backup.timer',
   [`${BACKUP}/backup.py`]: 'usr/share/bramble/backup.py',
   'package/lintian-overrides': 'usr/share/lintian/overrides/bramble',
+  'package/needrestart.conf': 'etc/needrestart/conf.d/bramble.conf',
   'systemd/sysusers.conf': 'usr/lib/sysusers.d/bramble.conf',
   'systemd/sysctl.conf': 'usr/lib/sysctl.d/60-bramble.conf',
 };
+
+/** dpkg keeps an owner's changes to these files. */
+const CONFFILES = Object.values(FILES).flatMap((path) => (path.startsWith('etc/') ? `/${path}\n` : []));
 
 const ALIASES = ['brambled', 'bramble-agent'];
 
@@ -72,6 +77,7 @@ export function buildPackage({ architecture, version, program, outfile }: Packag
   const fields = controlFile(DEBIAN_NAMES[architecture], version, installedKiB);
   const control: Entry[] = [
     { path: 'control', mode: 0o644, content: Buffer.from(fields) },
+    { path: 'conffiles', mode: 0o644, content: Buffer.from(CONFFILES.join('')) },
     ...SCRIPTS.map((path) => ({ path, mode: 0o755, content: readSource(`package/${path}`) })),
   ];
   mkdirSync(dirname(outfile), { recursive: true });

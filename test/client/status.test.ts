@@ -159,6 +159,25 @@ test('mergeStatus: takes a member’s state from the member and its address from
   t.is(lost.term, 7);
 });
 
+test('mergeStatus: of two clusters, it shows one with a leader, and prefers the restored one', (t) => {
+  const restored = (leader: string | null, tokens: number, members = [member('n2')]) =>
+    view('n2', { clusterId: '11', leader, members, metrics: [{ name: 'tokens_issued', value: tokens }] });
+  const merge = (leader: string | null, second: ServerStatus) => {
+    const views = [view('n1', { leader }), second];
+    const { clusterId, servers } = mergeStatus(
+      views.map((status, at) => ({ address: [A, B][at]!, status, problem: null })),
+    );
+    return [clusterId, ...servers.flatMap(({ other }) => (other ? `${other.node} ${other.relation}` : []))];
+  };
+  t.deepEqual(merge(null, restored('n2', 1.8e15)), ['11', 'n1 outdated']);
+  t.deepEqual(merge('n1', restored('n2', 1.8e15)), ['11', 'n1 outdated']);
+  t.deepEqual(merge('n1', restored(null, 1.8e15)), ['00', 'n2 restored']);
+  // A server that has started a cluster by mistake, and a restored cluster on other machines, have replaced nothing.
+  t.deepEqual(merge('n1', restored('n2', 9)), ['00', 'n2 unknown']);
+  t.deepEqual(merge('n1', restored('n2', 1.8e15, [member('n4')])), ['00', 'n2 unknown']);
+  t.deepEqual(merge(null, restored('n2', 9)), ['11', 'n1 unknown']);
+});
+
 test('mergeStatus: when servers of two clusters respond, it uses the first cluster and reports the others as problems', (t) => {
   // Both clusters call their servers n1, n2 and so on.
   const stranger = view('n1', { clusterId: '11', cluster: 'other', term: 9, leader: 'n2' });

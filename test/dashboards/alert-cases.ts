@@ -597,6 +597,35 @@ export const ALERT_CASES: readonly AlertCase[] = [
     at: '20m',
     expectedAlerts: [],
   },
+  ...[1, 0].map((hasEnded) => ({
+    alert: 'BrambleBackupNotCopied',
+    when: hasEnded ? 'the copying node has been replaced' : 'a node copies backups',
+    series: each('bramble_backup_copies_ended', [`${hasEnded}x400`, `${hasEnded}x400`, '0x400']),
+    at: '20m',
+    expectedAlerts: [
+      {
+        labels: cluster,
+        summary:
+          'No node of c copies backups to another machine any more; run sudo bramble auto-backup enable --copy-to on one',
+      },
+    ].slice(0, hasEnded),
+  })),
+  ...[1, 0].map((lasts) => ({
+    alert: 'BrambleTwoClusters',
+    when: lasts ? 'a former member runs the old cluster' : 'its data is set aside at once',
+    series: each(
+      'bramble_other_cluster_server',
+      Array(3).fill(lasts ? always(1) : '1 1 stale'),
+      ',peer="n4"',
+    ),
+    at: '2m',
+    expectedAlerts: [
+      {
+        labels: { ...cluster, peer: 'n4' },
+        summary: 'Node n4 runs a second cluster beside c, as after a restore; run sudo bramble doctor',
+      },
+    ].slice(0, lasts),
+  })),
   ...['BrambleStorageNearlyFull', 'BrambleClockUnsynchronised', 'BrambleTooHot', 'BrambleUnderVoltage'].map(
     (alert) => ({
       alert,

@@ -164,7 +164,9 @@ test('backup.py keeps older backups when a new one cannot be restored, and never
   t.regex(backUp('echo damaged >&2; exit 4').stderr, /Cannot restore the new backup: damaged/);
   t.deepEqual(readdirSync(folder).sort(), [old, ...kept]);
   t.regex(metrics(), /\{location="local"\} 0$/m);
+  t.regex(readFileSync(join(root, 'local.failed'), 'utf8'), /damaged/);
   t.is(backUp('true').status, 0);
+  t.false(readdirSync(root).includes('local.failed'));
   const [newest, ...rest] = readdirSync(folder).sort();
   t.not(newest, old);
   t.deepEqual(rest, kept);

@@ -17,7 +17,7 @@ test('every passage that recommends erasing a node says what is lost and how to 
     cwd: ROOT,
   });
   const passages = paths
-    .filter((path) => path !== join('cli', 'setup', 'advice.ts'))
+    .filter((path) => path !== join('cli', 'installation', 'advice.ts'))
     .flatMap((path) => passagesOf(readFileSync(join(ROOT, path), 'utf8')));
   const advice = [...passages, ERASE_ADVICE, CLONE_ADVICE].filter((text) => ERASES.test(text));
   t.true(advice.length > 5);

@@ -2,6 +2,7 @@
 
 import { UnreachableError, UsageError } from '../../base/errors.ts';
 import { STATUS_GRACE_MS } from '../../base/limits.ts';
+import { type ClusterTraits, type OtherServer, relationOf } from '../../base/other-cluster.ts';
 import type { Timer } from '../../base/ports.ts';
 import type { Address } from '../../transport/interface.ts';
 import type { MemberStatus, RequestBody, ResponseBody, ServerStatus } from '../../wire/client-messages.ts';
@@ -34,6 +35,8 @@ export interface ServerView {
   readonly problem: string | null;
   /** How long the response took in milliseconds, including any handshake. Present only from 400 ms on. */
   readonly slowResponseMs?: number;
+  /** Present if the server belongs to a different cluster. Its status is then null. */
+  readonly other?: OtherServer;
 }
 
 /** The cluster as its servers see it. */
@@ -243,23 +246,45 @@ function toView({ address, body, problem, roundTripMs }: QueryResult): ServerVie
   return { address, status: body?.type === 'status' ? body.status : null, problem, ...slow };
 }
 
+const traitsOf = ({ members, metrics }: ServerStatus): ClusterTraits => ({
+  members,
+  tokensIssued: metrics.find(({ name }) => name === 'tokens_issued')?.value ?? 0,
+});
+
 /**
- * If the seed servers belong to two clusters, keeps the cluster of the first one that responded. The other cluster's
- * servers get a problem instead of a status.
+ * If the servers belong to several clusters, keeps one. It prefers a cluster with a leader, then one that no restore has
+ * replaced, and then the first. The other clusters' servers get a problem instead of a status.
  */
-function keepFirstCluster(servers: readonly ServerView[]): readonly ServerView[] {
-  const first = servers.find(({ status }) => status !== null && status.clusterId !== '')?.status;
+function keepOneCluster(servers: readonly ServerView[]): readonly ServerView[] {
+  const views = servers.flatMap(({ status }) => (status === null || status.clusterId === '' ? [] : [status]));
+  const relation = (view: ServerStatus, own: ServerStatus) => relationOf(traitsOf(view), traitsOf(own));
+  const rank = (view: ServerStatus): number => {
+    const hasLeader = views.some(({ clusterId, leader }) => clusterId === view.clusterId && leader !== null);
+    const isOutdated = views.some(
+      (own) => own.clusterId !== view.clusterId && relation(view, own) === 'outdated',
+    );
+    return (hasLeader ? 0 : 2) + (isOutdated ? 1 : 0);
+  };
+  const [kept] = views.toSorted((a, b) => rank(a) - rank(b));
   return servers.map((server) => {
-    const { clusterId = '', cluster } = server.status ?? {};
-    if (clusterId === '' || clusterId === first?.clusterId) return server;
-    const problem = `this server belongs to a different cluster, ${cluster} (${clusterId}); list only the servers of one cluster`;
-    return { ...server, status: null, problem };
+    const { address, status } = server;
+    if (kept === undefined || status === null || ['', kept.clusterId].includes(status.clusterId))
+      return server;
+    const other = { node: status.node, address, relation: relation(status, kept) };
+    const problem = `this server belongs to a different cluster, ${status.cluster} (${status.clusterId})${RELATIONS[other.relation]}`;
+    return { ...server, status: null, problem, other };
   });
 }
 
+const RELATIONS = {
+  outdated: ', which a restore has replaced',
+  restored: ', which was restored later',
+  unknown: '; list only the servers of one cluster',
+} as const;
+
 /** Combines the views of several servers into one. At least one view must have a status. */
 export function mergeStatus(allServers: readonly ServerView[]): ClusterStatus {
-  const servers = keepFirstCluster(allServers);
+  const servers = keepOneCluster(allServers);
   const views = servers.flatMap((server) => (server.status === null ? [] : [server.status]));
   const newestView = views.reduce((best, view) => {
     if (view.term !== best.term) return view.term > best.term ? view : best;

@@ -203,5 +203,21 @@ groups:
         annotations:
           summary: Cluster {{ $labels.cluster }} has no recent {{ $labels.location }} backup
           runbook: docs/operations/runbook.md#bramblebackuptooold
+      - alert: BrambleBackupNotCopied
+        expr: max by (cluster) (bramble_backup_copies_ended{}) == 1
+        for: 900s
+        labels:
+          severity: warning
+        annotations:
+          summary: No node of {{ $labels.cluster }} copies backups to another machine any more; run sudo bramble auto-backup enable --copy-to on one
+          runbook: docs/operations/runbook.md#bramblebackupnotcopied
+      - alert: BrambleTwoClusters
+        expr: max by (cluster, peer) (bramble_other_cluster_server{})
+        for: 60s
+        labels:
+          severity: critical
+        annotations:
+          summary: Node {{ $labels.peer }} runs a second cluster beside {{ $labels.cluster }}, as after a restore; run sudo bramble doctor
+          runbook: docs/operations/runbook.md#brambletwoclusters
       - record: cluster:bramble_rules:loaded
         expr: max by (cluster) (0 * up{job="bramble"}) + 1

@@ -7,6 +7,10 @@ and it also runs beside earlier releases, so it may use only the commands and fl
 
 A backup gets its final name only after it is verified or completely uploaded. Old backups are deleted only after that,
 and only those of this cluster and node.
+
+Each step leaves its result in the folder `state`, for the commands and the agent. The step `local` stores the backup, and
+`remote` copies it. A success updates the time of the file STEP, and a failure writes its message to STEP.failed.
+Released playbooks also look for the words "Cannot copy" in the output.
 """
 
 from __future__ import annotations
@@ -19,11 +23,15 @@ import shutil
 import subprocess
 import sys
 import time
+from collections.abc import Iterator
+from contextlib import contextmanager, suppress
 from dataclasses import dataclass, fields
 from pathlib import Path
 from typing import Any
 
 OTHER_FOLDER = "with bramble auto-backup enable --folder, or with the Ansible variable bramble_backup_folder"
+# Exists while bramble-backup-retry.service runs the backup.
+RETRY_FLAG = Path("/run/bramble-backup-retry/active")
 
 
 @dataclass(frozen=True)
@@ -75,29 +83,43 @@ def run(action: str, command: list[str], stdin: str = "") -> str:
     return done.stdout
 
 
+def newest_first(config: Config, names: list[str]) -> list[str]:
+    """The backups of this cluster and node among `names`."""
+    own = re.compile(re.escape(config.prefix) + r"-\d{8}T\d{6}Z\.backup")
+    return sorted(filter(own.fullmatch, names), reverse=True)
+
+
 def expired(config: Config, names: list[str], newest: str) -> list[str]:
     """The names to delete. `newest` always stays, even if the clock was set back."""
-    own = re.compile(re.escape(config.prefix) + r"-\d{8}T\d{6}Z\.backup")
-    older = sorted((name for name in names if own.fullmatch(name) and name != newest), reverse=True)
-    return older[config.keep - 1 :]
+    return [name for name in newest_first(config, names) if name != newest][config.keep - 1 :]
 
 
-def check_space(config: Config) -> None:
-    """The backup and its trial restore must leave a reserve, because the server may share it."""
-    data_bytes = 0
+def data_bytes(config: Config) -> int:
+    total = 0
     for parent, _, names in os.walk(config.data):
         for name in names:
             try:
-                data_bytes += os.stat(os.path.join(parent, name)).st_size
+                total += os.stat(os.path.join(parent, name)).st_size
             except FileNotFoundError:
                 continue
-    disk = shutil.disk_usage(config.folder)
-    needed = 2 * data_bytes + min(disk.total // 10, 2**30)
+    return total
+
+
+def check_space(folder: str, size: int, remedy: str) -> None:
+    """Writing `size` bytes must leave a reserve, because the server may share the disk."""
+    disk = shutil.disk_usage(folder)
+    needed = size + min(disk.total // 10, 2**30)
     if disk.free < needed:
-        sys.exit(
-            f"Cannot back up: {config.folder} has {disk.free >> 20} MiB free and needs {needed >> 20} MiB. "
-            f"Free some space, or choose a larger disk {OTHER_FOLDER}."
-        )
+        sys.exit(f"Cannot back up: {folder} has {disk.free >> 20} MiB free and needs {needed >> 20} MiB. {remedy}.")
+
+
+def has_links(folder: Path) -> bool:
+    """A data directory needs symbolic links, which FAT and exFAT lack."""
+    try:
+        (folder / "link").symlink_to("target")
+    except OSError:
+        return False
+    return True
 
 
 def back_up(config: Config) -> Path:
@@ -106,26 +128,41 @@ def back_up(config: Config) -> Path:
         # The folder may be a home folder or a whole disk, which must keep its owner.
         remedy = (
             f"Choose a new folder {OTHER_FOLDER}. "
-            f"If nothing else uses this one, run instead: sudo chown bramble: {shlex.quote(str(folder))}"
+            f"If nothing else uses this one, run instead: sudo chown bramble: {shlex.quote(str(folder))}\n"
+            "FAT and exFAT have no owners, so mount such a disk with the option uid=bramble."
         )
         if not os.access(folder.parent, os.X_OK):
             remedy = f"It may not enter {folder.parent}, so choose a folder elsewhere {OTHER_FOLDER}."
         elif not folder.exists():
-            remedy = f"Create it: sudo install -d -m 0700 -o bramble -g bramble {shlex.quote(str(folder))}"
+            remedy = f"Mount its disk, or create it: sudo install -d -m 0700 -o bramble -g bramble {shlex.quote(str(folder))}"
         sys.exit(f"Cannot back up: the user bramble cannot write to {folder}. {remedy}")
     scratch = folder / f".{config.prefix}-scratch"
-    shutil.rmtree(scratch, ignore_errors=True)
-    check_space(config)
-    scratch.mkdir()
+    trial_elsewhere = Path(config.state, "trial")
+
+    def clean_up() -> None:
+        for path in (scratch, trial_elsewhere):
+            shutil.rmtree(path, ignore_errors=True)
+
+    clean_up()
+    size = data_bytes(config)
+    more_space = f"Free some space, or choose a larger disk {OTHER_FOLDER}"
+    check_space(config.folder, size, more_space)
     name = f"{config.prefix}-{time.strftime('%Y%m%dT%H%M%SZ', time.gmtime())}.backup"
     try:
+        scratch.mkdir()
+        if has_links(scratch):
+            trial = scratch / "data"
+            check_space(config.folder, 2 * size, more_space)
+        else:
+            trial = trial_elsewhere
+            check_space(config.state, size, f"The trial restore runs there, because {folder} has no links. Free some space")
         draft = str(scratch / name)
         connection = ["--servers", config.servers, "--key-file", config.key_file, "--timeout", "60s"]
         run("back up the cluster", ["bramble", "backup", draft, *connection])
-        run("restore the new backup", ["bramble", "restore", draft, "--data", str(scratch / "data")])
+        run("restore the new backup", ["bramble", "restore", draft, "--data", str(trial)])
         os.replace(draft, folder / name)
     finally:
-        shutil.rmtree(scratch, ignore_errors=True)
+        clean_up()
     os.sync()
     for old in expired(config, os.listdir(folder), name):
         (folder / old).unlink()
@@ -168,15 +205,42 @@ def write_metrics(config: Config) -> None:
     Path(config.state, "bramble-backup.prom").write_text("".join(f"{line}\n" for line in lines))
 
 
+@contextmanager
+def step(config: Config, name: str) -> Iterator[None]:
+    """Records the result of a step."""
+    failure = Path(config.state, f"{name}.failed")
+    try:
+        yield
+    except (SystemExit, OSError) as error:
+        message = str(error) if isinstance(error, SystemExit) else f"Cannot back up: {error}"
+        # On a full disk, the empty file still shows the failure.
+        with suppress(OSError):
+            failure.write_text(f"{message}\n")
+        sys.exit(message)
+    Path(config.state, name).touch()
+    failure.unlink(missing_ok=True)
+
+
+def awaiting_copy(config: Config) -> Path | None:
+    """The backup whose copy is being retried. A new one for each attempt would displace the older backups."""
+    failed = [name for name in ("local", "remote") if Path(config.state, f"{name}.failed").exists()]
+    if not RETRY_FLAG.exists() or failed != ["remote"] or not config.copy_to:
+        return None
+    names = newest_first(config, [path.name for path in Path(config.folder).glob("*.backup")])
+    return max((Path(config.folder, name) for name in names), key=os.path.getmtime, default=None)
+
+
 def main() -> None:
     config = read_config(Path(sys.argv[1]))
     try:
-        backup = back_up(config)
-        Path(config.state, "local").touch()
-        print(f"Stored and verified {backup}", flush=True)
+        backup = awaiting_copy(config)
+        if backup is None:
+            with step(config, "local"):
+                backup = back_up(config)
+            print(f"Stored and verified {backup}", flush=True)
         if config.copy_to:
-            copy(config, backup)
-            Path(config.state, "remote").touch()
+            with step(config, "remote"):
+                copy(config, backup)
             print(f"Copied it to {config.copy_to}")
     finally:
         write_metrics(config)

@@ -57,9 +57,10 @@
       To continue, set bramble_backup_copy_to and run the playbook again.
   when: bramble_found.adoptable | default(false) and bramble_found.backup.copy_to | default('') != '' and bramble_backup_target == ''
 
+# On FAT and exFAT, this creates the folder but cannot set its owner. The backup below reports a folder that does not work.
 - name: Create the backup folder
-  ansible.builtin.command:
-    argv: [install, -d, -m, "0700", -o, bramble, -g, bramble, "{{ bramble_backup_folder }}"]
+  ansible.builtin.shell:
+    cmd: install -d -m 0700 -o bramble -g bramble {{ bramble_backup_folder | quote }} || test -d {{ bramble_backup_folder | quote }}
     creates: "{{ bramble_backup_folder }}"
 
 - name: Check whether the package has the backup's script and units
@@ -157,17 +158,19 @@
       systemctl start bramble-backup && echo done && exit 0
       journalctl --sync
       journalctl _SYSTEMD_INVOCATION_ID="$(systemctl show --property=InvocationID --value bramble-backup)" --output=cat --no-pager
+      cd {{ bramble_backup_state }} && test -e remote.failed && ! test -e local.failed && exit 2
       exit 1
   register: bramble_first_backup
   changed_when: bramble_first_backup.stdout == 'done'
   failed_when: false
   throttle: 1
 
+# Exit code 2 means that only the copy has failed. The script of 0.11.0 says so only in its message.
 - name: Warn about a failed backup
   ansible.builtin.debug:
     msg: >-
       WARNING: the backup on {{ inventory_hostname }} failed. {{ bramble_first_backup.stdout }}
       {{ 'Check that ' ~ bramble_keys_path ~ '/backup-ssh.key.pub is in authorized_keys at the destination.'
-         if 'Cannot copy' in bramble_first_backup.stdout else '' }}
+         if bramble_first_backup.rc == 2 or 'Cannot copy' in bramble_first_backup.stdout else '' }}
       Run the playbook again to retry.
   when: bramble_first_backup.rc != 0

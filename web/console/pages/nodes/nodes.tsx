@@ -3,6 +3,7 @@
 import { useMemo, useState } from 'preact/hooks';
 import type { ClusterView, NodeView, NodeVitals } from '../../../../agent/api.ts';
 import type { NodesView } from '../../../../agent/console-api.ts';
+import { describeClusterBackups } from '../../../../cli/services/backups.ts';
 import { formatBytes, formatCount, formatDuration, formatSpan, percent, withUnit } from '../../format.ts';
 import { LogAligner } from '../../panels/log-range.ts';
 import { healthProblem, isStopped, serverState } from '../../panels/summary.ts';
@@ -176,6 +177,7 @@ export function NodesPage() {
           empty="No server is known yet."
         />
         <Problem text={error} />
+        {view.backups && <p class="note">Backups: {describeClusterBackups(view.backups, formatSpan)}.</p>}
       </section>
       <Charts />
       {value && (

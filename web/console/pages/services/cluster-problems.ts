@@ -3,7 +3,9 @@
 import type { ClusterView, LinkView } from '../../../../agent/api.ts';
 import { describeFault } from '../../../../agent/faults/describe.ts';
 import { mergeSplits } from '../../../../agent/sides.ts';
-import { formatDuration, percent } from '../../format.ts';
+import { backupProblems } from '../../../../cli/services/backups.ts';
+import { describeOtherServers } from '../../../../cli/services/other-servers.ts';
+import { formatDuration, formatSpan, percent } from '../../format.ts';
 import { effectiveLeader, healthProblem, isStopped, serverState, summarize } from '../../panels/summary.ts';
 
 /** The Cluster dashboard has the same limit. */
@@ -14,6 +16,8 @@ const LOSSY = 0.05;
 export interface ClusterProblem {
   readonly level: 'failure' | 'warning' | 'injected';
   readonly text: string;
+  /** What to do. Its further lines are commands. */
+  readonly remedy?: string;
 }
 
 /** Joins the two directions of a link if both are in `links`, with the higher of their values. */
@@ -40,7 +44,13 @@ export function clusterProblems(view: ClusterView): ClusterProblem[] {
         .filter(([, , amount]) => amount >= limit),
     );
   const { headline, details } = summarize(view);
+  const sentence = (text: string): string => text.charAt(0).toUpperCase() + text.slice(1);
+  const advised = (level: typeof failure) => (advice: { text: string; remedy: string }) => ({
+    ...level(sentence(advice.text)),
+    remedy: sentence(advice.remedy),
+  });
   return [
+    ...describeOtherServers(view.otherServers ?? []).map(advised(failure)),
     ...(effectiveLeader(view) === null ? [failure(`${headline}. ${details}`)] : []),
     ...stopped.map((node) => failure(`Node ${node.id} is ${serverState(view, node)}`)),
     ...byLink(cut.map(({ from, to }) => [to, from, 0])).map(([link]) => failure(`Link ${link} is cut`)),
@@ -56,6 +66,7 @@ export function clusterProblems(view: ClusterView): ClusterProblem[] {
       const isListed = problem === 'unreachable' || node.health === 'no leader';
       return problem === null || isListed ? [] : [warning(`Node ${node.id}: ${problem}`)];
     }),
+    ...(view.backups ? backupProblems(view.backups, formatSpan) : []).map(advised(warning)),
     ...mergeSplits(view.faults).map((fault) => ({ level: 'injected' as const, text: describeFault(fault) })),
   ];
 }

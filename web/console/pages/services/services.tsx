@@ -49,6 +49,20 @@ const COLUMNS: Column<ServiceRow>[] = [
   },
 ];
 
+function Remedy({ text }: { readonly text: string }) {
+  const [advice, ...commands] = text.split('\n');
+  return (
+    <>
+      <p class="soft">{advice}</p>
+      {commands.map((command) => (
+        <p key={command}>
+          <code>{command.trim()}</code>
+        </p>
+      ))}
+    </>
+  );
+}
+
 function ClusterProblems() {
   const view = useCell(latestView);
   const problems = view === null ? [] : clusterProblems(view);
@@ -59,9 +73,10 @@ function ClusterProblems() {
   return (
     <Card title="Nodes and links" actions={<a href="/">Show the diagram</a>}>
       <ul class="alerts">
-        {shown.map(({ level, text }, at) => (
+        {shown.map(({ level, text, remedy }, at) => (
           <li key={at}>
             <Badge tone={TONES[level]}>{level === 'injected' ? 'injected fault' : level}</Badge> {text}
+            {remedy !== undefined && <Remedy text={remedy} />}
           </li>
         ))}
       </ul>

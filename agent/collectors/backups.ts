@@ -1,0 +1,85 @@
+/**
+ * Reads the state of this node's backups. It also remembers the cluster's newest copy, because the only node that made
+ * copies may be replaced, and nothing else would then show that they have ended.
+ */
+
+import { existsSync, readFileSync, renameSync, rmSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { fileAgeMs, readFailure, TIMER } from '../../cli/installation/backups.ts';
+import type { NodeConfig } from '../../cli/installation/node-config.ts';
+import { type BackupFacts, type Made, type MemberBackups, newestCopy } from '../../cli/services/backups.ts';
+
+/** Reported ages vary with the polls' timing. Only a later copy than this is a new one, and worth a disk write. */
+const SAME_COPY_MS = 60_000;
+
+export interface BackupsOptions {
+  readonly config: NodeConfig;
+  /** The folder that holds the machine's /etc and /var. */
+  readonly root: string;
+  /** The agent's data directory. */
+  readonly directory: string;
+}
+
+export class Backups {
+  /** Undefined if the node's settings cannot be read. */
+  latest: BackupFacts | undefined;
+  readonly #options: BackupsOptions;
+  readonly #path: string;
+  #known: { readonly node: string; readonly atMs: number } | null = null;
+
+  constructor(options: BackupsOptions) {
+    this.#options = options;
+    this.#path = join(options.directory, 'newest-copy.json');
+    try {
+      const { node, atMs } = JSON.parse(readFileSync(this.#path, 'utf8'));
+      if (typeof node === 'string' && Number.isFinite(atMs)) this.#known = { node, atMs };
+    } catch {
+      // No copy is known.
+    }
+  }
+
+  /** `members` have the latest reports. */
+  poll(members: MemberBackups, nowMs = Date.now()): void {
+    const known = this.#known && { node: this.#known.node, ageMs: Math.max(0, nowMs - this.#known.atMs) };
+    const copy = newestCopy(members, known === null ? [] : [known]);
+    this.#remember(copy, nowMs);
+    try {
+      this.latest = this.#read(copy, nowMs);
+    } catch {
+      // `doctor` reports a damaged file.
+      this.latest = undefined;
+    }
+  }
+
+  #read(knownCopy: Made | null, nowMs: number): BackupFacts {
+    const { config, root } = this.#options;
+    const settings = config.backupSettings();
+    const state = join(root, settings.state);
+    const copies = settings.copy_to !== '';
+    const hasDeclined = config.read('backup')?.copy_to === '';
+    return {
+      isEnabled: existsSync(join(root, 'etc/systemd/system/timers.target.wants', TIMER)),
+      copies,
+      ageMs: fileAgeMs(join(state, 'local'), nowMs),
+      ageMsMax: Number(settings.max_age_seconds) * 1_000 || Number.MAX_SAFE_INTEGER,
+      failed: readFailure({ ...settings, state })?.step ?? null,
+      copyAgeMs: copies ? fileAgeMs(join(state, 'remote'), nowMs) : null,
+      knownCopy,
+      declinedMsAgo: hasDeclined ? fileAgeMs(config.path('backup.json'), nowMs) : null,
+    };
+  }
+
+  #remember(copy: Made | null, nowMs: number): void {
+    const next = copy && { node: copy.node, atMs: Math.round(nowMs - copy.ageMs) };
+    const known = this.#known;
+    if (next && known ? Math.abs(next.atMs - known.atMs) < SAME_COPY_MS : next === known) return;
+    this.#known = next;
+    try {
+      if (next === null) return rmSync(this.#path, { force: true });
+      writeFileSync(`${this.#path}.new`, JSON.stringify(next), { flush: true });
+      renameSync(`${this.#path}.new`, this.#path);
+    } catch {
+      // The other agents remember the copy too.
+    }
+  }
+}
