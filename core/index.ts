@@ -8,8 +8,9 @@
  *   await client.close();
  */
 
+import process from 'node:process';
 import { UsageError } from './base/errors.ts';
-import { type Logger, SILENT_LOGGER } from './base/ports.ts';
+import { type Logger, WATCH_GAP_CODE } from './base/ports.ts';
 import { Client } from './client/client.ts';
 import { knownOptions } from './client/options/validate-names.ts';
 import { openClientEndpoint } from './node/client-endpoint.ts';
@@ -141,7 +142,10 @@ export interface ConnectOptions {
    * anonymous.
    */
   readonly name?: string | undefined;
-  /** Receives a line for each lost lock and each ended session. By default nothing is logged. */
+  /**
+   * Receives a line for each lost lock, each ended session, and each watch that may have missed deletions. By default
+   * only the last is reported, as a process warning.
+   */
   readonly logger?: Logger | undefined;
   /** The local address to bind, as a numeric `host:port`. By default the system chooses. */
   readonly localAddress?: string | undefined;
@@ -162,6 +166,12 @@ const checkOptions = knownOptions<ConnectOptions>('{ servers: ["10.0.0.11:7700"]
   localAddress: 'value',
   loseArriving: 'value',
 });
+
+const DEFAULT_LOGGER: Logger = {
+  log(_level, message, fields) {
+    if (fields?.code === WATCH_GAP_CODE) process.emitWarning(message, { code: WATCH_GAP_CODE });
+  },
+};
 
 /**
  * Opens a socket and returns a client. Nothing is sent yet: the first request shows whether the servers respond. The
@@ -185,7 +195,7 @@ async function openClient(
   if (options.servers.length === 0) {
     throw new UsageError('Cannot connect: servers is empty; give at least one host:port');
   }
-  const logger = options.logger ?? SILENT_LOGGER;
+  const logger = options.logger ?? DEFAULT_LOGGER;
   if (typeof logger.log !== 'function') {
     throw new UsageError('Cannot connect: logger has no method log(level, message, fields)');
   }

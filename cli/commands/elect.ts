@@ -96,8 +96,9 @@ async function campaign(context: Context, name: string): Promise<number> {
   const ttlMs = readTtl(context);
   const check = readCheck(context);
   const preferred = readPreferredNode(context);
-  // In a terminal or a script, an election without a check is the usual case and needs no remark.
-  if (check !== null || context.environment.BRAMBLE_UNIT !== undefined) notice(context, describeCheck(check));
+  // Only a unit's journal and a terminal show the check. cron would mail it, with any password in it.
+  if (context.environment.BRAMBLE_UNIT !== undefined || (check !== null && context.output.errorIsTerminal))
+    notice(context, describeCheck(check));
   // Imported lazily: the wrapper process (job/wrapper.ts) also loads this file, and does not need these modules.
   const health =
     check === null ? undefined : (await import('../health/health.ts')).monitorHealth(context, check);

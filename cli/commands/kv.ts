@@ -119,7 +119,7 @@ export const KV_WATCH: Command = {
   details: [
     'Runs until Ctrl-C. Each line has the key, a tab and the new value; a deletion has only the key. With --json, a deletion has the value null. If the cluster is unreachable at the start, bramble says so and waits for it, unless --timeout is set.',
     'CMD runs once per change, sequentially. It receives the new value on stdin, and the change in BRAMBLE_KEY, BRAMBLE_VALUE and BRAMBLE_REVISION. BRAMBLE_VALUE is unset for a deletion. If CMD fails, the watch reports the failure and continues. To run CMD for all keys, pass "" as PREFIX.',
-    '--since resumes after a revision, as printed by --json. If the servers have compacted that revision, the watch prints the latest change of each key and may miss deletions.',
+    '--since resumes after a revision, as printed by --json. If the servers have compacted that revision, the watch warns on stderr that it may have missed deletions, and prints the latest change of each key.',
     'When piped to head -1, the command exits at the second change, because it detects a closed pipe only when it writes.',
   ],
   positionals: [{ name: 'PREFIX', optional: true }],

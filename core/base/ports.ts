@@ -46,4 +46,7 @@ export interface Logger {
   log(level: LogLevel, message: string, fields?: LogFields): void;
 }
 
+/** The `code` field of a watch's warning about missed deletions. It reaches the user even if nothing else is logged. */
+export const WATCH_GAP_CODE = 'BRAMBLE_WATCH_GAP';
+
 export const SILENT_LOGGER: Logger = { log: () => {} };

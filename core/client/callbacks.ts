@@ -1,6 +1,10 @@
 /** Helpers for callers' callbacks and abort signals. */
 
-import type { Logger } from '../base/ports.ts';
+import { UsageError } from '../base/errors.ts';
+import type { Clock, Logger } from '../base/ports.ts';
+
+/** How long a call waits for a callback that only reports something. The callback may itself be waiting for the call. */
+const NOTIFICATION_WAIT_MS = 5_000;
 
 /**
  * Runs a caller's callback. An exception becomes an unhandled rejection and does not interrupt the client, which keeps
@@ -8,6 +12,53 @@ import type { Logger } from '../base/ports.ts';
  */
 export async function runCallback(callback: () => void): Promise<void> {
   callback();
+}
+
+const isThenable = (value: unknown): value is PromiseLike<unknown> =>
+  typeof (value as PromiseLike<unknown> | null | undefined)?.then === 'function';
+
+/**
+ * Takes what a callback such as `onOutage` has returned. If that is a promise, its rejection fails the call as an
+ * exception would. After NOTIFICATION_WAIT_MS the call continues, and a later rejection is unhandled.
+ */
+export function awaitNotification(result: unknown, clock: Clock): Promise<void> | undefined {
+  if (!isThenable(result)) return undefined;
+  return new Promise((resolve, reject) => {
+    let isLate = false;
+    const timer = clock.after(NOTIFICATION_WAIT_MS, () => {
+      isLate = true;
+      resolve();
+    });
+    void Promise.resolve(result)
+      .finally(() => timer.cancel())
+      .then(
+        () => resolve(),
+        (error: unknown) => (isLate ? Promise.reject(error) : reject(error)),
+      );
+  });
+}
+
+/**
+ * Takes what a callback has returned whose work must be complete before the call continues. Calling a generator function
+ * executes none of its body, so a generator is an error.
+ */
+export function rejectGenerator<T>(result: T, label: string, action: string): T {
+  if (!/^\[object (?:Async)?Generator\]$/.test(Object.prototype.toString.call(result))) return result;
+  throw new UsageError(
+    `${action}: ${label} returned a generator, so its work has not run; use a plain or async function`,
+  );
+}
+
+/** Waits for an `onGap` callback, unless the call is aborted first. The callback may be waiting for that abort. */
+export async function awaitGapCallback(result: unknown, action: string, signal: AbortSignal): Promise<void> {
+  if (!isThenable(rejectGenerator(result, 'onGap', action))) return;
+  let stopListening = (): void => {};
+  const aborted = new Promise<never>((_resolve, reject) => {
+    const stop = (): void => reject(signal.reason);
+    if (signal.aborted) stop();
+    else stopListening = whenAborted(signal, stop);
+  });
+  await Promise.race([result, aborted]).finally(stopListening);
 }
 
 /** Isolates the client from a logger's exceptions: the caller must learn of a lost lock even if logging it fails. */

@@ -1,6 +1,7 @@
 // Watches that are stopped after any change and resumed from it.
 
 import test from 'ava';
+import { type Logger, sleep } from '#core/base/ports.ts';
 import { Prng } from '#core/base/prng.ts';
 import type { Client } from '#core/client/client.ts';
 import { pass, settled } from '../support/fake-servers.ts';
@@ -78,4 +79,68 @@ test('kv.watch: after a gap, each deletion that the servers still remember comes
   const resumed = client.kv.watch('', { since: 14 });
   for (const key of ['a', 'c']) t.like((await settled(clock, resumed.next())).value, { key, value: null });
   await resumed.return();
+});
+
+/** A caller has these three keys, as of revision 3. The servers have compacted what happened to them since. */
+function storeWithGap(): Store {
+  const store = new Store();
+  for (const key of ['unchanged', 'changed', 'deleted']) store.put(key, 'old');
+  store.put('deleted', null);
+  store.put('changed', 'new');
+  store.forget();
+  return store;
+}
+
+for (const latest of [false, true])
+  test(`kv.watch${latest ? ' with latest' : ''}: awaits onGap, and then yields all current keys`, async (t) => {
+    const { clock, client } = storeWithGap().scene();
+    const events: string[] = [];
+    const onGap = () => sleep(clock, 8_000).then(() => events.push('gap'));
+    const watching = client.kv.watch('', { since: 3, latest, onGap });
+    for (let count = 0; count < 2; count++) events.push((await settled(clock, watching.next())).value!.key);
+    t.deepEqual(events, ['gap', 'unchanged', 'changed']);
+    await watching.return();
+  });
+
+test('kv.watch: fails with an onGap that rejects, and can be closed by an onGap that waits for that', async (t) => {
+  const { clock, client } = storeWithGap().scene();
+  const failing = client.kv.watch('', { since: 3, onGap: () => Promise.reject(new Error('no rebuild')) });
+  await t.throwsAsync(settled(clock, failing.next()), { message: 'no rebuild' });
+  const closed: AsyncGenerator = client.kv.watch('', { since: 3, onGap: () => closed.return(undefined) });
+  t.like(await settled(clock, closed.next()), { done: true });
+});
+
+test('kv.watch: without keys and onGap it warns before the next change, and yields only what changed', async (t) => {
+  for (const [options, expected] of [
+    [{ since: 3 }, ['warning', 'changed']],
+    [{ since: 3, keys: ['deleted'] }, ['deleted']],
+    // This revision is of another cluster.
+    [{ since: 99 }, ['warning', 'unchanged']],
+  ] as const) {
+    const events: string[] = [];
+    const logger: Logger = { log: (_level, text) => /missed deletions/.test(text) && events.push('warning') };
+    const { clock, client } = storeWithGap().scene({ logger });
+    const watching = client.kv.watch('', options);
+    events.push((await settled(clock, watching.next())).value!.key);
+    t.deepEqual(events, [...expected]);
+    await watching.return();
+  }
+});
+
+test('kv.watch with latest: reports the compacted deletion of a key that it yielded ahead of its changes', async (t) => {
+  const store = new Store();
+  for (const key of ['a', 'b']) store.put(key, 'old');
+  const { clock, client } = store.scene();
+  const watching = client.kv.watch('', { initial: true, latest: true });
+  const next = async () => (await settled(clock, watching.next())).value;
+  for (let count = 0; count < 2; count++) await next();
+  store.put('a', 'new');
+  store.put('b', null);
+  t.like(await next(), { key: 'a' });
+  store.put('b', 'again');
+  t.like(await next(), { key: 'b', value: 'again' });
+  store.put('b', null);
+  store.forget();
+  t.like(await next(), { key: 'b', value: null });
+  await watching.return();
 });

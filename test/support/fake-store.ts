@@ -27,29 +27,36 @@ export class Store {
     this.changes = this.changes.filter(({ revision }) => revision > this.forgotten);
   }
 
-  scene(): Scene {
-    return oneServer({
-      'kv-list': ({ body }, reply) => {
-        if (body.type !== 'kv-list') return;
-        this.lists++;
-        const keys = [...this.entries.keys()].filter((key) => key.startsWith(body.prefix)).sort();
-        const rest = keys.filter((key) => key > body.after);
-        const entries = rest.slice(0, 2).map((key) => this.entries.get(key) as KvEntry);
-        reply({ type: 'kv-entries', entries, more: rest.length > 2, revision: this.revision });
+  scene(options: Parameters<typeof oneServer>[1] = {}): Scene {
+    return oneServer(
+      {
+        'kv-get': ({ body }, reply) => {
+          if (body.type === 'kv-get')
+            reply({ type: 'kv-value', entry: this.entries.get(body.key) ?? null, revision: this.revision });
+        },
+        'kv-list': ({ body }, reply) => {
+          if (body.type !== 'kv-list') return;
+          this.lists++;
+          const keys = [...this.entries.keys()].filter((key) => key.startsWith(body.prefix)).sort();
+          const rest = keys.filter((key) => key > body.after);
+          const entries = rest.slice(0, 2).map((key) => this.entries.get(key) as KvEntry);
+          reply({ type: 'kv-entries', entries, more: rest.length > 2, revision: this.revision });
+        },
+        'kv-changes': ({ body }, reply) => {
+          if (body.type !== 'kv-changes') return;
+          const run = (): boolean => {
+            const changes = this.changes.filter(
+              ({ key, revision }) => revision > body.since && key.startsWith(body.prefix),
+            );
+            if (body.since < this.forgotten) reply(refused(8, 'history-trimmed'));
+            else if (changes.length === 0 && body.waitMs > 0) return false;
+            else reply({ type: 'kv-changes', changes, revision: this.revision });
+            return true;
+          };
+          if (!run()) this.#parked.add(run);
+        },
       },
-      'kv-changes': ({ body }, reply) => {
-        if (body.type !== 'kv-changes') return;
-        const run = (): boolean => {
-          const changes = this.changes.filter(
-            ({ key, revision }) => revision > body.since && key.startsWith(body.prefix),
-          );
-          if (body.since < this.forgotten) reply(refused(8, 'history-trimmed'));
-          else if (changes.length === 0 && body.waitMs > 0) return false;
-          else reply({ type: 'kv-changes', changes, revision: this.revision });
-          return true;
-        };
-        if (!run()) this.#parked.add(run);
-      },
-    });
+      options,
+    );
   }
 }

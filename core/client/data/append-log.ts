@@ -4,6 +4,7 @@ import { CODES } from '../../base/codes.ts';
 import { RefusedError, UnreachableError, UsageError } from '../../base/errors.ts';
 import { COUNTER_MAX, LOGS_MAX, LONG_POLL_MS_DEFAULT, READ_RECORDS_DEFAULT } from '../../base/limits.ts';
 import type { LogInfo, LogOperation, Retention } from '../../state-machine/commands.ts';
+import { awaitNotification } from '../callbacks.ts';
 import {
   checkFunction,
   checkLockName,
@@ -144,7 +145,7 @@ export class AppendLogs {
         records = await (hasResponded ? read() : start(read));
       } catch (error) {
         if (!outlastsOutages || !hasResponded || !(error instanceof UnreachableError)) throw error;
-        if (!isInOutage) onOutage(error);
+        if (!isInOutage) await awaitNotification(onOutage(error), this.#reader.clock);
         isInOutage = true;
         continue;
       }

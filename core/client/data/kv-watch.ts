@@ -2,7 +2,8 @@
  * Watches keys. A watch yields each change once, in revision order.
  *
  * If the servers have compacted the changes that a watch needs, it lists the keys again and yields the differences. It
- * may then miss intermediate values, but never the latest value or a deletion.
+ * may then miss intermediate values, but never the latest value. It can miss a deletion only if it does not know the
+ * caller's keys, and then it first calls `onGap` or logs a warning.
  *
  * Invariant: a caller that has received a change has received all changes up to its revision, so a new watch `since`
  * that revision misses nothing.
@@ -10,8 +11,10 @@
 
 import { UnreachableError } from '../../base/errors.ts';
 import { KV_CHANGES_KEPT, LONG_POLL_MS_DEFAULT } from '../../base/limits.ts';
+import { type Logger, WATCH_GAP_CODE } from '../../base/ports.ts';
 import type { KvChange } from '../../state-machine/commands.ts';
 import type { KvEntry } from '../../wire/client-messages.ts';
+import { awaitGapCallback, awaitNotification } from '../callbacks.ts';
 import type { WatchOptions } from '../options/types.ts';
 import type { RequestContext } from '../request/outcome.ts';
 import type { Reader } from '../request/reader.ts';
@@ -35,6 +38,10 @@ export class KeyWatch {
   #knowsAllKeys: boolean;
   /** The caller has all changes up to this revision; -1 if its revisions belong to another cluster. */
   #since: number;
+  /** True from the call of `onGap` until the next listing, which must restore the copy that the caller has discarded. */
+  #owesAllKeys = false;
+  /** With `latest`: the entries that were yielded before the watch reached them. */
+  readonly #ahead = new Map<string, KvEntry>();
 
   constructor(reader: Reader, prefix: string, options: WatchOptions & { readonly signal: AbortSignal }) {
     this.#reader = reader;
@@ -68,15 +75,13 @@ export class KeyWatch {
       }
       try {
         if (mustRelist) {
-          if (!canDetectDeletions) {
-            onGap?.();
-            this.#signal.throwIfAborted();
-          }
+          // If `onGap` fails because of an outage, it is called again.
+          if (!canDetectDeletions) await this.#reportGap(onGap, startup.logger);
+          canDetectDeletions = true;
           const changes = await this.#differences();
           mustRelist = false;
           isInOutage = false;
           this.#knowsAllKeys = true;
-          canDetectDeletions = true;
           yield* this.#untilAborted(changes);
           // The caller may have been slow, and a different cluster may respond by now. Check that first.
           continue;
@@ -84,6 +89,8 @@ export class KeyWatch {
         const response = await this.#changesSince(this.#since, waitMs);
         waitMs = LONG_POLL_MS_DEFAULT;
         isInOutage = false;
+        // These are the changes of a different cluster, so the gap comes first.
+        if (clusterEpoch !== this.#reader.clusterEpoch) continue;
         if (response.revision < this.#since) {
           // Revisions only grow within a cluster, so the caller's belong to another one.
           this.#resetRevisions();
@@ -95,11 +102,26 @@ export class KeyWatch {
       } catch (error) {
         if (isHistoryTrimmed(error)) mustRelist = true;
         else if (error instanceof UnreachableError && onOutage !== undefined) {
-          if (!isInOutage) onOutage(error);
+          if (!isInOutage) await awaitNotification(onOutage(error), startup.clock);
           isInOutage = true;
         } else throw error;
       }
     }
+  }
+
+  async #reportGap(onGap: WatchOptions['onGap'], logger: Logger): Promise<void> {
+    if (!onGap) {
+      const cause =
+        this.#since < 0
+          ? 'a different or restored cluster responds'
+          : `the servers have compacted the changes after revision ${this.#since}`;
+      const message = `The watch of "${this.#prefix}" may have missed deletions, because ${cause}; list the keys again`;
+      return logger.log('warn', message, { code: WATCH_GAP_CODE });
+    }
+    await awaitGapCallback(onGap(), this.#errorContext.action, this.#signal);
+    this.#signal.throwIfAborted();
+    this.#owesAllKeys = true;
+    this.#ahead.clear();
   }
 
   #changesSince(since: number, waitMs: number): Promise<{ changes: readonly KvChange[]; revision: number }> {
@@ -154,10 +176,11 @@ export class KeyWatch {
         changes.push({ key, value: null, revision });
     }
     for (const entry of list.entries) {
-      if (this.#keyRevisions.get(entry.key) === entry.revision) continue;
+      const isNew = this.#keyRevisions.get(entry.key) !== entry.revision && entry.revision > previousRevision;
       this.#keyRevisions.set(entry.key, entry.revision);
-      if (entry.revision > previousRevision) changes.push(entry);
+      if (isNew || this.#owesAllKeys) changes.push(entry);
     }
+    this.#owesAllKeys = false;
     this.#since = list.revision;
     return changes.sort((a, b) => a.revision - b.revision);
   }
@@ -180,28 +203,30 @@ export class KeyWatch {
       }
     }
   }
-}
 
-/**
- * Reduces a watch to current values, for a caller that is slower than the writers.
- *
- * Reads each changed key again when the caller is ready for it. Dropping outdated changes instead would yield nothing
- * for a key that keeps changing.
- */
-export async function* latestChanges(
-  changes: AsyncIterable<KvChange>,
-  readCurrent: (key: string) => Promise<KvEntry | null>,
-): AsyncGenerator<KvChange, void, undefined> {
-  /** The entries that were yielded before the watch reached them. */
-  const ahead = new Map<string, KvEntry>();
-  for await (const change of changes) {
-    const { key } = change;
-    const current = await readCurrent(key);
-    const yielded = ahead.get(key);
-    if (current === null || current.revision === change.revision) ahead.delete(key);
-    else ahead.set(key, current);
-    if (current === null) {
-      if (change.value === null) yield change;
-    } else if (current.revision !== yielded?.revision || current.value !== yielded.value) yield current;
+  /**
+   * Reduces `changes` to current values, for a caller that is slower than the writers.
+   *
+   * Reads each changed key again when the caller is ready for it. Dropping outdated changes instead would yield nothing
+   * for a key that keeps changing.
+   */
+  async *latest(
+    changes: AsyncIterable<KvChange>,
+    readCurrent: (key: string) => Promise<KvEntry | null>,
+  ): AsyncGenerator<KvChange, void, undefined> {
+    for await (const change of changes) {
+      const { key } = change;
+      const current = await readCurrent(key);
+      const yielded = this.#ahead.get(key);
+      if (current === null || current.revision === change.revision) this.#ahead.delete(key);
+      else this.#ahead.set(key, current);
+      if (current === null) {
+        if (change.value === null) yield change;
+        continue;
+      }
+      // The key was deleted and created again. The caller now has it, so its next deletion must be reported.
+      if (!this.#keyRevisions.has(key) && change.value === null) this.#keyRevisions.set(key, -1);
+      if (current.revision !== yielded?.revision || current.value !== yielded.value) yield current;
+    }
   }
 }

@@ -19,7 +19,7 @@ import { outlastOutage, type Startup } from '../request/retry.ts';
 import type { Sessions } from '../session/sessions.ts';
 import { cancellableIterator } from './cancellable-iterator.ts';
 import { checkWriteOptions, performFenced } from './fence.ts';
-import { KeyWatch, latestChanges } from './kv-watch.ts';
+import { KeyWatch } from './kv-watch.ts';
 import {
   type KvPage,
   type KvSnapshot,
@@ -67,7 +67,8 @@ export class KeyValues {
   /**
    * Returns the milliseconds until a key expires, or null if it has no TTL.
    *
-   * @throws RefusedError code 1 if the key is absent
+   * @throws RefusedError code 1 if the key is absent; reason version-too-low for an ephemeral key while a server of
+   * release 0.10.0 or earlier leads
    */
   async ttl(key: string): Promise<number | null> {
     const action = `Cannot read the TTL of "${key}"`;
@@ -243,15 +244,13 @@ export class KeyValues {
     if (since !== undefined) checkNonNegativeInteger(since, 'since', action);
     if (keys !== undefined && typeof keys?.[Symbol.iterator] !== 'function')
       throw new UsageError(`${action}: keys is not iterable`);
-    const changes = new KeyWatch(this.#reader, prefix, { ...options, signal }).changes(
-      options,
-      this.#startup,
-    );
+    const watch = new KeyWatch(this.#reader, prefix, { ...options, signal });
+    const changes = watch.changes(options, this.#startup);
     const readCurrent = async (key: string): Promise<KvEntry | null> => {
       const read = () => this.#reader.read({ action, key }, { type: 'kv-get', key, stale: false }, signal);
       return (await (onOutage ? outlastOutage(this.#startup.clock, read, { signal, onOutage }) : read()))
         .entry;
     };
-    yield* options.latest ? latestChanges(changes, readCurrent) : changes;
+    yield* options.latest ? watch.latest(changes, readCurrent) : changes;
   }
 }

@@ -14,6 +14,7 @@ import { lacksFeature } from '../../base/features.ts';
 import { PAGE_RECORDS_MAX } from '../../base/limits.ts';
 import type { KvChange } from '../../state-machine/commands.ts';
 import type { KvEntry, ResponseBody } from '../../wire/client-messages.ts';
+import { awaitNotification } from '../callbacks.ts';
 import type { SnapshotOptions } from '../options/types.ts';
 import { isRefusal, type RequestContext, refusal } from '../request/outcome.ts';
 import type { Reader } from '../request/reader.ts';
@@ -82,6 +83,13 @@ export async function readTtl(
   });
   const [entry] = pageEntries(page);
   if (entry?.key !== errorContext.key) throw refusal(errorContext, CODES.notFound, 'no-such-key');
+  // A leader of release 0.10.0 or earlier marks an ephemeral key with 0, whether or not the key has a TTL.
+  if (page.lifetimes?.[0]?.ttlMs === 0)
+    throw new RefusedError(
+      `${errorContext.action}: the key is ephemeral, and the leader's release does not report the TTL of such a key; upgrade that server`,
+      CODES.badRequest,
+      'version-too-low',
+    );
   return entry.ttlMs ?? null;
 }
 
@@ -225,7 +233,7 @@ async function* readPages(
     };
     const page = await reader.readWithFeatures(errorContext, body, fields, signal);
     for (const { key, value } of page.entries) characters += key.length + value.length;
-    onProgress?.(characters);
+    if (onProgress) await awaitNotification(onProgress(characters), reader.clock);
     more = page.more && page.entries.length > 0;
     after = page.entries.at(-1)?.key ?? after;
     // With `stale`, a page may have an older revision than earlier pages. In either order, applying the changes between

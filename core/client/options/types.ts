@@ -168,8 +168,8 @@ export interface WatchOptions {
    */
   readonly onOutage?: ((error: UnreachableError) => void) | undefined;
   /**
-   * With `since` but without `keys`: called first if the servers have compacted that revision. The watch may then miss
-   * deletions, so the caller should rebuild its cache.
+   * With `since` but without `keys`: awaited if the watch may have missed deletions, after compaction or a restore.
+   * Discard your copy in it, because the watch then yields all current keys. Without this callback, the watch warns.
    */
   readonly onGap?: (() => void) | undefined;
 }

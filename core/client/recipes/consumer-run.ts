@@ -8,6 +8,7 @@
 import { CODES } from '../../base/codes.ts';
 import { LockLostError, RefusedError, UsageError } from '../../base/errors.ts';
 import { sleep } from '../../base/ports.ts';
+import { awaitGapCallback, rejectGenerator } from '../callbacks.ts';
 import type { LogRecord } from '../data/log-record.ts';
 import type { LockHandle } from '../lock/lock-handle.ts';
 import type { LockOptions, Write } from '../options/types.ts';
@@ -45,8 +46,8 @@ export interface ConsumeOptions extends Pick<LockOptions, 'ttlMs' | 'holder' | '
   /** Limits the handler's time for one record, as `JobOptions.timeLimitMs` does. The position then stays. */
   readonly timeLimitMs?: number | undefined;
   /**
-   * Called if unconsumed records were trimmed, or the log was recreated or is not the one of an imported position. The consumer then continues with the oldest
-   * record. Without this callback, the call rejects with the error.
+   * Called if unconsumed records were trimmed, or the log was recreated or is not the one of an imported position. The consumer awaits it, and then
+   * continues with the oldest record. If it fails, the position stays. Without this callback, the call rejects with the error.
    */
   readonly onGap?: ((error: RefusedError) => void) | undefined;
   /** Called once per outage or lost lock. The consumer then queues for its lock again. */
@@ -110,7 +111,7 @@ export class ConsumerRun {
   async *#records(signal: AbortSignal): AsyncGenerator<LogRecord, void, undefined> {
     const { client, log, options } = this.#consumer;
     for (;;) {
-      this.#position = await this.#resume();
+      this.#position = await this.#resume(signal);
       const { cursor } = this.#position;
       try {
         return yield* client.tail(log, { from: cursor, follow: options.follow ?? true, signal });
@@ -123,7 +124,7 @@ export class ConsumerRun {
   }
 
   /** Reads the stored position, and replaces it if it is absent or not valid in the current log. */
-  async #resume(): Promise<Position> {
+  async #resume(signal: AbortSignal): Promise<Position> {
     const { client, log, key, action, options } = this.#consumer;
     const entry = await client.kv.get(key);
     this.#revision = entry?.revision ?? 0;
@@ -137,7 +138,7 @@ export class ConsumerRun {
     if (located.state !== 'ok') {
       const error = gapError(action, stored, located);
       if (!options.onGap) throw error;
-      options.onGap(error);
+      await awaitGapCallback(options.onGap(error), action, signal);
     }
     const position = await withHistory(client, log, located.position);
     return located.position === stored ? position : this.#store(position);
@@ -177,7 +178,11 @@ export class ConsumerRun {
     };
     try {
       await runWithLimit({ clock: client.clock, lock, action, timeLimitMs: options.timeLimitMs }, (signal) =>
-        handler(record, { lock, signal, commit: (writes) => commit(signal, writes) }),
+        rejectGenerator(
+          handler(record, { lock, signal, commit: (writes) => commit(signal, writes) }),
+          'the handler',
+          action,
+        ),
       );
       await (lastCommit ?? commit(lock.signal));
     } finally {

@@ -4,6 +4,7 @@ import { CODES } from '../../base/codes.ts';
 import { RefusedError, UsageError } from '../../base/errors.ts';
 import { sleep } from '../../base/ports.ts';
 import type { LogInfo } from '../../state-machine/commands.ts';
+import { awaitNotification } from '../callbacks.ts';
 import { cursorAt } from '../data/log-record.ts';
 import type { LockHandle } from '../lock/lock-handle.ts';
 import {
@@ -134,6 +135,7 @@ export class Consumers {
     };
     for (; ; await sleep(client.clock, RETRY_DELAY_MS)) {
       let lock: LockHandle | null = null;
+      let notified: Promise<void> | undefined;
       try {
         lock = await client.lock(consumerLock, { ttlMs, holder, signal, onQueued });
         return await new ConsumerRun({ client, log, key, action, handler, options }, lock).run(onProgress);
@@ -141,10 +143,14 @@ export class Consumers {
         signal?.throwIfAborted();
         if (!isRetryable(error) && (lock === null || lock.held)) throw error;
         // An idle consumer makes no progress between outages, but it does regain its lock.
-        if (!isInOutage || lock?.held === false) onOutage?.(error as Error);
+        if (onOutage && (!isInOutage || lock?.held === false))
+          notified = awaitNotification(onOutage(error as Error), client.clock);
         isInOutage = true;
       } finally {
-        if (lock !== null) await releaseQuietly(lock);
+        // A slow callback must not keep the lock from another instance.
+        const released = lock === null ? undefined : releaseQuietly(lock);
+        if (notified !== undefined) await notified.finally(() => released);
+        else if (released !== undefined) await released;
       }
     }
   }

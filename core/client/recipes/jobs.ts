@@ -10,6 +10,7 @@
 
 import { LockLostError, UsageError } from '../../base/errors.ts';
 import { sleep } from '../../base/ports.ts';
+import { rejectGenerator } from '../callbacks.ts';
 import type { LockHandle } from '../lock/lock-handle.ts';
 import { isRefusal } from '../request/outcome.ts';
 import type { Startup } from '../request/retry.ts';
@@ -313,7 +314,7 @@ export class Jobs {
     try {
       value = await runWithLimit(
         { clock: this.#client.clock, lock, action, timeLimitMs, stop, finishesWork },
-        (signal) => job({ lock, signal, period: label, attempt }),
+        (signal) => rejectGenerator(job({ lock, signal, period: label, attempt }), 'the job', action),
       );
     } catch (error) {
       if (!lock.held) throw Object.assign(lockLostError(), { cause: error });

@@ -2,6 +2,7 @@
 
 import { UnknownOutcomeError, UnreachableError } from '../../base/errors.ts';
 import { type Clock, type Logger, sleep } from '../../base/ports.ts';
+import { awaitNotification } from '../callbacks.ts';
 
 export const RETRY_DELAY_MS = 250;
 
@@ -49,20 +50,22 @@ export function outlastOutage<T, Failure extends Error>(
     signal?.throwIfAborted();
     if (waitMs !== undefined) remainingMs = waitMs - (clock.now() - startedAt) - RETRY_DELAY_MS;
     if (remainingMs !== undefined && remainingMs < 1) throw error;
-    if (failures === 1) onOutage?.(error as Error as Failure);
-    return sleep(clock, RETRY_DELAY_MS);
+    const notified =
+      failures === 1 ? awaitNotification(onOutage?.(error as Error as Failure), clock) : undefined;
+    const pause = (): Promise<void> => sleep(clock, RETRY_DELAY_MS);
+    return notified?.then(pause) ?? pause();
   });
 }
 
 /** Lets a long-running call wait for the cluster at its start. After a power cut, a client may boot before the servers. */
 export class Startup {
   readonly clock: Clock;
-  readonly #logger: Logger;
+  readonly logger: Logger;
   readonly #hasExplicitTimeout: boolean;
 
   constructor(clock: Clock, logger: Logger, hasExplicitTimeout: boolean) {
     this.clock = clock;
-    this.#logger = logger;
+    this.logger = logger;
     this.#hasExplicitTimeout = hasExplicitTimeout;
   }
 
@@ -72,8 +75,7 @@ export class Startup {
     { waitMs, signal, onOutage }: OutageWait<Failure>,
   ): Promise<T> {
     if (this.#hasExplicitTimeout) return attempt(waitMs);
-    const warn = ({ message }: Error): void =>
-      this.#logger.log('warn', `Waiting for the cluster: ${message}`);
+    const warn = ({ message }: Error): void => this.logger.log('warn', `Waiting for the cluster: ${message}`);
     return outlastOutage(this.clock, attempt, { waitMs, signal, onOutage: onOutage ?? warn });
   }
 }

@@ -64,3 +64,11 @@ test('a service is listed only while it is healthy, and its command keeps runnin
   t.false(await isListed());
   t.is((await server.run(['service', 'register', 'bad name', 'a:1', ...health.flags, ...COMMAND])).code, 2);
 });
+
+test('elect shows its check in a unit, but not where cron would mail it', async (t) => {
+  const server = await startServer(t);
+  const args = ['elect', 'e', '--check', 'true password', '--', 'true'];
+  t.like(await server.run(args), { code: 0, stderr: '' });
+  const inUnit = await server.run(args, { environment: { BRAMBLE_UNIT: 'bramble-failover@e' } });
+  t.regex(inUnit.stderr, /^Health check: true password$/m);
+});
