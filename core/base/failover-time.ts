@@ -7,15 +7,11 @@ import {
   ELECTION_TIMEOUT_CEILING_MS,
   ELECTION_TIMEOUT_FLOOR_MS,
   FAILOVER_BOUND_MS,
+  FIRST_SUCCESSOR_MS,
+  STAGGER_MS_MIN,
   TTL_MIN_MS,
-} from './limits.ts';
+} from './timeouts.ts';
 
-/** The first successor waits this much longer than the election timeout, so that the other voters have timed out too. */
-export const FIRST_SUCCESSOR_MS = 30;
-/** The least time between the campaigns of two successors. It covers the jitter of their timers. */
-const STAGGER_MS_MIN = 25;
-/** After stalls, a leader on fast links announces at most this timeout. The rest of the bound is for the election. */
-export const STALL_TIMEOUT_MS_MAX = FAILOVER_BOUND_MS - 4 * STAGGER_MS_MIN;
 /** A client probes a responsive server at least this often during a failover, even if two others are dead. */
 const SEARCH_MS = 100;
 /** Below this packet loss, the measurement may be a single lost probe. From the second on, whole elections fail. */

@@ -23,6 +23,8 @@ export const ELECTION_TIMEOUT_CEILING_MS = 500;
  * heartbeats. Renewals, watches and monitoring do not count.
  */
 export const IDLE_AFTER_MS = 4_000;
+/** An idle leader announces its long timeout this long before it slows down, in case some heartbeats are lost. */
+export const IDLE_NOTICE_MS = 1_000;
 /** A majority serves with round trips between its servers up to this time. */
 export const ROUND_TRIP_MS_MAX = 2_000;
 /** A majority serves with disk syncs up to this time. */
@@ -31,6 +33,14 @@ export const SYNC_MS_MAX = 3_000;
 export const ELECTION_TIMEOUT_MS_MAX = 2 * (ROUND_TRIP_MS_MAX + 2 * SYNC_MS_MAX);
 /** What a candidate allows at most for votes to be written, unless its syncs are always slow. Later votes still count. */
 export const VOTE_WRITE_MS_MAX = 1_000;
+/** Requests for votes are retransmitted this often, so that a lost datagram does not cost a long timeout. */
+export const VOTE_RESEND_MS = 2 * ELECTION_TIMEOUT_FLOOR_MS;
+/** The first successor waits this much longer than the election timeout, so that the other voters have timed out too. */
+export const FIRST_SUCCESSOR_MS = 30;
+/** The least time between the campaigns of two successors. It covers the jitter of their timers. */
+export const STAGGER_MS_MIN = 25;
+/** After stalls, a leader on fast links announces at most this timeout. The rest of the bound is for the election. */
+export const STALL_TIMEOUT_MS_MAX = FAILOVER_BOUND_MS - 4 * STAGGER_MS_MIN;
 
 // --- timeouts between servers ----------------------------------------------------------------------------------------
 
@@ -39,6 +49,31 @@ export const VOTE_WRITE_MS_MAX = 1_000;
  * an unresponsive server is suspected.
  */
 export const PROBE_EVERY_MS = 250;
+/** A peer that was heard within this time is responsive. After a longer gap it is late, and may have restarted. */
+export const RESPONSIVE_MS = 500;
+/** A peer that was not heard for this long is down. */
+export const DOWN_AFTER_MS = 1_000;
+/** If nothing arrives from a member's configured address for this long, the member may have moved. */
+export const MOVED_AFTER_MS = 2_000;
+/** A follower reports its distances, and a server outside the cluster requests to join, at this interval. */
+export const REPORT_EVERY_MS = 1_000;
+/** Such a report or request is outdated after this time. */
+export const REPORT_TTL_MS = 3 * REPORT_EVERY_MS + ROUND_TRIP_MS_MAX;
+/** A member without a leader for this long may have been removed, so it requests to join. */
+export const LEADERLESS_MS_MAX = 3_000;
+/** The bounds of the time between two periodic checks. They enclose two heartbeat intervals of a busy cluster. */
+export const HOUSEKEEPING_MS_MIN = 80;
+export const HOUSEKEEPING_MS_MAX = 110;
+/** Even an idle server wakes up at least this often. */
+export const SLEEP_MS_MAX = 180;
+/** Of the time between two readings of the clock, anything beyond this does not count towards leases and sessions. */
+export const SAMPLE_GAP_MS_MAX = 200;
+/** A server's own pauses lengthen its election timeout, and excuse its peers, for this long. */
+export const PAUSES_REMEMBERED_MS = 3_000;
+/** Three stalls within this time raise the election timeout. */
+export const STALLS_REMEMBERED_MS = 30_000;
+/** A peer's outage lowers its place among the successors for this long. */
+export const OUTAGES_REMEMBERED_MS = 86_400_000;
 /** A disk operation that takes longer counts as a stall. */
 export const STALL_LIMIT_MS = 1_000;
 /**
@@ -47,6 +82,23 @@ export const STALL_LIMIT_MS = 1_000;
 export const PEER_RESEND_FLOOR_MS = 10;
 /** If a follower fetches nothing for this time, the leader abandons the snapshot transfer. */
 export const SNAPSHOT_IDLE_MS = 10_000;
+
+// --- timeouts of leadership transfers --------------------------------------------------------------------------------
+
+/** A leader that hands over of its own accord waits this long before it tries again. */
+export const HAND_OVER_RETRY_MS = 5_000;
+/** How long a stopping leader waits until another voter has taken over. */
+export const SHUTDOWN_HAND_OVER_MS = 2_000;
+/** Each hand-over for a stalled disk doubles the stall that this server needs for another one, for this long. */
+export const STALL_BACKOFF_MS = 300_000;
+/** The least difference between two commit times that is worth a hand-over. Repeated outages cost a voter as much. */
+export const SLOWER_MS = 50;
+/** A leader hands over after it has been too slow for this time. */
+export const SLOW_FOR_MS = 10_000;
+/** Each such hand-over doubles that time for this long. */
+export const SLOW_BACKOFF_MS = 3_600_000;
+/** The round-trip time that a broken link counts as. It is finite, so that the disks still decide a tie. */
+export const UNREACHABLE_MS = 10 * ROUND_TRIP_MS_MAX;
 
 // --- timeouts of locks, sessions and data ----------------------------------------------------------------------------
 
@@ -193,6 +245,22 @@ assert(
   2 * ELECTION_TIMEOUT_CEILING_MS <= FAILOVER_BOUND_MS,
   'a randomized election must fit the failover bound',
 );
+assert(
+  ELECTION_TIMEOUT_CEILING_MS / 3 < SLEEP_MS_MAX,
+  'heartbeats must wake an idle server before its timer',
+);
+assert(SLEEP_MS_MAX < SAMPLE_GAP_MS_MAX, 'the sleep of an idle server must not count as a pause');
+assert(IDLE_NOTICE_MS >= 2 * ELECTION_TIMEOUT_CEILING_MS, 'followers must hear the idle timeout in time');
+assert(PROBE_EVERY_MS + SLEEP_MS_MAX < RESPONSIVE_MS, 'probes alone must keep an idle peer responsive');
+assert(2 * (PROBE_EVERY_MS + SLEEP_MS_MAX) < DOWN_AFTER_MS, 'a peer must not be down after one lost probe');
+assert(DOWN_AFTER_MS < MOVED_AFTER_MS, 'a member must be down before another address replaces its own');
+assert(LEADERLESS_MS_MAX > 2 * FAILOVER_BOUND_MS, 'a failover must not look like a removal');
+assert(
+  LEADERLESS_MS_MAX <= PAUSES_REMEMBERED_MS,
+  'a pause must be remembered for as long as it is an excuse',
+);
+assert(SLOW_FOR_MS > REPORT_TTL_MS, 'an outdated report must expire before it can cause a hand-over');
+assert(UNREACHABLE_MS / 2 > ROUND_TRIP_MS_MAX + 2 * SYNC_MS_MAX, 'the slowest voter must count as reachable');
 assert(TTL_MIN_MS <= TTL_DEFAULT_MS, 'a lock with the default TTL must survive a failover');
 assert(TTL_MIN_MS * RENEW_FRACTION >= ELECTION_TIMEOUT_FLOOR_MS, 'renewals must be rarer than heartbeats');
 assert(STALL_LIMIT_MS > ELECTION_TIMEOUT_CEILING_MS, 'a disk stall must be worse than an election');

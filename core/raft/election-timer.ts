@@ -9,19 +9,17 @@
  * terms, and is as quick as before when the partition ends.
  */
 
-import { FIRST_SUCCESSOR_MS } from '../base/failover-time.ts';
+import type { Entropy } from '../base/ports.ts';
 import {
   ELECTION_TIMEOUT_CEILING_MS,
-  ELECTION_TIMEOUT_FLOOR_MS,
   ELECTION_TIMEOUT_MS_MAX,
-} from '../base/limits.ts';
-import type { Entropy } from '../base/ports.ts';
+  FIRST_SUCCESSOR_MS,
+  VOTE_RESEND_MS,
+} from '../base/timeouts.ts';
 import type { Timing } from './interface.ts';
 
 /** A healthy cluster needs one term for a failover, and a second one after a split vote. */
 const TERMS_WITHOUT_BACKOFF = 2;
-/** Requests for votes are retransmitted this often, so that a lost datagram does not cost a long timeout. */
-const RETRANSMIT_MS = 2 * ELECTION_TIMEOUT_FLOOR_MS;
 /** A timeout that allows for stalls leaves only this many staggers for the random wait, to keep the failover bound. */
 const STAGGERS_AFTER_STALLS = 4;
 
@@ -117,7 +115,7 @@ export class ElectionTimer {
   /** A voter that heard the leader last refuses the first pre-vote, but grants one a moment later. */
   get retransmitAt(): number {
     return (
-      this.#requestedAt + Math.min(RETRANSMIT_MS, this.#isFirstRound ? this.timing.staggerMs : RETRANSMIT_MS)
+      this.#requestedAt + Math.min(VOTE_RESEND_MS, this.#isFirstRound ? this.timing.staggerMs : Infinity)
     );
   }
 }

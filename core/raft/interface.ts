@@ -12,7 +12,7 @@ export type Role = 'follower' | 'pre-candidate' | 'candidate' | 'leader' | 'lear
 export interface Timing {
   /**
    * The election timeout, called T in comments. A leader without contact to a majority for this long steps down
-   * (`#hasQuorum` in leadership.ts has an exception). An election starts after a time in [T, 2T).
+   * (`#quorumSilence` in leadership.ts has an exception). An election starts after a time in [T, 2T).
    */
   readonly electionTimeoutMs: number;
   readonly heartbeatMs: number;

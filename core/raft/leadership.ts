@@ -9,6 +9,7 @@
  */
 
 import { assert } from '../base/assert.ts';
+import { DOWN_AFTER_MS } from '../base/timeouts.ts';
 import {
   type Configuration,
   changedMembers,
@@ -19,15 +20,15 @@ import {
   votersOf,
 } from './configuration.ts';
 import type { ElectionTimer } from './election-timer.ts';
+import type { Health } from './health.ts';
 import type { ProposeRefusal, Ready, TransferRefusal } from './interface.ts';
 import type { LocalLog } from './local-log.ts';
 import type { RaftLog } from './log.ts';
 import type { RaftBody, RaftMessage } from './messages.ts';
 import type { Progress } from './progress.ts';
-import { majority, quorumIndex } from './quorum.ts';
+import { majority, quorumIndex, quorumMs } from './quorum.ts';
 import { type Confirmation, ReadIndex } from './read-index.ts';
 import { Replication } from './replication.ts';
-import { Stalls } from './stalls.ts';
 import type { TransferOptions, Transfers } from './transfer.ts';
 import type { EntryType, LogEntry, ServerId } from './types.ts';
 
@@ -40,8 +41,6 @@ const LATE_ROUND_TRIPS = 3;
 const FAST_ROUNDS_PER_HEARTBEAT = 4;
 /** A voter that is unresponsive for more than this many election timeouts counts as down rather than slow. */
 const DOWN_AFTER_TIMEOUTS = 4;
-/** How many of its own pauses the leader remembers. Ten heartbeat intervals cover a healthy cluster's quorum check. */
-const PAUSES_KEPT = 10;
 /** A gap of more than this many heartbeat intervals is a stall. */
 const STALL_HEARTBEATS = 1.5;
 /** After a late reply, rounds for reads go to all members for this many heartbeat intervals. */
@@ -52,6 +51,7 @@ export interface LeadershipPorts {
   readonly log: RaftLog;
   readonly local: LocalLog;
   readonly transfers: Transfers;
+  readonly health: Health;
   readonly term: () => number;
   readonly timer: Pick<ElectionTimer, 'timing' | 'ownTimeoutMs'>;
   readonly send: (to: string, body: RaftBody) => void;
@@ -65,7 +65,6 @@ export class Leadership {
   readonly #ports: LeadershipPorts;
   readonly #followers: Replication;
   readonly #reads = new ReadIndex();
-  readonly #stalls = new Stalls();
   /** What the stalls required of the election timeout at the last tick. */
   #stallTimeoutMs = 0;
   /** How long a majority had not replied at the last tick. */
@@ -80,8 +79,6 @@ export class Leadership {
    * The election timeouts that were in effect for recent heartbeat rounds, longest first, and until when each applies.
    */
   #recentTimeouts: readonly { readonly timeoutMs: number; readonly until: number }[] = [];
-  /** This process's recent pauses. Each lasts from when a heartbeat round was due until it was sent. */
-  #pauses: readonly { readonly from: number; readonly until: number }[] = [];
   /** The index of the first entry of the leader's own term; Infinity while this server does not lead. */
   #termStartIndex = Number.POSITIVE_INFINITY;
   #confirmed: Confirmation[] = [];
@@ -90,13 +87,11 @@ export class Leadership {
 
   constructor(ports: LeadershipPorts) {
     this.#ports = ports;
-    const { log, self, send, local, timer } = ports;
     this.#followers = new Replication({
-      log,
-      self,
-      send,
-      commitIndex: () => local.commitIndex,
-      timing: () => timer.timing,
+      ...ports,
+      commitIndex: () => ports.local.commitIndex,
+      timing: () => ports.timer.timing,
+      isFollowing: (progress, now) => this.isFollowing(progress, now),
     });
   }
 
@@ -159,6 +154,11 @@ export class Leadership {
     return this.#followers.get(node);
   }
 
+  /** Whether the member has acknowledged anything within the election timeout. */
+  isFollowing(progress: Progress | null, now: number): progress is Progress {
+    return progress !== null && this.#ports.health.since(progress.heardAt, now) <= this.timeoutMs;
+  }
+
   /**
    * Whether a responsive member lacks entries up to `index`, or is receiving a snapshot and will need the entries after
    * it.
@@ -169,22 +169,17 @@ export class Leadership {
 
   /** Returns the index up to which no responsive member needs the log, but at most `index`. */
   neededFrom(index: number, now: number): number {
-    const electionTimeoutMs = this.timeoutMs;
     let neededIndex = index;
-    for (const { matchIndex, nextIndex, state, heardAt } of this.#followers.members()) {
-      if (state === 'snapshot') neededIndex = Math.min(neededIndex, nextIndex - 1);
-      else if (now - heardAt <= electionTimeoutMs) neededIndex = Math.min(neededIndex, matchIndex);
+    for (const progress of this.#followers.members()) {
+      if (progress.state === 'snapshot') neededIndex = Math.min(neededIndex, progress.nextIndex - 1);
+      else if (this.isFollowing(progress, now)) neededIndex = Math.min(neededIndex, progress.matchIndex);
     }
     return neededIndex;
   }
 
   /** The round-trip time to a majority; 0 before the first measurement. */
   get roundTripMs(): number {
-    const voters = votersOf(this.#configuration);
-    const roundTripsMs = voters
-      .map((voter) => this.#followers.get(voter.node)?.roundTripMs ?? 0)
-      .sort((a, b) => a - b);
-    return roundTripsMs.length === 0 ? 0 : (roundTripsMs[majority(roundTripsMs.length) - 1] as number);
+    return quorumMs(this.#configuration, (node) => this.#followers.get(node)?.roundTripMs ?? 0);
   }
 
   // --- proposals and reads -------------------------------------------------------------------------------------------
@@ -222,12 +217,14 @@ export class Leadership {
 
   /** Runs the quorum check before every round that goes to all members, so that reads cannot postpone it. */
   tick(now: number, roundIsDue = now >= this.heartbeatAt): void {
-    const { transfers } = this.#ports;
-    this.#stallTimeoutMs = this.#stalls.timeoutMs(now);
-    // If this server was paused, the round is overdue and followers had nothing to reply to. So their silence counts
-    // only until the round was due.
-    const checkAt = Math.min(now, this.#heartbeatAt);
-    if (!this.#hasQuorum(checkAt)) return this.#resign(now);
+    const { transfers, health, timer } = this.#ports;
+    // If the round is overdue, this server was paused, and followers had nothing to reply to.
+    health.recordPause(this.#heartbeatAt, now, timer.timing.stallMsMax);
+    this.#stallTimeoutMs = health.stallTimeoutMs(now);
+    const { silenceMs, limitMs } = this.#quorumSilence(now);
+    if (silenceMs - this.#idleMs < this.#quorumSilenceMs) this.#recordStall(now);
+    this.#quorumSilenceMs = silenceMs - this.#idleMs;
+    if (silenceMs > limitMs) return this.#resign(now);
     const { current } = transfers;
     if (current !== null && now > current.deadline) transfers.cancel();
     this.#promoteLearners(now);
@@ -239,47 +236,34 @@ export class Leadership {
   }
 
   /**
-   * Whether a majority has replied within the election timeout T (CheckQuorum). If no other voter could win without the
-   * leader's vote, the leader waits 2T: a brief network delay would otherwise cost an election, and no other server
-   * could lead any sooner.
+   * For how long no majority has replied, and the limit for that: the election timeout T (CheckQuorum). If no other voter
+   * could win without the leader's vote, the limit is 2T: a brief network delay would otherwise cost an election, and
+   * no other server could lead any sooner. While replies may wait behind a backlog of requests, the limit is at least
+   * DOWN_AFTER_MS, since that load would follow the leadership.
    *
    * This is safe. Election timeouts are up to 2T, and Raft only requires a leader to step down within one (dissertation
    * §6.2). No read, lease or commit depends on this check.
    */
-  #hasQuorum(now: number): boolean {
+  #quorumSilence(now: number): { readonly silenceMs: number; readonly limitMs: number } {
+    const { health } = this.#ports;
     // After the election timeout decreases, the latest rounds and their replies still follow the longer one.
-    const longestTimeoutMs = this.#recentTimeouts.find(({ until }) => now < until)?.timeoutMs ?? 0;
-    const electionTimeoutMs = Math.max(this.timeoutMs, longestTimeoutMs);
+    const dueAt = Math.min(now, this.#heartbeatAt);
+    const longestTimeoutMs = this.#recentTimeouts.find(({ until }) => dueAt < until)?.timeoutMs ?? 0;
+    const timeoutMs = Math.max(this.timeoutMs, longestTimeoutMs);
+    // This server and a newly added member count as responsive.
     const silencesMs = votersOf(this.#configuration)
-      .map(({ node }) => {
-        const progress = this.#followers.get(node);
-        // This server and a newly added member count as responsive.
-        return progress === null ? 0 : this.#silentMs(progress, now);
-      })
+      .map(({ node }) => health.since(this.#followers.get(node)?.heardAt ?? now, now))
       .sort((a, b) => a - b);
-    const quorumSize = majority(silencesMs.length);
-    const nextSilenceMs = silencesMs[quorumSize] ?? Number.POSITIVE_INFINITY;
-    const timeoutsAllowed = nextSilenceMs > DOWN_AFTER_TIMEOUTS * electionTimeoutMs ? 2 : 1;
-    const silenceMs = silencesMs[quorumSize - 1] as number;
-    if (silenceMs - this.#idleMs < this.#quorumSilenceMs) this.#recordStall(this.#quorumSilenceMs, now);
-    this.#quorumSilenceMs = silenceMs - this.#idleMs;
-    return silenceMs <= timeoutsAllowed * electionTimeoutMs;
+    const [silenceMs = 0, nextSilenceMs = Infinity] = silencesMs.slice(majority(silencesMs.length) - 1);
+    const limitMs = nextSilenceMs > DOWN_AFTER_TIMEOUTS * timeoutMs ? 2 * timeoutMs : timeoutMs;
+    return { silenceMs, limitMs: Math.max(limitMs, health.hasBacklog(timeoutMs, now) ? DOWN_AFTER_MS : 0) };
   }
 
-  #recordStall(forMs: number, now: number): void {
-    if (forMs > STALL_HEARTBEATS * this.#ports.timer.timing.heartbeatMs) this.#stalls.record(forMs, now);
-  }
-
-  /** A pause that no permitted timeout would outlast is no reason for a longer one. */
-  recordPause(forMs: number, now: number): void {
-    if (forMs < this.#ports.timer.timing.stallMsMax) this.#recordStall(forMs, now);
-  }
-
-  /** The time since a member's last reply, excluding this server's own pauses. */
-  #silentMs({ heardAt }: Progress, now: number): number {
-    let silentMs = now - heardAt;
-    for (const { from, until } of this.#pauses) silentMs -= Math.max(0, until - Math.max(from, heardAt));
-    return silentMs;
+  /** The majority's silence has ended. A failed quorum check counts too, so repeated failures double the timeout. */
+  #recordStall(now: number): void {
+    const { health, timer } = this.#ports;
+    if (this.#quorumSilenceMs > STALL_HEARTBEATS * timer.timing.heartbeatMs)
+      health.recordStall(now - this.#quorumSilenceMs, now);
   }
 
   /**
@@ -288,7 +272,7 @@ export class Leadership {
    * longest log, since no other could catch up.
    */
   #resign(now: number): void {
-    this.#recordStall(this.#quorumSilenceMs, now);
+    this.#recordStall(now);
     this.#quorumSilenceMs = 0;
     const voters = [...this.#followers.members()].filter((progress) => progress.member.voter);
     const position = ({ member }: Progress): number => this.successors.indexOf(member.node);
@@ -300,10 +284,6 @@ export class Leadership {
   #beginRound(now: number): void {
     const { heartbeatMs, idle } = this.#ports.timer.timing;
     const electionTimeoutMs = this.timeoutMs;
-    if (now > this.#heartbeatAt) {
-      const pause = { from: this.#heartbeatAt, until: now };
-      this.#pauses = [...this.#pauses, pause].slice(-PAUSES_KEPT);
-    }
     if (!this.#reads.isAcknowledged && now >= this.#fastRoundAt) this.#lateAt = now;
     this.#idleMs = Math.max(0, (idle?.heartbeatMs ?? 0) - heartbeatMs);
     this.#heartbeatAt = now + heartbeatMs + this.#idleMs;
@@ -375,12 +355,12 @@ export class Leadership {
     const electionTimeoutMs = this.timeoutMs;
     for (const progress of this.#followers.members()) {
       if (progress.member.voter || progress.matchIndex < progress.roundTarget) continue;
-      progress.caughtUp = now - progress.roundStartedAt <= electionTimeoutMs + progress.writeMs;
+      const isCaughtUp = now - progress.roundStartedAt <= electionTimeoutMs + progress.writeMs;
       progress.roundTarget = this.#ports.log.lastIndex;
       progress.roundStartedAt = now;
-      const isResponsive = now - progress.heardAt <= electionTimeoutMs && progress.repliedRound > 0;
+      const isResponsive = progress.repliedRound > 0 && this.isFollowing(progress, now);
       const isHealthy = progress.disk.roomy && progress.disk.stalledMs < electionTimeoutMs + progress.syncMs;
-      if (!progress.caughtUp || !isResponsive || !isHealthy) continue;
+      if (!isCaughtUp || !isResponsive || !isHealthy) continue;
       const members = this.#configuration.members.map(
         (member): Member => (member.node === progress.member.node ? { ...member, voter: true } : member),
       );
@@ -423,13 +403,10 @@ export class Leadership {
     body: Extract<RaftBody, { type: 'heartbeat-reply' }>,
     now: number,
   ): void {
-    const sentAt = this.#reads.roundSentAt(body.round);
     if (body.round > progress.repliedRound && body.round <= this.#reads.round) {
       progress.repliedRound = body.round;
-      progress.heardAt = now;
-      progress.disk = body.disk;
       progress.versionMax = body.versionMax;
-      if (sentAt !== null) progress.measured(sentAt, now);
+      progress.recordHeartbeatReply(body.disk, this.#reads.roundSentAt(body.round), now);
       this.#confirmReads();
     }
     this.#followers.onReceived(progress, body.receivedIndex, now);
@@ -470,7 +447,7 @@ export class Leadership {
     if (node === self.node || findMember(this.#configuration, node)?.voter !== true) return 'not-a-voter';
     // The target writes twice: the entries that it lacks, and its own vote.
     const progress = this.#followers.get(node);
-    const writeMs = progress !== null && now - progress.heardAt <= this.timeoutMs ? progress.writeMs : 0;
+    const writeMs = this.isFollowing(progress, now) ? progress.writeMs : 0;
     transfers.begin({ node, deadline: now + this.timeoutMs + 2 * writeMs, atOnce }, isNamed);
     this.#sendTransfer();
     return null;

@@ -7,10 +7,10 @@
  * - snapshot: the entries that the member needs are compacted. The server sends it a snapshot.
  */
 
-import { PEER_RESEND_FLOOR_MS, RESEND_CEILING_MS, SYNC_MS_MAX } from '../base/limits.ts';
 import { RoundTripEstimate } from '../base/round-trip.ts';
+import { PEER_RESEND_FLOOR_MS, RESEND_CEILING_MS } from '../base/timeouts.ts';
 import type { Member } from './configuration.ts';
-import type { DiskReport } from './messages.ts';
+import { FollowerHealth, type PeerHealth } from './health.ts';
 import { Transit } from './transit.ts';
 
 /** The most bytes that may be sent and not yet acknowledged: about what a Raspberry Pi's disk writes in a second. */
@@ -26,7 +26,7 @@ interface Inflight {
   readonly sentAt: number;
 }
 
-export class Progress {
+export class Progress extends FollowerHealth {
   member: Member;
   state: 'probe' | 'replicate' | 'snapshot' = 'probe';
   /** Up to here the member's log is durable and equal to the leader's. */
@@ -34,15 +34,6 @@ export class Progress {
   nextIndex: number;
   /** The latest heartbeat round that the member acknowledged. */
   repliedRound = 0;
-  /** When the member's latest acknowledgement arrived. A distant member is thus as responsive as a near one. */
-  heardAt: number;
-  /** The send time of the latest round or entry that the member acknowledged. It followed this leader after that time. */
-  followedAt = Number.NEGATIVE_INFINITY;
-  /** The smoothed round trip of heartbeat rounds, in milliseconds; 0 before the first. */
-  roundTripMs = 0;
-  /** The send time of the latest heartbeat that the member acknowledged. `disk` and `versionMax` are no older. */
-  reportedAt = Number.NEGATIVE_INFINITY;
-  disk: DiskReport = { roomy: true, stalledMs: 0, syncP99Ms: 0 };
   /** The highest cluster version that the member supports; 0 before its first reply. */
   versionMax = 0;
   /**
@@ -58,7 +49,6 @@ export class Progress {
    */
   roundTarget: number;
   roundStartedAt: number;
-  caughtUp = false;
   readonly transit = new Transit();
   #inflight: Inflight[] = [];
   #inflightBytes = 0;
@@ -72,22 +62,12 @@ export class Progress {
   /** The last gap whose entries the leader resent: the gap's last index, and the time of the resend. */
   #lastResentGap = { to: 0, at: Number.NEGATIVE_INFINITY };
 
-  constructor(member: Member, at: { readonly nextIndex: number; readonly now: number }) {
+  constructor(member: Member, peer: PeerHealth, nextIndex: number, now: number) {
+    super(peer, now);
     this.member = member;
-    this.nextIndex = at.nextIndex;
-    this.heardAt = at.now;
-    this.roundTarget = at.nextIndex - 1;
-    this.roundStartedAt = at.now;
-  }
-
-  /** How long a sync may take on the member's disk. A longer one was a stall, and predicts nothing. */
-  get syncMs(): number {
-    return Math.min(this.disk.syncP99Ms, SYNC_MS_MAX);
-  }
-
-  /** How long the member may take to acknowledge an entry, which can arrive just after a sync has begun. */
-  get writeMs(): number {
-    return this.roundTripMs + 2 * this.syncMs;
+    this.nextIndex = nextIndex;
+    this.roundTarget = nextIndex - 1;
+    this.roundStartedAt = now;
   }
 
   get windowOpen(): boolean {
@@ -149,8 +129,7 @@ export class Progress {
       this.#inflightBytes -= newest.bytes;
     }
     if (newest !== null) {
-      this.heardAt = now;
-      this.followedAt = Math.max(this.followedAt, newest.sentAt);
+      this.recordAcknowledgement(newest.sentAt, now);
       // After a retransmission the acknowledgement is ambiguous and the member's disk may have slowed, so double the
       // timeout. Only entries that were sent once are sampled (RFC 6298, section 5.7).
       if (this.#retransmits > 0) this.#backoff = Math.min(2 * this.#backoff, BACKOFF_MAX);
@@ -197,23 +176,13 @@ export class Progress {
     this.#become('snapshot');
   }
 
-  /** Records the reply to a heartbeat round. Its round trip is smoothed as in TCP (RFC 6298). */
-  measured(sentAt: number, now: number): void {
-    const roundTripMs = now - sentAt;
-    this.reportedAt = sentAt;
-    this.followedAt = Math.max(this.followedAt, sentAt);
-    this.roundTripMs = this.roundTripMs === 0 ? roundTripMs : this.roundTripMs * 0.875 + roundTripMs * 0.125;
+  /** Whether the entries from this index on were resent so recently that the member's report of a gap may be older. */
+  hasResent(index: number, now: number): boolean {
+    return index <= this.#lastResentGap.to && now - this.#lastResentGap.at < this.#timeoutMs;
   }
 
-  /**
-   * Whether the leader may resend the entries of a gap now. The member keeps reporting the gap while they are in
-   * flight.
-   */
-  mayResendGap(gap: { readonly from: number; readonly to: number }, now: number): boolean {
-    const timeoutMs = this.#timeoutMs;
-    if (gap.from <= this.#lastResentGap.to && now - this.#lastResentGap.at < timeoutMs) return false;
-    this.#lastResentGap = { to: gap.to, at: now };
-    return true;
+  resent(lastIndex: number, now: number): void {
+    this.#lastResentGap = { to: lastIndex, at: now };
   }
 
   #resetRetransmits(now: number): void {

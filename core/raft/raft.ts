@@ -15,9 +15,11 @@
  */
 
 import { assert, unreachable } from '../base/assert.ts';
-import { SNAPSHOT_AFTER_BYTES, STALL_LIMIT_MS } from '../base/limits.ts';
+import { SNAPSHOT_AFTER_BYTES } from '../base/limits.ts';
+import { ELECTION_TIMEOUT_FLOOR_MS, STALL_LIMIT_MS } from '../base/timeouts.ts';
 import { type Configuration, isVoter, votersOf } from './configuration.ts';
 import { ElectionTimer } from './election-timer.ts';
+import { Health, type Liveness } from './health.ts';
 import type {
   Outgoing,
   Persisted,
@@ -34,7 +36,7 @@ import { LocalLog } from './local-log.ts';
 import { type LogSnapshot, RaftLog } from './log.ts';
 import type { DiskReport, RaftBody, RaftMessage } from './messages.ts';
 import type { Progress } from './progress.ts';
-import { majority } from './quorum.ts';
+import { hasMajority, majority } from './quorum.ts';
 import { isNamedTransfer, type TransferOptions, Transfers } from './transfer.ts';
 import { type HardState, type LogEntry, type ServerId, serverKey } from './types.ts';
 
@@ -48,8 +50,7 @@ export class Raft {
   readonly log: RaftLog;
   readonly self: ServerId;
   readonly versionMax: number;
-  /** While this server leads: whether an operator has named it as the leader of this term. */
-  isNamedLeader = false;
+  readonly health = new Health();
   readonly #local: LocalLog;
   readonly #timer: ElectionTimer;
   #role: Role = 'follower';
@@ -57,6 +58,9 @@ export class Raft {
   #votedFor: string | null;
   #leader: string | null = null;
   #leaderHeardAt = Number.NEGATIVE_INFINITY;
+  /** The leader that this server followed in this term, even if it has timed out. */
+  #followed: string | null = null;
+  #isNamedLeader = false;
   #preVotes = new Set<string>();
   /** This server's campaign in the current term. It outlasts the candidate's timeout, so that late votes count. */
   #election: { readonly votes: Set<string>; readonly transfer: number } | null = null;
@@ -94,6 +98,7 @@ export class Raft {
       log: this.log,
       local: this.#local,
       transfers: this.#transfers,
+      health: this.health,
       term: () => this.#term,
       timer: this.#timer,
       send: (to, body) => this.#send(to, body, this.#term),
@@ -174,6 +179,35 @@ export class Raft {
     return this.#leadership.progress(node);
   }
 
+  /** Whether a member has acknowledged anything to this leader within the election timeout. */
+  isFollowing(node: string, now: number): boolean {
+    return this.#leadership.isFollowing(this.progress(node), now);
+  }
+
+  /** A member's liveness by its acknowledgements to this leader. One that has not replied yet was heard at the election. */
+  liveness(node: string, now: number): Liveness {
+    return this.health.liveness(
+      node === this.self.node ? now : (this.progress(node)?.heardAt ?? -Infinity),
+      now,
+    );
+  }
+
+  /**
+   * Whether this leader is a voter and a majority has replied within the minimum election timeout, pauses included.
+   * Those voters cannot have elected another leader since. A leader that is removing itself steps down on commit.
+   */
+  hasRecentQuorum(now: number): boolean {
+    const since = now - ELECTION_TIMEOUT_FLOOR_MS;
+    const follows = ({ node }: ServerId) =>
+      node === this.self.node || (this.progress(node)?.followedAt ?? since) > since;
+    return isVoter(this.configuration, this.self) && hasMajority(this.configuration, follows);
+  }
+
+  /** While this server leads: whether an operator has named it as the leader of this term. */
+  get isNamedLeader(): boolean {
+    return this.#isNamedLeader;
+  }
+
   /** When `tick` must be called next. */
   get nextTickAt(): number {
     if (this.#role === 'leader') return this.#leadership.heartbeatAt;
@@ -218,9 +252,24 @@ export class Raft {
     this.#leadership.successors = nodes;
   }
 
-  /** Records that this process did not run for a while. */
-  recordPause(forMs: number, now: number): void {
-    this.#leadership.recordPause(forMs, now);
+  /** Records that this process did not run from when its timer was due until now. */
+  recordPause(dueAt: number, now: number): void {
+    this.health.recordPause(dueAt, now, this.#timer.timing.stallMsMax);
+  }
+
+  /** A peer has a new process, which may even run another release. */
+  recordRestart(node: string, now: number): void {
+    this.health.peer(node).recordOutage(now);
+    const progress = this.progress(node);
+    if (progress !== null) progress.versionMax = 0;
+  }
+
+  /** The transport is sending an append in fragments. Call the returned function when it has delivered or abandoned it. */
+  recordInTransit({ to, term, body }: RaftMessage): (isDelivered: boolean, now: number) => void {
+    const progress = term === this.#term ? this.progress(to) : null;
+    if (progress === null || body.type !== 'append') return () => {};
+    const { previousIndex, entries } = body;
+    return progress.transit.add({ previousIndex, lastIndex: previousIndex + entries.length });
   }
 
   /** Sets what this server reports to the leader about its own disk, and whether it may campaign. */
@@ -255,6 +304,11 @@ export class Raft {
    */
   transferTo(node: string, now: number, options: TransferOptions): TransferRefusal | null {
     return this.#role === 'leader' ? this.#leadership.transferTo(node, now, options) : 'not-leader';
+  }
+
+  /** An operator has named this leader itself as the successor. */
+  stayAsNamed(): void {
+    this.#isNamedLeader = true;
   }
 
   /** Steps down without a leadership transfer. */
@@ -318,6 +372,7 @@ export class Raft {
 
   #campaign(now: number, transfer: number): void {
     assert(this.#isEligible, () => `${serverKey(this.self)} is not a voter`);
+    this.#blameLeader(transfer, now);
     this.#role = 'candidate';
     this.#leader = null;
     this.#timer.leaderTimeoutMs = 0;
@@ -328,10 +383,16 @@ export class Raft {
     this.#requestVotes(now);
   }
 
+  /** An election without a transfer shows that a majority has timed out on the leader. */
+  #blameLeader(transfer: number, now: number): void {
+    if (transfer === 0 && this.#followed !== null) this.health.peer(this.#followed).recordOutage(now);
+  }
+
   #setTerm(term: number): void {
     assert(term > this.#term, () => `the new term ${term} is not above the current term ${this.#term}`);
     this.#term = term;
     this.#votedFor = null;
+    this.#followed = null;
     this.#election = null;
     this.#timer.termsWithoutCommit += 1;
     this.#timer.turn = null;
@@ -354,7 +415,7 @@ export class Raft {
       this.#durableTerm === this.#term,
       () => `cannot lead term ${this.#term}: the durable term is ${this.#durableTerm}`,
     );
-    this.isNamedLeader = isNamedTransfer(this.#election?.transfer ?? 0);
+    this.#isNamedLeader = isNamedTransfer(this.#election?.transfer ?? 0);
     this.#role = 'leader';
     this.#election = null;
     this.#leader = this.self.node;
@@ -463,6 +524,7 @@ export class Raft {
       case 'vote':
         // A server that was partitioned must not depose a healthy leader (dissertation §4.2.3).
         if (!this.#transfers.isActive(body.transfer) && this.#leaderIsAlive(now)) return false;
+        this.#blameLeader(body.transfer, now);
         this.#becomeFollower(term, null, now);
         return true;
       case 'append':
@@ -519,6 +581,7 @@ export class Raft {
     this.#role = 'follower';
     this.#election = null;
     this.#leader = from.node;
+    this.#followed = from.node;
     this.#leaderHeardAt = now;
     this.#timer.restart(now);
   }

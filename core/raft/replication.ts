@@ -10,6 +10,7 @@
 import { assert } from '../base/assert.ts';
 import { DATAGRAM_BYTES_MAX } from '../base/limits.ts';
 import { findMember } from './configuration.ts';
+import type { Health } from './health.ts';
 import type { Timing } from './interface.ts';
 import type { RaftLog } from './log.ts';
 import type { RaftBody } from './messages.ts';
@@ -33,6 +34,8 @@ export interface ReplicationPorts {
   readonly send: (to: string, body: RaftBody) => void;
   readonly commitIndex: () => number;
   readonly timing: () => Timing;
+  readonly health: Health;
+  readonly isFollowing: (progress: Progress, now: number) => boolean;
 }
 
 export class Replication {
@@ -57,7 +60,7 @@ export class Replication {
 
   /** Keeps one Progress for each other member of the active configuration. */
   sync(now: number): void {
-    const { log, self } = this.#ports;
+    const { log, self, health } = this.#ports;
     const { configuration } = log;
     for (const node of [...this.#progress.keys()]) {
       if (findMember(configuration, node) === null) this.#progress.delete(node);
@@ -66,7 +69,11 @@ export class Replication {
       if (member.node === self.node) continue;
       const existing = this.#progress.get(member.node);
       if (existing !== undefined && existing.member.storageId === member.storageId) existing.member = member;
-      else this.#progress.set(member.node, new Progress(member, { nextIndex: log.lastIndex + 1, now }));
+      else
+        this.#progress.set(
+          member.node,
+          new Progress(member, health.peer(member.node), log.lastIndex + 1, now),
+        );
     }
   }
 
@@ -84,7 +91,7 @@ export class Replication {
       if (progress.state === 'snapshot') continue;
       if (this.#ports.log.term(progress.nextIndex - 1) === null) {
         // An unresponsive member would not fetch a snapshot, and taking one is expensive.
-        if (now - progress.heardAt > this.#ports.timing().electionTimeoutMs) continue;
+        if (!this.#ports.isFollowing(progress, now)) continue;
         progress.becomeSnapshot(this.#ports.log.snapshotIndex + 1);
         needSnapshot.push(progress.member.node);
       } else if (progress.state === 'probe') this.#probe(progress, now);
@@ -156,7 +163,10 @@ export class Replication {
     if (gap.from <= progress.matchIndex) return;
     // A large append travels in many fragments, and a smaller one may overtake it. So the gap does not mean that it is
     // lost.
-    if (this.#isInTransit(progress, gap.from, now) || !progress.mayResendGap(gap, now)) return;
+    if (this.#isInTransit(progress, gap.from, now)) return;
+    this.#forgetDiscarded(progress, gap.from);
+    if (progress.hasResent(gap.from, now)) return;
+    progress.resent(gap.to, now);
     if (this.#ports.log.term(gap.from - 1) === null) return;
     const entries = this.#batch(gap.from, gap.to + 1);
     this.#sendEntries(progress, gap.from - 1, entries);
@@ -188,7 +198,9 @@ export class Replication {
     // Entries that the member has received only wait for its disk, so their age says nothing about later ones.
     const sentAt = progress.inflightContaining(receivedIndex + 1)?.sentAt ?? oldestSentAt;
     if (now - sentAt <= this.#lossTimeoutMs(progress)) return;
-    if (this.#isInTransit(progress, Math.max(receivedIndex, progress.matchIndex) + 1, now)) return;
+    const missingIndex = Math.max(receivedIndex, progress.matchIndex) + 1;
+    if (this.#isInTransit(progress, missingIndex, now)) return;
+    this.#forgetDiscarded(progress, missingIndex);
     const last = progress.nextIndex - 1;
     if (receivedIndex < last) return progress.resendFrom(receivedIndex + 1);
     // The member has every entry, but its acknowledgement was lost. An empty append requests another.
@@ -197,7 +209,14 @@ export class Replication {
 
   /** A member's report may have left before an append arrived, and yet arrive after the transport's confirmation. */
   #isInTransit(progress: Progress, index: number, now: number): boolean {
-    return progress.transit.awaits(index, now - progress.roundTripMs - this.#ports.timing().heartbeatMs);
+    return (
+      progress.transit.deliveredAt(index) >= now - progress.roundTripMs - this.#ports.timing().heartbeatMs
+    );
+  }
+
+  /** A member that lacks a delivered entry has discarded it, and probably the other delivered ones too. */
+  #forgetDiscarded({ transit }: Progress, missingIndex: number): void {
+    if (Number.isFinite(transit.deliveredAt(missingIndex))) transit.forgetDelivered();
   }
 
   /** The transport sends small messages ahead of fragments, so only one datagram of each message counts. */

@@ -35,17 +35,12 @@ export class Transit {
     if (this.#appends.length > 0) this.#appends = this.#appends.filter(({ lastIndex }) => lastIndex > index);
   }
 
-  /**
-   * Whether the first entry that the member lacks may still reach it. If that entry was delivered before `since`, the
-   * member has discarded it, and probably the other delivered ones too.
-   */
-  awaits(index: number, since: number): boolean {
+  /** When the last append with this entry was delivered: Infinity while one is in transit, -Infinity if there is none. */
+  deliveredAt(index: number): number {
     const appends = this.#appends.filter(
-      (append) => append.previousIndex < index && index <= append.lastIndex,
+      ({ previousIndex, lastIndex }) => previousIndex < index && index <= lastIndex,
     );
-    if (appends.some(({ deliveredAt }) => deliveredAt >= since)) return true;
-    if (appends.length > 0) this.forgetDelivered();
-    return false;
+    return Math.max(...appends.map(({ deliveredAt }) => deliveredAt));
   }
 
   forgetDelivered(): void {

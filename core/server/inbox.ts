@@ -31,6 +31,10 @@ class Queue {
     return this.#waiting.length === 0;
   }
 
+  get length(): number {
+    return this.#waiting.length;
+  }
+
   add(received: InboxMessage): boolean {
     const { length } = received.message;
     if (this.#waiting.length >= INBOX_MESSAGES_MAX || this.#bytes + length > INBOX_BYTES_MAX) return false;
@@ -60,6 +64,11 @@ export class Inbox {
 
   get isEmpty(): boolean {
     return this.#peers.isEmpty && this.#clients.isEmpty;
+  }
+
+  /** Whether requests have piled up. Node reads up to 32 datagrams at a time, and more may wait in the socket. */
+  get hasBacklog(): boolean {
+    return this.#clients.length >= TURN_REQUESTS_MIN / 2;
   }
 
   /** Returns false and drops the message if its queue is full. */

@@ -1,5 +1,5 @@
 /**
- * The clock for timeouts of sessions, waiters, lock holders, members and downloads. It follows the real clock, but
+ * The clock for timeouts of sessions, waiters, lock holders and downloads. It follows the real clock, but
  * stops while the server is paused: suspended, starved of CPU, or blocked by a long computation. Messages sent during a
  * pause are still in the socket buffer or were dropped, so the pause must not count against their senders.
  *
@@ -8,23 +8,16 @@
  * Deadlines that must hold across a pause, such as those of injected faults and elections, use the real clock.
  */
 
-import { RESEND_CEILING_MS } from '../base/limits.ts';
 import type { Clock, Timer } from '../base/ports.ts';
+import { RESEND_CEILING_MS, SAMPLE_GAP_MS_MAX, SLEEP_MS_MAX } from '../base/timeouts.ts';
 
-/** A server wakes up at least this often. Even an idle cluster's heartbeats come sooner. */
-export const SLEEP_MS_MAX = 180;
-/** Of the time between two samples of the real clock, anything beyond this counts as a pause. */
-const SAMPLE_GAP_MS_MAX = 200;
 /** After a pause of this length, clients have backed off beyond the retry interval that they announced. */
 const LONG_PAUSE_MS_MIN = 1_000;
-/** How many recent pauses the clock remembers for `since`. */
-const PAUSES_KEPT = 32;
 
 export class PauseAwareClock implements Clock {
   readonly #clock: Clock;
   #sampledAt: number;
   #pausedMs = 0;
-  #pauses: readonly { readonly from: number; readonly until: number }[] = [];
   #resumedAt = Number.NEGATIVE_INFINITY;
   /** Takes a sample if nothing else has read the clock. */
   #timer: Timer | null = null;
@@ -47,20 +40,9 @@ export class PauseAwareClock implements Clock {
     const pausedMs = now - this.#sampledAt - SAMPLE_GAP_MS_MAX;
     this.#sampledAt = now;
     if (this.#timer !== null && now - this.#timerSetAt >= SLEEP_MS_MAX / 4) this.#setTimer();
-    if (pausedMs > 0) {
-      this.#pausedMs += pausedMs;
-      this.#pauses = [...this.#pauses, { from: now - pausedMs, until: now }].slice(-PAUSES_KEPT);
-      if (pausedMs >= LONG_PAUSE_MS_MIN) this.#resumedAt = now - this.#pausedMs;
-    }
+    if (pausedMs > 0) this.#pausedMs += pausedMs;
+    if (pausedMs >= LONG_PAUSE_MS_MIN) this.#resumedAt = now - this.#pausedMs;
     return now - this.#pausedMs;
-  }
-
-  /** The milliseconds that have passed on this clock since `realTime`, a recent time on the real clock. */
-  since(realTime: number): number {
-    this.now();
-    let elapsedMs = this.#sampledAt - realTime;
-    for (const { from, until } of this.#pauses) elapsedMs -= Math.max(0, until - Math.max(from, realTime));
-    return elapsedMs;
   }
 
   /** When the last long pause ended, on this clock; -Infinity if there was none. */

@@ -87,6 +87,7 @@ export class Server implements EventLoop, StatusSource {
     // Suppresses scheduling, since the rest of this turn handles any new work.
     this.#scheduled = true;
     this.#options.endpoint.cork?.();
+    this.#replica.beginTurn(this.#inbox.hasBacklog);
     for (const { remote, message } of this.#inbox.takePeerMessages()) this.#replica.receive(remote, message);
     if (!this.#replica.snapshots.isStateless && !this.#inbox.isEmpty)
       for (const { remote, message } of this.#inbox.takeRequests()) this.#service.receive(remote, message);
@@ -123,9 +124,7 @@ export class Server implements EventLoop, StatusSource {
         ...this.#telemetry.metrics(),
         ...peers.metrics(),
         ['election_timeout_ms', raft.electionTimeoutMs],
-        ['slowest_link_ms', peers.slowestLinkMs],
-        ['worst_link_loss', peers.worstLoss],
-        ['lasting_sync_ms', this.#replica.syncMs],
+        ['lasting_sync_ms', raft.health.syncMs],
         ['cluster_version', raft.configuration.version],
         ['cluster_version_max', raft.versionMax],
         ...(processMetrics?.() ?? []),

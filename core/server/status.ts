@@ -9,9 +9,6 @@ import type { MemberStatus, ServerStatus } from '../wire/client-messages.ts';
 import type { Counters } from './counters.ts';
 import { histogramMetrics, type MetricSample } from './telemetry.ts';
 
-/** A member that has not replied for this long is reported as unreachable. */
-const REACHABLE_MS = 1_000;
-
 export interface StatusInput {
   readonly node: string;
   readonly address: string;
@@ -121,9 +118,7 @@ function memberStatus(input: StatusInput, member: Member): MemberStatus {
   // This is an estimate: the follower learns the commit index with the next heartbeat at the latest.
   const commitIndex = Math.min(durableIndex, raft.commitIndex);
   const reachable =
-    progress === null
-      ? id === raft.leader
-      : progress.repliedRound > 0 && now - progress.heardAt < REACHABLE_MS;
+    progress === null ? id === raft.leader : progress.repliedRound > 0 && raft.liveness(id, now) !== 'down';
   return {
     id,
     address: member.address,

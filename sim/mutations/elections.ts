@@ -53,7 +53,7 @@ export const ELECTIONS: readonly Mutation[] = [
   {
     title: 'a leader without a quorum does not step down',
     file: 'core/raft/leadership.ts',
-    from: 'if (!this.#hasQuorum(checkAt)) return this.#resign(now);',
+    from: 'if (silenceMs > limitMs) return this.#resign(now);',
     to: '',
     within: 100,
   },

@@ -10,7 +10,7 @@ const LEADER_CHANGES = script('leader-changes', 200);
 /** The servers measure neither links nor disks. This is no bug: progress must not depend on measurements. */
 const UNMEASURED: Edit = {
   file: 'core/server/replica/housekeeping.ts',
-  from: 'linkMs: peers.linkMs, loopLagMs: ticker.lagMs, syncP99Ms, syncMs }',
+  from: 'linkMs: peers.linkMs, loopLagMs: health.lagMs(now), syncP99Ms, syncMs }',
   to: 'linkMs: 0, loopLagMs: 0, syncP99Ms: 0, syncMs: 0 }',
 };
 
@@ -47,24 +47,25 @@ export const LIVENESS: readonly Mutation[] = [
   },
   {
     title: 'the quorum check counts the round trip as silence',
-    file: 'core/raft/leadership.ts',
-    from: 'progress.heardAt = now;',
-    to: 'progress.heardAt = sentAt ?? now;',
+    file: 'core/raft/health.ts',
+    from: '    this.heardAt = now;\n    this.followedAt',
+    to: '    this.heardAt = sentAt;\n    this.followedAt',
     also: [UNMEASURED],
     ...ANY,
   },
   {
     title: 'repeated stalls do not raise the election timeout',
-    file: 'core/raft/stalls.ts',
-    from: 'return 2 * forMs;',
-    to: 'return 0;',
+    file: 'core/raft/health.ts',
+    from: 'return 2 * (this.#stalls',
+    to: 'return 0 * (this.#stalls',
     ...STALLS,
   },
   {
     title: 'leadership keeps moving between equally slow disks',
-    file: 'core/server/replica/policy.ts',
-    from: 'this.#successorWithFasterDisk(stalledMs, now)',
-    to: 'this.bestSuccessor({ needsRoom: false })',
+    file: 'core/server/replica/succession-rules.ts',
+    from: 'stalledMs > 2 * Math.max(',
+    to: 'stalledMs > 0 * Math.max(',
+    also: [{ file: 'core/server/replica/succession-rules.ts', from: '2 ** leader.stallHandOvers', to: '1' }],
     ...ANY,
   },
   {

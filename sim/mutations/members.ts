@@ -39,8 +39,8 @@ export const MEMBERS: readonly Mutation[] = [
   {
     title: 'a learner is promoted although its disk is full or stalled',
     file: 'core/raft/leadership.ts',
-    from: 'if (!progress.caughtUp || !isResponsive || !isHealthy) continue;',
-    to: 'if (!progress.caughtUp || !isResponsive) continue;',
+    from: 'if (!isCaughtUp || !isResponsive || !isHealthy) continue;',
+    to: 'if (!isCaughtUp || !isResponsive) continue;',
     within: 1_000,
     kinds: ['wiped-disk', 'full-disk', 'stalled-disk'],
   },

@@ -260,3 +260,62 @@ for (const [cause, degrade] of Object.entries(UNSAFE))
       t.true(lock.held, `a TTL of ${ttlMs} ms`);
     }),
   );
+
+/** Ways in which a server fails for a moment. Each returns the function that ends the failure. */
+const OUTAGES: Readonly<Record<string, (server: ServerProcess, cluster: Cluster) => () => void>> = {
+  freeze: ({ life }, { events }) => {
+    life!.paused = true;
+    return () => events.resume(life!);
+  },
+  restart: (server) => {
+    server.kill();
+    return () => server.start();
+  },
+  'drop off the network': (server, { network, servers }) =>
+    network.partition(
+      [server],
+      servers.filter((other) => other !== server),
+    ),
+};
+
+for (const [what, begin] of Object.entries(OUTAGES))
+  for (const [forMs, othersSyncMs] of [
+    [300, 1],
+    [1_500, 30],
+  ] as const)
+    test.serial(`leadership settles on a healthy server if two others ${what} for ${forMs} ms in turn`, (t) =>
+      inCluster(
+        async ({ cluster, a, pause }) => {
+          const [weak, healthy] = [cluster.servers.slice(0, 2), cluster.servers.slice(2)];
+          for (const { disk } of healthy) disk.syncMs = [othersSyncMs, othersSyncMs];
+          await a.members.transferLeader(weak[0]!.node);
+          const leaders: (string | undefined)[] = [];
+          for (let count = 0; count < 10; count++) {
+            for (let writes = 0; writes < 3; writes++, await pause(1_000)) await a.kv.put('key', 'value');
+            const end = begin(weak[count % 2]!, cluster);
+            await pause(forMs).then(end);
+            await pause(1_000);
+            leaders.push(cluster.leader?.node);
+          }
+          t.is(new Set(leaders.slice(5)).size, 1, leaders.join(' '));
+          t.true(healthy.includes(cluster.leader!), leaders.join(' '));
+        },
+        { size: 5 },
+      ),
+    );
+
+test.serial('the first successor is not a server that loses many datagrams', (t) =>
+  inCluster(
+    async ({ cluster, a, pause, until }) => {
+      await a.kv.put('key', 'value');
+      const [leader, [lossy]] = [cluster.leader!, cluster.followers];
+      for (const { host } of cluster.servers)
+        cluster.network.links.set(`${lossy!.host}>${host}`, { delayMs: 0.3, loss: 0.2, bytesPerMs: 1e6 });
+      await pause(40_000);
+      leader.kill();
+      await until(() => cluster.leader !== null);
+      t.not(cluster.leader?.node, lossy!.node);
+    },
+    { size: 5 },
+  ),
+);

@@ -20,6 +20,8 @@ export interface ReplicatedState {
   readonly version: number;
   /** The event loop's longest recent lag. */
   readonly lagMs: number;
+  /** Whether a majority has replied so recently that it cannot have elected another leader. */
+  readonly hasRecentQuorum: boolean;
   /** True once the server is shutting down and admits no more commands. */
   readonly isStopping: boolean;
   /**

@@ -19,7 +19,7 @@ interface HeldMessage {
 }
 
 export interface OutboxOptions {
-  readonly raft: Pick<Raft, 'term' | 'progress'>;
+  readonly raft: Pick<Raft, 'recordInTransit'>;
   readonly storage: Pick<Storage, 'write'>;
   readonly peers: Pick<Peers, 'sendRaft'>;
   readonly trace: Pick<TraceBuffer, 'record'>;
@@ -45,13 +45,9 @@ export class Outbox {
   }
 
   /** Lets the leader know which entries the transport is still sending, so that it does not send them again. */
-  readonly #trackAppend = ({ to, term, body }: RaftMessage): OnSettled => {
-    const { raft, clock } = this.#options;
-    const progress = term === raft.term ? raft.progress(to) : null;
-    if (progress === null || body.type !== 'append') return () => {};
-    const { previousIndex, entries } = body;
-    const settle = progress.transit.add({ previousIndex, lastIndex: previousIndex + entries.length });
-    return (isDelivered) => settle(isDelivered, clock.now());
+  readonly #trackAppend = (message: RaftMessage): OnSettled => {
+    const settle = this.#options.raft.recordInTransit(message);
+    return (isDelivered) => settle(isDelivered, this.#options.clock.now());
   };
 
   /**

@@ -1,41 +1,27 @@
 /**
- * The leader's automatic decisions: it transfers leadership when its disk is stalled or full or another voter would
- * be many times faster, readmits a member whose disk was wiped,
- * and counts the voters with free space.
- *
- * It transfers leadership only to a voter that is better off, since a slow leader is better than none.
+ * The leader's automatic actions: it hands over when the succession rules say so, and readmits a member whose disk was
+ * wiped.
  */
 
-import { ELECTION_TIMEOUT_FLOOR_MS, STALL_LIMIT_MS, SYNC_MS_MAX } from '../../base/limits.ts';
 import type { Clock, Logger } from '../../base/ports.ts';
-import { type Configuration, findMember, isVoter, type Member } from '../../raft/configuration.ts';
-import type { Progress } from '../../raft/progress.ts';
-import { majority } from '../../raft/quorum.ts';
+import {
+  ELECTION_TIMEOUT_CEILING_MS,
+  HAND_OVER_RETRY_MS,
+  REPORT_EVERY_MS,
+  REPORT_TTL_MS,
+  SLOW_BACKOFF_MS,
+  STALL_BACKOFF_MS,
+  STALL_LIMIT_MS,
+} from '../../base/timeouts.ts';
+import { type Configuration, findMember, type Member } from '../../raft/configuration.ts';
+import { History } from '../../raft/health.ts';
+import type { TransferRefusal } from '../../raft/interface.ts';
+import { hasMajority } from '../../raft/quorum.ts';
 import type { Raft } from '../../raft/raft.ts';
 import type { ServerId } from '../../raft/types.ts';
 import type { Storage } from '../../storage/interface.ts';
-import type { Endpoint } from '../../transport/interface.ts';
-import type { PauseAwareClock } from '../pause-aware-clock.ts';
-import { type Succession, type Successor, UNREACHABLE_MS } from './succession.ts';
-
-/** The minimum time between two transfer attempts. */
-const TRANSFER_RETRY_MS = 5_000;
-/** Each transfer for a stalled disk doubles the stall that this server needs for another one, for this long. */
-const STALL_BACKOFF_MS = 300_000;
-/** A leader is too slow if it takes this many times as long to commit as another voter would, plus this time. */
-const SLOWER_FACTOR = 4;
-const SLOWER_MS = 50;
-/** It hands over after it has been too slow for this time, which it checks at this interval. */
-const SLOW_FOR_MS = 10_000;
-const SLOW_CHECK_MS = 1_000;
-/** A send queue of this size holds bulk data, which may be what delays the round trips. */
-const BULK_QUEUED_BYTES = 65_536;
-/** Each such transfer doubles that time for this long, so that wrong estimates cannot keep the leadership moving. */
-const SLOW_BACKOFF_MS = 3_600_000;
-/** A join request expires after this time. A joining server sends one every second. */
-const JOIN_REQUEST_TTL_MS = 5_000;
-/** A member that replied within this time is alive, so a join request with its name comes from a different server. */
-const MEMBER_ALIVE_MS = 1_000;
+import type { Succession } from './succession.ts';
+import { type Decision, decide, type HandOverRequest } from './succession-rules.ts';
 
 export interface Joiner extends ServerId {
   readonly address: string;
@@ -43,220 +29,157 @@ export interface Joiner extends ServerId {
 }
 
 export interface PolicyOptions {
-  readonly self: ServerId;
   readonly raft: Raft;
-  readonly succession: Pick<Succession, 'ranking' | 'ownCommitMs'>;
+  readonly succession: Pick<Succession, 'voters' | 'commitMs'>;
   readonly storage: Storage;
-  readonly endpoint?: Pick<Endpoint, 'queuedBytes'>;
   readonly clock: Clock;
-  readonly pauseAwareClock: PauseAwareClock;
   readonly logger: Logger;
   readonly stallLimitMs?: number;
   /** Called before a leadership transfer, unless the disk is stalled. */
   readonly onLeaving?: () => void;
 }
 
-interface SuccessorNeeds {
-  readonly needsRoom: boolean;
-  readonly accepts?: (progress: Progress) => boolean;
-}
-
 export class Policy {
   readonly #options: PolicyOptions;
+  readonly #stallLimitMs: number;
   readonly #joiners = new Map<string, Joiner>();
   /** The storage ids of duplicate node names already warned about, by member. */
   readonly #duplicateNames = new Map<string, string>();
-  #reportedSyncMs = 0;
-  #lastTransferAt = Number.NEGATIVE_INFINITY;
-  #stepDownAt: number | null = null;
-  /** When this server recently gave up its leadership because its disk was stalled. */
-  #stallTransfersAt: readonly number[] = [];
-  /** When this server recently gave up its leadership because it was too slow. */
-  #slowTransfersAt: readonly number[] = [];
-  #slowCheckedAt = Number.NEGATIVE_INFINITY;
-  #slowSince: number | null = null;
+  readonly #stallHandOvers = new History(STALL_BACKOFF_MS);
+  readonly #slowHandOvers = new History(SLOW_BACKOFF_MS);
+  #decidedAt = Number.NEGATIVE_INFINITY;
+  #retryAt = Number.NEGATIVE_INFINITY;
+  #stepDownAt = Number.POSITIVE_INFINITY;
+  #waitingSince: number | null = null;
+  #loggedReason: string | null = null;
 
   constructor(options: PolicyOptions) {
     this.#options = options;
-  }
-
-  get #stallLimitMs(): number {
-    return this.#options.stallLimitMs ?? STALL_LIMIT_MS;
+    this.#stallLimitMs = options.stallLimitMs ?? STALL_LIMIT_MS;
   }
 
   /** How long the current disk operation has taken, excluding process pauses: it may have completed during one. */
-  get #stalledMs(): number {
-    const { storage, clock, pauseAwareClock } = this.#options;
-    return storage.stalledMs === 0 ? 0 : pauseAwareClock.since(clock.now() - storage.stalledMs);
+  get stalledMs(): number {
+    const { storage, clock, raft } = this.#options;
+    const now = clock.now();
+    return Math.max(0, raft.health.since(now - storage.stalledMs, now));
   }
 
   /** Reports the disk's health to Raft. `canLead` is false if something else prevents this server from leading. */
-  reportDisk(canLead: boolean, syncP99Ms = this.#reportedSyncMs): void {
-    this.#reportedSyncMs = syncP99Ms;
+  reportDisk(canLead: boolean): void {
     const { raft, storage } = this.#options;
-    const { space } = storage;
-    const stalledMs = this.#stalledMs;
-    raft.setDisk({ roomy: space === 'ok', stalledMs, syncP99Ms }, canLead && stalledMs < this.#stallLimitMs);
+    const disk = {
+      roomy: storage.space === 'ok',
+      stalledMs: this.stalledMs,
+      syncP99Ms: raft.health.worstSyncMs,
+    };
+    raft.setDisk(disk, canLead && disk.stalledMs < this.#stallLimitMs);
   }
 
   /** Whether this server and a majority of the voters have room for growing commands. */
   majorityHasRoom(): boolean {
-    const { raft, storage, self } = this.#options;
-    if (storage.space !== 'ok') return false;
-    // This runs for every command, so it allocates nothing.
-    let voters = 0;
-    let votersWithSpace = 0;
-    for (const { node, voter } of raft.configuration.members) {
-      if (!voter) continue;
-      voters += 1;
-      if (node === self.node || raft.progress(node)?.disk.roomy === true) votersWithSpace += 1;
-    }
-    return votersWithSpace >= majority(voters);
-  }
-
-  /**
-   * Whether this leader is a voter and a majority has replied within the minimum election timeout, on the real clock.
-   * Those voters cannot have elected another leader since.
-   */
-  hasRecentQuorum(): boolean {
-    const { raft, clock, self } = this.#options;
-    // A leader that is removing itself steps down on commit, and could not write a deferred release afterwards.
-    if (!isVoter(raft.configuration, self)) return false;
-    const since = clock.now() - ELECTION_TIMEOUT_FLOOR_MS;
-    let voters = 0;
-    let responsiveVoters = 0;
-    for (const { node, voter } of raft.configuration.members) {
-      if (!voter) continue;
-      voters += 1;
-      if (node === self.node || (raft.progress(node)?.followedAt ?? since) > since) responsiveVoters += 1;
-    }
-    return responsiveVoters >= majority(voters);
-  }
-
-  /** Called regularly. Does nothing unless this server leads. */
-  tick(): void {
-    const { raft, clock } = this.#options;
-    if (raft.role !== 'leader') {
-      this.#stepDownAt = null;
-      this.#slowSince = null;
-      return;
-    }
-    this.#transferIfDiskUnhealthy(clock.now());
-    this.#transferIfSlow(clock.now());
-    this.#readmitJoiners();
-  }
-
-  #transferIfDiskUnhealthy(now: number): void {
-    const { raft, storage, logger } = this.#options;
-    const stalledMs = this.#stalledMs;
-    const stalled = stalledMs >= this.#stallLimitMs;
-    if (this.#stepDownAt !== null && now >= this.#stepDownAt) {
-      this.#stepDownAt = null;
-      // The transfer did not succeed within an election timeout, so step down without a successor. Raft may not have
-      // aborted the transfer yet.
-      if (stalled) raft.stepDown(now);
-      return;
-    }
-    if ((!stalled && storage.space === 'ok') || now - this.#lastTransferAt < TRANSFER_RETRY_MS) return;
-    const best =
-      (stalled ? this.#successorWithFasterDisk(stalledMs, now) : null) ??
-      (storage.space === 'ok' ? null : this.bestSuccessor({ needsRoom: true }));
-    // Do not start the retry interval while another transfer is in progress: if that one fails, this must retry soon.
-    if (best === null || (raft.transferring && !stalled)) return;
-    this.#lastTransferAt = now;
-    const because = stalled ? `disk stalled for ${Math.round(stalledMs)} ms` : `disk ${storage.space}`;
-    logger.log('warn', `transferring leadership to ${best}`, { because });
-    if (!stalled) this.#options.onLeaving?.();
-    raft.transferTo(best, now, { atOnce: stalled });
-    if (!stalled) return;
-    this.#stepDownAt = now + 500 + (raft.progress(best)?.writeMs ?? 0);
-    this.#stallTransfersAt = [...this.#stallTransfersAt, now];
-  }
-
-  #transferIfSlow(now: number): void {
-    const { raft, succession, logger } = this.#options;
-    const elapsedMs = now - this.#slowCheckedAt;
-    if (elapsedMs < SLOW_CHECK_MS) return;
-    this.#slowCheckedAt = now;
-    const { ownCommitMs } = succession;
-    // A follower with a stalled disk passes the quorum check, so a leader can keep its role although it cannot commit.
-    const isBlocked = ownCommitMs >= UNREACHABLE_MS;
-    const mayLeave = isBlocked || (ownCommitMs > SLOWER_MS && !raft.isNamedLeader);
-    const best = mayLeave ? this.#bestOf({ needsRoom: true }) : null;
-    const limitMs = isBlocked ? UNREACHABLE_MS / 2 : (ownCommitMs - SLOWER_MS) / SLOWER_FACTOR;
-    if (best === null || best.commitMs >= limitMs || raft.transferring) {
-      this.#slowSince = null;
-      return;
-    }
-    // Time behind this leader's own bulk data does not count, because that load would follow the leadership.
-    if (this.#slowSince === null) this.#slowSince = now;
-    else if (!isBlocked && (this.#options.endpoint?.queuedBytes ?? 0) >= BULK_QUEUED_BYTES)
-      this.#slowSince += elapsedMs;
-    this.#slowTransfersAt = this.#slowTransfersAt.filter((at) => now - at < SLOW_BACKOFF_MS);
-    if (now - this.#slowSince < SLOW_FOR_MS * 2 ** this.#slowTransfersAt.length) return;
-    this.#slowTransfersAt = [...this.#slowTransfersAt, now];
-    const because = `a commit takes ${Math.round(ownCommitMs)} ms here, and would take ${Math.round(best.commitMs)} ms there`;
-    logger.log('warn', `transferring leadership to ${best.node}`, { because });
-    this.#options.onLeaving?.();
-    raft.transferTo(best.node, now, { atOnce: false });
-  }
-
-  /**
-   * A voter whose disk is at least twice as fast as this stalled one, or null. If all disks are slow, each leader would
-   * otherwise hand over before its first commit. Reports can mislead, so repeated transfers also back off.
-   */
-  #successorWithFasterDisk(stalledMs: number, now: number): string | null {
-    this.#stallTransfersAt = this.#stallTransfersAt.filter((at) => now - at < STALL_BACKOFF_MS);
-    if (stalledMs < Math.min(this.#stallLimitMs * 2 ** this.#stallTransfersAt.length, 2 * SYNC_MS_MAX))
-      return null;
-    return this.bestSuccessor({
-      needsRoom: false,
-      // A report is a round trip old, so the voter's disk may have stalled that much longer.
-      accepts: ({ syncMs, disk, roundTripMs }) =>
-        stalledMs > 2 * Math.max(syncMs, disk.stalledMs + roundTripMs),
-    });
-  }
-
-  /**
-   * Transfers leadership because records that a follower or client needs are permanently unreadable here. If no voter
-   * can take over, this server remains the leader.
-   */
-  transferAfterCorruption(problem: string): void {
-    const { raft, clock, logger } = this.#options;
-    const now = clock.now();
-    if (now - this.#lastTransferAt < TRANSFER_RETRY_MS) return;
-    this.#lastTransferAt = now;
-    const successor = raft.role === 'leader' ? this.bestSuccessor({ needsRoom: true }) : null;
-    const advice = 'restore this node from its peers or a backup';
-    logger.log('error', problem, { handsOverTo: successor, do: advice });
-    if (successor !== null) this.#options.onLeaving?.();
-    if (successor !== null) raft.transferTo(successor, now, { atOnce: false });
+    const { raft, storage } = this.#options;
+    const hasRoom = ({ node }: Member): boolean => raft.progress(node)?.disk.roomy ?? node === raft.self.node;
+    return storage.space === 'ok' && hasMajority(raft.configuration, hasRoom);
   }
 
   /** Whether this server's disk is full and another voter's is not, so that leadership will move there. */
   hasHealthierSuccessor(): boolean {
-    return this.#options.storage.space !== 'ok' && this.bestSuccessor({ needsRoom: true }) !== null;
+    return this.#options.storage.space !== 'ok' && this.#decide(null).type === 'hand-over';
   }
 
-  /** The responsive voter with a healthy disk that could commit fastest, or null. */
-  bestSuccessor(options: SuccessorNeeds): string | null {
-    return this.#bestOf(options)?.node ?? null;
+  #decide(request: HandOverRequest | null): Decision {
+    const { raft, succession, storage, clock } = this.#options;
+    const now = clock.now();
+    const leader = {
+      request,
+      commitMs: succession.commitMs(raft.self.node, now),
+      isLoaded: raft.health.isLoaded,
+      isNamed: raft.isNamedLeader,
+      space: storage.space,
+      stalledMs: this.stalledMs,
+      stallLimitMs: this.#stallLimitMs,
+      waitedMs: now - (this.#waitingSince ?? now),
+      stallHandOvers: this.#stallHandOvers.count(now),
+      slowHandOvers: this.#slowHandOvers.count(now),
+    };
+    return decide(leader, succession.voters(now));
   }
 
-  /** Of equally fast voters, the one with the longest durable log can take over first. */
-  #bestOf(options: SuccessorNeeds): Successor | null {
-    const { raft, succession, pauseAwareClock } = this.#options;
-    let best: (Successor & { readonly matchIndex: number }) | null = null;
-    for (const successor of succession.ranking) {
-      const progress = raft.progress(successor.node);
-      if (progress === null || pauseAwareClock.since(progress.heardAt) > 500) continue;
-      const isStalled = progress.disk.stalledMs >= this.#stallLimitMs + progress.syncMs;
-      if (isStalled || (options.needsRoom && !progress.disk.roomy)) continue;
-      if (options.accepts?.(progress) === false) continue;
-      if (best === null || (successor.rank === best.rank && progress.matchIndex > best.matchIndex))
-        best = { ...successor, matchIndex: progress.matchIndex };
+  /** Called regularly. Does nothing unless this server leads. */
+  tick(): void {
+    const { raft, storage, clock } = this.#options;
+    const now = clock.now();
+    if (raft.role !== 'leader') {
+      [this.#decidedAt, this.#stepDownAt, this.#waitingSince, this.#loggedReason] = [
+        now,
+        Infinity,
+        null,
+        null,
+      ];
+      return;
     }
-    return best;
+    const isStalled = this.stalledMs >= this.#stallLimitMs;
+    if (now >= this.#stepDownAt) {
+      this.#stepDownAt = Number.POSITIVE_INFINITY;
+      // The transfer did not succeed within an election timeout, so step down without a successor.
+      if (isStalled) return raft.stepDown(now);
+    }
+    // While the disk is healthy, only the followers' next reports can change the decision.
+    const isDue = isStalled || storage.space !== 'ok' || now - this.#decidedAt >= REPORT_EVERY_MS;
+    if (isDue && now >= this.#retryAt && (isStalled || !raft.transferring))
+      this.#follow(this.#decide(null), now);
+    this.#readmitJoiners();
+  }
+
+  #follow(decision: Decision, now: number): void {
+    const { raft, logger } = this.#options;
+    const { type, because } = decision;
+    this.#decidedAt = now;
+    this.#waitingSince = type === 'wait' ? (this.#waitingSince ?? now) : null;
+    if (decision.type !== 'hand-over') {
+      if (because !== null && because !== this.#loggedReason)
+        logger.log('info', 'staying the leader', { because });
+      this.#loggedReason = because ?? this.#loggedReason;
+      return;
+    }
+    this.#retryAt = now + HAND_OVER_RETRY_MS;
+    this.#transfer(decision, false);
+    if (decision.cause === 'slow') this.#slowHandOvers.record(now);
+    if (decision.cause !== 'stalled') return;
+    this.#stallHandOvers.record(now);
+    this.#stepDownAt = now + ELECTION_TIMEOUT_CEILING_MS + (raft.progress(decision.to)?.writeMs ?? 0);
+  }
+
+  /** Begins a transfer that something outside the model requests. Returns the reason for a refusal, or null. */
+  handOver(request: HandOverRequest): TransferRefusal | 'no-successor' | null {
+    const decision = this.#decide(request);
+    if (decision.type !== 'hand-over') return 'no-successor';
+    return this.#transfer(decision, request.type === 'operator' && request.to !== null);
+  }
+
+  #transfer(
+    { to, cause, because }: Decision & { type: 'hand-over' },
+    isNamed: boolean,
+  ): TransferRefusal | null {
+    const { raft, clock, logger, onLeaving } = this.#options;
+    if (cause !== 'stalled') onLeaving?.();
+    const refused = raft.transferTo(to, clock.now(), { atOnce: cause === 'stalled', isNamed });
+    if (refused === null)
+      logger.log(cause === 'request' ? 'info' : 'warn', `transferring leadership to ${to}`, { because });
+    return refused;
+  }
+
+  /** Records that a follower or client needs are permanently unreadable here, so another voter should lead if it can. */
+  transferAfterCorruption(problem: string): void {
+    const { raft, clock, logger } = this.#options;
+    if (clock.now() < this.#retryAt) return;
+    this.#retryAt = clock.now() + HAND_OVER_RETRY_MS;
+    if (raft.role === 'leader') this.handOver({ type: 'corruption' });
+    logger.log('error', problem, {
+      handsOverTo: raft.successor,
+      do: 'restore this node from its peers or a backup',
+    });
   }
 
   // --- join requests -------------------------------------------------------------------------------------------------
@@ -268,10 +191,11 @@ export class Policy {
 
   /** Returns the unexpired join request of this node, or null. */
   joiner(node: string): Joiner | null {
+    const { raft, clock } = this.#options;
     const joiner = this.#joiners.get(node);
-    if (joiner === undefined || this.#options.pauseAwareClock.since(joiner.heardAt) > JOIN_REQUEST_TTL_MS)
-      return null;
-    return joiner;
+    return joiner !== undefined && raft.health.since(joiner.heardAt, clock.now()) <= REPORT_TTL_MS
+      ? joiner
+      : null;
   }
 
   /**
@@ -290,12 +214,10 @@ export class Policy {
   }
 
   #replace(member: Member, joiner: Joiner): void {
-    const { raft, clock, pauseAwareClock, logger } = this.#options;
-    // Raft tracks no progress for the leader itself, so the leader counts as responsive. A member that has not replied
-    // yet counts as responsive until MEMBER_ALIVE_MS after the election.
-    const { heardAt = clock.now(), repliedRound = null } = raft.progress(member.node) ?? {};
-    if (pauseAwareClock.since(heardAt) < MEMBER_ALIVE_MS) {
-      if (repliedRound !== 0) this.#warnDuplicateName(member, joiner);
+    const { raft, clock, logger } = this.#options;
+    // Unless the member is down, the request comes from a different server.
+    if (raft.liveness(member.node, clock.now()) !== 'down') {
+      if (raft.progress(member.node)?.repliedRound !== 0) this.#warnDuplicateName(member, joiner);
       return;
     }
     const next: Member = member.voter
@@ -303,14 +225,10 @@ export class Policy {
       : { ...member, storageId: joiner.storageId, address: member.address };
     const proposed = raft.proposeConfiguration(withMember(raft.configuration, next));
     if (typeof proposed !== 'number') return;
-    logger.log(
-      'info',
-      member.voter ? 'demoting a voter that lost its disk' : 'adding a member with a new disk as a learner',
-      {
-        member: member.node,
-        storageId: next.storageId,
-      },
-    );
+    const action = member.voter
+      ? 'demoting a voter that lost its disk'
+      : 'adding a member with a new disk as a learner';
+    logger.log('info', action, { member: member.node, storageId: next.storageId });
   }
 
   #warnDuplicateName({ node, storageId }: Member, other: Joiner): void {

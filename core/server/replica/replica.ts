@@ -12,11 +12,11 @@
 import { assert } from '../../base/assert.ts';
 import { CLUSTER_VERSION, ClusterVersionError } from '../../base/cluster-version.ts';
 import { SNAPSHOT_AFTER_ENTRIES } from '../../base/limits.ts';
-import type { Clock } from '../../base/ports.ts';
+import { SHUTDOWN_HAND_OVER_MS } from '../../base/timeouts.ts';
 import type { Configuration } from '../../raft/configuration.ts';
 import { isEmpty } from '../../raft/interface.ts';
 import type { Raft } from '../../raft/raft.ts';
-import type { LogEntry, ServerId } from '../../raft/types.ts';
+import type { LogEntry } from '../../raft/types.ts';
 import type { Machine } from '../../state-machine/machine.ts';
 import type { Durable } from '../../storage/interface.ts';
 import type { Remote } from '../../transport/interface.ts';
@@ -54,31 +54,6 @@ import { Activity } from './time/activity.ts';
 import { ServingClock } from './time/serving-clock.ts';
 import { TraceBuffer } from './trace-buffer.ts';
 
-/** How long a stopping leader waits until another voter has taken over. */
-const TRANSFER_MS_MAX = 2_000;
-
-/**
- * Transfers leadership to another voter before the leader shuts down (dissertation §3.10).
- *
- * Resolves when this server is no longer the leader, when no voter can take over, or on timeout.
- */
-async function transferBeforeShutdown(options: {
-  readonly raft: Raft;
-  readonly policy: Policy;
-  readonly clock: Clock;
-  readonly replica: ReadyProcessor;
-}): Promise<void> {
-  const { raft, policy, clock, replica } = options;
-  const deadline = clock.now() + TRANSFER_MS_MAX;
-  while (raft.role === 'leader' && clock.now() < deadline) {
-    const successor = policy.bestSuccessor({ needsRoom: false });
-    if (successor === null) return;
-    if (!raft.transferring) raft.transferTo(successor, clock.now(), { atOnce: false });
-    replica.processReady();
-    await new Promise<void>((resolve) => clock.after(10, resolve));
-  }
-}
-
 export interface ReplicaOptions {
   readonly server: ServerOptions;
   readonly counters: Counters;
@@ -99,7 +74,6 @@ export class Replica implements ReplicatedState, ReadyProcessor, SnapshotHost, A
   readonly servingClock: ServingClock;
   readonly activity: Activity;
   readonly #options: ReplicaOptions;
-  readonly #self: ServerId;
   readonly #peerService: PeerService;
   readonly #succession: Succession;
 
@@ -120,68 +94,52 @@ export class Replica implements ReplicatedState, ReadyProcessor, SnapshotHost, A
 
   constructor(options: ReplicaOptions) {
     this.#options = options;
-    const { server, counters, telemetry, pauseAwareClock } = options;
-    const { storage, clock, logger, node, endpoint } = server;
+    const { server, pauseAwareClock } = options;
+    const { storage, clock, replayed = null, versionMax = CLUSTER_VERSION } = server;
     const { recovered } = storage;
-    const self = { node, storageId: recovered.storageId };
-    this.#self = self;
-    const { replayed = null } = server;
     assert((replayed === null) === (recovered.backlog === undefined), 'a backlog must be replayed first');
     this.#machine = replayed?.takeMachine() ?? snapshotMachine(recovered);
     this.#appliedIndex = replayed?.index ?? recovered.snapshot?.index ?? 0;
-    const raft = recoveredRaft({
-      node,
-      recovered,
-      replayed,
-      founding: server.founding,
-      clusterId: server.clusterId,
-      clusterName: server.clusterName,
-      entropy: server.entropy,
-      versionMax: server.versionMax ?? CLUSTER_VERSION,
-      now: clock.now(),
-    });
+    const raft = recoveredRaft({ ...server, recovered, replayed, versionMax, now: clock.now() });
     this.raft = raft;
     this.trace = new TraceBuffer(raft, clock.now());
+    // Each component's options name the parts that it uses.
+    const base = { ...server, ...options, self: raft.self, raft, replica: this, trace: this.trace };
     this.peers = new Peers({
-      self,
-      endpoint,
-      clock: pauseAwareClock,
-      counters,
+      ...base,
+      health: raft.health,
       configuration: () => raft.configuration,
       resolveHost: server.resolveHost ?? (() => null),
       onRestart: (peer) => this.#forgetProcess(peer),
     });
-    this.#succession = new Succession({ raft, peers: this.peers, clock });
-    const policy = this.#makePolicy();
-    this.policy = policy;
-    const servingClock = new ServingClock(pauseAwareClock);
-    this.servingClock = servingClock;
-    this.activity = new Activity({ raft, replica: this, peers: this.peers, clock, servingClock });
-    this.membership = new Membership({ self: node, raft, policy, clock, pauseAwareClock, logger });
-    const diskAdmission = new DiskAdmission({ self, raft, storage, clock, replica: this, peers: this.peers });
-    this.diskAdmission = diskAdmission;
-    this.snapshots = this.#makeSnapshots();
-    this.#peerService = this.#makePeerService();
-    this.#outbox = new Outbox({ raft, storage, peers: this.peers, trace: this.trace, clock });
-    this.proposals = new Proposals({
-      raft,
-      policy,
-      diskAdmission,
-      storage,
-      telemetry,
-      replica: this,
-      loop: options.loop,
+    const linked = { ...base, peers: this.peers };
+    const succession = new Succession(linked);
+    this.#succession = succession;
+    this.policy = new Policy({ ...linked, succession, onLeaving: () => this.#listener?.onLeaving() });
+    this.servingClock = new ServingClock(pauseAwareClock);
+    this.activity = new Activity({ ...linked, servingClock: this.servingClock });
+    this.diskAdmission = new DiskAdmission(linked);
+    const { policy, activity, diskAdmission } = this;
+    const parts = { ...linked, succession, policy, activity, diskAdmission };
+    this.membership = new Membership({ ...parts, self: server.node });
+    this.snapshots = new Snapshots({
+      ...parts,
+      afterEntries: server.snapshotAfterEntries ?? SNAPSHOT_AFTER_ENTRIES,
     });
+    const { membership, snapshots } = this;
+    this.#peerService = new PeerService({ ...parts, snapshots });
+    this.#housekeeping = new Housekeeping(
+      { ...parts, membership, snapshots, peerService: this.#peerService },
+      clock.now(),
+    );
+    this.#outbox = new Outbox(parts);
+    this.proposals = new Proposals(parts);
     this.#confirmations = new Confirmations(raft);
-    this.#ticker = new Ticker(clock, {
-      nextAt: () => Math.min(raft.nextTickAt, this.#housekeeping.dueAt),
-      tick: () => this.#tick(),
-    });
+    this.#ticker = new Ticker(clock, raft, () => this.#tick());
     this.#retransmitAlarm = new Alarm(clock, {
       dueAt: () => raft.retransmitAt,
       fire: () => this.processReady(),
     });
-    this.#housekeeping = this.#makeHousekeeping();
     storage.setRetentionSource({
       version: () => raft.log.configurationAt(this.#appliedIndex).version,
       keep: (log) => this.#machine.keeps.get(log),
@@ -189,91 +147,11 @@ export class Replica implements ReplicatedState, ReadyProcessor, SnapshotHost, A
     storage.onDurable((durable) => this.#onDurable(durable));
   }
 
-  /** What a peer has reported or subscribed to ends with its process. The next one may even run another release. */
+  /** What a peer has reported or subscribed to ends with its process. */
   #forgetProcess(node: string): void {
-    const progress = this.raft.progress(node);
-    if (progress !== null) progress.versionMax = 0;
+    this.raft.recordRestart(node, this.#options.server.clock.now());
     for (const memory of [this.activity, this.#succession, this.diskAdmission, this.snapshots])
       memory.forget(node);
-  }
-
-  #makePolicy(): Policy {
-    const { storage, endpoint, clock, logger, stallLimitMs } = this.#options.server;
-    return new Policy({
-      self: this.#self,
-      raft: this.raft,
-      succession: this.#succession,
-      storage,
-      endpoint,
-      clock,
-      pauseAwareClock: this.#options.pauseAwareClock,
-      logger,
-      onLeaving: () => this.#listener?.onLeaving(),
-      ...(stallLimitMs === undefined ? {} : { stallLimitMs }),
-    });
-  }
-
-  #makeHousekeeping(): Housekeeping {
-    const { storage, clock } = this.#options.server;
-    const { raft, policy, peers, snapshots, membership } = this;
-    return new Housekeeping(
-      {
-        raft,
-        storage,
-        policy,
-        diskAdmission: this.diskAdmission,
-        ticker: this.#ticker,
-        peers,
-        snapshots,
-        membership,
-        peerService: this.#peerService,
-        activity: this.activity,
-        succession: this.#succession,
-      },
-      clock.now(),
-    );
-  }
-
-  #makeSnapshots(): Snapshots {
-    const { server, pauseAwareClock } = this.#options;
-    return new Snapshots({
-      self: this.#self,
-      raft: this.raft,
-      policy: this.policy,
-      diskAdmission: this.diskAdmission,
-      storage: server.storage,
-      clock: server.clock,
-      pauseAwareClock,
-      logger: server.logger,
-      afterEntries: server.snapshotAfterEntries ?? SNAPSHOT_AFTER_ENTRIES,
-      peers: this.peers,
-      replica: this,
-      onFatal: server.onFatal,
-    });
-  }
-
-  #makePeerService(): PeerService {
-    const { server, pauseAwareClock, counters } = this.#options;
-    return new PeerService({
-      self: this.#self,
-      address: server.address,
-      clusterName: server.clusterName,
-      clusterId: server.clusterId,
-      contacts: server.contacts,
-      raft: this.raft,
-      peers: this.peers,
-      policy: this.policy,
-      diskAdmission: this.diskAdmission,
-      snapshots: this.snapshots,
-      activity: this.activity,
-      succession: this.#succession,
-      trace: this.trace,
-      endpoint: server.endpoint,
-      clock: server.clock,
-      pauseAwareClock,
-      logger: server.logger,
-      counters,
-    });
   }
 
   get machine(): Machine {
@@ -301,12 +179,11 @@ export class Replica implements ReplicatedState, ReadyProcessor, SnapshotHost, A
   }
 
   get lagMs(): number {
-    return this.#ticker.lagMs;
+    return this.raft.health.lagMs(this.#options.server.clock.now());
   }
 
-  /** How long the disk's syncs take, disregarding a single slow one. */
-  get syncMs(): number {
-    return this.#housekeeping.syncLatency.lastingMs;
+  get hasRecentQuorum(): boolean {
+    return this.raft.hasRecentQuorum(this.#options.server.clock.now());
   }
 
   get isStopping(): boolean {
@@ -327,6 +204,12 @@ export class Replica implements ReplicatedState, ReadyProcessor, SnapshotHost, A
   start(): void {
     this.#housekeeping.run(this.#options.server.clock.now());
     this.processReady();
+  }
+
+  /** Begins a turn of the event loop. */
+  beginTurn(hasBacklog: boolean): void {
+    this.#ticker.recordPause();
+    if (hasBacklog) this.raft.health.recordBacklog(this.#options.server.clock.now());
   }
 
   receive(remote: Remote, message: Uint8Array): void {
@@ -370,7 +253,7 @@ export class Replica implements ReplicatedState, ReadyProcessor, SnapshotHost, A
 
   #flush(): void {
     this.#options.server.endpoint.flush();
-    this.#ticker.schedule();
+    this.#ticker.schedule(Math.min(this.raft.nextTickAt, this.#housekeeping.dueAt));
     this.#retransmitAlarm.reschedule();
   }
 
@@ -453,12 +336,16 @@ export class Replica implements ReplicatedState, ReadyProcessor, SnapshotHost, A
     if (this.#machine.index === 0) this.proposals.bootstrap(this.#options.server.files);
   }
 
-  /** Transfers leadership, then stops admitting commands. */
+  /** Transfers leadership if a voter can take over in time (dissertation §3.10), then stops admitting commands. */
   async resign(): Promise<void> {
     const { raft, policy } = this;
-    const { server } = this.#options;
-    this.#listener?.onLeaving();
-    await transferBeforeShutdown({ raft, policy, clock: server.clock, replica: this });
+    const { clock } = this.#options.server;
+    const deadline = clock.now() + SHUTDOWN_HAND_OVER_MS;
+    while (raft.role === 'leader' && clock.now() < deadline) {
+      if (policy.handOver({ type: 'shutdown' }) === 'no-successor') break;
+      this.processReady();
+      await new Promise<void>((resolve) => clock.after(10, resolve));
+    }
     this.#listener?.onLeaving();
     this.#isStopping = true;
     this.processReady();

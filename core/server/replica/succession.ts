@@ -1,35 +1,20 @@
 /**
- * Ranks the voters by how fast each could commit as the leader. Every hand-over uses this ranking, and the followers
- * campaign in its order when the leader dies, so that the best one wins and votes do not split.
+ * Estimates how fast each voter could commit as the leader, and tells the followers in which order to campaign when the
+ * leader dies, so that the best one wins and votes do not split.
  *
- * Each follower reports its round-trip times to the leader, which replies with the order. The ranking affects only
- * when a server campaigns, never a vote, so a wrong or outdated one costs time but no safety.
+ * Each follower reports its distances to the leader, which replies with the order. The order affects only when a server
+ * campaigns, never a vote, so a wrong or outdated one costs time but no safety.
  */
 
-import { ROUND_TRIP_MS_MAX } from '../../base/limits.ts';
 import type { Clock } from '../../base/ports.ts';
+import { REPORT_EVERY_MS, REPORT_TTL_MS, UNREACHABLE_MS } from '../../base/timeouts.ts';
 import { votersOf } from '../../raft/configuration.ts';
-import { majority } from '../../raft/quorum.ts';
+import { quorumMs } from '../../raft/quorum.ts';
 import type { Raft } from '../../raft/raft.ts';
 import { encodePeerMessage } from '../../wire/peer-codec.ts';
 import type { PeerMessage } from '../../wire/peer-messages.ts';
 import type { Peers } from './peers/peers.ts';
-
-const REPORT_EVERY_MS = 1_000;
-const REPORT_TTL_MS = 3 * REPORT_EVERY_MS + ROUND_TRIP_MS_MAX;
-/** Commit times that differ by less than this factor and this time count as equal, so that noise changes no order. */
-const EQUAL_FACTOR = 1.5;
-const EQUAL_MS = 10;
-/** The round-trip time of a link that is down or not measured. It is finite, so that the disks still decide a tie. */
-export const UNREACHABLE_MS = 10 * ROUND_TRIP_MS_MAX;
-
-export interface Successor {
-  readonly node: string;
-  /** How long it would take to commit an entry, including the time for which it has been catching up. */
-  readonly commitMs: number;
-  /** 0 for the best. Successors that are equally fast share a rank. */
-  readonly rank: number;
-}
+import { rank, type Voter } from './succession-rules.ts';
 
 /** How far a follower's log is behind, as the time that it takes to reach the commit index of a given moment. */
 interface Lag {
@@ -40,7 +25,7 @@ interface Lag {
 
 export interface SuccessionOptions {
   readonly raft: Raft;
-  readonly peers: Pick<Peers, 'send' | 'linksMs'>;
+  readonly peers: Pick<Peers, 'send'>;
   readonly clock: Pick<Clock, 'now'>;
 }
 
@@ -52,7 +37,6 @@ export class Succession {
   >();
   readonly #lags = new Map<string, Lag>();
   #term = 0;
-  #ownSyncMs = 0;
   #nextReportAt = 0;
   /** The reports to this term's leader while it has never replied; null once it has. */
   #unanswered: number | null = 0;
@@ -61,60 +45,59 @@ export class Succession {
     this.#options = options;
   }
 
-  /** The other voters, best first. Empty unless this server leads. */
-  get ranking(): Successor[] {
-    const { raft, peers } = this.#options;
-    const ownLinksMs = peers.linksMs;
-    const voters = votersOf(raft.configuration).flatMap(({ node }) => {
-      if (raft.progress(node) === null) return [];
+  /** What this leader believes about the other voters. */
+  voters(now: number): Voter[] {
+    const { raft } = this.#options;
+    return votersOf(raft.configuration).flatMap(({ node }) => {
+      const progress = raft.progress(node);
+      if (progress === null) return [];
+      const { peer, disk, syncMs, roundTripMs, matchIndex } = progress;
       // A successor cannot serve before it has written its vote, even if the others could commit without its disk.
-      const writeMs = Math.max(this.#quorumMs(node, ownLinksMs), this.#syncMs(node));
-      return [{ node, commitMs: writeMs + (this.#lags.get(node)?.lagMs ?? 0) }];
+      const commitMs =
+        Math.max(this.commitMs(node, now), this.#syncMs(node)) + (this.#lags.get(node)?.lagMs ?? 0);
+      const isResponsive = raft.liveness(node, now) === 'responsive';
+      const outages = peer.outages.count(now);
+      return {
+        node,
+        commitMs,
+        isResponsive,
+        outages,
+        loss: peer.loss,
+        disk,
+        syncMs,
+        roundTripMs,
+        matchIndex,
+      };
     });
-    let [rank, limitMs] = [-1, Number.NEGATIVE_INFINITY];
-    return voters
-      .sort((a, b) => a.commitMs - b.commitMs)
-      .map((voter) => {
-        if (voter.commitMs > limitMs) [rank, limitMs] = [rank + 1, EQUAL_FACTOR * voter.commitMs + EQUAL_MS];
-        return { ...voter, rank };
-      })
-      .sort((a, b) => a.rank - b.rank || (a.node < b.node ? -1 : 1));
-  }
-
-  /** How long this leader takes to commit an entry, by the same estimate. */
-  get ownCommitMs(): number {
-    const { raft, peers } = this.#options;
-    return this.#quorumMs(raft.self.node, peers.linksMs);
   }
 
   #syncMs(node: string): number {
-    const progress = this.#options.raft.progress(node);
-    return progress === null ? this.#ownSyncMs : Math.max(progress.syncMs, progress.disk.stalledMs);
+    const { raft } = this.#options;
+    const progress = raft.progress(node);
+    return progress === null ? raft.health.syncMs : Math.max(progress.syncMs, progress.disk.stalledMs);
   }
 
-  /** The time until a majority has acknowledged an entry that `leader` sends. */
-  #quorumMs(leader: string, ownLinksMs: ReadonlyMap<string, number>): number {
-    const { raft, clock } = this.#options;
+  /** The time until a majority would have acknowledged an entry that `leader` sends. */
+  commitMs(leader: string, now: number): number {
+    const { self, health, configuration } = this.#options.raft;
+    const links = health.links(configuration, now);
     const ownMs = (node: string): number =>
-      node === raft.self.node ? 0 : (ownLinksMs.get(node) ?? UNREACHABLE_MS);
+      node === self.node ? 0 : (links.get(node)?.distanceMs ?? UNREACHABLE_MS);
     const report = this.#reports.get(leader);
-    const isReported =
-      report !== undefined && clock.now() - report.at < REPORT_TTL_MS && ownLinksMs.has(leader);
-    const timesMs = votersOf(raft.configuration).map(({ node }) => {
+    const isReported = report !== undefined && now - report.at < REPORT_TTL_MS && links.has(leader);
+    return quorumMs(configuration, (node) => {
       // Without a report, as from an earlier release, two servers count as no nearer to each other than to this one.
       const linkMs = isReported
         ? (report.linksMs.get(node) ?? UNREACHABLE_MS)
         : Math.max(ownMs(leader), ownMs(node));
       return (node === leader ? 0 : linkMs) + this.#syncMs(node);
     });
-    return timesMs.sort((a, b) => a - b)[majority(timesMs.length) - 1] as number;
   }
 
-  /** Called periodically, with the latency of this server's syncs. */
-  tick(syncMs: number): void {
+  /** Called periodically. */
+  tick(): void {
     const { raft, clock } = this.#options;
     const now = clock.now();
-    this.#ownSyncMs = syncMs;
     if (this.#term !== raft.term) {
       this.#term = raft.term;
       this.#nextReportAt = now;
@@ -143,7 +126,10 @@ export class Succession {
     const { raft, peers } = this.#options;
     // The interval doubles, because a leader of an earlier release never replies.
     this.#nextReportAt = now + REPORT_EVERY_MS * (this.#unanswered === null ? 1 : 2 ** this.#unanswered++);
-    const links = Array.from(peers.linksMs, ([node, linkMs]) => ({ node, roundTripMs: Math.round(linkMs) }));
+    const links = Array.from(raft.health.links(raft.configuration, now), ([node, { distanceMs }]) => ({
+      node,
+      roundTripMs: Math.round(distanceMs),
+    }));
     peers.send(leader, encodePeerMessage({ type: 'links', from: raft.self, term: raft.term, links }));
   }
 
@@ -157,7 +143,7 @@ export class Succession {
     } else if (raft.progress(node) !== null) {
       const linksMs = new Map(message.links.map((link) => [link.node, link.roundTripMs]));
       this.#reports.set(node, { linksMs, at: clock.now() });
-      const nodes = this.ranking.map((successor) => successor.node);
+      const nodes = rank(this.voters(clock.now())).map((voter) => voter.node);
       raft.setSuccessors(nodes);
       peers.send(node, encodePeerMessage({ type: 'successors', from: raft.self, term: raft.term, nodes }));
     }

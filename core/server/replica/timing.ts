@@ -1,23 +1,22 @@
 /**
- * The timeouts that follow from what the server measures (docs/internals/protocol.md, "Failover time"). They make a
+ * The timeouts that follow from what the server measures (docs/internals/timing.md). They make a
  * cluster fast, but its progress does not depend on them: Raft backs off if they prove too short.
  *
  * The election timeout does not depend on the disk, since heartbeats do not wait for disks. Votes do wait for them.
  */
 
-import { STALL_TIMEOUT_MS_MAX, staggerMs } from '../../base/failover-time.ts';
+import { staggerMs } from '../../base/failover-time.ts';
 import {
   ELECTION_TIMEOUT_CEILING_MS,
   ELECTION_TIMEOUT_FLOOR_MS,
   ELECTION_TIMEOUT_MS_MAX,
   IDLE_AFTER_MS,
+  IDLE_NOTICE_MS,
+  STALL_TIMEOUT_MS_MAX,
   SYNC_MS_MAX,
   VOTE_WRITE_MS_MAX,
-} from '../../base/limits.ts';
+} from '../../base/timeouts.ts';
 import type { Timing } from '../../raft/interface.ts';
-
-/** An idle leader announces its long timeout this long before it slows down, in case some heartbeats are lost. */
-const IDLE_NOTICE_MS = 1_000;
 
 export interface Measurements {
   /** A leader's smoothed round-trip time to the nearest majority, which includes pauses; 0 on other servers. */

@@ -83,7 +83,7 @@ export class Service implements ReplicaListener {
     const names = this.#names;
     const time = new ClusterTime(replica.servingClock);
     time.begin(replica.machine.timeMs);
-    const deferredReleases = new DeferredReleases({ replica, proposals, policy, clock: pauseAwareClock });
+    const deferredReleases = new DeferredReleases({ replica, proposals, clock: pauseAwareClock });
     const proposer = new ServiceProposer(proposals, deferredReleases);
     const leaseKeeper = new LeaseKeeper({ replica, proposer, memory, pauseAwareClock });
     const serving = new Serving({

@@ -1,5 +1,6 @@
 import test from 'ava';
 import type { Configuration } from '#core/raft/configuration.ts';
+import { Health } from '#core/raft/health.ts';
 import type { Raft } from '#core/raft/raft.ts';
 import { Membership } from '#core/server/replica/peers/membership.ts';
 import type { Policy } from '#core/server/replica/policy.ts';
@@ -30,6 +31,7 @@ function leaderHearing(
   const proposed: Configuration[] = [];
   const raft = {
     configuration: { clusterId: '', clusterName: '', version: 1, members },
+    health: new Health(),
     versionMax: 2,
     commitIndex: 0,
     // Every member has replied once, and has reported its version.
@@ -59,6 +61,7 @@ function leaderHearing(
   const pause = (forMs: number): void => {
     pausedMs = forMs;
     clock.skip(forMs);
+    raft.health.recordPause(clock.now() - forMs, clock.now(), 0);
   };
   return { membership, proposed, commit, pause };
 }
@@ -150,13 +153,13 @@ test('Membership: a repeated transfer request shares the result of the running t
     get successor() {
       return transferring ? 'n2' : null;
     },
-    transferTo: () => {
-      if (transferring) return 'transferring';
-      transferring = true;
-      return null;
-    },
   } as unknown as Raft;
-  const policy = { bestSuccessor: () => 'n2' } as unknown as Policy;
+  const handOver = () => {
+    if (transferring) return 'transferring';
+    transferring = true;
+    return null;
+  };
+  const policy = { handOver } as unknown as Policy;
   const clock = new ManualClock();
   const membership = new Membership({ self: 'n1', raft, policy, ...portsOn(clock) });
   const results: (string | null)[] = [];

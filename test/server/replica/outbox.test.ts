@@ -15,7 +15,7 @@ function outbox(): { box: Outbox; sent: RaftMessage[] } {
   const sent: RaftMessage[] = [];
   let writes = 0;
   const box = new Outbox({
-    raft: { term: 0, progress: () => null },
+    raft: { recordInTransit: () => () => {} },
     storage: { write: () => ++writes },
     peers: { sendRaft: (message) => sent.push(message) },
     trace: { record: () => {} },

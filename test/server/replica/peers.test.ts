@@ -1,5 +1,6 @@
 import test from 'ava';
 import { PROBE_EVERY_MS } from '#core/base/limits.ts';
+import { Health } from '#core/raft/health.ts';
 import type { ServerId } from '#core/raft/types.ts';
 import { Counters } from '#core/server/counters.ts';
 import { Peers } from '#core/server/replica/peers/peers.ts';
@@ -21,6 +22,8 @@ function peersWith(
     self,
     endpoint: endpoint as Endpoint,
     clock,
+    pauseAwareClock: clock,
+    health: new Health(),
     counters: new Counters(),
     resolveHost: () => homeNow,
     configuration: () => ({ clusterId: '', clusterName: '', version: 1, members: [member] }),
@@ -131,6 +134,8 @@ test('Peers: a member has not moved just because an earlier version spelled its 
     self: { node: 'n2', storageId: 'other' },
     endpoint: { suspect: () => {} } as unknown as Endpoint,
     clock: new ManualClock(),
+    pauseAwareClock: new ManualClock(),
+    health: new Health(),
     counters: new Counters(),
     resolveHost: () => null,
     configuration: () => ({ clusterId: '', clusterName: '', version: 1, members: [written] }),

@@ -1,5 +1,6 @@
 import test from 'ava';
 import { type Configuration, votersOf } from '#core/raft/configuration.ts';
+import { Health } from '#core/raft/health.ts';
 import type { Raft } from '#core/raft/raft.ts';
 import { Policy } from '#core/server/replica/policy.ts';
 import type { SpaceState, Storage } from '#core/storage/interface.ts';
@@ -24,8 +25,13 @@ function leader(own: { readonly space: SpaceState; readonly stalledMs: number },
   /** The voters of each configuration that the leader has proposed. */
   const proposed: string[][] = [];
   const startedAt = clock.now();
-  const raft = {
+  const health = new Health();
+  let pausedAt: number | null = null;
+  const raft: Raft = {
     role: 'leader',
+    self: members[0],
+    health,
+    liveness: (node: string, now: number) => health.liveness(raft.progress(node)?.heardAt ?? now, now),
     get transferring() {
       return transfers.length > 0;
     },
@@ -37,7 +43,7 @@ function leader(own: { readonly space: SpaceState; readonly stalledMs: number },
       const { matchIndex, silentMs = 0 } = disk;
       // The leader was just elected, so no member has replied yet.
       return {
-        heardAt: clock.now() - silentMs,
+        heardAt: (pausedAt ?? clock.now()) - silentMs,
         repliedRound: 0,
         matchIndex,
         disk,
@@ -48,11 +54,21 @@ function leader(own: { readonly space: SpaceState; readonly stalledMs: number },
     proposeConfiguration: (next: Configuration) => proposed.push(votersOf(next).map(({ node }) => node)),
     transferTo: (node: string) => void transfers.push(node),
   } as unknown as Raft;
-  const self = { node: 'n1', storageId: 'n1' };
-  const ranking = nodes.slice(1).map((node) => ({ node, commitMs: 1, rank: 0 }));
-  const succession = { ranking, ownCommitMs: 1 };
-  const policy = new Policy({ self, raft, succession, storage: own as Storage, ...portsOn(clock) });
-  return { policy, transfers, steppedDownAt, proposed, clock };
+  const voters = (now: number) =>
+    nodes.slice(1).map((node) => {
+      const isResponsive = raft.liveness(node, now) === 'responsive';
+      const { matchIndex, disk, roundTripMs, syncMs } = raft.progress(node)!;
+      return { node, commitMs: 1, isResponsive, outages: 0, loss: 0, matchIndex, disk, roundTripMs, syncMs };
+    });
+  const succession = { voters, commitMs: () => 1 };
+  const policy = new Policy({ raft, succession, storage: own as Storage, ...portsOn(clock) });
+  /** Pauses the leader. No member is heard from then on. */
+  const pause = (forMs: number): void => {
+    pausedAt = clock.now();
+    clock.stop(forMs);
+    health.recordPause(pausedAt, clock.now(), 0);
+  };
+  return { policy, transfers, steppedDownAt, proposed, clock, pause };
 }
 
 const HEALTHY = { roomy: true, stalledMs: 0 };
@@ -145,4 +161,19 @@ test('Policy: a new disk may replace an unresponsive member, but not the leader 
     policy.recordJoinRequest({ node, storageId: 'new', address: '', heardAt: clock.now() });
   policy.tick();
   t.deepEqual(proposed, [['n1', 'n2']]);
+});
+
+test('Policy: after a pause of its own, a leader does not treat members as dead or its disk as stalled', (t) => {
+  // The disk began a write just before the pause.
+  const { clock, policy, proposed, transfers, pause } = leader({ space: 'ok', stalledMs: 20_010 }, [
+    { ...HEALTHY, matchIndex: 9 },
+    { ...HEALTHY, matchIndex: 9 },
+  ]);
+  pause(20_000);
+  policy.recordJoinRequest({ node: 'n2', storageId: 'other', address: '', heardAt: clock.now() });
+  policy.tick();
+  t.deepEqual({ proposed, transfers }, { proposed: [], transfers: [] });
+  clock.advance(2_000);
+  policy.tick();
+  t.is(proposed.length, 1, 'timeouts advance while the server runs');
 });

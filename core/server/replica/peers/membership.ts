@@ -8,15 +8,12 @@
 import { canonicalAddress } from '../../../base/addresses.ts';
 import type { Reason } from '../../../base/codes.ts';
 import type { Clock, Logger } from '../../../base/ports.ts';
+import { RESPONSIVE_MS } from '../../../base/timeouts.ts';
 import { type Configuration, findMember, votersOf } from '../../../raft/configuration.ts';
-import { majority } from '../../../raft/quorum.ts';
+import { hasMajority } from '../../../raft/quorum.ts';
 import type { Raft } from '../../../raft/raft.ts';
 import type { ClusterChange } from '../../../state-machine/commands.ts';
-import type { PauseAwareClock } from '../../pause-aware-clock.ts';
 import { type Policy, withMember, withoutMember } from '../policy.ts';
-
-/** A member that replied within this time counts as responsive. It exceeds the longest heartbeat interval. */
-const RESPONSIVE_MS = 500;
 
 type ChangeCallback = (refused: Reason | null) => void;
 
@@ -25,7 +22,6 @@ export interface MembershipOptions {
   readonly raft: Raft;
   readonly policy: Policy;
   readonly clock: Clock;
-  readonly pauseAwareClock: PauseAwareClock;
   readonly logger: Logger;
 }
 
@@ -100,14 +96,13 @@ export class Membership {
    * without a quorum.
    */
   #hasResponsiveMajority(next: Configuration): boolean {
-    const { self, policy } = this.#options;
-    const voters = votersOf(next);
-    const responsive = voters.filter(({ node, storageId }) => {
+    const { self, policy, raft, clock } = this.#options;
+    return hasMajority(next, ({ node, storageId }) => {
       // This node requests to join with a different storage id, so the voter's disk is lost.
       if ((policy.joiner(node)?.storageId ?? storageId) !== storageId) return false;
-      return node === self || (this.#isResponsive(node) && this.#acceptsEntries(node));
+      const liveness = raft.health.liveness(this.#reportedAt(node), clock.now());
+      return node === self || (liveness === 'responsive' && this.#acceptsEntries(node));
     });
-    return responsive.length >= majority(voters.length);
   }
 
   /** A member acknowledges heartbeats but no entries while it needs a snapshot, or has fallen behind on a full disk. */
@@ -116,10 +111,6 @@ export class Membership {
     const progress = raft.progress(node);
     if (progress === null || progress.state === 'snapshot') return false;
     return progress.disk.roomy || progress.matchIndex >= raft.commitIndex;
-  }
-
-  #isResponsive(node: string): boolean {
-    return this.#options.pauseAwareClock.since(this.#reportedAt(node)) < RESPONSIVE_MS;
   }
 
   /** When the reply to the latest heartbeat that this member acknowledged was due, on the real clock. */
@@ -146,14 +137,13 @@ export class Membership {
   }
 
   #transfer(node: string, done: ChangeCallback): void {
-    const { raft, policy, clock, self } = this.#options;
+    const { raft, policy, self } = this.#options;
     if (node === self) {
-      raft.isNamedLeader = true;
+      raft.stayAsNamed();
       return done(null);
     }
-    const successor = node === '' ? policy.bestSuccessor({ needsRoom: false }) : node;
-    if (successor === null) return done('no-successor');
-    const refused = raft.transferTo(successor, clock.now(), { atOnce: false, isNamed: node !== '' });
+    const refused = policy.handOver({ type: 'operator', to: node === '' ? null : node });
+    if (refused === 'no-successor') return done(refused);
     if (refused === 'not-a-voter') return done('no-such-member');
     // A request for the transfer already in progress waits for its outcome.
     const isInProgress = refused === 'transferring' && (node === '' || node === raft.successor);

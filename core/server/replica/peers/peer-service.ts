@@ -8,6 +8,7 @@
 
 import { canonicalAddress } from '../../../base/addresses.ts';
 import type { Clock, Logger } from '../../../base/ports.ts';
+import { LEADERLESS_MS_MAX, REPORT_EVERY_MS } from '../../../base/timeouts.ts';
 import { findMember } from '../../../raft/configuration.ts';
 import type { Raft } from '../../../raft/raft.ts';
 import type { ServerId } from '../../../raft/types.ts';
@@ -17,7 +18,6 @@ import { decodePeerMessage, encodePeerMessage } from '../../../wire/peer-codec.t
 import type { PeerMessage } from '../../../wire/peer-messages.ts';
 import { decodeRaftMessage } from '../../../wire/raft-codec.ts';
 import type { Counters } from '../../counters.ts';
-import type { PauseAwareClock } from '../../pause-aware-clock.ts';
 import type { DiskAdmission } from '../disk-admission.ts';
 import { type Policy, withMember } from '../policy.ts';
 import type { Snapshots } from '../snapshots/snapshots.ts';
@@ -25,14 +25,6 @@ import type { Succession } from '../succession.ts';
 import type { Activity } from '../time/activity.ts';
 import type { TraceBuffer } from '../trace-buffer.ts';
 import type { Peers } from './peers.ts';
-
-/** The interval between join requests. */
-const JOIN_EVERY_MS = 1_000;
-/**
- * A member without a leader for this long may have been removed, since replication to it stops before it receives the
- * entry that removes it. So it sends join requests, which are harmless if it is still a member.
- */
-const LEADERLESS_MS_MAX = 3_000;
 
 export interface PeerServiceOptions {
   readonly self: ServerId;
@@ -52,7 +44,6 @@ export interface PeerServiceOptions {
   readonly trace: TraceBuffer;
   readonly endpoint: Endpoint;
   readonly clock: Clock;
-  readonly pauseAwareClock: PauseAwareClock;
   readonly logger: Logger;
   readonly counters: Counters;
 }
@@ -171,7 +162,9 @@ export class PeerService {
 
   /** Whether this server has had no leader for LEADERLESS_MS_MAX, which is longer than a normal election. */
   get #isLeaderless(): boolean {
-    return this.#options.pauseAwareClock.since(this.#leaderSeenAt) >= LEADERLESS_MS_MAX;
+    return (
+      this.#options.raft.health.since(this.#leaderSeenAt, this.#options.clock.now()) >= LEADERLESS_MS_MAX
+    );
   }
 
   /** Warns once, with the remedy, if a member's source address differs from the configured one. */
@@ -228,7 +221,10 @@ export class PeerService {
     if (moved !== null) raft.proposeConfiguration(withMember(raft.configuration, moved));
   }
 
-  /** Sends a join request every JOIN_EVERY_MS if the configuration lacks this node and storage id, or may be stale. */
+  /**
+   * Sends join requests if the configuration lacks this node and storage id, or may be stale: replication to a removed
+   * member stops before it receives the entry that removes it.
+   */
   requestJoin(): void {
     const { self, address, contacts, raft, peers, endpoint, clock } = this.#options;
     const now = clock.now();
@@ -238,7 +234,7 @@ export class PeerService {
     }
     const isMember = findMember(raft.configuration, self.node)?.storageId === self.storageId;
     if ((isMember && !this.#isLeaderless) || now < this.#nextJoinAt) return;
-    this.#nextJoinAt = now + JOIN_EVERY_MS;
+    this.#nextJoinAt = now + REPORT_EVERY_MS;
     const join = encodePeerMessage({ type: 'join', from: self, address });
     const members = raft.configuration.members.map((member) => member.address);
     for (const contact of new Set([...contacts, ...members])) {

@@ -1,5 +1,5 @@
 /**
- * Tracks the other servers' addresses and last contact, and sends messages to them.
+ * Tracks the other servers' addresses, sends messages to them, and reports what it observes to the health model.
  *
  * Addresses come from the configuration. A server that is not in it yet (it has an empty log or is about to join) is
  * reached at the source address of its messages. An unresponsive member may have restarted with a new boot id, so the
@@ -11,16 +11,13 @@
 
 import { canonicalAddress } from '../../../base/addresses.ts';
 import { discard } from '../../../base/bytes.ts';
-import {
-  DATAGRAM_BYTES_ACCEPTED,
-  DATAGRAM_BYTES_MAX,
-  PEERS_KNOWN_MAX,
-  PROBE_EVERY_MS,
-} from '../../../base/limits.ts';
+import { DATAGRAM_BYTES_ACCEPTED, DATAGRAM_BYTES_MAX, PEERS_KNOWN_MAX } from '../../../base/limits.ts';
 import type { Clock } from '../../../base/ports.ts';
-import { type Configuration, findMember, type Member, votersOf } from '../../../raft/configuration.ts';
+import { MOVED_AFTER_MS, PROBE_EVERY_MS } from '../../../base/timeouts.ts';
+import { type Configuration, findMember, type Member } from '../../../raft/configuration.ts';
+import type { Health } from '../../../raft/health.ts';
 import type { RaftMessage } from '../../../raft/messages.ts';
-import { majority } from '../../../raft/quorum.ts';
+import { quorumMs } from '../../../raft/quorum.ts';
 import type { ServerId } from '../../../raft/types.ts';
 import type { Endpoint, OnSettled, PathInfo, Remote } from '../../../transport/interface.ts';
 import { encodePeerMessage } from '../../../wire/peer-codec.ts';
@@ -28,50 +25,18 @@ import { encodeRaftMessage } from '../../../wire/raft-codec.ts';
 import type { Counters } from '../../counters.ts';
 import type { MetricSample } from '../../telemetry.ts';
 
-/** A member that has sent nothing for this long may have restarted. */
-const SUSPECT_AFTER_MS = 400;
-/**
- * If nothing arrives from a member's configured address for this long, several probe intervals, the member may have
- * moved.
- */
-const MOVED_AFTER_MS = 2_000;
-
-/** A longer gap between a member's messages means that one side was paused or partitioned. */
-const OUTAGE_MS = 2 * PROBE_EVERY_MS;
-
-interface Probe {
-  /** Send times of recent probes, by number. A reply may arrive after the next probe was sent. */
-  readonly sentAt: Map<number, number>;
-  /** Smoothed as in RFC 6298; null before the first reply. */
-  roundTripMs: number | null;
-  /** The most recent round-trip times. */
-  readonly recentMs: number[];
-  /** The same, without those that a pause or a partition has delayed. */
-  readonly steadyMs: number[];
-  /** The smoothed fraction of probes without a reply. */
-  loss: number;
-  /** The number of probes sent since the last reply. */
-  unanswered: number;
-  repliedNumber?: number;
-  repliedAt?: number;
-}
-
 /** Only replies to this many recent probes count: those of two to three minutes. */
 const PROBES_KEPT = 512;
-/** A member that has sent nothing for this long cannot help with an election, however near it was. */
-const DOWN_AFTER_MS = 4 * PROBE_EVERY_MS;
-const ROUND_TRIP_SMOOTHING = 1 / 8;
-/** The number of round-trip times kept for each member: those of two to three seconds. */
-const RECENT_PROBES = 8;
-/** The packet loss is that of about this many probes: those of half a minute. */
-const LOSS_PROBES = 100;
-/** More missing replies in a row are an outage, and no packet loss. */
-const LOST_IN_A_ROW_MAX = 2;
+/** A send queue of this size holds bulk data, which may be what delays the round trips. */
+const BULK_QUEUED_BYTES = 65_536;
 
 export interface PeersOptions {
   readonly self: ServerId;
   readonly endpoint: Endpoint;
   readonly clock: Clock;
+  /** The clock for deciding whether a member has moved. */
+  readonly pauseAwareClock: Clock;
+  readonly health: Health;
   readonly counters: Counters;
   readonly configuration: () => Configuration;
   /** The address that a member's host name currently resolves to; null if it has no host name. */
@@ -83,9 +48,6 @@ export interface PeersOptions {
 export class Peers {
   readonly #options: PeersOptions;
   readonly #remotes = new Map<string, Remote>();
-  readonly #lastContactAt = new Map<string, number>();
-  /** When each member became responsive again after a gap. */
-  readonly #resumedAt = new Map<string, number>();
   /** The last contact with each member at its configured address, and its boot id. */
   readonly #lastAtConfiguredAddress = new Map<string, { readonly at: number; readonly boot: string }>();
   /** The first join request of each member from a different address, and its boot id. */
@@ -94,7 +56,8 @@ export class Peers {
   readonly #movedTo = new Map<string, { readonly address: string; lastContactAt: number }>();
   /** The last unexpected source address of each member. */
   readonly #unexpectedAddresses = new Map<string, string>();
-  readonly #probes = new Map<string, Probe>();
+  /** By number. A reply may arrive after the next probe was sent. */
+  readonly #probesSentAt = new Map<number, number>();
   #nextProbeAt = Number.NEGATIVE_INFINITY;
   #nextProbeNumber = 1;
 
@@ -104,7 +67,7 @@ export class Peers {
 
   /** Records a message from this node. */
   recordContact(node: string, remote: Remote): void {
-    if (!this.#lastContactAt.has(node) && this.#lastContactAt.size >= PEERS_KNOWN_MAX) {
+    if (!this.#remotes.has(node) && this.#remotes.size >= PEERS_KNOWN_MAX) {
       this.#options.counters.add('dropped.too-many-peers');
       return;
     }
@@ -113,11 +76,9 @@ export class Peers {
     const { boot } = this.#remotes.get(node) ?? {};
     if (boot !== remote.boot) this.#suspect(node, remote);
     if (boot !== remote.boot && boot !== undefined) this.#options.onRestart?.(node);
-    const now = this.#options.clock.now();
     this.#remotes.set(node, remote);
-    if (now - (this.#lastContactAt.get(node) ?? Number.NEGATIVE_INFINITY) > OUTAGE_MS)
-      this.#resumedAt.set(node, now);
-    this.#lastContactAt.set(node, now);
+    this.#options.health.recordContact(node, this.#options.clock.now());
+    const now = this.#options.pauseAwareClock.now();
     const moved = this.#movedTo.get(node);
     if (moved?.address === remote.address) moved.lastContactAt = now;
     if (findMember(this.#options.configuration(), node)?.address !== remote.address) return;
@@ -155,7 +116,7 @@ export class Peers {
   handleAddressChange({ node, storageId }: ServerId, { address }: Remote, isCutOff: boolean): string | null {
     const member = findMember(this.#options.configuration(), node);
     if (member?.storageId !== storageId || member.address === address) return null;
-    const now = this.#options.clock.now();
+    const now = this.#options.pauseAwareClock.now();
     if (now - (this.#lastAtConfiguredAddress.get(node)?.at ?? Number.NEGATIVE_INFINITY) < MOVED_AFTER_MS)
       return null;
     if (isCutOff || this.#options.resolveHost(node) === address)
@@ -173,7 +134,7 @@ export class Peers {
   isElsewhere(node: string, { address }: Remote): boolean {
     if (this.addressOf(node) === address) return false;
     return (
-      (this.#probes.get(node)?.unanswered ?? 0) > MOVED_AFTER_MS / PROBE_EVERY_MS ||
+      this.#options.health.peer(node).ignoresProbes ||
       this.#options.configuration().members.some((other) => other.node !== node && other.address === address)
     );
   }
@@ -184,13 +145,13 @@ export class Peers {
    * there. Returns the configured address if there is a clone, else null.
    */
   detectClone({ node, storageId }: ServerId, { boot, address }: Remote): string | null {
-    const { self, endpoint, clock, configuration } = this.#options;
+    const { self, endpoint, pauseAwareClock, configuration } = this.#options;
     const member = findMember(configuration(), node);
     if (member?.storageId !== storageId || member.address === address) return null;
     if (node === self.node) return boot === endpoint.boot ? null : member.address;
     const joinRequest = this.#foreignJoinRequests.get(node);
     if (joinRequest?.boot !== boot) {
-      this.#foreignJoinRequests.set(node, { at: clock.now(), boot });
+      this.#foreignJoinRequests.set(node, { at: pauseAwareClock.now(), boot });
       return null;
     }
     const original = this.#lastAtConfiguredAddress.get(node);
@@ -246,112 +207,54 @@ export class Peers {
 
   /** Probes every other member, if it is time to. */
   probe(): void {
-    const { clock, endpoint, self } = this.#options;
+    const { clock, endpoint, self, health } = this.#options;
     const now = clock.now();
     if (now < this.#nextProbeAt) return;
     this.#nextProbeAt = now + PROBE_EVERY_MS;
     const number = this.#nextProbeNumber++;
     const message = encodePeerMessage({ type: 'probe', from: self, number });
-    const members = this.#others();
-    for (const { node, address } of members) {
+    this.#probesSentAt.set(number, now).delete(number - PROBES_KEPT);
+    for (const { node, address } of this.#others()) {
       endpoint.watch(address, this.sourceOf(node));
-      const probe = this.#probes.get(node) ?? newProbe();
-      this.#probes.set(node, probe);
-      probe.unanswered += 1;
-      probe.sentAt.set(number, now);
-      probe.sentAt.delete(number - PROBES_KEPT);
+      health.peer(node).recordProbe();
       endpoint.send(address, message);
     }
-    const memberNames = new Set(members.map(({ node }) => node));
-    for (const node of this.#probes.keys()) if (!memberNames.has(node)) this.#probes.delete(node);
   }
 
-  /** Records the reply to a probe. */
   recordProbeReply(node: string, number: number): void {
-    const probe = this.#probes.get(node);
-    const sentAt = probe?.sentAt.get(number);
-    if (probe === undefined || sentAt === undefined) return;
-    probe.sentAt.delete(number);
-    probe.unanswered = 0;
-    probe.repliedAt = this.#options.clock.now();
-    const sample = probe.repliedAt - sentAt;
-    probe.recentMs.push(sample);
-    if (probe.recentMs.length > RECENT_PROBES) probe.recentMs.shift();
-    recordLoss(probe, number);
-    // The replies that a pause or partition has delayed arrive together, and do not measure the link. Those on a slow
-    // link keep arriving late.
-    const resumedAt = this.#resumedAt.get(node) ?? Number.NEGATIVE_INFINITY;
-    if (sentAt < resumedAt && probe.repliedAt < resumedAt + DOWN_AFTER_MS) return;
-    if (probe.steadyMs.push(sample) > RECENT_PROBES) probe.steadyMs.shift();
-    probe.roundTripMs =
-      probe.roundTripMs === null
-        ? sample
-        : probe.roundTripMs + ROUND_TRIP_SMOOTHING * (sample - probe.roundTripMs);
+    const { clock, endpoint, health } = this.#options;
+    const sentAt = this.#probesSentAt.get(number);
+    if (sentAt === undefined || !this.#remotes.has(node)) return;
+    health.peer(node).recordProbeReply(number, sentAt, clock.now());
+    health.recordLoad((endpoint.queuedBytes ?? 0) >= BULK_QUEUED_BYTES, clock.now());
   }
 
-  /** The probes of the other voters that are responsive. */
-  #responsiveProbes(): [string, Probe][] {
-    const { configuration, clock } = this.#options;
-    const since = clock.now() - DOWN_AFTER_MS;
-    return votersOf(configuration()).flatMap(({ node }): [string, Probe][] => {
-      const probe = this.#probes.get(node);
-      const isResponsive = (this.#lastContactAt.get(node) ?? since) > since;
-      return isResponsive && probe !== undefined && probe.recentMs.length > 0 ? [[node, probe]] : [];
-    });
-  }
-
-  /** Whether a member is heard but does not reply, so that the last measurement no longer describes the link. */
-  #isOneWay(node: string): boolean {
-    const repliedAt = this.#probes.get(node)?.repliedAt ?? 0;
-    return (this.#lastContactAt.get(node) ?? 0) - repliedAt > RECENT_PROBES * PROBE_EVERY_MS;
-  }
-
-  /**
-   * The round-trip times to the other voters that reply. Only each one's fastest recent probe counts, since slower ones
-   * may indicate a pause.
-   */
-  get linksMs(): Map<string, number> {
-    const probes = this.#responsiveProbes().filter(([node]) => !this.#isOneWay(node));
-    return new Map(probes.map(([node, { recentMs }]) => [node, Math.min(...recentMs)]));
-  }
-
-  /** The round-trip time to the nearest responsive majority; 0 if there is none. */
+  /** The distance to the nearest majority; 0 if there is none. */
   get linkMs(): number {
-    const { self, configuration } = this.#options;
-    const voters = votersOf(configuration());
-    const timesMs = this.#responsiveProbes().map(([, { recentMs }]) => Math.min(...recentMs));
-    if (voters.some(({ node }) => node === self.node)) timesMs.push(0);
-    return voters.length === 0 ? 0 : (timesMs.sort((a, b) => a - b)[majority(voters.length) - 1] ?? 0);
-  }
-
-  /** The median round-trip time to the most distant responsive voter, which a failover may need. */
-  get slowestLinkMs(): number {
-    const mediansMs = this.#responsiveProbes().map(([, { recentMs, steadyMs }]) =>
-      Math.max(Math.min(...recentMs), steadyMs.toSorted((a, b) => a - b)[(steadyMs.length - 1) >> 1] ?? 0),
+    const { self, health, configuration, clock } = this.#options;
+    const links = health.links(configuration(), clock.now());
+    const linkMs = quorumMs(configuration(), (node) =>
+      node === self.node ? 0 : (links.get(node)?.distanceMs ?? Infinity),
     );
-    return Math.max(0, ...mediansMs);
+    return Number.isFinite(linkMs) ? linkMs : 0;
   }
 
-  /** The highest fraction of lost round trips to any responsive voter. */
-  get worstLoss(): number {
-    return Math.max(0, ...this.#responsiveProbes().map(([, { loss }]) => loss));
-  }
-
-  /** Link metrics for each member. */
+  /** The metrics of each member's link, and of the worst link, which a failover may need. */
   metrics(): MetricSample[] {
-    const { endpoint, clock } = this.#options;
-    return this.#others().flatMap(({ node, address }): MetricSample[] => {
+    const { endpoint, clock, health, configuration } = this.#options;
+    const now = clock.now();
+    const links = [...health.links(configuration(), now).values()];
+    const members = this.#others().flatMap(({ node, address }): MetricSample[] => {
       const source = this.sourceOf(node);
       const link = endpoint.watch(address, source);
       const path = endpoint.pathInfo(address);
-      const lastContactAt = this.#lastContactAt.get(node);
-      const { roundTripMs = null } = this.#probes.get(node) ?? {};
-      const isStale = this.#isOneWay(node);
+      const { contactAt, roundTripMs, ignoresProbes } = health.peer(node);
+      const isOneWay = ignoresProbes && health.liveness(contactAt, now) !== 'down';
       return [
-        ...(lastContactAt === undefined
-          ? []
-          : [[`peer_silent_ms.${node}`, clock.now() - lastContactAt] as const]),
-        ...(roundTripMs === null || isStale ? [] : [[`peer_round_trip_ms.${node}`, roundTripMs] as const]),
+        ...(this.#remotes.has(node)
+          ? [[`peer_silent_ms.${node}`, health.since(contactAt, now)] as const]
+          : []),
+        ...(roundTripMs === null || isOneWay ? [] : [[`peer_round_trip_ms.${node}`, roundTripMs] as const]),
         ...(path === null ? [] : pathMetrics(node, path)),
         // The address is part of the name, because older clients could not decode a new status field.
         ...(source === undefined ? [] : [[`peer_source.${node}.${source}`, 1] as const]),
@@ -363,6 +266,11 @@ export class Peers {
         [`peer_resent.${node}`, link.fragmentsResent],
       ];
     });
+    return [
+      ...members,
+      ['slowest_link_ms', Math.max(0, ...links.map(({ typicalMs }) => typicalMs))],
+      ['worst_link_loss', Math.max(0, ...links.map(({ loss }) => loss))],
+    ];
   }
 
   /** Calls `onFragmented` if the message exceeds a datagram, and reports its delivery to the function that it returns. */
@@ -399,26 +307,12 @@ export class Peers {
    * reply can carry the previous boot id, and messages sent to that id would be lost forever.
    */
   suspectRestarts(): void {
-    const { endpoint, clock } = this.#options;
-    const now = clock.now();
-    for (const member of this.#others()) {
-      const isSilent =
-        now - (this.#lastContactAt.get(member.node) ?? Number.NEGATIVE_INFINITY) > SUSPECT_AFTER_MS;
-      endpoint.suspect(member.address, isSilent ? undefined : this.#remotes.get(member.node)?.boot);
+    const { endpoint, clock, health } = this.#options;
+    for (const { node, address } of this.#others()) {
+      const isResponsive = health.liveness(health.peer(node).contactAt, clock.now()) === 'responsive';
+      endpoint.suspect(address, isResponsive ? this.#remotes.get(node)?.boot : undefined);
     }
   }
-}
-
-function newProbe(): Probe {
-  return { sentAt: new Map(), roundTripMs: null, recentMs: [], steadyMs: [], loss: 0, unanswered: 0 };
-}
-
-function recordLoss(probe: Probe, number: number): void {
-  const missed = number - (probe.repliedNumber ?? number - 1) - 1;
-  // A reply that another one has overtaken was counted as lost.
-  if (missed < 0) probe.loss = Math.max(0, probe.loss - 1 / LOSS_PROBES);
-  else if (missed <= LOST_IN_A_ROW_MAX) probe.loss += (missed - (missed + 1) * probe.loss) / LOSS_PROBES;
-  probe.repliedNumber = Math.max(number, probe.repliedNumber ?? 0);
 }
 
 function pathMetrics(node: string, { datagramBytes, lostBytes }: PathInfo): readonly MetricSample[] {

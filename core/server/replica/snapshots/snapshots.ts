@@ -228,8 +228,7 @@ export class Snapshots implements SnapshotSource, SnapshotTarget<IncomingState> 
     this.#stuck = new Map();
     for (const { node } of raft.configuration.members) {
       const progress = raft.progress(node);
-      if (progress === null || progress.state === 'snapshot' || now - progress.heardAt > FOLLOWER_STUCK_MS)
-        continue;
+      if (progress === null || progress.state === 'snapshot' || raft.liveness(node, now) === 'down') continue;
       const { matchIndex } = progress;
       if (!this.#options.diskAdmission.isLowOnSpace(node) || matchIndex >= raft.commitIndex) continue;
       const previous = previouslyStuck.get(node);

@@ -47,9 +47,8 @@ export class Handover {
   awaited(now: number): string[] {
     const raft = this.#raft;
     if (now > this.#deadline) return [];
-    const since = now - raft.electionTimeoutMs;
     return votersOf(raft.configuration)
       .map(({ node }) => node)
-      .filter((node) => !this.#heardRounds.has(node) && (raft.progress(node)?.heardAt ?? since) > since);
+      .filter((node) => !this.#heardRounds.has(node) && raft.isFollowing(node, now));
   }
 }

@@ -15,7 +15,6 @@ import type { Clock, Timer } from '../../../base/ports.ts';
 import type { Command, Operation } from '../../../state-machine/commands.ts';
 import { lockOf } from '../../../wire/traits.ts';
 import type { ReplicatedState } from '../../replica/interface.ts';
-import type { Policy } from '../../replica/policy.ts';
 import type { Proposals } from '../../replica/proposals.ts';
 
 export type Release = Extract<Operation, { type: 'release' }>;
@@ -25,7 +24,6 @@ export interface DeferredReleasesOptions {
   readonly replica: ReplicatedState;
   readonly proposals: Proposals;
   readonly clock: Clock;
-  readonly policy: Pick<Policy, 'hasRecentQuorum'>;
 }
 
 /** The retry interval for a flush that was refused. */
@@ -68,7 +66,7 @@ export class DeferredReleases {
     const [waiter] = machine.waiters(lock);
     if (waiter !== undefined) return false;
     // After a pause, this leader may not know that a successor has already revoked the grant.
-    if (!this.#options.policy.hasRecentQuorum()) return false;
+    if (!this.#options.replica.hasRecentQuorum) return false;
     // At HOLDERS_MAX, the released grant would still count and cause the next acquire to be refused.
     const { grants, waiters } = machine.counts;
     return grants + waiters < HOLDERS_MAX && this.#buffered.size < DEFERRED_RELEASES_MAX;

@@ -1,0 +1,129 @@
+/**
+ * Who should lead: the order of a leader's successors, and whether it stays or hands over. Both are pure functions of
+ * what the leader believes (docs/internals/timing.md).
+ *
+ * A leader hands over of its own accord only to a voter that is better off, since a slow leader is better than none.
+ */
+
+import {
+  ELECTION_TIMEOUT_FLOOR_MS,
+  SLOW_FOR_MS,
+  SLOWER_MS,
+  SYNC_MS_MAX,
+  UNREACHABLE_MS,
+} from '../../base/timeouts.ts';
+import type { DiskReport } from '../../raft/messages.ts';
+import type { SpaceState } from '../../storage/interface.ts';
+
+/** What the leader believes about another voter. */
+export interface Voter {
+  readonly node: string;
+  /** How long it would take to commit an entry as the leader, including the time for which it has been catching up. */
+  readonly commitMs: number;
+  readonly isResponsive: boolean;
+  readonly outages: number;
+  readonly loss: number;
+  readonly disk: DiskReport;
+  readonly syncMs: number;
+  readonly roundTripMs: number;
+  readonly matchIndex: number;
+}
+
+/** A reason to hand over that arises outside the model. `to` is the successor that an operator has named. */
+export type HandOverRequest =
+  | { readonly type: 'operator'; readonly to: string | null }
+  | { readonly type: 'shutdown' | 'corruption' };
+
+/** What the leader believes about itself. */
+export interface Leader {
+  readonly request: HandOverRequest | null;
+  /** How long it takes to commit an entry; at least UNREACHABLE_MS if it cannot. */
+  readonly commitMs: number;
+  readonly isLoaded: boolean;
+  /** Whether an operator has named it as the leader of this term. */
+  readonly isNamed: boolean;
+  readonly space: SpaceState;
+  readonly stalledMs: number;
+  readonly stallLimitMs: number;
+  /** For how long the decision has been 'wait'. */
+  readonly waitedMs: number;
+  /** Its recent hand-overs for these causes. Each doubles what the next needs, since estimates can be wrong. */
+  readonly stallHandOvers: number;
+  readonly slowHandOvers: number;
+}
+
+/** 'wait' is a 'stay' that turns into a hand-over if it lasts. `because` is null if nothing is wrong. */
+export type Decision =
+  | { readonly type: 'stay' | 'wait'; readonly because: string | null }
+  | { readonly type: 'hand-over'; readonly to: string; readonly cause: Cause; readonly because: string };
+
+type Cause = 'request' | 'stalled' | 'full' | 'slow';
+
+/** The commit time, plus an election timeout for the share of messages that are lost, plus more for repeated outages. */
+function costMs({ commitMs, loss, outages }: Voter): number {
+  return commitMs + loss * ELECTION_TIMEOUT_FLOOR_MS + (outages > 1 ? SLOWER_MS : 0);
+}
+
+/**
+ * The voters, best first. Costs within a factor of 1.5 plus 10 ms count as equal, so that noise changes no order. Of
+ * equals, the one with fewer outages comes first, and then `compare` and the name decide.
+ */
+export function rank(voters: readonly Voter[], compare = (_a: Voter, _b: Voter) => 0): Voter[] {
+  const limitsMs = new Map<Voter, number>();
+  let limitMs = Number.NEGATIVE_INFINITY;
+  for (const voter of voters.toSorted((a, b) => costMs(a) - costMs(b))) {
+    if (costMs(voter) > limitMs) limitMs = 1.5 * costMs(voter) + 10;
+    limitsMs.set(voter, limitMs);
+  }
+  return voters.toSorted(
+    (a, b) =>
+      limitsMs.get(a)! - limitsMs.get(b)! ||
+      a.outages - b.outages ||
+      compare(a, b) ||
+      (a.node < b.node ? -1 : 1),
+  );
+}
+
+/** The first rule that applies decides. */
+export function decide(leader: Leader, voters: readonly Voter[]): Decision {
+  const { request, space, stalledMs, stallLimitMs, commitMs } = leader;
+  // Of equals, the one with the longest durable log can take over first.
+  const able = rank(voters, (a, b) => b.matchIndex - a.matchIndex).filter(
+    ({ isResponsive, disk, syncMs }) => isResponsive && disk.stalledMs < stallLimitMs + syncMs,
+  );
+  const roomy = able.find(({ disk }) => disk.roomy);
+
+  if (request?.type === 'operator')
+    return handOver(request.to ?? able[0]?.node, 'request', 'an operator requested it');
+  if (request?.type === 'shutdown') return handOver(able[0]?.node, 'request', 'this server is stopping');
+  if (request?.type === 'corruption') return handOver(roomy?.node, 'request', 'records are unreadable here');
+
+  // If all disks are slow, each leader would otherwise hand over before its first commit. A report is a round trip old,
+  // so the voter's disk may have stalled that much longer.
+  const faster = able.find((it) => stalledMs > 2 * Math.max(it.syncMs, it.disk.stalledMs + it.roundTripMs));
+  const isStalled =
+    stalledMs >= Math.max(stallLimitMs, Math.min(stallLimitMs * 2 ** leader.stallHandOvers, 2 * SYNC_MS_MAX));
+  if (isStalled && faster)
+    return handOver(faster.node, 'stalled', `disk stalled for ${Math.round(stalledMs)} ms`);
+  if (space !== 'ok' && roomy)
+    return handOver(roomy.node, stalledMs >= stallLimitMs ? 'stalled' : 'full', `disk ${space}`);
+
+  // A follower with a stalled disk passes the quorum check, so a leader can keep its role although it cannot commit.
+  const isBlocked = commitMs >= UNREACHABLE_MS;
+  const limitMs = isBlocked ? UNREACHABLE_MS / 2 : (commitMs - SLOWER_MS) / 4;
+  if (roomy === undefined || costMs(roomy) >= limitMs) {
+    const hasProblem = isBlocked || isStalled || space !== 'ok';
+    return { type: 'stay', because: hasProblem ? 'no other voter is better off' : null };
+  }
+  if (!isBlocked && leader.isNamed) return { type: 'stay', because: 'an operator named this slow leader' };
+  if (!isBlocked && leader.isLoaded) return { type: 'stay', because: 'its own load would slow any leader' };
+  if (leader.waitedMs < SLOW_FOR_MS * 2 ** leader.slowHandOvers)
+    return { type: 'wait', because: 'another voter would be faster, but that may pass' };
+  const [here, there] = [commitMs, roomy.commitMs].map(Math.round);
+  return handOver(roomy.node, 'slow', `a commit takes ${here} ms here, and would take ${there} ms there`);
+}
+
+function handOver(to: string | undefined, cause: Cause, because: string): Decision {
+  if (to === undefined) return { type: 'stay', because: 'no other voter can take over' };
+  return { type: 'hand-over', to, cause, because };
+}
