@@ -80,8 +80,15 @@ export const STALL_LIMIT_MS = 1_000;
  * The shortest retransmission timer between servers. A retransmission there costs one datagram and delays no client.
  */
 export const PEER_RESEND_FLOOR_MS = 10;
+/** A leader repeats the offer of a snapshot at this interval. After each refusal it doubles, up to the maximum. */
+export const SNAPSHOT_OFFER_EVERY_MS = 500;
+export const SNAPSHOT_BACKOFF_MS_MAX = 8_000;
+/** A follower repeats its request for a part of a snapshot after this time. */
+export const SNAPSHOT_RETRY_MS = 1_000;
 /** If a follower fetches nothing for this time, the leader abandons the snapshot transfer. */
 export const SNAPSHOT_IDLE_MS = 10_000;
+/** A follower with a full disk that has accepted no committed entry for this long is offered a snapshot. */
+export const FOLLOWER_STUCK_MS = 3_000;
 
 // --- timeouts of leadership transfers --------------------------------------------------------------------------------
 
@@ -139,6 +146,24 @@ export const LONG_POLL_MS_MAX = 20_000;
  * A restart of all servers adds at most that much to a record's lifetime.
  */
 export const TIME_ENTRY_INTERVAL_MS = 3_600_000;
+/** The shortest time between two entries that only record the time. */
+export const TIME_ENTRY_INTERVAL_MS_MIN = 5_000;
+/** A leader change records the time only if a restart would lose more than this. */
+export const UNRECORDED_MS_MIN = 250;
+/** How often the leader looks for expired sessions, logs to trim and history to compact. */
+export const SWEEP_EVERY_MS = 1_000;
+/** How soon the leader repeats background work that was refused or left unfinished. */
+export const RECHECK_MS = 100;
+/** If a check for expiry is this late, renewals may be unread, so the leader waits twice as long again. */
+export const TIMER_LATE_MS = 25;
+/** After a server's pause of this length, clients have backed off beyond the retry interval that they announced. */
+export const LONG_PAUSE_MS_MIN = 1_000;
+/** A session's requests are replicated at most this often, and a new leader allows it that much more time. */
+export const CONTACT_RESOLUTION_MS = 1_000;
+/** How long a server keeps the view of a listing or backup without a request. */
+export const VIEW_IDLE_MS = 30_000;
+/** How long it keeps a finished listing, or a backup that pins much memory, in case a response is lost. */
+export const VIEW_RETRY_MS = 2_000;
 /** A leader writes a deferred release with the next entry, and after this time at the latest. */
 export const DEFERRED_RELEASE_DELAY_MS_MAX = 5_000;
 /**
@@ -196,6 +221,8 @@ export const RESEND_INITIAL_MS = 250;
 export const RESEND_FLOOR_MS = 20;
 /** The longest retransmission timer. Waiting longer only delays the caller. RFC 6298 allows a maximum (rule 2.5). */
 export const RESEND_CEILING_MS = 2_000;
+/** A client at maximum backoff retries within this time, including jitter and network delay. */
+export const CLIENT_RETRY_MS_MAX = 1.25 * RESEND_CEILING_MS;
 /**
  * The retry delay while there is no leader. It stays constant for as long as a failover may take, because a longer
  * delay could cost a lock. Then it doubles, up to the maximum.
@@ -229,6 +256,11 @@ export const COURSEWORK_TRIES = 5;
 
 /** The server polls the free disk space at most this often, and retries a blocked write at the same interval. */
 export const SPACE_CHECK_MS = 250;
+/** After a trim, the storage needs up to this long to report the space that a snapshot would free. */
+export const TRIM_SETTLE_MS = 1_500;
+/** The minimum interval between snapshots on a full disk, and the retry delay after one that did not fit. */
+export const FULL_DISK_SNAPSHOT_MS = 1_000;
+export const NO_SPACE_RETRY_MS = 10_000;
 /**
  * How long a stopping server may write into the logs' files. This is far below the 30 s after which systemd kills it,
  * so that a slow SD card has time for the rest of the stop, and a restart is short.
@@ -261,6 +293,10 @@ assert(
 );
 assert(SLOW_FOR_MS > REPORT_TTL_MS, 'an outdated report must expire before it can cause a hand-over');
 assert(UNREACHABLE_MS / 2 > ROUND_TRIP_MS_MAX + 2 * SYNC_MS_MAX, 'the slowest voter must count as reachable');
+assert(
+  SNAPSHOT_IDLE_MS > 2 * (SNAPSHOT_RETRY_MS + ROUND_TRIP_MS_MAX),
+  'a snapshot must survive a lost request',
+);
 assert(TTL_MIN_MS <= TTL_DEFAULT_MS, 'a lock with the default TTL must survive a failover');
 assert(TTL_MIN_MS * RENEW_FRACTION >= ELECTION_TIMEOUT_FLOOR_MS, 'renewals must be rarer than heartbeats');
 assert(STALL_LIMIT_MS > ELECTION_TIMEOUT_CEILING_MS, 'a disk stall must be worse than an election');

@@ -86,3 +86,8 @@ export interface RaftMessage {
   readonly term: number;
   readonly body: RaftBody;
 }
+
+/** About how many bytes these entries take in an append. */
+export function messageBytes(entries: readonly LogEntry[]): number {
+  return entries.reduce((sum, entry) => sum + entry.data.length + 16, 0);
+}

@@ -13,7 +13,7 @@ import { findMember } from './configuration.ts';
 import type { Health } from './health.ts';
 import type { Timing } from './interface.ts';
 import type { RaftLog } from './log.ts';
-import type { RaftBody } from './messages.ts';
+import { messageBytes, type RaftBody } from './messages.ts';
 import { Progress } from './progress.ts';
 import type { LogEntry, ServerId } from './types.ts';
 
@@ -127,14 +127,14 @@ export class Replication {
     const { nextIndex } = progress;
     const end = this.#ports.log.lastIndex + 1;
     const entries = nextIndex < end ? this.#batch(nextIndex, end, RETRANSMIT_BYTES_MAX) : [];
-    this.#sendAppend(progress, nextIndex - 1, sizeOf(entries) <= RETRANSMIT_BYTES_MAX ? entries : []);
+    this.#sendAppend(progress, nextIndex - 1, messageBytes(entries) <= RETRANSMIT_BYTES_MAX ? entries : []);
   }
 
   #stream(progress: Progress, now: number): void {
     while (progress.nextIndex <= this.#ports.log.lastIndex && progress.windowOpen) {
       const entries = this.#batch(progress.nextIndex, this.#ports.log.lastIndex + 1);
       this.#sendEntries(progress, progress.nextIndex - 1, entries);
-      const bytes = sizeOf(entries);
+      const bytes = messageBytes(entries);
       progress.sent({ lastIndex: progress.nextIndex + entries.length - 1, bytes, sentAt: now });
     }
   }
@@ -261,8 +261,4 @@ export class Replication {
     } as const;
     this.#ports.send(progress.member.node, body);
   }
-}
-
-function sizeOf(entries: readonly LogEntry[]): number {
-  return entries.reduce((sum, entry) => sum + entry.data.length + 16, 0);
 }

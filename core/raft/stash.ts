@@ -4,7 +4,7 @@
  */
 
 import type { RaftLog } from './log.ts';
-import type { RaftBody } from './messages.ts';
+import { messageBytes, type RaftBody } from './messages.ts';
 
 type Append = Extract<RaftBody, { type: 'append' }>;
 
@@ -20,7 +20,10 @@ export class Stash {
     const existing = this.#appends.get(previousIndex);
     // An empty append is only a probe. It must not keep out a real append at the same index that arrives later.
     if (existing !== undefined && existing.entries.length >= entries.length) return;
-    const bytes = this.#bytes + sizeOf(append) - (existing === undefined ? 0 : sizeOf(existing));
+    const bytes =
+      this.#bytes +
+      messageBytes(append.entries) -
+      (existing === undefined ? 0 : messageBytes(existing.entries));
     if ((existing === undefined && this.#appends.size >= MESSAGES_MAX) || bytes > BYTES_MAX) return;
     this.#appends.set(previousIndex, append);
     this.#bytes = bytes;
@@ -31,7 +34,7 @@ export class Stash {
     for (const [previousIndex, append] of this.#appends) {
       if (log.term(previousIndex) !== append.previousTerm) continue;
       this.#appends.delete(previousIndex);
-      this.#bytes -= sizeOf(append);
+      this.#bytes -= messageBytes(append.entries);
       return append;
     }
     return null;
@@ -45,8 +48,4 @@ export class Stash {
     this.#appends.clear();
     this.#bytes = 0;
   }
-}
-
-function sizeOf(append: Append): number {
-  return append.entries.reduce((sum, entry) => sum + entry.data.length + 16, 0);
 }

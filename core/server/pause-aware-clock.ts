@@ -9,10 +9,7 @@
  */
 
 import type { Clock, Timer } from '../base/ports.ts';
-import { RESEND_CEILING_MS, SAMPLE_GAP_MS_MAX, SLEEP_MS_MAX } from '../base/timeouts.ts';
-
-/** After a pause of this length, clients have backed off beyond the retry interval that they announced. */
-const LONG_PAUSE_MS_MIN = 1_000;
+import { LONG_PAUSE_MS_MIN, SAMPLE_GAP_MS_MAX, SLEEP_MS_MAX } from '../base/timeouts.ts';
 
 export class PauseAwareClock implements Clock {
   readonly #clock: Clock;
@@ -71,6 +68,3 @@ export class PauseAwareClock implements Clock {
     this.#timer = null;
   }
 }
-
-/** A client at maximum backoff retries within this time, including jitter and network delay. */
-export const CLIENT_RETRY_MS_MAX = 1.25 * RESEND_CEILING_MS;

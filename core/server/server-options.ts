@@ -1,13 +1,23 @@
 /** What a server is started with: its name and cluster, its disk, network and clock, and settings for experiments. */
 
 import type { Clock, Entropy, Logger } from '../base/ports.ts';
+import type { Configuration } from '../raft/configuration.ts';
 import type { LogEntry } from '../raft/types.ts';
+import type { Machine } from '../state-machine/machine.ts';
 import type { Storage } from '../storage/interface.ts';
 import type { Endpoint } from '../transport/interface.ts';
 import type { Crypto } from '../wire/seal.ts';
-import type { Replayed } from './replica/initial-state.ts';
 import type { FaultInjectors } from './service/admin/faults.ts';
 import type { MetricSample } from './telemetry.ts';
+
+/** The state after loading the snapshot and applying the backlog: the older part of a long Raft log. */
+export interface Replayed {
+  /** Returns the machine only once, so that the long-lived server options do not pin a state that was replaced. */
+  takeMachine(): Machine | undefined;
+  readonly index: number;
+  readonly term: number;
+  readonly configuration: Configuration | null;
+}
 
 export interface ServerOptions {
   readonly node: string;
@@ -41,8 +51,6 @@ export interface ServerOptions {
   readonly faultInjectors?: FaultInjectors | null;
   /** The highest cluster version that this release supports; CLUSTER_VERSION by default. */
   readonly versionMax?: number;
-  /** A disk operation that takes longer than this counts as stalled; STALL_LIMIT_MS by default. */
-  readonly stallLimitMs?: number;
   /**
    * Called on a fatal error, such as a permanent disk failure or an unsupported cluster version. The process must exit.
    */

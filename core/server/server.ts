@@ -98,36 +98,18 @@ export class Server implements EventLoop, StatusSource {
   }
 
   status(): ServerStatus {
-    const { node, address, version, insecure, clock, storage, endpoint, processMetrics } = this.#options;
-    const { raft, machine, appliedIndex, peers, lagMs, isStopping } = this.#replica;
     const { reads, leaseKeeper, serving } = this.#service;
-    const now = clock.now();
     return buildStatus({
-      node,
-      address,
-      version,
-      insecure,
-      uptimeMs: now - this.#startedAt,
-      now,
-      raft,
-      appliedIndex,
-      machine,
-      storage,
-      endpoint,
-      counters: this.counters,
-      parkedReads: reads.parkedCount,
-      leases: leaseKeeper.leases.size,
-      leaderChanges: serving.leaderChanges,
-      stopping: isStopping,
-      loopLagMs: lagMs,
+      ...this.#options,
+      replica: this.#replica,
+      uptimeMs: this.#options.clock.now() - this.#startedAt,
       samples: [
         ...this.#telemetry.metrics(),
-        ...peers.metrics(),
-        ['election_timeout_ms', raft.electionTimeoutMs],
-        ['lasting_sync_ms', raft.health.syncMs],
-        ['cluster_version', raft.configuration.version],
-        ['cluster_version_max', raft.versionMax],
-        ...(processMetrics?.() ?? []),
+        ...(this.#options.processMetrics?.() ?? []),
+        ['leases', leaseKeeper.leases.size],
+        ['leader_changes', serving.leaderChanges],
+        ['parked_reads', reads.parkedCount],
+        ...this.counters.entries().map(({ name, value }) => [name, value] as const),
       ],
     });
   }

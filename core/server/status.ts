@@ -1,32 +1,15 @@
 /** Builds a server's status for `bramble status`, including the metrics that the agent exports. */
 
+import { STALL_LIMIT_MS } from '../base/timeouts.ts';
 import type { Member } from '../raft/configuration.ts';
-import type { Raft } from '../raft/raft.ts';
-import type { Machine } from '../state-machine/machine.ts';
-import type { Storage } from '../storage/interface.ts';
-import type { Endpoint } from '../transport/interface.ts';
 import type { MemberStatus, ServerStatus } from '../wire/client-messages.ts';
-import type { Counters } from './counters.ts';
+import type { Replica } from './replica/replica.ts';
+import type { ServerOptions } from './server-options.ts';
 import { histogramMetrics, type MetricSample } from './telemetry.ts';
 
-export interface StatusInput {
-  readonly node: string;
-  readonly address: string;
-  readonly version: string;
-  readonly insecure: boolean;
+export interface StatusInput extends ServerOptions {
+  readonly replica: Replica;
   readonly uptimeMs: number;
-  readonly now: number;
-  readonly raft: Raft;
-  readonly appliedIndex: number;
-  readonly machine: Machine;
-  readonly storage: Storage;
-  readonly endpoint: Endpoint;
-  readonly counters: Counters;
-  readonly parkedReads: number;
-  readonly leases: number;
-  readonly leaderChanges: number;
-  readonly stopping: boolean;
-  readonly loopLagMs: number;
   /** Metrics from the server's other components. */
   readonly samples: readonly MetricSample[];
 }
@@ -37,27 +20,34 @@ const SPACE_STATES = ['ok', 'low', 'full'] as const;
 
 /** Returns 'ok' or a description of the problem. */
 function health(input: StatusInput): string {
-  if (input.stopping) return 'shutting down';
+  if (input.replica.isStopping) return 'shutting down';
   if (input.samples.some(([name, value]) => name === 'disk_read_only' && value === 1))
     return 'disk read-only: this server cannot vote or store a write';
-  if (input.raft.leader === null) return 'no leader';
+  if (input.replica.raft.leader === null) return 'no leader';
   if (input.storage.space === 'full') return 'disk full: nothing can be written; make room';
   if (input.storage.space === 'low') return 'disk nearly full: appends are refused; make room';
-  if (input.storage.stalledMs > 1_000) return `disk stalled for ${Math.round(input.storage.stalledMs)} ms`;
+  if (input.storage.stalledMs > STALL_LIMIT_MS)
+    return `disk stalled for ${Math.round(input.storage.stalledMs)} ms`;
   return 'ok';
 }
 
 function metrics(input: StatusInput): { name: string; value: number }[] {
-  const { storage, endpoint, machine, raft } = input;
+  const { storage, endpoint, replica } = input;
+  const { machine, raft } = replica;
   const { syncBuckets: counts, syncMsSum: sum } = storage.counters;
   const samples: MetricSample[] = [
     ...input.samples,
+    ...replica.peers.metrics(),
+    ['election_timeout_ms', raft.electionTimeoutMs],
+    ['lasting_sync_ms', raft.health.syncMs],
+    ['cluster_version', raft.configuration.version],
+    ['cluster_version_max', raft.versionMax],
     ...histogramMetrics('fsync_ms', SYNC_BOUNDS_MS, { counts, sum }),
-    ['loop_lag_ms', input.loopLagMs],
+    ['loop_lag_ms', replica.lagMs],
     ['disk_stalled_ms', storage.stalledMs],
     ['disk_space_state', SPACE_STATES.indexOf(storage.space)],
     ['snapshot_bytes', storage.counters.snapshotBytes],
-    ['applied_index', input.appliedIndex],
+    ['applied_index', replica.appliedIndex],
     ['commit_index', raft.commitIndex],
     ['last_index', raft.log.lastIndex],
     ['snapshot_index', raft.snapshotIndex],
@@ -75,12 +65,9 @@ function metrics(input: StatusInput): { name: string; value: number }[] {
     ['tokens_issued', machine.tokensIssued],
     ['logs', machine.counts.logs],
     ['keys', machine.counts.keys],
-    ['leases', input.leases],
-    ['leader_changes', input.leaderChanges],
     ['term', raft.term],
     ['is_leader', raft.role === 'leader' ? 1 : 0],
     ['has_leader', raft.leader === null ? 0 : 1],
-    ['parked_reads', input.parkedReads],
     ['datagrams_sent', endpoint.counters.datagramsSent],
     ['datagrams_received', endpoint.counters.datagramsReceived],
     ['network_bytes_sent', endpoint.counters.bytesSent],
@@ -94,22 +81,26 @@ function metrics(input: StatusInput): { name: string; value: number }[] {
     samples.push([`datagrams_refused.${reason}`, count]);
   for (const [reason, count] of Object.entries(endpoint.counters.dropped))
     samples.push([`messages_dropped.${reason}`, count]);
-  for (const { name, value } of input.counters.entries()) samples.push([name, value]);
   return samples.map(([name, value]) => ({ name, value }));
 }
 
 /** A leader knows the progress of every member. A follower knows only its own, and which member is the leader. */
 function memberStatus(input: StatusInput, member: Member): MemberStatus {
-  const { raft, now } = input;
-  const { node: id, voter } = member;
+  const { raft, appliedIndex } = input.replica;
+  const { node: id, address, voter } = member;
   if (id === input.node) {
     const role = raft.role === 'pre-candidate' ? 'candidate' : raft.role;
-    const indexes = {
-      commitIndex: raft.commitIndex,
-      appliedIndex: input.appliedIndex,
-      durableIndex: raft.durableIndex,
+    const { commitIndex, durableIndex } = raft;
+    return {
+      id,
+      address: input.address,
+      role,
+      voter,
+      commitIndex,
+      appliedIndex,
+      durableIndex,
+      reachable: true,
     };
-    return { id, address: input.address, role, voter, ...indexes, reachable: true };
   }
   const progress = raft.progress(id);
   const role =
@@ -118,21 +109,14 @@ function memberStatus(input: StatusInput, member: Member): MemberStatus {
   // This is an estimate: the follower learns the commit index with the next heartbeat at the latest.
   const commitIndex = Math.min(durableIndex, raft.commitIndex);
   const reachable =
-    progress === null ? id === raft.leader : progress.repliedRound > 0 && raft.liveness(id, now) !== 'down';
-  return {
-    id,
-    address: member.address,
-    role,
-    voter,
-    commitIndex,
-    appliedIndex: commitIndex,
-    durableIndex,
-    reachable,
-  };
+    progress === null
+      ? id === raft.leader
+      : progress.repliedRound > 0 && raft.liveness(id, input.clock.now()) !== 'down';
+  return { id, address, role, voter, commitIndex, appliedIndex: commitIndex, durableIndex, reachable };
 }
 
 export function buildStatus(input: StatusInput): ServerStatus {
-  const { raft } = input;
+  const { raft } = input.replica;
   const { configuration } = raft;
   const members = configuration.members.map((member) => memberStatus(input, member));
   return {

@@ -136,7 +136,7 @@ export const DISKS: readonly Mutation[] = [
   {
     title: 'leadership is transferred to another server with a stalled disk',
     file: 'core/server/replica/succession-rules.ts',
-    from: ' && disk.stalledMs < stallLimitMs + syncMs',
+    from: ' && disk.stalledMs < STALL_LIMIT_MS + syncMs',
     to: '',
     also: [
       {
@@ -159,11 +159,9 @@ export const DISKS: readonly Mutation[] = [
   {
     title: 'an append is accepted on a full disk',
     file: 'core/server/replica/proposals.ts',
-    from: "!growing || policy.majorityHasRoom() ? 'ok' : 'low'",
-    to: "'ok'",
-    also: [
-      { file: 'core/server/replica/proposals.ts', from: '!diskAdmission.admits(data.length)', to: 'false' },
-    ],
+    from: "growth === true && storage.space !== 'ok'",
+    to: 'false',
+    also: [{ file: 'core/server/replica/proposals.ts', from: '!diskAdmission.admit(', to: 'false && (' }],
     within: 1_000,
     kinds: ['full-disk'],
   },

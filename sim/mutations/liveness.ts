@@ -10,8 +10,8 @@ const LEADER_CHANGES = script('leader-changes', 200);
 /** The servers measure neither links nor disks. This is no bug: progress must not depend on measurements. */
 const UNMEASURED: Edit = {
   file: 'core/server/replica/housekeeping.ts',
-  from: 'linkMs: peers.linkMs, loopLagMs: health.lagMs(now), syncP99Ms, syncMs }',
-  to: 'linkMs: 0, loopLagMs: 0, syncP99Ms: 0, syncMs: 0 }',
+  from: 'linkMs: peers.linkMs, lagMs: health.lagMs(now), syncP99Ms, syncMs }',
+  to: 'linkMs: 0, lagMs: 0, syncP99Ms: 0, syncMs: 0 }',
 };
 
 /** No seed may detect this. Otherwise the mutations that include it would prove nothing. */
@@ -82,7 +82,11 @@ export const LIVENESS: readonly Mutation[] = [
     to: '',
     // The search for the leader follows the redirects too.
     also: [
-      { file: 'core/client/request/leader-search.ts', from: 'if (waiting.length === 0) return;', to: 'return;' },
+      {
+        file: 'core/client/request/leader-search.ts',
+        from: 'if (waiting.length === 0) return;',
+        to: 'return;',
+      },
     ],
     ...script('distant-client'),
   },
@@ -104,7 +108,7 @@ export const LIVENESS: readonly Mutation[] = [
   },
   {
     title: 'a leader change does not record the time',
-    file: 'core/server/service/retention/timekeeper.ts',
+    file: 'core/base/timeouts.ts',
     from: 'const UNRECORDED_MS_MIN = 250;',
     to: 'const UNRECORDED_MS_MIN = Infinity;',
     ...script('restarts-in-turn'),

@@ -2,7 +2,8 @@
 
 import test from 'ava';
 import { Prng } from '#core/base/prng.ts';
-import { CLIENT_RETRY_MS_MAX, PauseAwareClock } from '#core/server/pause-aware-clock.ts';
+import { CLIENT_RETRY_MS_MAX } from '#core/base/timeouts.ts';
+import { PauseAwareClock } from '#core/server/pause-aware-clock.ts';
 import { ManualClock } from '../support/manual-clock.ts';
 
 test('PauseAwareClock: advances with the clock, but not while the server is paused', (t) => {

@@ -10,8 +10,9 @@
 
 import { MESSAGE_BYTES_MAX } from '../../base/limits.ts';
 import type { Clock } from '../../base/ports.ts';
+import { DOWN_AFTER_MS, STALL_LIMIT_MS } from '../../base/timeouts.ts';
 import type { RaftBody } from '../../raft/messages.ts';
-import { majority } from '../../raft/quorum.ts';
+import { hasMajority } from '../../raft/quorum.ts';
 import type { Raft } from '../../raft/raft.ts';
 import type { LogEntry, ServerId } from '../../raft/types.ts';
 import type { Storage } from '../../storage/interface.ts';
@@ -28,10 +29,6 @@ import type { Peers } from './peers/peers.ts';
 const AMPLE_SPACE_BYTES = 256 * 1_048_576;
 /** The overhead of an entry: its headers in the write-ahead log, or a record's index entry. */
 const ENTRY_OVERHEAD_BYTES = 48;
-/** The leader ignores a follower's space report after this time, and a follower that has not replied for this long. */
-const REPORT_TTL_MS = 1_000;
-/** If an entry that this follower has refused stays uncommitted for this long, the entry cannot commit without it. */
-const COMMIT_BLOCKED_MS = 1_000;
 
 type Append = Extract<RaftBody, { type: 'append' }>;
 
@@ -113,32 +110,36 @@ export class DiskAdmission {
     return bytes + reserveBytes / 2;
   }
 
-  /** Whether the leader and a majority have room for a command of this size. */
-  admits(dataBytes: number, isTakeover: boolean): boolean {
-    const { raft, clock, self } = this.#options;
+  /** Whether the leader and a majority have room for a command of this size. If the leader lacks it, it tries to free some. */
+  admit(dataBytes: number, isTakeover: boolean): boolean {
+    const { raft, clock } = this.#options;
     const cost = diskCostBytes(dataBytes);
     if ((isTakeover ? this.followerFreeBytes : this.#ownFreeBytes()) < cost) {
       this.#options.storage.requestSpace(cost);
       return false;
     }
-    const since = clock.now() - REPORT_TTL_MS;
-    let [voters, votersWithSpace, fullVoters] = [0, 0, 0];
-    for (const { node, voter } of raft.configuration.members) {
-      if (!voter) continue;
-      voters += 1;
-      const progress = raft.progress(node);
-      const report = this.#reports.get(node);
-      const isLowOnSpace =
-        report !== undefined &&
-        report.at > since &&
-        (isTakeover ? report.takeoverBytes : report.bytes) - report.tail.cost(raft) < cost;
-      if (node === self.node) votersWithSpace += 1;
-      else if (progress === null || progress.heardAt <= since) continue;
-      else if (isLowOnSpace || !(isTakeover || progress.disk.roomy)) fullVoters += 1;
-      else votersWithSpace += 1;
-    }
+    const now = clock.now();
+    const isUp = ({ node }: ServerId): boolean => raft.liveness(node, now) !== 'down';
+    const hasRoom = ({ node }: ServerId): boolean =>
+      (isTakeover || raft.progress(node)?.disk.roomy !== false) &&
+      this.#reportedBytes(node, isTakeover) >= cost;
     // Voters that are merely down are no reason to report a full disk.
-    return fullVoters === 0 || votersWithSpace >= majority(voters);
+    return (
+      raft.configuration.members.every((member) => !member.voter || hasRoom(member) || !isUp(member)) ||
+      hasMajority(raft.configuration, (voter) => hasRoom(voter) && isUp(voter))
+    );
+  }
+
+  /** A follower's free space once it has the whole log. It reports only while that is low. */
+  #reportedBytes(node: string, isTakeover: boolean): number {
+    const report = this.#freshReport(node);
+    if (report === null) return Number.POSITIVE_INFINITY;
+    return (isTakeover ? report.takeoverBytes : report.bytes) - report.tail.cost(this.#options.raft);
+  }
+
+  #freshReport(node: string) {
+    const report = this.#reports.get(node);
+    return report !== undefined && this.#options.clock.now() - report.at < DOWN_AFTER_MS ? report : null;
   }
 
   /** The process of this member has ended. */
@@ -148,12 +149,9 @@ export class DiskAdmission {
 
   /** Whether a follower's disk may have no room for the largest entry. */
   isLowOnSpace(node: string): boolean {
-    const { raft, clock } = this.#options;
-    const report = this.#reports.get(node);
-    const isFresh = report !== undefined && clock.now() - report.at < REPORT_TTL_MS;
+    const { bytes = Infinity } = this.#freshReport(node) ?? {};
     return (
-      raft.progress(node)?.disk.roomy === false ||
-      (isFresh && report.bytes < diskCostBytes(MESSAGE_BYTES_MAX))
+      this.#options.raft.progress(node)?.disk.roomy === false || bytes < diskCostBytes(MESSAGE_BYTES_MAX)
     );
   }
 
@@ -207,7 +205,7 @@ export class DiskAdmission {
       if (entry.index <= lastIndex) return false;
       bytes -= diskCostBytes(entry.data.length);
       if (bytes >= 0 || !isGrowingEntry(entry)) return false;
-      return append.previousIndex > lastIndex || !this.#isNeededToCommit(entry.index, append.commitIndex);
+      return append.previousIndex > lastIndex || !this.#recordRefusal(entry.index, append.commitIndex);
     });
     // Raft buffers appends that arrive out of order, and adds them right after this one. They must fit into the
     // remaining space.
@@ -216,14 +214,14 @@ export class DiskAdmission {
   }
 
   /**
-   * Whether the entry cannot commit without this follower. Such an entry blocks every later deletion, so it may use the
-   * reserved space.
+   * Records that this follower has no room for an entry. Returns true once it has stayed uncommitted for as long as a
+   * stall: it then cannot commit without this follower and blocks every later deletion, so it may use the reserve.
    */
-  #isNeededToCommit(index: number, commitIndex: number): boolean {
+  #recordRefusal(index: number, commitIndex: number): boolean {
     if (index <= commitIndex) return false;
     const now = this.#options.clock.now();
     if (this.#refused?.index !== index) this.#refused = { index, since: now };
-    if (now - this.#refused.since >= COMMIT_BLOCKED_MS) this.#mayUseReserveUntil = now + COMMIT_BLOCKED_MS;
+    if (now - this.#refused.since >= STALL_LIMIT_MS) this.#mayUseReserveUntil = now + STALL_LIMIT_MS;
     return now < this.#mayUseReserveUntil;
   }
 }

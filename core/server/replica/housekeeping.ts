@@ -61,13 +61,7 @@ export class Housekeeping {
     const { raft, peers } = this.#options;
     const { roundTripMs, health } = raft;
     const { worstSyncMs: syncP99Ms, syncMs } = health;
-    const measurements = {
-      roundTripMs,
-      linkMs: peers.linkMs,
-      loopLagMs: health.lagMs(now),
-      syncP99Ms,
-      syncMs,
-    };
+    const measurements = { roundTripMs, linkMs: peers.linkMs, lagMs: health.lagMs(now), syncP99Ms, syncMs };
     raft.setTiming(timingFor(measurements, now - this.#activeAt));
   }
 

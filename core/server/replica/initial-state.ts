@@ -7,7 +7,8 @@
 
 import { assert } from '../../base/assert.ts';
 import { StreamReader } from '../../base/byte-streams.ts';
-import type { Clock, Entropy } from '../../base/ports.ts';
+import { CLUSTER_VERSION } from '../../base/cluster-version.ts';
+import type { Clock } from '../../base/ports.ts';
 import { atOnce } from '../../base/steps.ts';
 import { type Configuration, decodeConfiguration, encodeConfiguration } from '../../raft/configuration.ts';
 import { Raft } from '../../raft/raft.ts';
@@ -16,6 +17,7 @@ import { Machine } from '../../state-machine/machine.ts';
 import type { Backlog, Recovered, Storage } from '../../storage/interface.ts';
 import { decodeCommand } from '../../wire/command-codec.ts';
 import { decodeMachine, readMachine } from '../../wire/snapshot-codec.ts';
+import type { Replayed, ServerOptions } from '../server-options.ts';
 import { nextTurn } from './snapshots/capture.ts';
 import { timingFor } from './timing.ts';
 
@@ -55,15 +57,6 @@ export function snapshotMachine({ snapshot }: Recovered): Machine {
 /** The configuration as of the snapshot, or null without one. */
 function snapshotConfiguration({ snapshot }: Recovered): Configuration | null {
   return snapshot && readConfiguration(snapshot.configuration);
-}
-
-/** The state after loading the snapshot and applying the backlog: the older part of a long Raft log. */
-export interface Replayed {
-  /** Returns the machine only once, so that the long-lived server options do not pin a state that was replaced. */
-  takeMachine(): Machine | undefined;
-  readonly index: number;
-  readonly term: number;
-  readonly configuration: Configuration | null;
 }
 
 /** How often a replay polls whether the record files have caught up. */
@@ -128,26 +121,16 @@ export async function replayBacklog(storage: Storage, clock: Clock): Promise<Rep
 /**
  * Restores Raft from the recovered state. If the server has just bootstrapped a cluster, the log holds only `founding`.
  */
-export function recoveredRaft(options: {
-  readonly node: string;
-  readonly recovered: Recovered;
-  readonly replayed?: Replayed | null;
-  readonly founding: LogEntry | null;
-  readonly clusterId: string;
-  readonly clusterName: string;
-  /** The highest cluster version that this release supports. */
-  readonly versionMax: number;
-  readonly entropy: Entropy;
-  readonly now: number;
-}): Raft {
-  const { node, recovered, founding, clusterId, clusterName, versionMax, entropy, now } = options;
+export function recoveredRaft(options: ServerOptions): Raft {
+  const { node, founding, clusterId, clusterName, versionMax = CLUSTER_VERSION, entropy } = options;
+  const { recovered } = options.storage;
   const { storageId } = recovered;
   const snapshot = options.replayed ?? recovered.snapshot;
   return new Raft({
     self: { node, storageId },
     versionMax,
     entropy,
-    now,
+    now: options.clock.now(),
     configuration: options.replayed?.configuration ??
       snapshotConfiguration(recovered) ?? {
         clusterId,
@@ -160,6 +143,6 @@ export function recoveredRaft(options: {
     snapshotTerm: snapshot?.term ?? 0,
     hardState: founding === null ? recovered.hardState : FOUNDING_STATE,
     entries: founding === null ? recovered.entries : [founding],
-    timing: timingFor({ roundTripMs: 0, linkMs: 0, loopLagMs: 0, syncP99Ms: 0, syncMs: 0 }),
+    timing: timingFor({ roundTripMs: 0, linkMs: 0, lagMs: 0, syncP99Ms: 0, syncMs: 0 }),
   });
 }

@@ -16,7 +16,6 @@ import {
 import { type Configuration, findMember, type Member } from '../../raft/configuration.ts';
 import { History } from '../../raft/health.ts';
 import type { TransferRefusal } from '../../raft/interface.ts';
-import { hasMajority } from '../../raft/quorum.ts';
 import type { Raft } from '../../raft/raft.ts';
 import type { ServerId } from '../../raft/types.ts';
 import type { Storage } from '../../storage/interface.ts';
@@ -34,14 +33,12 @@ export interface PolicyOptions {
   readonly storage: Storage;
   readonly clock: Clock;
   readonly logger: Logger;
-  readonly stallLimitMs?: number;
   /** Called before a leadership transfer, unless the disk is stalled. */
   readonly onLeaving?: () => void;
 }
 
 export class Policy {
   readonly #options: PolicyOptions;
-  readonly #stallLimitMs: number;
   readonly #joiners = new Map<string, Joiner>();
   /** The storage ids of duplicate node names already warned about, by member. */
   readonly #duplicateNames = new Map<string, string>();
@@ -55,11 +52,10 @@ export class Policy {
 
   constructor(options: PolicyOptions) {
     this.#options = options;
-    this.#stallLimitMs = options.stallLimitMs ?? STALL_LIMIT_MS;
   }
 
   /** How long the current disk operation has taken, excluding process pauses: it may have completed during one. */
-  get stalledMs(): number {
+  get #stalledMs(): number {
     const { storage, clock, raft } = this.#options;
     const now = clock.now();
     return Math.max(0, raft.health.since(now - storage.stalledMs, now));
@@ -70,17 +66,10 @@ export class Policy {
     const { raft, storage } = this.#options;
     const disk = {
       roomy: storage.space === 'ok',
-      stalledMs: this.stalledMs,
+      stalledMs: this.#stalledMs,
       syncP99Ms: raft.health.worstSyncMs,
     };
-    raft.setDisk(disk, canLead && disk.stalledMs < this.#stallLimitMs);
-  }
-
-  /** Whether this server and a majority of the voters have room for growing commands. */
-  majorityHasRoom(): boolean {
-    const { raft, storage } = this.#options;
-    const hasRoom = ({ node }: Member): boolean => raft.progress(node)?.disk.roomy ?? node === raft.self.node;
-    return storage.space === 'ok' && hasMajority(raft.configuration, hasRoom);
+    raft.setDisk(disk, canLead && disk.stalledMs < STALL_LIMIT_MS);
   }
 
   /** Whether this server's disk is full and another voter's is not, so that leadership will move there. */
@@ -97,8 +86,7 @@ export class Policy {
       isLoaded: raft.health.isLoaded,
       isNamed: raft.isNamedLeader,
       space: storage.space,
-      stalledMs: this.stalledMs,
-      stallLimitMs: this.#stallLimitMs,
+      stalledMs: this.#stalledMs,
       waitedMs: now - (this.#waitingSince ?? now),
       stallHandOvers: this.#stallHandOvers.count(now),
       slowHandOvers: this.#slowHandOvers.count(now),
@@ -119,7 +107,7 @@ export class Policy {
       ];
       return;
     }
-    const isStalled = this.stalledMs >= this.#stallLimitMs;
+    const isStalled = this.#stalledMs >= STALL_LIMIT_MS;
     if (now >= this.#stepDownAt) {
       this.#stepDownAt = Number.POSITIVE_INFINITY;
       // The transfer did not succeed within an election timeout, so step down without a successor.

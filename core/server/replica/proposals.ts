@@ -1,13 +1,14 @@
 /** Admission control for proposals: checks the cluster version, disk space and write backlog, then proposes to Raft. */
 
 import { critical } from '../../base/assert.ts';
+import type { Reason } from '../../base/codes.ts';
+import { UNPERSISTED_BYTES_MAX } from '../../base/limits.ts';
 import type { Raft } from '../../raft/raft.ts';
 import type { Command } from '../../state-machine/commands.ts';
 import type { Storage } from '../../storage/interface.ts';
 import { encodeCommand } from '../../wire/command-codec.ts';
 import { commandGrowth, requiredClusterVersion } from '../../wire/traits.ts';
 import type { Telemetry } from '../telemetry.ts';
-import { admit } from './admission.ts';
 import type { DiskAdmission } from './disk-admission.ts';
 import type { EventLoop, ProposalResult, Proposer, ReplicatedState } from './interface.ts';
 import type { Policy } from './policy.ts';
@@ -36,24 +37,29 @@ export class Proposals implements Proposer {
   }
 
   propose(command: Command): ProposalResult {
-    const { raft, policy, diskAdmission, storage, telemetry, loop, replica } = this.#options;
+    const { policy, telemetry, loop } = this.#options;
     if (requiredClusterVersion(command) > this.version) return { refused: 'version-too-low' };
-    const growth = commandGrowth(command);
-    const growing = growth !== false;
-    const space = growth !== true || policy.majorityHasRoom() ? 'ok' : 'low';
-    const { unpersistedBytes } = storage;
-    let refused = admit(growing, { space, unpersistedBytes, stopping: replica.isStopping });
-    const data = refused === null ? encodeCommand(command) : null;
-    if (growing && data !== null && !diskAdmission.admits(data.length, growth === 'while-held'))
-      refused = 'disk-full';
-    const index = data === null || refused !== null ? null : critical(() => raft.propose('command', data));
-    telemetry.proposed(typeof index === 'number');
+    const result = this.#append(command);
+    telemetry.proposed(typeof result === 'number');
     // Leadership is about to move to a voter with free space, so redirect the client instead of reporting a full disk.
-    if (refused === 'disk-full' && policy.hasHealthierSuccessor()) return { refused: 'no-leader' };
-    if (refused !== null) return { refused };
-    if (typeof index !== 'number') return { refused: 'not-leader' };
+    if (result === 'disk-full' && policy.hasHealthierSuccessor()) return { refused: 'no-leader' };
+    if (typeof result !== 'number') return { refused: result };
     loop.schedule();
-    return { index };
+    return { index: result };
+  }
+
+  /** Returns the command's index, or the reason for a refusal, which is definite. */
+  #append(command: Command): number | Reason {
+    const { raft, diskAdmission, storage, replica } = this.#options;
+    const growth = commandGrowth(command);
+    if (replica.isStopping) return 'shutting-down';
+    if (growth === true && storage.space !== 'ok') return 'disk-full';
+    // Commands that do not grow the state may fill the queue twice as far, so that a release still finds room in it.
+    if (storage.unpersistedBytes > (growth === false ? 2 : 1) * UNPERSISTED_BYTES_MAX) return 'disk-stalled';
+    const data = encodeCommand(command);
+    if (growth !== false && !diskAdmission.admit(data.length, growth === 'while-held')) return 'disk-full';
+    const index = critical(() => raft.propose('command', data));
+    return typeof index === 'number' ? index : 'not-leader';
   }
 
   /** Appends a new cluster's first command. It comes from no client, and no limit applies to it. */

@@ -10,7 +10,7 @@
  */
 
 import { assert } from '../../base/assert.ts';
-import { CLUSTER_VERSION, ClusterVersionError } from '../../base/cluster-version.ts';
+import { ClusterVersionError } from '../../base/cluster-version.ts';
 import { SNAPSHOT_AFTER_ENTRIES } from '../../base/limits.ts';
 import { SHUTDOWN_HAND_OVER_MS } from '../../base/timeouts.ts';
 import type { Configuration } from '../../raft/configuration.ts';
@@ -76,9 +76,7 @@ export class Replica implements ReplicatedState, ReadyProcessor, SnapshotHost, A
   readonly #options: ReplicaOptions;
   readonly #peerService: PeerService;
   readonly #succession: Succession;
-
   readonly #outbox: Outbox;
-
   readonly #confirmations: Confirmations;
   readonly #ticker: Ticker;
   readonly #retransmitAlarm: Alarm;
@@ -95,12 +93,12 @@ export class Replica implements ReplicatedState, ReadyProcessor, SnapshotHost, A
   constructor(options: ReplicaOptions) {
     this.#options = options;
     const { server, pauseAwareClock } = options;
-    const { storage, clock, replayed = null, versionMax = CLUSTER_VERSION } = server;
+    const { storage, clock, replayed = null } = server;
     const { recovered } = storage;
     assert((replayed === null) === (recovered.backlog === undefined), 'a backlog must be replayed first');
     this.#machine = replayed?.takeMachine() ?? snapshotMachine(recovered);
     this.#appliedIndex = replayed?.index ?? recovered.snapshot?.index ?? 0;
-    const raft = recoveredRaft({ ...server, recovered, replayed, versionMax, now: clock.now() });
+    const raft = recoveredRaft(server);
     this.raft = raft;
     this.trace = new TraceBuffer(raft, clock.now());
     // Each component's options name the parts that it uses.

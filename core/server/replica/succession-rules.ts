@@ -9,6 +9,7 @@ import {
   ELECTION_TIMEOUT_FLOOR_MS,
   SLOW_FOR_MS,
   SLOWER_MS,
+  STALL_LIMIT_MS,
   SYNC_MS_MAX,
   UNREACHABLE_MS,
 } from '../../base/timeouts.ts';
@@ -44,7 +45,6 @@ export interface Leader {
   readonly isNamed: boolean;
   readonly space: SpaceState;
   readonly stalledMs: number;
-  readonly stallLimitMs: number;
   /** For how long the decision has been 'wait'. */
   readonly waitedMs: number;
   /** Its recent hand-overs for these causes. Each doubles what the next needs, since estimates can be wrong. */
@@ -86,10 +86,10 @@ export function rank(voters: readonly Voter[], compare = (_a: Voter, _b: Voter) 
 
 /** The first rule that applies decides. */
 export function decide(leader: Leader, voters: readonly Voter[]): Decision {
-  const { request, space, stalledMs, stallLimitMs, commitMs } = leader;
+  const { request, space, stalledMs, commitMs } = leader;
   // Of equals, the one with the longest durable log can take over first.
   const able = rank(voters, (a, b) => b.matchIndex - a.matchIndex).filter(
-    ({ isResponsive, disk, syncMs }) => isResponsive && disk.stalledMs < stallLimitMs + syncMs,
+    ({ isResponsive, disk, syncMs }) => isResponsive && disk.stalledMs < STALL_LIMIT_MS + syncMs,
   );
   const roomy = able.find(({ disk }) => disk.roomy);
 
@@ -101,12 +101,11 @@ export function decide(leader: Leader, voters: readonly Voter[]): Decision {
   // If all disks are slow, each leader would otherwise hand over before its first commit. A report is a round trip old,
   // so the voter's disk may have stalled that much longer.
   const faster = able.find((it) => stalledMs > 2 * Math.max(it.syncMs, it.disk.stalledMs + it.roundTripMs));
-  const isStalled =
-    stalledMs >= Math.max(stallLimitMs, Math.min(stallLimitMs * 2 ** leader.stallHandOvers, 2 * SYNC_MS_MAX));
+  const isStalled = stalledMs >= Math.min(STALL_LIMIT_MS * 2 ** leader.stallHandOvers, 2 * SYNC_MS_MAX);
   if (isStalled && faster)
     return handOver(faster.node, 'stalled', `disk stalled for ${Math.round(stalledMs)} ms`);
   if (space !== 'ok' && roomy)
-    return handOver(roomy.node, stalledMs >= stallLimitMs ? 'stalled' : 'full', `disk ${space}`);
+    return handOver(roomy.node, stalledMs >= STALL_LIMIT_MS ? 'stalled' : 'full', `disk ${space}`);
 
   // A follower with a stalled disk passes the quorum check, so a leader can keep its role although it cannot commit.
   const isBlocked = commitMs >= UNREACHABLE_MS;

@@ -23,7 +23,7 @@ export interface Measurements {
   readonly roundTripMs: number;
   /** The round-trip time of the links to the nearest responsive majority; 0 if it is unknown. */
   readonly linkMs: number;
-  readonly loopLagMs: number;
+  readonly lagMs: number;
   /** The slowest recent sync, which may include a pause of the process. */
   readonly syncP99Ms: number;
   /** How long syncs take, disregarding a single slow one. */
@@ -32,9 +32,9 @@ export interface Measurements {
 
 /** `quietMs` is the time since the last write or read. */
 export function timingFor(measurements: Measurements, quietMs = 0): Timing {
-  const { roundTripMs, linkMs, loopLagMs, syncP99Ms, syncMs } = measurements;
+  const { roundTripMs, linkMs, lagMs, syncP99Ms, syncMs } = measurements;
   // Ten round trips keep a leader in office through jitter, but about three suffice for an election.
-  const unclampedMs = 10 * Math.max(roundTripMs, linkMs / 3) + 2 * loopLagMs;
+  const unclampedMs = 10 * Math.max(roundTripMs, linkMs / 3) + 2 * lagMs;
   const clampedMs = Math.min(Math.max(unclampedMs, ELECTION_TIMEOUT_FLOOR_MS), ELECTION_TIMEOUT_CEILING_MS);
   const idleHeartbeatMs = quietMs < IDLE_AFTER_MS + IDLE_NOTICE_MS ? 0 : ELECTION_TIMEOUT_CEILING_MS / 3;
   return {

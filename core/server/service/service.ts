@@ -12,7 +12,7 @@ import { requestHead } from '../../wire/client-codec.ts';
 import type { SessionAges } from '../../wire/peer-messages.ts';
 import type { Counters } from '../counters.ts';
 import type { PauseAwareClock } from '../pause-aware-clock.ts';
-import type { Proposer, ReplicaListener } from '../replica/interface.ts';
+import type { ReplicaListener } from '../replica/interface.ts';
 import type { Replica } from '../replica/replica.ts';
 import type { ServerOptions } from '../server-options.ts';
 import type { Telemetry } from '../telemetry.ts';
@@ -59,7 +59,6 @@ export class Service implements ReplicaListener {
   readonly serving: Serving;
   readonly deferredReleases: DeferredReleases;
   readonly #options: ServiceOptions;
-  readonly #memory: SessionMemory;
   readonly #names = new ClientNames();
   readonly #incidents: Incidents;
   readonly #time: ClusterTime;
@@ -75,104 +74,70 @@ export class Service implements ReplicaListener {
 
   constructor(options: ServiceOptions) {
     this.#options = options;
-    const { server, replica, counters, telemetry, pauseAwareClock } = options;
-    const { storage, clock, logger, endpoint, node: self } = server;
-    const { raft, policy, peers, proposals, diskAdmission, membership, snapshots } = replica;
+    const { server, replica, counters, pauseAwareClock: clock } = options;
     const memory = new SessionMemory(replica.activity);
-    this.#memory = memory;
-    const names = this.#names;
     const time = new ClusterTime(replica.servingClock);
     time.begin(replica.machine.timeMs);
-    const deferredReleases = new DeferredReleases({ replica, proposals, clock: pauseAwareClock });
-    const proposer = new ServiceProposer(proposals, deferredReleases);
-    const leaseKeeper = new LeaseKeeper({ replica, proposer, memory, pauseAwareClock });
-    const serving = new Serving({
-      self,
-      raft,
-      peers,
-      replica,
-      leaseKeeper,
+    const sender = new ResponseSender(server.endpoint, counters);
+    // Each component's options name the parts that it uses. Most timeouts here must not count this server's pauses.
+    const base = {
+      ...server,
+      ...options,
+      ...replica,
+      self: server.node,
+      clock,
       memory,
-      clock: pauseAwareClock,
-      logger,
-      telemetry,
-    });
-    const sender = new ResponseSender(endpoint, counters);
+      time,
+      sender,
+      names: this.#names,
+    };
+    const deferredReleases = new DeferredReleases(base);
+    const proposer = new ServiceProposer(replica.proposals, deferredReleases);
+    const leaseKeeper = new LeaseKeeper({ ...base, proposer });
+    const serving = new Serving({ ...base, leaseKeeper });
+    const guard = new RequestGuard({ ...base, clock: server.clock });
+    const parts = { ...base, deferredReleases, proposer, leaseKeeper, serving, guard };
+    const realTime = { ...parts, clock: server.clock };
     this.#time = time;
+    this.#responseSender = sender;
+    this.#guard = guard;
     this.deferredReleases = deferredReleases;
     this.leaseKeeper = leaseKeeper;
     this.serving = serving;
-    this.#responseSender = sender;
-    this.#guard = new RequestGuard({ sender, counters, logger, clock });
-    this.#notServing = new NotServingResponder({ serving, replica, sender, clock, counters });
-    this.#incidents = new Incidents({ replica, names, clock: pauseAwareClock });
+    this.#notServing = new NotServingResponder(realTime);
+    this.#incidents = new Incidents(parts);
     const injectors = server.faultInjectors ?? null;
-    const configuration = () => raft.configuration;
-    this.#faults = new Faults({ injectors, clock, logger, self, peers, configuration });
-    this.reads = new Reads({
-      replica,
-      guard: this.#guard,
-      storage,
-      clusterId: server.clusterId,
-      policy,
-      leases: leaseKeeper.leases,
-      deferredReleases,
-      memory,
-      names,
-      clock: pauseAwareClock,
-      time,
-      counters,
-      logger,
-    });
-    const backgroundTaskOptions = { replica, proposer, clock: pauseAwareClock };
-    this.#trimmer = new Trimmer({ ...backgroundTaskOptions, storage, time });
-    this.#timekeeper = new Timekeeper({ ...backgroundTaskOptions, time });
-    this.#compactor = new Compactor({ ...backgroundTaskOptions, diskAdmission });
-    this.#requests = this.#makeRouter(proposer);
-    const tasks = [this.#trimmer, this.#timekeeper, this.#compactor, membership, snapshots, replica.activity];
-    serving.register([deferredReleases, this.reads, this.#requests, ...tasks]);
-  }
-
-  #makeRouter(proposer: Proposer): ClientService {
-    const { server, replica, counters, telemetry, pauseAwareClock: clock, statusSource } = this.#options;
-    const { membership, snapshots, trace } = replica;
-    const { leaseKeeper, deferredReleases, serving, reads } = this;
-    const memory = this.#memory;
-    const guard = this.#guard;
-    const responder = new Responder({ replica, serving, sender: this.#responseSender, guard, counters });
-    const sessions = new SessionActivity({ replica, memory, names: this.#names, clock, counters });
-    const administration = new Administration({ membership, deferredReleases, responder });
-    const handlerOptions = { replica, responder, sessions, memory, leaseKeeper, clock };
+    this.#faults = new Faults({ ...realTime, injectors, configuration: () => replica.raft.configuration });
+    this.reads = new Reads({ ...parts, leases: leaseKeeper.leases });
+    this.#trimmer = new Trimmer(parts);
+    this.#timekeeper = new Timekeeper(parts);
+    this.#compactor = new Compactor(parts);
+    const responder = new Responder(parts);
+    const handling = { ...parts, responder, sessions: new SessionActivity(parts) };
+    const administration = new Administration(handling);
     const handlers: RequestHandlers = {
       diagnostics: new Diagnostics({
-        node: server.node,
-        statusSource,
-        trace,
+        ...realTime,
+        responder,
         incidents: this.#incidents,
         faults: this.#faults,
-        responder,
-        clock: server.clock,
       }),
-      sessionOpens: new SessionOpens({ ...handlerOptions, proposer }),
+      sessionOpens: new SessionOpens(handling),
       operations: new Operations({
-        ...handlerOptions,
-        proposer,
-        deferredReleases,
+        ...handling,
         administration,
         quotas: new Quotas(replica, clock),
         trimmer: this.#trimmer,
-        time: this.#time,
-        crypto: server.crypto,
-        counters,
-        telemetry,
       }),
-      renewals: new Renewals(handlerOptions),
-      namedLeases: new NamedLeases({ ...handlerOptions, usedLeases: this.#usedLeases }),
+      renewals: new Renewals(handling),
+      namedLeases: new NamedLeases({ ...handling, usedLeases: this.#usedLeases }),
       administration,
-      backups: new Backups({ replica, snapshots, storage: server.storage, clock }),
-      reads,
+      backups: new Backups(parts),
+      reads: this.reads,
     };
-    return new ClientService({ handlers, serving, responder, sessions, deferredReleases, guard, counters });
+    this.#requests = new ClientService({ ...handling, handlers });
+    const tasks = [this.#trimmer, this.#timekeeper, this.#compactor, replica.membership, replica.snapshots];
+    serving.register([deferredReleases, this.reads, this.#requests, ...tasks, replica.activity]);
   }
 
   receive(remote: Remote, message: Uint8Array): void {

@@ -2,6 +2,7 @@ import test from 'ava';
 import { type Configuration, votersOf } from '#core/raft/configuration.ts';
 import { Health } from '#core/raft/health.ts';
 import type { Raft } from '#core/raft/raft.ts';
+import { DiskAdmission } from '#core/server/replica/disk-admission.ts';
 import { Policy } from '#core/server/replica/policy.ts';
 import type { SpaceState, Storage } from '#core/storage/interface.ts';
 import { ManualClock } from '../../support/manual-clock.ts';
@@ -68,7 +69,7 @@ function leader(own: { readonly space: SpaceState; readonly stalledMs: number },
     clock.stop(forMs);
     health.recordPause(pausedAt, clock.now(), 0);
   };
-  return { policy, transfers, steppedDownAt, proposed, clock, pause };
+  return { raft, policy, transfers, steppedDownAt, proposed, clock, pause };
 }
 
 const HEALTHY = { roomy: true, stalledMs: 0 };
@@ -85,11 +86,18 @@ test('Policy: a leader whose disk is full transfers leadership to the best membe
   t.deepEqual(transfers, ['n4']);
 });
 
-test('Policy: data may grow only if the leader and a majority have free disk space', (t) => {
+test('DiskAdmission: data may grow only if the leader and a majority have free disk space', (t) => {
   const [well, full] = [true, false].map((roomy) => ({ ...HEALTHY, roomy, matchIndex: 9 })) as [Disk, Disk];
-  t.true(leader({ space: 'ok', stalledMs: 0 }, [well, full]).policy.majorityHasRoom());
-  t.false(leader({ space: 'ok', stalledMs: 0 }, [full, full]).policy.majorityHasRoom());
-  t.false(leader({ space: 'low', stalledMs: 0 }, [well, well]).policy.majorityHasRoom());
+  const admits = (bytes: number, others: Disk[]): boolean => {
+    const { raft, clock } = leader({ space: 'ok', stalledMs: 0 }, others);
+    const storage = { room: { bytes, reserveBytes: 0 }, requestSpace: () => {} } as unknown as Storage;
+    const [self, replica, peers] = [raft.self, { appliedIndex: 0 }, { send: () => {} }];
+    return new DiskAdmission({ self, raft, storage, clock, replica, peers }).admit(2 ** 27, false);
+  };
+  t.true(admits(2 ** 30, [well, full]));
+  t.false(admits(2 ** 30, [full, full]));
+  t.false(admits(2 ** 28, [well, well]));
+  t.false(admits(2 ** 30, [{ ...well, silentMs: 1_000 }, full]));
 });
 
 test("Policy: a leader with an unhealthy disk stays leader if no other member's disk is healthier", (t) => {

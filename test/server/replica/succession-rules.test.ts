@@ -9,7 +9,6 @@ const LEADER: Leader = {
   isNamed: false,
   space: 'ok',
   stalledMs: 0,
-  stallLimitMs: 1_000,
   waitedMs: 0,
   stallHandOvers: 0,
   slowHandOvers: 0,

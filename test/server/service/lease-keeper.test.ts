@@ -1,7 +1,7 @@
 // How the leader reassigns a lock when its holder or a waiter is unresponsive.
 
 import test from 'ava';
-import { CLIENT_RETRY_MS_MAX } from '#core/server/pause-aware-clock.ts';
+import { CLIENT_RETRY_MS_MAX } from '#core/base/timeouts.ts';
 import type { LockMode, Waiter } from '#core/state-machine/commands.ts';
 import { acquire as acquireOf } from '../../state-machine/kit.ts';
 import { stubbedLeader } from './stubbed-leader.ts';

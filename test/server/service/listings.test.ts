@@ -3,13 +3,9 @@
 import test from 'ava';
 import { VALUE_BYTES_MAX } from '#core/base/limits.ts';
 import { Prng } from '#core/base/prng.ts';
+import { VIEW_IDLE_MS } from '#core/base/timeouts.ts';
 import { Counters } from '#core/server/counters.ts';
-import {
-  LISTING_IDLE_MS,
-  LISTINGS_MAX,
-  Listings,
-  RETAINED_BYTES_MAX,
-} from '#core/server/service/reads/listings.ts';
+import { LISTINGS_MAX, Listings, RETAINED_BYTES_MAX } from '#core/server/service/reads/listings.ts';
 import { emptyEffects } from '#core/state-machine/effects.ts';
 import { Kv } from '#core/state-machine/kv.ts';
 import type { ResponseBody } from '#core/wire/client-messages.ts';
@@ -60,7 +56,7 @@ test('Listings: an abandoned listing is dropped', (t) => {
   const { clock, put, page } = bed(6);
   page('a');
   put(0);
-  clock.advance(LISTING_IDLE_MS);
+  clock.advance(VIEW_IDLE_MS);
   t.is(page('a', 'k1001').revision, 7);
 });
 

@@ -12,13 +12,13 @@
 
 import { CODES } from '../../../base/codes.ts';
 import type { Clock, Logger, Timer } from '../../../base/ports.ts';
+import { PROBE_EVERY_MS } from '../../../base/timeouts.ts';
 import type { ServerId } from '../../../raft/types.ts';
 import type { Endpoint, Remote } from '../../../transport/interface.ts';
 import { encodeResponse, requestHead } from '../../../wire/client-codec.ts';
 import { decodePeerMessage, encodePeerMessage } from '../../../wire/peer-codec.ts';
 import type { PeerMessage } from '../../../wire/peer-messages.ts';
 
-const QUERY_EVERY_MS = 250;
 const WARN_EVERY_MS = 10_000;
 
 export interface Peer {
@@ -89,7 +89,7 @@ export class Discovery {
       endpoint.suspect(address);
     }
     this.#warnIfDue();
-    this.#timer = clock.after(QUERY_EVERY_MS, () => this.#query());
+    this.#timer = clock.after(PROBE_EVERY_MS, () => this.#query());
   }
 
   #warnIfDue(): void {

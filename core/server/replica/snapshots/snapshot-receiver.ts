@@ -18,6 +18,7 @@ import type { StreamReader } from '../../../base/byte-streams.ts';
 import { UNPERSISTED_BYTES_MAX } from '../../../base/limits.ts';
 import type { Clock, Logger } from '../../../base/ports.ts';
 import type { Steps } from '../../../base/steps.ts';
+import { SNAPSHOT_RETRY_MS } from '../../../base/timeouts.ts';
 import type { ServerId } from '../../../raft/types.ts';
 import type { LogInfo } from '../../../state-machine/commands.ts';
 import type { Storage } from '../../../storage/interface.ts';
@@ -25,7 +26,7 @@ import { encodePeerMessage, readSnapshotHead, type SnapshotHead } from '../../..
 import type { PeerMessage } from '../../../wire/peer-messages.ts';
 import type { Peers } from '../peers/peers.ts';
 import { bytesFrom } from './snapshot-files.ts';
-import { RETRY_MS, StateDownload, type Wait } from './state-download.ts';
+import { StateDownload, type Wait } from './state-download.ts';
 
 const PROGRESS_LOG_EVERY_BYTES = 16 * 1_048_576;
 /**
@@ -180,7 +181,7 @@ export class SnapshotReceiver<State> {
     if (fetching.installing || fetching.waitsForDisk) return this.#sendKeepAlive(fetching);
     if (this.#isAlreadyApplied(fetching.index)) this.#end(fetching, true);
     else if (fetching.payload === null) fetching.download.request();
-    else if (this.#options.clock.now() - fetching.recordsRequestedAt > RETRY_MS)
+    else if (this.#options.clock.now() - fetching.recordsRequestedAt > SNAPSHOT_RETRY_MS)
       this.#fetchNextRecords(fetching);
   }
 
@@ -191,7 +192,7 @@ export class SnapshotReceiver<State> {
    */
   #sendKeepAlive(fetching: SnapshotFetch<State>): void {
     const { self, clock } = this.#options;
-    if (clock.now() - fetching.recordsRequestedAt <= RETRY_MS) return;
+    if (clock.now() - fetching.recordsRequestedAt <= SNAPSHOT_RETRY_MS) return;
     fetching.recordsRequestedAt = clock.now();
     const { index, sizeBytes } = fetching;
     this.#send(fetching, { type: 'snapshot-fetch', from: self, index, offset: sizeBytes });

@@ -6,6 +6,7 @@
 
 import { MESSAGE_BYTES_MAX, SNAPSHOT_AFTER_BYTES, SNAPSHOT_FREES_BYTES_MIN } from '../../../base/limits.ts';
 import type { Clock } from '../../../base/ports.ts';
+import { FULL_DISK_SNAPSHOT_MS, NO_SPACE_RETRY_MS } from '../../../base/timeouts.ts';
 import type { Machine } from '../../../state-machine/machine.ts';
 import type { DiskSpace, Storage } from '../../../storage/interface.ts';
 import { diskCostBytes } from '../disk-admission.ts';
@@ -26,10 +27,6 @@ const ESTIMATE_MARGIN = 17 / 16;
  * yet.
  */
 const NEARLY_FULL_BYTES = diskCostBytes(MESSAGE_BYTES_MAX);
-/** The minimum interval between snapshots on a full disk. */
-const FULL_DISK_INTERVAL_MS = 1_000;
-/** The retry delay after a snapshot that did not fit on the disk. */
-const NO_SPACE_RETRY_MS = 10_000;
 
 const isNearlyFull = ({ isShort, bytes }: DiskSpace): boolean => isShort || bytes < NEARLY_FULL_BYTES;
 
@@ -124,7 +121,7 @@ export class SnapshotSchedule {
     if ((!isFull && !isOverThreshold) || (entries <= 0 && replacedBytes === 0)) return false;
     const lastAttempt = this.#lastAttempt;
     const isLikelyToFail = !lastAttempt.isSaved && replacedBytes <= lastAttempt.replacedBytes;
-    if (now - lastAttempt.at < (isLikelyToFail ? NO_SPACE_RETRY_MS : FULL_DISK_INTERVAL_MS)) return false;
+    if (now - lastAttempt.at < (isLikelyToFail ? NO_SPACE_RETRY_MS : FULL_DISK_SNAPSHOT_MS)) return false;
     const { stateBytes } = this;
     if (isOverThreshold && (stateBytes <= SMALL_STATE_BYTES || logBytes >= stateBytes * ESTIMATE_MARGIN))
       return true;

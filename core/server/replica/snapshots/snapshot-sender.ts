@@ -14,6 +14,7 @@ import {
   SNAPSHOT_PART_BYTES,
 } from '../../../base/limits.ts';
 import type { Clock, Logger } from '../../../base/ports.ts';
+import { SNAPSHOT_BACKOFF_MS_MAX, SNAPSHOT_OFFER_EVERY_MS } from '../../../base/timeouts.ts';
 import type { ServerId } from '../../../raft/types.ts';
 import type { Storage } from '../../../storage/interface.ts';
 import { encodePeerMessage, SnapshotBytes } from '../../../wire/peer-codec.ts';
@@ -21,11 +22,8 @@ import type { PeerMessage } from '../../../wire/peer-messages.ts';
 import type { Peers } from '../peers/peers.ts';
 import type { Capture } from './capture.ts';
 
-const OFFER_EVERY_MS = 500;
 /** The leader frees an encoded state above this size as soon as the follower has received it. */
 const STATE_KEPT_BYTES_MAX = 16 * 1_048_576;
-/** The maximum backoff after a follower refuses a snapshot. */
-const REFUSAL_BACKOFF_MS_MAX = 8_000;
 
 /**
  * The records of one response, from a given offset. `bytes` and `chain` are the log's size and checksum before that
@@ -148,7 +146,7 @@ export class SnapshotSender {
   tick(): void {
     const { clock, source, logger } = this.#options;
     const now = clock.now();
-    if (now - this.#offeredAt < OFFER_EVERY_MS) return;
+    if (now - this.#offeredAt < SNAPSHOT_OFFER_EVERY_MS) return;
     this.#offeredAt = now;
     for (const [node, dueAt] of this.#nextOfferAt) {
       if (dueAt > now) continue;
@@ -160,7 +158,7 @@ export class SnapshotSender {
         logger.log('warn', `${node} stopped fetching its snapshot`, { index: offer.index });
         this.#drop(node);
         source.finished(node, null);
-      } else if (now - offer.lastContactAt > OFFER_EVERY_MS) this.#offer(node);
+      } else if (now - offer.lastContactAt > SNAPSHOT_OFFER_EVERY_MS) this.#offer(node);
     }
   }
 
@@ -182,7 +180,10 @@ export class SnapshotSender {
     }
     const backoffMs = this.#backoffsMs.get(node) ?? 0;
     this.#nextOfferAt.set(node, lastContactAt + backoffMs);
-    this.#backoffsMs.set(node, Math.min(REFUSAL_BACKOFF_MS_MAX, Math.max(OFFER_EVERY_MS, 2 * backoffMs)));
+    this.#backoffsMs.set(
+      node,
+      Math.min(SNAPSHOT_BACKOFF_MS_MAX, Math.max(SNAPSHOT_OFFER_EVERY_MS, 2 * backoffMs)),
+    );
   }
 
   /** Sends a part unless it is already in flight. `position` identifies the part as the follower requested it. */

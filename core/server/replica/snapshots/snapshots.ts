@@ -11,6 +11,7 @@ import type { ByteSource, StreamReader } from '../../../base/byte-streams.ts';
 import { LOGS_MAX } from '../../../base/limits.ts';
 import type { Clock, Logger } from '../../../base/ports.ts';
 import type { Steps } from '../../../base/steps.ts';
+import { FOLLOWER_STUCK_MS, TRIM_SETTLE_MS } from '../../../base/timeouts.ts';
 import { decodeConfiguration, encodeConfiguration } from '../../../raft/configuration.ts';
 import type { Raft } from '../../../raft/raft.ts';
 import type { ServerId } from '../../../raft/types.ts';
@@ -59,10 +60,6 @@ const LOG_IN_MEMORY_BYTES = 24 * 1_048_576;
 /** Beside a small state, the log in memory shrinks to this size, plus BUSY_LOG_ENTRIES unless the cluster is idle. */
 const LOG_IN_MEMORY_BYTES_MIN = 1_048_576;
 const BUSY_LOG_ENTRIES = 5_000;
-/** A follower with a full disk that has accepted no committed entry for this long is offered a snapshot. */
-const FOLLOWER_STUCK_MS = 3_000;
-/** After a trim, the storage needs up to this long to report the space that a snapshot would free. */
-const TRIM_SETTLE_MS = 1_500;
 
 export class Snapshots implements SnapshotSource, SnapshotTarget<IncomingState> {
   readonly #options: SnapshotsOptions;

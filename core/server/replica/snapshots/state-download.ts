@@ -7,10 +7,10 @@ import { StreamReader } from '../../../base/byte-streams.ts';
 import { SNAPSHOT_PART_BYTES } from '../../../base/limits.ts';
 import type { Clock } from '../../../base/ports.ts';
 import { runTurn, type Steps } from '../../../base/steps.ts';
+import { SNAPSHOT_RETRY_MS } from '../../../base/timeouts.ts';
 
 /** The maximum number of parts that are in flight or waiting for the decoder. */
 const PARTS_IN_FLIGHT_MAX = 4;
-export const RETRY_MS = 1_000;
 
 /** A decoding step calls this to delay the next step until the promise resolves. */
 export type Wait = (promise: Promise<void>) => void;
@@ -50,7 +50,7 @@ export class StateDownload<T> {
     const end = Math.min(sizeBytes, this.#nextOffset + PARTS_IN_FLIGHT_MAX * SNAPSHOT_PART_BYTES);
     for (let offset = this.#nextOffset; offset < end; offset += SNAPSHOT_PART_BYTES) {
       const requestedAt = this.#requestedAt.get(offset) ?? Number.NEGATIVE_INFINITY;
-      if (this.#parts.has(offset) || now - requestedAt < RETRY_MS) continue;
+      if (this.#parts.has(offset) || now - requestedAt < SNAPSHOT_RETRY_MS) continue;
       this.#requestedAt.set(offset, now);
       request(offset);
     }

@@ -14,6 +14,7 @@
 import { ChurnMap } from '../../../base/churn.ts';
 import { ACTIVITY_SESSIONS_MAX } from '../../../base/limits.ts';
 import type { Clock } from '../../../base/ports.ts';
+import { CONTACT_RESOLUTION_MS } from '../../../base/timeouts.ts';
 import type { Outgoing } from '../../../raft/interface.ts';
 import type { Raft } from '../../../raft/raft.ts';
 import type { Command, Effects } from '../../../state-machine/commands.ts';
@@ -23,9 +24,6 @@ import type { ActivityHost, ActivityRecorder } from '../interface.ts';
 import type { Peers } from '../peers/peers.ts';
 import { type ActivityMessage, ActivityTable } from './activity-table.ts';
 import { Handover } from './handover.ts';
-
-/** A session's requests are recorded at most this often, and a new leader allows it that much more time. */
-export const CONTACT_RESOLUTION_MS = 1_000;
 
 export interface ActivityOptions {
   readonly raft: Raft;

@@ -13,6 +13,13 @@ import { ChurnMap } from '../../../base/churn.ts';
 import { Deadlines } from '../../../base/deadlines.ts';
 import { COMMAND_LIST_MAX, SESSION_TIMEOUT_MS, WAITER_MISSED_INTERVALS } from '../../../base/limits.ts';
 import type { Timer } from '../../../base/ports.ts';
+import {
+  CLIENT_RETRY_MS_MAX,
+  CONTACT_RESOLUTION_MS,
+  RECHECK_MS,
+  SWEEP_EVERY_MS,
+  TIMER_LATE_MS,
+} from '../../../base/timeouts.ts';
 import type {
   Command,
   Effects,
@@ -25,25 +32,14 @@ import type {
 import { isCompatibleWith } from '../../../state-machine/lock-records.ts';
 import { isLease } from '../../../state-machine/sessions.ts';
 import type { SessionAges } from '../../../wire/peer-messages.ts';
-import { CLIENT_RETRY_MS_MAX, type PauseAwareClock } from '../../pause-aware-clock.ts';
+import type { PauseAwareClock } from '../../pause-aware-clock.ts';
 import type { Proposer, ReplicatedState } from '../../replica/interface.ts';
-import { CONTACT_RESOLUTION_MS } from '../../replica/time/activity.ts';
 import type { SessionMemory } from '../sessions/session-memory.ts';
 import { grantOrWaiterOf, isFinishedLease } from './lease-sessions.ts';
 import { LeaseTable } from './lease-table.ts';
 
-/** How often the leader checks for expired sessions. */
-const SESSION_SWEEP_MS = 1_000;
 /** How many locks or sessions one turn of the event loop checks, so that heartbeats are not delayed. */
 const CHECKS_PER_TURN_MAX = 512;
-/** How soon the leader checks an expired lease again if it could not revoke the lease yet. */
-const RECHECK_MS = 100;
-/**
- * A timer that fires this late indicates a blocked event loop, with datagrams still in the socket buffer. The leader
- * then delays the check by TIMER_LATE_GRACE_MS.
- */
-const TIMER_LATE_MS = 25;
-const TIMER_LATE_GRACE_MS = 50;
 
 export interface LeaseKeeperOptions {
   readonly replica: Pick<ReplicatedState, 'machine' | 'version' | 'term'>;
@@ -98,7 +94,7 @@ export class LeaseKeeper {
     for (const [lock, length] of machine.queueLengths()) this.#waiterCounts.set(lock, length);
     this.#serving = true;
     this.#checkAllAt(now + RECHECK_MS);
-    this.#scheduleSweep(SESSION_SWEEP_MS);
+    this.#scheduleSweep(SWEEP_EVERY_MS);
   }
 
   /** Counts the time for which each session was idle under earlier leaders. */
@@ -312,13 +308,13 @@ export class LeaseKeeper {
 
   /**
    * Calls `check` at the given time, after the requests received by then. If the event loop was blocked, the call is
-   * delayed by TIMER_LATE_GRACE_MS.
+   * delayed by 2 * TIMER_LATE_MS.
    */
   #at(at: number, check: () => void): Timer {
     const { pauseAwareClock } = this.#options;
     let timer = pauseAwareClock.after(Math.max(1, at - pauseAwareClock.now()), () => {
       const isLate = pauseAwareClock.now() - at > TIMER_LATE_MS;
-      if (isLate) timer = pauseAwareClock.after(TIMER_LATE_GRACE_MS, () => pauseAwareClock.soon(check));
+      if (isLate) timer = pauseAwareClock.after(2 * TIMER_LATE_MS, () => pauseAwareClock.soon(check));
       else pauseAwareClock.soon(check);
     });
     return { cancel: () => timer.cancel() };
@@ -394,10 +390,10 @@ export class LeaseKeeper {
     for (const session of this.#sessionChecks.takeDue(now, CHECKS_PER_TURN_MAX)) {
       const livesUntil = this.#livesUntil(session, now);
       if (livesUntil < now) this.endSession(session, alreadyListed);
-      this.#sessionChecks.add(session, Math.max(livesUntil, now + SESSION_SWEEP_MS / 2));
+      this.#sessionChecks.add(session, Math.max(livesUntil, now + SWEEP_EVERY_MS / 2));
     }
     if (this.#sessionChecks.nextAt <= now) this.#scheduleSweep(0, alreadyListed);
-    else this.#scheduleSweep(SESSION_SWEEP_MS);
+    else this.#scheduleSweep(SWEEP_EVERY_MS);
   }
 
   /**

@@ -12,6 +12,7 @@ import { ChurnMap, ChurnSet } from '../../../base/churn.ts';
 import type { Reason } from '../../../base/codes.ts';
 import { DEFERRED_RELEASE_DELAY_MS_MAX, DEFERRED_RELEASES_MAX, HOLDERS_MAX } from '../../../base/limits.ts';
 import type { Clock, Timer } from '../../../base/ports.ts';
+import { RECHECK_MS } from '../../../base/timeouts.ts';
 import type { Command, Operation } from '../../../state-machine/commands.ts';
 import { lockOf } from '../../../wire/traits.ts';
 import type { ReplicatedState } from '../../replica/interface.ts';
@@ -25,9 +26,6 @@ export interface DeferredReleasesOptions {
   readonly proposals: Proposals;
   readonly clock: Clock;
 }
-
-/** The retry interval for a flush that was refused. */
-const RETRY_MS = 100;
 
 export class DeferredReleases {
   readonly #options: DeferredReleasesOptions;
@@ -120,7 +118,7 @@ export class DeferredReleases {
       if (this.#buffered.size === 0) return;
       const remainingMs = this.#bufferedSince + DEFERRED_RELEASE_DELAY_MS_MAX - clock.now();
       if (remainingMs >= 1) this.#scheduleFlush(remainingMs);
-      else if (this.flush() !== null) this.#scheduleFlush(RETRY_MS);
+      else if (this.flush() !== null) this.#scheduleFlush(RECHECK_MS);
     });
   }
 

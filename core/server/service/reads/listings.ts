@@ -9,6 +9,7 @@
 import { CODES } from '../../../base/codes.ts';
 import { LOGS_MAX } from '../../../base/limits.ts';
 import type { Clock, Timer } from '../../../base/ports.ts';
+import { VIEW_IDLE_MS, VIEW_RETRY_MS } from '../../../base/timeouts.ts';
 import type { KvPage, KvView, LifetimeOf } from '../../../state-machine/kv-view.ts';
 import type { Machine } from '../../../state-machine/machine.ts';
 import type { ListBody, ResponseBody } from '../../../wire/client-messages.ts';
@@ -16,10 +17,6 @@ import type { Counters } from '../../counters.ts';
 
 /** How many listings of each type are kept. One client gets at most half of them. */
 export const LISTINGS_MAX = 32;
-/** How long a listing is kept without a request. */
-export const LISTING_IDLE_MS = 30_000;
-/** How long a listing is kept after its last page, in case that response is lost. */
-const FINISHED_LISTING_TTL_MS = 2_000;
 /**
  * The total size of the overwritten entries that views may retain. The oldest view is exempt, so that one listing
  * always finishes.
@@ -146,9 +143,7 @@ export class Listings {
     const listing = this.#open.get(id) as Listing;
     listing.isFinished = !more;
     listing.timer?.cancel();
-    listing.timer = this.#clock.after(more ? LISTING_IDLE_MS : FINISHED_LISTING_TTL_MS, () =>
-      this.#close(id),
-    );
+    listing.timer = this.#clock.after(more ? VIEW_IDLE_MS : VIEW_RETRY_MS, () => this.#close(id));
   }
 
   #close(id: string): void {

@@ -6,10 +6,10 @@
  */
 
 import type { Clock, Timer } from '../../../base/ports.ts';
+import { SWEEP_EVERY_MS } from '../../../base/timeouts.ts';
 import type { DiskAdmission } from '../../replica/disk-admission.ts';
 import type { Proposer, ReplicatedState } from '../../replica/interface.ts';
 
-const KEYS_IDLE_MS = 1_000;
 /** Compacting a smaller history frees too little space to justify a Raft entry. */
 const HISTORY_BYTES_MIN = 32_768;
 
@@ -31,7 +31,7 @@ export class Compactor {
   startServing(): void {
     const { replica, proposer, clock, diskAdmission } = this.#options;
     const { revision } = replica.machine.kv;
-    this.#timer = clock.after(KEYS_IDLE_MS, () => {
+    this.#timer = clock.after(SWEEP_EVERY_MS, () => {
       const { kv } = replica.machine;
       const isDue = kv.revision === revision && kv.changesBytes >= HISTORY_BYTES_MIN;
       if (isDue && replica.version >= 5 && diskAdmission.isAnyLowOnSpace)

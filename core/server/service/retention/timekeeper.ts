@@ -8,14 +8,10 @@
 
 import { CLIENT_IDS_MAX, IDEMPOTENCY_TABLE_BYTES_MAX, TIME_ENTRY_INTERVAL_MS } from '../../../base/limits.ts';
 import type { Clock, Timer } from '../../../base/ports.ts';
+import { RECHECK_MS, TIME_ENTRY_INTERVAL_MS_MIN, UNRECORDED_MS_MIN } from '../../../base/timeouts.ts';
 import type { Proposer, ReplicatedState } from '../../replica/interface.ts';
 import type { ClusterTime } from './cluster-time.ts';
 
-/** The shortest time between two entries that only record the time. */
-const INTERVAL_MS_MIN = 5_000;
-/** A leader change records the time only if a restart would lose more than this. */
-const UNRECORDED_MS_MIN = 250;
-const RETRY_MS = 100;
 const NEVER = Number.POSITIVE_INFINITY;
 
 export interface TimekeeperOptions {
@@ -70,7 +66,10 @@ export class Timekeeper {
     const clientIdExpiryAtMs = clientIds.size > CLIENT_IDS_MAX / 2 ? clientIds.dueAtMs : NEVER;
     return Math.min(
       keyExpiryAtMs,
-      Math.max(timeMs + INTERVAL_MS_MIN, Math.min(checkpointAtMs, resultExpiryAtMs, clientIdExpiryAtMs)),
+      Math.max(
+        timeMs + TIME_ENTRY_INTERVAL_MS_MIN,
+        Math.min(checkpointAtMs, resultExpiryAtMs, clientIdExpiryAtMs),
+      ),
     );
   }
 
@@ -95,6 +94,6 @@ export class Timekeeper {
       replica.version >= 5 ? { type: 'expire-keys', timeMs } : time.toCommand(),
     );
     if ('index' in proposed) this.#proposedIndex = proposed.index;
-    else this.#wakeAt(timeMs + RETRY_MS);
+    else this.#wakeAt(timeMs + RECHECK_MS);
   }
 }

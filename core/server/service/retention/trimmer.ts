@@ -13,15 +13,14 @@
 import { Deadlines } from '../../../base/deadlines.ts';
 import { LOG_MARKS_PER_AGE, TIME_ENTRY_INTERVAL_MS } from '../../../base/limits.ts';
 import type { Clock, Timer } from '../../../base/ports.ts';
+import { RECHECK_MS, SWEEP_EVERY_MS } from '../../../base/timeouts.ts';
 import type { Command, Effects, LogInfo, Retention } from '../../../state-machine/commands.ts';
 import type { Storage } from '../../../storage/interface.ts';
 import type { Proposer, ReplicatedState } from '../../replica/interface.ts';
 import type { ClusterTime } from './cluster-time.ts';
 
-const CHECK_EVERY_MS = 1_000;
-/** One check visits at most this many logs. The next follows after CHECK_SOON_MS, as does a new leader's first. */
+/** One check visits at most this many logs. The next follows after RECHECK_MS, as does a new leader's first. */
 const LOGS_PER_CHECK_MAX = 1_024;
-const CHECK_SOON_MS = 100;
 
 /** A log's first offset, and the total size of the records before it. */
 interface TrimmedPrefix {
@@ -65,7 +64,7 @@ export class Trimmer {
     this.stopServing();
     this.#proposedIndex = 0;
     for (const name of this.#options.replica.machine.keeps.names()) this.#checks.add(name, 0);
-    this.#scheduleCheck(CHECK_SOON_MS);
+    this.#scheduleCheck(RECHECK_MS);
   }
 
   stopServing(): void {
@@ -100,7 +99,7 @@ export class Trimmer {
     const epoch = this.#epoch;
     this.#timer = this.#options.clock.after(delayMs, () => {
       void this.#check(epoch).then((hasMore) => {
-        if (epoch === this.#epoch) this.#scheduleCheck(hasMore ? CHECK_SOON_MS : CHECK_EVERY_MS);
+        if (epoch === this.#epoch) this.#scheduleCheck(hasMore ? RECHECK_MS : SWEEP_EVERY_MS);
       });
     });
   }
