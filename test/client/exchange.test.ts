@@ -354,6 +354,22 @@ test('Exchange: when a large message does not reach one server, the client sends
   );
 });
 
+test('Exchange: the client suspects a server that a large message does not reach, unless a probe finds another leader first', async (t) => {
+  const handlers = { [A]: willing(), [B]: willing({ 'keep-alive': () => {} }) };
+  const { clock, servers, client } = scene(handlers, { servers: [A, B] });
+  await settled(clock, client.append('log', 'x'));
+  await pass(clock, 1);
+  servers.suspected.length = 0;
+  servers.handlers.delete(A);
+  servers.slowFromBytes = 100_000;
+  await settled(clock, client.append('log', new Uint8Array(RECORD_BYTES_MAX)));
+  t.deepEqual(
+    servers.of('append').map(({ to }) => to),
+    [A, A, B],
+  );
+  t.true(servers.suspected.includes(A));
+});
+
 test('Exchange: if the first attempt gets code 7, the client retries the request in a new session and the call succeeds', async (t) => {
   const { clock, servers, client } = oneServer({
     append: ({ session }, reply) => reply(session === 1 ? refused(7, 'session-unknown') : answer(1)),

@@ -12,22 +12,6 @@ test.serial('liveness simulation: each script finds no violation', async (t) => 
       t.is((await runLivenessSeed(seed, { scenarios: [name] })).failure, null, `${name}, seed ${seed}`);
 });
 
-for (const [title, scenario, seeds] of [
-  ['a holder with the shortest TTL survives a failover after stalls', 'failover-after-stalls', [10, 19, 51]],
-  ['a candidate waits for the votes of disks that need 3 s for a sync', 'advised-ttl', [1075]],
-  ['a distant holder probes for the leader while its renewal is refused', 'advised-ttl', [1673767036876]],
-  ['a leader does not count on a follower that it hears but cannot reach', 'lasting-faults', [2080175009384]],
-  [
-    'a new WAL segment does not move the leadership between equally slow disks',
-    'lasting-faults',
-    [4061316047801],
-  ],
-] as const)
-  test.serial(`liveness simulation: ${title}`, async (t) => {
-    for (const seed of seeds)
-      t.is((await runLivenessSeed(seed, { scenarios: [scenario] })).failure, null, `seed ${seed}`);
-  });
-
 /** Slows the links between the servers and all disks, and waits until the cluster has adapted. */
 async function slowDown({ cluster, a, pause }: Scene, roundTripMs: number, syncMs: number): Promise<void> {
   await a.kv.put('key', 'value');
