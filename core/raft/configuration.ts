@@ -80,6 +80,12 @@ export function isVoter(configuration: Configuration, server: ServerId): boolean
   return member?.voter === true && member.storageId === server.storageId;
 }
 
+/** Returns the configuration with `member` added. It replaces a member of the same name. */
+export function withMember(configuration: Configuration, member: Member): Configuration {
+  const members = configuration.members.map((other) => (other.node === member.node ? member : other));
+  return { ...configuration, members: members.includes(member) ? members : [...members, member] };
+}
+
 export function votersOf(configuration: Configuration): readonly Member[] {
   return configuration.members.filter((member) => member.voter);
 }

@@ -228,7 +228,7 @@ export class Health {
 
   /** Whether this server's own requests or bulk data delay so many probes that its distances mean nothing. */
   get isLoaded(): boolean {
-    return this.#load > 1 / 4;
+    return this.#load > 1 / 2;
   }
 
   /** The slowest recent sync, which may include a pause. A percentile would take an idle server hours to follow. */

@@ -1,7 +1,7 @@
 /** Raft's input and output: its settings, `Ready`, and which messages must wait for a write. */
 
 import type { Entropy } from '../base/ports.ts';
-import type { Configuration } from './configuration.ts';
+import type { RaftLogStart } from './log.ts';
 import type { RaftBody, RaftMessage } from './messages.ts';
 import type { Confirmation } from './read-index.ts';
 import type { HardState, LogEntry, ServerId } from './types.ts';
@@ -29,16 +29,11 @@ export interface Timing {
   readonly idle?: { readonly timeoutMs: number; readonly heartbeatMs: number } | undefined;
 }
 
-export interface RaftStart {
+export interface RaftStart extends RaftLogStart {
   readonly self: ServerId;
   /** The highest cluster version that this release supports. */
   readonly versionMax: number;
   readonly hardState: HardState;
-  readonly snapshotIndex: number;
-  readonly snapshotTerm: number;
-  readonly configuration: Configuration;
-  /** The entries recovered from the disk. They are durable. */
-  readonly entries: readonly LogEntry[];
   readonly entropy: Pick<Entropy, 'fraction'>;
   readonly timing: Timing;
   readonly now: number;

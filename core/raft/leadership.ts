@@ -16,8 +16,8 @@ import {
   encodeConfiguration,
   findMember,
   isVoter,
-  type Member,
   votersOf,
+  withMember,
 } from './configuration.ts';
 import type { ElectionTimer } from './election-timer.ts';
 import type { Health } from './health.ts';
@@ -361,11 +361,8 @@ export class Leadership {
       const isResponsive = progress.repliedRound > 0 && this.isFollowing(progress, now);
       const isHealthy = progress.disk.roomy && progress.disk.stalledMs < electionTimeoutMs + progress.syncMs;
       if (!isCaughtUp || !isResponsive || !isHealthy) continue;
-      const members = this.#configuration.members.map(
-        (member): Member => (member.node === progress.member.node ? { ...member, voter: true } : member),
-      );
       // Refused while another change is in progress. The next tick retries.
-      this.proposeConfiguration({ ...this.#configuration, members });
+      this.proposeConfiguration(withMember(this.#configuration, { ...progress.member, voter: true }));
     }
   }
 

@@ -17,6 +17,8 @@ import type { LogEntry } from './types.ts';
 type Append = Extract<RaftBody, { type: 'append' }>;
 
 export class LocalLog {
+  /** True while a snapshot is replacing the state machine. No entry is applied meanwhile. */
+  installing = false;
   readonly #log: RaftLog;
   #durableIndex: number;
   #commitIndex: number;
@@ -30,7 +32,6 @@ export class LocalLog {
    * flight.
    */
   #hasWritten = false;
-  #isInstalling = false;
 
   /** Takes a log that was recovered from the disk, and the commit index that was written with it. */
   constructor(log: RaftLog, writtenCommitIndex: number) {
@@ -141,7 +142,7 @@ export class LocalLog {
     const entries = this.#persistFrom < end ? this.#log.slice(this.#persistFrom, end) : [];
     this.#persistFrom = end;
     const isWriting = this.#durableIndex < this.#log.lastIndex && !this.#hasWritten;
-    if (this.#isInstalling || (role !== 'leader' && isWriting)) return { entries, committed: [] };
+    if (this.installing || (role !== 'leader' && isWriting)) return { entries, committed: [] };
     this.#hasWritten = false;
     const committedEnd = this.#commitIndex + 1;
     const committed = this.#applyFrom < committedEnd ? this.#log.slice(this.#applyFrom, committedEnd) : [];
@@ -158,11 +159,6 @@ export class LocalLog {
   }
 
   // --- snapshots -----------------------------------------------------------------------------------------------------
-
-  /** True while a snapshot is replacing the state machine. No entry is applied meanwhile. */
-  set installing(isInstalling: boolean) {
-    this.#isInstalling = isInstalling;
-  }
 
   /**
    * Installs a durable snapshot from the leader that is ahead of the applied entries. Later entries may already be

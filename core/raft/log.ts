@@ -20,6 +20,7 @@ export interface RaftLogStart {
   readonly snapshotTerm: number;
   /** The configuration at the snapshot. For a log that begins at 1, it has no members. */
   readonly configuration: Configuration;
+  /** The entries recovered from the disk. They are durable. */
   readonly entries: readonly LogEntry[];
 }
 

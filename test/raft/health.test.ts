@@ -62,7 +62,7 @@ test('Health: the third stall within half a minute raises the election timeout, 
   t.deepEqual([...timeoutsMs, health.stallTimeoutMs(31_000)], [0, 0, 0, 0, 400, 0]);
 });
 
-test('Health: a server is loaded while many probes wait behind its requests, but not after rare bursts', (t) => {
+test('Health: a server is loaded while most probes wait behind its requests, but not after some bursts', (t) => {
   const health = new Health();
   let now = 0;
   const isLoadedWith = (backlogEvery: number): boolean => {
@@ -72,5 +72,5 @@ test('Health: a server is loaded while many probes wait behind its requests, but
     }
     return health.isLoaded;
   };
-  t.deepEqual([1, 2, 10].map(isLoadedWith), [true, true, false]);
+  t.deepEqual([1, 3].map(isLoadedWith), [true, false]);
 });

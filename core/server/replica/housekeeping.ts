@@ -11,27 +11,15 @@ import {
 } from '../../base/timeouts.ts';
 import type { Raft } from '../../raft/raft.ts';
 import type { Storage } from '../../storage/interface.ts';
-import type { DiskAdmission } from './disk-admission.ts';
-import type { Membership } from './peers/membership.ts';
-import type { PeerService } from './peers/peer-service.ts';
 import type { Peers } from './peers/peers.ts';
-import type { Policy } from './policy.ts';
-import type { Snapshots } from './snapshots/snapshots.ts';
-import type { Succession } from './succession.ts';
-import type { Activity } from './time/activity.ts';
 import { timingFor } from './timing.ts';
 
 export interface HousekeepingOptions {
   readonly raft: Raft;
   readonly storage: Storage;
-  readonly peers: Peers;
-  readonly policy: Policy;
-  readonly diskAdmission: DiskAdmission;
-  readonly snapshots: Snapshots;
-  readonly membership: Membership;
-  readonly peerService: PeerService;
-  readonly activity: Activity;
-  readonly succession: Succession;
+  readonly peers: Pick<Peers, 'linkMs'>;
+  /** They run in this order. */
+  readonly tasks: readonly { tick(isIdle: boolean): void }[];
 }
 
 export class Housekeeping {
@@ -68,23 +56,13 @@ export class Housekeeping {
   /** Runs unless it has just run. Returns whether it ran. */
   run(now: number): boolean {
     if (now - this.#ranAt < HOUSEKEEPING_MS_MIN) return false;
-    const { raft, storage, peers, policy, snapshots, membership, peerService } = this.#options;
+    const { raft, storage, tasks } = this.#options;
     this.#ranAt = now;
     if (!raft.hasServingLeader || raft.commitIndex < raft.log.lastIndex) this.#activeAt = now;
     this.#isIdle = now - this.#activeAt >= IDLE_AFTER_MS;
     raft.health.recordSyncs(storage.counters);
     this.#setTiming(now);
-    policy.reportDisk(!snapshots.installing);
-    this.#options.succession.tick();
-    policy.tick();
-    this.#options.diskAdmission.tick();
-    snapshots.tick(this.#isIdle);
-    membership.tick();
-    this.#options.activity.tick();
-    peers.probe();
-    peers.suspectRestarts();
-    peerService.requestJoin();
-    peerService.updateMovedAddresses();
+    for (const task of tasks) task.tick(this.#isIdle);
     return true;
   }
 }

@@ -67,19 +67,15 @@ export interface EventLoop {
   turn(): void;
 }
 
-/** Implemented by `Replica`. */
-export interface ReadyProcessor {
-  /** Persists, sends and applies until Raft has no more work. */
-  processReady(): void;
-}
-
 /** A decoded snapshot from the leader. */
 export interface LeaderSnapshot extends LogSnapshot {
   readonly machine: Machine;
 }
 
 /** What `Snapshots` needs from the replica. Implemented by `Replica`. */
-export interface SnapshotHost extends ReadyProcessor, Pick<ReplicatedState, 'machine' | 'appliedIndex'> {
+export interface SnapshotHost extends Pick<ReplicatedState, 'machine' | 'appliedIndex'> {
+  /** Persists, sends and applies until Raft has no more work. */
+  processReady(): void;
   /** The total size of the values written by entries applied since the process started. */
   readonly valueBytesWritten: number;
   /** True after shutdown or a fatal error. The replica then neither runs Raft nor writes to the disk. */

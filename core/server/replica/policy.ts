@@ -13,14 +13,14 @@ import {
   STALL_BACKOFF_MS,
   STALL_LIMIT_MS,
 } from '../../base/timeouts.ts';
-import { type Configuration, findMember, type Member } from '../../raft/configuration.ts';
+import { findMember, type Member, withMember } from '../../raft/configuration.ts';
 import { History } from '../../raft/health.ts';
 import type { TransferRefusal } from '../../raft/interface.ts';
 import type { Raft } from '../../raft/raft.ts';
 import type { ServerId } from '../../raft/types.ts';
 import type { Storage } from '../../storage/interface.ts';
 import type { Succession } from './succession.ts';
-import { type Decision, decide, type HandOverRequest } from './succession-rules.ts';
+import { type Decision, decide, type HandOver, type HandOverRequest } from './succession-rules.ts';
 
 export interface Joiner extends ServerId {
   readonly address: string;
@@ -46,7 +46,7 @@ export class Policy {
   readonly #slowHandOvers = new History(SLOW_BACKOFF_MS);
   #decidedAt = Number.NEGATIVE_INFINITY;
   #retryAt = Number.NEGATIVE_INFINITY;
-  #stepDownAt = Number.POSITIVE_INFINITY;
+  #stepDownAt: number | null = null;
   #waitingSince: number | null = null;
   #loggedReason: string | null = null;
 
@@ -64,11 +64,8 @@ export class Policy {
   /** Reports the disk's health to Raft. `canLead` is false if something else prevents this server from leading. */
   reportDisk(canLead: boolean): void {
     const { raft, storage } = this.#options;
-    const disk = {
-      roomy: storage.space === 'ok',
-      stalledMs: this.#stalledMs,
-      syncP99Ms: raft.health.worstSyncMs,
-    };
+    const { worstSyncMs } = raft.health;
+    const disk = { roomy: storage.space === 'ok', stalledMs: this.#stalledMs, syncP99Ms: worstSyncMs };
     raft.setDisk(disk, canLead && disk.stalledMs < STALL_LIMIT_MS);
   }
 
@@ -99,17 +96,13 @@ export class Policy {
     const { raft, storage, clock } = this.#options;
     const now = clock.now();
     if (raft.role !== 'leader') {
-      [this.#decidedAt, this.#stepDownAt, this.#waitingSince, this.#loggedReason] = [
-        now,
-        Infinity,
-        null,
-        null,
-      ];
+      this.#decidedAt = now;
+      this.#stepDownAt = this.#waitingSince = this.#loggedReason = null;
       return;
     }
     const isStalled = this.#stalledMs >= STALL_LIMIT_MS;
-    if (now >= this.#stepDownAt) {
-      this.#stepDownAt = Number.POSITIVE_INFINITY;
+    if (this.#stepDownAt !== null && now >= this.#stepDownAt) {
+      this.#stepDownAt = null;
       // The transfer did not succeed within an election timeout, so step down without a successor.
       if (isStalled) return raft.stepDown(now);
     }
@@ -146,10 +139,7 @@ export class Policy {
     return this.#transfer(decision, request.type === 'operator' && request.to !== null);
   }
 
-  #transfer(
-    { to, cause, because }: Decision & { type: 'hand-over' },
-    isNamed: boolean,
-  ): TransferRefusal | null {
+  #transfer({ to, cause, because }: HandOver, isNamed: boolean): TransferRefusal | null {
     const { raft, clock, logger, onLeaving } = this.#options;
     if (cause !== 'stalled') onLeaving?.();
     const refused = raft.transferTo(to, clock.now(), { atOnce: cause === 'stalled', isNamed });
@@ -158,16 +148,14 @@ export class Policy {
     return refused;
   }
 
-  /** Records that a follower or client needs are permanently unreadable here, so another voter should lead if it can. */
+  /** Hands over, if a voter can take over, because records that a follower or client needs are unreadable here. */
   transferAfterCorruption(problem: string): void {
     const { raft, clock, logger } = this.#options;
     if (clock.now() < this.#retryAt) return;
     this.#retryAt = clock.now() + HAND_OVER_RETRY_MS;
     if (raft.role === 'leader') this.handOver({ type: 'corruption' });
-    logger.log('error', problem, {
-      handsOverTo: raft.successor,
-      do: 'restore this node from its peers or a backup',
-    });
+    const advice = 'restore this node from its peers or a backup';
+    logger.log('error', problem, { handsOverTo: raft.successor, do: advice });
   }
 
   // --- join requests -------------------------------------------------------------------------------------------------
@@ -228,17 +216,4 @@ export class Policy {
       do: `stop the server at ${other.address}, or give it another --node`,
     });
   }
-}
-
-/** Returns the configuration with `member` added. It replaces a member of the same name. */
-export function withMember(configuration: Configuration, member: Member): Configuration {
-  const isMember = findMember(configuration, member.node) !== null;
-  const members = isMember
-    ? configuration.members.map((other) => (other.node === member.node ? member : other))
-    : [...configuration.members, member];
-  return { ...configuration, members };
-}
-
-export function withoutMember(configuration: Configuration, node: string): Configuration {
-  return { ...configuration, members: configuration.members.filter((member) => member.node !== node) };
 }

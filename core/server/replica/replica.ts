@@ -35,7 +35,6 @@ import type {
   ActivityHost,
   EventLoop,
   LeaderSnapshot,
-  ReadyProcessor,
   ReplicaListener,
   ReplicatedState,
   SnapshotHost,
@@ -62,7 +61,7 @@ export interface ReplicaOptions {
   readonly loop: EventLoop;
 }
 
-export class Replica implements ReplicatedState, ReadyProcessor, SnapshotHost, ActivityHost {
+export class Replica implements ReplicatedState, SnapshotHost, ActivityHost {
   readonly raft: Raft;
   readonly peers: Peers;
   readonly membership: Membership;
@@ -120,16 +119,22 @@ export class Replica implements ReplicatedState, ReadyProcessor, SnapshotHost, A
     const { policy, activity, diskAdmission } = this;
     const parts = { ...linked, succession, policy, activity, diskAdmission };
     this.membership = new Membership({ ...parts, self: server.node });
-    this.snapshots = new Snapshots({
-      ...parts,
-      afterEntries: server.snapshotAfterEntries ?? SNAPSHOT_AFTER_ENTRIES,
-    });
+    const afterEntries = server.snapshotAfterEntries ?? SNAPSHOT_AFTER_ENTRIES;
+    this.snapshots = new Snapshots({ ...parts, afterEntries });
     const { membership, snapshots } = this;
     this.#peerService = new PeerService({ ...parts, snapshots });
-    this.#housekeeping = new Housekeeping(
-      { ...parts, membership, snapshots, peerService: this.#peerService },
-      clock.now(),
-    );
+    const disk = { tick: () => policy.reportDisk(!snapshots.installing) };
+    const tasks = [
+      disk,
+      succession,
+      policy,
+      diskAdmission,
+      snapshots,
+      membership,
+      activity,
+      this.#peerService,
+    ];
+    this.#housekeeping = new Housekeeping({ ...parts, tasks }, clock.now());
     this.#outbox = new Outbox(parts);
     this.proposals = new Proposals(parts);
     this.#confirmations = new Confirmations(raft);

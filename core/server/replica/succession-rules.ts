@@ -52,12 +52,15 @@ export interface Leader {
   readonly slowHandOvers: number;
 }
 
-/** 'wait' is a 'stay' that turns into a hand-over if it lasts. `because` is null if nothing is wrong. */
-export type Decision =
-  | { readonly type: 'stay' | 'wait'; readonly because: string | null }
-  | { readonly type: 'hand-over'; readonly to: string; readonly cause: Cause; readonly because: string };
+export interface HandOver {
+  readonly type: 'hand-over';
+  readonly to: string;
+  readonly cause: 'request' | 'stalled' | 'full' | 'slow';
+  readonly because: string;
+}
 
-type Cause = 'request' | 'stalled' | 'full' | 'slow';
+/** 'wait' is a 'stay' that turns into a hand-over if it lasts. `because` is null if nothing is wrong. */
+export type Decision = HandOver | { readonly type: 'stay' | 'wait'; readonly because: string | null };
 
 /** The commit time, plus an election timeout for the share of messages that are lost, plus more for repeated outages. */
 function costMs({ commitMs, loss, outages }: Voter): number {
@@ -122,7 +125,7 @@ export function decide(leader: Leader, voters: readonly Voter[]): Decision {
   return handOver(roomy.node, 'slow', `a commit takes ${here} ms here, and would take ${there} ms there`);
 }
 
-function handOver(to: string | undefined, cause: Cause, because: string): Decision {
+function handOver(to: string | undefined, cause: HandOver['cause'], because: string): Decision {
   if (to === undefined) return { type: 'stay', because: 'no other voter can take over' };
   return { type: 'hand-over', to, cause, because };
 }

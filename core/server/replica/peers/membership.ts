@@ -9,11 +9,11 @@ import { canonicalAddress } from '../../../base/addresses.ts';
 import type { Reason } from '../../../base/codes.ts';
 import type { Clock, Logger } from '../../../base/ports.ts';
 import { RESPONSIVE_MS } from '../../../base/timeouts.ts';
-import { type Configuration, findMember, votersOf } from '../../../raft/configuration.ts';
+import { type Configuration, findMember, votersOf, withMember } from '../../../raft/configuration.ts';
 import { hasMajority } from '../../../raft/quorum.ts';
 import type { Raft } from '../../../raft/raft.ts';
 import type { ClusterChange } from '../../../state-machine/commands.ts';
-import { type Policy, withMember, withoutMember } from '../policy.ts';
+import type { Policy } from '../policy.ts';
 
 type ChangeCallback = (refused: Reason | null) => void;
 
@@ -86,7 +86,7 @@ export class Membership {
     const member = findMember(raft.configuration, node);
     if (member === null) return this.#whenCommitted(raft.log.configurationIndex, done);
     if (member.voter && votersOf(raft.configuration).length === 1) return done('last-voter');
-    const next = withoutMember(raft.configuration, node);
+    const next = { ...raft.configuration, members: raft.configuration.members.filter((it) => it !== member) };
     if (member.voter && !this.#hasResponsiveMajority(next)) return done('too-few-left');
     this.#propose(next, done);
   }

@@ -9,7 +9,7 @@
 import { canonicalAddress } from '../../../base/addresses.ts';
 import type { Clock, Logger } from '../../../base/ports.ts';
 import { LEADERLESS_MS_MAX, REPORT_EVERY_MS } from '../../../base/timeouts.ts';
-import { findMember } from '../../../raft/configuration.ts';
+import { findMember, withMember } from '../../../raft/configuration.ts';
 import type { Raft } from '../../../raft/raft.ts';
 import type { ServerId } from '../../../raft/types.ts';
 import type { Endpoint, Remote } from '../../../transport/interface.ts';
@@ -19,7 +19,7 @@ import type { PeerMessage } from '../../../wire/peer-messages.ts';
 import { decodeRaftMessage } from '../../../wire/raft-codec.ts';
 import type { Counters } from '../../counters.ts';
 import type { DiskAdmission } from '../disk-admission.ts';
-import { type Policy, withMember } from '../policy.ts';
+import type { Policy } from '../policy.ts';
 import type { Snapshots } from '../snapshots/snapshots.ts';
 import type { Succession } from '../succession.ts';
 import type { Activity } from '../time/activity.ts';
@@ -172,13 +172,8 @@ export class PeerService {
     const { peers, logger } = this.#options;
     const configuredAddress = peers.handleAddressChange(member, remote, this.#isLeaderless);
     if (configuredAddress === null) return;
-    logger.log(
-      'warn',
-      `${member.node} is at ${remote.address}, and the cluster has it at ${configuredAddress}`,
-      {
-        do: `bramble members add ${member.node}=${remote.address}`,
-      },
-    );
+    const problem = `${member.node} is at ${remote.address}, and the cluster has it at ${configuredAddress}`;
+    logger.log('warn', problem, { do: `bramble members add ${member.node}=${remote.address}` });
   }
 
   /**
@@ -188,13 +183,9 @@ export class PeerService {
   #warnClonedDisk(node: string, cloneAddress: string, originalAddress: string): void {
     if (this.#warnedClones.get(node) === cloneAddress) return;
     this.#warnedClones.set(node, cloneAddress);
-    this.#options.logger.log(
-      'warn',
-      `${node} is running twice: at ${originalAddress}, and at ${cloneAddress} on a clone of its disk`,
-      {
-        do: `stop the server at ${cloneAddress}; with an empty --data and another --node it can join`,
-      },
-    );
+    const problem = `${node} is running twice: at ${originalAddress}, and at ${cloneAddress} on a clone of its disk`;
+    const remedy = `stop the server at ${cloneAddress}; with an empty --data and another --node it can join`;
+    this.#options.logger.log('warn', problem, { do: remedy });
   }
 
   /** Logs that this server is not a member, which explains to the operator why it has no leader. */
@@ -212,11 +203,13 @@ export class PeerService {
     logger.log('warn', 'this server was removed from the cluster', { leader, do: remedy });
   }
 
-  /** On the leader, updates the configuration if a member's host name resolves to its new address. */
-  updateMovedAddresses(): void {
+  /** Called periodically. A leader also updates the configuration if a member's host name resolves to its new address. */
+  tick(): void {
     const { raft, peers } = this.#options;
-    if (raft.role !== 'leader' || !raft.serving) return;
-    const moved = peers.relocatedMember();
+    peers.probe();
+    peers.suspectRestarts();
+    this.#requestJoin();
+    const moved = raft.serving ? peers.relocatedMember() : null;
     // Raft refuses this while another change is in progress, and the next call retries.
     if (moved !== null) raft.proposeConfiguration(withMember(raft.configuration, moved));
   }
@@ -225,7 +218,7 @@ export class PeerService {
    * Sends join requests if the configuration lacks this node and storage id, or may be stale: replication to a removed
    * member stops before it receives the entry that removes it.
    */
-  requestJoin(): void {
+  #requestJoin(): void {
     const { self, address, contacts, raft, peers, endpoint, clock } = this.#options;
     const now = clock.now();
     if (raft.leader !== null) {

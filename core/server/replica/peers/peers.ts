@@ -19,7 +19,7 @@ import type { Health } from '../../../raft/health.ts';
 import type { RaftMessage } from '../../../raft/messages.ts';
 import { quorumMs } from '../../../raft/quorum.ts';
 import type { ServerId } from '../../../raft/types.ts';
-import type { Endpoint, OnSettled, PathInfo, Remote } from '../../../transport/interface.ts';
+import type { Endpoint, OnSettled, Remote } from '../../../transport/interface.ts';
 import { encodePeerMessage } from '../../../wire/peer-codec.ts';
 import { encodeRaftMessage } from '../../../wire/raft-codec.ts';
 import type { Counters } from '../../counters.ts';
@@ -244,33 +244,32 @@ export class Peers {
     const { endpoint, clock, health, configuration } = this.#options;
     const now = clock.now();
     const links = [...health.links(configuration(), now).values()];
-    const members = this.#others().flatMap(({ node, address }): MetricSample[] => {
+    const samples: [string, number | null | undefined][] = [
+      ['slowest_link_ms', Math.max(0, ...links.map(({ typicalMs }) => typicalMs))],
+      ['worst_link_loss', Math.max(0, ...links.map(({ loss }) => loss))],
+    ];
+    for (const { node, address } of this.#others()) {
       const source = this.sourceOf(node);
       const link = endpoint.watch(address, source);
       const path = endpoint.pathInfo(address);
       const { contactAt, roundTripMs, ignoresProbes } = health.peer(node);
       const isOneWay = ignoresProbes && health.liveness(contactAt, now) !== 'down';
-      return [
-        ...(this.#remotes.has(node)
-          ? [[`peer_silent_ms.${node}`, health.since(contactAt, now)] as const]
-          : []),
-        ...(roundTripMs === null || isOneWay ? [] : [[`peer_round_trip_ms.${node}`, roundTripMs] as const]),
-        ...(path === null ? [] : pathMetrics(node, path)),
+      samples.push(
+        [`peer_silent_ms.${node}`, this.#remotes.has(node) ? health.since(contactAt, now) : null],
+        [`peer_round_trip_ms.${node}`, isOneWay ? null : roundTripMs],
+        [`peer_datagram_bytes.${node}`, path?.datagramBytes],
+        [`peer_datagram_lost_bytes.${node}`, path?.lostBytes],
         // The address is part of the name, because older clients could not decode a new status field.
-        ...(source === undefined ? [] : [[`peer_source.${node}.${source}`, 1] as const]),
+        [`peer_source.${node}.${source}`, source === undefined ? null : 1],
         [`peer_sent.${node}`, link.datagramsSent],
         [`peer_received.${node}`, link.datagramsReceived],
         [`peer_lost.${node}`, link.datagramsLost],
         [`peer_duplicated.${node}`, link.datagramsDuplicated],
         [`peer_reordered.${node}`, link.datagramsReordered],
         [`peer_resent.${node}`, link.fragmentsResent],
-      ];
-    });
-    return [
-      ...members,
-      ['slowest_link_ms', Math.max(0, ...links.map(({ typicalMs }) => typicalMs))],
-      ['worst_link_loss', Math.max(0, ...links.map(({ loss }) => loss))],
-    ];
+      );
+    }
+    return samples.filter((sample): sample is [string, number] => typeof sample[1] === 'number');
   }
 
   /** Calls `onFragmented` if the message exceeds a datagram, and reports its delivery to the function that it returns. */
@@ -313,13 +312,6 @@ export class Peers {
       endpoint.suspect(address, isResponsive ? this.#remotes.get(node)?.boot : undefined);
     }
   }
-}
-
-function pathMetrics(node: string, { datagramBytes, lostBytes }: PathInfo): readonly MetricSample[] {
-  return [
-    [`peer_datagram_bytes.${node}`, datagramBytes],
-    [`peer_datagram_lost_bytes.${node}`, lostBytes],
-  ];
 }
 
 /** Older releases stored IPv6 addresses as the operator typed them. */

@@ -14,6 +14,7 @@ import type { KvPage, KvView, LifetimeOf } from '../../../state-machine/kv-view.
 import type { Machine } from '../../../state-machine/machine.ts';
 import type { ListBody, ResponseBody } from '../../../wire/client-messages.ts';
 import type { Counters } from '../../counters.ts';
+import { refusal } from '../responses/response-sender.ts';
 
 /** How many listings of each type are kept. One client gets at most half of them. */
 export const LISTINGS_MAX = 32;
@@ -44,13 +45,6 @@ interface Lifetimes {
   /** The current cluster time. */
   readonly nowMs: number;
 }
-
-const refused = (code: 5 | 8, reason: 'queue-full' | 'history-trimmed'): ResponseBody => ({
-  type: 'refused',
-  code,
-  reason,
-  leader: '',
-});
 
 export class Listings {
   readonly #clock: Clock;
@@ -91,10 +85,10 @@ export class Listings {
     if (body.listing === undefined) return render(body);
     const id = idOf(client, body);
     if (!this.#open.has(id)) {
-      if (body.after !== '') return refused(CODES.trimmed, 'history-trimmed');
+      if (body.after !== '') return refusal(CODES.trimmed, 'history-trimmed');
       const first = render(body);
       if (!first.more || namesOf(first).length >= body.limit) return first;
-      if (!this.#ensureCapacity(client, body.type)) return refused(CODES.unavailable, 'queue-full');
+      if (!this.#ensureCapacity(client, body.type)) return refusal(CODES.unavailable, 'queue-full');
       const pages = renderAhead(body, first, render);
       this.#open.set(id, { client, type: body.type, pages, isFinished: false });
     }

@@ -7,7 +7,7 @@
  */
 
 import { critical, unreachable } from '../../../base/assert.ts';
-import { CODES, type Code, type Reason } from '../../../base/codes.ts';
+import { CODES } from '../../../base/codes.ts';
 import { DamageError } from '../../../base/errors.ts';
 import {
   LONG_POLLS_MAX,
@@ -26,7 +26,7 @@ import type { Policy } from '../../replica/policy.ts';
 import type { LeaseTable } from '../leases/lease-table.ts';
 import type { DeferredReleases } from '../proposals/deferred-releases.ts';
 import type { RequestGuard } from '../responses/request-guard.ts';
-import type { Caller } from '../responses/response-sender.ts';
+import { type Caller, refusal } from '../responses/response-sender.ts';
 import type { ClusterTime } from '../retention/cluster-time.ts';
 import type { ClientNames } from '../sessions/client-names.ts';
 import type { SessionMemory } from '../sessions/session-memory.ts';
@@ -42,12 +42,7 @@ import { type LongPoll, type LongPollReader, LongPolls } from './long-polls.ts';
 const FILE_READ_BUDGET_BYTES = SEND_QUEUE_BYTES_PER_REMOTE / 2;
 const FILE_READ_COST_BYTES_MIN = FILE_READ_BUDGET_BYTES / 256;
 const FILE_READS_WAITING_MAX = 4_096;
-const QUEUE_FULL: ResponseBody = {
-  type: 'refused',
-  code: CODES.unavailable,
-  reason: 'queue-full',
-  leader: '',
-};
+const QUEUE_FULL = refusal(CODES.unavailable, 'queue-full');
 /** The maximum number of logs on one page. */
 const LIST_LOGS_MAX = 1_000;
 
@@ -110,8 +105,7 @@ export class Reads implements LongPollReader {
     if (!isLongPoll && body.type !== 'lock-list' && caller.remote.keyClass !== 'observer')
       this.#options.replica.recordRead();
     this.#options.replica.confirm((index) => {
-      if (index === null)
-        return respond({ type: 'refused', code: CODES.unavailable, reason: 'no-leader', leader: '' });
+      if (index === null) return respond(refusal(CODES.unavailable, 'no-leader'));
       if (index <= this.#options.replica.appliedIndex) return run();
       this.#awaitingApply.push({ index, run });
     });
@@ -166,11 +160,9 @@ export class Reads implements LongPollReader {
     const identity = log === null ? '' : `${this.#options.clusterId}.${log.id}`;
     // The log may have been deleted and recreated since the client started reading it.
     if (log === null || (body.identity !== undefined && body.identity !== '' && body.identity !== identity))
-      return respond({ type: 'refused', code: CODES.notFound, reason: 'no-such-log', leader: '' });
+      return respond(refusal(CODES.notFound, 'no-such-log'));
     const identityField = body.identity === undefined ? {} : { identity };
-    if (body.from < log.start) {
-      return respond({ type: 'refused', code: CODES.trimmed, reason: 'trimmed-away', leader: '' });
-    }
+    if (body.from < log.start) return respond(refusal(CODES.trimmed, 'trimmed-away'));
     if (body.from >= log.count) {
       const empty: ResponseBody = {
         type: 'records',
@@ -212,29 +204,25 @@ export class Reads implements LongPollReader {
   #readFailed(log: string, error: unknown, respond: Respond): void {
     const machine = this.#options.replica.machine;
     const { counters, logger } = this.#options;
-    const refuse = (code: Code, reason: Reason): void =>
-      respond({ type: 'refused', code, reason, leader: '' });
     // A read may fail because its log was trimmed or deleted meanwhile, which is normal. A DamageError means
     // corruption.
     if (error instanceof DamageError) {
       counters.add('reads.damaged');
       this.#options.policy.transferAfterCorruption(`Cannot read log "${log}": ${error.message}`);
-      return refuse(CODES.unavailable, 'damaged');
+      return respond(refusal(CODES.unavailable, 'damaged'));
     }
     counters.add('reads.failed');
     logger.log('warn', `Cannot read log "${log}": ${error instanceof Error ? error.message : String(error)}`);
-    if (machine.log(log) === null) return refuse(CODES.notFound, 'no-such-log');
+    if (machine.log(log) === null) return respond(refusal(CODES.notFound, 'no-such-log'));
     // While a server catches up, its files are ahead of the state machine, so the records may already be trimmed. Any
     // other error is a disk failure.
-    if (error instanceof RangeError) refuse(CODES.trimmed, 'trimmed-away');
-    else refuse(CODES.unavailable, 'damaged');
+    if (error instanceof RangeError) respond(refusal(CODES.trimmed, 'trimmed-away'));
+    else respond(refusal(CODES.unavailable, 'damaged'));
   }
 
   #changes(caller: Caller, body: Extract<ReadBody, { type: 'kv-changes' }>, respond: Respond): void {
     const found = this.#options.replica.machine.kv.changesSince(body.since, body.prefix);
-    if (found === 'trimmed') {
-      return respond({ type: 'refused', code: CODES.trimmed, reason: 'history-trimmed', leader: '' });
-    }
+    if (found === 'trimmed') return respond(refusal(CODES.trimmed, 'history-trimmed'));
     const response: ResponseBody = { type: 'kv-changes', ...found };
     if (found.changes.length > 0 || body.waitMs === 0) return respond(response);
     this.#park({ caller, body, respond });
@@ -252,8 +240,7 @@ export class Reads implements LongPollReader {
 
   /** Called on loss of leadership or shutdown. Refuses parked reads, so that their clients retry elsewhere. */
   stopServing(): void {
-    for (const { respond } of this.#parked.takeAll())
-      respond({ type: 'refused', code: CODES.unavailable, reason: 'not-leader', leader: '' });
+    for (const { respond } of this.#parked.takeAll()) respond(refusal(CODES.unavailable, 'not-leader'));
     this.#awaitingApply = [];
     this.#listings.closeAll();
   }

@@ -10,7 +10,7 @@ import { CODES } from '../../../base/codes.ts';
 import type { Clock, Logger } from '../../../base/ports.ts';
 import { encodeResponse } from '../../../wire/client-codec.ts';
 import type { Counters } from '../../counters.ts';
-import type { Caller, ResponseSender } from './response-sender.ts';
+import { type Caller, type ResponseSender, refusal } from './response-sender.ts';
 
 /** Rate limit for logging, so that a looping client cannot flood the journal. The counter includes every error. */
 const LOG_EVERY_MS = 1_000;
@@ -48,12 +48,7 @@ export class RequestGuard {
       const stack = error instanceof Error ? error.stack : String(error);
       logger.log('error', 'internal error while handling a request', { client: remote.address, stack });
     }
-    const body = {
-      type: 'refused',
-      code: CODES.internalError,
-      reason: 'internal-error',
-      leader: '',
-    } as const;
+    const body = refusal(CODES.internalError, 'internal-error');
     sender.reply(remote, encodeResponse({ request, attempt, body }));
   }
 }

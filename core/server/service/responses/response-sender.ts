@@ -8,9 +8,11 @@
  */
 
 import { discard } from '../../../base/bytes.ts';
+import type { Code, Reason } from '../../../base/codes.ts';
 import { DATAGRAM_BYTES_ACCEPTED, DATAGRAM_BYTES_MAX } from '../../../base/limits.ts';
 import type { Endpoint, Remote } from '../../../transport/interface.ts';
 import { encodeResponse, requestHead, responseHead } from '../../../wire/client-codec.ts';
+import type { ResponseBody } from '../../../wire/client-messages.ts';
 import type { Counters } from '../../counters.ts';
 
 /** The client's address, its request number, and the attempt that the response refers to. */
@@ -19,6 +21,14 @@ export interface Caller {
   readonly request: number;
   readonly attempt: number;
 }
+
+/** A refusal that names no leader. */
+export const refusal = (code: Code, reason: Reason): ResponseBody => ({
+  type: 'refused',
+  code,
+  reason,
+  leader: '',
+});
 
 export class ResponseSender {
   readonly #endpoint: Endpoint;
