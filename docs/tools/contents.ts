@@ -34,7 +34,7 @@ const CHAPTERS = [
   {
     title: 'Internals',
     files: 'internals/*.md',
-    leadingPages: 'design architecture protocol storage testing',
+    leadingPages: 'design architecture protocol timing storage testing',
   },
 ];
 
