@@ -1,12 +1,19 @@
 // Loads an entry of the library: from its sources in a checkout, and from lib in a package (pack.ts builds lib).
+//
+// This file also runs inside applications' bundles. One in ES module format has neither __dirname nor a `require` for
+// Node's own modules.
 'use strict';
 
-const { existsSync } = require('node:fs');
-const { join } = require('node:path');
+const SOURCES = { index: './index.ts', rpc: './rpc.ts', testing: './testing/index.ts' };
 
-// Only a checkout has pack.ts. A Node that cannot strip types needs lib even there.
-const hasSources = existsSync(join(__dirname, 'pack.ts')) && Boolean(process.features.typescript);
+// Only a checkout has that file. A Node that cannot strip types needs lib even there.
+const hasSources =
+  typeof __dirname === 'string' &&
+  Boolean(process.features.typescript) &&
+  process.getBuiltinModule('node:fs').existsSync(`${__dirname}/tsconfig.pack.json`);
 
-/** `entry`: "index" or "rpc". */
+/** `entry` is a key of SOURCES. */
 module.exports = (entry) =>
-  hasSources ? require(join(__dirname, `${entry}.ts`)) : require('./lib/library.js')[entry];
+  hasSources
+    ? process.getBuiltinModule('node:module').createRequire(__filename)(SOURCES[entry])
+    : require('./lib/library.js')[entry];

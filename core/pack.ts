@@ -2,6 +2,7 @@
 //
 //   lib/library.js     the whole library and libsodium as one CommonJS file, which load.cjs loads
 //   lib/*.d.ts         its declarations
+//   lib/*.d.mts        the same declarations, for `import`
 //
 // A checkout never runs from lib. The folder is built under a temporary name and then renamed, so it is never
 // incomplete.
@@ -20,14 +21,15 @@ import {
 } from 'node:fs';
 import { join } from 'node:path';
 import process from 'node:process';
+import { fixDeclaration, withoutBuiltinRequires } from './pack-rewrites.ts';
 
 const folder = import.meta.dirname;
 const nodeModules = join(folder, '..', 'node_modules');
 const outputFolder = join(folder, 'lib');
 const stagingFolder = join(folder, `lib.${process.pid}`);
 
-/** The package's entry points; `files` in tsconfig.pack.json names the same. */
-const ENTRIES = ['index', 'rpc'];
+/** The package's entry points and their modules; `files` in tsconfig.pack.json names the same. */
+const ENTRIES = { index: 'index', rpc: 'rpc', testing: 'testing/index' };
 
 function main(): void {
   for (const name of readdirSync(folder)) {
@@ -42,6 +44,8 @@ function main(): void {
     rejectCheckoutOnlyImports(name, fixed);
     writeFileSync(path, fixed);
   }
+  for (const [entry, module] of Object.entries(ENTRIES))
+    writeFileSync(join(stagingFolder, `${entry}.d.mts`), `export * from './${module}.js';\n`);
   bundle();
   writeFileSync(join(stagingFolder, 'package.json'), '{ "type": "commonjs" }\n');
   copyFileSync(join(folder, '..', 'LICENSE'), join(stagingFolder, 'LICENSE'));
@@ -66,7 +70,9 @@ function emitDeclarations(): void {
 }
 
 function bundle(): void {
-  const library = ENTRIES.map((entry) => `export * as ${entry} from './${entry}.ts';`).join('\n');
+  const library = Object.entries(ENTRIES)
+    .map(([entry, module]) => `export * as ${entry} from './${module}.ts';`)
+    .join('\n');
   const options = [
     '--bundle',
     '--platform=node',
@@ -76,21 +82,21 @@ function bundle(): void {
     '--charset=utf8',
     // libsodium reads this only in a browser.
     '--define:import.meta.url=undefined',
+    '--define:import.meta.dirname=__dirname',
+    // Jest cannot run `import()` in CommonJS.
+    '--supported:dynamic-import=false',
   ];
-  const outfile = `--outfile=${join(stagingFolder, 'library.js')}`;
-  execFileSync(join(nodeModules, 'esbuild', 'bin', 'esbuild'), [...options, '--log-level=warning', outfile], {
-    cwd: folder,
-    input: library,
-    stdio: ['pipe', 'ignore', 'inherit'],
-  });
-}
-
-/** Rewrites `./a.ts` imports in a declaration file to `./a.js`, which tsc does not do. */
-function fixDeclaration(text: string): string {
-  const fixed = text.replace(/((?:\bfrom|\bimport)\s*\(?\s*)(['"])(\.[^'"]*)\.ts\2/g, '$1$2$3.js$2');
-  // The default libs lack the disposal types, so a project with default settings needs this reference.
-  const usesDisposal = /\b(?:Async)?Disposable\b|\bSymbol\.(?:asyncD|d)ispose\b/.test(fixed);
-  return usesDisposal ? `/// <reference lib="esnext.disposable" />\n${fixed}` : fixed;
+  const path = join(stagingFolder, 'library.js');
+  execFileSync(
+    join(nodeModules, 'esbuild', 'bin', 'esbuild'),
+    [...options, '--log-level=warning', `--outfile=${path}`],
+    {
+      cwd: folder,
+      input: library,
+      stdio: ['pipe', 'ignore', 'inherit'],
+    },
+  );
+  writeFileSync(path, withoutBuiltinRequires(readFileSync(path, 'utf8')));
 }
 
 /** Rejects import specifiers that resolve only in a checkout. */

@@ -1,10 +1,12 @@
 // Loads the subpath entry points (`bramble/cli` and others): from their sources in a checkout, and from their bundle in
-// a package.
+// a package. Like core/load.cjs, it also works inside an application's bundle.
 'use strict';
 
-const { existsSync } = require('node:fs');
-const { join } = require('node:path');
+const hasSources =
+  typeof __dirname === 'string' &&
+  Boolean(process.features.typescript) &&
+  process.getBuiltinModule('node:fs').existsSync(`${__dirname}/sources.ts`);
 
-const sources = join(__dirname, 'sources.ts');
-module.exports =
-  existsSync(sources) && process.features.typescript ? require(sources) : require('../program/entries.js');
+module.exports = hasSources
+  ? process.getBuiltinModule('node:module').createRequire(__filename)('./sources.ts')
+  : require('../program/entries.js');

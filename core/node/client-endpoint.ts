@@ -8,7 +8,7 @@ import type { Address, DatagramSocket, Endpoint } from '../transport/interface.t
 import { openUdpSocket } from '../transport/udp.ts';
 import { type ClientRole, clientKeyRing, type KeyRing, parseKeyFile } from '../wire/keys.ts';
 import { nodeClock } from './clock.ts';
-import { nodeCrypto, nodeEntropy } from './crypto.ts';
+import { ensureCipher, nodeCrypto, nodeEntropy } from './crypto.ts';
 import { cannotBind, DualStackSocket, isIPv6 } from './dual-stack.ts';
 import { readKeyFile } from './keys-file.ts';
 import { isLocalAddress } from './local-network.ts';
@@ -31,6 +31,7 @@ export interface ClientEndpointOptions {
 
 export async function openClientEndpoint(options: ClientEndpointOptions): Promise<Endpoint> {
   const keys = await readKeys(options);
+  if (keys !== null) await ensureCipher();
   const socket = await openSocket(options);
   const { logger, loseArriving } = options;
   return createEndpoint({

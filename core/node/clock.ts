@@ -6,8 +6,8 @@
  */
 
 import { uptime } from 'node:os';
-import { hrtime } from 'node:process';
 import type { Clock, Timer } from '../base/ports.ts';
+import { clearTimeout, hrtime, setImmediate, setTimeout } from './real-timers.ts';
 
 /** Avoids `hrtime.bigint`, which takes twice as long: each request reads the clock several times. */
 const now = (): number => {

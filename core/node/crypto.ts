@@ -4,6 +4,8 @@
  * node:crypto creates a cipher object for each datagram, which costs more than encrypting a small one. A busy process
  * therefore loads libsodium and uses it for small datagrams. Both produce the same bytes, so a key may change between
  * them at any datagram. Short commands and idle servers never load libsodium, which costs time and memory.
+ *
+ * Bun's node:crypto lacks the cipher, so there libsodium encrypts all datagrams.
  */
 
 import {
@@ -18,13 +20,16 @@ import {
 } from 'node:crypto';
 import { assert } from '../base/assert.ts';
 import { discard } from '../base/bytes.ts';
+import { UsageError } from '../base/errors.ts';
 import { type Entropy, type Logger, SILENT_LOGGER } from '../base/ports.ts';
-import { type Aead, type Crypto, KEY_BYTES, TAG_BYTES } from '../wire/seal.ts';
+import { type Aead, type Crypto, KEY_BYTES, NONCE_BYTES, TAG_BYTES } from '../wire/seal.ts';
 import { nodeClock } from './clock.ts';
 import { loadSodium, SODIUM_BYTES_MAX, type Sodium } from './sodium.ts';
 
 const ALGORITHM = 'chacha20-poly1305';
 const OPTIONS = { authTagLength: TAG_BYTES } as const;
+/** No UDP datagram is larger. */
+const UDP_BYTES_MAX = 65_535;
 
 /** A process is busy once it handles this many small datagrams within BUSY_WINDOW_MS. Heartbeats stay below that. */
 export const BUSY_DATAGRAMS = 2_000;
@@ -56,6 +61,20 @@ export function preloadCipher(): Promise<void> {
   return loading;
 }
 
+/** Call this before the first use of a key. Rejects if this runtime can use neither implementation of the cipher. */
+export async function ensureCipher(): Promise<void> {
+  try {
+    createCipheriv(ALGORITHM, new Uint8Array(KEY_BYTES), new Uint8Array(NONCE_BYTES), OPTIONS);
+  } catch {
+    loading ??= loadSodium(UDP_BYTES_MAX).then((loaded) => void (sodium = loaded));
+    await loading.catch((error: unknown) => {
+      throw new UsageError(
+        `Cannot use an encryption key: this runtime's node:crypto lacks ChaCha20-Poly1305, and libsodium cannot be loaded (${error}); use Node`,
+      );
+    });
+  }
+}
+
 /** The library that currently encrypts small datagrams. */
 export function cipherLibrary(): 'libsodium' | 'node:crypto' {
   return sodium === null ? 'node:crypto' : 'libsodium';
@@ -63,7 +82,7 @@ export function cipherLibrary(): 'libsodium' | 'node:crypto' {
 
 /** Returns libsodium if it should handle a datagram of this size, and starts to load it when the process is busy. */
 function sodiumFor(datagramBytes: number): Sodium | null {
-  if (datagramBytes > SODIUM_BYTES_MAX) return null;
+  if (datagramBytes > (sodium?.bytesMax ?? SODIUM_BYTES_MAX)) return null;
   if (loading !== null) return sodium;
   if (windowDatagrams === 0) windowStartMs = nodeClock.now();
   if (++windowDatagrams === BUSY_DATAGRAMS) {

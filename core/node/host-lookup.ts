@@ -10,7 +10,9 @@ import type { ChildProcess } from 'node:child_process';
 import dns from 'node:dns';
 import { isIP, type Socket } from 'node:net';
 import process from 'node:process';
+import { nodeClock } from './clock.ts';
 import { findProgram } from './programs.ts';
+import { clearInterval, setInterval } from './real-timers.ts';
 
 export interface HostAddress {
   readonly address: string;
@@ -45,12 +47,12 @@ export function keepAlive<T>(lookup: Promise<T>): Promise<T> {
 }
 
 async function lookUp(host: string): Promise<readonly HostAddress[]> {
-  const startedAtMs = performance.now();
+  const startedAtMs = nodeClock.now();
   const output = await runCommand(host).catch(() => null);
   const words = Array.from((output ?? '').matchAll(ADDRESS_LINE), ([, word]) => word as string);
   let addresses = [...new Set(words)].filter((word) => isIP(word) !== 0).map((address) => ({ address }));
   if (addresses.length === 0) {
-    if (output !== null && performance.now() - startedAtMs >= HUNG_AFTER_MS)
+    if (output !== null && nodeClock.now() - startedAtMs >= HUNG_AFTER_MS)
       throw lookupError('EAI_AGAIN', host);
     // The commands give no reason for a failure, and getent omits an address family that only loopback has.
     addresses = await dns.promises.lookup(host, { all: true });

@@ -12,6 +12,7 @@ import { SERVERS_MAX } from '../base/limits.ts';
 import { parseAddress } from '../transport/address.ts';
 import type { Address } from '../transport/interface.ts';
 import { nodeClock } from './clock.ts';
+import { clearTimeout, setTimeout } from './real-timers.ts';
 
 /**
  * An address is unresponsive after this time and this many datagrams without a reply. A new leader responds sooner, and

@@ -5,6 +5,7 @@ import { UnreachableError, UsageError } from '../base/errors.ts';
 import { formatAddress, type HostPort, parseAddress } from '../transport/address.ts';
 import type { Address } from '../transport/interface.ts';
 import { keepAlive, type Resolver, systemResolver } from './host-lookup.ts';
+import { clearTimeout, setTimeout } from './real-timers.ts';
 
 /** Once one server has an address, the other names get this long, so that the servers normally keep their order. */
 const LOOKUP_GRACE_MS = 250;

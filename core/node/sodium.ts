@@ -12,7 +12,7 @@ import { randomInt } from 'node:crypto';
 import { assert } from '../base/assert.ts';
 import { KEY_BYTES, NONCE_BYTES, TAG_BYTES } from '../wire/seal.ts';
 
-/** The largest datagram that `Sodium` accepts. OpenSSL's vector code is faster for larger ones. */
+/** The largest datagram that `Sodium` accepts by default. OpenSSL's vector code is faster for larger ones. */
 export const SODIUM_BYTES_MAX = 2_048;
 
 /**
@@ -34,17 +34,18 @@ interface Module {
 }
 
 /** Rejects if the package is missing or this process cannot run WebAssembly. */
-export async function loadSodium(): Promise<Sodium> {
+export async function loadSodium(bytesMax = SODIUM_BYTES_MAX): Promise<Sodium> {
   // @ts-expect-error: the package has no type declarations.
   // biome-ignore lint/correctness/noUndeclaredDependencies: optional, with node:crypto as the fallback
   const { default: instantiate } = await import('libsodium');
   const module: Module = await instantiate({ getRandomValue: () => randomInt(2 ** 32) });
   assert(module._sodium_init() >= 0, 'libsodium failed to initialize');
-  return new Sodium(module);
+  return new Sodium(module, bytesMax);
 }
 
 /** `seal` and `open` are those of `Aead`, with the key as an argument. */
 export class Sodium {
+  readonly bytesMax: number;
   readonly #heap: Uint8Array;
   readonly #encrypt: CFunction;
   readonly #decrypt: CFunction;
@@ -54,8 +55,9 @@ export class Sodium {
   #pool = new Uint8Array(0);
   #poolOffset = 0;
 
-  constructor(module: Module) {
-    this.#keyAt = module._malloc(KEY_BYTES + NONCE_BYTES + SODIUM_BYTES_MAX);
+  constructor(module: Module, bytesMax: number) {
+    this.bytesMax = bytesMax;
+    this.#keyAt = module._malloc(KEY_BYTES + NONCE_BYTES + bytesMax);
     assert(this.#keyAt !== 0, 'libsodium is out of memory');
     this.#nonceAt = this.#keyAt + KEY_BYTES;
     this.#datagramAt = this.#nonceAt + NONCE_BYTES;
@@ -66,7 +68,7 @@ export class Sodium {
 
   seal(key: Uint8Array, nonce: Uint8Array, associated: Uint8Array, plaintext: Uint8Array): Uint8Array {
     const { length } = plaintext;
-    assert(associated.length + length + TAG_BYTES <= SODIUM_BYTES_MAX, 'datagram too large for libsodium');
+    assert(associated.length + length + TAG_BYTES <= this.bytesMax, 'datagram too large for libsodium');
     const at = this.#fill(key, nonce, associated, plaintext);
     const start = this.#datagramAt;
     const status = this.#encrypt(
@@ -100,7 +102,7 @@ export class Sodium {
 
   open(key: Uint8Array, nonce: Uint8Array, associated: Uint8Array, sealed: Uint8Array): Uint8Array | null {
     const { length } = sealed;
-    assert(associated.length + length <= SODIUM_BYTES_MAX, 'datagram too large for libsodium');
+    assert(associated.length + length <= this.bytesMax, 'datagram too large for libsodium');
     const at = this.#fill(key, nonce, associated, sealed);
     const start = this.#datagramAt;
     const status = this.#decrypt(

@@ -111,7 +111,8 @@ class BoundUdpSocket implements UdpSocket {
     if (this.#closing !== null) return;
     const target = this.#target(to);
     if (target === null) return this.#countErrorCode('bad-address');
-    if (this.#socket.getSendQueueSize() + datagram.length > SOCKET_BUFFER_BYTES) {
+    // Deno's sockets do not report their queue.
+    if ((this.#socket.getSendQueueSize?.() ?? 0) + datagram.length > SOCKET_BUFFER_BYTES) {
       return this.#countErrorCode('queue-full');
     }
     // Node reports an error only to a callback.

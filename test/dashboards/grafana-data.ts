@@ -1,24 +1,14 @@
 // Turns query results into texts, colours and tables with `@grafana/data`, the library that Grafana's panels use. It is
 // too large for `npm ci`, so the first import installs it into the build's cache. Only the long tier may import this.
 
-import { execFile } from 'node:child_process';
-import { mkdirSync } from 'node:fs';
 import { createRequire } from 'node:module';
 import { join } from 'node:path';
-import { promisify } from 'node:util';
 import type { PanelJson } from '../../dashboards/json.ts';
-import { CACHE } from '../../deploy/build/places.ts';
+import { npmTools } from '../support/npm-tools.ts';
 import type { PanelData } from './prometheus.ts';
 
 const PACKAGES = ['@grafana/data@13.2.3', 'jsdom@29.1.1', 'react@19.3.1', 'react-dom@19.3.1'];
-const INSTALL = `[ -e complete ] && exit
-npm install --prefix . --ignore-scripts --no-audit --no-fund --loglevel=error "$@" && touch complete`;
-
-const folder = join(CACHE, PACKAGES.join('+').replace(/[@/]/g, '-').slice(1));
-mkdirSync(folder, { recursive: true });
-await promisify(execFile)('flock', [`${folder}.lock`, 'sh', '-c', INSTALL, 'sh', ...PACKAGES], {
-  cwd: folder,
-});
+const folder = await npmTools(PACKAGES);
 
 const load = createRequire(join(folder, 'package.json'));
 const { window } = new (load('jsdom').JSDOM)('', { url: 'http://localhost' });

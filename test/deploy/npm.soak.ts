@@ -107,9 +107,10 @@ for (const [source, packageOf] of Object.entries(SOURCES)) {
 test('core/pack.ts: refuses an import that resolves only in the checkout, and leaves nothing half built', (t) => {
   const folder = temporaryFolder(t);
   const core = join(folder, 'core');
-  mkdirSync(core);
+  mkdirSync(join(core, 'testing'), { recursive: true });
+  writeFileSync(join(core, 'testing', 'index.ts'), 'export {};\n');
   for (const name of ['tsconfig.json', 'LICENSE']) cpSync(join(ROOT, name), join(folder, name));
-  for (const name of ['package.json', 'pack.ts', 'tsconfig.pack.json'])
+  for (const name of ['package.json', 'pack.ts', 'pack-rewrites.ts', 'tsconfig.pack.json'])
     cpSync(join(ROOT, 'core', name), join(core, name));
   symlinkSync(join(ROOT, 'node_modules'), join(folder, 'node_modules'));
   writeFileSync(join(core, 'index.ts'), '// The entry.\nexport const one = 1;\n');

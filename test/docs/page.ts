@@ -40,7 +40,7 @@ const PROGRAMS: Readonly<Record<string, readonly [interpreter: string, extension
 const FENCE =
   /^(?<indent> *)(?<fence>`{3,}|~{3,})(?<language>\w*).*\n(?<text>[\s\S]*?)^ *\k<fence>$(?=\s*(?<caption>(?:[^\n`~].*\n)*))/gm;
 const REASON = /^<!-- Not run in CI: \S+ \S.* -->$/m;
-const FILE_NAME = /^(?:#!.*\n)?(?:#|\/\/) ([\w-]+\.\w+)\n/;
+const FILE_NAME = /^(?:#!.*\n)?(?:#|\/\/) ([\w.-]+\.\w+)\n/;
 
 function blocksOf(page: string): Block[] {
   return [...page.matchAll(FENCE)].map(({ index, groups }) => {
@@ -86,7 +86,7 @@ export function stepsOf(page: string): Step[] {
     } else if (language === 'console') {
       steps.push(...transcriptSteps(block));
     } else if (name !== undefined) {
-      const stem = new RegExp(`${name.replace('.', '\\.')}|(?:import|from) ${name.split('.')[0]}\\b`);
+      const stem = new RegExp(`${name.replaceAll('.', '\\.')}|(?:import|from) ${name.split('.')[0]}\\b`);
       if (!blocks.some((later) => stem.test(later.text) && !REASON.test(later.caption)))
         throw new Error(`line ${line}: no later block runs ${name}`);
       steps.push({ type: 'file', line, name, text });

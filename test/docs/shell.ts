@@ -7,9 +7,11 @@ import { mkdirSync, symlinkSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { setTimeout } from 'node:timers/promises';
 import { ROOT } from '../../docs/tools/files.ts';
+import { APPLICATION_TOOLS, npmTools } from '../support/npm-tools.ts';
 import { cleanEnvironment, type Teardown, temporaryFolder, WAIT_TIMEOUT_MS } from '../support/processes.ts';
 import { type CommandStep, outputMatches, type Step } from './page.ts';
 
+const TOOLS = join(await npmTools(APPLICATION_TOOLS), 'node_modules');
 const JOB_NOTICE = /^\[\d+\][+-]? |^bash: line \d+: +\d+ (?:Killed|Terminated)/;
 const POLL_MS = 25;
 
@@ -21,7 +23,9 @@ function linesOf(output: string): string[] {
 /** A folder in which `bramble`, `node` and the JavaScript library work as they do after docs/install.md. */
 function prepareFolder(folder: string): NodeJS.ProcessEnv {
   mkdirSync(join(folder, '.bin'));
-  mkdirSync(join(folder, 'node_modules'));
+  mkdirSync(join(folder, 'node_modules/.bin'), { recursive: true });
+  for (const path of ['vitest', '.bin/vitest'])
+    symlinkSync(join(TOOLS, path), join(folder, 'node_modules', path));
   symlinkSync(join(ROOT, 'bin/bramble.cjs'), join(folder, '.bin/bramble'));
   symlinkSync(process.execPath, join(folder, '.bin/node'));
   symlinkSync(join(ROOT, 'core'), join(folder, 'node_modules/bramble'));
@@ -29,6 +33,7 @@ function prepareFolder(folder: string): NodeJS.ProcessEnv {
     PATH: `${folder}/.bin:${process.env.PATH}`,
     PYTHONDONTWRITEBYTECODE: '1',
     PYTHONUNBUFFERED: '1',
+    NO_COLOR: '1',
     no_proxy: '*',
   });
 }

@@ -41,9 +41,9 @@ test('package.json, core/package.json: installing the packages installs no other
   t.deepEqual(packageViolations(manifest('package.json')), []);
 });
 
-for (const entry of ['index', 'rpc']) {
-  test(`core/${entry}.mjs: has all names of core/${entry}.ts`, async (t) => {
-    const sources = await import(`#core/${entry}.ts`);
+for (const [entry, module] of Object.entries({ index: 'index', rpc: 'rpc', testing: 'testing/index' })) {
+  test(`core/${entry}.mjs: has all names of core/${module}.ts`, async (t) => {
+    const sources = await import(`#core/${module}.ts`);
     const library = await import(`#core/${entry}.mjs`);
     t.deepEqual({ ...library }, { ...sources });
   });

@@ -1,4 +1,4 @@
-/** The reference of the packages `bramble` and `bramble/rpc`: their exports, and the types that those mention. */
+/** The reference of the packages `bramble`, `bramble/testing` and `bramble/rpc`: their exports, and the types that those mention. */
 
 import { VERB_NAMES, VERBS } from '../../../core/client/options/verbs.ts';
 import { blocks, code, codeBlock, escapeProse, slug, table } from '../markdown.ts';
@@ -178,9 +178,12 @@ function groupOf({ name, node }: Declaration, hasMethods: boolean): string {
 
 const GROUPS = ['Objects', 'Functions', 'Options', 'Types', 'Error classes', 'Constants'];
 
-/** Renders the exports of the module `entry`, except for those in `documentedElsewhere`. */
-function packageReference(entry: string, documentedElsewhere: readonly Declaration[]): string {
-  const renderer = new Renderer(exportsOf(sourceOf(entry)), documentedElsewhere);
+/** Renders the exports of the modules `entries`, except for those in `documentedElsewhere`. */
+function packageReference(entries: readonly string[], documentedElsewhere: readonly Declaration[]): string {
+  const renderer = new Renderer(
+    entries.flatMap((entry) => exportsOf(sourceOf(entry))),
+    documentedElsewhere,
+  );
   // Client comes first, because its fields name the other objects.
   renderer.queue.sort((left, right) => Number(right.name === 'Client') - Number(left.name === 'Client'));
   const sections: { name: string; group: string; text: string }[] = [];
@@ -200,7 +203,7 @@ function packageReference(entry: string, documentedElsewhere: readonly Declarati
 }
 
 export function libraryReference(): string {
-  return packageReference('core/index.ts', []);
+  return packageReference(['core/index.ts', 'core/testing/index.ts'], []);
 }
 
 export function courseworkReference(): string {
@@ -209,7 +212,7 @@ export function courseworkReference(): string {
     .filter(({ node }) => library.some((other) => other.node === node))
     .map(({ name }) => `[${code(name)}](library.md#${slug(name)})`);
   return blocks(
-    packageReference('core/rpc.ts', library),
+    packageReference(['core/rpc.ts'], library),
     '## Shared with the library',
     `${shared.join(', ')}.`,
   );

@@ -1,0 +1,4 @@
+// require('bramble/cli')
+'use strict';
+
+module.exports = require('./load.cjs').cli;

@@ -1,0 +1,4 @@
+// require('bramble/faults')
+'use strict';
+
+module.exports = require('./load.cjs').faults;

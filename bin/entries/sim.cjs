@@ -1,0 +1,4 @@
+// require('bramble/sim')
+'use strict';
+
+module.exports = require('./load.cjs').sim;

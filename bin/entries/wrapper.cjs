@@ -1,0 +1,4 @@
+// require('bramble/wrapper')
+'use strict';
+
+module.exports = require('./load.cjs').wrapper;

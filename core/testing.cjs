@@ -1,0 +1,4 @@
+// require('bramble/testing')
+'use strict';
+
+module.exports = require('./load.cjs')('testing');

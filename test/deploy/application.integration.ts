@@ -1,0 +1,124 @@
+// The packed npm package in an application: its checkers, a bundler, TypeScript and three test runners.
+
+import { symlinkSync } from 'node:fs';
+import { join } from 'node:path';
+import process from 'node:process';
+import test from 'ava';
+import { build } from 'esbuild';
+import { ROOT, readText } from '../../docs/tools/files.ts';
+import { stepsOf } from '../docs/page.ts';
+import { ENCRYPTED_PROGRAM, installedApplication } from '../support/application.ts';
+import { APPLICATION_TOOLS, npmTools } from '../support/npm-tools.ts';
+import { shared, startServer, temporaryFolder } from '../support/processes.ts';
+
+const installed = shared(test, async (scope) => {
+  const [tools, application] = await Promise.all([npmTools(APPLICATION_TOOLS), installedApplication(scope)]);
+  symlinkSync(join(tools, 'node_modules/vitest'), join(application.folder, 'node_modules/vitest'));
+  const tool = (name: string, ...args: string[]) =>
+    application.run(join(tools, 'node_modules/.bin', name), ...args);
+  return { ...application, tool };
+});
+
+test.serial('publint and arethetypeswrong find no problem', async (t) => {
+  const { tool, tarball } = installed();
+  await t.notThrowsAsync(tool('publint', 'run', tarball, '--strict'));
+  await t.notThrowsAsync(tool('attw', tarball, '--no-definitely-typed'));
+});
+
+test.serial('every entry has types, whose classes are those of the library', async (t) => {
+  const { write, run } = installed();
+  const text = `import type { Client } from 'bramble';
+    import { type Command, EXIT } from 'bramble/cli';
+    import { FAULT_KINDS } from 'bramble/faults';
+    import { RecordedClient } from 'bramble/sim';
+    import { startServer } from 'bramble/testing';
+    import { startWrapper } from 'bramble/wrapper';
+    export const record = (client: Client): ConstructorParameters<typeof RecordedClient>[0] => client;
+    export const open = async (): Promise<Client> => (await startServer()).connect();
+    // @ts-expect-error
+    export const wrong: [Command, string, string, string] = [1, EXIT, FAULT_KINDS, startWrapper];`;
+  const files = ['typed.mts', 'typed.cts'];
+  for (const file of files) write(file, text);
+  const typeRoots = [join(ROOT, 'node_modules/@types')];
+  const compilerOptions = { module: 'nodenext', target: 'es2022', strict: true, noEmit: true, typeRoots };
+  write('tsconfig.json', JSON.stringify({ compilerOptions, files }));
+  await t.notThrowsAsync(run(process.execPath, join(ROOT, 'node_modules/typescript/bin/tsc'), '-p', '.'));
+});
+
+test.serial('a bundle runs by itself in both formats, and has each class once', async (t) => {
+  const { folder, write, run } = installed();
+  const server = await startServer(t, { secure: true });
+  write('required.cjs', `module.exports = require('bramble');`);
+  write(
+    'main.mjs',
+    `import { LockLostError } from 'bramble';
+    import { FAULT_KINDS } from 'bramble/faults';
+    import { LockLostError as RpcError } from 'bramble/rpc';
+    import required from './required.cjs';
+    if (required.LockLostError !== LockLostError || RpcError !== LockLostError || !FAULT_KINDS) process.exit(3);
+    ${ENCRYPTED_PROGRAM}`,
+  );
+  const args = [server.address, server.environment.BRAMBLE_KEY_FILE!];
+  t.is(await run(process.execPath, 'main.mjs', ...args), '500000\n');
+  for (const format of ['esm', 'cjs'] as const) {
+    const outfile = join(temporaryFolder(t), format === 'esm' ? 'bundle.mjs' : 'bundle.cjs');
+    const entryPoints = [join(folder, 'main.mjs')];
+    const { warnings } = await build({ entryPoints, outfile, format, bundle: true, platform: 'node' });
+    t.deepEqual(warnings, []);
+    t.is(await run(process.execPath, outfile, ...args), '500000\n');
+  }
+});
+
+/** Uses a client while the timers are fake, and after `RESTORE`. Losing the lock in an outage needs real timers. */
+const underFakeTimers = (restore: string): string => `async () => {
+  const server = await startServer();
+  const client = await server.connect();
+  const lock = await client.lock('a');
+  await new Promise((resolve) => lock.onRenewed(resolve));
+  await server.disconnect();
+  await new Promise((resolve) => lock.signal.addEventListener('abort', resolve));
+  await server.reconnect();
+  await client.kv.put('a', '1');
+  ${restore};
+  await client.kv.get('a');
+  await server.stop();
+}`;
+
+test('Vitest: the examples of the manual pass, and so does a client loaded under fake timers', async (t) => {
+  const { write, tool } = installed();
+  for (const step of stepsOf(readText('docs/recipes/testing.md')))
+    if (step.type === 'file') write(step.name, step.text);
+  write(
+    'timers.spec.mjs',
+    `import { test, vi } from 'vitest';
+    vi.useFakeTimers();
+    const { startServer } = await import('bramble/testing');
+    test('fake timers', ${underFakeTimers('vi.useRealTimers()')});`,
+  );
+  const output = await tool('vitest', 'run', '--testTimeout=60000', 'revoke.test.mjs', 'timers.spec.mjs');
+  t.regex(output, /Tests +2 passed/);
+});
+
+test('Jest: a client works that is loaded under fake timers', async (t) => {
+  const { write, tool } = installed();
+  write(
+    'timers.jest.cjs',
+    `jest.useFakeTimers();
+    const { startServer } = require('bramble/testing');
+    test('fake timers', ${underFakeTimers('jest.useRealTimers()')}, 60_000);`,
+  );
+  await t.notThrowsAsync(tool('jest', '--testMatch', '**/*.jest.cjs', '--no-cache', '--no-watchman'));
+});
+
+test('node:test: a client works under fake timers, and a forgotten server keeps no process alive', async (t) => {
+  const { write, run } = installed();
+  write(
+    'timers.mjs',
+    `import { mock } from 'node:test';
+    import { startServer } from 'bramble/testing';
+    mock.timers.enable();
+    await (${underFakeTimers('mock.timers.reset()')})();
+    await startServer();`,
+  );
+  await t.notThrowsAsync(run(process.execPath, 'timers.mjs'));
+});
