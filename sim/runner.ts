@@ -1,6 +1,6 @@
 /**
- * Runs one seed of a workload in simulated time, until it ends or anything fails. The workloads are in faults/, api/
- * and liveness/. All randomness comes from the seed, and all time from one event queue.
+ * Runs one seed of a workload in simulated time, until it ends or anything fails. The workloads are in faults/, api/,
+ * liveness/ and load/. All randomness comes from the seed, and all time from one event queue.
  */
 
 import { Prng } from '../core/base/prng.ts';
@@ -49,6 +49,8 @@ interface Results {
   readonly faults: Record<string, number>;
   /** The verdict on the history; null if it was not checked. */
   verdict: string | null;
+  /** What a load run measured, as phrases. */
+  measured?: string[];
 }
 
 export interface Run extends Readonly<Results> {

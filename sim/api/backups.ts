@@ -32,7 +32,7 @@ export interface Backup {
   readonly records: readonly (readonly Uint8Array[])[];
 }
 
-async function downloadBackup(client: Client): Promise<Backup> {
+export async function downloadBackup(client: Client): Promise<Backup> {
   const payload = decodeSnapshotPayload(await client.state());
   if (!payload.ok) throw new Error(`a backup cannot be read: ${payload.problem}`);
   const { index, term, logs } = payload.value;

@@ -3,14 +3,13 @@
  */
 
 import { CLIENT_BOOTS_MAX, RESERVE_BYTES_MAX } from '../../core/base/limits.ts';
-import type { ClientRole } from '../../core/wire/keys.ts';
 import type { Observer, Runner } from '../runner.ts';
 import { DriftingClock } from '../world/clock.ts';
-import { type ClientPorts, SimulatedCluster } from '../world/cluster.ts';
+import { type ClientPorts, SimulatedCluster, type SocketOptions } from '../world/cluster.ts';
 import { Life } from '../world/events.ts';
 import type { Plan } from './plan.ts';
 
-type ClusterPlan = Pick<
+export type ClusterPlan = Pick<
   Plan,
   'servers' | 'version' | 'upgrade' | 'features' | 'disks' | 'syncMs' | 'snapshotAfterEntries'
 >;
@@ -64,7 +63,7 @@ export class Incarnation extends SimulatedCluster {
   }
 
   /** Each client tries a random server first. */
-  override ports(life: Life, options: { readonly role?: ClientRole } = {}): ClientPorts {
+  override ports(life: Life, options: SocketOptions = {}): ClientPorts {
     const { servers, ...ports } = super.ports(life, options);
     this.#observer.onClientEndpoint?.(ports.endpoint);
     const first = this.prng.between(0, servers.length);

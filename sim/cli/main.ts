@@ -12,14 +12,15 @@ import { parseArgs } from 'node:util';
 import { findCommit } from '../../cli/commands/version.ts';
 import { DURATION_FORM, parseDuration } from '../../cli/parsing/durations.ts';
 import { SCRIPT_NAMES } from '../liveness/simulation.ts';
+import { LOAD_SCRIPT_NAMES } from '../load/simulation.ts';
 import type { Run } from '../runner.ts';
 import { SCENARIO_NAMES } from '../scenarios/names.ts';
 import { playgroundUrl } from './playground.ts';
 import { type SeedReport, Summary, toReport } from './report.ts';
-import { runApiSeed, runLivenessSeed, runSeed } from './run-seed.ts';
+import { runApiSeed, runLivenessSeed, runLoadSeed, runSeed } from './run-seed.ts';
 import { shrink } from './shrink.ts';
 
-const HELP = `Usage: npm run sim -- [--seeds N | --for 3m] [--seed S] [--jobs J] [--json] [--no-shrink] [--api | --recipes | --liveness]
+const HELP = `Usage: npm run sim -- [--seeds N | --for 3m] [--seed S] [--jobs J] [--json] [--no-shrink] [--api | --recipes | --liveness | --load]
 
 Runs four or six servers and several clients on a simulated network, disk and clock, and injects faults drawn from the
 seed. Checks Raft's invariants after every event and the linearizability of the clients' history at the end.
@@ -34,6 +35,8 @@ seed. Checks Raft's invariants after every event and the linearizability of the 
   --recipes      run elections, log consumers and periodic jobs; the same as --scenario recipes
   --scenario A,B give every seed these scenarios; by default, each seed draws its own
   --liveness     require progress while faults last: slow links and disks, a failed minority, frequent leader changes
+  --load         raise the load past what slow servers or links can carry, and lower it again; require steady
+                 throughput, no lost lock and no leader change. A single seed also prints its measurements
   --jobs J       number of parallel processes (default: 1)
   --json         print one JSON object per seed
   --log          print server logs and injected faults to stderr
@@ -41,7 +44,9 @@ seed. Checks Raft's invariants after every event and the linearizability of the 
 
 Scenarios: ${SCENARIO_NAMES.join(', ')}
 Scenarios of --liveness: ${SCRIPT_NAMES.join(', ')}
-mixed-releases runs the servers of earlier releases from git history, with upgrades and rollbacks as faults.
+Scenarios of --load: ${LOAD_SCRIPT_NAMES.join(', ')}
+mixed-releases runs the servers of earlier releases from git history, with upgrades and rollbacks as faults. With --load,
+it gives them the followers and a quarter of the clients; servers=0.10.0 and clients=0.10.0 give one release all of them.
 
 Exit code: 0 if at least one seed ran and none found a violation, otherwise 1.
 `;
@@ -62,6 +67,7 @@ async function reportSeed(seed: number, flags: Flags, faults: readonly number[] 
   const report = (run: Run, ...replay: string[]) =>
     toReport(run, [...scenarioFlags(flags), ...replay].join(' '));
   if (flags.liveness) return report(await runLivenessSeed(seed, options), '--liveness');
+  if (flags.load) return report(await runLoadSeed(seed, options), '--load');
   if (flags.api) return report(await runApiSeed(seed, options), '--api');
   if (flags.releases) return report(await runSeed(seed, { ...options, releasesOnly: true }), '--releases');
   const run = await runSeed(seed, { ...options, faults });
@@ -104,6 +110,7 @@ function parse() {
       releases: { type: 'boolean' },
       recipes: { type: 'boolean' },
       liveness: { type: 'boolean' },
+      load: { type: 'boolean' },
       api: { type: 'boolean' },
       log: { type: 'boolean' },
       help: { type: 'boolean', short: 'h' },
@@ -144,7 +151,9 @@ async function main(): Promise<number> {
         ? []
         : values.faults.split(',').map((each) => parseInteger(each, 'faults'));
   const untilMs = forMs === null ? Number.POSITIVE_INFINITY : startedAt + forMs;
-  const summary = new Summary({ hasMinimums: !values.releases && !values.api && !values.liveness });
+  const summary = new Summary({
+    hasMinimums: !values.releases && !values.api && !values.liveness && !values.load,
+  });
   const printReport = (report: SeedReport): void => {
     summary.add(report);
     if (values.json === true) process.stdout.write(`${JSON.stringify(report)}\n`);
@@ -153,13 +162,17 @@ async function main(): Promise<number> {
         `seed ${report.seed} FAILED ${report.failure}\n  replay: ${report.replay}\n${watchLine(report)}`,
       );
     else if (count === 1) process.stdout.write(`${details(report)}\n`);
+    if (count === 1 && values.json !== true)
+      for (const line of report.measured ?? []) process.stdout.write(`  ${line}\n`);
   };
   const step = values.step === undefined ? 1 : parseInteger(values.step, 'step');
   if (jobs === 1) {
     for (let number = 0; number < count && performance.now() < untilMs; number += step)
       printReport(await reportSeed(first + number, values, faults));
   } else {
-    const switches = (['no-shrink', 'releases', 'api', 'liveness'] as const).filter((name) => values[name]);
+    const switches = (['no-shrink', 'releases', 'api', 'liveness', 'load'] as const).filter(
+      (name) => values[name],
+    );
     const sharedArgs = ['--json', '--step', String(jobs), ...switches.map((name) => `--${name}`)];
     sharedArgs.push(...scenarioFlags(values));
     if (values.for !== undefined) sharedArgs.push('--for', values.for);
@@ -179,7 +192,7 @@ async function main(): Promise<number> {
 
 /** Formats the playground URL that replays a failing run event by event. */
 function watchLine({ seed, replay }: SeedReport): string {
-  if (/ --(releases|api|liveness|scenario)\b/.test(replay ?? '')) return '';
+  if (/ --(releases|api|liveness|load|scenario)\b/.test(replay ?? '')) return '';
   const faults = / --faults (\S+)$/.exec(replay ?? '')?.[1] ?? null;
   const address = playgroundUrl(seed, faults);
   return address === null ? '' : `  watch:  ${address}\n`;

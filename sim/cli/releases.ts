@@ -1,4 +1,4 @@
-/** Extracts earlier releases from git history into .artifacts/releases, and loads their simulated servers. */
+/** Extracts earlier releases from git history into .artifacts/releases, and loads their servers and client libraries. */
 
 import { execFileSync } from 'node:child_process';
 import {
@@ -14,7 +14,7 @@ import {
 import { join } from 'node:path';
 import { fileURLToPath, pathToFileURL } from 'node:url';
 import { CLUSTER_VERSION } from '../../core/base/cluster-version.ts';
-import { RELEASES } from '../release-list.ts';
+import { type ListedRelease, RELEASES } from '../release-list.ts';
 import { earlierRelease } from '../world/earlier-release.ts';
 import type { Release } from '../world/server-process.ts';
 
@@ -25,13 +25,20 @@ const CACHE = join(ROOT, '.artifacts', 'releases');
 const SIMULATED = RELEASES.filter(({ clusterVersion }) => clusterVersion === CLUSTER_VERSION);
 
 export function loadReleases(): Promise<Release[]> {
-  return Promise.all(
-    SIMULATED.map(async ({ version, commit }) => {
-      const file = join(extractRelease(commit), 'sim/world/server-process.ts');
-      const { ServerProcess } = await import(pathToFileURL(file).href);
-      return earlierRelease(version, ServerProcess);
-    }),
-  );
+  return Promise.all(SIMULATED.map(loadRelease));
+}
+
+export async function loadRelease({ version, commit }: ListedRelease): Promise<Release> {
+  const load = (file: string) => import(pathToFileURL(join(extractRelease(commit), file)).href);
+  const [{ ServerProcess }, { Client }, { createEndpoint }, { clientKeyRing }, { simulatedCrypto }] =
+    await Promise.all([
+      load('sim/world/server-process.ts'),
+      load('core/client/client.ts'),
+      load('core/transport/endpoint.ts'),
+      load('core/wire/keys.ts'),
+      load('sim/world/crypto.ts'),
+    ]);
+  return earlierRelease(version, ServerProcess, { Client, createEndpoint, clientKeyRing, simulatedCrypto });
 }
 
 /** Returns the folder with a release's sources. */

@@ -63,6 +63,12 @@ export async function runLivenessSeed(seed: number, options: Options<RunOptions>
   return inMacrotask(() => atOnce(simulateLiveness({ ...options, ...releases, seed, settle })));
 }
 
+export async function runLoadSeed(seed: number, options: Options<RunOptions> = {}): Promise<Run> {
+  const { needsReleases, simulateLoad } = await import('../load/simulation.ts');
+  const releases = needsReleases(options.scenarios ?? []) ? await loadReleases() : [];
+  return inMacrotask(() => atOnce(simulateLoad({ ...options, releases, seed, settle })));
+}
+
 /** One seed of the API simulation in this many uses the real limits, and the others use scaled-down ones. */
 const REAL_LIMITS_EVERY = 5;
 

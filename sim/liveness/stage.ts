@@ -1,10 +1,10 @@
-/** The cluster of one liveness run, its clients, and the deadlines for their progress. */
+/** The cluster of one liveness or load run, its clients, and the deadlines for their progress. */
 
 import { CLUSTER_VERSION } from '../../core/base/cluster-version.ts';
 import { BrambleError } from '../../core/base/errors.ts';
 import type { Prng } from '../../core/base/prng.ts';
 import { Client } from '../../core/client/client.ts';
-import { Incarnation } from '../api/incarnation.ts';
+import { type ClusterPlan, Incarnation } from '../api/incarnation.ts';
 import type { Runner } from '../runner.ts';
 import type { Life } from '../world/events.ts';
 import type { Release } from '../world/server-process.ts';
@@ -19,7 +19,7 @@ export class Stage {
   readonly cluster: Incarnation;
   readonly releases: readonly Release[];
 
-  constructor(runner: Runner, releases: readonly Release[] = []) {
+  constructor(runner: Runner, releases: readonly Release[] = [], plan: Partial<ClusterPlan> = {}) {
     this.releases = releases;
     this.runner = runner;
     this.prng = runner.prng;
@@ -31,6 +31,7 @@ export class Stage {
       disks: 'ample',
       syncMs: FAST_SYNC_MS,
       snapshotAfterEntries: SNAPSHOT_AFTER_ENTRIES,
+      ...plan,
     });
   }
 

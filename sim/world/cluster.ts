@@ -6,11 +6,10 @@
 import { SILENT_LOGGER } from '../../core/base/ports.ts';
 import type { Prng } from '../../core/base/prng.ts';
 import type { Raft } from '../../core/raft/raft.ts';
-import { createEndpoint } from '../../core/transport/endpoint.ts';
 import type { Endpoint } from '../../core/transport/interface.ts';
-import { type ClientRole, clientKeyRing, type Key, newClusterKey } from '../../core/wire/keys.ts';
+import { type ClientRole, type Key, newClusterKey } from '../../core/wire/keys.ts';
+import { type ClientLibrary, CURRENT_LIBRARY } from './client-library.ts';
 import { DriftingClock } from './clock.ts';
-import { simulatedCrypto } from './crypto.ts';
 import type { Events, Life } from './events.ts';
 import { Network } from './network.ts';
 import { ServerProcess, type World } from './server-process.ts';
@@ -40,11 +39,13 @@ export interface ClientPorts {
   readonly servers: readonly string[];
 }
 
-interface SocketOptions extends Partial<Pick<ClientPorts, 'clock' | 'entropy'>> {
+export interface SocketOptions extends Partial<Pick<ClientPorts, 'clock' | 'entropy'>> {
   /** The name of the process by default. */
   readonly host?: string;
   readonly address?: string;
   readonly role?: ClientRole;
+  /** Today's by default. */
+  readonly library?: ClientLibrary;
 }
 
 export class SimulatedCluster {
@@ -122,6 +123,7 @@ export class SimulatedCluster {
   ports(life: Life, options: SocketOptions = {}): ClientPorts {
     const { host = life.name, address = `10.1.0.1:${10_000 + this.#sockets++}`, role } = options;
     const { clock = new DriftingClock(this.events, life), entropy = this.prng.fork() } = options;
+    const { createEndpoint, clientKeyRing, simulatedCrypto } = options.library ?? CURRENT_LIBRARY;
     const endpoint = createEndpoint({
       clock,
       entropy,

@@ -7,12 +7,13 @@ import { SEGMENT_BYTES } from '../../core/base/limits.ts';
 import type { Server } from '../../core/server/server.ts';
 import type { Storage } from '../../core/storage/interface.ts';
 import type { Endpoint } from '../../core/transport/interface.ts';
+import type { ClientLibrary } from './client-library.ts';
 import type { Life } from './events.ts';
 import type { Release, ServerProcess, ServerProcessOptions } from './server-process.ts';
 
 /** `Process` is the release's class in sim/world/server-process.ts. Its type is today's. */
-export function earlierRelease(name: string, Process: typeof ServerProcess): Release {
-  return { name, start: (owner, options) => start(Process, owner, options) };
+export function earlierRelease(name: string, Process: typeof ServerProcess, library: ClientLibrary): Release {
+  return { name, library, start: (owner, options) => start(Process, owner, options) };
 }
 
 function start(Process: typeof ServerProcess, owner: ServerProcess, options: ServerProcessOptions): Life {

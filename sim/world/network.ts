@@ -7,6 +7,7 @@ import type { Conditions } from '../../core/base/fault-kinds.ts';
 import type { Prng } from '../../core/base/prng.ts';
 import type { Address, DatagramSocket } from '../../core/transport/interface.ts';
 import { type Events, Life } from './events.ts';
+import type { SendQueue } from './send-queue.ts';
 
 export const HEALTHY: Conditions = { loss: 0, duplicate: 0, corrupt: 0, delayMs: 0 };
 
@@ -30,6 +31,9 @@ export interface Link {
 
 /** A link drops the datagrams that would wait longer than this for its bandwidth. */
 const LINK_QUEUE_MS_MAX = 200;
+
+/** libuv reads up to this many datagrams from a socket before it runs anything else. */
+const READ_BATCH_MAX = 32;
 
 /** A datagram's source and destination. */
 export interface Route {
@@ -79,6 +83,8 @@ export class Network {
   readonly backlogs = new Map<string, Backlog>();
   /** By `from>to`, with the names of the hosts. */
   readonly links = new Map<string, Link>();
+  /** By host: the queue that all its datagrams pass before they reach a link. Other hosts send without delay. */
+  readonly sendQueues = new Map<string, SendQueue>();
   readonly #busyUntil = new WeakMap<Link, number>();
 
   constructor(events: Events, prng: Prng) {
@@ -153,7 +159,7 @@ export class Network {
   #send(datagram: Uint8Array, route: Route & { readonly host: string }): void {
     this.sent += 1;
     if (this.filter?.({ datagram, from: route.from, to: route.to }) === false) return;
-    const linkMs = this.links.size === 0 ? 0 : this.#crossLink(datagram, route);
+    const linkMs = this.links.size + this.sendQueues.size === 0 ? 0 : this.#travel(datagram, route);
     if (linkMs === null || datagram.length > this.datagramBytesMax || this.#shouldDrop(route)) {
       this.onSent?.(datagram, route, null);
       return;
@@ -169,6 +175,15 @@ export class Network {
   #listener(address: Address): Socket | undefined {
     const socket = this.#sockets.get(address);
     return socket?.handler === null ? undefined : socket;
+  }
+
+  /** Returns how long the host's queue and the link delay the datagram, or null if either drops it. */
+  #travel(datagram: Uint8Array, route: Route & { readonly host: string }): number | null {
+    const queue = this.sendQueues.get(route.host);
+    const queuedMs = queue === undefined ? 0 : queue.add(datagram.length, this.#events.now);
+    if (queuedMs === null) return null;
+    const linkMs = this.#crossLink(datagram, route);
+    return linkMs === null ? null : queuedMs + linkMs;
   }
 
   /** Returns how long the link delays the datagram, or null if it drops it. */
@@ -225,12 +240,13 @@ export class Network {
     });
   }
 
-  /** As in Node, timers and other work run between datagrams, regardless of the queue's length. */
+  /** As in Node, timers and other work run between batches of datagrams, regardless of the queue's length. */
   #readSlowly(socket: Socket): void {
     const { life, receiveQueue } = socket;
     this.#events.soon(life, () => {
-      life.busyUntil = this.#events.now + life.datagramMs;
-      receiveQueue.shift()?.();
+      const batch = receiveQueue.splice(0, READ_BATCH_MAX);
+      life.busyUntil = this.#events.now + batch.length * life.datagramMs;
+      for (const deliver of batch) deliver();
       if (receiveQueue.length > 0) this.#readSlowly(socket);
     });
   }

@@ -18,6 +18,7 @@ import type { Storage } from '../../core/storage/interface.ts';
 import { RESERVE_FILE_NAME } from '../../core/storage/space.ts';
 import type { Endpoint } from '../../core/transport/interface.ts';
 import { type Key, type KeyRing, serverKeyRing } from '../../core/wire/keys.ts';
+import type { ClientLibrary } from './client-library.ts';
 import { DriftingClock } from './clock.ts';
 import { simulatedCrypto } from './crypto.ts';
 import { Disk, type PowerCutSurvival } from './disk.ts';
@@ -80,9 +81,10 @@ export interface ServerProcessOptions {
   readonly rate: number;
 }
 
-/** An earlier release's server (earlier-release.ts). */
+/** An earlier release's server and client library (earlier-release.ts). */
 export interface Release {
   readonly name: string;
+  readonly library: ClientLibrary;
   /** Starts one process in place of `owner`, which keeps the disk and receives the world's hooks. */
   start(owner: ServerProcess, options: ServerProcessOptions): Life;
 }
