@@ -15,7 +15,7 @@ import type { Feeds } from '../state/feed.ts';
 import type { LeaseAcquires } from '../state/lease-acquires.ts';
 import type { LeaseStreams } from '../state/lease-streams.ts';
 import type { Listings } from '../state/listings.ts';
-import { checkFence, type Fence, fencesInBody, parseFence } from './fencing.ts';
+import { checkFence, type Fence, fencesInBody, fencesInPayload, parseFence } from './fencing.ts';
 import { checkDigests, checkHeaders } from './headers.ts';
 import { negotiate } from './negotiation.ts';
 import type { Form, Parameter, RouteSpec } from './route-spec.ts';
@@ -40,9 +40,9 @@ const PLACEHOLDER = /^(\{\s*\}|\[\s*\]|null|""|)$/;
 /** A JSON or form field that has the name of a condition or of a query parameter. */
 const OPTION =
   /(^|["&])(if[\w-]{1,20}|keep[\w-]{0,10}|revision|expect|value|add|by|before|guard|ttl|wait|shared|slots|prefix|since|from|last|limit)("\s*:|=)/i;
-/** A field with a fencing token, `17` or `LOCK:17`, or with an expected state. A webhook's own token is other text. */
-const FENCE =
-  /(^|["&])(([\w-]{0,10}token|fence)("\s*:\s*"?|=)([^"&:]{1,255}:)?\d+\s*($|["&,}])|(expected[\w-]{0,10}|(prev|mod)[_-]?revision)("\s*:|=))/i;
+/** A field with a fencing token, `17` or `LOCK:17`. A webhook's own token is usually other text. */
+const FENCE = /(^|["&])([\w-]{0,10}token|fence)("\s*:\s*"?|=)([^"&:]{1,255}:)?\d+\s*($|["&,}])/i;
+const EXPECTED_STATE = /(^|["&])(expected[\w-]{0,10}|(prev|mod)[_-]?revision)("\s*:|=)/i;
 /** A setting that a serializer has written as unset. A null condition, value or amount may have been meant, and stays. */
 const UNSET_SETTING = /"(?!if|revision|expect|value|add|by|before)[\w-]{1,32}"\s*:\s*null\s*,?/gi;
 
@@ -55,9 +55,11 @@ function mayIgnoreBody(route: RouteSpec, body: Buffer, isLegacy: boolean): boole
   if (PLACEHOLDER.test(text)) return true;
   if (OPTION.test(text)) return false;
   if (route.method === 'GET' || route.toleratesBody) return true;
+  if (!isLegacy || EXPECTED_STATE.test(text)) return false;
   // A route has a hint if its body is probably data for another method. An object may be a webhook's payload.
-  const hasCondition = FENCE.test(text) || fencesInBody(body).length > 0;
-  return isLegacy && !hasCondition && (route.bodyHint === undefined || text.startsWith('{'));
+  if (route.bodyHint !== undefined && !text.startsWith('{')) return false;
+  if (route.bodyIgnoredWith !== undefined) return fencesInPayload(body, isLegacy).length === 0;
+  return !FENCE.test(text) && fencesInBody(body).length === 0;
 }
 
 export interface CallOptions {
@@ -76,8 +78,7 @@ const BODY_FENCES_MAX = 8;
 const NO_BODY = Buffer.alloc(0);
 const NO_QUERY: ReadonlyMap<string, string> = new Map();
 
-function limitedFencesIn(body: Buffer): Fence[] {
-  const fences = fencesInBody(body);
+function limited(fences: Fence[]): Fence[] {
   if (fences.length > BODY_FENCES_MAX)
     throw badRequest(`The body has more than ${BODY_FENCES_MAX} fencing tokens`);
   return fences;
@@ -142,7 +143,8 @@ export class Call {
       throw problem('too-large', `The body has more than ${bytesMax} bytes`);
     if (received === null || !(takesBody || mayIgnoreBody(this.#route, received, this.parts.isLegacy)))
       throw badRequest(`${method} ${path.replace('+', '')} takes no body${bodyHint ? `; ${bodyHint}` : ''}`);
-    if (isIgnored) for (const fence of limitedFencesIn(received)) await checkFence(this.client, fence);
+    const fences = isIgnored ? limited(fencesInPayload(received, this.parts.isLegacy)) : [];
+    for (const fence of fences) await checkFence(this.client, fence);
     checkDigests(this.request.headers, received);
     this.#body = received;
   }
@@ -168,7 +170,7 @@ export class Call {
   }
 
   #undeclaredFences(): Fence[] {
-    const inBody = this.#route.toleratesBody ? limitedFencesIn(this.#body) : [];
+    const inBody = this.#route.toleratesBody ? limited(fencesInBody(this.#body)) : [];
     return [...parseFence(this.request.headers['bramble-token']), ...inBody];
   }
 

@@ -121,3 +121,54 @@ test.serial('a body that means nothing to a route is still accepted', async (t) 
     for (const path of [`leases/${LEASE}`, 'kv/key?add=1'])
       t.is(await statusOf(`${url}/v1/${path}`, 'POST', { body }), 200, `${path} ${body}`);
 });
+
+function multipart(fields: Record<string, string>): FormData {
+  const form = new FormData();
+  for (const [name, value] of Object.entries(fields)) form.set(name, value);
+  return form;
+}
+
+test.serial('an increment counts a webhook whose own token is a number', async (t) => {
+  const { stale, url, legacyUrl } = site();
+  const statuses = (body: string | FormData, query = '?add=1'): Promise<number[]> =>
+    Promise.all([url, legacyUrl].map((base) => statusOf(`${base}/v1/kv/hook${query}`, 'POST', { body })));
+  const payloads = [
+    '{"event":"open","token":"482913"}',
+    '{"Token":482913,"state":"open"}',
+    '[{"event":"open","token":482913}]',
+    "{'event': 'open', 'token': '482913'}",
+    'id=7&token=482913',
+    Array.from({ length: 20 }, (_, at) => `event=open&token=${at + 1_000}`).join('\n'),
+    'The door was opened with token: 482913',
+    multipart({ event: 'open', token: '482913' }),
+  ];
+  for (const body of payloads) t.deepEqual(await statuses(body), [200, 200], String(body));
+  t.is(await (await fetch(`${url}/v1/kv/hook`)).text(), String(2 * payloads.length));
+  t.deepEqual(await statuses('{"event":"open","token":"482913"}', ''), [400, 200]);
+  for (const body of [
+    '{"event":"open","lock":"door","token":482913}',
+    '{"event":"open","lock":{"token":482913}}',
+  ])
+    t.deepEqual(await statuses(body), [409, 200], body);
+  for (const body of [
+    `token=${stale}`,
+    `[{"token":${stale}}]`,
+    `{"event":"open","fencing_token":${stale}}`,
+    `{"event":"open","token":"deploy:${stale}"}`,
+    `event=open&token=deploy%3A${stale}`,
+    `{"lock":"deploy","state":"held","token":${stale},"mode":"exclusive","ttlMs":2000}`,
+    multipart({ token: String(stale) }),
+  ])
+    t.deepEqual(await statuses(body), [409, 409], String(body));
+});
+
+test.serial('a lease and a deletion check a plain token beside other fields', async (t) => {
+  const { acquire, stale, url, legacyUrl } = site();
+  await acquire();
+  const init = { body: `{"event":"done","token":${stale}}` };
+  for (const base of [url, legacyUrl]) {
+    for (const method of ['POST', 'DELETE'])
+      t.is(await statusOf(`${base}/v1/leases/${LEASE}`, method, init), 409);
+    t.is(await statusOf(`${base}/v1/kv/key`, 'DELETE', init), 400);
+  }
+});
