@@ -21,15 +21,16 @@ export function parseLongDuration(text: string): number | null {
   let durationMs = 0;
   let length = 0;
   let previousUnitMs = Number.POSITIVE_INFINITY;
-  for (const [part, amount, unit] of text.matchAll(/(\d{1,10}(?:\.\d{1,6})?)(ms|s|m|h|d)/gy)) {
+  for (const [part, amount, unit] of text.matchAll(/(\d{1,16}(?:\.\d{1,6})?)(ms|s|m|h|d)/gy)) {
     const unitMs = UNIT_MS[unit as string] as number;
     if (unitMs >= previousUnitMs) return null;
     previousUnitMs = unitMs;
     durationMs += Number(amount) * unitMs;
     length += part.length;
   }
+  if (length === 0 || length !== text.length) return null;
   // Rounded to a microsecond, since 4.1 * 60,000 gives a little less than 246,000.
-  return length > 0 && length === text.length ? Math.round(durationMs * 1_000) / 1_000 : null;
+  return Number.isInteger(durationMs) ? durationMs : Math.round(durationMs * 1_000) / 1_000;
 }
 
 /** The shortest exact form: 90000 is `90s`, 60000 is `1m`, 1500 is `1500ms`. */

@@ -93,7 +93,7 @@ export const Switch = z.preprocess((text) => {
 }, Flag);
 
 const timeSpan = (units: string, form: string, parse: (text: string) => number | null) =>
-  stringMatching(new RegExp(`^[0-9]{1,10}(\\.[0-9]{1,6})?(${units})$`), form)
+  stringMatching(new RegExp(`^[0-9]{1,16}(\\.[0-9]{1,6})?(${units})$`), form)
     .meta({ examples: ['10s'] })
     .refine((text) => parse(text) !== null, form)
     .transform((text) => parse(text) as number);

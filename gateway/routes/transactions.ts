@@ -16,8 +16,8 @@ import { json, type Route } from '../routing/route.ts';
 import { checkIncrement } from './keys.ts';
 import { ownerOf, WRITE_PARAMETERS, writeOptionsOf } from './parameters.ts';
 
-/** Exceeds the servers' transaction size limit, including JSON quoting and base64. */
-const BODY_BYTES_MAX = 4 * 1_048_576;
+/** Exceeds the servers' transaction size limit even if JSON escapes every character, which takes six bytes. */
+const BODY_BYTES_MAX = 7 * 1_048_576;
 
 /** These pass unknown fields to the client library, which refuses only those that resemble an option. */
 const LEGACY_WRITES = byVerb(VERB_NAMES, (verb) => WRITES[verb].loose());

@@ -45,6 +45,12 @@ test('parseDuration: accepts several units in descending order', (t) => {
   t.is(parseLongDuration('1d12h'), 129_600_000);
 });
 
+test('parseLongDuration: accepts every whole number of milliseconds that the servers can store', (t) => {
+  for (const durationMs of [10_000_000_000, 31_536_000_000, 9_007_199_254_740_989, Number.MAX_SAFE_INTEGER])
+    t.is(parseLongDuration(`${durationMs}ms`), durationMs);
+  t.is(parseLongDuration('31535999.999s'), 31_535_999_999);
+});
+
 test('compactDuration: shows at most two units and never rounds up', (t) => {
   const expected = {
     '999ms': 999.9,
