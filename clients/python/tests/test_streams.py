@@ -118,3 +118,21 @@ def test_a_watch_reports_that_its_gateway_has_no_cluster(caplog: pytest.LogCaptu
                 eventually(lambda: "Waiting for the cluster" in caplog.text)
             finally:
                 stop.set()
+
+
+@pytest.mark.parametrize(("since", "known", "warnings"), [(5, None, 1), (5, [], 0), (0, None, 0), (None, None, 0)])
+def test_a_watcher_warns_before_the_next_change_if_it_cannot_know_the_deletions(
+    fake: FakeGateway, caplog: pytest.LogCaptureFixture, since: int | None, known: list[str] | None, warnings: int
+) -> None:
+    fake.script = [stream(RESET, change("a", "v", 6), RESET, change("b", "v", 9)), listing("b")]
+    changes = bramble.Client(fake.url).watch(since=since, known=known)
+    for expected in [("a", "v", 6), ("a", None, None), ("b", "v", 9)]:
+        assert next(changes) == expected
+        assert caplog.text.count("may have missed deletions") == warnings
+
+
+def test_a_watcher_of_latest_values_finds_the_deletion_of_a_value_that_it_read_ahead(fake: FakeGateway) -> None:
+    events = stream(change("a", None, 6), RESET, change("b", "v", 9))
+    fake.script = [events, response(200, "again", etag='"7"'), listing("b"), problem(404, "no-such-key", 1)]
+    changes = bramble.Client(fake.url).watch(since=5, known=["a"], latest=True)
+    assert [next(changes), next(changes)] == [("a", "again", 7), ("a", None, None)]

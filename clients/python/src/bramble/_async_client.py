@@ -42,7 +42,7 @@ class AsyncClient(Recipes):
         prefix: str = "",
         *,
         since: int | None = None,
-        known: Iterable[str] = (),
+        known: Iterable[str] | None = None,
         latest: bool = False,
         stop: StopSignal | None = None,
     ) -> AsyncStream[Change]:

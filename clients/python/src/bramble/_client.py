@@ -109,14 +109,15 @@ class Client:
         prefix: str = "",
         *,
         since: int | None = None,
-        known: Iterable[str] = (),
+        known: Iterable[str] | None = None,
         latest: bool = False,
         stop: StopSignal | None = None,
     ) -> Generator[Change, None, None]:
         """Yields the keys that start with `prefix`, and then each change.
 
         With `since`, it yields only the changes after that revision. Pass the keys that you have as `known`, to learn
-        of their deletion even if the servers have compacted it.
+        of their deletion even after a compaction or a restore. Otherwise the watch logs a warning when it may have
+        missed one. A revision names no cluster, so do not resume with one from another cluster.
 
         latest: yield a changed key's current value, and skip those that were replaced while the caller was busy.
         Revisions of different keys may then be out of order, so do not resume with `since`.
@@ -163,7 +164,8 @@ class Client:
         wait: for how many seconds `with` waits before it raises LockTimeout; by default without limit.
         shared: other shared holders may hold the lock too. slots: so many holders may hold it at a time.
         ttl: after how many seconds the lock passes on if this process stalls or is cut off.
-        on_lost: called with the lock, on another thread, as soon as it is lost.
+        on_lost: called with the lock, on another thread, as soon as it is lost. A coroutine function gets an
+        event loop of its own.
         """
         return Lock(self, name, wait, shared, slots, ttl, on_lost=on_lost)
 

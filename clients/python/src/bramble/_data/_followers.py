@@ -51,14 +51,15 @@ class KeyWatcher:
     lists again at each keep-alive, until every key that the caller knows is either sent again or reported as deleted.
     """
 
-    def __init__(self, operations: Operations, prefix: str, since: int | None, known: Iterable[str]) -> None:
+    def __init__(self, operations: Operations, prefix: str, since: int | None, known: Iterable[str] | None) -> None:
         if isinstance(known, str):
             raise TypeError("known must be a collection of keys, not one str")
         self._operations = operations
         self._prefix = prefix
         # For each key that the caller knows, a fingerprint of its last change.
-        self._known: dict[str, tuple[int | None, int] | None] = dict.fromkeys(known)
+        self._known: dict[str, tuple[int | None, int] | None] = dict.fromkeys(() if known is None else known)
         self._knows_all = since is None
+        self._may_miss_deletions = bool(since) and known is None
         self._is_starting = True
         self._unconfirmed: set[str] = set()
         self._deletions: collections.deque[Change] = collections.deque()
@@ -79,6 +80,7 @@ class KeyWatcher:
             elif event.name == "reset":
                 self.stream.last_id = None
                 self._unconfirmed = set(self._known)
+                self._warn_of_gap()
             elif event.name == "comment" and self._is_starting:
                 self._is_starting = False
                 await self._report_outage()
@@ -99,8 +101,19 @@ class KeyWatcher:
                 continue
             if current != change:
                 self._ahead[change.key] = current
+                self._known.setdefault(change.key, None)  # The caller has it, even if `change` was a deletion.
             if current != returned:
                 return current
+
+    def _warn_of_gap(self) -> None:
+        """After the first reset the watcher knows every key that exists, so it finds all later deletions."""
+        if self._may_miss_deletions:
+            self._may_miss_deletions = False
+            logger.warning(
+                'The watch of "%s" may have missed deletions, because the servers no longer have the changes after its '
+                "revision. It continues with all current keys; pass your keys as known= to receive the deletions",
+                self._prefix,
+            )
 
     async def _report_outage(self) -> None:
         """A gateway accepts a watch while its cluster is down, which looks like a prefix without keys."""
