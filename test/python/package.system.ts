@@ -4,7 +4,8 @@ import { cpSync, existsSync, readdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import process from 'node:process';
 import test, { type ExecutionContext } from 'ava';
-import { type RunOptions, startProgram, temporaryFolder } from '../support/processes.ts';
+import { bundlePython } from '../../gateway/python-bundle.ts';
+import { ENTRY, type RunOptions, startProgram, temporaryFolder } from '../support/processes.ts';
 import { PYTHON_PACKAGE, pythonTools } from '../support/python.ts';
 import { release } from '../support/releases.ts';
 
@@ -48,7 +49,29 @@ test('pytest passes against a server and a gateway of f2b6ee89', async (t) => {
   await pytest(t, [...files, '-m', 'not current', '-k', 'not https'], { BRAMBLE_TEST_MAIN: entry });
 });
 
-test('pip installs it from a folder, a wheel and a git URL, with its types', async (t) => {
+const FIXTURE_TEST = `from bramble import TestServer
+def test_one(bramble_server: TestServer):
+    assert bramble_server.connect().add("count") == 1
+def test_two(bramble_server):
+    test_one(bramble_server)
+`;
+
+/** Runs an application's tests in `folder`, which has the client. Each must get a new server from the fixture. */
+async function usesFixture(t: ExecutionContext, folder: string): Promise<void> {
+  writeFileSync(join(folder, 'test_application.py'), FIXTURE_TEST);
+  const command = `bramble_command='${process.execPath}' '${ENTRY}'`;
+  const args = ['-m', 'pytest', '-Werror', '-o', command, 'test_application.py'];
+  t.regex(await succeeds(t, [join(tools, 'python'), ...args], { folder }), / 2 passed in /);
+}
+
+test('the single file is a pytest plugin', async (t) => {
+  const folder = temporaryFolder(t);
+  writeFileSync(join(folder, 'bramble.py'), bundlePython());
+  writeFileSync(join(folder, 'conftest.py'), 'import bramble\npytest_plugins = ["bramble"]\n');
+  await usesFixture(t, folder);
+});
+
+test('pip installs it from a folder, a wheel and a git URL, with its types and its pytest fixture', async (t) => {
   const folder = temporaryFolder(t);
   const pip = (...args: string[]) => succeeds(t, [join(tools, 'pip'), '--quiet', '--no-cache-dir', ...args]);
   await pip('wheel', '--wheel-dir', join(folder, 'wheels'), '.');
@@ -80,4 +103,5 @@ test('pip installs it from a folder, a wheel and a git URL, with its types', asy
       '<bramble.Client http://127.0.0.1:7780>\n',
     );
   }
+  await usesFixture(t, join(folder, 'site-1'));
 });

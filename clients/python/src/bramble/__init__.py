@@ -9,6 +9,8 @@
         print(record.offset, record.text)
 
 AsyncClient has the same methods for asyncio. Both need only the standard library of Python 3.9 or later.
+
+The module is also a pytest plugin with the fixture `bramble_server`. It has no tests, so: PYTEST_DONT_REWRITE.
 """
 
 import sys
@@ -39,6 +41,7 @@ from ._recipes._elections import AsyncLeadership, ElectionState, Leader, Leaders
 from ._recipes._job_record import JobInfo, JobRun
 from ._recipes._jobs import JobContext, JobResult
 from ._recipes._services import AsyncRegistration, Instance, Registration, ServiceState
+from ._testing import TestServer, pytest_addoption  # noqa: F401
 
 __version__ = "0.11.0"
 __all__ = [
@@ -85,6 +88,7 @@ __all__ = [
     "Semaphore",
     "ServiceState",
     "Stopped",
+    "TestServer",
     "TimeLimitExceeded",
     "Touch",
     "Unavailable",

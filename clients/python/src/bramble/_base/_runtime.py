@@ -21,6 +21,7 @@ T = TypeVar("T")
 
 # Longer waits overflow the system calls. Callers that wait longer check their condition in a loop.
 _WAIT_MAX_S = 86_400.0
+_CLEANUP_GRACE_S = 1.0
 _BOOTTIME: int | None = getattr(time, "CLOCK_MONOTONIC_RAW" if sys.platform == "darwin" else "CLOCK_BOOTTIME", None)
 
 
@@ -131,6 +132,12 @@ def ignore_outcome(task: asyncio.Future[Any]) -> None:
         task.exception()
 
 
+def anyio_shield() -> contextlib.AbstractContextManager[object]:
+    """Lets a cleanup wait. Inside a cancelled scope of anyio, which Starlette uses, every await is cancelled again."""
+    scope = getattr(sys.modules.get("anyio"), "CancelScope", None)
+    return contextlib.nullcontext() if scope is None else scope(shield=True)
+
+
 class _LoopFlag:
     def __init__(self) -> None:
         self._loop = asyncio.get_running_loop()
@@ -160,18 +167,30 @@ class AsyncioRuntime:
         self._start(work).set_name(name)
 
     async def finish(self, cleanup: Coroutine[Any, Any, T]) -> T:
-        return await asyncio.shield(self._start(cleanup))
+        task = self._start(cleanup)
+        with anyio_shield():
+            # The caller may be the last task, and the end of the loop would then cancel the cleanup.
+            return await self._outcome_of(task, _CLEANUP_GRACE_S)
 
     async def linger(self, work: Coroutine[Any, Any, T], seconds: float) -> T:
         task = self._start(work)
         try:
+            return await self._outcome_of(task, seconds)
+        except asyncio.CancelledError:
+            task.cancel()
+            raise
+
+    async def _outcome_of(self, task: asyncio.Task[T], grace: float) -> T:
+        """A cancellation leaves the task running, and is raised when it ends or after `grace` seconds."""
+        try:
             await asyncio.wait([task])
         except asyncio.CancelledError:
             task.add_done_callback(ignore_outcome)
-            try:
-                await asyncio.wait([task], timeout=seconds)
-            finally:
-                task.cancel()
+            until = now() + grace
+            with anyio_shield():
+                while not task.done() and now() < until:
+                    with contextlib.suppress(asyncio.CancelledError):
+                        await asyncio.wait([task], timeout=until - now())
             raise
         return task.result()
 

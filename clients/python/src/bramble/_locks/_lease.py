@@ -13,7 +13,7 @@ from __future__ import annotations
 import contextlib
 import math
 import os
-from collections.abc import Callable, Mapping
+from collections.abc import Awaitable, Callable, Mapping
 from typing import Any, NamedTuple
 
 from .._base._arguments import duration_of, with_query
@@ -21,6 +21,7 @@ from .._base._errors import Error, Stopped, own_problem
 from .._base._interrupts import StopSignal, check_stop, unless_stopped
 from .._base._runtime import now
 from .._http._gateways import ATTEMPT_TIMEOUT_S, Gateways, Request, Response, logger
+from ._abandoned import COLLECTOR, is_in_streaming_response
 from ._watchdog import WATCHDOG
 
 # The servers' clocks may run this much faster than ours.
@@ -69,6 +70,7 @@ class Lease:
         self._loss: Mapping[str, Any] | None = None
         self._ended = gateways.runtime.flag()
         self._pid = os.getpid()
+        self._may_be_abandoned = is_in_streaming_response()
         self.is_released = False
 
     @property
@@ -169,7 +171,7 @@ class Lease:
                 await self._gateways.send(self._acquire_request(0), _grant_of, now() + _CLEANUP_S)
         await self._delete(now() + _CLEANUP_S)
 
-    async def keep(self, on_lost: Callable[[], object]) -> None:
+    async def keep(self, on_lost: Callable[[], Awaitable[None]]) -> None:
         """Renews the lease until it is released or lost."""
         renew_at = self._grant.sent_at + self._grant.ttl / 4
         while True:
@@ -178,11 +180,13 @@ class Lease:
                 break
             is_renewed = await self._renew()
             renew_at = self._grant.sent_at + self._grant.ttl / 4 if is_renewed else now() + _RENEWAL_PAUSE_S
+            if is_renewed and self._may_be_abandoned:
+                COLLECTOR.collect()
         # Unlike a thread, a greenlet survives a fork.
         if not self.is_inherited and (loss := self.loss()):
             logger.info("%s", loss.get("detail"))
             try:
-                on_lost()
+                await on_lost()
             except Exception:
                 logger.exception('on_lost of lock "%s" failed', self._options.name)
 

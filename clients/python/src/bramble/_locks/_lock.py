@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import asyncio
 import inspect
 import math
 import threading
@@ -9,11 +10,12 @@ from collections.abc import Callable, Mapping
 from typing import Any, NamedTuple, Protocol
 
 from .._base._arguments import milliseconds_of, path_of
+from .._base._callbacks import complete_call, is_generator_function
 from .._base._errors import LockLost, LockTimeout, own_problem
 from .._base._interrupts import StopSignal
 from .._base._results import Fence
 from .._base._runtime import Flag, PerProcess, T, now, run_blocking
-from .._http._gateways import Gateways
+from .._http._gateways import Gateways, logger
 from ._lease import Lease, LockOptions
 
 
@@ -34,7 +36,8 @@ class _Turns:
     """The threads or tasks that use one lock object, in order. Only the first one has a lease."""
 
     def __init__(self) -> None:
-        self._mutex = threading.Lock()
+        # The garbage collector can end the block of an abandoned generator while this thread has the mutex.
+        self._mutex = threading.RLock()
         self._queue: list[Flag] = []
         #: The hold of the caller that has acquired the lock and not yet released it.
         self.holder: _Hold | None = None
@@ -77,6 +80,8 @@ class BaseLock:
     ) -> None:
         path_of("locks", name)
         milliseconds_of(ttl, "ttl")
+        if is_generator_function(on_lost):
+            logger.warning('on_lost of lock "%s" will never run, because it is a function that yields', name)
         self.name = name
         self._gateways = client._gateways
         self._options = LockOptions(name, bool(shared), slots, float(ttl), client._has_watchdog)
@@ -193,8 +198,14 @@ class BaseLock:
         until = now() + wait
         return await self._gateways.wait_for_cluster(lambda: self._acquire(True, max(0, until - now()), stop), until)
 
-    def _notify(self) -> object:
-        return self._on_lost and self._on_lost(self)
+    async def _notify(self) -> None:
+        """Runs on the renewing thread, which has no event loop. A coroutine therefore gets one of its own."""
+        if self._on_lost:
+            result = self._on_lost(self)
+            if inspect.isawaitable(result):
+                asyncio.run(complete_call(True, self._on_lost, result))
+            else:
+                await complete_call(False, self._on_lost, result)
 
     async def _enter(self) -> None:
         if not await self._acquire(True, None):
@@ -279,8 +290,6 @@ class AsyncLock(BaseLock):
     async def __aexit__(self, kind: type[BaseException] | None, *_: object) -> None:
         await self._release(raises_loss=kind is None)
 
-    def _notify(self) -> object:
-        result = super()._notify()
-        if inspect.iscoroutine(result):
-            self._gateways.runtime.spawn(result, f"bramble on_lost {self.name}")
-        return result
+    async def _notify(self) -> None:
+        if self._on_lost:
+            await complete_call(True, self._on_lost, self._on_lost(self))

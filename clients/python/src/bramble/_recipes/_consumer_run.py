@@ -9,7 +9,7 @@ from __future__ import annotations
 import functools
 import math
 from collections.abc import Callable, Iterable, Sequence
-from typing import Any, NamedTuple
+from typing import Any, NamedTuple, cast
 
 from .._base._errors import Error, own_problem, refusal
 from .._base._interrupts import StopSignal, check_stop, unless_stopped
@@ -48,11 +48,6 @@ class BaseConsumerContext:
         self._is_committed = False
         self._failure: BaseException | None = None
 
-    @property
-    def lock(self) -> Lock | AsyncLock:
-        """The consumer's lock. Once it is lost, another instance may receive the same record."""
-        return self._run.lock
-
     async def _commit(self, writes: Iterable[Write]) -> None:
         if not self._is_open:
             raise RuntimeError(f"record {self._after.offset - 1} is already committed, or its handler has ended")
@@ -75,6 +70,11 @@ class BaseConsumerContext:
 class ConsumerContext(BaseConsumerContext):
     """What a consumer's handler receives with each record."""
 
+    @property
+    def lock(self) -> Lock:
+        """The consumer's lock. Once it is lost, another instance may receive the same record."""
+        return cast(Lock, self._run.lock)
+
     def commit(self, writes: Iterable[Write] = ()) -> None:
         """Commits the position after this record in one transaction with up to 126 `writes`, exactly once.
 
@@ -86,6 +86,11 @@ class ConsumerContext(BaseConsumerContext):
 
 class AsyncConsumerContext(BaseConsumerContext):
     """What a consumer's handler receives with each record."""
+
+    @property
+    def lock(self) -> AsyncLock:
+        """Like `ConsumerContext.lock`."""
+        return cast(AsyncLock, self._run.lock)
 
     async def commit(self, writes: Iterable[Write] = ()) -> None:
         """Like `ConsumerContext.commit`."""

@@ -112,7 +112,11 @@ class AsyncLeadership(BaseLeadership, AsyncLock):
         await self._resign(raises_loss=True)
 
     async def __aenter__(self) -> AsyncLeadership:
-        self.check()
+        try:
+            self.check()
+        except BaseException:
+            await self._resign(raises_loss=False)
+            raise
         return self
 
     async def __aexit__(self, kind: type[BaseException] | None, *_: object) -> None:

@@ -37,13 +37,22 @@ _TIME_LIMIT_EXIT_CODE = 124
 _PLAUSIBLE_MS = range(1_767_225_600_000, 4_102_444_800_000)
 
 
+class EitherLock(Lock, AsyncLock):
+    """For type checkers: the lock of either client. A union would allow neither `await` nor its absence."""
+
+    acquire: Any
+    release: Any
+    wait_lost: Any
+
+
 class JobContext(NamedTuple):
     """What a periodic job receives. Pass `lock` to the job's writes, and stop once `lock.lost` is true.
 
+    `lock` is a Lock, or an AsyncLock with an AsyncClient, and type checkers accept it as either.
     `period` is the start of the period, such as `2026-12-26T00:00:00`. `attempt` counts from 1 in each period.
     """
 
-    lock: Lock | AsyncLock
+    lock: EitherLock | Any
     period: str
     attempt: int
 

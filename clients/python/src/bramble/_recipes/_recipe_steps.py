@@ -6,6 +6,7 @@ import contextlib
 import inspect
 from collections.abc import AsyncIterator, Callable, Sequence
 
+from .._base._callbacks import complete_call, is_generator_function
 from .._base._errors import Error, NotFound, OutcomeUnknown, Unavailable, own_problem
 from .._base._runtime import AsyncioRuntime, now
 from .._data._operations import Operations
@@ -75,18 +76,10 @@ class RecipeSteps(Operations):
         raise doubt
 
     def _check_function(self, function: object, name: str) -> None:
-        if not callable(function) or inspect.isgeneratorfunction(function) or inspect.isasyncgenfunction(function):
+        if not callable(function) or is_generator_function(function):
             raise TypeError(f"{name} must be a function that does not yield, not {function!r}")
         if inspect.iscoroutinefunction(function) and not self._is_asyncio:
             raise TypeError(f"{name} is a coroutine function, which needs an AsyncClient")
 
     async def _call(self, function: Callable[..., object], *arguments: object) -> object:
-        result = function(*arguments)
-        if not inspect.isawaitable(result):
-            return result
-        if self._is_asyncio:
-            return await result
-        # Work that was never awaited must not count as done.
-        if inspect.iscoroutine(result):
-            result.close()
-        raise TypeError(f"{function!r} returned an awaitable, which needs an AsyncClient")
+        return await complete_call(self._is_asyncio, function, function(*arguments))

@@ -11,7 +11,7 @@ from collections.abc import Awaitable, Callable
 
 from .._base._arguments import milliseconds_of
 from .._base._errors import TimeLimitExceeded, own_problem
-from .._base._runtime import AsyncioRuntime, now, run_blocking
+from .._base._runtime import AsyncioRuntime, anyio_shield, now, run_blocking
 from .._locks._lock import BaseLock
 
 
@@ -58,7 +58,8 @@ async def run_work(
         if task is not None and not getattr(task, "cancelling", int)():
             task.cancel()
         if task is not None and isinstance(error, asyncio.CancelledError):
-            await asyncio.gather(task, return_exceptions=True)
+            with anyio_shield():
+                await asyncio.gather(task, return_exceptions=True)
         else:
             lock._refused(token, own_problem("lease-ended", f'Lock "{lock.name}" is lost: its work was abandoned', 409))
             await ended.wait(lock._options.ttl / 2)
