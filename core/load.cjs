@@ -6,8 +6,9 @@
 
 const SOURCES = { index: './index.ts', rpc: './rpc.ts', testing: './testing/index.ts' };
 
-// Only a checkout has that file. A Node that cannot strip types needs lib even there.
+// Only a checkout has that file. Jest, and a Node that cannot strip types, need lib even there.
 const hasSources =
+  typeof jest === 'undefined' &&
   typeof __dirname === 'string' &&
   Boolean(process.features.typescript) &&
   process.getBuiltinModule('node:fs').existsSync(`${__dirname}/tsconfig.pack.json`);
