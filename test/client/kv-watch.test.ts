@@ -4,7 +4,7 @@ import test from 'ava';
 import { type Logger, sleep } from '#core/base/ports.ts';
 import { Prng } from '#core/base/prng.ts';
 import type { Client } from '#core/client/client.ts';
-import { pass, settled } from '../support/fake-servers.ts';
+import { A, pass, settled } from '../support/fake-servers.ts';
 import { Store } from '../support/fake-store.ts';
 
 /** Mirrors the keys through a watch. It stops the watch at random, and resumes from the last revision that it saw. */
@@ -142,5 +142,20 @@ test('kv.watch with latest: reports the compacted deletion of a key that it yiel
   store.put('b', null);
   store.forget();
   t.like(await next(), { key: 'b', value: null });
+  await watching.return();
+});
+
+test('kv.watch: reports the gap before any change of a different cluster', async (t) => {
+  const store = new Store();
+  store.put('a', 'old');
+  const { clock, servers, client } = store.scene();
+  const events: string[] = [];
+  const watching = client.kv.watch('', { since: 1, onGap: () => void events.push('gap') });
+  const first = watching.next();
+  await pass(clock, 100);
+  servers.found(A, true, true);
+  store.put('b', 'new');
+  events.push((await settled(clock, first)).value!.key);
+  t.deepEqual(events, ['gap', 'a']);
   await watching.return();
 });
