@@ -104,6 +104,7 @@ function scraper({ config, server, faultValues, watch, pi, units }: AgentParts) 
       faults: faultValues.scrape(nodeClock.now()),
       scenario: watch.scenario,
       pi: pi.health,
+      isDiskReadOnly: watch.report().node.isDiskReadOnly === true,
       units: units.latest,
       view: watch.view(),
       recipes: await recipes,

@@ -99,6 +99,8 @@ export interface NodeView {
   readonly snapshotIndex: number;
   /** 'ok', or the problem that the server reports. */
   readonly health: string;
+  /** Present if the disk of the server's data has turned read-only, also after the server has exited. */
+  readonly isDiskReadOnly?: boolean | undefined;
   /**
    * Time since the server last responded to this agent, or null if it never has. The other fields are from that
    * response.

@@ -12,6 +12,8 @@ import type { LockFacts, NodeFacts } from '../cli/services/facts.ts';
 import type { LockView, NodeVitals, WaiterView } from './api.ts';
 
 export interface ServicesView {
+  /** Absent until this node's server has joined a cluster. */
+  readonly clusterId?: string | undefined;
   readonly nodes: readonly NodeFacts[];
   /** The locks of virtual addresses and failover units. Null without a leader. */
   readonly locks: readonly LockFacts[] | null;

@@ -39,7 +39,8 @@ export const ALERTS: readonly Alert[] = [
     severity: 'critical',
     expression: expr.majorityMissing,
     forSeconds: 30,
-    summary: 'Cluster {{ $labels.cluster }} needs {{ $value }} more of its servers for a quorum',
+    summary:
+      'Cluster {{ $labels.cluster }} needs {{ $value }} more of its servers for a quorum; run sudo bramble doctor on a remaining node',
   },
   {
     name: 'BrambleNoToleranceLeft',
@@ -142,7 +143,15 @@ export const ALERTS: readonly Alert[] = [
     severity: 'warning',
     expression: `${expr.diskFull} > 0 or ${expr.storageFree} < 0.1`,
     forSeconds: 60,
-    summary: 'A disk of node {{ $labels.node }} is nearly full',
+    summary: 'A disk of node {{ $labels.node }} is nearly full; run sudo bramble doctor there',
+  },
+  {
+    name: 'BrambleDiskReadOnly',
+    severity: 'critical',
+    expression: expr.diskReadOnly,
+    forSeconds: 15,
+    summary:
+      'The disk of node {{ $labels.node }} of {{ $labels.cluster }} is read-only, so its server cannot vote; run sudo bramble doctor there',
   },
   {
     name: 'BrambleTableNearlyFull',
@@ -179,7 +188,24 @@ export const ALERTS: readonly Alert[] = [
     severity: 'critical',
     expression: `${expr.vipHolders} == 0`,
     forSeconds: 30,
-    summary: 'No node of {{ $labels.cluster }} reports holding the virtual address {{ $labels.address }}',
+    summary:
+      'No node of {{ $labels.cluster }} reports holding the virtual address {{ $labels.address }}; run sudo bramble doctor',
+  },
+  {
+    name: 'BrambleVipConflict',
+    severity: 'critical',
+    expression: expr.vipConflict,
+    forSeconds: 30,
+    summary:
+      'Node {{ $labels.node }} of {{ $labels.cluster }} holds {{ $labels.address }}, but another machine has it too; bramble status shows its MAC address',
+  },
+  {
+    name: 'BrambleVipFixed',
+    severity: 'warning',
+    expression: `${expr.vipFixed} and on (cluster) ${expr.knowsLeader} == 1`,
+    forSeconds: 60,
+    summary:
+      'Node {{ $labels.node }} of {{ $labels.cluster }} has {{ $labels.address }} permanently, so it cannot fail over; sudo bramble doctor shows how to remove it',
   },
   {
     name: 'BrambleVipLastResort',
@@ -187,7 +213,7 @@ export const ALERTS: readonly Alert[] = [
     expression: expr.vipLastResort,
     forSeconds: 30,
     summary:
-      'No node of {{ $labels.cluster }} passes the health check of {{ $labels.address }}, so {{ $labels.node }} holds it as a last resort',
+      'No node of {{ $labels.cluster }} passes the health check of {{ $labels.address }}, so {{ $labels.node }} holds it as a last resort; run sudo bramble check-health {{ $labels.address }} there',
   },
   {
     name: 'BrambleJobOverdue',

@@ -8,6 +8,8 @@ import { LINK_LIMITS, problems } from './problems.ts';
 
 const expr = expressions(CLUSTER_SCOPE);
 const perNode = (expression: string): string => withMissingNodes(CLUSTER_SCOPE, expression);
+const SEVERITY_THRESHOLDS = ['green', [1, 'orange'], [2, 'red']] as const;
+const SEVERITIES = { 0: ['ok', 'green'], 1: ['warning', 'orange'], 2: ['failure', 'red'] } as const;
 const LOSS_THRESHOLDS = ['green', [LINK_LIMITS.loss, 'orange'], [0.2, 'red']] as const;
 
 export const cluster = dashboard({
@@ -20,11 +22,21 @@ export const cluster = dashboard({
       title: 'Now',
       panels: [
         stat({
+          title: 'Health',
+          description: 'The state of the worst row in "Problems" below. Anything but "ok" is bad.',
+          unit: 'none',
+          width: 3,
+          queries: [{ expression: `max by (cluster) (${problems(CLUSTER_SCOPE)})`, legend: 'health' }],
+          thresholds: SEVERITY_THRESHOLDS,
+          valueLabels: SEVERITIES,
+          noData: ['no data', 'red'],
+        }),
+        stat({
           title: 'Leader',
           description:
             'The current Raft leader. "none" for more than two seconds is bad: the cluster cannot grant locks or accept writes.',
           unit: 'none',
-          width: 4,
+          width: 3,
           show: 'name',
           queries: [{ expression: expr.leader, legend: '{{node}}' }],
           noData: ['no data', 'red'],
@@ -33,7 +45,7 @@ export const cluster = dashboard({
         stat({
           title: 'Fault tolerance',
           description:
-            'How many more servers can fail before the cluster loses quorum. 0: the next failure stops it. "no quorum": it has stopped.',
+            'How many more servers can fail before the cluster loses quorum, allowing for cut links and read-only disks. 0: the next failure stops it. "no quorum": it has stopped.',
           unit: 'none',
           width: 3,
           queries: [{ expression: expr.tolerance, legend: 'may fail' }],
@@ -54,19 +66,24 @@ export const cluster = dashboard({
         stat({
           title: 'Disks',
           description:
-            'The worst disk state of any server. "full" is bad: that server rejects appends. "slow" is bad: its p99 fsync latency exceeds 500 ms, or a write has stalled.',
+            'The worst disk state of any server. "read-only" is bad: that server cannot vote. "full" is bad: it rejects appends. "slow" is bad: its p99 fsync latency exceeds 500 ms, or a write has stalled.',
           unit: 'none',
           width: 3,
           queries: [{ expression: expr.disks, legend: 'disks' }],
           thresholds: ['green', [1, 'orange'], [2, 'red']],
-          valueLabels: { 0: ['ok', 'green'], 1: ['slow', 'orange'], 2: ['full', 'red'] },
+          valueLabels: {
+            0: ['ok', 'green'],
+            1: ['slow', 'orange'],
+            2: ['full', 'red'],
+            3: ['read-only', 'red'],
+          },
           noData: ['no data', 'red'],
         }),
         stat({
           title: 'Commit rate',
           description: 'Raft entries committed per second. A drop to 0 is bad unless the clients are idle.',
           unit: 'ops',
-          width: 4,
+          width: 3,
           queries: [{ expression: expr.commitRate, legend: 'entries' }],
           noData: ['no data', 'red'],
           thresholds: ['blue'],
@@ -76,7 +93,7 @@ export const cluster = dashboard({
           description:
             'The 99th percentile of request latency, excluding lock waits. Above 100 ms, look at disks and links; above 1 s, something is failing.',
           unit: 's',
-          width: 4,
+          width: 3,
           queries: [{ expression: expr.requestP99Now, legend: 'p99' }],
           thresholds: ['green', [0.1, 'orange'], [1, 'red']],
           valueLabels: { [-1]: ['no leader', 'red'], [-2]: ['idle', 'transparent'] },
@@ -101,8 +118,8 @@ export const cluster = dashboard({
           width: 10,
           columns: { problem: 'Problem', where: 'Where' },
           queries: [{ expression: problems(CLUSTER_SCOPE), legend: '' }],
-          thresholds: ['green', [1, 'orange'], [2, 'red']],
-          valueLabels: { 0: ['ok', 'green'], 1: ['warning', 'orange'], 2: ['failure', 'red'] },
+          thresholds: SEVERITY_THRESHOLDS,
+          valueLabels: SEVERITIES,
         }),
         matrix({
           title: 'Round-trip time',
@@ -158,7 +175,6 @@ export const cluster = dashboard({
           width: 7,
           height: 5,
           axisWidth: 190,
-          rowsMax: 4,
           queries: [{ expression: expr.alertRows, legend: '{{alertname}} {{node}}' }],
           valueLabels: ALERT,
         }),

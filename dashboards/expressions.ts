@@ -4,7 +4,7 @@
 // Every result has the label `cluster`. Per-node results also have the label `node`.
 
 import { RULES_LOADED } from '../agent/metrics/table.ts';
-import { networkExpressions, reachabilityExpressions } from './network.ts';
+import { cutsAmongFollowers, networkExpressions, reachabilityExpressions } from './network.ts';
 import { type Promql, promqlFor, type Scope } from './promql.ts';
 
 export const CLUSTER_SCOPE: Scope = {
@@ -68,7 +68,19 @@ function quorumExpressions(promql: Promql) {
     byCluster('count', series('up', 'job="bramble"')),
   ].join(' or ')})`;
   const majority = `(floor(${voters} / 2) + 1)`;
-  const tolerance = `clamp_min((${byCluster('max', series('bramble_voters_reachable'))} or ${zero}) - ${majority}, -1)`;
+  const spare = `((${byCluster('max', series('bramble_voters_reachable'))} or ${zero}) - ${majority})`;
+  const counted = (nodes: string): string => `(${byCluster('count', nodes)} or ${zero})`;
+  const readOnly = counted(
+    `${series('bramble_disk_read_only')} == 1 and on (cluster, node) ${series('bramble_has_leader')} == 1`,
+  );
+  /**
+   * A new leader needs links to a majority. So cut links cost one failure once a majority of the voters has one, and a
+   * second once one more voter than that has two. With seven or more voters, further ones are not counted.
+   */
+  const [firstCut, secondCut] = [0, 1].map(
+    (cuts) => `(${counted(`${cutsAmongFollowers(promql)} > ${cuts}`)} >= bool ${majority} + ${cuts})`,
+  );
+  const tolerance = `clamp_min(${spare} - ${readOnly} - ${firstCut} - ${secondCut}, -1)`;
   return {
     /** How many more voters can fail before quorum is lost; -1 if it is already lost. */
     tolerance,
@@ -76,7 +88,7 @@ function quorumExpressions(promql: Promql) {
      * How many more servers a quorum needs. There is no result while a leader reports a quorum, because agents can be
      * down while their servers work.
      */
-    majorityMissing: `(${majority} - ${byCluster('sum', nodeUp)} > 0) unless on (cluster) (${tolerance} >= 0)`,
+    majorityMissing: `(${majority} - ${byCluster('sum', nodeUp)} > 0) unless on (cluster) (${spare} >= 0)`,
     voters,
     nodeUp,
   };
@@ -166,10 +178,12 @@ function diskExpressions(promql: Promql) {
   const cardRate = byNode('max', `rate(${cardWrites}[${period}])`);
   const diskState = byCluster('max', series('bramble_disk_space_state'));
   const isSlow = `${byCluster('max', fsyncP99)} > 0.5 or ${byCluster('max', series('bramble_disk_stalled_seconds'))} > 1`;
+  const diskReadOnly = `(${byNode('max', series('bramble_disk_read_only'))} == 1)`;
   const isMeasured = byCluster('max', rate('bramble_fsync_duration_seconds_bucket', 'le="+Inf"'));
   return {
-    /** The worst of the cluster's disks: 2 full, 1 slow or stalled, 0 fine. */
-    disks: `0 * (${diskState} > 0) + 2 or 0 * (${isSlow}) + 1 or 0 * ${diskState} and ${isMeasured}`,
+    /** The worst of the cluster's disks: 3 read-only, 2 full, 1 slow or stalled, 0 fine. */
+    disks: `3 * ${byCluster('max', diskReadOnly)} or 0 * (${diskState} > 0) + 2 or 0 * (${isSlow}) + 1 or 0 * ${diskState} and ${isMeasured}`,
+    diskReadOnly,
     fsyncP99,
     /** The number of fsyncs slower than 0.3 s. With few writes, a single one would dominate the p99. */
     fsyncsSlow: `${byNode('sum', `increase(${series('bramble_fsync_duration_seconds_bucket', 'le="+Inf"')}[${window}])`)} - ${byNode('sum', `increase(${series('bramble_fsync_duration_seconds_bucket', 'le="0.3"')}[${window}])`)}`,
@@ -319,6 +333,8 @@ function addressExpressions({ series }: Promql) {
     vipHolders,
     vipNodes,
     vipLastResort,
+    vipConflict: `${byCandidate(series('bramble_vip_conflict'))} == 1`,
+    vipFixed: `${byCandidate(series('bramble_vip_fixed'))} == 1`,
     vipWithoutStandby: `${vipHolders} > 0 unless on (cluster, address) ${standbys}`,
     /**
      * 1 holder, or 7 as a last resort; 0 while no node holds the address; otherwise 2 standby, 3 unhealthy, 4 failed,

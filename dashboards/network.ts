@@ -11,6 +11,15 @@ const reversed = (links: string): string =>
     `label_join(label_join(label_join(${links}, "was", "", "node"), "node", "", "peer"), "peer", "", "was")`,
   );
 
+/** For each voting follower that the leader hears, the number of its cut links to the others, if it has any. */
+export function cutsAmongFollowers({ series, byNode, byPeer }: Promql): string {
+  const hears = byLink(series('bramble_peer_reachable'));
+  const inRole = (role: string): string => `${series('bramble_server_role', `role="${role}"`)} == 1`;
+  const followers = `(${byPeer(`${hears} and on (cluster, node) ${inRole('leader')}`)} == 1 unless on (cluster, node) ${inRole('learner')})`;
+  const cut = `(${hears} == 0 and on (cluster, node) ${followers} and on (cluster, peer) ${asPeer(followers)})`;
+  return byNode('count', `${cut} or ${reversed(cut)}`);
+}
+
 /** Servers probe each other all the time, so these also work in an idle cluster. */
 export function reachabilityExpressions({ series, byCluster, byNode, byPeer, nodeUp }: Promql) {
   const hears = byLink(series('bramble_peer_reachable'));

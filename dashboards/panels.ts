@@ -59,8 +59,6 @@ export interface PanelSpec {
   readonly noData?: readonly [string, Color];
   /** The axis label width in pixels. Panels with the same width have aligned time axes. */
   readonly axisWidth?: number;
-  /** For a state timeline: the number of rows per page. */
-  readonly rowsMax?: number;
 }
 
 export interface SizedPanel {
@@ -230,7 +228,8 @@ export function stateTimeline(spec: PanelSpec): SizedPanel {
       showValue: 'auto',
       rowHeight: 0.8,
       mergeValues: true,
-      perPage: spec.rowsMax ?? 20,
+      // With any other value, Grafana draws its page buttons over the lowest rows.
+      perPage: 0,
     },
     custom: { lineWidth: 0, fillOpacity: 80, axisWidth: spec.axisWidth ?? AXIS_WIDTH },
     // With thresholds, Grafana would merge all states between two of them and ignore the value mappings.

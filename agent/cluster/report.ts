@@ -20,6 +20,7 @@ export interface ReportInput {
   readonly url: string | null;
   readonly status: ServerStatus | null;
   readonly isResponsive: boolean;
+  readonly isDiskReadOnly?: boolean;
   readonly heardMsAgo: number | null;
   readonly recentMetrics: MetricsWindow;
   readonly locks: readonly LockView[] | null;
@@ -89,6 +90,7 @@ function nodeView(input: ReportInput, metrics: StatusMetrics): NodeView {
     appliedIndex: metrics.get('applied_index') ?? 0,
     snapshotIndex: metrics.get('snapshot_index') ?? 0,
     health,
+    ...(input.isDiskReadOnly ? { isDiskReadOnly: true } : {}),
     heardMsAgo: input.heardMsAgo === null ? null : Math.round(input.heardMsAgo),
   };
 }

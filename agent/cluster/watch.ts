@@ -19,6 +19,7 @@ import type { LocalServer } from '../collectors/local-server.ts';
 import type { OtherAgents } from '../collectors/other-agents.ts';
 import { otherServer } from '../collectors/other-servers.ts';
 import type { Pi } from '../collectors/pi.ts';
+import { isDiskReadOnly } from '../collectors/read-only-disk.ts';
 import type { Recorder } from '../collectors/recorder.ts';
 import type { Units } from '../collectors/units.ts';
 import { eventsBetween, type Observation } from './events.ts';
@@ -134,6 +135,7 @@ export class Watch {
       url: otherAgents.ownUrl ?? url(),
       status: server.status,
       isResponsive: server.isResponsive,
+      isDiskReadOnly: isDiskReadOnly(server.recent.latest, server.isResponsive, pi?.isDataMountReadOnly),
       heardMsAgo: server.heardMsAgo,
       recentMetrics: server.recent,
       locks: server.locks,

@@ -19,6 +19,7 @@ const report = z.object({
     snapshotIndex: number,
     health: text,
     heardMsAgo: z.nullable(number),
+    isDiskReadOnly: z.optional(z.boolean()),
   }),
   cluster: text,
   leader: z.nullable(text),
@@ -89,7 +90,16 @@ const report = z.object({
   committedPerSecond: z.nullish(number),
   units: z.optional(
     list(
-      z.object({ kind: text, name: text, state: text, reason: z.nullable(text), hasAddress: z.boolean() }),
+      z.object({
+        kind: text,
+        name: text,
+        state: text,
+        reason: z.nullable(text),
+        hasAddress: z.boolean(),
+        device: z.optional(text),
+        isPermanent: z.optional(z.boolean()),
+        conflict: z.optional(text),
+      }),
     ),
   ),
   hostName: z.optional(text),

@@ -3,9 +3,11 @@
  * board model, and the boot and data media. Other machines report at most a temperature.
  */
 
+import { existsSync } from 'node:fs';
 import { readFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { readThrottled } from '../../cli/doctor/firmware.ts';
+import { isMountedReadOnly } from './read-only-disk.ts';
 
 /**
  * Raspberry Pi documentation, `vcgencmd get_throttled`: bits 0 to 3 show the present conditions, bits 16 to 19
@@ -16,6 +18,7 @@ const SINCE_BOOT_SHIFT = 16;
 
 const MODEL_PATH = 'proc/device-tree/model';
 const MOUNTS_PATH = 'proc/self/mounts';
+const MOUNT_INFO_PATH = 'proc/self/mountinfo';
 const TEMPERATURE_PATH = 'sys/class/thermal/thermal_zone0/temp';
 const UPTIME_PATH = 'proc/uptime';
 /** If this agent starts later than this after boot, another agent may have run before it. */
@@ -42,6 +45,8 @@ export class Pi {
   health: PiHealth = NO_PI;
   /** The processor's temperature, which other machines have too. Null without a sensor. */
   celsius: number | null = null;
+  /** Whether the kernel shows the file system of the package's data directory as read-only. */
+  isDataMountReadOnly = false;
 
   /** `root`: the folder that holds the machine's /sys and /proc. */
   constructor(root: string) {
@@ -59,6 +64,9 @@ export class Pi {
           data: mediumOf(DATA_PATH, mounts),
         }
       : null;
+    this.isDataMountReadOnly =
+      isMountedReadOnly(DATA_PATH, (await this.#read(MOUNT_INFO_PATH)) ?? '') &&
+      existsSync(join(this.#root, DATA_PATH));
     const millidegrees = Number.parseInt((await this.#read(TEMPERATURE_PATH)) ?? '', 10);
     this.celsius = Number.isNaN(millidegrees) ? null : millidegrees / 1_000;
     const isFirstAgent =

@@ -84,18 +84,21 @@ export class Inventory {
       const { report, msAgo = FRESH_MS } = reports.find(({ report }) => report.node.id === id) ?? {};
       const isFresh = msAgo < FRESH_MS;
       const units = (report?.units ?? []).map((unit) =>
-        isFresh ? unit : { ...unit, state: 'unknown' as const, reason: null, hasAddress: false },
+        isFresh
+          ? unit
+          : { kind: unit.kind, name: unit.name, state: 'unknown' as const, reason: null, hasAddress: false },
       );
       const isDown = !isFresh && (heardMsAgo ?? FRESH_MS) >= FRESH_MS;
       return { id, address, hostName: report?.hostName, isDown, units };
     });
-    if (all === null || all instanceof BrambleError) return { nodes, locks: null };
+    const { clusterId } = watch.view();
+    if (all === null || all instanceof BrambleError) return { clusterId, nodes, locks: null };
     const ofUnits = new Set(nodes.flatMap(({ units }) => units.map(lockOf)));
     const locks = all
       .filter(({ lock }) => ofUnits.has(lock) || ADDRESS_LOCK.test(lock))
       .map(lockFacts)
       .map((lock) => ({ ...lock, age: lock.holder && server.tokenAges.of(lock.holder.token, clock.now()) }));
-    return { nodes, locks };
+    return { clusterId, nodes, locks };
   }
 
   async locks(query: URLSearchParams): Promise<LockPage> {

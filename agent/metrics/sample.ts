@@ -27,6 +27,7 @@ export interface SampleInput {
   readonly faults: readonly FaultValue[];
   readonly scenario: ScenarioView | null;
   readonly pi: PiHealth;
+  readonly isDiskReadOnly?: boolean;
   /** The gateway's metrics: null if it is unresponsive, absent if none is configured. */
   readonly gateway?: StatusMetrics | null;
   readonly units?: readonly Unit[];
@@ -69,6 +70,7 @@ export class Sample {
 export function buildSample(input: SampleInput): Sample {
   const sample = new Sample();
   sample.put('bramble_server_up', input.isResponsive ? 1 : 0);
+  if (input.isDiskReadOnly !== undefined) sample.put('bramble_disk_read_only', Number(input.isDiskReadOnly));
   if (input.isResponsive && input.status !== null) {
     putServer(sample, input.status, input.numbers);
     putPeers(sample, input.status, input.numbers);
@@ -89,7 +91,9 @@ export function buildSample(input: SampleInput): Sample {
 
 const ADDRESS_STATES = ['holder', 'standby', 'unhealthy', 'failed', 'stopped', 'unknown'] as const;
 
-function putAddress(sample: Sample, { name: address, state, hasAddress }: Unit): void {
+function putAddress(sample: Sample, { name: address, state, hasAddress, conflict, isPermanent }: Unit): void {
+  sample.put('bramble_vip_conflict', conflict === undefined ? 0 : 1, { address });
+  sample.put('bramble_vip_fixed', isPermanent && hasAddress ? 1 : 0, { address });
   sample.put('bramble_vip_held', hasAddress ? 1 : 0, { address });
   sample.put('bramble_vip_unhealthy', state === 'unhealthy' ? 1 : 0, { address });
   const current = hasAddress ? 'holder' : state === 'running' ? 'standby' : state;

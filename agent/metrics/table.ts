@@ -71,6 +71,7 @@ export const METRICS = {
   bramble_disk_written_bytes_total: counter('Bytes that the server wrote to its data directory.'),
   bramble_disk_free_bytes: gauge('Free space on the file system of the data directory.'),
   bramble_disk_space_state: gauge('0: enough space; 1: appends are refused; 2: all writes are refused.'),
+  bramble_disk_read_only: gauge('1 if the file system of the data directory has turned read-only.'),
   bramble_sessions: gauge('Open client sessions.'),
   bramble_locks_held: gauge('Lock grants that are currently held.'),
   bramble_vip_held: gauge(
@@ -81,6 +82,14 @@ export const METRICS = {
     '1 for the current state of that unit, 0 for the others: holder, standby, unhealthy, failed, stopped, unknown.',
     'address',
     'state',
+  ),
+  bramble_vip_conflict: gauge(
+    '1 while this node holds the address, and another machine has it too.',
+    'address',
+  ),
+  bramble_vip_fixed: gauge(
+    '1 if this node has the address permanently, as after ip address add, so that it cannot move.',
+    'address',
   ),
   bramble_vip_unhealthy: gauge(
     '1 while the health check of that unit fails, even if it holds the address.',

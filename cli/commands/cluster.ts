@@ -9,6 +9,7 @@ import { type TableUsage, tableRows, tableUsage } from '../io/tables.ts';
 import { describeAvailableRaise } from '../io/versions.ts';
 import type { Command } from '../parsing/command.ts';
 import { humanDuration } from '../parsing/durations.ts';
+import { remedyForHealth } from '../services/remedies.ts';
 
 export const PING: Command = {
   ...CLIENT_COMMAND,
@@ -40,7 +41,7 @@ export const STATUS: Command = {
   details: [
     '--json prints one object: {"leader","term","cluster","clusterId","members":[{"id","address","role","voter","commitIndex","appliedIndex","durableIndex","reachable"}],"servers":[…],"tables":[{"table","used","limit","unit"}]}; leader is null if there is no leader.',
     'If links, disks or stalls make a failover too slow for the default TTL, the command says which TTL a lock needs. --json then adds "slow":{"roundTripMs","syncMs","electionTimeoutMs","neededTtlMs"}.',
-    'Virtual addresses, elections, services, periodic jobs and consumers follow, with whatever needs attention first. --json then adds "services":[{"kind","name","level","state","on","standbys","details","problems"}]; level is ok, warning or failure. Of the systemd units, status sees only this machine’s; the console’s Services page has those of all nodes.',
+    'Virtual addresses, elections, services, periodic jobs and consumers follow, with whatever needs attention first. --json then adds "services":[{"kind","name","level","state","on","standbys","details","problems"}]; level is ok, warning or failure, and an address in trouble also has "remedy". The units of other nodes are known only if a member’s agent responds.',
     'On a node, the command also shows the age of its newest automatic backup. --json then adds "backup":{"folder","ageMs","copyTo","copyAgeMs"}; an age is null if there is none.',
     'If a member’s agent responds, the command shows the ages of the cluster’s newest backup and copy. --json then adds "clusterBackups":{"newest","newestCopy","haveCopiesEnded","overdue","failures"}; the first two are {"node","ageMs"} or null.',
     'If the servers belong to two clusters, the command shows one that has a leader, and prefers a restored one. It reports the nodes that a restore has left behind; --json then adds "otherServers":[{"node","address","relation"}].',
@@ -95,6 +96,8 @@ export const STATUS: Command = {
           await output.line(`${server.address}: ${output.colour('red', server.problem ?? 'no answer')}`);
         } else if (server.status.health !== 'ok') {
           await output.line(`${server.status.node}: ${output.colour('yellow', server.status.health)}`);
+          const remedy = remedyForHealth(server.status.node, server.status.health);
+          if (remedy !== null) await output.line(`→ ${remedy}`);
         }
       }
       for (const line of slow === null ? [] : [describeSlowness(slow), adviseTtl(slow)])

@@ -37,7 +37,7 @@ export const DOCTOR: Command = {
   details: [
     `CONFIG is the server’s configuration file; the default is ${INSTALLED_PATHS.config}, if it exists. Variables such as BRAMBLE_DATA apply as they do to the server.`,
     'On a machine without a server, doctor checks the cluster that bramble join has saved, or the one in BRAMBLE_SERVERS with BRAMBLE_KEY_FILE or BRAMBLE_INSECURE.',
-    'Checks the configuration, the encryption keys, the disk (with a few small writes), the backups, the clock, system limits, the server, the other members, and the units’ .env files for lines without effect. It also reports a bramble unit that has failed, and a virtual address without a holder or standby. With --json, each line is {"about","state","text","remedy"}.',
+    'Checks the configuration, the encryption keys, the disk (with a few small writes), the backups, the clock, system limits, the server, the other members, and the units’ .env files for lines without effect. It also reports a bramble unit that has failed, an injected fault, and a virtual address that lacks a holder or standby or that two machines have. With --json, each line is {"about","state","text","remedy"}.',
   ],
   positionals: [{ name: 'CONFIG', optional: true }],
   flags: [JSON_FLAG],
@@ -63,7 +63,8 @@ export async function runDoctor(context: Context, installedPaths = INSTALLED_PAT
       ? output.colour('dim', 'unknown')
       : output.colour(COLOURS[finding.state], finding.state.padEnd(7));
     await output.line(`${state}  ${finding.about}: ${finding.text}`);
-    if (finding.remedy !== null) await output.line(`         → ${finding.remedy}`);
+    if (finding.remedy !== null)
+      await output.line(`         → ${finding.remedy.replaceAll('\n', '\n           ')}`);
   }
   return hasFailure ? EXIT.no : EXIT.fine;
 }
@@ -79,9 +80,12 @@ async function* runChecks(context: Context, installedPaths: InstalledPaths): Asy
   const { checkUnitSettings } = await import('../doctor/unit-settings.ts');
   yield* checkUnitSettings(dirname(installedPaths.config), context.commands);
   const { checkServices } = await import('../doctor/services.ts');
+  const { checkFaults } = await import('../doctor/faults.ts');
+  const agents = context.environment.BRAMBLE_AGENTS;
   const servers = serversFromEnvironment(context, installedPaths);
   if (servers !== null) {
     yield* await checkMachine();
+    yield* await checkFaults(servers.servers, agents);
     yield* await checkServices(await checkServers(servers, context.version), servers);
     return;
   }
@@ -97,6 +101,7 @@ async function* runChecks(context: Context, installedPaths: InstalledPaths): Asy
   yield* await checkMachine();
   if ('about' in config) return;
   const local = { servers: [connectableAddress(config.listen)], keyFile: config.keyFile };
+  yield* await checkFaults(local.servers, agents);
   yield* await checkServices(await checkCluster(config, context.version), local);
 }
 

@@ -15,6 +15,7 @@ import type { ServerConfig } from '../server/server-config.ts';
 import { readAgentFacts } from '../services/agent-facts.ts';
 import { backupProblems } from '../services/backups.ts';
 import { describeOtherServers } from '../services/other-servers.ts';
+import { adviseOnReadOnlyNode, remedyForHealth } from '../services/remedies.ts';
 import { type Finding, ok, warning, wrong } from './finding.ts';
 import { assessTables } from './tables.ts';
 
@@ -68,11 +69,12 @@ async function assessWithAgents(
   node: string | null,
   version: string,
 ): Promise<Finding[]> {
-  const { backups, otherServers } = await readAgentFacts(status);
+  const { backups, otherServers, readOnlyNodes } = await readAgentFacts(status);
   // `checkBackups` reports this node's own failure, with its cause.
   const ofOthers = backups && { ...backups, failures: backups.failures.filter((each) => each.node !== node) };
   return [
     ...assessCluster(status, node, version),
+    ...readOnlyNodes.map(adviseOnReadOnlyNode).map(({ text, remedy }) => warning('members', text, remedy)),
     ...(ofOthers ? backupProblems(ofOthers, compactDuration) : []).map(({ text, remedy }) =>
       warning('backups', text, remedy),
     ),
@@ -116,11 +118,16 @@ export function assessCluster(
 ): readonly Finding[] {
   const statuses = status.servers.flatMap((server) => (server.status === null ? [] : [server.status]));
   const findings = statuses
-    .filter((view) => node === null || view.node === node)
+    // Another node's failing disk endangers the whole cluster, and its owner may run doctor anywhere.
+    .filter((view) => node === null || view.node === node || remedyForHealth(view.node, view.health) !== null)
     .map((view) =>
       view.health === 'ok'
         ? ok('server', `${view.node} is healthy`)
-        : warning('server', `${view.node} reports: ${view.health}`, 'see bramble status'),
+        : warning(
+            'server',
+            `${view.node} reports: ${view.health}`,
+            remedyForHealth(view.node, view.health) ?? 'see bramble status',
+          ),
     );
   if (status.leader === null) {
     const remedy = 'a majority of the members must be running and able to reach each other';

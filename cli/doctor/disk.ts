@@ -9,7 +9,7 @@ import { diskSpace } from '../../core/storage/fs/disk-space.ts';
 import { isNoSpace, rootedFileSystem } from '../../core/storage/fs/file-system.ts';
 import { realFileSystem } from '../../core/storage/fs/real-file-system.ts';
 import { isDiskFailure } from '../server/read-only-disk.ts';
-import { REMEDIES } from '../services/remedies.ts';
+import { remedyForFullDisk, remedyForReadOnlyDisk } from '../services/remedies.ts';
 import { type Finding, ok, warning, wrong } from './finding.ts';
 import { detectMedium, type Medium } from './medium.ts';
 
@@ -137,8 +137,8 @@ export function assessDiskError(
 ): Finding {
   const text = `${action}: ${error.message}`;
   if (isDiskFailure(error))
-    return wrong(about, `the disk is read-only or has failed; ${text}`, REMEDIES.readOnlyDiskHere);
-  if (isNoSpace(error)) return wrong(about, `the disk is full; ${text}`, REMEDIES.fullDisk);
+    return wrong(about, `the disk is read-only or has failed; ${text}`, remedyForReadOnlyDisk('this node'));
+  if (isNoSpace(error)) return wrong(about, `the disk is full; ${text}`, remedyForFullDisk('this node'));
   const mayNeedRights = !isRoot && (error.code === 'EACCES' || error.code === 'EPERM');
   return wrong(
     about,

@@ -17,16 +17,18 @@ export const assessUnits = (units: ReadonlyMap<string, UnitStatus>): Finding[] =
     );
 
 export function assessAddresses(rows: readonly ServiceRow[]): Finding[] {
-  return rows.flatMap(({ kind, name, state, on, standbys, problems }) => {
+  return rows.flatMap(({ kind, name, state, on, standbys, problems, remedy }) => {
     if (kind !== 'address') return [];
     const warn = (text: string): Finding =>
       warning(
         'address',
         [text, ...problems].join('; '),
-        `see journalctl -u bramble-vip@${name} on each node`,
+        remedy ?? `see journalctl -u bramble-vip@${name} on each node`,
       );
     if (state === 'no holder') return warn(`nobody holds ${name}`);
     if (state === 'unknown') return warn(`the holder of ${name} is unknown, because its lock cannot be read`);
+    if (state === 'conflict') return warn(`two machines have ${name}`);
+    if (state === 'fixed') return warn(`${name} has no failover`);
     const held = `${listed(on)} holds ${name}`;
     if (state === 'last resort') return warn(`${held} as a last resort`);
     if (state === 'no standby') return warn(`${held} without a standby, so the next failure ends it`);
@@ -44,8 +46,11 @@ export async function checkServices(
   try {
     const security = keyFile === null ? { insecure: true } : { keyFile };
     const client = await connect({ servers: [...servers], timeoutMs: TIMEOUT_MS, ...security });
-    const reading = client.status().then((status) => readServices(client, status));
-    return [...findings, ...assessAddresses(await reading.finally(() => client.close()))];
+    const reading = client.status({ everyMember: true }).then((status) => readServices(client, status));
+    const addresses = assessAddresses(await reading.finally(() => client.close()));
+    // Without a majority, the service behind an address comes first: it can be restored at once.
+    const isLeaderless = aboutCluster.some(({ about, state }) => about === 'leader' && state === 'wrong');
+    return isLeaderless ? [...addresses, ...findings] : [...findings, ...addresses];
   } catch (error) {
     // The checks of the cluster report why it does not respond.
     if (error instanceof BrambleError) return findings;

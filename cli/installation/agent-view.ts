@@ -21,25 +21,29 @@ export async function readAgentView<View extends AgentView = AgentView>(
   address: string,
   timeoutMs: number,
   signal?: AbortSignal,
+  path = '/api/status',
 ): Promise<View | null> {
   // `fetch` would first compile its HTTP parser, and cannot cancel a pending connection.
   const [{ get }, { json }] = await Promise.all([import('node:http'), import('node:stream/consumers')]);
   const end = AbortSignal.any([AbortSignal.timeout(timeoutMs), ...(signal ? [signal] : [])]);
   const view = await new Promise<unknown>((resolve, reject) => {
     const options = { signal: end, agent: false };
-    get(`http://${address}/api/status`, options, (response) => resolve(json(response))).on('error', reject);
+    get(`http://${address}${path}`, options, (response) => resolve(json(response))).on('error', reject);
   }).catch(() => null);
   return Array.isArray((view as View | null)?.nodes) ? (view as View) : null;
 }
 
 /** The view of the first member's agent that responds for this cluster, or null. Also works on a client's machine. */
-export async function readClusterAgent<View extends AgentView = AgentView>(cluster: {
-  readonly clusterId: string;
-  readonly members: readonly { readonly address: string; readonly reachable: boolean }[];
-}): Promise<View | null> {
+export async function readClusterAgent<View extends AgentView = AgentView>(
+  cluster: {
+    readonly clusterId: string;
+    readonly members: readonly { readonly address: string; readonly reachable: boolean }[];
+  },
+  path?: '/api/services',
+): Promise<View | null> {
   const done = new AbortController();
   const views = agentAddresses(cluster.members.filter(({ reachable }) => reachable)).map(async (address) => {
-    const view = await readAgentView<View>(address, CLUSTER_AGENT_TIMEOUT_MS, done.signal);
+    const view = await readAgentView<View>(address, CLUSTER_AGENT_TIMEOUT_MS, done.signal, path);
     return view?.clusterId === cluster.clusterId ? view : Promise.reject();
   });
   return Promise.any(views)

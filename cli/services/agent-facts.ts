@@ -1,4 +1,4 @@
-/** What `status` and `doctor` learn from the agents: the cluster's backups, and the servers of a second cluster. */
+/** What `status` and `doctor` learn from the agents: backups, a second cluster, injected faults and failed disks. */
 
 import type { OtherServer } from '../../core/base/other-cluster.ts';
 import { escapeControls } from '../../core/base/printable.ts';
@@ -8,26 +8,49 @@ import type { Output } from '../io/output.ts';
 import { compactDuration } from '../parsing/durations.ts';
 import { backupProblems, type ClusterBackups, describeClusterBackups } from './backups.ts';
 import type { Advice } from './facts.ts';
+import { describeFaults } from './faults.ts';
 import { describeOtherServers } from './other-servers.ts';
+import { adviseOnReadOnlyNode } from './remedies.ts';
 
 export interface AgentFacts {
   readonly backups: ClusterBackups | null;
   readonly otherServers: readonly OtherServer[];
+  readonly faults: Advice | null;
+  /** The nodes whose server has exited, so that only their agent knows the cause. */
+  readonly readOnlyNodes: readonly string[];
 }
 
 /** The agents are not authenticated, so their names are escaped for the terminal. */
 export async function readAgentFacts(status: ClusterStatus): Promise<AgentFacts> {
   const view = await readClusterAgent<AgentView & { readonly backups?: ClusterBackups }>(status);
-  const { backups = null, otherServers = [] } = JSON.parse(JSON.stringify(view ?? {}), (_, value) =>
+  const {
+    backups = null,
+    otherServers = [],
+    faults,
+    nodes = [],
+  } = JSON.parse(JSON.stringify(view ?? {}), (_, value) =>
     typeof value === 'string' ? escapeControls(value) : value,
   );
   const found = status.servers.flatMap(({ other }) => (other && other.relation !== 'unknown' ? other : []));
   const isNew = ({ address }: OtherServer): boolean => !found.some((each) => each.address === address);
-  return { backups, otherServers: [...found, ...otherServers.filter(isNew)] };
+  const readOnlyNodes = status.members
+    .map(({ id }) => id)
+    .filter((id) => !status.servers.some((server) => server.status?.node === id))
+    .filter((id) =>
+      nodes.some(
+        (node: { id: string; isDiskReadOnly?: boolean } | null) => node?.id === id && node.isDiskReadOnly,
+      ),
+    );
+  return {
+    backups,
+    otherServers: [...found, ...otherServers.filter(isNew)],
+    faults: describeFaults(faults),
+    readOnlyNodes,
+  };
 }
 
 export function agentFactLines(
-  { backups, otherServers }: AgentFacts,
+  { backups, otherServers, faults, readOnlyNodes }: AgentFacts,
   { colour }: Pick<Output, 'colour'>,
 ): string[] {
   const lines = (problems: readonly Advice[], tone: 'red' | 'yellow'): string[] =>
@@ -35,6 +58,7 @@ export function agentFactLines(
   return [
     ...(backups === null ? [] : [describeClusterBackups(backups, compactDuration)]),
     ...lines(backups === null ? [] : backupProblems(backups, compactDuration), 'yellow'),
-    ...lines(describeOtherServers(otherServers), 'red'),
+    ...lines([...describeOtherServers(otherServers), ...readOnlyNodes.map(adviseOnReadOnlyNode)], 'red'),
+    ...lines(faults === null ? [] : [faults], 'yellow'),
   ];
 }

@@ -13,6 +13,12 @@ export interface Unit {
   readonly reason: string | null;
   /** Whether the node's kernel has the virtual address. */
   readonly hasAddress: boolean;
+  /** The node's interface in the address's subnet, if it has one. */
+  readonly device?: string | undefined;
+  /** True if the address has no lifetime here, so bramble has not added it. */
+  readonly isPermanent?: boolean | undefined;
+  /** The MAC address of another machine that has the address while this node holds it. */
+  readonly conflict?: string | undefined;
 }
 
 /** A problem, and what the owner should do about it. A remedy's further lines are commands. */
@@ -62,7 +68,12 @@ export interface JobFacts {
 
 /** What needs the right to read keys. */
 export interface RecipeFacts {
-  readonly elections: readonly { readonly name: string; readonly value: string | null }[];
+  /** `conflict` is as in Unit. */
+  readonly elections: readonly {
+    readonly name: string;
+    readonly value: string | null;
+    readonly conflict?: string;
+  }[];
   readonly instances: readonly { readonly name: string; readonly address: string }[];
   readonly jobs: readonly JobFacts[];
   readonly consumers: readonly {

@@ -1,6 +1,6 @@
 /** Reads the cluster's part of the facts in facts.ts. It writes nothing, and opens no session. */
 
-import { ELECTIONS_PREFIX, parseValue } from '../../core/client/recipes/layout.ts';
+import { ELECTIONS_PREFIX, INTERNAL_PREFIX, parseValue } from '../../core/client/recipes/layout.ts';
 import { periodEndsAt } from '../../core/client/recipes/periods.ts';
 import type { Client, JobInfo, LockInfo } from '../../core/index.ts';
 import type { JobFacts, LockFacts, Party, RecipeFacts } from './facts.ts';
@@ -55,12 +55,19 @@ export async function readRecipes(client: Client): Promise<RecipeFacts> {
   ]);
   return {
     elections: entries.flatMap((entry) => {
-      const stored = parseValue<{ value: unknown }>(entry, { token: 'number' });
+      const stored = parseValue<{ value: unknown; conflict: unknown }>(entry, { token: 'number' });
       const value = typeof stored?.value === 'string' ? shorten(stored.value) : null;
-      return stored === null ? [] : { name: entry.key.slice(ELECTIONS_PREFIX.length), value };
+      const conflict = typeof stored?.conflict === 'string' ? { conflict: shorten(stored.conflict) } : {};
+      return stored === null ? [] : { name: entry.key.slice(ELECTIONS_PREFIX.length), value, ...conflict };
     }),
     instances: instances.map(({ name, address }) => ({ name, address: shorten(address) })),
     jobs: jobs.map((job) => jobFacts(job, Date.now())),
     consumers: consumers.map(({ log, name, lock, lag, state }) => ({ log, name, lock, lag, state })),
   };
+}
+
+/** The virtual addresses that have ever had a holder, which recorded its MAC address. */
+export async function readFormerAddresses(client: Client): Promise<string[]> {
+  const prefix = `${INTERNAL_PREFIX}vips/`;
+  return (await client.kv.snapshot(prefix)).entries.map(({ key }) => key.slice(prefix.length));
 }

@@ -1,14 +1,58 @@
-/** The next step for each kind of trouble, in the same words for `status`, `doctor` and the console. No IO. */
+/**
+ * The next step for each kind of trouble, in the same words for `status`, `doctor` and the console. No IO. A remedy's
+ * further lines are commands.
+ */
 
-export const REMEDIES = {
-  fullDisk:
-    'find what fills it with sudo du -xh /var | sort -h | tail, and delete that; bramble log trim frees bramble’s own data',
-  readOnlyDiskHere:
-    'sudo dmesg shows the disk’s errors. Reboot this node, which repairs the file system. If it turns read-only again, replace the disk',
-} as const;
+import type { Advice } from './facts.ts';
 
-export const describeConflict = (address: string, mac: string): string =>
-  `the machine with the MAC address ${mac} also has ${address}`;
+/** An owner pastes these commands into a root shell, and their parts come from agents that are not authenticated. */
+const word = (text: string | undefined, otherwise: string): string =>
+  text !== undefined && /^\w[\w.:@-]{0,30}$/.test(text) ? text : otherwise;
 
-export const remedyForConflict = (address: string, mac: string): string =>
-  `find that machine in the router’s list or with ip neighbour | grep ${mac}. If it runs bramble, run there: sudo systemctl disable --now bramble-vip@${address}. Otherwise remove the address from it`;
+const onInterface = (address: string, device: string | undefined): string =>
+  `${word(address, 'ADDRESS')}/32 dev ${word(device, 'INTERFACE')}`;
+
+/** `node` is a member's name, or `this node`. */
+export const remedyForReadOnlyDisk = (node: string): string =>
+  `read the disk’s errors with sudo dmesg, and reboot ${node}, which repairs its file system. If it turns read-only again, replace the disk`;
+
+export const adviseOnReadOnlyNode = (node: string): Advice => ({
+  text: `the server of ${node} has stopped, because its disk is read-only`,
+  remedy: remedyForReadOnlyDisk(node),
+});
+
+export const remedyForFullDisk = (node: string): string =>
+  `delete what fills the disk of ${node}; bramble log trim frees bramble’s own data. To find it, run there:\n  sudo du -xh /var | sort -h | tail`;
+
+/** Null for a health without a specific remedy. */
+export function remedyForHealth(node: string, health: string): string | null {
+  if (health.startsWith('disk read-only')) return remedyForReadOnlyDisk(node);
+  return /^disk (nearly )?full/.test(health) ? remedyForFullDisk(node) : null;
+}
+
+export const adviseOnConflict = (address: string, mac: string): Advice => ({
+  text: `the machine with the MAC address ${word(mac, 'unknown')} also has ${address}`,
+  remedy: `find that MAC address in the router’s list of devices, and remove the address from that machine. If it runs bramble, run there:\n  sudo systemctl disable --now bramble-vip@${word(address, 'ADDRESS')}`,
+});
+
+export const adviseWithoutMajority = (address: string, device: string | undefined): Advice => ({
+  text: 'without a majority of the servers, no node takes the address',
+  remedy: `to restore the service at once, add the address by hand on one node that runs it. First check that ping ${word(address, 'ADDRESS')} gets no reply, or two machines will have it. It will not move until you undo that with sudo ip address delete ${onInterface(address, device)}\n  sudo ip address add ${onInterface(address, device)}`,
+});
+
+export const adviseOnFixedAddress = (address: string, node: string, device: string | undefined): Advice => ({
+  text: `${node} has the address permanently, so bramble cannot move it`,
+  remedy: `once a majority of the servers is up, stop the daemon that added it. If you added it by hand, run on ${node}:\n  sudo ip address delete ${onInterface(address, device)}`,
+});
+
+export const remedyForFailingCheck = (address: string): string =>
+  `repair the service on one node, or wait for the end of an internet outage. To see why the check fails, run there:\n  sudo bramble check-health ${word(address, 'ADDRESS')}`;
+
+/** `isKnownFromKey`: only the cluster's record of former holders says that the address is in use. */
+export function remedyForVacancy(address: string, isKnownFromKey: boolean): string {
+  const name = word(address, 'ADDRESS');
+  const retired = isKnownFromKey
+    ? `if you no longer use it, run bramble kv delete _bramble/vips/${name}. Otherwise, `
+    : '';
+  return `${retired}see on each node why it does not take the address:\n  journalctl -u bramble-vip@${name}`;
+}

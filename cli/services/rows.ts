@@ -5,6 +5,7 @@
 
 import {
   ADDRESS_LOCK,
+  type Advice,
   type JobFacts,
   type LockFacts,
   lockOf,
@@ -13,6 +14,13 @@ import {
   type RecipeFacts,
   type Unit,
 } from './facts.ts';
+import {
+  adviseOnConflict,
+  adviseOnFixedAddress,
+  adviseWithoutMajority,
+  remedyForFailingCheck,
+  remedyForVacancy,
+} from './remedies.ts';
 
 const LEVELS = ['failure', 'warning', 'ok'] as const;
 const KINDS = ['address', 'election', 'service', 'job', 'consumer'] as const;
@@ -31,6 +39,8 @@ export interface ServiceRow {
   readonly details: readonly string[];
   /** The nodes that cannot take over, each with the reason, or what an overdue job has missed. */
   readonly problems: readonly string[];
+  /** What to do about a virtual address in trouble. Its further lines are commands. */
+  readonly remedy?: string;
 }
 
 export interface Facts {
@@ -38,6 +48,10 @@ export interface Facts {
   /** Null if they cannot be read, as without a quorum. */
   readonly locks: readonly LockFacts[] | null;
   readonly recipes: RecipeFacts | null;
+  /** Tells a lost majority from other reasons why the locks cannot be read. */
+  readonly isLeaderless?: boolean;
+  /** Addresses that have had a holder. They count as in use if nothing is known about the nodes’ units. */
+  readonly formerAddresses?: readonly string[];
   readonly formatSpan: (ms: number) => string;
 }
 
@@ -122,6 +136,48 @@ function contestRow(
   return { kind, name, ...verdict(), on, standbys, details, problems };
 }
 
+/** Adds what only an address can suffer from, and the remedy. */
+function addressRow({ nodes, recipes, isLeaderless, formerAddresses }: Facts, row: ServiceRow): ServiceRow {
+  const { name, state, on, problems } = row;
+  const units = nodes.flatMap(({ id, isDown, units }) =>
+    units.flatMap((unit) =>
+      unit.kind === 'address' && unit.name === name && !isDown ? { ...unit, id } : [],
+    ),
+  );
+  const advised = (verdict: Verdict, { text, remedy }: Advice, others = problems): ServiceRow => ({
+    ...row,
+    ...verdict,
+    problems: [text, ...others],
+    remedy,
+  });
+  const fixed = units.find(({ isPermanent, hasAddress }) => isPermanent && hasAddress);
+  const election = recipes?.elections.find((each) => each.name === lockOf({ kind: 'address', name }));
+  const mac = units.find(({ conflict }) => conflict !== undefined)?.conflict ?? election?.conflict;
+  if (fixed !== undefined) {
+    // The units exit and restart meanwhile, each with the lock for a moment.
+    const verdict = mac === undefined ? warning('fixed') : failure('conflict');
+    const holders = [
+      ...new Set([fixed.id, ...units.flatMap(({ id, hasAddress }) => (hasAddress ? id : []))]),
+    ];
+    return {
+      ...advised(verdict, adviseOnFixedAddress(name, fixed.id, fixed.device), []),
+      on: holders,
+      standbys: [],
+    };
+  }
+  if (mac !== undefined) return advised(failure('conflict'), adviseOnConflict(name, mac));
+  if (isLeaderless && on.length === 0)
+    return advised(row, adviseWithoutMajority(name, units.find(({ device }) => device)?.device));
+  const isUnhealthy = units.length > 0 && units.every((unit) => unit.state === 'unhealthy');
+  if (state === 'last resort' || (state === 'no holder' && isUnhealthy))
+    return { ...row, remedy: remedyForFailingCheck(name) };
+  if (state !== 'no holder') return row;
+  return {
+    ...row,
+    remedy: remedyForVacancy(name, units.length === 0 && formerAddresses?.includes(name) === true),
+  };
+}
+
 function describeOverdue({ formatSpan }: Facts, { status, dueMsAgo }: JobFacts): string {
   if (dueMsAgo < 0) return 'its record is dated in the future, so a clock is wrong';
   const cause = status === 'succeeded' ? ', but no node has started a new run' : '';
@@ -169,7 +225,8 @@ export function serviceRows(facts: Facts): ServiceRow[] {
   const contests = new Map<string, Parameters<typeof contestRow>[1]>();
   for (const unit of facts.nodes.flatMap(({ units }) => units)) contests.set(lockOf(unit), unit);
   for (const election of elections) contests.set(election.name, { kind: 'election', ...election });
-  for (const lock of [...locks.keys(), ...contests.keys()]) {
+  const formerLocks = (facts.formerAddresses ?? []).map((name) => lockOf({ kind: 'address', name }));
+  for (const lock of [...locks.keys(), ...contests.keys(), ...formerLocks]) {
     const [, name] = ADDRESS_LOCK.exec(lock) ?? [];
     if (name !== undefined) contests.set(lock, { kind: 'address', name });
   }
@@ -177,7 +234,9 @@ export function serviceRows(facts: Facts): ServiceRow[] {
   for (const { name, address } of instances)
     (services.get(name) ?? services.set(name, []).get(name))?.push(address);
   const rows = [
-    ...[...contests].map(([lock, contest]) => contestRow(facts, contest, locks.get(lock))),
+    ...[...contests]
+      .map(([lock, contest]) => contestRow(facts, contest, locks.get(lock)))
+      .map((row) => (row.kind === 'address' ? addressRow(facts, row) : row)),
     ...[...services].map(([name, on]): ServiceRow => {
       const details = [`${on.length} ${on.length === 1 ? 'instance' : 'instances'}`];
       return { ...BLANK, kind: 'service', name, ...ok('ok'), on, details };

@@ -1,15 +1,16 @@
-/** The rows of rows.ts as this machine sees them, for `status` and `doctor`. Of the units, it knows only its own. */
+/** The rows of rows.ts for `status` and `doctor`. This machine reads its own units, and an agent knows the others. */
 
 import { hostname, networkInterfaces } from 'node:os';
 import { BrambleError } from '../../core/base/errors.ts';
 import { escapeControls } from '../../core/base/printable.ts';
 import type { Client, ClusterStatus } from '../../core/index.ts';
+import { readClusterAgent } from '../installation/agent-view.ts';
 import type { Output } from '../io/output.ts';
 import { columns } from '../io/record-text.ts';
 import { compactDuration } from '../parsing/durations.ts';
 import { wrap } from '../parsing/help.ts';
 import type { NodeFacts, Unit } from './facts.ts';
-import { lockFacts, readRecipes } from './read.ts';
+import { lockFacts, readFormerAddresses, readRecipes } from './read.ts';
 import { describeDetails, listed, type ServiceRow, serviceRows } from './rows.ts';
 import { readUnits } from './units.ts';
 
@@ -27,14 +28,38 @@ async function attempt<T>(read: Promise<T>): Promise<T | null> {
   });
 }
 
-function nodeFacts({ members }: ClusterStatus, units: readonly Unit[]): NodeFacts[] {
+/** An agent is not authenticated, so its response may be anything. */
+const isUnit = (unit: Partial<Unit> | null): boolean =>
+  (unit?.kind === 'address' || unit?.kind === 'election') &&
+  typeof unit.name === 'string' &&
+  typeof unit.state === 'string';
+
+function otherNode(
+  { id, address, reachable }: ClusterStatus['members'][number],
+  reported: readonly (Partial<NodeFacts> | null)[],
+): NodeFacts {
+  const { units, isDown = true, hostName } = reported.find((node) => node?.id === id) ?? {};
+  return {
+    id,
+    address,
+    hostName,
+    isDown: !reachable && isDown,
+    units: Array.isArray(units) ? units.filter(isUnit) : [],
+  };
+}
+
+function nodeFacts(
+  { members }: ClusterStatus,
+  units: readonly Unit[],
+  reported: readonly Partial<NodeFacts>[],
+): NodeFacts[] {
   const own = Object.values(networkInterfaces()).flat();
   const local = members.filter(({ address }) => own.some((one) => address.startsWith(`${one?.address}:`)));
   const self = local.length === 1 ? local[0] : members.find(({ id }) => id === hostname());
   const here = { isDown: false, hostName: hostname(), units };
   return [
-    ...members.map(({ id, address, reachable }) =>
-      id === self?.id ? { id, address, ...here } : { id, address, isDown: !reachable, units: [] },
+    ...members.map((member) =>
+      member === self ? { id: member.id, address: member.address, ...here } : otherNode(member, reported),
     ),
     ...(self === undefined && units.length > 0 ? [{ id: hostname(), address: hostname(), ...here }] : []),
   ];
@@ -42,13 +67,21 @@ function nodeFacts({ members }: ClusterStatus, units: readonly Unit[]): NodeFact
 
 export async function readServices(client: Client, status: ClusterStatus): Promise<ServiceRow[]> {
   const hasLeader = status.leader !== null;
-  const [locks, recipes, units] = await Promise.all([
+  const [locks, recipes, formerAddresses, units, agent] = await Promise.all([
     hasLeader ? attempt(client.locks.list()) : null,
     hasLeader ? attempt(readRecipes(client)) : null,
+    hasLeader ? attempt(readFormerAddresses(client)) : null,
     readUnits(),
+    readClusterAgent(status, '/api/services'),
   ]);
-  const nodes = nodeFacts(status, units);
-  return serviceRows({ nodes, locks: locks?.map(lockFacts) ?? null, recipes, formatSpan: compactDuration });
+  return serviceRows({
+    nodes: nodeFacts(status, units, agent?.nodes ?? []),
+    locks: locks?.map(lockFacts) ?? null,
+    recipes,
+    isLeaderless: !hasLeader,
+    formerAddresses: (agent === null && formerAddresses) || [],
+    formatSpan: compactDuration,
+  });
 }
 
 /** A table of the first rows; empty without any. On a terminal that is too narrow, the details follow their row. */
@@ -69,10 +102,11 @@ export function serviceLines(
   return [
     header,
     ...lines.flatMap((line, at) => {
-      const { level } = rows[at] as ServiceRow;
+      const { level, remedy } = rows[at] as ServiceRow;
       const details = cells[at]?.at(-1);
       const texts = [line.trimEnd(), ...(isNarrow && details ? wrap(details, 4, width) : [])];
-      return level === 'ok' ? texts : texts.map((text) => colour(COLOURS[level], text));
+      const advice = remedy === undefined ? [] : `→ ${remedy}`.split('\n').map(escapeControls);
+      return level === 'ok' ? texts : [...texts.map((text) => colour(COLOURS[level], text)), ...advice];
     }),
     ...(rest.length === 0
       ? []

@@ -3,12 +3,12 @@
  * running unit, whose absence is what must show.
  */
 
-import { execFile } from 'node:child_process';
 import { existsSync } from 'node:fs';
 import { readdir, readFile } from 'node:fs/promises';
+import { BlockList, isIPv4 } from 'node:net';
 import { networkInterfaces } from 'node:os';
 import { join } from 'node:path';
-import { programPath } from '../../core/node/programs.ts';
+import { tryTool } from '../process/system-tool.ts';
 import type { Unit } from './facts.ts';
 
 const ENABLED_UNITS = 'etc/systemd/system/multi-user.target.wants';
@@ -39,13 +39,33 @@ export function parseUnits(text: string): Map<string, UnitStatus> {
 }
 
 /** `names` may be patterns. The result is empty if systemd does not respond. */
-export function showUnits(names: readonly string[]): Promise<Map<string, UnitStatus>> {
+export async function showUnits(names: readonly string[]): Promise<Map<string, UnitStatus>> {
   const args = ['show', '--property=Id,ActiveState,SubState,Result,ExecMainStatus', '--', ...names];
-  return new Promise((resolve) =>
-    execFile(programPath('systemctl'), args, { timeout: SYSTEMCTL_TIMEOUT_MS }, (error, stdout) =>
-      resolve(parseUnits(error === null ? stdout : '')),
-    ),
-  );
+  const { stdout, problem } = await tryTool('systemctl', args, SYSTEMCTL_TIMEOUT_MS);
+  return parseUnits(problem === null ? stdout : '');
+}
+
+function interfaceFor(address: string): string | undefined {
+  const isInSubnet = ({ family, cidr }: { family: string; cidr: string | null }): boolean => {
+    if (family !== 'IPv4' || cidr === null || !isIPv4(address)) return false;
+    const [own = '', prefix] = cidr.split('/');
+    const subnet = new BlockList();
+    subnet.addSubnet(own, Number(prefix));
+    return subnet.check(address);
+  };
+  return Object.entries(networkInterfaces()).find(([, entries]) => entries?.some(isInSubnet))?.[0];
+}
+
+/** Adds the facts that only the unit of an address has. `folder` is its runtime directory. */
+async function withAddressFacts(unit: Unit, folder: string): Promise<Unit> {
+  const device = interfaceFor(unit.name);
+  const known = device === undefined ? unit : { ...unit, device };
+  const conflict = (await readFile(join(folder, 'conflict'), 'utf8').catch(() => '')).trim().slice(0, 17);
+  if (conflict !== '') return { ...known, conflict };
+  if (!withAddresses([unit])[0]?.hasAddress) return known;
+  const args = ['-oneline', '-4', 'address', 'show', 'to', unit.name, 'permanent'];
+  const [, permanentOn] = (await tryTool('ip', args, SYSTEMCTL_TIMEOUT_MS)).stdout.split(/\s+/);
+  return permanentOn === undefined ? known : { ...known, device: permanentOn, isPermanent: true };
 }
 
 /** Updates `hasAddress`, which changes more often than a unit's state. */
@@ -68,9 +88,13 @@ export async function readUnits(root = '/'): Promise<Unit[]> {
     // systemd removes this folder when the unit stops, which also shows on a machine without D-Bus.
     const folder = join(root, 'run', file.split('@')[0] as string, name);
     const status = statuses.get(file) ?? { state: existsSync(folder) ? 'running' : 'unknown', reason: null };
-    const unit = { kind: address === undefined ? 'election' : 'address', name, hasAddress: false } as const;
+    const basics = { name, hasAddress: false, ...status };
+    const unit: Unit =
+      address === undefined
+        ? { kind: 'election', ...basics }
+        : await withAddressFacts({ kind: 'address', ...basics }, folder);
     const marker = join(folder, 'unhealthy');
-    if (status.state !== 'running' || !existsSync(marker)) return { ...unit, ...status };
+    if (status.state !== 'running' || !existsSync(marker)) return unit;
     const text = (await readFile(marker, 'utf8').catch(() => '')).trim().slice(0, REASON_CHARACTERS_MAX);
     return { ...unit, state: 'unhealthy', reason: `the check ${text || 'fails'}` };
   });

@@ -24,7 +24,7 @@ import { type Supervisor, supervise } from '../lock/supervisor.ts';
 import type { Context } from '../parsing/command.ts';
 import { badConfiguration, EXIT } from '../process/exit.ts';
 import { stopSignal, untilAborted } from '../process/stop-signal.ts';
-import { describeConflict, remedyForConflict } from '../services/remedies.ts';
+import { adviseOnConflict } from '../services/remedies.ts';
 import { watchForConflict } from './conflict.ts';
 import { acquireWhenVacant, relieved } from './last-resort.ts';
 import { keepAddress } from './lifetime.ts';
@@ -241,10 +241,11 @@ class Candidate {
   /** The agent reads the file, and `status` on any machine reads the election's key. */
   #reportConflict(lock: LockHandle, mac: string | null): void {
     const { context, client, address, name } = this.#options;
+    const advice = mac === null ? null : adviseOnConflict(address, mac);
     context.output.message(
-      mac === null
+      advice === null
         ? `No other machine has ${address} any more.`
-        : `Warning: ${describeConflict(address, mac)}. This node keeps it. To fix that, ${remedyForConflict(address, mac)}`,
+        : `Warning: ${advice.text}. This node keeps it. To fix that, ${advice.remedy.replace(/\n +/, ' ')}`,
     );
     writeUnitFile(context, 'conflict', mac);
     const value = JSON.stringify({ value: name, token: lock.token, conflict: mac ?? undefined });

@@ -3,6 +3,7 @@
 import test from 'ava';
 import { assessAddresses, assessUnits } from '#cli/doctor/services.ts';
 import type { JobFacts, LockFacts, NodeFacts, RecipeFacts, Unit } from '#cli/services/facts.ts';
+import { describeFaults } from '#cli/services/faults.ts';
 import { type Facts, serviceRows } from '#cli/services/rows.ts';
 import { serviceLines } from '#cli/services/summary.ts';
 import { parseUnits } from '#cli/services/units.ts';
@@ -66,6 +67,75 @@ for (const [situation, [nodes, parties, expected]] of Object.entries(ADDRESSES))
     t.like(assessAddresses(rows), [{ state: expected.startsWith('ok') ? 'ok' : 'warning' }]);
   });
 }
+
+const FIXED = { ...failed, ...HELD, isPermanent: true, device: 'end0' };
+const MAC = '02:00:00:00:00:0a';
+const held = [lock(`vip-${VIP}`, 1, 2)];
+
+/** Each situation's facts, its state, and the command that its remedy ends with. */
+const REMEDIES: Readonly<Record<string, readonly [Partial<Facts>, string, string]>> = {
+  'a lost majority': [
+    { nodes: nodesWith({ device: 'end0' }, 'down', 'down'), locks: null, isLeaderless: true },
+    'unknown',
+    `sudo ip address add ${VIP}/32 dev end0`,
+  ],
+  'an interface name from a forged agent': [
+    { nodes: nodesWith({ device: 'a; rm -r /' }), locks: null, isLeaderless: true },
+    'unknown',
+    `sudo ip address add ${VIP}/32 dev INTERFACE`,
+  ],
+  'a copy that was added by hand': [
+    { nodes: nodesWith({}, FIXED), locks: held },
+    'fixed',
+    `sudo ip address delete ${VIP}/32 dev end0`,
+  ],
+  'such a copy beside its holder': [
+    { nodes: nodesWith({ ...HELD, conflict: MAC }, FIXED), locks: held },
+    'conflict',
+    `sudo ip address delete ${VIP}/32 dev end0`,
+  ],
+  'a second holder, by its unit': [
+    { nodes: nodesWith({ ...HELD, conflict: MAC }, {}), locks: held },
+    'conflict',
+    `sudo systemctl disable --now bramble-vip@${VIP}`,
+  ],
+  'a second holder, by its key': [
+    {
+      locks: held,
+      recipes: { ...NO_RECIPES, elections: [{ name: `vip-${VIP}`, value: 'n1', conflict: MAC }] },
+    },
+    'conflict',
+    `sudo systemctl disable --now bramble-vip@${VIP}`,
+  ],
+  'a check that fails everywhere': [
+    { nodes: nodesWith(unhealthy, unhealthy) },
+    'no holder',
+    `sudo bramble check-health ${VIP}`,
+  ],
+  'only a former holder': [{ formerAddresses: [VIP] }, 'no holder', `journalctl -u bramble-vip@${VIP}`],
+};
+
+for (const [situation, [facts, state, command]] of Object.entries(REMEDIES)) {
+  test(`serviceRows: status and doctor give the next command for an address with ${situation}`, (t) => {
+    const rows = rowsOf(facts);
+    t.like(rows, [{ state }]);
+    t.is(serviceLines(rows, { colour: (_, text) => text, columns: null }).at(-1), `  ${command}`);
+    t.true(assessAddresses(rows)[0]?.remedy?.endsWith(command));
+  });
+}
+
+test('describeFaults: names each fault, and accepts anything from an agent', (t) => {
+  const faults = [
+    { kind: 'delay', node: 'n1', peer: 'n2', expiresInMs: 5_000 },
+    { kind: 'kill', node: 'n\u001b3', peer: null, expiresInMs: -1 },
+  ];
+  t.regex(
+    describeFaults(faults)!.text,
+    /delay on n1 towards n2 \(ends in 5 ?s\), kill on n\\\S+3 \(overdue\)$/,
+  );
+  t.deepEqual([[], null, 'x'].map(describeFaults), [null, null, null]);
+  t.notThrows(() => describeFaults([null, 7]));
+});
 
 const job = (name: string, more: Partial<JobFacts> = {}): JobFacts => ({
   ...{ name, node: 'n1', status: 'succeeded', exitCode: 0 },

@@ -199,15 +199,23 @@ test('a last resort keeps or takes the address, until any node recovers, also on
 test('a holder reports another machine with its address, keeps the address, and reports the end', async (t) => {
   const { address, hold, observer } = scene(t);
   const holder = await hold('pi1');
-  const status = async () => (await lan().bramble(t, 'laptop', ['status']).ended).stdout.toString();
+  const status = async () => (await lan().bramble(t, 'laptop', ['status', '--json']).ended).stdout.toString();
   const [, mac] = /ether (\S+)/.exec(lan().shell('laptop', 'ip link show eth0'))!;
   lan().shell('laptop', `ip address add ${address}/32 dev eth0`);
   await holder.errorLine(new RegExp(`^Warning: .* ${mac} also has ${address}`));
   t.true(observer.holders().includes('pi1'));
+  await eventually(async () => (await status()).includes(`${mac} also has ${address}`), 'status shows it');
   lan().shell('laptop', `ip address delete ${address}/32 dev eth0`);
   await holder.errorLine(/^No other machine has/);
   await eventually(async () => !(await status()).includes(mac!), 'status forgets the conflict');
   t.notRegex(holder.stderr, /Released/);
+  holder.kill('SIGTERM');
+  await holder.ended;
+  const { services } = JSON.parse(await status());
+  t.like(
+    services.find(({ name }: { name: string }) => name === address),
+    { state: 'no holder' },
+  );
 });
 
 test('the DNS recipe’s check follows a dead upstream, and stays put through internet outages', async (t) => {

@@ -140,7 +140,13 @@ export const ALERT_CASES: readonly AlertCase[] = [
       ...each('bramble_voters', [always(3)]),
     },
     at: '40s',
-    expectedAlerts: [{ labels: cluster, summary: 'Cluster c needs 1 more of its servers for a quorum' }],
+    expectedAlerts: [
+      {
+        labels: cluster,
+        summary:
+          'Cluster c needs 1 more of its servers for a quorum; run sudo bramble doctor on a remaining node',
+      },
+    ],
   },
   {
     alert: 'BrambleMajorityLost',
@@ -151,7 +157,13 @@ export const ALERT_CASES: readonly AlertCase[] = [
       ...each('bramble_voters', Array(3).fill('3+0x3 stale')),
     },
     at: '1m',
-    expectedAlerts: [{ labels: cluster, summary: 'Cluster c needs 2 more of its servers for a quorum' }],
+    expectedAlerts: [
+      {
+        labels: cluster,
+        summary:
+          'Cluster c needs 2 more of its servers for a quorum; run sudo bramble doctor on a remaining node',
+      },
+    ],
   },
   {
     alert: 'BrambleMajorityLost',
@@ -412,7 +424,9 @@ export const ALERT_CASES: readonly AlertCase[] = [
     when: 'bramble refuses appends',
     series: { [`bramble_disk_space_state${node('n1')}`]: always(1) },
     at: '70s',
-    expectedAlerts: [{ labels: n1, summary: 'A disk of node n1 is nearly full' }],
+    expectedAlerts: [
+      { labels: n1, summary: 'A disk of node n1 is nearly full; run sudo bramble doctor there' },
+    ],
   },
   {
     alert: 'BrambleStorageNearlyFull',
@@ -422,7 +436,9 @@ export const ALERT_CASES: readonly AlertCase[] = [
       [`node_filesystem_size_bytes${exporter('n1', ',fstype="ext4",mountpoint="/"')}`]: always(1e10),
     },
     at: '70s',
-    expectedAlerts: [{ labels: n1, summary: 'A disk of node n1 is nearly full' }],
+    expectedAlerts: [
+      { labels: n1, summary: 'A disk of node n1 is nearly full; run sudo bramble doctor there' },
+    ],
   },
   {
     alert: 'BrambleStorageNearlyFull',
@@ -532,7 +548,7 @@ export const ALERT_CASES: readonly AlertCase[] = [
     expectedAlerts: [
       {
         labels: { ...cluster, address: '10.0.0.53' },
-        summary: 'No node of c reports holding the virtual address 10.0.0.53',
+        summary: 'No node of c reports holding the virtual address 10.0.0.53; run sudo bramble doctor',
       },
     ],
   },
@@ -558,7 +574,8 @@ export const ALERT_CASES: readonly AlertCase[] = [
     expectedAlerts: [
       {
         labels: { ...cluster, address: '10.0.0.53', node: 'n1' },
-        summary: 'No node of c passes the health check of 10.0.0.53, so n1 holds it as a last resort',
+        summary:
+          'No node of c passes the health check of 10.0.0.53, so n1 holds it as a last resort; run sudo bramble check-health 10.0.0.53 there',
       },
     ].slice(0, isHolderUnhealthy),
   })),

@@ -399,3 +399,21 @@ test('vipRole: tells a standby from a failed unit, and marks all nodes while non
     await check(t, { series, expression: expr.vipRole, expected: { '10s': expected } });
   }
 });
+
+test('tolerance: counts the failures after which a server still has links to a majority', async (t) => {
+  for (const [broken, reachable, tolerance] of [
+    [/^$/, 5, 2],
+    [/n2>n3/, 5, 2],
+    [/n2>n3|n4>n5/, 5, 1],
+    [/n[2-5]>n[2-5]/, 5, 0],
+    [/n5/, 4, 1],
+  ] as const) {
+    const leader = '{job="bramble",cluster="c",node="n1"}';
+    const series = { ...fiveServers(broken), [`bramble_voters_reachable${leader}`]: `${reachable}x60` };
+    await check(t, {
+      series,
+      expression: expr.tolerance,
+      expected: { '60s': { '{cluster="c"}': tolerance } },
+    });
+  }
+});

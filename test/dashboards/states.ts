@@ -10,6 +10,10 @@ interface Moment {
   readonly unheard: string | null;
   readonly fsyncSeconds: number;
   readonly isDiskFull: boolean;
+  /** The node whose disk is read-only. */
+  readonly readOnly: string | null;
+  /** The two nodes that do not hear each other. */
+  readonly cut: readonly string[];
   /** The log's last index. */
   readonly index: number;
 }
@@ -37,6 +41,8 @@ const HEALTHY: Moment = {
   unheard: null,
   fsyncSeconds: 0.002,
   isDiskFull: false,
+  readOnly: null,
+  cut: [],
   index: 0,
 };
 
@@ -62,6 +68,8 @@ export const STATES: readonly State[] = [
     fault: 'kind="partition",node="n1",peer="all",direction="out",hand="transport"',
   }),
   state('disk-full', { trouble: { isDiskFull: true }, alerts: { n1: 'BrambleStorageNearlyFull' } }),
+  state('card-read-only', { trouble: { readOnly: 'n3' }, alerts: { n3: 'BrambleDiskReadOnly' } }),
+  state('link-cut', { trouble: { cut: ['n2', 'n3'] } }),
   state('card-slow', { trouble: { fsyncSeconds: 0.7 }, alerts: { n1: 'BrambleFsyncSlow' } }),
   state('fresh', { knownForSeconds: 60 }),
   state('nine-nodes', { nodes: 9, knownForSeconds: 1_800, trouble: { down: ['n4'] } }),
@@ -102,6 +110,7 @@ function putNode(
   put('up', 1, ',job="bramble"');
   const answers = !now.down.includes(node);
   put('bramble_server_up', Number(answers));
+  put('bramble_disk_read_only', Number(now.readOnly === node));
   if (!answers) return;
   const isLeader = now.leader === node;
   const role = isLeader ? 'leader' : now.leader === null ? 'candidate' : 'follower';
@@ -135,7 +144,8 @@ function putNode(
   put('bramble_sessions', 12);
   for (const name of ['bramble_lease_expiries_total', 'bramble_late_appends_refused_total']) count(name, 0);
   for (const peer of all.filter((one) => one !== node)) {
-    const isHeard = now.unheard !== peer && !now.down.includes(peer);
+    const isHeard =
+      now.unheard !== peer && !now.down.includes(peer) && !(now.cut.includes(node) && now.cut.includes(peer));
     put('bramble_peer_reachable', Number(isHeard), `,peer="${peer}"`);
     if (isHeard) put('bramble_peer_round_trip_seconds', 0.0012, `,peer="${peer}"`);
     count('bramble_peer_datagrams_received_total', isHeard ? 50 * seconds : 0, `,peer="${peer}"`);

@@ -164,6 +164,59 @@ step('the address survives a power cut, keeps out of Avahi’s name, and returns
   t.deepEqual(observer.moves, ['pi1', 'pi2', 'pi1']);
 });
 
+/** The first command that `doctor` prints for the address, on a line of its own. */
+async function advice(node: TestNode, finding: RegExp): Promise<string> {
+  await prints(node, 'bramble doctor', finding);
+  const { stdout } = await bed.ssh(node, 'bramble doctor');
+  return /address: .*\n.*\n +sudo (.*)/.exec(stdout)![1]!;
+}
+
+const exports = (node: TestNode, series: string) =>
+  prints(pi3, `curl -s http://${node.address}:7710/metrics`, new RegExp(`^${series}\\{.* 1$`, 'm'));
+
+step(
+  'with two nodes dead, doctor’s command restores DNS, and their return does not double the address',
+  async (t) => {
+    for (const node of [pi1, pi3]) {
+      await bed.on(node, 'sync');
+      await bed.cutPower(node);
+    }
+    await prints(pi2, `ip address show to ${vip} | wc -l`, /^0$/m);
+    const add = await advice(pi2, /without a majority.*\n(.*\n)*wrong +leader/);
+    t.log(await bed.on(pi2, 'bramble status; bramble doctor || true'));
+    const runbook = readFileSync(join(ROOT, 'docs/operations/runbook.md'), 'utf8');
+    t.true(runbook.includes(add.replace(vip, '192.168.1.53').replace(/ dev .*/, ' dev eth0')));
+    await prints(pi2, `ping -c 1 -W 1 ${vip}`, / 0 received/);
+    await bed.on(pi2, add);
+    await Promise.all([bed.start(pi1), bed.start(pi3)]);
+    await resolves();
+    await prints(pi1, journal(unit), /already has it/);
+    t.deepEqual([observer.holders(), observer.overlapMs], [['pi2'], 0]);
+    await exports(pi2, 'bramble_vip_fixed');
+    // pi3 has no unit, so it knows as much as a laptop.
+    const undo = await advice(pi3, /pi2 has the address permanently/);
+    t.log(await bed.on(pi3, 'bramble status'));
+    await bed.on(pi2, undo);
+    await heldBy('pi1');
+    await resolves();
+  },
+);
+
+step(
+  'a node without the unit reports an address without a holder, and doctor names an injected fault',
+  async (t) => {
+    await onBoth(`systemctl stop ${unit}`);
+    await prints(pi3, 'bramble status', /no holder.*pi1 has a stopped unit; pi2 has a stopped unit.*\n→ /);
+    await onBoth(`systemctl start ${unit}`);
+    await heldBy('pi1');
+    await bed.on(pi3, 'bramble fault add kill pi3 --ttl 60s');
+    await prints(pi3, 'bramble doctor', /faults: .*kill on pi3.*\n.*\n +sudo bramble fault clear/);
+    t.log(await bed.on(pi1, 'bramble status'));
+    await bed.on(pi3, 'bramble fault clear');
+    await prints(pi3, 'bramble doctor', /pi3 is healthy/);
+  },
+);
+
 step('the recipe works with unbound, and a last resort shows in the metrics', async (t) => {
   const metric = (value: number) =>
     eventually(async () => {

@@ -36,7 +36,7 @@ test('server: reports a disk that has turned read-only, without writing to find 
   await eventually(async () => /: disk read-only/.test(await status()), 'status reports the disk');
   const environment = { BRAMBLE_DATA: dataDir, BRAMBLE_LISTEN: server.address, BRAMBLE_INSECURE: '1' };
   const doctor = (await bramble(t, ['doctor'], { environment })).stdout.toString();
-  t.regex(doctor, /^wrong +writes: the disk is read-only.*\n.*Reboot this node/m);
+  t.regex(doctor, /^wrong +writes: the disk is read-only.*\n.*reboot this node/m);
   t.notRegex(doctor, /as root|cannot lock/);
 
   await server.kill();

@@ -20,15 +20,15 @@ groups:
           summary: Cluster {{ $labels.cluster }} has {{ $value }} leaders in term {{ $labels.term }}, which violates election safety
           runbook: docs/operations/runbook.md#brambletwoleaders
       - alert: BrambleMajorityLost
-        expr: ((floor((max by (cluster) (bramble_voters{} and on (cluster, node) bramble_has_leader{} == 1) or max by (cluster) (bramble_voters{}) or count by (cluster) (up{job="bramble"})) / 2) + 1) - sum by (cluster) ((max by (cluster, node) (bramble_server_up{}) or max by (cluster, node) (up{job="bramble"}))) > 0) unless on (cluster) (clamp_min((max by (cluster) (bramble_voters_reachable{}) or max by (cluster) (0 * up{job="bramble"})) - (floor((max by (cluster) (bramble_voters{} and on (cluster, node) bramble_has_leader{} == 1) or max by (cluster) (bramble_voters{}) or count by (cluster) (up{job="bramble"})) / 2) + 1), -1) >= 0)
+        expr: ((floor((max by (cluster) (bramble_voters{} and on (cluster, node) bramble_has_leader{} == 1) or max by (cluster) (bramble_voters{}) or count by (cluster) (up{job="bramble"})) / 2) + 1) - sum by (cluster) ((max by (cluster, node) (bramble_server_up{}) or max by (cluster, node) (up{job="bramble"}))) > 0) unless on (cluster) (((max by (cluster) (bramble_voters_reachable{}) or max by (cluster) (0 * up{job="bramble"})) - (floor((max by (cluster) (bramble_voters{} and on (cluster, node) bramble_has_leader{} == 1) or max by (cluster) (bramble_voters{}) or count by (cluster) (up{job="bramble"})) / 2) + 1)) >= 0)
         for: 30s
         labels:
           severity: critical
         annotations:
-          summary: Cluster {{ $labels.cluster }} needs {{ $value }} more of its servers for a quorum
+          summary: Cluster {{ $labels.cluster }} needs {{ $value }} more of its servers for a quorum; run sudo bramble doctor on a remaining node
           runbook: docs/operations/runbook.md#bramblemajoritylost
       - alert: BrambleNoToleranceLeft
-        expr: (clamp_min((max by (cluster) (bramble_voters_reachable{}) or max by (cluster) (0 * up{job="bramble"})) - (floor((max by (cluster) (bramble_voters{} and on (cluster, node) bramble_has_leader{} == 1) or max by (cluster) (bramble_voters{}) or count by (cluster) (up{job="bramble"})) / 2) + 1), -1)) == 0 and on (cluster) ((max by (cluster) (bramble_voters{} and on (cluster, node) bramble_has_leader{} == 1) or max by (cluster) (bramble_voters{}) or count by (cluster) (up{job="bramble"})) > 2)
+        expr: (clamp_min(((max by (cluster) (bramble_voters_reachable{}) or max by (cluster) (0 * up{job="bramble"})) - (floor((max by (cluster) (bramble_voters{} and on (cluster, node) bramble_has_leader{} == 1) or max by (cluster) (bramble_voters{}) or count by (cluster) (up{job="bramble"})) / 2) + 1)) - (count by (cluster) (bramble_disk_read_only{} == 1 and on (cluster, node) bramble_has_leader{} == 1) or max by (cluster) (0 * up{job="bramble"})) - ((count by (cluster) (count by (cluster, node) ((max by (cluster, node, peer) (bramble_peer_reachable{}) == 0 and on (cluster, node) (max by (cluster, node) (label_join(max by (cluster, peer) (max by (cluster, node, peer) (bramble_peer_reachable{}) and on (cluster, node) bramble_server_role{role="leader"} == 1), "node", "", "peer")) == 1 unless on (cluster, node) bramble_server_role{role="learner"} == 1) and on (cluster, peer) label_join((max by (cluster, node) (label_join(max by (cluster, peer) (max by (cluster, node, peer) (bramble_peer_reachable{}) and on (cluster, node) bramble_server_role{role="leader"} == 1), "node", "", "peer")) == 1 unless on (cluster, node) bramble_server_role{role="learner"} == 1), "peer", "", "node")) or max by (cluster, node, peer) (label_join(label_join(label_join((max by (cluster, node, peer) (bramble_peer_reachable{}) == 0 and on (cluster, node) (max by (cluster, node) (label_join(max by (cluster, peer) (max by (cluster, node, peer) (bramble_peer_reachable{}) and on (cluster, node) bramble_server_role{role="leader"} == 1), "node", "", "peer")) == 1 unless on (cluster, node) bramble_server_role{role="learner"} == 1) and on (cluster, peer) label_join((max by (cluster, node) (label_join(max by (cluster, peer) (max by (cluster, node, peer) (bramble_peer_reachable{}) and on (cluster, node) bramble_server_role{role="leader"} == 1), "node", "", "peer")) == 1 unless on (cluster, node) bramble_server_role{role="learner"} == 1), "peer", "", "node")), "was", "", "node"), "node", "", "peer"), "peer", "", "was"))) > 0) or max by (cluster) (0 * up{job="bramble"})) >= bool (floor((max by (cluster) (bramble_voters{} and on (cluster, node) bramble_has_leader{} == 1) or max by (cluster) (bramble_voters{}) or count by (cluster) (up{job="bramble"})) / 2) + 1) + 0) - ((count by (cluster) (count by (cluster, node) ((max by (cluster, node, peer) (bramble_peer_reachable{}) == 0 and on (cluster, node) (max by (cluster, node) (label_join(max by (cluster, peer) (max by (cluster, node, peer) (bramble_peer_reachable{}) and on (cluster, node) bramble_server_role{role="leader"} == 1), "node", "", "peer")) == 1 unless on (cluster, node) bramble_server_role{role="learner"} == 1) and on (cluster, peer) label_join((max by (cluster, node) (label_join(max by (cluster, peer) (max by (cluster, node, peer) (bramble_peer_reachable{}) and on (cluster, node) bramble_server_role{role="leader"} == 1), "node", "", "peer")) == 1 unless on (cluster, node) bramble_server_role{role="learner"} == 1), "peer", "", "node")) or max by (cluster, node, peer) (label_join(label_join(label_join((max by (cluster, node, peer) (bramble_peer_reachable{}) == 0 and on (cluster, node) (max by (cluster, node) (label_join(max by (cluster, peer) (max by (cluster, node, peer) (bramble_peer_reachable{}) and on (cluster, node) bramble_server_role{role="leader"} == 1), "node", "", "peer")) == 1 unless on (cluster, node) bramble_server_role{role="learner"} == 1) and on (cluster, peer) label_join((max by (cluster, node) (label_join(max by (cluster, peer) (max by (cluster, node, peer) (bramble_peer_reachable{}) and on (cluster, node) bramble_server_role{role="leader"} == 1), "node", "", "peer")) == 1 unless on (cluster, node) bramble_server_role{role="learner"} == 1), "peer", "", "node")), "was", "", "node"), "node", "", "peer"), "peer", "", "was"))) > 1) or max by (cluster) (0 * up{job="bramble"})) >= bool (floor((max by (cluster) (bramble_voters{} and on (cluster, node) bramble_has_leader{} == 1) or max by (cluster) (bramble_voters{}) or count by (cluster) (up{job="bramble"})) / 2) + 1) + 1), -1)) == 0 and on (cluster) ((max by (cluster) (bramble_voters{} and on (cluster, node) bramble_has_leader{} == 1) or max by (cluster) (bramble_voters{}) or count by (cluster) (up{job="bramble"})) > 2)
         for: 60s
         labels:
           severity: warning
@@ -137,8 +137,16 @@ groups:
         labels:
           severity: warning
         annotations:
-          summary: A disk of node {{ $labels.node }} is nearly full
+          summary: A disk of node {{ $labels.node }} is nearly full; run sudo bramble doctor there
           runbook: docs/operations/runbook.md#bramblestoragenearlyfull
+      - alert: BrambleDiskReadOnly
+        expr: (max by (cluster, node) (bramble_disk_read_only{}) == 1)
+        for: 15s
+        labels:
+          severity: critical
+        annotations:
+          summary: The disk of node {{ $labels.node }} of {{ $labels.cluster }} is read-only, so its server cannot vote; run sudo bramble doctor there
+          runbook: docs/operations/runbook.md#bramblediskreadonly
       - alert: BrambleTableNearlyFull
         expr: max by (cluster, table) (bramble_table_used{} / bramble_table_limit{} and on (cluster, node) bramble_has_leader{} == 1) > 0.8
         for: 30s
@@ -177,15 +185,31 @@ groups:
         labels:
           severity: critical
         annotations:
-          summary: No node of {{ $labels.cluster }} reports holding the virtual address {{ $labels.address }}
+          summary: No node of {{ $labels.cluster }} reports holding the virtual address {{ $labels.address }}; run sudo bramble doctor
           runbook: docs/operations/runbook.md#bramblevipunheld
+      - alert: BrambleVipConflict
+        expr: max by (cluster, address, node) (bramble_vip_conflict{}) == 1
+        for: 30s
+        labels:
+          severity: critical
+        annotations:
+          summary: Node {{ $labels.node }} of {{ $labels.cluster }} holds {{ $labels.address }}, but another machine has it too; bramble status shows its MAC address
+          runbook: docs/operations/runbook.md#bramblevipconflict
+      - alert: BrambleVipFixed
+        expr: max by (cluster, address, node) (bramble_vip_fixed{}) == 1 and on (cluster) (max by (cluster) (bramble_has_leader{}) or max by (cluster) (0 * up{job="bramble"})) == 1
+        for: 60s
+        labels:
+          severity: warning
+        annotations:
+          summary: Node {{ $labels.node }} of {{ $labels.cluster }} has {{ $labels.address }} permanently, so it cannot fail over; sudo bramble doctor shows how to remove it
+          runbook: docs/operations/runbook.md#bramblevipfixed
       - alert: BrambleVipLastResort
         expr: (max by (cluster, address, node) (bramble_vip_held{}) == 1 and max by (cluster, address, node) (bramble_vip_unhealthy{}) == 1)
         for: 30s
         labels:
           severity: warning
         annotations:
-          summary: No node of {{ $labels.cluster }} passes the health check of {{ $labels.address }}, so {{ $labels.node }} holds it as a last resort
+          summary: No node of {{ $labels.cluster }} passes the health check of {{ $labels.address }}, so {{ $labels.node }} holds it as a last resort; run sudo bramble check-health {{ $labels.address }} there
           runbook: docs/operations/runbook.md#brambleviplastresort
       - alert: BrambleJobOverdue
         expr: min by (cluster, name) (bramble_job_overdue{}) == 1

@@ -124,7 +124,10 @@ export function summarize(view: ClusterView, elapsedMs = 0): Summary {
       ? [...problems.slice(0, 3), ...(problems.length > 3 ? [`${problems.length - 3} more`] : [])].join(', ')
       : describeAllUp(view);
   const { length: followingCount } = runningVoters.filter(
-    (node) => healthProblem(view, node, elapsedMs) !== UNREACHABLE && node.health !== 'no leader',
+    (node) =>
+      healthProblem(view, node, elapsedMs) !== UNREACHABLE &&
+      node.health !== 'no leader' &&
+      !node.isDiskReadOnly,
   );
   const isAtRisk = followingCount === majority && majority < voters.length;
   return {

@@ -5,6 +5,7 @@ import { describeFault } from '../../../../agent/faults/describe.ts';
 import { mergeSplits } from '../../../../agent/sides.ts';
 import { backupProblems } from '../../../../cli/services/backups.ts';
 import { describeOtherServers } from '../../../../cli/services/other-servers.ts';
+import { adviseOnReadOnlyNode, remedyForHealth } from '../../../../cli/services/remedies.ts';
 import { formatDuration, formatSpan, percent } from '../../format.ts';
 import { effectiveLeader, healthProblem, isStopped, serverState, summarize } from '../../panels/summary.ts';
 
@@ -52,7 +53,11 @@ export function clusterProblems(view: ClusterView): ClusterProblem[] {
   return [
     ...describeOtherServers(view.otherServers ?? []).map(advised(failure)),
     ...(effectiveLeader(view) === null ? [failure(`${headline}. ${details}`)] : []),
-    ...stopped.map((node) => failure(`Node ${node.id} is ${serverState(view, node)}`)),
+    ...stopped.map((node) =>
+      node.isDiskReadOnly
+        ? advised(failure)(adviseOnReadOnlyNode(node.id))
+        : failure(`Node ${node.id} is ${serverState(view, node)}`),
+    ),
     ...byLink(cut.map(({ from, to }) => [to, from, 0])).map(([link]) => failure(`Link ${link} is cut`)),
     ...measured(({ roundTripMs }) => roundTripMs, SLOW_MS).map(([link, ms]) =>
       warning(`Link ${link} is slow: a round trip takes ${formatDuration(ms)}`),
@@ -64,7 +69,13 @@ export function clusterProblems(view: ClusterView): ClusterProblem[] {
       const problem = stopped.includes(node) ? null : healthProblem(view, node);
       // A cut link or the missing leader is the cause of these two, and is listed already.
       const isListed = problem === 'unreachable' || node.health === 'no leader';
-      return problem === null || isListed ? [] : [warning(`Node ${node.id}: ${problem}`)];
+      if (problem === null || isListed) return [];
+      const text = `Node ${node.id}: ${problem}`;
+      const isInjected = view.faults.some((fault) => fault.node === node.id && fault.kind === 'full-disk');
+      const remedy = isInjected ? null : remedyForHealth(node.id, problem);
+      return remedy === null
+        ? warning(text)
+        : advised(node.isDiskReadOnly ? failure : warning)({ text, remedy });
     }),
     ...(view.backups ? backupProblems(view.backups, formatSpan) : []).map(advised(warning)),
     ...mergeSplits(view.faults).map((fault) => ({ level: 'injected' as const, text: describeFault(fault) })),

@@ -39,6 +39,9 @@ const COLUMNS: Column<ServiceRow>[] = [
             {problem}
           </p>
         ))}
+        {row.remedy !== undefined && (
+          <Remedy text={row.remedy.charAt(0).toUpperCase() + row.remedy.slice(1)} />
+        )}
         <p class="phrases soft">
           {describeDetails(row).map((phrase, at) => (
             <bdi key={at}>{phrase}</bdi>
@@ -100,13 +103,15 @@ function useRows(session: Session) {
   );
   // After an error, the last result would claim that all is well.
   const recipes = gateway.error === null ? (gateway.value ?? null) : null;
+  const view = useCell(latestView);
+  const isLeaderless = view !== null && view.leader === null;
   const rows = useMemo(() => {
     if (agent.value === undefined) return undefined;
     const { nodes, locks } = agent.value;
     // The agent's entries come last and so win, because only they have an age.
     const known = locks === null || agent.error !== null ? null : [...(recipes?.locks ?? []), ...locks];
-    return serviceRows({ nodes, locks: known, recipes, formatSpan });
-  }, [agent.value, agent.error, recipes]);
+    return serviceRows({ nodes, locks: known, recipes, isLeaderless, formatSpan });
+  }, [agent.value, agent.error, recipes, isLeaderless]);
   const error = agent.error ?? gateway.error;
   const isLoading =
     session.type === 'checking' || (isSignedIn && gateway.value === undefined && error === null);

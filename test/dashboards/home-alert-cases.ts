@@ -1,0 +1,90 @@
+// The cases of the alerts about a read-only disk and a misplaced virtual address, in the form of alert-cases.ts.
+
+import type { AlertCase } from './alert-cases.ts';
+
+const ADDRESS = ',address="10.0.0.53"';
+const n1 = { cluster: 'c', node: 'n1' };
+const holder = { ...n1, address: '10.0.0.53' };
+const on = (node: string, more = ''): string => `{job="bramble",cluster="c",node="${node}"${more}}`;
+
+/** Three voters, led by n1, which hears both followers. `cut` matches directions such as `n2>n3`. */
+function threeServers(cut = /^$/): Record<string, string> {
+  const nodes = ['n1', 'n2', 'n3'];
+  const series: Record<string, string> = {
+    [`bramble_voters_reachable${on('n1')}`]: '3x60',
+    [`bramble_server_role${on('n1', ',role="leader"')}`]: '1x60',
+  };
+  for (const node of nodes) {
+    for (const name of ['up', 'bramble_has_leader']) series[`${name}${on(node)}`] = '1x60';
+    series[`bramble_voters${on(node)}`] = '3x60';
+    for (const peer of nodes.filter((other) => other !== node))
+      series[`bramble_peer_reachable${on(node, `,peer="${peer}"`)}`] =
+        `${Number(!cut.test(`${peer}>${node}`))}x60`;
+  }
+  return series;
+}
+
+/** The alert must fire on the first situation or situations, and stay quiet on the last. */
+function cases(
+  alert: string,
+  expected: AlertCase['expectedAlerts'][number],
+  situations: Record<string, AlertCase['series']>,
+): AlertCase[] {
+  return Object.entries(situations).map(([when, series], at, { length }) => ({
+    alert,
+    when,
+    series,
+    at: '2m',
+    expectedAlerts: at < length - 1 ? [expected] : [],
+  }));
+}
+
+const readOnly = (values: string) => ({ [`bramble_disk_read_only${on('n1')}`]: values });
+const conflict = (values: string) => ({ [`bramble_vip_conflict${on('n1', ADDRESS)}`]: values });
+const fixed = { [`bramble_vip_fixed${on('n1', ADDRESS)}`]: '1x60' };
+
+export const HOME_ALERT_CASES: readonly AlertCase[] = [
+  ...cases(
+    'BrambleDiskReadOnly',
+    {
+      labels: n1,
+      summary:
+        'The disk of node n1 of c is read-only, so its server cannot vote; run sudo bramble doctor there',
+    },
+    { 'the disk turns read-only': readOnly('0x5 1x60'), 'a reboot has repaired it': readOnly('1x10 0x60') },
+  ),
+  ...cases(
+    'BrambleVipConflict',
+    {
+      labels: holder,
+      summary:
+        'Node n1 of c holds 10.0.0.53, but another machine has it too; bramble status shows its MAC address',
+    },
+    { 'another machine replies': conflict('1x60'), 'it has just begun to': conflict('0x21 1x60') },
+  ),
+  ...cases(
+    'BrambleVipFixed',
+    {
+      labels: holder,
+      summary:
+        'Node n1 of c has 10.0.0.53 permanently, so it cannot fail over; sudo bramble doctor shows how to remove it',
+    },
+    {
+      'the majority is back': { ...fixed, ...threeServers() },
+      'the majority is still lost': {
+        ...fixed,
+        [`up${on('n1')}`]: '1x60',
+        [`bramble_has_leader${on('n1')}`]: '0x60',
+      },
+    },
+  ),
+  ...cases(
+    'BrambleNoToleranceLeft',
+    { labels: { cluster: 'c' }, summary: 'Cluster c will lose quorum if one more server fails' },
+    {
+      'one direction between the followers is cut': threeServers(/n2>n3/),
+      'a voter’s disk is read-only': { ...threeServers(), ...readOnly('1x60') },
+      'all links and disks work': { ...threeServers(), ...readOnly('0x60') },
+    },
+  ),
+];
