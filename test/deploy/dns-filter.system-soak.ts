@@ -209,7 +209,7 @@ step(
     await prints(pi3, 'bramble status', /no holder.*pi1 has a stopped unit; pi2 has a stopped unit.*\n→ /);
     await onBoth(`systemctl start ${unit}`);
     await heldBy('pi1');
-    await bed.on(pi3, 'bramble fault add kill pi3 --ttl 60s');
+    await bed.on(pi3, 'bramble fault add kill --node pi3 --ttl 60s');
     await prints(pi3, 'bramble doctor', /faults: .*kill on pi3.*\n.*\n +sudo bramble fault clear/);
     t.log(await bed.on(pi1, 'bramble status'));
     await bed.on(pi3, 'bramble fault clear');
