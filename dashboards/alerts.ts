@@ -200,9 +200,9 @@ export const ALERTS: readonly Alert[] = [
       'Node {{ $labels.node }} of {{ $labels.cluster }} holds {{ $labels.address }}, but another machine has it too; bramble status shows its MAC address',
   },
   {
-    name: 'BrambleVipFixed',
+    name: 'BrambleVipPinned',
     severity: 'warning',
-    expression: `${expr.vipFixed} and on (cluster) ${expr.knowsLeader} == 1`,
+    expression: `${expr.vipPinned} and on (cluster) ${expr.knowsLeader} == 1`,
     forSeconds: 60,
     summary:
       'Node {{ $labels.node }} of {{ $labels.cluster }} has {{ $labels.address }} permanently, so it cannot fail over; sudo bramble doctor shows how to remove it',

@@ -334,7 +334,7 @@ function addressExpressions({ series }: Promql) {
     vipNodes,
     vipLastResort,
     vipConflict: `${byCandidate(series('bramble_vip_conflict'))} == 1`,
-    vipFixed: `${byCandidate(series('bramble_vip_fixed'))} == 1`,
+    vipPinned: `${byCandidate(series('bramble_vip_pinned'))} == 1`,
     vipWithoutStandby: `${vipHolders} > 0 unless on (cluster, address) ${standbys}`,
     /**
      * 1 holder, or 7 as a last resort; 0 while no node holds the address; otherwise 2 standby, 3 unhealthy, 4 failed,

@@ -47,7 +47,7 @@ export function problems(scope: Scope): string {
     link(WARNING, 'Link loses packets', `(${expr.lossByLink}) >= ${LINK_LIMITS.loss} < 1`),
     rows(FAILURE, 'Address has no holder', `${expr.vipHolders} == 0`, ['address']),
     rows(FAILURE, 'Two machines have address', expr.vipConflict, ['address']),
-    rows(WARNING, 'Address cannot move', expr.vipFixed, ['address', 'node'], ' on '),
+    rows(WARNING, 'Address cannot move', expr.vipPinned, ['address', 'node'], ' on '),
     rows(WARNING, 'Address has no standby', expr.vipWithoutStandby, ['address']),
     rows(WARNING, 'Unhealthy last resort', expr.vipLastResort, ['address', 'node'], ' on '),
     candidate('Unit has failed', 'failed'),

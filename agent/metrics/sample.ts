@@ -93,7 +93,7 @@ const ADDRESS_STATES = ['holder', 'standby', 'unhealthy', 'failed', 'stopped', '
 
 function putAddress(sample: Sample, { name: address, state, hasAddress, conflict, isPermanent }: Unit): void {
   sample.put('bramble_vip_conflict', conflict === undefined ? 0 : 1, { address });
-  sample.put('bramble_vip_fixed', isPermanent && hasAddress ? 1 : 0, { address });
+  sample.put('bramble_vip_pinned', isPermanent && hasAddress ? 1 : 0, { address });
   sample.put('bramble_vip_held', hasAddress ? 1 : 0, { address });
   sample.put('bramble_vip_unhealthy', state === 'unhealthy' ? 1 : 0, { address });
   const current = hasAddress ? 'holder' : state === 'running' ? 'standby' : state;

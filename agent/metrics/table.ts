@@ -87,7 +87,7 @@ export const METRICS = {
     '1 while this node holds the address, and another machine has it too.',
     'address',
   ),
-  bramble_vip_fixed: gauge(
+  bramble_vip_pinned: gauge(
     '1 if this node has the address permanently, as after ip address add, so that it cannot move.',
     'address',
   ),

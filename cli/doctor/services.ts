@@ -28,7 +28,7 @@ export function assessAddresses(rows: readonly ServiceRow[]): Finding[] {
     if (state === 'no holder') return warn(`nobody holds ${name}`);
     if (state === 'unknown') return warn(`the holder of ${name} is unknown, because its lock cannot be read`);
     if (state === 'conflict') return warn(`two machines have ${name}`);
-    if (state === 'fixed') return warn(`${name} has no failover`);
+    if (state === 'pinned') return warn(`${name} has no failover`);
     const held = `${listed(on)} holds ${name}`;
     if (state === 'last resort') return warn(`${held} as a last resort`);
     if (state === 'no standby') return warn(`${held} without a standby, so the next failure ends it`);

@@ -22,7 +22,7 @@ export const adviseOnReadOnlyNode = (node: string): Advice => ({
 });
 
 export const remedyForFullDisk = (node: string): string =>
-  `delete what fills the disk of ${node}; bramble log trim frees bramble’s own data. To find it, run there:\n  sudo du -xh /var | sort -h | tail`;
+  `delete files on ${node}, or free bramble’s own data with bramble log trim. To see what takes the space, run there:\n  sudo du -xh /var | sort -h | tail`;
 
 /** Null for a health without a specific remedy. */
 export function remedyForHealth(node: string, health: string): string | null {
@@ -37,10 +37,10 @@ export const adviseOnConflict = (address: string, mac: string): Advice => ({
 
 export const adviseWithoutMajority = (address: string, device: string | undefined): Advice => ({
   text: 'without a majority of the servers, no node takes the address',
-  remedy: `to restore the service at once, add the address by hand on one node that runs it. First check that ping ${word(address, 'ADDRESS')} gets no reply, or two machines will have it. It will not move until you undo that with sudo ip address delete ${onInterface(address, device)}\n  sudo ip address add ${onInterface(address, device)}`,
+  remedy: `to restore the service at once, add the address by hand on one node that runs it. First check that ping ${word(address, 'ADDRESS')} gets no reply, or two machines will have it. It cannot fail over until you undo this:\n  sudo ip address add ${onInterface(address, device)}\n  # to undo: sudo ip address delete ${onInterface(address, device)}`,
 });
 
-export const adviseOnFixedAddress = (address: string, node: string, device: string | undefined): Advice => ({
+export const adviseOnPinnedAddress = (address: string, node: string, device: string | undefined): Advice => ({
   text: `${node} has the address permanently, so bramble cannot move it`,
   remedy: `once a majority of the servers is up, stop the daemon that added it. If you added it by hand, run on ${node}:\n  sudo ip address delete ${onInterface(address, device)}`,
 });

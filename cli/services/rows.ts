@@ -16,7 +16,7 @@ import {
 } from './facts.ts';
 import {
   adviseOnConflict,
-  adviseOnFixedAddress,
+  adviseOnPinnedAddress,
   adviseWithoutMajority,
   remedyForFailingCheck,
   remedyForVacancy,
@@ -150,17 +150,17 @@ function addressRow({ nodes, recipes, isLeaderless, formerAddresses }: Facts, ro
     problems: [text, ...others],
     remedy,
   });
-  const fixed = units.find(({ isPermanent, hasAddress }) => isPermanent && hasAddress);
+  const pinned = units.find(({ isPermanent, hasAddress }) => isPermanent && hasAddress);
   const election = recipes?.elections.find((each) => each.name === lockOf({ kind: 'address', name }));
   const mac = units.find(({ conflict }) => conflict !== undefined)?.conflict ?? election?.conflict;
-  if (fixed !== undefined) {
+  if (pinned !== undefined) {
     // The units exit and restart meanwhile, each with the lock for a moment.
-    const verdict = mac === undefined ? warning('fixed') : failure('conflict');
+    const verdict = mac === undefined ? warning('pinned') : failure('conflict');
     const holders = [
-      ...new Set([fixed.id, ...units.flatMap(({ id, hasAddress }) => (hasAddress ? id : []))]),
+      ...new Set([pinned.id, ...units.flatMap(({ id, hasAddress }) => (hasAddress ? id : []))]),
     ];
     return {
-      ...advised(verdict, adviseOnFixedAddress(name, fixed.id, fixed.device), []),
+      ...advised(verdict, adviseOnPinnedAddress(name, pinned.id, pinned.device), []),
       on: holders,
       standbys: [],
     };

@@ -68,11 +68,11 @@ for (const [situation, [nodes, parties, expected]] of Object.entries(ADDRESSES))
   });
 }
 
-const FIXED = { ...failed, ...HELD, isPermanent: true, device: 'end0' };
+const PINNED = { ...failed, ...HELD, isPermanent: true, device: 'end0' };
 const MAC = '02:00:00:00:00:0a';
 const held = [lock(`vip-${VIP}`, 1, 2)];
 
-/** Each situation's facts, its state, and the command that its remedy ends with. */
+/** Each situation's facts, its state, and the first command of its remedy. */
 const REMEDIES: Readonly<Record<string, readonly [Partial<Facts>, string, string]>> = {
   'a lost majority': [
     { nodes: nodesWith({ device: 'end0' }, 'down', 'down'), locks: null, isLeaderless: true },
@@ -85,12 +85,12 @@ const REMEDIES: Readonly<Record<string, readonly [Partial<Facts>, string, string
     `sudo ip address add ${VIP}/32 dev INTERFACE`,
   ],
   'a copy that was added by hand': [
-    { nodes: nodesWith({}, FIXED), locks: held },
-    'fixed',
+    { nodes: nodesWith({}, PINNED), locks: held },
+    'pinned',
     `sudo ip address delete ${VIP}/32 dev end0`,
   ],
   'such a copy beside its holder': [
-    { nodes: nodesWith({ ...HELD, conflict: MAC }, FIXED), locks: held },
+    { nodes: nodesWith({ ...HELD, conflict: MAC }, PINNED), locks: held },
     'conflict',
     `sudo ip address delete ${VIP}/32 dev end0`,
   ],
@@ -119,8 +119,8 @@ for (const [situation, [facts, state, command]] of Object.entries(REMEDIES)) {
   test(`serviceRows: status and doctor give the next command for an address with ${situation}`, (t) => {
     const rows = rowsOf(facts);
     t.like(rows, [{ state }]);
-    t.is(serviceLines(rows, { colour: (_, text) => text, columns: null }).at(-1), `  ${command}`);
-    t.true(assessAddresses(rows)[0]?.remedy?.endsWith(command));
+    t.is(serviceLines(rows, { colour: (_, text) => text, columns: null })[3], `  ${command}`);
+    t.true(assessAddresses(rows)[0]?.remedy?.includes(`\n  ${command}`));
   });
 }
 

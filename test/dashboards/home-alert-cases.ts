@@ -41,7 +41,7 @@ function cases(
 
 const readOnly = (values: string) => ({ [`bramble_disk_read_only${on('n1')}`]: values });
 const conflict = (values: string) => ({ [`bramble_vip_conflict${on('n1', ADDRESS)}`]: values });
-const fixed = { [`bramble_vip_fixed${on('n1', ADDRESS)}`]: '1x60' };
+const pinned = { [`bramble_vip_pinned${on('n1', ADDRESS)}`]: '1x60' };
 
 export const HOME_ALERT_CASES: readonly AlertCase[] = [
   ...cases(
@@ -63,16 +63,16 @@ export const HOME_ALERT_CASES: readonly AlertCase[] = [
     { 'another machine replies': conflict('1x60'), 'it has just begun to': conflict('0x21 1x60') },
   ),
   ...cases(
-    'BrambleVipFixed',
+    'BrambleVipPinned',
     {
       labels: holder,
       summary:
         'Node n1 of c has 10.0.0.53 permanently, so it cannot fail over; sudo bramble doctor shows how to remove it',
     },
     {
-      'the majority is back': { ...fixed, ...threeServers() },
+      'the majority is back': { ...pinned, ...threeServers() },
       'the majority is still lost': {
-        ...fixed,
+        ...pinned,
         [`up${on('n1')}`]: '1x60',
         [`bramble_has_leader${on('n1')}`]: '0x60',
       },

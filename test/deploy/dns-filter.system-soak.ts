@@ -192,7 +192,7 @@ step(
     await resolves();
     await prints(pi1, journal(unit), /already has it/);
     t.deepEqual([observer.holders(), observer.overlapMs], [['pi2'], 0]);
-    await exports(pi2, 'bramble_vip_fixed');
+    await exports(pi2, 'bramble_vip_pinned');
     // pi3 has no unit, so it knows as much as a laptop.
     const undo = await advice(pi3, /pi2 has the address permanently/);
     t.log(await bed.on(pi3, 'bramble status'));

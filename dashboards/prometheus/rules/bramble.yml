@@ -195,14 +195,14 @@ groups:
         annotations:
           summary: Node {{ $labels.node }} of {{ $labels.cluster }} holds {{ $labels.address }}, but another machine has it too; bramble status shows its MAC address
           runbook: docs/operations/runbook.md#bramblevipconflict
-      - alert: BrambleVipFixed
-        expr: max by (cluster, address, node) (bramble_vip_fixed{}) == 1 and on (cluster) (max by (cluster) (bramble_has_leader{}) or max by (cluster) (0 * up{job="bramble"})) == 1
+      - alert: BrambleVipPinned
+        expr: max by (cluster, address, node) (bramble_vip_pinned{}) == 1 and on (cluster) (max by (cluster) (bramble_has_leader{}) or max by (cluster) (0 * up{job="bramble"})) == 1
         for: 60s
         labels:
           severity: warning
         annotations:
           summary: Node {{ $labels.node }} of {{ $labels.cluster }} has {{ $labels.address }} permanently, so it cannot fail over; sudo bramble doctor shows how to remove it
-          runbook: docs/operations/runbook.md#bramblevipfixed
+          runbook: docs/operations/runbook.md#bramblevippinned
       - alert: BrambleVipLastResort
         expr: (max by (cluster, address, node) (bramble_vip_held{}) == 1 and max by (cluster, address, node) (bramble_vip_unhealthy{}) == 1)
         for: 30s
