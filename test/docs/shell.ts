@@ -9,9 +9,14 @@ import { setTimeout } from 'node:timers/promises';
 import { ROOT } from '../../docs/tools/files.ts';
 import { APPLICATION_TOOLS, npmTools } from '../support/npm-tools.ts';
 import { cleanEnvironment, type Teardown, temporaryFolder, WAIT_TIMEOUT_MS } from '../support/processes.ts';
+import { PYTHON_PACKAGE, pythonTools } from '../support/python.ts';
 import { type CommandStep, outputMatches, type Step } from './page.ts';
 
 const TOOLS = join(await npmTools(APPLICATION_TOOLS), 'node_modules');
+/** pytest with the Python client as its plugin. Other Python programs import the file that the guide downloads. */
+const PYTEST = `#!/bin/sh
+PYTHONPATH='${PYTHON_PACKAGE}/src' PYTEST_PLUGINS=bramble exec '${await pythonTools('client')}/pytest' "$@"
+`;
 const JOB_NOTICE = /^\[\d+\][+-]? |^bash: line \d+: +\d+ (?:Killed|Terminated)/;
 const POLL_MS = 25;
 
@@ -28,6 +33,7 @@ function prepareFolder(folder: string): NodeJS.ProcessEnv {
     symlinkSync(join(TOOLS, path), join(folder, 'node_modules', path));
   symlinkSync(join(ROOT, 'bin/bramble.cjs'), join(folder, '.bin/bramble'));
   symlinkSync(process.execPath, join(folder, '.bin/node'));
+  writeFileSync(join(folder, '.bin/pytest'), PYTEST, { mode: 0o755 });
   symlinkSync(join(ROOT, 'core'), join(folder, 'node_modules/bramble'));
   return cleanEnvironment({
     PATH: `${folder}/.bin:${process.env.PATH}`,
