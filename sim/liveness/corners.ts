@@ -3,7 +3,7 @@
 import { RENEW_FRACTION, ROUND_TRIP_MS_MAX, SYNC_MS_MAX, VALUE_BYTES_MAX } from '../../core/base/limits.ts';
 import { decodePeerMessage } from '../../core/wire/peer-codec.ts';
 import { BYTES_PER_MS_MIN } from './conditions.ts';
-import { boundMs } from './lasting-faults.ts';
+import { boundMs, failOverQuickly, leaderStays } from './lasting-faults.ts';
 import { CLIENT_HOST, type Stage } from './stage.ts';
 
 /** All disks suddenly become as slow as they may be, and the leader dies. */
@@ -18,6 +18,31 @@ export async function voteSlowly(stage: Stage): Promise<void> {
     withinMs,
     stage.until(() => cluster.leader !== null),
   );
+}
+
+/** All disks are equally slow, so a leader whose own disk stalls has no better successor. */
+export async function writeOnEquallySlowDisks(stage: Stage): Promise<void> {
+  const syncMs = stage.prng.between(SYNC_MS_MAX / 2, SYNC_MS_MAX);
+  stage.recordFault('slow-disks', `${syncMs} ms`);
+  for (const { disk } of stage.cluster.servers) disk.syncMs = [syncMs, syncMs];
+  stage.startLoad(100);
+  const withinMs = boundMs({ roundTripMs: 0, syncMs, loss: 0 });
+  await stage.require('one leader stays for a minute', 60_000 + withinMs, leaderStays(stage, 60_000));
+}
+
+/** Several leaders in a row commit nothing, which makes the election timeout back off. It must shrink again. */
+export async function failOverWhenFastAgain(stage: Stage): Promise<void> {
+  const { cluster } = stage;
+  stage.recordFault('leaders-that-never-commit');
+  for (const { disk } of cluster.servers) disk.syncMs = [50, 50];
+  for (let count = 0; count < 6; count++) {
+    await stage.until(() => cluster.elected !== null, 1);
+    const leader = cluster.elected!;
+    const heal = cluster.isolate(leader.host);
+    await stage.until(() => cluster.elected !== leader, 1);
+    heal();
+  }
+  await failOverQuickly(stage, []);
 }
 
 /** A client that has measured fast links is suddenly far away, and its leader has changed. */

@@ -92,7 +92,7 @@ export async function leaderStays(stage: Stage, forMs = KEPT_MS): Promise<void> 
 }
 
 /** The timeouts must shrink again when the links and disks are fast. */
-async function failOverQuickly(stage: Stage, minority: readonly ServerProcess[]): Promise<void> {
+export async function failOverQuickly(stage: Stage, minority: readonly ServerProcess[]): Promise<void> {
   const { cluster } = stage;
   for (const server of minority) server.kill();
   speedUp(stage);

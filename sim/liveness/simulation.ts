@@ -10,13 +10,16 @@ import { boundIdleTraffic, failOverAfterStalls, failOverWithAdvisedTtl } from '.
 import { slowDown, speedUp } from './conditions.ts';
 import {
   delayActivityPastRestart,
+  failOverWhenFastAgain,
   missLastRenewal,
   moveClientAway,
   restartInTurns,
   voteSlowly,
+  writeOnEquallySlowDisks,
 } from './corners.ts';
 import { boundMs, leaderStays, outlastFaults } from './lasting-faults.ts';
 import { outlastLeaderChanges, outlastStalls } from './leader-changes.ts';
+import { delayFirstAttempt, mixSemaphoreLimits, overtakeAcquire, overwriteConfiguration } from './races.ts';
 import { Stage } from './stage.ts';
 
 /** Every step has its own deadline, and their sum is below this. */
@@ -24,7 +27,7 @@ const RUN_MS_MAX = 4 * 3_600_000;
 
 /** Each script, and its share of a hundred seeds. */
 const SCRIPTS = {
-  'lasting-faults': [52, outlastFaults],
+  'lasting-faults': [46, outlastFaults],
   'advised-ttl': [14, failOverWithAdvisedTtl],
   'leader-changes': [16, outlastLeaderChanges],
   stalls: [7, outlastStalls],
@@ -35,6 +38,12 @@ const SCRIPTS = {
   'restarts-in-turn': [1, restartInTurns],
   'missed-renewal': [1, missLastRenewal],
   'delayed-activity': [1, delayActivityPastRestart],
+  'equally-slow-disks': [1, writeOnEquallySlowDisks],
+  'fast-again': [1, failOverWhenFastAgain],
+  'delayed-write': [1, delayFirstAttempt],
+  'overtaken-acquire': [1, overtakeAcquire],
+  'semaphore-limits': [1, mixSemaphoreLimits],
+  'overwritten-change': [1, overwriteConfiguration],
 } satisfies Record<string, [number, (stage: Stage) => Promise<void>]>;
 
 type ScriptName = keyof typeof SCRIPTS;

@@ -17,6 +17,7 @@ export const CLIENTS: readonly Mutation[] = [
     from: "this.#end('released');\n    void this.#releaseInBackground();",
     to: "this.#end('released');",
     within: 1_000,
+    scenarios: ['shared-client'],
   },
 
   {

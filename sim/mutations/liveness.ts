@@ -1,8 +1,7 @@
 // Mutations of the mechanisms that keep a slow cluster serving, and that carry time across leader changes.
 
-import type { Edit, Mutation } from './mutation.ts';
+import { type Edit, type Mutation, script } from './mutation.ts';
 
-const script = (name: string, within = 30) => ({ isLiveness: true, within, scenarios: [name] });
 const ANY = script('lasting-faults', 300);
 const STALLS = script('stalls', 20);
 const LEADER_CHANGES = script('leader-changes', 200);
@@ -35,7 +34,7 @@ export const LIVENESS: readonly Mutation[] = [
     file: 'core/raft/raft.ts',
     from: 'if (this.hasServingLeader) this.#timer.termsWithoutCommit = 0;',
     to: '',
-    ...ANY,
+    ...script('fast-again'),
   },
   {
     title: 'a slow vote is neither awaited nor counted',
@@ -66,7 +65,7 @@ export const LIVENESS: readonly Mutation[] = [
     from: 'stalledMs > 2 * Math.max(',
     to: 'stalledMs > 0 * Math.max(',
     also: [{ file: 'core/server/replica/succession-rules.ts', from: '2 ** leader.stallHandOvers', to: '1' }],
-    ...ANY,
+    ...script('equally-slow-disks'),
   },
   {
     title: 'fragments time out before a slow link can acknowledge them',

@@ -1,6 +1,6 @@
 // Mutations of membership changes and cluster version raises.
 
-import type { Mutation } from './mutation.ts';
+import { type Mutation, script } from './mutation.ts';
 
 export const MEMBERS: readonly Mutation[] = [
   {
@@ -24,9 +24,7 @@ export const MEMBERS: readonly Mutation[] = [
     file: 'core/raft/log.ts',
     from: 'this.#configurations = this.#configurations.filter((item) => item.index < index);',
     to: '',
-    within: 1_000,
-    first: 47,
-    kinds: ['member-added', 'member-removed', 'partition'],
+    ...script('overwritten-change'),
   },
   {
     title: 'a learner is promoted too early',

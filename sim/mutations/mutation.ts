@@ -31,4 +31,7 @@ export interface Mutation extends Edit {
   readonly kinds?: readonly Fault['kind'][];
 }
 
+/** The seeds of one script of the liveness simulation. */
+export const script = (name: string, within = 30) => ({ isLiveness: true, within, scenarios: [name] });
+
 export const mutationEdits = (mutation: Mutation): readonly Edit[] => [mutation, ...(mutation.also ?? [])];

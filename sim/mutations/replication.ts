@@ -75,7 +75,7 @@ export const REPLICATION: readonly Mutation[] = [
   {
     title: 'entries are applied while a snapshot is being installed',
     file: 'core/raft/local-log.ts',
-    from: 'if (this.#isInstalling || (',
+    from: 'if (this.installing || (',
     to: 'if ((',
     within: 100,
     scenarios: ['unapplied-entries'],

@@ -1,6 +1,6 @@
 // Mutations of the state machine and of responses derived from it: sessions, requests, locks and keys.
 
-import type { Mutation } from './mutation.ts';
+import { type Mutation, script } from './mutation.ts';
 
 export const STATE_MACHINE: readonly Mutation[] = [
   {
@@ -51,8 +51,7 @@ export const STATE_MACHINE: readonly Mutation[] = [
     file: 'core/state-machine/machine.ts',
     from: "    if (state.type === 'unseen') {\n      this.#sessions.begin(session, acquire);",
     to: "    if (state.type === 'unseen') return refused(CODES.notHolder, 'wait-cancelled');\n    if (state.type === 'unseen') {\n      this.#sessions.begin(session, acquire);",
-    within: 1_000,
-    scenarios: ['shared-client'],
+    ...script('overtaken-acquire'),
   },
   {
     title: 'a deposed leader rejects a request from stale state',
@@ -67,8 +66,7 @@ export const STATE_MACHINE: readonly Mutation[] = [
     file: 'core/state-machine/request-table.ts',
     from: 'if (sequence < (entry?.sequence ?? 1))',
     to: 'if (sequence < 1 || (sequence < (entry?.sequence ?? 1) && !this.#slots.delete(slot)))',
-    within: 1_000,
-    kinds: ['delay', 'backlog'],
+    ...script('delayed-write'),
   },
   {
     title: 'a shared acquire overtakes a waiter',
@@ -182,7 +180,7 @@ export const STATE_MACHINE: readonly Mutation[] = [
     file: 'core/state-machine/lock-records.ts',
     from: 'return lock.grants.size < Math.min(lock.holdersMax, holderLimit(requested));',
     to: 'return lock.grants.size < Math.max(1, Math.min(lock.holdersMax, 3)) && (lock.grants.size === 0 || holderLimit(requested) > 1);',
-    within: 1_000,
+    ...script('semaphore-limits'),
   },
   {
     title: 'retention deletes records before their maximum age',

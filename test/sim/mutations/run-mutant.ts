@@ -1,6 +1,6 @@
 // Runs the simulator with one mutation, in its own process:
 //
-//   node test/sim/mutations/run-mutant.ts NUMBER [--first SEED] [--within SEEDS]
+//   node test/sim/mutations/run-mutant.ts NUMBER [--skip SEEDS] [--within SEEDS]
 //
 // The mutation is applied while the source is loaded, so no file changes. Prints one line of JSON that says whether the
 // mutation was detected, after how many seeds, and by which violation.
@@ -11,21 +11,20 @@ import { parseArgs } from 'node:util';
 import { MUTATIONS } from '../../../sim/mutations/index.ts';
 import { CONTROL } from '../../../sim/mutations/liveness.ts';
 import { mutationEdits } from '../../../sim/mutations/mutation.ts';
+import { seedsOf } from './seeds.ts';
 
 /** This program's output. `found` is null if no seed detected the mutation. */
 export interface MutantResult {
   readonly title: string;
-  readonly within: number;
   readonly found: { readonly seeds: number; readonly seed: number; readonly failure: string } | null;
 }
 
 const { values, positionals } = parseArgs({
-  options: { first: { type: 'string' }, within: { type: 'string' } },
+  options: { skip: { type: 'string' }, within: { type: 'string' } },
   allowPositionals: true,
 });
 const mutation = [...MUTATIONS, CONTROL][Number(positionals[0])];
 if (mutation === undefined) throw new Error(`there is no mutation ${positionals[0]}`);
-const { step = 1 } = mutation;
 const edits = mutationEdits(mutation);
 const unapplied = new Set(edits);
 
@@ -47,14 +46,13 @@ registerHooks({
 // Import after registering the hook, so that it sees every file.
 const { findFailure: failureOf } = await import('./failure.ts');
 
-const first = Number(values.first ?? mutation.first ?? 1);
-const within = Number(values.within ?? mutation.within);
+const seeds = seedsOf(mutation).slice(0, Number(values.within ?? mutation.within));
 let found: MutantResult['found'] = null;
-for (let count = 1; count <= within && found === null; count++) {
-  const seed = first + (count - 1) * step;
+for (let at = Number(values.skip ?? 0); at < seeds.length && found === null; at++) {
+  const seed = seeds[at] as number;
   const failure = await failureOf(seed, mutation);
   for (const { file } of unapplied) throw new Error(`${file} is not loaded by the simulator`);
-  if (failure !== null) found = { seeds: count, seed, failure: failure.split('\n', 1)[0] as string };
+  if (failure !== null) found = { seeds: at + 1, seed, failure: failure.split('\n', 1)[0] as string };
 }
-const result: MutantResult = { title: mutation.title, within, found };
+const result: MutantResult = { title: mutation.title, found };
 process.stdout.write(`${JSON.stringify(result)}\n`);

@@ -8,7 +8,6 @@ import { promisify } from 'node:util';
 import { MUTATIONS, type Mutation } from '../../../sim/mutations/index.ts';
 import { CONTROL } from '../../../sim/mutations/liveness.ts';
 import { findFailure } from './failure.ts';
-import LAST_SEEDS from './last-seeds.json' with { type: 'json' };
 import type { MutantResult } from './run-mutant.ts';
 
 type Found = MutantResult['found'];
@@ -41,34 +40,20 @@ function failsAnyway(seed: number, mutation: Mutation): Promise<boolean> {
   return cached;
 }
 
-/** Tries `count` seeds starting at `first`. A seed that also fails without the mutation does not count. */
-async function tryFrom(mutation: Mutation, first: number, count: number): Promise<Found> {
-  const { step = 1 } = mutation;
-  for (let tried = 0; tried < count; ) {
-    const range = ['--first', `${first + tried * step}`, '--within', `${count - tried}`];
-    const args = [RUN_MUTANT, `${[...MUTATIONS, CONTROL].indexOf(mutation)}`, ...range];
-    const { stdout } = await promisify(execFile)(process.execPath, args);
-    const { found } = JSON.parse(stdout) as MutantResult;
-    if (found === null) return null;
-    tried += found.seeds;
-    if (!(await failsAnyway(found.seed, mutation))) return { ...found, seeds: tried };
-  }
-  return null;
-}
-
-/** The seed that last detected the mutation, or null if it is not among the mutation's seeds. */
-function lastSeed({ title, first = 1, step = 1, within }: Mutation): number | null {
-  const seed = (LAST_SEEDS as Readonly<Record<string, number>>)[title];
-  if (seed === undefined) return null;
-  const position = (seed - first) / step;
-  return Number.isInteger(position) && position >= 0 && position < within ? seed : null;
-}
-
-/** Tries the seed that last detected the mutation, then all of the mutation's seeds in order. */
+/** Tries the mutation's seeds in order. A seed that also fails without the mutation does not count. */
 export function search(mutation: Mutation): Promise<Found> {
   return withWorkerSlot(async () => {
-    const last = lastSeed(mutation);
-    const retried = last === null ? null : await tryFrom(mutation, last, 1);
-    return retried ?? tryFrom(mutation, mutation.first ?? 1, mutation.within);
+    const number = [...MUTATIONS, CONTROL].indexOf(mutation);
+    for (let tried = 0; ; ) {
+      const { stdout } = await promisify(execFile)(process.execPath, [
+        RUN_MUTANT,
+        `${number}`,
+        '--skip',
+        `${tried}`,
+      ]);
+      const { found } = JSON.parse(stdout) as MutantResult;
+      if (found === null || !(await failsAnyway(found.seed, mutation))) return found;
+      tried = found.seeds;
+    }
   });
 }
