@@ -97,7 +97,7 @@ test('Exchange: the client accepts a response to an earlier attempt, but ignores
   t.deepEqual(await settled(clock, appending), { offset: 4 });
 });
 
-test('Exchange: after three unanswered attempts the client moves to the next server, and suspects that both have restarted', async (t) => {
+test('Exchange: after three unanswered attempts the client moves to the next server, which may have restarted', async (t) => {
   const { clock, servers, client } = scene(
     {
       [A]: willing({ append: (request, reply) => (request.sequence === 1 ? reply(answer(1)) : undefined) }),
@@ -111,7 +111,7 @@ test('Exchange: after three unanswered attempts the client moves to the next ser
     servers.of('append').map(({ to }) => to),
     [A, A, A, A, B],
   );
-  t.deepEqual([...new Set(servers.suspected)], [A, B]);
+  t.deepEqual([...new Set(servers.suspected)], [B]);
   // From now on the client uses the server that responded.
   await settled(clock, client.append('log', 'z'));
   t.is(servers.of('append').at(-1)?.to, B);

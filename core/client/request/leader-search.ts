@@ -13,7 +13,12 @@
  * - A probe's result only chooses a server. It neither completes nor fails a request.
  */
 
-import { NO_LEADER_PAUSE_MAX_MS, NO_LEADER_PAUSE_MS, SENT_TIMES_KEPT } from '../../base/limits.ts';
+import {
+  NO_LEADER_PAUSE_MAX_MS,
+  NO_LEADER_PAUSE_MS,
+  RESEND_CEILING_MS,
+  SENT_TIMES_KEPT,
+} from '../../base/limits.ts';
 import type { Clock, Timer } from '../../base/ports.ts';
 import type { Address, Endpoint } from '../../transport/interface.ts';
 import { encodeRequest } from '../../wire/client-codec.ts';
@@ -41,6 +46,8 @@ export interface SearchHost {
 interface Probe {
   readonly to: Address;
   readonly sentAt: number;
+  /** False if it had to wait for a handshake. */
+  readonly isImmediate: boolean;
 }
 
 export class LeaderSearch {
@@ -148,13 +155,11 @@ export class LeaderSearch {
 
   #probe(to: Address, now: number): void {
     const { endpoint, tracker } = this.#host;
-    // The server may have restarted. The handshake then runs during the election, and not after it.
-    if (tracker.budget.isProbed(to) || !tracker.isAlive(to, now)) endpoint.suspect(to);
-    tracker.budget.onProbe(to, now);
+    if (tracker.onProbe(to, now)) endpoint.suspect(to);
     if (this.#lastProbed === null) this.#tried.add(tracker.current);
     this.#lastProbed = to;
     const attempt = ++this.#attempts;
-    this.#probes.set(attempt, { to, sentAt: now });
+    this.#probes.set(attempt, { to, sentAt: now, isImmediate: endpoint.pathInfo(to) !== null });
     this.#probes.delete(attempt - SENT_TIMES_KEPT);
     const head = { request: PROBE_REQUEST, attempt, session: 0, sequence: 0 };
     endpoint.send(to, encodeRequest({ ...head, body: { type: 'keep-alive' } }));
@@ -166,6 +171,9 @@ export class LeaderSearch {
     if (probe === undefined) return;
     this.#probes.delete(attempt);
     const now = clock.now();
+    // A much longer time may include a pause of this process.
+    if (now - probe.sentAt < RESEND_CEILING_MS / 2)
+      tracker.sample(probe.to, now - probe.sentAt, !probe.isImmediate, now);
     // Leaders up to 0.10.0 refuse a keep-alive without a session.
     if (body.type !== 'refused' || body.reason === 'session-unknown') {
       tracker.onResponse(probe.to, now);

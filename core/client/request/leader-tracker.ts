@@ -158,8 +158,7 @@ export class LeaderTracker {
     this.#respondedAt.delete(address);
     this.#retryAfter.record(address, null, now);
     if (address === this.#current) this.#timeouts++;
-    const isSpent = (next: Address) =>
-      this.isUnresponsive(next) && !this.budget.mayProbe(next, now, timeoutMs);
+    const isSpent = (next: Address) => this.isSpent(next, now, timeoutMs);
     const mayMove = this.#candidates.some((next) => next !== address && !isSpent(next));
     if (mayMove && address === this.#current)
       do this.rotateFrom(this.#current);
@@ -199,6 +198,21 @@ export class LeaderTracker {
     this.#timedOutAt.delete(address);
     if (this.#respondedAt.size > 2 * SERVERS_MAX) this.#respondedAt.clear();
     this.#respondedAt.set(address, now);
+  }
+
+  /**
+   * Charges a probe to the budget. Returns true if the server may have restarted, so that a handshake must go with it.
+   * That then runs during the election, and not after it.
+   */
+  onProbe(address: Address, now: number): boolean {
+    const mayHaveRestarted = this.budget.isProbed(address) || !this.isAlive(address, now);
+    this.budget.onProbe(address, now);
+    return mayHaveRestarted;
+  }
+
+  /** True if the server at `address` has timed out, and has no budget left for a request with this timeout. */
+  isSpent(address: Address, now: number, timeoutMs: number): boolean {
+    return this.isUnresponsive(address) && !this.budget.mayProbe(address, now, timeoutMs);
   }
 
   /** True if the server at `address` has responded recently and has not timed out since. */

@@ -234,8 +234,8 @@ export class RetryPolicy {
   #suspect(address: Address): void {
     const { clock, endpoint, tracker } = this.#ports;
     if (!tracker.budget.mayProbe(address, clock.now(), this.#options.timeoutMs)) return;
-    tracker.budget.onProbe(address, clock.now());
-    endpoint.suspect(address);
+    // The fixed delays of the 'coursework' profile leave no time for a later handshake.
+    if (tracker.onProbe(address, clock.now()) || this.#backoff.triesMax !== null) endpoint.suspect(address);
   }
 
   get #budgeted() {
@@ -279,7 +279,7 @@ export class RetryPolicy {
 
   /** The timer has fired. `nextFragmentBy` is set while a large response is arriving. */
   onTimeout(nextFragmentBy: number | null): Decision {
-    const { clock } = this.#ports;
+    const { clock, tracker } = this.#ports;
     const { triesMax } = this.#backoff;
     if (nextFragmentBy !== null) {
       this.#deadline = Math.max(this.#deadline, clock.now() + this.#options.timeoutMs);
@@ -289,6 +289,9 @@ export class RetryPolicy {
     if (triesMax !== null && (this.#unanswered >= triesMax || this.#refusals >= triesMax))
       return this.giveUp();
     this.#rotateIfUnresponsive();
+    // No server has any budget left. The search for the leader probes each when it has.
+    const isSpent = tracker.isSpent(this.nextServer, clock.now(), this.#options.timeoutMs);
+    if (isSpent && this.awaitsLeader && tracker.candidates.length > 1) return wait(NO_LEADER_PAUSE_MS);
     // One timeout may be a single lost datagram. After more, the client's unanswered requests take turns.
     if (triesMax !== null || this.#unanswered < SUSPECT_AFTER_TIMEOUTS || this.#options.pinned !== undefined)
       return { type: 'send', to: this.nextServer };
