@@ -196,6 +196,8 @@ export const MTU_REPROBE_INTERVAL_MS = 600_000;
 export const RESEND_START_MS = 200;
 export const RESEND_MIN_MS = 60;
 export const RESEND_MAX_MS = 1.5 * ROUND_TRIP_MS_MAX;
+/** The delay that a sender's fragments may add to a queue. Heartbeats and renewals wait behind them. */
+export const QUEUE_DELAY_MS = 20;
 /** A transfer is abandoned if no fragment was acknowledged for this time. */
 export const TRANSFER_STALL_MS = 10_000;
 /**
@@ -303,4 +305,5 @@ assert(STALL_LIMIT_MS > ELECTION_TIMEOUT_CEILING_MS, 'a disk stall must be worse
 assert(3 * KEEP_ALIVE_MS <= SESSION_TIMEOUT_MS, 'a session must survive a lost keep-alive');
 assert(LONG_POLL_MS_DEFAULT < LONG_POLL_MS_MAX, 'a server must accept the long polls of its own client');
 assert(RESEND_MAX_MS > ROUND_TRIP_MS_MAX, 'the slowest link must be able to acknowledge a fragment in time');
+assert(4 * QUEUE_DELAY_MS < ELECTION_TIMEOUT_FLOOR_MS, 'bulk data must not cause an election');
 assert(TRANSFER_STALL_MS > 2 * RESEND_MAX_MS, 'a transfer must survive two lost retransmissions');

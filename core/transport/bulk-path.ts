@@ -41,6 +41,8 @@ export class BulkPath {
   /** The fragments that were delivered since the last loss or probe. */
   #run = 0;
   #runRequired = RUN_FRAGMENTS_MIN;
+  /** True from a timeout of large datagrams until a loss, or a delivery without one. */
+  #isInDoubt = false;
 
   constructor(isLocal: (address: Address) => boolean) {
     this.#isLocal = isLocal;
@@ -48,6 +50,7 @@ export class BulkPath {
 
   delivered(fragmentCount: number): void {
     this.#run += fragmentCount;
+    this.#isInDoubt = false;
   }
 
   /** Returns true if this fragment of a delivered message is to be sent again as a probe. */
@@ -71,13 +74,15 @@ export class BulkPath {
   }
 
   lost(): void {
-    if (this.address !== null && this.#run < SUCCESS_FRAGMENTS) this.#fail();
-    else if (this.address !== null) this.#runRequired = RUN_FRAGMENTS_MIN;
+    if (this.address !== null && this.#run >= SUCCESS_FRAGMENTS) this.#runRequired = RUN_FRAGMENTS_MIN;
+    else if (this.address !== null || this.#isInDoubt) this.#fail();
     this.timedOut();
+    this.#isInDoubt = false;
   }
 
-  /** The remote may only be busy, so a timeout is no failure. If the path is the cause, the next probe fails. */
+  /** The remote may only be busy, so a timeout is a failure only if it reveals a loss. */
   timedOut(): void {
+    this.#isInDoubt ||= this.address !== null;
     this.address = null;
     this.#run = 0;
   }

@@ -4,6 +4,7 @@ import type { Clock, Entropy } from '../base/ports.ts';
 import type { Address, EndpointCounters, Remote } from './interface.ts';
 import type { Links } from './links.ts';
 import type { Packer } from './packer.ts';
+import type { Flushable, Uplink } from './uplink.ts';
 
 /** Generates the ids of fragmented messages. An id is unique within its sender's boot. */
 export class MessageIds {
@@ -25,10 +26,6 @@ export class MessageIds {
   }
 }
 
-export interface Flushable {
-  flush(): void;
-}
-
 export interface ChannelHost {
   readonly boot: Uint8Array;
   readonly clock: Clock;
@@ -42,6 +39,7 @@ export interface ChannelHost {
   isLocal(address: Address): boolean;
   /** Shared by all channels: each channel finishes packing before the next one starts. */
   readonly packer: Packer;
+  readonly uplink: Uplink;
   /** Calls the channel's `flush` at the end of this event loop turn, or earlier. */
   flushSoon(channel: Flushable): void;
   transmit(datagram: Uint8Array, to: Address): void;

@@ -34,6 +34,7 @@ import {
 import { decodePathFrame, encodePathFrame, type PathFrame } from '../wire/path-frames.ts';
 import { ReplayWindow } from '../wire/replay-window.ts';
 import { sealBytes } from '../wire/seal.ts';
+import { isLoopback } from './address.ts';
 import { SizeReporter } from './black-hole.ts';
 import { BULK_DATAGRAM_BYTES, BULK_FRAGMENTS } from './bulk-path.ts';
 import type { ChannelHost } from './channel-host.ts';
@@ -46,6 +47,7 @@ import { LossDetector } from './links.ts';
 import { encodeProbe, PathSize } from './path-size.ts';
 import type { Budget, Budgets } from './reassembly.ts';
 import { Route } from './route.ts';
+import type { Uplink } from './uplink.ts';
 
 export class Channel {
   readonly remote: Remote;
@@ -63,6 +65,8 @@ export class Channel {
   readonly #sender: FragmentSender;
   readonly #receiver: FragmentReceiver;
   readonly #sendBudget: Budget;
+  /** Undefined on loopback, which bypasses the host's send queue. */
+  readonly #uplink: Uplink | undefined;
   #counter: number;
   #smallMessages: { readonly message: Uint8Array; readonly to: Address | null }[] = [];
   #smallBytes = 0;
@@ -93,12 +97,14 @@ export class Channel {
     const { host, keyClass, boot } = options;
     this.#host = host;
     this.#keys = options.keys;
+    this.#uplink = isLoopback(options.address) ? undefined : host.uplink;
     this.#route = new Route({
       address: options.address,
       hasKey: keyClass !== 'insecure',
       envelopeBytes: HEADER_BYTES + sealBytes(keyClass !== 'insecure'),
       sizeFor: (address) => new PathSize(host.datagramBytes(address), host.packetBytesMax),
       isLocal: host.isLocal,
+      uplink: this.#uplink,
     });
     this.#counter = options.counter;
     this.#replay = new ReplayWindow(options.seenUpTo);
@@ -128,6 +134,7 @@ export class Channel {
       partBytesMax: this.#route.fragmentBytesMax - FRAGMENT_FRAME_OVERHEAD,
       nextId: () => (this.#route.isValidated ? host.messageIds.next() : host.messageIds.secret()),
       observer: this.#route.bulk,
+      uplink: this.#uplink,
     });
   }
 
@@ -402,9 +409,13 @@ export class Channel {
     const nowMs = clock.now();
     const resentBefore = this.#sender.resent;
     const { burstMax } = this.#route;
+    // However many responses wait for the uplink, replication and requests keep moving.
+    const isAdmitted = (): boolean =>
+      (this.#sender.inFlight === 0 && this.#sender.sendsTo(this.#route.address)) ||
+      (this.#uplink?.admits(this, this.#sender.window, nowMs) ?? true);
     let sentCount = 0;
     for (; sentCount < burstMax; sentCount++) {
-      const next = this.#sender.next(nowMs);
+      const next = this.#sender.next(nowMs, isAdmitted);
       if (next === null) break;
       const { fragment } = next;
       const to = next.to ?? this.#route.address;

@@ -40,7 +40,7 @@ import { type Aead, type Crypto, NONCE_BYTES } from '../wire/seal.ts';
 import { isLoopback } from './address.ts';
 import { isBulkProbe } from './bulk-path.ts';
 import { Channel } from './channel.ts';
-import { type ChannelHost, type Flushable, MessageIds } from './channel-host.ts';
+import { type ChannelHost, MessageIds } from './channel-host.ts';
 import { ChannelKeys } from './channel-keys.ts';
 import { type BootsMax, Channels } from './channels.ts';
 import { countDropped, countRefused, type Refusal, zeroCounters } from './counters.ts';
@@ -61,6 +61,7 @@ import type {
 import { Links } from './links.ts';
 import { Packer } from './packer.ts';
 import { FairBuckets } from './token-bucket.ts';
+import { type Flushable, Uplink } from './uplink.ts';
 
 export interface EndpointOptions {
   readonly socket: DatagramSocket;
@@ -157,6 +158,7 @@ class DatagramEndpoint implements Endpoint {
         datagramBytesMax ?? (isLoopback(to) ? (socket.loopbackBytesMax ?? DATAGRAM_BYTES_LOOPBACK) : null),
       isLocal: options.isLocal ?? (() => false),
       packer: new Packer(),
+      uplink: new Uplink(clock, (uplink) => this.#flushSoon(uplink)),
       flushSoon: (channel) => this.#flushSoon(channel),
       transmit: (datagram, to) => this.#transmit(datagram, to),
       isWanted: (...args) => this.#isWanted(...args),
@@ -436,6 +438,7 @@ class DatagramEndpoint implements Endpoint {
     if (this.#closed) return;
     this.#destinations.close();
     this.#channels.close();
+    this.#host.uplink.close();
     this.#closed = true;
     await this.#options.socket.close();
   }

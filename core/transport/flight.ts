@@ -9,7 +9,8 @@
  *   the reordering that the path has shown.
  */
 
-import { RESEND_MIN_MS } from '../base/limits.ts';
+import { FRAGMENT_WINDOW_START, RESEND_MIN_MS } from '../base/limits.ts';
+import { SmoothedTime } from '../base/smoothing.ts';
 import {
   ACKNOWLEDGED,
   type Arrival,
@@ -19,6 +20,7 @@ import {
   type SentFragment,
   type Transfer,
 } from './transfer.ts';
+import { DelayWindow, type Uplink } from './uplink.ts';
 
 const REORDERING_THRESHOLD = 3;
 /** The reordering window where no measurement applies. */
@@ -38,9 +40,11 @@ export class Flight {
   #blockedCount = 0;
   /** The number of the latest transmission. */
   lastOrder = 0;
-  /** The smoothed round trip, or null before the first measurement. */
-  roundTripMs: number | null = null;
-  variationMs = 0;
+  readonly roundTrip = new SmoothedTime();
+  readonly #delayWindow = new DelayWindow(FRAGMENT_WINDOW_START);
+  readonly #baseline = new SmoothedTime();
+  readonly #uplinkBaseline = new SmoothedTime();
+  readonly #uplink: Uplink | undefined;
   /** The shortest round trip so far: the one with empty queues. */
   #minRoundTripMs = Number.POSITIVE_INFINITY;
   /** The latest transmission that has arrived. */
@@ -52,23 +56,37 @@ export class Flight {
   /** The last transmission before the reordering window last decayed. */
   #decayOrder = 0;
 
+  constructor(uplink: Uplink | undefined) {
+    this.#uplink = uplink;
+  }
+
   get count(): number {
     return this.#fragments.length - this.#blockedCount;
   }
 
+  /** Whether another fragment would cause too long a delay. */
+  get isFull(): boolean {
+    return this.#uplink !== undefined && this.count + 1 > this.#delayWindow.size;
+  }
+
   /** The share of the round trip that fragments spend in queues. */
   get queueShare(): number {
-    return this.roundTripMs === null ? 0 : 1 - this.#minRoundTripMs / (this.roundTripMs || 1);
+    const { meanMs } = this.roundTrip;
+    return meanMs === null ? 0 : 1 - this.#minRoundTripMs / (meanMs || 1);
   }
 
   add(transfer: Transfer, index: number, nowMs: number): void {
     const previous = transfer.sent[index];
+    const uplinkAhead = this.#uplink?.queuedCount ?? 0;
     const sent = {
       transfer,
       index,
       order: ++this.lastOrder,
       transmission: ++transfer.transmissions,
       sentAt: nowMs,
+      ahead: this.count,
+      uplinkOrder: this.#uplink?.sent(nowMs) ?? 0,
+      uplinkAhead,
       original: previous === undefined ? null : (previous.original ?? previous),
     };
     transfer.states[index] = IN_FLIGHT;
@@ -76,8 +94,9 @@ export class Flight {
     this.#fragments.push(sent);
   }
 
-  /** Forgets the fragments of a transfer that has ended. */
-  remove(transfer: Transfer): void {
+  /** Forgets the fragments of a transfer that has ended. `hasLeft`: they are no longer in the host's queue. */
+  remove(transfer: Transfer, hasLeft = false): void {
+    if (hasLeft) for (const sent of transfer.sent) this.#uplink?.acknowledged(sent.uplinkOrder);
     this.#keep((sent) => sent.transfer !== transfer);
   }
 
@@ -93,6 +112,7 @@ export class Flight {
    * round trip (Karn's rule). `lateness`: by how many reordering windows they were overtaken.
    */
   acknowledge(transfer: Transfer, arrived: readonly SentFragment[], nowMs: number) {
+    const { count } = this;
     const overtaker = transfer.newestSentOnce;
     let lateMs: number | null = null;
     let newest: SentFragment | null = null;
@@ -111,29 +131,35 @@ export class Flight {
     const newestSentOnce = newest?.original === null ? newest : null;
     if (newestSentOnce !== null) {
       const roundTripMs = nowMs - newestSentOnce.sentAt;
-      this.#measure(roundTripMs);
+      this.#measure(roundTripMs, arrived, count, newestSentOnce.uplinkOrder);
       const arrival = { order: newestSentOnce.order, roundTripMs };
       if (arrival.order > overtaker.order) transfer.newestSentOnce = arrival;
       // This fragment caused the acknowledgement, so its delay can be compared with that of other messages, too.
       const behindMs = roundTripMs - this.#newestSentOnce.roundTripMs;
       if (arrival.order > this.#newestSentOnce.order) this.#newestSentOnce = arrival;
       else if (behindMs > REORDERING_DEFAULT_MS / 4) lateMs = Math.max(lateMs ?? 0, behindMs);
-    }
+    } else if (newest !== null) this.#uplink?.acknowledged((newest.original ?? newest).uplinkOrder);
     const windowMs = this.#reorderingMs;
     if (lateMs !== null) this.#reorderingMs = Math.max(windowMs ?? 0, REORDERING_MARGIN * lateMs + 1);
     const lateness = lateMs === null ? 0 : windowMs === null ? Number.POSITIVE_INFINITY : lateMs / windowMs;
     return { isMeasured: newestSentOnce !== null, lateness };
   }
 
-  #measure(sampleMs: number): void {
-    this.#minRoundTripMs = Math.min(this.#minRoundTripMs, sampleMs);
-    if (this.roundTripMs === null) {
-      this.roundTripMs = sampleMs;
-      this.variationMs = sampleMs / 2;
-      return;
-    }
-    this.variationMs = 0.75 * this.variationMs + 0.25 * Math.abs(this.roundTripMs - sampleMs);
-    this.roundTripMs = 0.875 * this.roundTripMs + 0.125 * sampleMs;
+  #measure(
+    roundTripMs: number,
+    arrived: readonly SentFragment[],
+    inFlightCount: number,
+    uplinkOrder: number,
+  ): void {
+    const { ahead, uplinkAhead } = arrived[0] as SentFragment;
+    this.#minRoundTripMs = Math.min(this.#minRoundTripMs, roundTripMs);
+    this.roundTrip.sample(roundTripMs);
+    this.#delayWindow.update({ baseline: this.#baseline, roundTripMs, ahead }, arrived.length, inFlightCount);
+    this.#uplink?.acknowledged(uplinkOrder, {
+      baseline: this.#uplinkBaseline,
+      roundTripMs,
+      ahead: uplinkAhead,
+    });
   }
 
   /** When a fragment counts as lost; Infinity if no later one has arrived. */
@@ -143,8 +169,8 @@ export class Flight {
     const windowMs =
       this.#reorderingMs !== null && transmission < transfer.largestAcked
         ? this.#reorderingMs
-        : Math.max(this.#reorderingMs ?? 0, REORDERING_DEFAULT_MS, 4 * this.variationMs);
-    const roundTripMs = Math.max(this.#newest.roundTripMs, this.roundTripMs ?? 0);
+        : Math.max(this.#reorderingMs ?? 0, REORDERING_DEFAULT_MS, 4 * this.roundTrip.variationMs);
+    const roundTripMs = Math.max(this.#newest.roundTripMs, this.roundTrip.meanMs ?? 0);
     return sentAt + roundTripMs + Math.max(windowMs, roundTripMs / 8);
   }
 

@@ -36,6 +36,7 @@ import {
   type Transfer,
   takeIndex,
 } from './transfer.ts';
+import type { Uplink } from './uplink.ts';
 
 export type { Outgoing };
 
@@ -73,10 +74,11 @@ export class FragmentSender {
   #active: Transfer[] = [];
   #activeBytes = 0;
   #roundRobinCursor = 0;
-  readonly #flight = new Flight();
+  readonly #flight: Flight;
   readonly #window = new CongestionWindow();
   /** How many fragments may be sent regardless of the window. */
   #probesDue = 0;
+  #isHeldBack = false;
   /** The number of timeouts since the last acknowledgement, and since the last datagram of any kind. */
   #unacknowledgedTimeouts = 0;
   #silentTimeouts = 0;
@@ -91,7 +93,13 @@ export class FragmentSender {
   queuedBytes = 0;
 
   /** `nextId` gives each message an id that no other message of the sender's boot has. */
-  constructor(options: { partBytesMax: number; nextId: () => number; observer?: LossObserver }) {
+  constructor(options: {
+    partBytesMax: number;
+    nextId: () => number;
+    observer?: LossObserver;
+    uplink?: Uplink | undefined;
+  }) {
+    this.#flight = new Flight(options.uplink);
     this.#observer = options.observer;
     this.#partBytesMax = options.partBytesMax;
     this.#nextId = options.nextId;
@@ -116,7 +124,7 @@ export class FragmentSender {
 
   /** The smoothed round trip, or null before the first measurement. */
   get roundTripMs(): number | null {
-    return this.#flight.roundTripMs;
+    return this.#flight.roundTrip.meanMs;
   }
 
   /**
@@ -128,17 +136,24 @@ export class FragmentSender {
   }
 
   get resendMs(): number {
-    const { roundTripMs, variationMs } = this.#flight;
+    const { meanMs: roundTripMs, variationMs } = this.#flight.roundTrip;
     // A steady round trip has almost no variation, but a paced burst or a busy receiver still delays acknowledgements.
     const timeoutMs =
       roundTripMs === null ? RESEND_START_MS : roundTripMs + Math.max(roundTripMs / 8, 4 * variationMs);
     return Math.min(RESEND_MAX_MS, Math.max(RESEND_MIN_MS, timeoutMs) * this.#backoff);
   }
 
+  /** Fragments that wait for their turn at the uplink are not late. */
+  get #timeoutAt(): number {
+    return this.#isHeldBack && this.inFlight === 0
+      ? Number.POSITIVE_INFINITY
+      : this.#timerStartedAt + this.resendMs;
+  }
+
   /** When `expire` is due; null while nothing is in flight. */
   get deadline(): number | null {
     if (this.#active.length === 0) return null;
-    let deadline = Math.min(this.#timerStartedAt + this.resendMs, this.#flight.overdueAt);
+    let deadline = Math.min(this.#timeoutAt, this.#flight.overdueAt);
     for (const transfer of this.#active)
       deadline = Math.min(deadline, transfer.lastAckAt + TRANSFER_STALL_MS);
     return deadline;
@@ -199,7 +214,7 @@ export class FragmentSender {
   restart(predicate: (transfer: Pick<Delivered, 'shape'>) => boolean, nowMs: number): void {
     const outdated = new Set(this.#active.filter(predicate));
     if (outdated.size === 0) return;
-    for (const transfer of outdated) this.#flight.remove(transfer);
+    for (const transfer of outdated) this.#flight.remove(transfer, true);
     this.#active = this.#active.map((transfer) =>
       outdated.has(transfer)
         ? { ...this.#createTransfer(transfer, nowMs), lastAckAt: transfer.lastAckAt }
@@ -218,9 +233,15 @@ export class FragmentSender {
   }
 
   /** Returns the next fragment, which then counts as sent. Returns null if the window is full or nothing is left. */
-  next(nowMs: number): { readonly fragment: Fragment; readonly to: Address | null } | null {
-    if (this.#probesDue > 0) this.#probesDue--;
-    else if (this.inFlight >= this.window) return null;
+  next(
+    nowMs: number,
+    isAdmitted = (): boolean => true,
+  ): { readonly fragment: Fragment; readonly to: Address | null } | null {
+    const isProbe = this.#probesDue > 0;
+    if (isProbe) this.#probesDue--;
+    else if (this.inFlight >= this.window || this.#flight.isFull) return null;
+    this.#isHeldBack = !isProbe && !isAdmitted();
+    if (this.#isHeldBack) return null;
     const next = this.#take(nowMs);
     if (next !== null || this.#active.length >= REASSEMBLY_MESSAGES_PER_SENDER) return next;
     // All fragments of the active transfers are in flight, and the window has room for another transfer.
@@ -271,7 +292,10 @@ export class FragmentSender {
     // every fragment would be retransmitted, and none would ever give a sample. But an acknowledgement right after a
     // timeout suggests a fast link that lost the earlier copies.
     const isPrompt = ({ sentAt }: SentFragment): boolean => nowMs - sentAt < RESEND_MIN_MS / 4;
-    if (isMeasured || (this.#unacknowledgedTimeouts > 0 && arrived.some(isPrompt))) this.#backoff = 1;
+    const repaired = this.#unacknowledgedTimeouts > 0 ? arrived.find(isPrompt) : undefined;
+    if (isMeasured || repaired !== undefined) this.#backoff = 1;
+    // A shallow queue drops the end of each message, which only a timeout finds.
+    if (this.#unacknowledgedTimeouts === 1) this.#lost(repaired?.original?.order ?? 0);
     if (lateness > 1) this.#window.undo();
     // The path reorders far more than was known, so any of the earlier losses may have been reordering.
     if (lateness > 2) this.#window.resumeSlowStart();
@@ -298,7 +322,7 @@ export class FragmentSender {
   /** Call this at the deadline. Queues lost fragments for retransmission, and returns the messages that have timed out. */
   expire(nowMs: number): readonly Outgoing[] {
     this.#lost(this.#flight.markOverdue(nowMs));
-    if (nowMs >= this.#timerStartedAt + this.resendMs) this.#timeOut(nowMs);
+    if (nowMs >= this.#timeoutAt) this.#timeOut(nowMs);
     this.#countStalls(nowMs);
     // Use the same addition as `deadline`. A subtraction could round differently, so that the timer would fire with
     // nothing expired.

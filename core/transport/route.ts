@@ -13,6 +13,7 @@ import { BlackHoleDetector } from './black-hole.ts';
 import { BULK_DATAGRAM_BYTES, BULK_FRAGMENTS, BulkPath } from './bulk-path.ts';
 import type { Address, PathInfo } from './interface.ts';
 import type { PathSize } from './path-size.ts';
+import type { Uplink } from './uplink.ts';
 
 export class Route {
   address: Address;
@@ -24,6 +25,7 @@ export class Route {
   /** The bytes of a datagram that are not frames: the header and the seal. */
   readonly envelopeBytes: number;
   readonly #hasKey: boolean;
+  readonly #uplink: Uplink | undefined;
   readonly #sizeFor: (address: Address) => PathSize;
   /** True if an unvalidated remote has sent a datagram since it was last sent a fragment. */
   #hasSendCredit = false;
@@ -34,6 +36,7 @@ export class Route {
     envelopeBytes: number;
     sizeFor: (address: Address) => PathSize;
     isLocal: (address: Address) => boolean;
+    uplink?: Uplink | undefined;
   }) {
     const { address, hasKey, sizeFor } = options;
     this.address = address;
@@ -41,6 +44,7 @@ export class Route {
     this.#hasKey = hasKey;
     this.isValidated = hasKey;
     this.#sizeFor = sizeFor;
+    this.#uplink = options.uplink;
     this.path = sizeFor(address);
     this.bulk = new BulkPath(options.isLocal);
     this.blackHole = new BlackHoleDetector(this.path.bytes);
@@ -82,6 +86,8 @@ export class Route {
 
   /** Whether large datagrams may be probed or used. On a path with a small MTU, their IP fragments would be lost. */
   get allowsBulk(): boolean {
+    // On a slow link, they would save no time, and each would delay the small messages behind it.
+    if (this.#uplink?.isSlowFor(4 * BULK_FRAGMENTS) === true) return false;
     return this.isValidated && !this.path.isFixed && !this.blackHole.isReduced && !this.blackHole.isSearching;
   }
 

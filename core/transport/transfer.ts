@@ -26,6 +26,11 @@ export interface SentFragment {
   readonly order: number;
   readonly transmission: number;
   readonly sentAt: number;
+  /** How many fragments to this remote were in flight then. */
+  readonly ahead: number;
+  /** Its number among the fragments to all remotes, and how many of those may have been in the host's queue. */
+  readonly uplinkOrder: number;
+  readonly uplinkAhead: number;
   /** The fragment's first transmission; null if this is the first. */
   readonly original: SentFragment | null;
 }

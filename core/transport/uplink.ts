@@ -1,0 +1,135 @@
+/**
+ * Bounds the queueing delay that fragments cause, as LEDBAT does (RFC 6817). Heartbeats and renewals wait in the same
+ * queues, which may hold seconds of data before they drop any.
+ *
+ * One window limits the fragments to each remote, and one their sum in this host's send queue. That queue is FIFO, so
+ * an acknowledgement shows that all earlier fragments have left it, whoever they were for. A dead or distant remote
+ * therefore holds up no other. Channels that find the window full take turns.
+ */
+
+import { FRAGMENT_WINDOW_MAX, FRAGMENT_WINDOW_START } from '../base/limits.ts';
+import type { Clock, Timer } from '../base/ports.ts';
+import type { SmoothedTime } from '../base/smoothing.ts';
+import { MTU_PROBE_TIMEOUT_MS, QUEUE_DELAY_MS, RESEND_START_MS } from '../base/timeouts.ts';
+
+/** The whole window may have gone to remotes that do not respond, so one fragment per interval may exceed it. */
+const TRICKLE_MS = 2 * QUEUE_DELAY_MS;
+
+export interface Flushable {
+  flush(): void;
+}
+
+/** What one acknowledgement has measured. */
+export interface DelaySample {
+  /** The remote's round trip when few fragments are ahead. It includes the delays that others cause. */
+  readonly baseline: SmoothedTime;
+  readonly roundTripMs: number;
+  /** How many fragments were ahead of the first one that it covers. */
+  readonly ahead: number;
+}
+
+export class DelayWindow {
+  size = FRAGMENT_WINDOW_START;
+  readonly #sizeMin: number;
+
+  constructor(sizeMin: number) {
+    this.#sizeMin = sizeMin;
+  }
+
+  /** In one round trip, the window at most doubles or halves. */
+  update({ baseline, roundTripMs, ahead }: DelaySample, arrivedCount: number, inFlightCount: number): void {
+    // A delay that remains at the smallest window has another cause, so it becomes part of the baseline.
+    const isUnqueued = ahead < this.#sizeMin + roundTripMs / TRICKLE_MS;
+    if (isUnqueued || roundTripMs < (baseline.meanMs ?? 0) / 2) baseline.sample(roundTripMs);
+    const baseMs = baseline.meanMs ?? 0;
+    const targetMs = QUEUE_DELAY_MS + Math.min(2 * baseline.variationMs, baseMs) + baseMs / 4;
+    const spareMs = baseMs + targetMs - roundTripMs;
+    // On a long path, a window that is not in use yet saves round trips, and pacing prevents a burst.
+    const usefulSize = baseMs > 2 * TRICKLE_MS ? FRAGMENT_WINDOW_MAX + 4 * inFlightCount : 2 * inFlightCount;
+    if (spareMs > 0 && this.size > usefulSize) return;
+    const gain =
+      spareMs > 0 ? Math.min(1, (2 * spareMs) / targetMs) : Math.max(-1 / 2, spareMs / roundTripMs);
+    this.size = Math.max(this.#sizeMin, this.size + gain * arrivedCount);
+  }
+}
+
+export class Uplink {
+  readonly #clock: Clock;
+  readonly #flushSoon: (flushable: Flushable) => void;
+  readonly #window = new DelayWindow(FRAGMENT_WINDOW_START / 4);
+  /** The numbers of the latest fragment, and of the latest one that has certainly left the queue. */
+  #lastOrder = 0;
+  #leftOrder = 0;
+  #sentAt = Number.NEGATIVE_INFINITY;
+  #shrunkAt = Number.NEGATIVE_INFINITY;
+  readonly #waiting = new Set<Flushable>();
+  #served: Flushable | null = null;
+  #timer: Timer | null = null;
+
+  constructor(clock: Clock, flushSoon: (flushable: Flushable) => void) {
+    this.#clock = clock;
+    this.#flushSoon = flushSoon;
+  }
+
+  /** True if the link was recently too slow for this many fragments at once. */
+  isSlowFor(count: number): boolean {
+    return this.#window.size < count && this.#clock.now() < this.#shrunkAt + MTU_PROBE_TIMEOUT_MS;
+  }
+
+  get queuedCount(): number {
+    return this.#lastOrder - this.#leftOrder;
+  }
+
+  #hasRoom(nowMs: number): boolean {
+    return this.queuedCount + 1 <= this.#window.size || nowMs >= this.#sentAt + TRICKLE_MS;
+  }
+
+  /** Whether a channel may send a fragment now. If not, it is flushed when its turn comes. */
+  admits(channel: Flushable, channelWindow: number, nowMs: number): boolean {
+    // What the link carried before a pause may no longer fit.
+    const restartSize = this.queuedCount + 2 * Math.max(channelWindow, FRAGMENT_WINDOW_START);
+    if (nowMs > this.#sentAt + RESEND_START_MS) this.#window.size = Math.min(this.#window.size, restartSize);
+    if ((this.#waiting.size === 0 || this.#served === channel) && this.#hasRoom(nowMs)) return true;
+    this.#waiting.add(channel);
+    this.#wakeLater();
+    return false;
+  }
+
+  /** Returns the fragment's number. */
+  sent(nowMs: number): number {
+    this.#sentAt = nowMs;
+    return ++this.#lastOrder;
+  }
+
+  /** An acknowledgement that a later one has overtaken was delayed somewhere else, and changes nothing. */
+  acknowledged(order: number, sample?: DelaySample): void {
+    if (order <= this.#leftOrder) return;
+    const { size } = this.#window;
+    if (sample !== undefined) this.#window.update(sample, order - this.#leftOrder, this.queuedCount);
+    if (this.#window.size < size) this.#shrunkAt = this.#clock.now();
+    this.#leftOrder = order;
+    if (this.#waiting.size > 0) this.#flushSoon(this);
+  }
+
+  flush(): void {
+    for (const channel of this.#waiting) {
+      if (!this.#hasRoom(this.#clock.now())) break;
+      this.#waiting.delete(channel);
+      this.#served = channel;
+      channel.flush();
+    }
+    this.#served = null;
+    if (this.#waiting.size > 0) this.#wakeLater();
+  }
+
+  #wakeLater(): void {
+    this.#timer ??= this.#clock.after(TRICKLE_MS, () => {
+      this.#timer = null;
+      this.flush();
+    });
+  }
+
+  close(): void {
+    this.#timer?.cancel();
+  }
+}
