@@ -1,12 +1,13 @@
 /**
  * Received messages that wait for the event loop, bounded in count and bytes. Peer messages have their own queue and
  * take priority over client requests, so a server under heavy client load still receives heartbeats and votes.
+ * Renewals overtake a backlog of other requests, but take at most half of a turn from them.
  */
 
 import { INBOX_BYTES_MAX, INBOX_MESSAGES_MAX } from '../base/limits.ts';
 import type { Clock } from '../base/ports.ts';
 import type { Remote } from '../transport/interface.ts';
-import { MESSAGE_FAMILIES } from '../wire/client-codec.ts';
+import { MESSAGE_FAMILIES, peekLeaderRequest } from '../wire/client-codec.ts';
 
 /**
  * One turn of the event loop processes client requests for this long, but at least TURN_REQUESTS_MIN and at most
@@ -26,10 +27,6 @@ const NO_MESSAGES: readonly InboxMessage[] = [];
 class Queue {
   #waiting: InboxMessage[] = [];
   #bytes = 0;
-
-  get isEmpty(): boolean {
-    return this.#waiting.length === 0;
-  }
 
   get length(): number {
     return this.#waiting.length;
@@ -57,13 +54,14 @@ export class Inbox {
   readonly #clock: Clock;
   readonly #peers = new Queue();
   readonly #clients = new Queue();
+  readonly #renewals = new Queue();
 
   constructor(clock: Clock) {
     this.#clock = clock;
   }
 
   get isEmpty(): boolean {
-    return this.#peers.isEmpty && this.#clients.isEmpty;
+    return this.#peers.length + this.#clients.length + this.#renewals.length === 0;
   }
 
   /** Whether requests have piled up. Node reads up to 32 datagrams at a time, and more may wait in the socket. */
@@ -73,8 +71,9 @@ export class Inbox {
 
   /** Returns false and drops the message if its queue is full. */
   add(received: InboxMessage): boolean {
-    const isRequest = received.message[0] === MESSAGE_FAMILIES.clientRequest;
-    return (isRequest ? this.#clients : this.#peers).add(received);
+    if (received.message[0] !== MESSAGE_FAMILIES.clientRequest) return this.#peers.add(received);
+    const type = this.#clients.length < TURN_REQUESTS_MIN ? '' : peekLeaderRequest(received.message)?.type;
+    return (type === 'renew' || type === 'renew-group' ? this.#renewals : this.#clients).add(received);
   }
 
   /** Removes and returns all peer messages. */
@@ -85,7 +84,8 @@ export class Inbox {
   /** Yields client requests, oldest first, until the limits of one turn are reached. */
   *takeRequests(): Generator<InboxMessage> {
     const deadline = this.#clock.now() + TURN_MS_MAX;
-    for (let count = 0; count < TURN_REQUESTS_MAX && !this.#clients.isEmpty; count += TURN_REQUESTS_MIN) {
+    for (let count = 0; count < TURN_REQUESTS_MAX && !this.isEmpty; count += TURN_REQUESTS_MIN) {
+      yield* this.#renewals.take(TURN_REQUESTS_MIN);
       yield* this.#clients.take(TURN_REQUESTS_MIN);
       if (this.#clock.now() >= deadline) return;
     }

@@ -2,7 +2,7 @@ import test from 'ava';
 import { INBOX_MESSAGES_MAX } from '#core/base/limits.ts';
 import { Inbox } from '#core/server/inbox.ts';
 import type { Remote } from '#core/transport/interface.ts';
-import { MESSAGE_FAMILIES } from '#core/wire/client-codec.ts';
+import { encodeRequest, MESSAGE_FAMILIES } from '#core/wire/client-codec.ts';
 import { ManualClock } from '../support/manual-clock.ts';
 
 const remote = {} as Remote;
@@ -35,4 +35,17 @@ test('Inbox: a slow server processes few requests per turn, and loses none', (t)
     turns.reduce((sum, heard) => sum + heard),
     100,
   );
+});
+
+test('Inbox: renewals overtake a backlog, and a flood of them does not starve other requests', (t) => {
+  const inbox = new Inbox(new ManualClock());
+  const body = { type: 'renew-group', add: [], remove: [] } as const;
+  const renewal = {
+    remote,
+    message: encodeRequest({ request: 1, attempt: 1, session: 1, sequence: 0, body }),
+  };
+  for (const message of [request, renewal]) for (let count = 0; count < 1_000; count++) inbox.add(message);
+  const turn = [...inbox.takeRequests()];
+  t.is(turn[0], renewal);
+  t.is(turn.filter((message) => message === request).length, turn.length / 2);
 });
