@@ -198,6 +198,17 @@ export const RESEND_MIN_MS = 60;
 export const RESEND_MAX_MS = 1.5 * ROUND_TRIP_MS_MAX;
 /** The delay that a sender's fragments may add to a queue. Heartbeats and renewals wait behind them. */
 export const QUEUE_DELAY_MS = 20;
+/** The whole window may have gone to receivers that do not respond, so one fragment per interval may exceed it. */
+export const TRICKLE_MS = 2 * QUEUE_DELAY_MS;
+/** How much later than another a fragment may arrive, where no measurement applies. */
+export const REORDERING_DEFAULT_MS = RESEND_MIN_MS / 4;
+/** A sender retransmits a lost fragment within this time, unless it has abandoned the message. */
+export const EVICTABLE_AFTER_MS = 2 * RESEND_START_MS;
+/** How often a sender checks that its large datagrams arrive: normally, and while it searches for a size that does. */
+export const CHECK_EVERY_MS = 500;
+export const SEARCH_RETRY_MS = 100;
+/** How often a reduced path is searched for a larger size. */
+export const SEARCH_EVERY_MS = 30_000;
 /** A transfer is abandoned if no fragment was acknowledged for this time. */
 export const TRANSFER_STALL_MS = 10_000;
 /**
@@ -234,6 +245,10 @@ export const NO_LEADER_CONSTANT_RETRIES = FAILOVER_BOUND_MS / NO_LEADER_PAUSE_MS
 export const NO_LEADER_PAUSE_MAX_MS = 200;
 /** A server that is busy gets the same delays, but they double after this many retries. */
 export const BUSY_CONSTANT_RETRIES = 12;
+/** A client searches for a leader no sooner than after this time and two round trips, since no election ends sooner. */
+export const SEARCH_AFTER_MS = 100;
+/** The longest that a client spares a server which refused a request late. */
+export const OVERLOAD_DELAY_MS_MAX = 500;
 /** If no fragment of a response arrives for this time, the server may have abandoned it, and the client retries. */
 export const RESPONSE_STALL_MS = 1_500;
 /** A client retransmits a long poll this often, so one lost datagram delays an update by at most this time. */
@@ -306,4 +321,5 @@ assert(3 * KEEP_ALIVE_MS <= SESSION_TIMEOUT_MS, 'a session must survive a lost k
 assert(LONG_POLL_MS_DEFAULT < LONG_POLL_MS_MAX, 'a server must accept the long polls of its own client');
 assert(RESEND_MAX_MS > ROUND_TRIP_MS_MAX, 'the slowest link must be able to acknowledge a fragment in time');
 assert(4 * QUEUE_DELAY_MS < ELECTION_TIMEOUT_FLOOR_MS, 'bulk data must not cause an election');
+assert(SEARCH_AFTER_MS < ELECTION_TIMEOUT_FLOOR_MS, 'a client must be searching when an election ends');
 assert(TRANSFER_STALL_MS > 2 * RESEND_MAX_MS, 'a transfer must survive two lost retransmissions');

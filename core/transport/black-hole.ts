@@ -14,18 +14,14 @@
  */
 
 import { DATAGRAM_BYTES_MAX } from '../base/limits.ts';
+import { CHECK_EVERY_MS, SEARCH_EVERY_MS, SEARCH_RETRY_MS } from '../base/timeouts.ts';
 import type { PathFrame, PathReport } from '../wire/path-frames.ts';
 
 /** Fits a packet of 576 bytes, which every IP host accepts (RFC 791), with the headers of UDP and IPv4 or IPv6. */
 export const BASE_DATAGRAM_BYTES = 528;
 const CANDIDATE_SIZES_BYTES: readonly number[] = [DATAGRAM_BYTES_MAX, 1_152, 1_024, 768];
-export const CHECK_EVERY_MS = 500;
 /** At 30 % packet loss, one search in 1,400 loses this many probes by chance, and then settles one size lower. */
 const SEARCH_TRIES = 6;
-/** During a search, a check without a report is retransmitted after this time, at most SEARCH_TRIES times in a row. */
-const SEARCH_RETRY_MS = 100;
-/** How often a reduced path is searched for a larger size. */
-export const SEARCH_EVERY_MS = 30_000;
 
 export interface Check {
   /** The size of the padded probe that precedes the check, or null. */

@@ -15,6 +15,7 @@
 import { MTU_PROBE_TIMEOUT_MS } from '../base/limits.ts';
 import type { Fragment, FragmentAck, Frame } from '../wire/frame.ts';
 import type { Address } from './interface.ts';
+import { isAckOf, type Probe } from './path-size.ts';
 
 /** The fragments in a large datagram, and its size: 22 Ethernet packets, which a gigabit link sends in 0.3 ms. */
 export const BULK_FRAGMENTS = 22;
@@ -26,18 +27,11 @@ const RUN_GROWTH = 4;
 /** A loss after this many fragments in large datagrams is ordinary congestion, and not a failure. */
 const SUCCESS_FRAGMENTS = 4_096;
 
-interface Probe {
-  readonly id: number;
-  readonly count: number;
-  readonly to: Address;
-  readonly sentAt: number;
-}
-
 export class BulkPath {
   /** The address that gets large datagrams, or null. */
   address: Address | null = null;
   readonly #isLocal: (address: Address) => boolean;
-  #probe: Probe | null = null;
+  #probe: (Probe & { readonly to: Address }) | null = null;
   /** The fragments that were delivered since the last loss or probe. */
   #run = 0;
   #runRequired = RUN_FRAGMENTS_MIN;
@@ -68,7 +62,7 @@ export class BulkPath {
   }
 
   acknowledged(ack: FragmentAck): void {
-    if (this.#probe === null || ack.id !== this.#probe.id || ack.base < this.#probe.count) return;
+    if (!isAckOf(this.#probe, ack)) return;
     this.address = this.#probe.to;
     this.#probe = null;
   }

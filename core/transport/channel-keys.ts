@@ -61,16 +61,11 @@ function deriveKeyPairs(options: ChannelKeysOptions): KeyPair[] {
   const { crypto, keys, keyClass, localBoot: local, remoteBoot: remote, clusterId } = options;
   if (keys === null || keyClass === 'insecure') return [{ sealer: () => null, opener: () => null }];
   return (keys.classKeys.get(keyClass as SealedClass) ?? []).map((classKey) => {
-    const derive = (sender: Uint8Array, receiver: Uint8Array) =>
-      lazy(() => crypto.aead(trafficKey({ crypto, classKey, keyClass, clusterId, sender, receiver })));
+    const derive = (sender: Uint8Array, receiver: Uint8Array) => {
+      let aead: Aead | undefined;
+      return () =>
+        (aead ??= crypto.aead(trafficKey({ crypto, classKey, keyClass, clusterId, sender, receiver })));
+    };
     return { sealer: derive(local, remote), opener: derive(remote, local) };
   });
-}
-
-function lazy<T>(make: () => T): () => T {
-  let cached: { readonly value: T } | null = null;
-  return () => {
-    cached ??= { value: make() };
-    return cached.value;
-  };
 }

@@ -41,13 +41,13 @@ import type { ChannelHost } from './channel-host.ts';
 import type { ChannelKeys } from './channel-keys.ts';
 import { countDropped } from './counters.ts';
 import { FragmentReceiver } from './fragment-receiver.ts';
-import { type Delivered, FragmentSender, type Outgoing } from './fragment-sender.ts';
+import { type Delivered, FragmentSender } from './fragment-sender.ts';
 import type { Address, KeyClass, PathInfo, Remote } from './interface.ts';
 import { LossDetector } from './links.ts';
 import { encodeProbe, PathSize } from './path-size.ts';
 import type { Budget, Budgets } from './reassembly.ts';
 import { Route } from './route.ts';
-import type { Uplink } from './uplink.ts';
+import type { Outgoing } from './transfer.ts';
 
 export class Channel {
   readonly remote: Remote;
@@ -65,8 +65,6 @@ export class Channel {
   readonly #sender: FragmentSender;
   readonly #receiver: FragmentReceiver;
   readonly #sendBudget: Budget;
-  /** Undefined on loopback, which bypasses the host's send queue. */
-  readonly #uplink: Uplink | undefined;
   #counter: number;
   #smallMessages: { readonly message: Uint8Array; readonly to: Address | null }[] = [];
   #smallBytes = 0;
@@ -97,14 +95,15 @@ export class Channel {
     const { host, keyClass, boot } = options;
     this.#host = host;
     this.#keys = options.keys;
-    this.#uplink = isLoopback(options.address) ? undefined : host.uplink;
+    // Loopback bypasses the host's send queue.
+    const uplink = isLoopback(options.address) ? undefined : host.uplink;
     this.#route = new Route({
       address: options.address,
       hasKey: keyClass !== 'insecure',
       envelopeBytes: HEADER_BYTES + sealBytes(keyClass !== 'insecure'),
       sizeFor: (address) => new PathSize(host.datagramBytes(address), host.packetBytesMax),
       isLocal: host.isLocal,
-      uplink: this.#uplink,
+      uplink,
     });
     this.#counter = options.counter;
     this.#replay = new ReplayWindow(options.seenUpTo);
@@ -134,7 +133,7 @@ export class Channel {
       partBytesMax: this.#route.fragmentBytesMax - FRAGMENT_FRAME_OVERHEAD,
       nextId: () => (this.#route.isValidated ? host.messageIds.next() : host.messageIds.secret()),
       observer: this.#route.bulk,
-      uplink: this.#uplink,
+      uplink,
     });
   }
 
@@ -277,13 +276,8 @@ export class Channel {
     const now = this.#host.clock.now();
     const { path, bulk, blackHole, address, allowsBulk, envelopeBytes } = this.#route;
     if (!isNeverRetransmitted || blackHole.isReduced) return;
-    const fragment = {
-      id,
-      index: 0,
-      count: shape.count,
-      size: shape.size,
-      part: fragmentPayload(message, shape, 0),
-    };
+    const { count, size } = shape;
+    const fragment = { id, index: 0, count, size, part: fragmentPayload(message, shape, 0) };
     // Smaller messages would save too little to be worth a probe.
     const isBulk = allowsBulk && shape.count >= BULK_FRAGMENTS / 4;
     if (isBulk) bulk.delivered(shape.count);
@@ -341,40 +335,34 @@ export class Channel {
     this.#host.flushSoon(this);
   }
 
-  /** Sends what is queued, as far as the window allows. */
-  flush(): void {
-    this.#isFlushScheduled = false;
-    if (!this.#closed) this.#flush();
-  }
-
   #sendSmall(): void {
-    const { packer } = this.#host;
-    packer.begin(this.#route.messageBytesMax, this.#emit);
     this.#packSmall();
-    packer.finish();
+    this.#host.packer.finish();
   }
 
   #packSmall(): void {
+    const { packer } = this.#host;
     const small = this.#smallMessages;
     this.#smallMessages = [];
     this.#smallBytes = 0;
-    for (const { message, to } of small) {
-      const size = message.length + MESSAGE_FRAME_OVERHEAD;
-      this.#host.packer.add({ type: 'message', message }, size, to ?? this.#route.address);
-    }
+    packer.begin(this.#route.messageBytesMax, this.#emit);
+    for (const { message, to } of small)
+      packer.add(
+        { type: 'message', message },
+        message.length + MESSAGE_FRAME_OVERHEAD,
+        to ?? this.#route.address,
+      );
   }
 
-  #flush(): void {
+  /** Sends what is queued, as far as the windows allow. */
+  flush(): void {
+    this.#isFlushScheduled = false;
+    if (this.#closed) return;
     const { packer } = this.#host;
-    packer.begin(this.#route.messageBytesMax, this.#emit);
     this.#packSmall();
-    for (const ack of this.#receiver.takeAcknowledgements()) {
-      packer.add(
-        { type: 'fragment-ack', ...ack },
-        ack.bitmap.length + ACK_FRAME_OVERHEAD,
-        this.#route.address,
-      );
-    }
+    const { address } = this.#route;
+    for (const ack of this.#receiver.takeAcknowledgements())
+      packer.add({ type: 'fragment-ack', ...ack }, ack.bitmap.length + ACK_FRAME_OVERHEAD, address);
     if (this.#paceTimer === null && !this.#sender.idle) this.#burst();
     packer.finish();
     this.#checkPath();
@@ -412,7 +400,7 @@ export class Channel {
     // However many responses wait for the uplink, replication and requests keep moving.
     const isAdmitted = (): boolean =>
       (this.#sender.inFlight === 0 && this.#sender.sendsTo(this.#route.address)) ||
-      (this.#uplink?.admits(this, this.#sender.window, nowMs) ?? true);
+      (this.#route.uplink?.admits(this, this.#sender.window, nowMs) ?? true);
     let sentCount = 0;
     for (; sentCount < burstMax; sentCount++) {
       const next = this.#sender.next(nowMs, isAdmitted);
@@ -435,7 +423,7 @@ export class Channel {
     if (pauseMs < 1) return this.#flushSoon();
     this.#paceTimer = clock.after(pauseMs, () => {
       this.#paceTimer = null;
-      this.#flush();
+      this.flush();
     });
   }
 
@@ -474,14 +462,14 @@ export class Channel {
         outgoing.onSettled?.(false);
       }
       if (this.#sender.timeouts >= SHRINK_AFTER_TIMEOUTS && this.#route.path.shrink()) this.#resize();
-      this.#flush();
+      this.flush();
     });
   }
 
   /** Flushes the queued small messages, and drops the undelivered fragmented ones. */
   close(): void {
     if (this.#closed) return;
-    if (this.#smallMessages.length > 0) this.#flush();
+    if (this.#smallMessages.length > 0) this.flush();
     this.#closed = true;
     const undelivered = this.#sender.cancel(() => true, this.#host.clock.now());
     countDropped(this.#host.counters, 'closed', undelivered.length);

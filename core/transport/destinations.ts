@@ -30,9 +30,9 @@ import type { Clock, Entropy, Timer } from '../base/ports.ts';
 import { CHALLENGE_BYTES } from '../wire/hello.ts';
 import type { Channel } from './channel.ts';
 import { countDropped, type Drop } from './counters.ts';
-import type { Outgoing } from './fragment-sender.ts';
 import type { Address, EndpointCounters, OnFound } from './interface.ts';
 import type { Budget } from './reassembly.ts';
+import type { Outgoing } from './transfer.ts';
 
 interface Destination {
   readonly address: Address;
@@ -135,13 +135,14 @@ export class Destinations {
     return true;
   }
 
-  #dequeue(destination: Destination): Outgoing | null {
-    const first = destination.queue.shift();
-    if (first === undefined) return null;
-    const size = first.outgoing.message.length;
+  /** Removes and returns the messages that were queued up to this time. */
+  #dequeue(destination: Destination, untilMs = Number.POSITIVE_INFINITY): Outgoing[] {
+    const count = destination.queue.findLastIndex(({ queuedAt }) => queuedAt <= untilMs) + 1;
+    const taken = destination.queue.splice(0, count).map(({ outgoing }) => outgoing);
+    const size = taken.reduce((sum, { message }) => sum + message.length, 0);
     destination.queuedBytes -= size;
     this.#host.sendBudget.release(size);
-    return first.outgoing;
+    return taken;
   }
 
   suspect(to: Address, lastSeenBoot?: string): void {
@@ -171,7 +172,7 @@ export class Destinations {
     destination.timer?.cancel();
     destination.timer = this.#host.clock.after(delayMs, () => {
       destination.timer = null;
-      this.#dropExpired(destination);
+      this.#drop(this.#dequeue(destination, this.#host.clock.now() - HANDSHAKE_TIMEOUT_MS), 'unreachable');
       const suspected = this.#host.clock.now() < destination.suspectedUntil;
       if (destination.queue.length > 0 || suspected) this.#sendHello(destination);
       else this.#endHandshake(destination);
@@ -186,17 +187,6 @@ export class Destinations {
     destination.resendMs = Math.min(HELLO_RESEND_MAX_MS, 2 * backoffMs);
     // Jitter keeps the clients of a restarted server from sending their hellos at the same moment.
     this.#scheduleHello(destination, backoffMs * (1 + entropy.fraction() / 4));
-  }
-
-  #dropExpired(destination: Destination): void {
-    const before = this.#host.clock.now() - HANDSHAKE_TIMEOUT_MS;
-    for (;;) {
-      const first = destination.queue[0];
-      if (first === undefined || first.queuedAt > before) return;
-      this.#dequeue(destination);
-      countDropped(this.#host.counters, 'unreachable');
-      first.outgoing.onSettled?.(false);
-    }
   }
 
   /** Stops sending hellos to the destination, and withdraws its challenge. */
@@ -233,10 +223,7 @@ export class Destinations {
       const { channel, address } = destination;
       const dropped = channel === null || channel.closed ? [] : channel.cancel(address);
       destination.channel = null;
-      for (let next = this.#dequeue(destination); next !== null; next = this.#dequeue(destination)) {
-        dropped.push(next);
-      }
-      this.#drop(dropped, 'other-cluster');
+      this.#drop([...dropped, ...this.#dequeue(destination)], 'other-cluster');
     }
   }
 
@@ -263,22 +250,18 @@ export class Destinations {
     if (before !== null && before !== channel && !before.closed) {
       this.#drop(before.cancel(address), 'unreachable');
     }
-    for (let next = this.#dequeue(destination); next !== null; next = this.#dequeue(destination)) {
-      this.#forward(channel, next);
-    }
+    for (const outgoing of this.#dequeue(destination)) this.#forward(channel, outgoing);
     if (before !== null || isOtherCluster) this.#host.found(address, before !== channel, isOtherCluster);
   }
 
   #forward(channel: Channel, outgoing: Outgoing): void {
-    if (!channel.closed && channel.send(outgoing)) return;
-    countDropped(this.#host.counters, 'send-queue-full');
-    outgoing.onSettled?.(false);
+    if (channel.closed || !channel.send(outgoing)) this.#drop([outgoing], 'send-queue-full');
   }
 
   close(): void {
     for (const destination of this.#byAddress.values()) {
       this.#endHandshake(destination);
-      while (this.#dequeue(destination) !== null) countDropped(this.#host.counters, 'closed');
+      countDropped(this.#host.counters, 'closed', this.#dequeue(destination).length);
     }
     this.#byAddress.clear();
   }

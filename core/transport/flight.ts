@@ -9,7 +9,7 @@
  *   the reordering that the path has shown.
  */
 
-import { FRAGMENT_WINDOW_START, RESEND_MIN_MS } from '../base/limits.ts';
+import { FRAGMENT_WINDOW_START, REORDERING_DEFAULT_MS } from '../base/limits.ts';
 import { SmoothedTime } from '../base/smoothing.ts';
 import {
   ACKNOWLEDGED,
@@ -23,8 +23,6 @@ import {
 import { DelayWindow, type Uplink } from './uplink.ts';
 
 const REORDERING_THRESHOLD = 3;
-/** The reordering window where no measurement applies. */
-const REORDERING_DEFAULT_MS = RESEND_MIN_MS / 4;
 /** The window exceeds the longest reordering by this factor, and by the granularity of timers. */
 const REORDERING_MARGIN = 1.25;
 /** Each round trip with a loss shortens the window by this factor, so that one late fragment does not delay recovery forever. */
@@ -131,7 +129,12 @@ export class Flight {
     const newestSentOnce = newest?.original === null ? newest : null;
     if (newestSentOnce !== null) {
       const roundTripMs = nowMs - newestSentOnce.sentAt;
-      this.#measure(roundTripMs, arrived, count, newestSentOnce.uplinkOrder);
+      const { ahead, uplinkAhead } = arrived[0] as SentFragment;
+      this.#minRoundTripMs = Math.min(this.#minRoundTripMs, roundTripMs);
+      this.roundTrip.sample(roundTripMs);
+      this.#delayWindow.update({ baseline: this.#baseline, roundTripMs, ahead }, arrived.length, count);
+      const sample = { baseline: this.#uplinkBaseline, roundTripMs, ahead: uplinkAhead };
+      this.#uplink?.acknowledged(newestSentOnce.uplinkOrder, sample);
       const arrival = { order: newestSentOnce.order, roundTripMs };
       if (arrival.order > overtaker.order) transfer.newestSentOnce = arrival;
       // This fragment caused the acknowledgement, so its delay can be compared with that of other messages, too.
@@ -143,23 +146,6 @@ export class Flight {
     if (lateMs !== null) this.#reorderingMs = Math.max(windowMs ?? 0, REORDERING_MARGIN * lateMs + 1);
     const lateness = lateMs === null ? 0 : windowMs === null ? Number.POSITIVE_INFINITY : lateMs / windowMs;
     return { isMeasured: newestSentOnce !== null, lateness };
-  }
-
-  #measure(
-    roundTripMs: number,
-    arrived: readonly SentFragment[],
-    inFlightCount: number,
-    uplinkOrder: number,
-  ): void {
-    const { ahead, uplinkAhead } = arrived[0] as SentFragment;
-    this.#minRoundTripMs = Math.min(this.#minRoundTripMs, roundTripMs);
-    this.roundTrip.sample(roundTripMs);
-    this.#delayWindow.update({ baseline: this.#baseline, roundTripMs, ahead }, arrived.length, inFlightCount);
-    this.#uplink?.acknowledged(uplinkOrder, {
-      baseline: this.#uplinkBaseline,
-      roundTripMs,
-      ahead: uplinkAhead,
-    });
   }
 
   /** When a fragment counts as lost; Infinity if no later one has arrived. */

@@ -38,8 +38,6 @@ import {
 } from './transfer.ts';
 import type { Uplink } from './uplink.ts';
 
-export type { Outgoing };
-
 /** A fully delivered message, and how it was fragmented. */
 export interface Delivered extends Outgoing {
   readonly id: number;
@@ -113,13 +111,8 @@ export class FragmentSender {
     return this.#flight.count;
   }
 
-  /** The number of messages that are not yet delivered or timed out. */
-  get count(): number {
-    return this.#active.length + this.#waiting.length;
-  }
-
   get idle(): boolean {
-    return this.count === 0;
+    return this.#active.length + this.#waiting.length === 0;
   }
 
   /** The smoothed round trip, or null before the first measurement. */
@@ -365,10 +358,7 @@ export class FragmentSender {
     this.#flight.remove(transfer);
     this.#activeBytes -= transfer.shape.size;
     this.queuedBytes -= transfer.shape.size;
-    assert(
-      this.#activeBytes >= 0,
-      () => `the size of the active transfers is negative: ${this.#activeBytes}`,
-    );
+    assert(this.#activeBytes >= 0, () => `the active transfers have ${this.#activeBytes} bytes`);
     this.#activate(nowMs);
   }
 

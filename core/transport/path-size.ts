@@ -30,10 +30,14 @@ import { type Fragment, type FragmentAck, writeFrame, writePadding } from '../wi
 /** The headers of IPv6 and UDP. */
 const HEADERS_BYTES = 48;
 
-interface Probe {
+export interface Probe {
   readonly id: number;
   readonly count: number;
   readonly sentAt: number;
+}
+
+export function isAckOf<Sent extends Probe>(probe: Sent | null, { id, base }: FragmentAck): probe is Sent {
+  return probe !== null && id === probe.id && base >= probe.count;
 }
 
 export class PathSize {
@@ -87,7 +91,7 @@ export class PathSize {
 
   /** Returns true if `ack` acknowledges the probe. `bytes` is then raised to the probe's size. */
   acknowledged(ack: FragmentAck): boolean {
-    if (this.#probe === null || ack.id !== this.#probe.id || ack.base < this.#probe.count) return false;
+    if (!isAckOf(this.#probe, ack)) return false;
     this.#probe = null;
     this.#tries = 0;
     this.bytes = this.#candidates[this.#candidate] as number;

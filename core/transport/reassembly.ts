@@ -11,17 +11,14 @@
 import { assert } from '../base/assert.ts';
 import { ChurnMap } from '../base/churn.ts';
 import {
+  EVICTABLE_AFTER_MS,
   FINISHED_MESSAGES_REMEMBERED,
   REASSEMBLY_BYTES_PER_SENDER,
   REASSEMBLY_IDLE_MS,
   REASSEMBLY_MESSAGES_PER_SENDER,
-  RESEND_START_MS,
 } from '../base/limits.ts';
 import { Assembly, claimedGeometry, fullAcknowledgement } from '../wire/fragment.ts';
 import type { Fragment, FragmentAck } from '../wire/frame.ts';
-
-/** A sender retransmits a lost fragment within this time, unless it has abandoned the message. */
-const EVICTABLE_AFTER_MS = 2 * RESEND_START_MS;
 
 /** A memory budget in bytes that all senders of a group share. */
 export class Budget {
@@ -95,52 +92,43 @@ export class Reassembly {
       assembly = new Assembly(shape);
     }
     if (!assembly.add(fragment, shape)) return { type: 'refused' };
-    const { message } = assembly;
     this.#assemblies.delete(id);
-    if (message === null) {
-      this.#assemblies.set(id, { assembly, lastFragmentAt: nowMs });
-      return { type: 'kept', isFirst: fragment.index === 0 };
-    }
-    this.#release(shape.size);
+    this.#assemblies.set(id, { assembly, lastFragmentAt: nowMs });
+    const { message } = assembly;
+    if (message === null) return { type: 'kept', isFirst: fragment.index === 0 };
+    this.#drop(id);
     this.#finish(id, shape.count);
     return { type: 'whole', message };
   }
 
   /** Drops an incomplete message and acknowledges it as a whole, so that its sender stops. */
-  refuse({ id, size, count }: Fragment): void {
-    if (!this.#assemblies.delete(id)) return;
-    this.#release(size);
-    this.#finish(id, count);
+  refuse({ id, count }: Fragment): void {
+    if (this.#drop(id)) this.#finish(id, count);
   }
 
   #reserve(size: number, nowMs: number): boolean {
     const hasRoom = (): boolean =>
       this.#assemblies.size < REASSEMBLY_MESSAGES_PER_SENDER &&
       this.#bytes + size <= REASSEMBLY_BYTES_PER_SENDER;
-    while (!hasRoom()) if (!this.#evictOldest(nowMs)) return false;
+    // The sender observes the same limits, so if it exceeds them it has abandoned a message, as when it restarts one
+    // under a new id after the MTU has shrunk.
+    while (!hasRoom()) if (!this.#dropOldest(nowMs, EVICTABLE_AFTER_MS)) return false;
     if (!this.#budget.take(size)) return false;
     this.#bytes += size;
     return true;
   }
 
-  /**
-   * Evicts the incomplete message that has been idle longest. The sender observes the same limits, so if it exceeds
-   * them it has abandoned a message, as when it restarts one under a new id after the MTU has shrunk. Returns false if
-   * even that message may still be in flight.
-   */
-  #evictOldest(nowMs: number): boolean {
-    for (const [id, { assembly, lastFragmentAt }] of this.#assemblies) {
-      if (nowMs - lastFragmentAt < EVICTABLE_AFTER_MS) return false;
-      this.#assemblies.delete(id);
-      this.#release(assembly.size);
-      return true;
-    }
-    return false;
+  /** Drops the incomplete message that has been idle longest, if that is at least `idleMs`. */
+  #dropOldest(nowMs: number, idleMs: number): boolean {
+    const [oldest] = this.#assemblies;
+    return oldest !== undefined && nowMs - oldest[1].lastFragmentAt >= idleMs && this.#drop(oldest[0]);
   }
 
-  #release(size: number): void {
+  #drop(id: number): boolean {
+    const size = this.#assemblies.get(id)?.assembly.size ?? 0;
     this.#bytes -= size;
     this.#budget.release(size);
+    return this.#assemblies.delete(id);
   }
 
   #finish(id: number, count: number): void {
@@ -160,18 +148,12 @@ export class Reassembly {
   /** Drops the messages that have been idle for too long, and returns their number. */
   expire(nowMs: number): number {
     let dropped = 0;
-    for (const [id, { assembly, lastFragmentAt }] of this.#assemblies) {
-      if (nowMs - lastFragmentAt < REASSEMBLY_IDLE_MS) break;
-      this.#assemblies.delete(id);
-      this.#release(assembly.size);
-      dropped++;
-    }
+    while (this.#dropOldest(nowMs, REASSEMBLY_IDLE_MS)) dropped++;
     return dropped;
   }
 
   /** Drops all incomplete messages. */
   clear(): void {
-    for (const { assembly } of this.#assemblies.values()) this.#release(assembly.size);
-    this.#assemblies.clear();
+    this.expire(Number.POSITIVE_INFINITY);
   }
 }

@@ -25,7 +25,7 @@ export class Route {
   /** The bytes of a datagram that are not frames: the header and the seal. */
   readonly envelopeBytes: number;
   readonly #hasKey: boolean;
-  readonly #uplink: Uplink | undefined;
+  readonly uplink: Uplink | undefined;
   readonly #sizeFor: (address: Address) => PathSize;
   /** True if an unvalidated remote has sent a datagram since it was last sent a fragment. */
   #hasSendCredit = false;
@@ -44,7 +44,7 @@ export class Route {
     this.#hasKey = hasKey;
     this.isValidated = hasKey;
     this.#sizeFor = sizeFor;
-    this.#uplink = options.uplink;
+    this.uplink = options.uplink;
     this.path = sizeFor(address);
     this.bulk = new BulkPath(options.isLocal);
     this.blackHole = new BlackHoleDetector(this.path.bytes);
@@ -87,7 +87,7 @@ export class Route {
   /** Whether large datagrams may be probed or used. On a path with a small MTU, their IP fragments would be lost. */
   get allowsBulk(): boolean {
     // On a slow link, they would save no time, and each would delay the small messages behind it.
-    if (this.#uplink?.isSlowFor(4 * BULK_FRAGMENTS) === true) return false;
+    if (this.uplink?.isSlowFor(4 * BULK_FRAGMENTS) === true) return false;
     return this.isValidated && !this.path.isFixed && !this.blackHole.isReduced && !this.blackHole.isSearching;
   }
 

@@ -99,8 +99,7 @@ class BoundUdpSocket implements UdpSocket {
 
   readonly #countError = (error: Error | null): void => {
     if (error === null) return;
-    const code = (error as NodeJS.ErrnoException).code ?? error.name;
-    this.errors[code] = (this.errors[code] ?? 0) + 1;
+    this.#countErrorCode((error as NodeJS.ErrnoException).code ?? error.name);
   };
 
   #countErrorCode(code: string): void {

@@ -10,10 +10,7 @@
 import { FRAGMENT_WINDOW_MAX, FRAGMENT_WINDOW_START } from '../base/limits.ts';
 import type { Clock, Timer } from '../base/ports.ts';
 import type { SmoothedTime } from '../base/smoothing.ts';
-import { MTU_PROBE_TIMEOUT_MS, QUEUE_DELAY_MS, RESEND_START_MS } from '../base/timeouts.ts';
-
-/** The whole window may have gone to remotes that do not respond, so one fragment per interval may exceed it. */
-const TRICKLE_MS = 2 * QUEUE_DELAY_MS;
+import { MTU_PROBE_TIMEOUT_MS, QUEUE_DELAY_MS, RESEND_START_MS, TRICKLE_MS } from '../base/timeouts.ts';
 
 export interface Flushable {
   flush(): void;

@@ -2,7 +2,8 @@
 
 import test from 'ava';
 import { DATAGRAM_BYTES_MAX, MESSAGE_BYTES_MAX } from '#core/base/limits.ts';
-import { BASE_DATAGRAM_BYTES, CHECK_EVERY_MS, SEARCH_EVERY_MS } from '#core/transport/black-hole.ts';
+import { CHECK_EVERY_MS, SEARCH_EVERY_MS } from '#core/base/timeouts.ts';
+import { BASE_DATAGRAM_BYTES } from '#core/transport/black-hole.ts';
 import type { Remote } from '#core/transport/interface.ts';
 import { pair } from '../support/endpoints.ts';
 

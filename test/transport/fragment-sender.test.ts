@@ -14,7 +14,8 @@ import {
   TRANSFER_STALL_MS,
 } from '#core/base/limits.ts';
 import { Prng } from '#core/base/prng.ts';
-import { FragmentSender, type Outgoing } from '#core/transport/fragment-sender.ts';
+import { FragmentSender } from '#core/transport/fragment-sender.ts';
+import type { Outgoing } from '#core/transport/transfer.ts';
 import { fullAcknowledgement } from '#core/wire/fragment.ts';
 import type { Fragment } from '#core/wire/frame.ts';
 

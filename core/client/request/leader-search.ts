@@ -20,6 +20,7 @@ import {
   SENT_TIMES_KEPT,
 } from '../../base/limits.ts';
 import type { Clock, Timer } from '../../base/ports.ts';
+import { SEARCH_AFTER_MS } from '../../base/timeouts.ts';
 import type { Address, Endpoint } from '../../transport/interface.ts';
 import { encodeRequest } from '../../wire/client-codec.ts';
 import type { ClientResponse } from '../../wire/client-messages.ts';
@@ -28,8 +29,6 @@ import { NO_LEADER_REASONS, overloadDelayMs } from './retry-policy.ts';
 
 /** The request number of all probes. Other requests start at 1. */
 export const PROBE_REQUEST = 0;
-/** The search starts when a request is overdue, but not before this time and two round trips. No election ends sooner. */
-const PATIENCE_MS = 100;
 /** The pause between probes grows to this fraction of the search's duration. */
 const PAUSE_FRACTION = 1 / 32;
 
@@ -72,7 +71,7 @@ export class LeaderSearch {
   }
 
   #patienceMs(overdueMs: number): number {
-    return Math.max(overdueMs, PATIENCE_MS + 2 * this.#host.tracker.shortestRoundTripMs);
+    return Math.max(overdueMs, SEARCH_AFTER_MS + 2 * this.#host.tracker.shortestRoundTripMs);
   }
 
   /** A request for the leader was sent. */

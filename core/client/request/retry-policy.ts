@@ -61,6 +61,7 @@ import {
   TRANSFER_BYTES_PER_MS_MIN,
 } from '../../base/limits.ts';
 import type { Clock, Entropy } from '../../base/ports.ts';
+import { OVERLOAD_DELAY_MS_MAX } from '../../base/timeouts.ts';
 import type { Address, Endpoint } from '../../transport/interface.ts';
 import type { RequestBody, ResponseBody } from '../../wire/client-messages.ts';
 import { adaptiveBackoff, type Backoff } from './backoff.ts';
@@ -91,7 +92,6 @@ const BUSY_REASONS: readonly Reason[] = [
 const IMMEDIATE_REDIRECTS_MAX = 2;
 /** The retransmission delays of queued acquires are rounded up to a multiple of this, so that they form batches. */
 const QUEUED_DELAY_STEP_MS = 100;
-const OVERLOAD_DELAY_MS_MAX = 500;
 
 export type Refusal = Extract<ResponseBody, { type: 'refused' }>;
 
