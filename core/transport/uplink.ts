@@ -84,7 +84,8 @@ export class Uplink {
   /** Whether a channel may send a fragment now. If not, it is flushed when its turn comes. */
   admits(channel: Flushable, channelWindow: number, nowMs: number): boolean {
     // What the link carried before a pause may no longer fit.
-    const restartSize = this.queuedCount + 2 * Math.max(channelWindow, FRAGMENT_WINDOW_START);
+    const restartSize =
+      this.queuedCount + Math.max(2 * channelWindow - FRAGMENT_WINDOW_START, FRAGMENT_WINDOW_START);
     if (nowMs > this.#sentAt + RESEND_START_MS) this.#window.size = Math.min(this.#window.size, restartSize);
     if ((this.#waiting.size === 0 || this.#served === channel) && this.#hasRoom(nowMs)) return true;
     this.#waiting.add(channel);
@@ -106,6 +107,11 @@ export class Uplink {
     if (this.#window.size < size) this.#shrunkAt = this.#clock.now();
     this.#leftOrder = order;
     if (this.#waiting.size > 0) this.#flushSoon(this);
+  }
+
+  /** Either copy of a fragment may have arrived. It was the later one only if the original had been overtaken. */
+  acknowledgedCopy(originalOrder: number, order: number): void {
+    this.acknowledged(originalOrder <= this.#leftOrder ? order : originalOrder);
   }
 
   flush(): void {
