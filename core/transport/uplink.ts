@@ -3,7 +3,7 @@
  * queues, which may hold seconds of data before they drop any.
  *
  * One window limits the fragments to each remote, and one their sum in this host's send queue. That queue is FIFO, so
- * an acknowledgement shows that all earlier fragments have left it, whoever they were for. A dead or distant remote
+ * an acknowledgement shows that all earlier fragments have left it, whatever their receiver. A dead or distant remote
  * therefore holds up no other. Channels that find the window full take turns.
  */
 

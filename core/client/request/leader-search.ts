@@ -185,6 +185,8 @@ export class LeaderSearch {
     tracker.onResponse(probe.to, now);
     const lateMs = isImmediate ? tracker.lateMs(now - probe.sentAt) : 0;
     tracker.setRetryAfter(probe.to, Math.max(body.retryAfterMs ?? 0, overloadDelayMs(lateMs)), now);
+    // An elected server refuses requests until its first entry is committed, so the next hint that names it is news.
+    if (body.leader === '') this.#tried.delete(probe.to);
     if (body.leader === '' || this.#tried.has(body.leader) || tracker.budget.isProbed(body.leader)) return;
     this.#tried.add(body.leader);
     this.#host.moveTo(body.leader);

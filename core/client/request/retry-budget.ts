@@ -22,20 +22,25 @@ const OVERDUE_FACTOR = 2;
 /** A response time is recent for this multiple of itself. */
 const RECENT_FACTOR = 3;
 
-/** A queue grows faster than an average follows, so the latest sample counts in full while it is recent. */
+/**
+ * A queue grows faster than an average follows, so the latest sample counts in full while it is recent. Later, a time is
+ * expected only if both the average and the latest sample show it, so that a past stall delays no failover.
+ */
 export class ResponseTime extends RoundTripEstimate {
   #latestMs = 0;
   #recentUntil = Number.NEGATIVE_INFINITY;
 
   record(ms: number, now: number, isRough = false): void {
     this.sample(ms, isRough);
-    if (isRough) return;
     this.#latestMs = ms;
-    this.#recentUntil = now + RECENT_FACTOR * Math.min(ms, RESEND_CEILING_MS);
+    this.#recentUntil = isRough
+      ? Number.NEGATIVE_INFINITY
+      : now + RECENT_FACTOR * Math.min(ms, RESEND_CEILING_MS);
   }
 
   expectedMs(now: number): number {
-    return Math.max(this.smoothedMs ?? 0, now < this.#recentUntil ? this.#latestMs : 0);
+    const pick = now < this.#recentUntil ? Math.max : Math.min;
+    return pick(this.smoothedMs ?? 0, this.#latestMs);
   }
 }
 
