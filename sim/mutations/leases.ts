@@ -186,6 +186,14 @@ export const LEASES: readonly Mutation[] = [
     file: 'core/client/request/retry-policy.ts',
     from: 'if (triesMax !== null || this.#unanswered < SUSPECT_AFTER_TIMEOUTS || this.#options.pinned !== undefined)',
     to: 'if (this.#unanswered >= 0)',
+    // The retry budget holds them back too.
+    also: [
+      {
+        file: 'core/client/request/leader-tracker.ts',
+        from: 'this.isUnresponsive(address) && !this.budget',
+        to: 'false && !this.budget',
+      },
+    ],
     within: 10,
     scenarios: ['long-run'],
   },
