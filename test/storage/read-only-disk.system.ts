@@ -4,6 +4,7 @@ import { execFileSync } from 'node:child_process';
 import { mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { basename, join } from 'node:path';
 import test from 'ava';
+import { startAgent } from '../support/agents.ts';
 import { bramble, eventually, startServer, temporaryFolder } from '../support/processes.ts';
 
 const run = (program: string, ...args: string[]): string =>
@@ -20,6 +21,8 @@ test('server: reports a disk that has turned read-only, without writing to find 
   const device = basename(run('findmnt', '-no', 'SOURCE', card));
   const dataDir = join(card, 'data');
   const server = await startServer(t, { dataDir });
+  const agent = await startAgent(t, server);
+  const metrics = async (): Promise<string> => (await agent.get('/metrics')).text();
   const status = async (): Promise<string> => (await server.run(['status'])).stdout.toString();
   const sectorsWritten = (): string | undefined => {
     run('sync', '--file-system', card);
@@ -31,6 +34,7 @@ test('server: reports a disk that has turned read-only, without writing to find 
   const [before, startMs] = [sectorsWritten(), await uptimeMs()];
   await eventually(async () => (await uptimeMs()) > startMs + 6_000, 'the server has checked its disk');
   t.is(sectorsWritten(), before);
+  t.regex(await metrics(), /^bramble_disk_read_only.* 0$/m);
 
   writeFileSync(`/sys/fs/ext4/${device}/trigger_fs_error`, 'test');
   await eventually(async () => /: disk read-only/.test(await status()), 'status reports the disk');
@@ -39,7 +43,14 @@ test('server: reports a disk that has turned read-only, without writing to find 
   t.regex(doctor, /^wrong +writes: the disk is read-only.*\n.*reboot this node/m);
   t.notRegex(doctor, /as root|cannot lock/);
 
-  await server.kill();
+  await eventually(async () => /^bramble_disk_read_only.* 1$/m.test(await metrics()), 'the agent knows');
+  await server.run(['kv', 'put', 'a', 'b', '--timeout', '1s']);
+  t.is((await server.running.ended).code, 1, 'the server exits at its next write');
+  await eventually(
+    async () => /^bramble_server_up.* 0$/m.test(await metrics()),
+    'the agent misses the server',
+  );
+  t.true((await agent.view()).nodes[0]?.isDiskReadOnly);
   const restart = await bramble(t, ['server'], { environment });
   t.regex(restart.stderr, /The disk is read-only or has failed/);
 });

@@ -32,3 +32,20 @@ test('clusterProblems: a dead node does not also count as cut links', (t) => {
     'Node n3 is down',
   ]);
 });
+
+test('clusterProblems: gives the remedy for a full or read-only disk, also after the server has exited', (t) => {
+  const nodes = [
+    nodeView('n1', { health: 'disk nearly full: appends are refused; make room' }),
+    nodeView('n2', {
+      health: 'disk read-only: this server cannot vote or store a write',
+      isDiskReadOnly: true,
+    }),
+    nodeView('n3', { heardMsAgo: 9_000, isDiskReadOnly: true }),
+  ];
+  t.deepEqual(
+    clusterProblems(clusterView({ nodes, links: [] })).map(
+      ({ level, remedy }) => `${level}: ${remedy?.match(/reboot n\d|sudo du/)}`,
+    ),
+    ['failure: reboot n3', 'warning: sudo du', 'failure: reboot n2'],
+  );
+});
