@@ -1,7 +1,10 @@
 /** Scripts for conditions that random draws rarely combine, or that need a tighter bound than a random run can have. */
 
 import { RENEW_FRACTION, ROUND_TRIP_MS_MAX, SYNC_MS_MAX, VALUE_BYTES_MAX } from '../../core/base/limits.ts';
+import { RESERVE_FILE_NAME } from '../../core/storage/space.ts';
 import { decodePeerMessage } from '../../core/wire/peer-codec.ts';
+import { mount } from '../world/mounted.ts';
+import { DATA } from '../world/server-process.ts';
 import { BYTES_PER_MS_MIN } from './conditions.ts';
 import { boundMs, failOverQuickly, leaderStays } from './lasting-faults.ts';
 import { CLIENT_HOST, type Stage } from './stage.ts';
@@ -43,6 +46,39 @@ export async function failOverWhenFastAgain(stage: Stage): Promise<void> {
     heal();
   }
   await failOverQuickly(stage, []);
+}
+
+/** The leader's disk fills up, so the leadership must move. The server must recover once it has space again. */
+export async function fillDisk(stage: Stage): Promise<void> {
+  const { cluster } = stage;
+  const leader = cluster.leader!;
+  const { disk } = leader;
+  const { capacityBytes } = disk;
+  stage.recordFault('full-disk', leader.node);
+  disk.capacityBytes = disk.usedBytes;
+  const hasMoved = (): boolean => cluster.leader !== null && cluster.leader !== leader;
+  await stage.require('a server with free space leads', 10_000, stage.until(hasMoved));
+  // Somebody deletes the reserve file, and another program takes most of its space.
+  leader.stop();
+  await stage.until(() => !leader.isUp);
+  await mount(disk, cluster.newLife('operator')).remove(`${DATA}/${RESERVE_FILE_NAME}`);
+  disk.capacityBytes = disk.usedBytes + 4_096;
+  leader.start();
+  await stage.pause(3_000);
+  disk.capacityBytes = capacityBytes;
+  const hasSpace = (): boolean => leader.storage?.space === 'ok';
+  await stage.require('the disk counts as free again', 10_000, stage.until(hasSpace));
+}
+
+/** A holder dies, and nobody waits for its lock. Its ephemeral key must still end with the lease. */
+export async function abandonEphemeralKey(stage: Stage): Promise<void> {
+  const { client, life } = stage.connect();
+  const lock = await client.lock('lock');
+  await client.kv.put('ephemeral', 'value', { lock, bound: true });
+  stage.recordFault('client-killed');
+  life.dead = true;
+  const isDeleted = (): boolean => stage.cluster.leader?.server?.inside.machine.kv.get('ephemeral') === null;
+  await stage.require('the key of a dead holder is deleted', 2 * lock.ttlMs, stage.until(isDeleted));
 }
 
 /** A client that has measured fast links is suddenly far away, and its leader has changed. */

@@ -2,8 +2,10 @@
 
 import { BrambleError } from '../../core/base/errors.ts';
 import { Client } from '../../core/client/client.ts';
+import { APPEND_BYTES_MAX } from '../../core/raft/replication.ts';
 import { decodeRequest } from '../../core/wire/client-codec.ts';
 import type { ClientRequest } from '../../core/wire/client-messages.ts';
+import type { ServerProcess } from '../world/server-process.ts';
 import { CLIENT_HOST, type Stage } from './stage.ts';
 
 /** Connects a client whose requests are held back while `isDelayed` accepts them, until `deliver` is called. */
@@ -107,5 +109,72 @@ export async function overwriteConfiguration(stage: Stage): Promise<void> {
     'the old leader forgets the change',
     5_000,
     stage.until(() => !isChanged()),
+  );
+}
+
+/** Calls `check` after each event of a running server. */
+function afterEvents({ life }: ServerProcess, check: () => void): void {
+  const { afterEvent } = life!;
+  life!.afterEvent = () => {
+    afterEvent();
+    check();
+  };
+}
+
+/** A follower that lacks committed entries is the first to ask for pre-votes. It must never start a term. */
+export async function campaignWithOutdatedLog(stage: Stage): Promise<void> {
+  const { cluster, prng, runner } = stage;
+  const leader = cluster.leader!;
+  const outdated = prng.pick(cluster.servers.filter((server) => server !== leader));
+  const others = cluster.servers.filter((server) => server !== outdated);
+  stage.recordFault('isolate', outdated.node);
+  const reconnect = cluster.isolate(outdated.host);
+  await stage.connect().client.kv.put('key', 'value');
+  await stage.pause(100);
+  afterEvents(outdated, () => {
+    if (outdated.raft?.role === 'candidate')
+      runner.fail(`${outdated.node} wins a pre-vote with an outdated log`);
+  });
+  leader.kill();
+  // The others wait for an election, and reach only the outdated server.
+  const heal = cluster.network.block(others, others);
+  await stage.pause(prng.between(1_000, 2_000));
+  reconnect();
+  await stage.pause(1_000);
+  heal();
+  await stage.require(
+    'a successor serves',
+    5_000,
+    stage.until(() => cluster.leader !== null),
+  );
+}
+
+/** The next leader inherits more uncommitted entries than one append carries. Only its own entry may commit them. */
+export async function inheritUncommittedEntries(stage: Stage): Promise<void> {
+  const { cluster, prng, runner } = stage;
+  const leader = cluster.leader!;
+  const heir = prng.pick(cluster.servers.filter((server) => server !== leader));
+  const others = cluster.servers.filter((server) => server !== leader && server !== heir);
+  const { client, life } = stage.connect();
+  await client.logs.create('log');
+  stage.recordFault('crash-after-partial-partition', leader.node);
+  cluster.network.block([leader], others);
+  heir.disk.stalledUntil = stage.now + 150;
+  const { lastIndex } = heir.raft!.log;
+  for (let count = 0; count < 2; count++)
+    void client.append('log', new Uint8Array(APPEND_BYTES_MAX)).catch(ignoreRefusal);
+  await stage.pause(100);
+  life.dead = true;
+  leader.kill();
+  runner.log?.(`${heir.node} has ${heir.raft!.log.lastIndex - lastIndex} uncommitted entries`);
+  afterEvents(heir, () => {
+    const { role, commitIndex, log, term } = heir.raft!;
+    if (role === 'leader' && commitIndex > lastIndex && log.term(commitIndex) !== term)
+      runner.fail(`${heir.node} commits an entry of an earlier term by counting replicas`);
+  });
+  await stage.require(
+    'a successor serves',
+    10_000,
+    stage.until(() => cluster.leader !== null),
   );
 }

@@ -9,8 +9,10 @@ import { type Run, Runner, type RunOptions, type Steps } from '../runner.ts';
 import { boundIdleTraffic, failOverAfterStalls, failOverWithAdvisedTtl } from './bounds.ts';
 import { slowDown, speedUp } from './conditions.ts';
 import {
+  abandonEphemeralKey,
   delayActivityPastRestart,
   failOverWhenFastAgain,
+  fillDisk,
   missLastRenewal,
   moveClientAway,
   restartInTurns,
@@ -19,7 +21,14 @@ import {
 } from './corners.ts';
 import { boundMs, leaderStays, outlastFaults } from './lasting-faults.ts';
 import { outlastLeaderChanges, outlastStalls } from './leader-changes.ts';
-import { delayFirstAttempt, mixSemaphoreLimits, overtakeAcquire, overwriteConfiguration } from './races.ts';
+import {
+  campaignWithOutdatedLog,
+  delayFirstAttempt,
+  inheritUncommittedEntries,
+  mixSemaphoreLimits,
+  overtakeAcquire,
+  overwriteConfiguration,
+} from './races.ts';
 import { Stage } from './stage.ts';
 
 /** Every step has its own deadline, and their sum is below this. */
@@ -27,7 +36,7 @@ const RUN_MS_MAX = 4 * 3_600_000;
 
 /** Each script, and its share of a hundred seeds. */
 const SCRIPTS = {
-  'lasting-faults': [46, outlastFaults],
+  'lasting-faults': [42, outlastFaults],
   'advised-ttl': [14, failOverWithAdvisedTtl],
   'leader-changes': [16, outlastLeaderChanges],
   stalls: [7, outlastStalls],
@@ -44,6 +53,10 @@ const SCRIPTS = {
   'overtaken-acquire': [1, overtakeAcquire],
   'semaphore-limits': [1, mixSemaphoreLimits],
   'overwritten-change': [1, overwriteConfiguration],
+  'outdated-candidate': [1, campaignWithOutdatedLog],
+  'inherited-entries': [1, inheritUncommittedEntries],
+  'full-disk': [1, fillDisk],
+  'dead-holder': [1, abandonEphemeralKey],
 } satisfies Record<string, [number, (stage: Stage) => Promise<void>]>;
 
 type ScriptName = keyof typeof SCRIPTS;

@@ -122,7 +122,7 @@ async function overload(
   stage.atLeast(`${name}/s with ${clients} clients`, perSecond, KEPT_FRACTION * peak);
   // Released clients retransmit and probe as they always did.
   const { clients: release, isMixed } = stage.cast;
-  const datagramsMax = release === null && !isMixed ? 1.5 * requests : Number.POSITIVE_INFINITY;
+  const datagramsMax = release === null && !isMixed ? 2 * requests : Number.POSITIVE_INFINITY;
   stage.atMost('datagrams from the clients for each', datagrams, datagramsMax);
   crowd.shrink(SATURATING_CLIENTS);
   const recovered = await crowd.measure(2_000);

@@ -34,6 +34,7 @@ export const CLIENTS: readonly Mutation[] = [
     from: 'return options.signal ? unlessAborted(acquiring, options.signal) : acquiring;',
     to: 'return acquiring;',
     within: 1_000,
+    scenarios: ['shared-client'],
   },
   {
     title: 'an aborted read blocks until a server responds',

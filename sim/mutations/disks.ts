@@ -1,6 +1,6 @@
 // Mutations of storage: persisting before sending, and handling stalled or full disks.
 
-import type { Mutation } from './mutation.ts';
+import { type Mutation, script } from './mutation.ts';
 
 export const DISKS: readonly Mutation[] = [
   {
@@ -122,8 +122,7 @@ export const DISKS: readonly Mutation[] = [
     file: 'core/server/replica/succession-rules.ts',
     from: "if (space !== 'ok' && roomy)",
     to: 'if (false)',
-    within: 1_000,
-    kinds: ['full-disk', 'partition'],
+    ...script('full-disk'),
   },
   {
     title: 'a leader with a stalled disk does not transfer leadership',
@@ -170,7 +169,6 @@ export const DISKS: readonly Mutation[] = [
     file: 'core/storage/space.ts',
     from: 'if (this.#waitingWrites === 0) await this.#refill();',
     to: '',
-    within: 1_000,
-    kinds: ['full-disk'],
+    ...script('full-disk'),
   },
 ];

@@ -1,6 +1,6 @@
 // Mutations of leader election and leadership transfer.
 
-import type { Mutation } from './mutation.ts';
+import { type Mutation, script } from './mutation.ts';
 
 export const ELECTIONS: readonly Mutation[] = [
   {
@@ -47,8 +47,7 @@ export const ELECTIONS: readonly Mutation[] = [
     file: 'core/raft/raft.ts',
     from: '!this.#leaderIsAlive(now) &&\n      this.log.isUpToDate(body.lastIndex, body.lastTerm);',
     to: '!this.#leaderIsAlive(now);',
-    within: 1_000,
-    kinds: ['pause', 'wiped-disk', 'member-added'],
+    ...script('outdated-candidate'),
   },
   {
     title: 'a leader without a quorum does not step down',

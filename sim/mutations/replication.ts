@@ -1,6 +1,6 @@
 // Mutations of log replication and snapshot transfer.
 
-import type { Mutation } from './mutation.ts';
+import { type Mutation, script } from './mutation.ts';
 
 export const REPLICATION: readonly Mutation[] = [
   {
@@ -8,8 +8,7 @@ export const REPLICATION: readonly Mutation[] = [
     file: 'core/raft/leadership.ts',
     from: 'if (index <= local.commitIndex || log.term(index) !== term()) return;',
     to: 'if (index <= local.commitIndex) return;',
-    within: 1_000,
-    first: 37,
+    ...script('inherited-entries'),
   },
   {
     title: 'the log is not truncated on conflict',

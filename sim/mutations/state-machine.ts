@@ -166,7 +166,7 @@ export const STATE_MACHINE: readonly Mutation[] = [
     file: 'core/server/service/leases/lease-keeper.ts',
     from: 'this.#checkGrant(grant, now, expired)',
     to: 'this.#checkGrant(grant, now, null)',
-    within: 100,
+    ...script('dead-holder'),
   },
   {
     title: 'a named lease expires although a client renews it',
