@@ -4,10 +4,16 @@ import test from 'ava';
 import { runLoadSeed } from '#sim/cli/run-seed.ts';
 
 const GOALS = [
+  ['ten times the lock clients that saturate a cluster cost no throughput, lock or leader', 'lock-clients'],
   ['ten times the appenders that saturate a cluster cost no throughput, lock or leader', 'appenders'],
+  ['170 busy readers cost no throughput, lock or leader', 'readers'],
   ['a saturated cluster completes as many lock cycles as the fastest release', 'earlier-rate'],
+  ['log readers on a slow link cost no lock or leader', 'log-readers'],
+  ['log readers and a backup on a slow link cost no lock or leader', 'backup'],
+  ['log readers and a snapshot on a slow link cost no lock or leader', 'snapshot'],
+  ['a snapshot on a slow link costs no lock or leader beside earlier releases', 'snapshot,mixed-releases'],
   ['the leadership leaves two servers that freeze in turn', 'freezes'],
-  ['the same holds beside released servers and clients', 'freezes,mixed-releases'],
+  ['the leadership leaves two servers that freeze in turn beside earlier releases', 'freezes,mixed-releases'],
 ] as const;
 
 for (const [title, scenarios] of GOALS)
@@ -19,7 +25,6 @@ for (const [title, scenarios] of GOALS)
 
 test.serial('load simulation: it finds the faults of 0.11.0', async (t) => {
   for (const [name, missed] of [
-    ['readers', /locks lost|elections/],
     ['log-readers', /locks lost|elections/],
     ['earlier-rate', /lock cycles\/s/],
   ] as const) {
