@@ -47,9 +47,10 @@ export class History {
   }
 
   lengthsMs(now: number): number[] {
-    return this.#periods
-      .filter(({ until }) => now - until < this.#windowMs)
-      .map(({ from, until }) => until - from);
+    const lengthsMs: number[] = [];
+    for (const { from, until } of this.#periods)
+      if (now - until < this.#windowMs) lengthsMs.push(until - from);
+    return lengthsMs;
   }
 
   count(now: number): number {
@@ -58,8 +59,10 @@ export class History {
 
   /** How much of the time since `time` the periods cover. */
   coveredMs(time: number): number {
-    const first = this.#periods.findLastIndex(({ until }) => until <= time) + 1;
-    return this.#periods.slice(first).reduce((sum, { from, until }) => sum + until - Math.max(from, time), 0);
+    let sumMs = 0;
+    for (let at = this.#periods.length - 1; at >= 0 && this.#periods[at]!.until > time; at--)
+      sumMs += this.#periods[at]!.until - Math.max(this.#periods[at]!.from, time);
+    return sumMs;
   }
 }
 
@@ -69,6 +72,8 @@ export class PeerHealth {
   contactAt = Number.NEGATIVE_INFINITY;
   /** When messages began to arrive again after a gap. */
   resumedAt = Number.NEGATIVE_INFINITY;
+  /** The fastest recent probe, since slower ones waited in a queue or for a pause; Infinity before the first. */
+  distanceMs = Number.POSITIVE_INFINITY;
   /** The smoothed time until a probe or heartbeat has its reply, including queues and load; null before the first. */
   roundTripMs: number | null = null;
   /** The smoothed fraction of probes without a reply. */
@@ -80,11 +85,6 @@ export class PeerHealth {
   #steadyProbesMs: readonly number[] = [];
   #unansweredProbes = 0;
   #repliedProbe: number | null = null;
-
-  /** The fastest recent probe, since slower ones waited in a queue or for a pause; Infinity before the first. */
-  get distanceMs(): number {
-    return Math.min(...this.#probesMs);
-  }
 
   /** The median recent probe, which includes the link's jitter. */
   get typicalMs(): number {
@@ -114,6 +114,7 @@ export class PeerHealth {
     this.#repliedProbe = Math.max(number, this.#repliedProbe ?? 0);
     this.#unansweredProbes = 0;
     this.#probesMs = withSample(this.#probesMs, now - sentAt);
+    this.distanceMs = Math.min(...this.#probesMs);
     if (!this.#isDelayed(sentAt, now)) this.#steadyProbesMs = withSample(this.#steadyProbesMs, now - sentAt);
     this.recordRoundTrip(sentAt, now);
   }
@@ -200,12 +201,16 @@ export class Health {
     return silentMs <= RESPONSIVE_MS ? 'responsive' : silentMs < DOWN_AFTER_MS ? 'late' : 'down';
   }
 
-  /** The other voters that are not down, and to which the link works in both directions. */
-  links(configuration: Configuration, now: number): Map<string, PeerHealth> {
-    const voters = votersOf(configuration).map(({ node }) => [node, this.peer(node)] as const);
-    const works = ({ contactAt, distanceMs, ignoresProbes }: PeerHealth): boolean =>
-      Number.isFinite(distanceMs) && !ignoresProbes && this.liveness(contactAt, now) !== 'down';
-    return new Map(voters.filter(([, peer]) => works(peer)));
+  /** The distance to a peer; Infinity if it is down, or the link does not work in both directions. */
+  distanceMs(node: string, now: number): number {
+    const peer = this.#peers.get(node);
+    const works = peer?.ignoresProbes === false && this.liveness(peer.contactAt, now) !== 'down';
+    return works ? peer.distanceMs : Number.POSITIVE_INFINITY;
+  }
+
+  /** The voters to which the link works. */
+  linked(configuration: Configuration, now: number): string[] {
+    return votersOf(configuration).flatMap(({ node }) => (this.distanceMs(node, now) < Infinity ? node : []));
   }
 
   /** The event loop's longest recent lag. */

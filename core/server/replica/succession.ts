@@ -80,11 +80,11 @@ export class Succession {
   /** The time until a majority would have acknowledged an entry that `leader` sends. */
   commitMs(leader: string, now: number): number {
     const { self, health, configuration } = this.#options.raft;
-    const links = health.links(configuration, now);
-    const ownMs = (node: string): number =>
-      node === self.node ? 0 : (links.get(node)?.distanceMs ?? UNREACHABLE_MS);
+    const ownMs = (node: string) =>
+      node === self.node ? 0 : Math.min(health.distanceMs(node, now), UNREACHABLE_MS);
     const report = this.#reports.get(leader);
-    const isReported = report !== undefined && now - report.at < REPORT_TTL_MS && links.has(leader);
+    const isReported =
+      report !== undefined && now - report.at < REPORT_TTL_MS && ownMs(leader) < UNREACHABLE_MS;
     return quorumMs(configuration, (node) => {
       // Without a report, as from an earlier release, two servers count as no nearer to each other than to this one.
       const linkMs = isReported
@@ -126,10 +126,9 @@ export class Succession {
     const { raft, peers } = this.#options;
     // The interval doubles, because a leader of an earlier release never replies.
     this.#nextReportAt = now + REPORT_EVERY_MS * (this.#unanswered === null ? 1 : 2 ** this.#unanswered++);
-    const links = Array.from(raft.health.links(raft.configuration, now), ([node, { distanceMs }]) => ({
-      node,
-      roundTripMs: Math.round(distanceMs),
-    }));
+    const links = raft.health
+      .linked(raft.configuration, now)
+      .map((node) => ({ node, roundTripMs: Math.round(raft.health.distanceMs(node, now)) }));
     peers.send(leader, encodePeerMessage({ type: 'links', from: raft.self, term: raft.term, links }));
   }
 

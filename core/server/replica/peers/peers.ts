@@ -232,9 +232,9 @@ export class Peers {
   /** The distance to the nearest majority; 0 if there is none. */
   get linkMs(): number {
     const { self, health, configuration, clock } = this.#options;
-    const links = health.links(configuration(), clock.now());
+    const now = clock.now();
     const linkMs = quorumMs(configuration(), (node) =>
-      node === self.node ? 0 : (links.get(node)?.distanceMs ?? Infinity),
+      node === self.node ? 0 : health.distanceMs(node, now),
     );
     return Number.isFinite(linkMs) ? linkMs : 0;
   }
@@ -243,7 +243,7 @@ export class Peers {
   metrics(): MetricSample[] {
     const { endpoint, clock, health, configuration } = this.#options;
     const now = clock.now();
-    const links = [...health.links(configuration(), now).values()];
+    const links = health.linked(configuration(), now).map((node) => health.peer(node));
     const samples: [string, number | null | undefined][] = [
       ['slowest_link_ms', Math.max(0, ...links.map(({ typicalMs }) => typicalMs))],
       ['worst_link_loss', Math.max(0, ...links.map(({ loss }) => loss))],
