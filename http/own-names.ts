@@ -36,18 +36,25 @@ function normalizeHost(host: string): string {
 
 /** Returns a predicate for whether a `Host` header refers to this server. */
 export function ownNames({ node, addresses, extraNames }: OwnNamesOptions): (host: string) => boolean {
-  const machineName = hostname().toLowerCase();
-  const shortNames = [node, machineName.replace(/\..*/, '')];
+  const namesOfMachine = (): string[] => [
+    hostname().toLowerCase(),
+    hostname().toLowerCase().replace(/\..*/, ''),
+  ];
+  const [firstName = '', firstShortName = ''] = namesOfMachine();
   const fixedNames = new Set([
-    ...shortNames,
-    machineName,
+    node,
+    firstName,
+    firstShortName,
     ...[...addresses, ...extraNames].map(normalizeHost),
   ]);
   return (host) => {
     const name = normalizeHost(host);
     if (isIP(name) !== 0 || name === 'localhost' || name.endsWith('.localhost') || fixedNames.has(name))
       return true;
-    // Reads the domains each time, because a machine may start before it knows its network.
+    // Reads these each time, because a machine may start before DHCP has given it a name and domains.
+    const [machineName, currentShortName] = namesOfMachine();
+    if (name === machineName || name === currentShortName) return true;
+    const shortNames = [node, firstShortName, currentShortName];
     return ['local', ...searchDomains()].some((domain) =>
       shortNames.some((shortName) => name === `${shortName}.${normalizeHost(domain)}`),
     );

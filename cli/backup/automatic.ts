@@ -3,17 +3,10 @@
  * these settings instead of adding to them.
  */
 
-import { existsSync, rmdirSync, rmSync, statfsSync } from 'node:fs';
+import { existsSync, rmdirSync, rmSync, statfsSync, statSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { findProgram } from '../../core/node/programs.ts';
-import {
-  type BackupStep,
-  ENABLE_COMMAND,
-  PYTHON,
-  readFailure,
-  readNodeBackups,
-  TIMER,
-} from '../installation/backups.ts';
+import { type BackupStep, ENABLE_COMMAND, PYTHON, readNodeBackups, TIMER } from '../installation/backups.ts';
 import { readText, writeFile } from '../installation/files.ts';
 import { thisNode } from '../installation/node-config.ts';
 import { BACKUP_DEFAULTS, type BackupSettings } from '../installation/schema.ts';
@@ -220,16 +213,15 @@ async function createSshKey({ ssh_key: path }: BackupSettings): Promise<void> {
 async function backUpNow(settings: BackupSettings): Promise<{ failedStep: BackupStep | null; said: string }> {
   // A run that has already begun has the old settings.
   await runTool('systemctl', 'stop', RETRY_SERVICE, SERVICE);
-  // If the script does not start, the failure of an earlier run must not count for this one.
-  for (const step of ['local', 'remote']) rmSync(join(settings.state, `${step}.failed`), { force: true });
+  const storedAt = () => statSync(join(settings.state, 'local'), { throwIfNoEntry: false })?.mtimeMs;
+  const before = storedAt();
   const since = `--since=@${(Date.now() / 1_000).toFixed(3)}`;
   const { problem } = await tryTool('systemctl', ['start', SERVICE]);
   await tryTool('journalctl', ['--sync']);
   const { stdout } = await tryTool('journalctl', ['--identifier=bramble-backup', since, '--output=cat']);
   const said = stdout.trim();
   if (problem === null) return { failedStep: null, said: said || 'Stored and verified a backup.' };
-  const failure = readFailure(settings);
-  return { failedStep: failure?.step ?? 'local', said: said || failure?.message || problem };
+  return { failedStep: storedAt() === before ? 'local' : 'remote', said: said || problem };
 }
 
 async function keyAdvice({ copy_to: copyTo, ssh_key: key }: BackupSettings): Promise<string[]> {

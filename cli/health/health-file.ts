@@ -1,6 +1,6 @@
 /** Shows a unit's state to the node's agent, through files in its runtime directory that anyone may read. */
 
-import { chmodSync, rmSync, writeFileSync } from 'node:fs';
+import { chmodSync, existsSync, rmSync, writeFileSync } from 'node:fs';
 import type { Context } from '../parsing/command.ts';
 
 /** Null removes the file. Does nothing outside bramble's units. */
@@ -22,3 +22,7 @@ export function writeHealthFile(context: Context, problem: string | null): void 
   // The check's output follows the colon, and may contain a secret.
   writeUnitFile(context, 'unhealthy', problem?.split(':')[0] ?? null);
 }
+
+/** Whether the current run of `bramble-vip@ADDRESS` has become a holder or a standby, or has failed its check. */
+export const hasUnitSettled = (address: string): boolean =>
+  ['state', 'unhealthy'].some((name) => existsSync(`/run/bramble-vip/${address}/${name}`));

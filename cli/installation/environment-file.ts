@@ -46,3 +46,28 @@ export function formatCommandLine(words: readonly string[]): string {
     .map((word) => (/^[\w.,:/@=+-]+$/.test(word) ? word : `'${word.replace(/['\\]/g, '\\$&')}'`))
     .join(' ');
 }
+
+/** Like `parseEnvironmentFile`, but ends a value with an unclosed quote at its line, as its author has meant it. */
+function intendedEntries(text: string): Entry[] {
+  const entries = parseEnvironmentFile(text);
+  const open = entries.at(-1);
+  if (!open?.hasOpenQuote) return entries;
+  const [first = '', ...rest] = open.text.split('\n');
+  return [...entries.slice(0, -1), { ...open, text: first }, ...intendedEntries(rest.join('\n'))];
+}
+
+/** Removes the assignments to `names`, adds `lines`, and keeps everything else. */
+export function replaceAssignments(
+  previous: string,
+  names: readonly string[],
+  lines: readonly string[],
+): { text: string; removed: Entry[] } {
+  const removed = intendedEntries(previous).filter(({ name }) =>
+    names.includes(name.replace(/^export\s+/, '')),
+  );
+  const kept = removed.reduce((rest, entry) => rest.replace(`\n${entry.text}`, ''), `\n${previous}`).trim();
+  // An unclosed quote or a final backslash would absorb whatever follows.
+  const isOpen = kept.endsWith('\\') || parseEnvironmentFile(kept).at(-1)?.hasOpenQuote;
+  const all = isOpen ? [...lines, kept] : [kept, ...lines];
+  return { text: all.flatMap((line) => (line === '' ? [] : `${line}\n`)).join(''), removed };
+}

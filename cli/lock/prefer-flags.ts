@@ -1,5 +1,6 @@
 /** The flags that name a preferred node, and their validation. */
 
+import { isIP } from 'node:net';
 import { hostname, networkInterfaces } from 'node:os';
 import { commandName } from '../parsing/arguments.ts';
 import type { Context, Flag } from '../parsing/command.ts';
@@ -23,6 +24,7 @@ export const PREFER_FLAGS: readonly Flag[] = [
 
 export interface PreferredNode {
   readonly name: string;
+  /** May become true later, since a unit can start before DHCP has given the machine its address or name. */
   readonly isThisNode: boolean;
   readonly afterMs: number;
 }
@@ -37,11 +39,21 @@ export function readPreferredNode({ command, settings }: Context): PreferredNode
   }
   if (name === '' || /[,#]/.test(name))
     throw invalid(`--prefer must name one node, not ${JSON.stringify(name)}${settings.origins('prefer')}`);
-  const addresses = Object.values(networkInterfaces()).flatMap((list) => list?.map((own) => own.address));
-  const isThisNode =
-    [settings.text('client-name'), ...addresses].includes(name) ||
-    [hostname(), settings.text('client-name')].some((own) => own && shortName(own) === shortName(name));
-  return { name, isThisNode, afterMs: settings.number('prefer-after') as number };
+  const clientName = settings.text('client-name');
+  const hasAddress = (): boolean =>
+    isIP(name) !== 0 &&
+    Object.values(networkInterfaces()).some((list) => list?.some(({ address }) => address === name));
+  let wasThisNode = false;
+  return {
+    name,
+    afterMs: settings.number('prefer-after') as number,
+    // It stays true, because a pulled cable hides the address.
+    get isThisNode() {
+      wasThisNode ||=
+        [hostname(), clientName].some((own) => own && shortName(own) === shortName(name)) || hasAddress();
+      return wasThisNode;
+    },
+  };
 }
 
 /** `Pi1.local` and `pi1` are one machine. An IP address stays whole. */

@@ -117,6 +117,7 @@ export class Preference {
     return poll(
       () => !attempt.signal.aborted,
       async () => {
+        if (this.#node.isThisNode) return attempt.abort();
         const claim = await this.#findClaim(client);
         if (claim === null || claim.position === 0 || claim.token === this.#honouredClaim) return;
         this.#honouredClaim = claim.token;

@@ -24,6 +24,7 @@ import { realFileSystem } from '../../core/storage/fs/real-file-system.ts';
 import { DamageError, type Storage } from '../../core/storage/interface.ts';
 import { isNumeric } from '../../core/transport/address.ts';
 import { badConfiguration, CommandError, EXIT } from '../process/exit.ts';
+import { nameUnknownError } from './own-name.ts';
 import { isDiskFailure } from './read-only-disk.ts';
 import type { ServerConfig } from './server-config.ts';
 
@@ -139,7 +140,9 @@ async function checkIdentity(config: ServerConfig, storage: Storage, logger: Log
           : null;
   if (problem !== null) {
     await storage.close();
-    throw badConfiguration(problem);
+    throw config.isNameUnknown && member?.node !== config.node
+      ? nameUnknownError(problem)
+      : badConfiguration(problem);
   }
   if (config.peers === null) return;
   // A host name in --peers may now resolve differently, so substitute the stored address before comparing.

@@ -1,8 +1,9 @@
 /** Infers the name of a server started without --node, by finding its address in --peers. */
 
 import { networkInterfaces } from 'node:os';
-import { formatAddress, parseAddress } from '../../core/transport/address.ts';
+import { formatAddress, isNumeric, parseAddress } from '../../core/transport/address.ts';
 import { parsePeerAddress } from '../parsing/addresses.ts';
+import { CommandError, EXIT } from '../process/exit.ts';
 
 const WILDCARDS: readonly string[] = ['0.0.0.0', '::'];
 
@@ -21,6 +22,26 @@ export function ownName(peers: readonly Peer[], addresses: readonly (string | nu
   );
   const [match, ...otherMatches] = peers.filter(({ address }) => ownAddresses.has(address));
   return match === undefined || otherMatches.length > 0 ? null : match.id;
+}
+
+/** Whether `listen` may match a peer once the machine has a network, which at boot can take minutes. */
+export function awaitsNetwork(
+  peers: readonly Peer[],
+  listen: string,
+  interfaces = networkInterfaces,
+): boolean {
+  if (!WILDCARDS.includes(parseAddress(listen)?.host ?? '')) return false;
+  const isRemote = ({ address }: Peer): boolean => isNumeric(address) && !/^(127\.|\[::1\])/.test(address);
+  const own = Object.values(interfaces()).flatMap((addresses) => addresses ?? []);
+  return peers.some(isRemote) && own.every(({ internal, family }) => internal || family !== 'IPv4');
+}
+
+/** The exit code 78 would keep systemd from starting the server again. */
+export function nameUnknownError(problem: string): CommandError {
+  return new CommandError(
+    `${problem}. This machine has no address yet, from which the server could infer its name`,
+    EXIT.no,
+  );
 }
 
 /** Expands a wildcard address to all addresses of this machine. */

@@ -15,7 +15,7 @@ import { logCipherChange, nodeCrypto, nodeEntropy } from '../../core/node/crypto
 import { KeyFileError, readKeyFile } from '../../core/node/keys-file.ts';
 import { isLocalAddress } from '../../core/node/local-network.ts';
 import { createLogger } from '../../core/node/logger.ts';
-import { packetBytesMax } from '../../core/node/packet-size.ts';
+import { currentPacketBytesMax } from '../../core/node/packet-size.ts';
 import { votersOf } from '../../core/raft/configuration.ts';
 import { openServer, type ServerSettings } from '../../core/server/open-server.ts';
 import { storedConfiguration } from '../../core/server/replica/initial-state.ts';
@@ -167,10 +167,7 @@ function settingsOf(
     transport: {
       keys,
       isLocal: config.usesIpFragments ? isLocalAddress : undefined,
-      // The interfaces may change while the server waits for its peers.
-      get packetBytesMax() {
-        return packetBytesMax();
-      },
+      packetBytesMax: currentPacketBytesMax(),
     },
   };
 }

@@ -16,10 +16,12 @@ import { CONFIG_FLAG } from '../parsing/flags.ts';
 import { fromFolder } from '../parsing/paths.ts';
 import type { Settings } from '../parsing/settings.ts';
 import { badConfiguration } from '../process/exit.ts';
-import { ownName } from './own-name.ts';
+import { awaitsNetwork, nameUnknownError, ownName } from './own-name.ts';
 
 export interface ServerConfig {
   readonly node: string;
+  /** Set if `node` is only the default, because the machine has no address yet from which to infer the name. */
+  readonly isNameUnknown?: true;
   /** `host:port`; port 0 lets the system choose. */
   readonly listen: string;
   /** The address that peers and clients should use; null to use the listen address. */
@@ -161,8 +163,10 @@ export function readServerConfig(settings: Settings, folder: string): ServerConf
   const inferredNode =
     settings.source('node') === 'default' ? ownName(peers ?? [], [advertise, listen]) : null;
   const node = inferredNode ?? names.node;
+  const isNameUnknown =
+    settings.source('node') === 'default' && inferredNode === null && awaitsNetwork(peers ?? [], listen);
   if (peers !== null && !peers.some((peer) => peer.id === node)) {
-    throw badConfiguration(
+    throw (isNameUnknown ? nameUnknownError : badConfiguration)(
       `--peers names ${peers.map((peer) => peer.id).join(', ')}, but not this server, ${node}; set --node${settings.origins('peers', 'node')}`,
     );
   }
@@ -190,6 +194,7 @@ export function readServerConfig(settings: Settings, folder: string): ServerConf
   }
   return {
     node,
+    ...(isNameUnknown ? { isNameUnknown } : {}),
     listen,
     advertise,
     peers,

@@ -111,7 +111,7 @@ async function pursueMove(key: string, mayPause: (missing: readonly string[]) =>
     identity,
     key,
     contacts,
-    candidates: candidatesFor(listen, contacts),
+    candidates: () => candidatesFor(listen, contacts),
     async introduce(addresses) {
       thisNode.setMembers([...new Set([listen, ...addresses, ...thisNode.otherServers()])]);
       await runTool('systemctl', 'try-restart', ...NODE_UNITS, 'bramble-vip@*');

@@ -35,8 +35,8 @@ export interface RelocationOptions {
   readonly key: string;
   /** The addresses that the server already contacts. */
   readonly contacts: readonly string[];
-  /** Where else the other servers may be. */
-  readonly candidates: readonly string[];
+  /** Where else the other servers may be. After a reboot, that is unknown until DHCP has given this node its subnet. */
+  candidates(): readonly string[];
   /** Restarts the server, so that it also contacts these addresses. */
   introduce(addresses: readonly string[]): Promise<void>;
 }
@@ -49,6 +49,7 @@ export class Relocation {
   /** Every address at which a server has responded. */
   readonly #seen = new Set<string>();
   #searches = 0;
+  #candidateCount = 0;
   #searchAt = Number.NEGATIVE_INFINITY;
   #searchPauseMs = SEARCH_PAUSE_MS_MIN;
   /** Since when the leader has been in contact with this member, but not with this server. */
@@ -95,7 +96,13 @@ export class Relocation {
   }
 
   async #findOthers(): Promise<Found[]> {
-    const { identity, key, candidates } = this.#options;
+    const { identity, key } = this.#options;
+    const candidates = this.#options.candidates();
+    if (candidates.length > this.#candidateCount) {
+      this.#searchAt = Number.NEGATIVE_INFINITY;
+      this.#searchPauseMs = SEARCH_PAUSE_MS_MIN;
+    }
+    this.#candidateCount = candidates.length;
     const find = (addresses: readonly string[], timeoutMs: number) =>
       findServers(
         addresses.filter((address) => address !== identity.listen),

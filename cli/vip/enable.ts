@@ -3,11 +3,13 @@
 import process from 'node:process';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { findProgram } from '../../core/node/programs.ts';
+import { hasUnitSettled } from '../health/health-file.ts';
 import { type AgentView, readAgentView } from '../installation/agent-view.ts';
 import {
   formatAssignment,
   formatCommandLine,
   parseEnvironmentFile,
+  replaceAssignments,
 } from '../installation/environment-file.ts';
 import { thisNode } from '../installation/node-config.ts';
 import { requireRoot } from '../installation/units.ts';
@@ -27,8 +29,6 @@ const START_MS_MAX = 20_000;
 const POLL_MS = 250;
 const MESSAGES_MAX = 10;
 const AGENT_TIMEOUT_MS = 3_000;
-/** The messages with which a unit has settled. */
-const SETTLED = /^(Holding|Standing by|This node is)/;
 
 export async function enableVip(context: Context, options: VipOptions): Promise<number> {
   const { address, device, preferredNode } = options;
@@ -58,13 +58,19 @@ export async function enableVip(context: Context, options: VipOptions): Promise<
   await runTool('systemctl', 'enable', unit);
   await runTool('sync', '/etc/systemd/system/multi-user.target.wants');
   await runTool('systemctl', isChanged ? 'restart' : 'start', unit);
-  const { messages, hasExited } = await firstMessages(unit);
+  const { messages, hasExited } = await firstMessages(unit, address);
   const text = [`Enabled ${unit}, with its settings in ${file}.`, ...messages].join('\n');
   await print(context, { address, unit, file, messages }, text);
   const warnings = [
     ...dropped.map(
       (line) => `${file} no longer has ${line}, because this command replaces all saved flags and CMD.`,
     ),
+    ...parseEnvironmentFile(thisNode.unitSettings(`vip/${address}.env`) ?? '')
+      .filter(({ hasOpenQuote }) => hasOpenQuote)
+      .map(
+        ({ line }) =>
+          `line ${line} of ${file} has an unclosed quote, so systemd ignores the lines after it. Close the quote, and restart ${unit}.`,
+      ),
     ...hiddenPaths(command, unit),
     ...(preferredNode === null ? [] : unknownPreference(preferredNode, await readMembers())),
   ];
@@ -114,31 +120,31 @@ function saveSettings(
   if (previous?.startsWith('# Written by Ansible'))
     throw badConfiguration(`Cannot change ${file}: site.yml would overwrite it. Change bramble_vips instead`);
   const replaced = [...VIP_FLAGS.map(variableName), COMMAND_VARIABLE];
-  const old = parseEnvironmentFile(previous ?? '').filter(({ name }) =>
-    replaced.includes(name.replace(/^export\s+/, '')),
-  );
-  const kept = old.reduce((rest, entry) => rest.replace(`\n${entry.text}`, ''), `\n${previous ?? ''}`);
-  const text = [kept.trim(), ...lines].flatMap((line) => (line === '' ? [] : `${line}\n`)).join('');
+  const { text, removed } = replaceAssignments(previous ?? '', replaced, lines);
   if (text !== previous) thisNode.setUnitSettings(name, text);
-  const dropped = old.filter(
+  const dropped = removed.filter(
     ({ name }) => replaced.includes(name) && !lines.some((line) => line.startsWith(`${name}=`)),
   );
   return { isChanged: text !== previous, dropped: dropped.map((entry) => entry.text.trim()) };
 }
 
 /** The messages of the unit's current run, once it has settled or exited, or has stayed undecided for too long. */
-async function firstMessages(unit: string): Promise<{ messages: string[]; hasExited: boolean }> {
+async function firstMessages(
+  unit: string,
+  address: string,
+): Promise<{ messages: string[]; hasExited: boolean }> {
   const property = async (name: string): Promise<string> =>
     (await runTool('systemctl', 'show', `--property=${name}`, '--value', unit)).trim();
   const run = await property('InvocationID');
   for (const deadline = performance.now() + START_MS_MAX; ; await sleep(POLL_MS)) {
     const hasExited =
       (await property('ActiveState')) !== 'active' || (await property('InvocationID')) !== run;
+    const hasSettled = hasUnitSettled(address);
     await tryTool('journalctl', ['--sync']);
     const match = `_SYSTEMD_INVOCATION_ID=${run}`;
     const { stdout } = await tryTool('journalctl', [match, '--quiet', '--output=cat']);
     const messages = stdout.split('\n').filter((line) => line !== '');
-    if (hasExited || messages.some((line) => SETTLED.test(line)) || performance.now() > deadline)
+    if (hasExited || hasSettled || performance.now() > deadline)
       return { messages: messages.slice(0, MESSAGES_MAX), hasExited };
   }
 }

@@ -252,8 +252,10 @@ class Candidate {
     client.kv.put(ELECTIONS_PREFIX + lock.name, value, { lock, bound: true }).catch(() => {});
   }
 
+  /** Released playbooks wait for a message that begins with `Holding` or `Standing by`. Other programs read the file. */
   #report(state: string, text: string): void {
     void confirm(this.#options.context, { address: this.#options.address, state }, text);
+    writeUnitFile(this.#options.context, 'state', state);
   }
 }
 

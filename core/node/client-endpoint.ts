@@ -12,7 +12,7 @@ import { ensureCipher, nodeCrypto, nodeEntropy } from './crypto.ts';
 import { cannotBind, DualStackSocket, isIPv6 } from './dual-stack.ts';
 import { readKeyFile } from './keys-file.ts';
 import { isLocalAddress } from './local-network.ts';
-import { packetBytesMax } from './packet-size.ts';
+import { currentPacketBytesMax } from './packet-size.ts';
 
 export interface ClientEndpointOptions {
   readonly keyFile?: string;
@@ -42,7 +42,7 @@ export async function openClientEndpoint(options: ClientEndpointOptions): Promis
     logger,
     keys,
     role: 'client',
-    packetBytesMax: packetBytesMax(),
+    packetBytesMax: currentPacketBytesMax(),
     isLocal: isLocalAddress,
   });
 }

@@ -23,3 +23,21 @@ export function packetBytesMax(
     });
   return sizes.length === 0 ? null : Math.min(...sizes);
 }
+
+const VALID_MS = 2_000;
+
+/** Each new path calls the result, because a program that starts at boot gets its interfaces later. */
+export function currentPacketBytesMax(
+  read: () => number | null = packetBytesMax,
+  now = () => performance.now(),
+): () => number | null {
+  let latest: { readonly size: number | null; readonly at: number } | null = null;
+  return () => {
+    try {
+      if (latest === null || now() - latest.at >= VALID_MS) latest = { size: read(), at: now() };
+    } catch {
+      // The process may be out of file descriptors.
+    }
+    return latest?.size ?? null;
+  };
+}

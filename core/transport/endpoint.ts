@@ -79,8 +79,8 @@ export interface EndpointOptions {
   readonly clusterId?: Uint8Array | null;
   /** The largest datagram to send. By default this is the path MTU, or the socket's limit for loopback addresses. */
   readonly datagramBytesMax?: number;
-  /** The smallest MTU of this machine's network interfaces, if known. */
-  readonly packetBytesMax?: number | null;
+  /** The smallest MTU of this machine's network interfaces, if known. A function is called for each new path. */
+  readonly packetBytesMax?: number | null | (() => number | null);
   /**
    * Whether an address is on the local network, where bulk data may travel in IP fragments. Without it, the endpoint
    * sends none, and ignores the probes of others, so that it receives none either.
@@ -164,7 +164,10 @@ class DatagramEndpoint implements Endpoint {
       isWanted: (...args) => this.#isWanted(...args),
       deliver: (from, message) => this.#handler?.(from, message),
       messageIds: new MessageIds(entropy),
-      packetBytesMax: options.packetBytesMax ?? Number.POSITIVE_INFINITY,
+      get packetBytesMax() {
+        const { packetBytesMax: size } = options;
+        return (typeof size === 'function' ? size() : size) ?? Number.POSITIVE_INFINITY;
+      },
     };
     this.#destinations = new Destinations({
       clock,

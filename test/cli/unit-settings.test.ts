@@ -4,7 +4,11 @@ import { mkdirSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import test, { type ExecutionContext } from 'ava';
 import { checkUnitSettings } from '#cli/doctor/unit-settings.ts';
-import { formatAssignment, parseEnvironmentFile } from '#cli/installation/environment-file.ts';
+import {
+  formatAssignment,
+  parseEnvironmentFile,
+  replaceAssignments,
+} from '#cli/installation/environment-file.ts';
 import { COMMANDS } from '#cli/table.ts';
 import { temporaryFolder } from '../support/processes.ts';
 
@@ -65,4 +69,21 @@ test('doctor accepts comments, Windows line ends, and variables for the command 
     ['client.env', 'BRAMBLE_CONFIG=/etc/bramble/client.json\nBRAMBLE_CLIENT_NAME=pi1'],
   ] as const)
     t.is(warnings(t, name, content), '');
+});
+
+test('replaceAssignments: systemd reads the new lines, whatever the owner has left open', (t) => {
+  const line = 'BRAMBLE_CHECK="dig a"';
+  for (const [previous, expected] of [
+    ['A=1\nBRAMBLE_CHECK=old\n', `A=1\n${line}\n`],
+    ['A="1\nB=2\n', `${line}\nA="1\nB=2\n`],
+    ["A='1\nBRAMBLE_CHECK=absorbed\n", `${line}\nA='1\n`],
+    ['BRAMBLE_CHECK="old\nB=2\n', `B=2\n${line}\n`],
+    ['A=1\\', `${line}\nA=1\\\n`],
+    ['A="two\nlines"\n', `A="two\nlines"\n${line}\n`],
+  ] as const) {
+    const { text } = replaceAssignments(previous, ['BRAMBLE_CHECK'], [line]);
+    t.is(text, expected);
+    t.is(parseEnvironmentFile(text).find(({ name }) => name === 'BRAMBLE_CHECK')?.value, 'dig a');
+    t.is(replaceAssignments(text, ['BRAMBLE_CHECK'], [line]).text, text);
+  }
 });

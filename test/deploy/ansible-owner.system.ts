@@ -1,10 +1,12 @@
 // Runs the playbooks on a node that has many settings of its own, a .local name, and sudo with a password.
-// Compares its packages and all of /etc with the declared changes after site.yml and after reset.yml.
+// Compares its packages and all of /etc with the declared changes after site.yml and after reset.yml, and
+// /etc/bramble with the commands' model of a node.
 
 import test from 'ava';
 import { identityOfCheckout } from '../../deploy/build/identity.ts';
 import { Bed } from '../support/nodes/bed.ts';
 import { Deployment, problems } from '../support/nodes/deployment.ts';
+import { compareWithModel } from '../support/nodes/node-model.ts';
 import { AFTER_RESET, AFTER_SITE, recordState, unexpectedChanges } from '../support/nodes/node-state.ts';
 import { AS_RASPBERRY_PI, OWNER_SETTINGS } from '../support/nodes/owner.ts';
 import { startWebhook } from '../support/nodes/receivers.ts';
@@ -85,6 +87,7 @@ test("site.yml and reset.yml make only the declared changes, and keep the owner'
     await bed.on(node, "sed '/# bramble: site/,/# bramble: end/d' /etc/prometheus/prometheus.yml"),
     PROMETHEUS_YML,
   );
+  await compareWithModel(t, bed, node);
   const effective = `systemd-analyze cat-config systemd/journald.conf systemd/timesyncd.conf systemd/system.conf \\
     | cat - /etc/rpi/swap.conf.d/* /boot/cmdline.txt | grep -E '^(SystemMaxUse|NTP|RuntimeWatchdogSec|Mechanism|console)='`;
   t.deepEqual((await bed.on(node, effective)).trim().split('\n'), [

@@ -1,7 +1,7 @@
 // Checks the units with systemd-analyze, and the package with dpkg.
 
 import { execFileSync } from 'node:child_process';
-import { readFileSync } from 'node:fs';
+import { readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import test from 'ava';
 import { packageFor, programFor } from '../support/build.ts';
@@ -45,6 +45,25 @@ test('bramble-vip@.service: systemd rates its exposure at 3.0 or less', (t) => {
   t.true(exposure('bramble-vip@.service') <= 3);
 });
 
+test('needrestart: restarts none of the units that run the program for long, and all other services', (t) => {
+  const brief = ['bramble-members.service', 'bramble-members.path'];
+  const own = readdirSync(UNITS).filter((name) => name.startsWith('bramble') && !brief.includes(name));
+  const units = [...own.map((name) => name.replace('@', '@10.0.0.53')), 'bramble-backup.service'];
+  // This is how needrestart reads the file and decides.
+  const script = `my %nrconf = (override_rc => {}); eval do { local (@ARGV, $/) = shift; <> }; die $@ if $@;
+    for my $rc (@ARGV) { my ($re) = grep { $rc =~ /$_/ } keys %{$nrconf{override_rc}};
+      print "$rc\\n" if !defined $re || $nrconf{override_rc}{$re} }`;
+  const args = [
+    '-e',
+    script,
+    'deploy/package/needrestart.conf',
+    ...units,
+    'ssh.service',
+    'bramble-own.service',
+  ];
+  t.is(execFileSync('perl', args, { encoding: 'utf8' }), 'ssh.service\nbramble-own.service\n');
+});
+
 test('package: holds the program, its links, units, users and kernel settings', async (t) => {
   const folder = temporaryFolder(t);
   const path = await packageFor(folder);
@@ -62,6 +81,7 @@ test('package: holds the program, its links, units, users and kernel settings', 
     ['bramble-agent.service', 'usr/lib/systemd/system/bramble-agent.service'],
     ['bramble-gateway.service', 'usr/lib/systemd/system/bramble-gateway.service'],
     ['bramble-failover@.service', 'usr/lib/systemd/system/bramble-failover@.service'],
+    ['../package/needrestart.conf', 'etc/needrestart/conf.d/bramble.conf'],
     ['sysusers.conf', 'usr/lib/sysusers.d/bramble.conf'],
     ['sysctl.conf', 'usr/lib/sysctl.d/60-bramble.conf'],
   ]) {

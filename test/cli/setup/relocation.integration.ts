@@ -20,6 +20,8 @@ class Network {
   readonly #subnet: string[];
   readonly #t: ExecutionContext;
   readonly cluster: Cluster;
+  /** Without a router, a node does not know its subnet. */
+  hasRouter = true;
 
   private constructor(t: ExecutionContext, cluster: Cluster) {
     this.#t = t;
@@ -60,7 +62,7 @@ class Network {
       identity: { node: member.id, listen },
       key,
       contacts: [],
-      candidates: this.#subnet,
+      candidates: () => (this.hasRouter ? this.#subnet : []),
       introduce: async (addresses) => {
         contacts.push(...addresses);
         await this.cluster.stop(member);
@@ -119,6 +121,21 @@ class Network {
 }
 
 const trio = ({ cluster }: Network) => cluster.members as [Member, Member, Member];
+
+test.serial(
+  'a move that continues after a reboot finds the others when the router comes later',
+  async (t) => {
+    const network = await Network.start(t, 3);
+    await network.stopAll();
+    network.hasRouter = false;
+    const moves = [];
+    for (const member of trio(network)) moves.push(await network.start(member));
+    for (const { relocation } of moves) t.like(await relocation.advance(), { type: 'waiting' });
+    network.hasRouter = true;
+    t.deepEqual(await Promise.all(moves.map(({ finish }) => finish())), [RECORDED, RECORDED, RECORDED]);
+    await network.verify();
+  },
+);
 
 test.serial('all servers move one after another, and the first waits for a majority', async (t) => {
   const network = await Network.start(t, 3);

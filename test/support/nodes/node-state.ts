@@ -52,6 +52,9 @@ export const AFTER_SITE: readonly string[] = [
   'edited /etc/ufw/user.rules',
   'added /etc/*bramble*',
   'added package bramble',
+  // The package's setting for needrestart is there.
+  'added /etc/needrestart',
+  'added /etc/needrestart/conf.d',
   // The monitoring packages, with their own files and dependencies.
   'added package prometheus*',
   'added package promtool',

@@ -58,13 +58,15 @@
         label: "{{ item.item.address }}"
       throttle: 1
 
-    # A failing check is no error here, because the service may be installed later.
+    # A failing check is no error here, because the service may be installed later. Releases up to 0.11.0 report their state
+    # only in messages.
     - name: Wait until each unit has accepted its settings # noqa: command-instead-of-module risky-shell-pipe
       ansible.builtin.shell:
         cmd: |
           unit=bramble-vip@{{ item.item.address }}.service
           run=$(systemctl show --property=InvocationID --value $unit)
           for attempt in $(seq {{ bramble_patience | int }}); do
+            ls /run/bramble-vip/{{ item.item.address }} | grep -Ex 'state|unhealthy' && exit
             journalctl _SYSTEMD_INVOCATION_ID="$run" --output=cat | grep -E '^(Holding|Standing by|This node is)' && exit
             systemctl --quiet is-active $unit || break
             sleep 1
