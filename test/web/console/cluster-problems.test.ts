@@ -49,3 +49,15 @@ test('clusterProblems: gives the remedy for a full or read-only disk, also after
     ['failure: reboot n3', 'warning: sudo du', 'failure: reboot n2'],
   );
 });
+
+test('clusterProblems: names a former member and ended copies, each with its command', (t) => {
+  const copy = { node: 'n1', ageMs: 3_600_000 };
+  const [former, copies] = clusterProblems(
+    clusterView({
+      otherServers: [{ node: 'n4', address: '10.0.0.4:7700', relation: 'outdated' }],
+      backups: { newest: copy, newestCopy: copy, haveCopiesEnded: true, overdue: [], failures: [] },
+    }),
+  );
+  t.regex(`${former?.text}\n${former?.remedy}`, /^There are two clusters.* n4 .*\n +sudo systemctl stop/s);
+  t.regex(`${copies?.text}\n${copies?.remedy}`, /^No node copies backups.*\n.*auto-backup enable --copy-to/);
+});
