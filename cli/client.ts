@@ -1,7 +1,7 @@
 /** Creates a client from a command's flags, and closes it however the command ends. */
 
 import { UnreachableError } from '../core/base/errors.ts';
-import { type Logger, WATCH_GAP_CODE } from '../core/base/ports.ts';
+import { type Logger, UNKNOWN_TTL_CODE, WATCH_GAP_CODE } from '../core/base/ports.ts';
 import { type OutageWait, outlastOutage } from '../core/client/request/retry.ts';
 import type { Client } from '../core/index.ts';
 import { nodeClock } from '../core/node/clock.ts';
@@ -105,11 +105,12 @@ export async function openClient(context: Context, name: string): Promise<Client
   if (timeoutMs < 1) throw invalidValueError(context, 'timeout', '--timeout must be at least 1ms');
   const servers = readServers(context);
   const insecure = readInsecure(settings);
-  // Show only the warnings logged while connecting. Later problems surface as errors, except for a watch's gap.
+  // Show only the warnings logged while connecting. Later problems surface as errors, except for a doubtful result.
   let isConnected = false;
   const logger: Logger = {
     log(_level, message, fields) {
-      if (!isConnected || fields?.code === WATCH_GAP_CODE) context.output.message(message);
+      const isDoubt = fields?.code === WATCH_GAP_CODE || fields?.code === UNKNOWN_TTL_CODE;
+      if (!isConnected || isDoubt) context.output.message(message);
     },
   };
   // Imported lazily, so that commands without a client start faster.

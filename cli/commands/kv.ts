@@ -69,12 +69,22 @@ export const KV_TTL: Command = {
     'Prints a time such as 1m29s, rounded down, or none for a key without a TTL. With --json, ttlMs has the milliseconds, or null.',
   ],
   positionals: [{ name: 'KEY' }],
+  flags: [
+    {
+      name: 'certain',
+      type: 'switch',
+      help: 'fail instead of warning if the leader is too old to know',
+      isFlagOnly: true,
+    },
+    ...CLIENT_FLAGS,
+  ],
   exits: EXITS,
   examples: ['bramble kv ttl sensors/kitchen'],
   async run(context) {
     const key = readKey(context);
     return withClient(context, async (client) => {
-      const ttlMs = await client.kv.ttl(key).catch((error: unknown) => {
+      const certain = context.settings.switch('certain');
+      const ttlMs = await client.kv.ttl(key, { certain }).catch((error: unknown) => {
         throw isRefusal(error, 'no-such-key') ? new CommandError(`Key "${key}" not found`, EXIT.no) : error;
       });
       await print(context, { key, ttlMs }, ttlMs === null ? 'none' : compactDuration(ttlMs));

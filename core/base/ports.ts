@@ -46,7 +46,8 @@ export interface Logger {
   log(level: LogLevel, message: string, fields?: LogFields): void;
 }
 
-/** The `code` field of a watch's warning about missed deletions. It reaches the user even if nothing else is logged. */
+// The `code` fields of warnings that a result may be wrong. They reach the user even if nothing else is logged.
 export const WATCH_GAP_CODE = 'BRAMBLE_WATCH_GAP';
+export const UNKNOWN_TTL_CODE = 'BRAMBLE_UNKNOWN_TTL';
 
 export const SILENT_LOGGER: Logger = { log: () => {} };

@@ -64,6 +64,11 @@ const TTL = inQuery(
   longDuration(KeyTtlMs),
   'The key is deleted after this time, unless it is written again.',
 );
+const CERTAIN = inQuery(
+  'certain',
+  Switch,
+  'Fail instead of reporting no TTL if the leader is too old to know.',
+);
 const ADD = inQuery('add', decimal(Signed), 'How much to add, 1 by default. It may be negative.');
 
 const TEXT: Form = { name: 'text', type: 'text/plain', help: 'the value alone' };
@@ -89,7 +94,7 @@ async function get(call: Call): Promise<Reply> {
 
 async function getTtl(call: Call): Promise<Reply> {
   const key = call.required(KEY);
-  return json(KeyTtl, { key, ttlMs: await call.client.kv.ttl(key) });
+  return json(KeyTtl, { key, ttlMs: await call.client.kv.ttl(key, { certain: call.get(CERTAIN) }) });
 }
 
 const UTF8 = new TextDecoder('utf-8', { fatal: true, ignoreBOM: true });
@@ -243,7 +248,7 @@ export const KEY_ROUTES: readonly Route[] = [
     summary: 'Read the remaining TTL of a key',
     details: '404 if the key does not exist.',
     right: 'read',
-    parameters: [KEY],
+    parameters: [KEY, CERTAIN],
     responses: { 200: { help: 'The key and its remaining TTL', schema: KeyTtl } },
     run: getTtl,
   },

@@ -1,7 +1,6 @@
 // Reading and resetting a key's remaining TTL.
 
 import test from 'ava';
-import { oneServer, settled } from '../support/fake-servers.ts';
 import { inCluster, reasonOf } from '../support/simulated.ts';
 
 const seconds = (ms: number | null | undefined) => (typeof ms === 'number' ? Math.round(ms / 1_000) : ms);
@@ -94,13 +93,4 @@ test('below cluster version 5, kv.touch is refused and no key has a TTL', async 
     t.is(await reasonOf(a.kv.touch('k', 1_000)), 'version-too-low');
     t.is(await a.kv.ttl('k'), null);
   }, 4);
-});
-
-test('kv.ttl: does not claim that an ephemeral key has no TTL if an earlier leader cannot tell', async (t) => {
-  const entries = [{ key: 'a', value: 'v', revision: 1 }];
-  const lifetimes = [{ index: 0, ttlMs: 0 }];
-  const { clock, client } = oneServer({
-    'kv-list': { type: 'kv-entries', entries, lifetimes, more: false, revision: 1 },
-  });
-  await t.throwsAsync(settled(clock, client.kv.ttl('a')), { message: /ephemeral.*upgrade that server/ });
 });

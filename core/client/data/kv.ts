@@ -1,7 +1,9 @@
 /** The key-value API: a method for each verb that writes a key, and the reads and watches. */
 
-import { UsageError } from '../../base/errors.ts';
+import { CODES } from '../../base/codes.ts';
+import { RefusedError, UsageError } from '../../base/errors.ts';
 import { KEY_BYTES_MAX } from '../../base/limits.ts';
+import { UNKNOWN_TTL_CODE } from '../../base/ports.ts';
 import type { KvChange } from '../../state-machine/commands.ts';
 import type { KvEntry } from '../../wire/client-messages.ts';
 import { checkFunction, checkKey, checkNonNegativeInteger, checkSignal } from '../options/arguments.ts';
@@ -48,6 +50,7 @@ export class KeyValues {
   readonly #sessions: Sessions;
   readonly #reader: Reader;
   readonly #startup: Startup;
+  #hasWarnedOfTtl = false;
 
   constructor(sessions: Sessions, reader: Reader, startup: Startup) {
     this.#sessions = sessions;
@@ -65,15 +68,26 @@ export class KeyValues {
   }
 
   /**
-   * Returns the milliseconds until a key expires, or null if it has no TTL.
+   * Returns the milliseconds until a key expires, or null if it has no TTL. A leader of release 0.10.0 or earlier does
+   * not report whether an ephemeral key has a TTL. The client then warns once and returns null, or with `certain`, throws.
    *
-   * @throws RefusedError code 1 if the key is absent; reason version-too-low for an ephemeral key while a server of
-   * release 0.10.0 or earlier leads
+   * @throws RefusedError code 1 if the key is absent; with `certain`, reason version-too-low if the TTL is unknown
    */
-  async ttl(key: string): Promise<number | null> {
+  async ttl(key: string, options: { readonly certain?: boolean | undefined } = {}): Promise<number | null> {
     const action = `Cannot read the TTL of "${key}"`;
     checkKey(key, action);
-    return readTtl(this.#reader, { action, key });
+    // Released programs may pass this method to `map`, which adds an index.
+    if (typeof options === 'object') CHECK_OPTIONS.ttl(options, action);
+    const ttlMs = await readTtl(this.#reader, { action, key });
+    if (ttlMs !== 'unknown') return ttlMs;
+    const cause = "the leader's release does not report the TTL of an ephemeral key; upgrade that server";
+    if (options.certain) throw new RefusedError(`${action}: ${cause}`, CODES.badRequest, 'version-too-low');
+    if (!this.#hasWarnedOfTtl)
+      this.#startup.logger.log('warn', `Key "${key}" may have a TTL, because ${cause}`, {
+        code: UNKNOWN_TTL_CODE,
+      });
+    this.#hasWarnedOfTtl = true;
+    return null;
   }
 
   /**

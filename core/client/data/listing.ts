@@ -74,7 +74,7 @@ function pageEntries({ entries, owners = [], lifetimes = [] }: KeysResponse): Kv
 export async function readTtl(
   reader: Reader,
   errorContext: RequestContext & { readonly key: string },
-): Promise<number | null> {
+): Promise<number | null | 'unknown'> {
   const body = { type: 'kv-list', prefix: errorContext.key, after: '', limit: 1, stale: false } as const;
   // `readWithFeatures` would hide a TTL just after an upgrade. A leader without this feature has no key with a TTL.
   const page = await reader.read(errorContext, { ...body, ...LIFETIME_FIELDS }).catch((error: unknown) => {
@@ -84,13 +84,7 @@ export async function readTtl(
   const [entry] = pageEntries(page);
   if (entry?.key !== errorContext.key) throw refusal(errorContext, CODES.notFound, 'no-such-key');
   // A leader of release 0.10.0 or earlier marks an ephemeral key with 0, whether or not the key has a TTL.
-  if (page.lifetimes?.[0]?.ttlMs === 0)
-    throw new RefusedError(
-      `${errorContext.action}: the key is ephemeral, and the leader's release does not report the TTL of such a key; upgrade that server`,
-      CODES.badRequest,
-      'version-too-low',
-    );
-  return entry.ttlMs ?? null;
+  return page.lifetimes?.[0]?.ttlMs === 0 ? 'unknown' : (entry.ttlMs ?? null);
 }
 
 /** An entry of `kv.scan`, or a correction of an earlier one. */

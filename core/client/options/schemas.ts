@@ -44,6 +44,7 @@ const ACQUIRE_OPTIONS = {
 
 export const CHECK_OPTIONS = {
   get: knownOptions<ListOptions>('{ stale: true }', { stale: 'value' }),
+  ttl: knownOptions<{ certain?: boolean }>('{ certain: true }', { certain: 'switch' }),
   snapshot: knownOptions<SnapshotOptions>('{ stale: true }', {
     stale: 'value',
     signal: 'value',
