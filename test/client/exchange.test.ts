@@ -80,6 +80,13 @@ test('Exchange: after an ACK the client waits longer before it retransmits', asy
   for (const gap of gaps(servers.of('append'))) t.true(gap >= 80 && gap <= 92, `${gap} ms`);
 });
 
+test('Exchange: a large request that stays pending is retransmitted ever more rarely', async (t) => {
+  const { clock, servers, client } = oneServer({ append: { type: 'ack' } });
+  client.append('log', new Uint8Array(65_536)).catch(() => {});
+  await pass(clock, 9_000, 10);
+  t.true(servers.of('append').length < 20, `${servers.of('append').length} attempts`);
+});
+
 test('Exchange: the client accepts a response to an earlier attempt, but ignores one with an unknown number or a wrong type', async (t) => {
   const { clock, servers, client } = oneServer({ append: () => {} });
   const appending = client.append('log', 'x');

@@ -136,6 +136,10 @@ export class Exchange {
     return this.#options.timeoutMs;
   }
 
+  get lastSentAt(): number {
+    return this.#attempts.latest.sentAt;
+  }
+
   get overdueMs(): number {
     return this.#policy.overdueMs;
   }

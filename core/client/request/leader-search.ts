@@ -32,12 +32,20 @@ export const PROBE_REQUEST = 0;
 /** The pause between probes grows to this fraction of the search's duration. */
 const PAUSE_FRACTION = 1 / 32;
 
+interface Waiting {
+  readonly overdueMs: number;
+  readonly timeoutMs: number;
+  /** The target of the latest attempt, and when that was sent. */
+  readonly server: Address;
+  readonly lastSentAt: number;
+}
+
 export interface SearchHost {
   readonly clock: Clock;
   readonly endpoint: Endpoint;
   readonly tracker: LeaderTracker;
   /** The requests that wait for a response that a serving leader would send soon. */
-  readonly waiting: readonly { readonly overdueMs: number; readonly timeoutMs: number }[];
+  readonly waiting: readonly Waiting[];
   /** Sends the waiting requests to this server. */
   moveTo(leader: Address): void;
 }
@@ -122,11 +130,14 @@ export class LeaderSearch {
     this.#probeFrom ??= now + this.#refusalMs + NO_LEADER_PAUSE_MS;
     const least = (field: 'overdueMs' | 'timeoutMs'): number =>
       waiting.reduce((ms, request) => Math.min(ms, request[field]), Number.POSITIVE_INFINITY);
-    const patienceMs = this.#patienceMs(least('overdueMs'));
+    const [overdueMs, timeoutMs] = [least('overdueMs'), least('timeoutMs')];
+    const patienceMs = this.#patienceMs(overdueMs);
     const searchedMs = now - this.#waitingSince - patienceMs;
     const earlyMs = Math.max(-searchedMs, this.#probeFrom - now);
+    // Slow responses space the probes out, unless a request such as a renewal has little time.
+    const slowMs = Math.min(overdueMs / 4, (timeoutMs * PAUSE_FRACTION) / 2);
     const pauseMs = Math.min(
-      Math.max(NO_LEADER_PAUSE_MS, searchedMs * PAUSE_FRACTION),
+      Math.max(NO_LEADER_PAUSE_MS, searchedMs * PAUSE_FRACTION, slowMs),
       NO_LEADER_PAUSE_MAX_MS,
     );
     this.#timerPatienceMs = earlyMs > 1 ? patienceMs : 0;
@@ -134,18 +145,21 @@ export class LeaderSearch {
     this.#timer = clock.after(earlyMs > 1 ? earlyMs : pauseMs, () => this.#tick());
     if (earlyMs > 1) return;
     // A server that is probably dead gets its probe in passing, so that it delays no other.
-    const timeoutMs = least('timeoutMs');
-    for (let to = this.#nextServer(now, timeoutMs); to !== undefined; to = this.#nextServer(now, timeoutMs)) {
+    // A retransmission that is not overdue itself serves as its server's probe.
+    const pending = waiting.filter(({ lastSentAt, overdueMs }) => now < lastSentAt + overdueMs);
+    const isDue = (address: Address): boolean =>
+      tracker.budget.mayProbe(address, now, timeoutMs) &&
+      !tracker.isTooEarly(address, now) &&
+      !pending.some(({ server }) => server === address);
+    for (let to = this.#nextServer(isDue); to !== undefined; to = this.#nextServer(isDue)) {
       const isSilent = tracker.budget.isProbed(to) || tracker.isUnresponsive(to);
       this.#probe(to, now);
       if (!isSilent) return;
     }
   }
 
-  #nextServer(now: number, timeoutMs: number): Address | undefined {
+  #nextServer(isDue: (address: Address) => boolean): Address | undefined {
     const { tracker } = this.#host;
-    const isDue = (address: Address): boolean =>
-      tracker.budget.mayProbe(address, now, timeoutMs) && !tracker.isTooEarly(address, now);
     if (this.#lastProbed === null && isDue(tracker.current)) return tracker.current;
     const servers = [...new Set([...tracker.candidates, tracker.current])];
     const next = servers.indexOf(this.#lastProbed ?? tracker.current) + 1;

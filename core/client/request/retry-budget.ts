@@ -10,7 +10,12 @@
 
 import { SERVERS_MAX } from '../../base/limits.ts';
 import { RoundTripEstimate } from '../../base/round-trip.ts';
-import { HELLO_RESEND_MAX_MS, RESEND_CEILING_MS, RESEND_INITIAL_MS } from '../../base/timeouts.ts';
+import {
+  HELLO_RESEND_MAX_MS,
+  RESEND_CEILING_MS,
+  RESEND_INITIAL_MS,
+  WAITER_MISSED_INTERVALS,
+} from '../../base/timeouts.ts';
 import type { Address } from '../../transport/interface.ts';
 import type { RequestBody } from '../../wire/client-messages.ts';
 
@@ -93,8 +98,10 @@ export class RetryBudget {
       this.#responseTime(request)?.timeoutMs ?? 0,
       RETRANSMIT_FACTOR * this.#expectedMs(request, to, now),
     );
+    // A waiter keeps its place in the queue even if one retransmission is lost.
+    const waiterMs = (waiterIntervalMs(body) * (WAITER_MISSED_INTERVALS - 1 / 2)) / 2;
     const roundTripMs = Math.min(this.#roundTrips.timeoutMs(to), longestWaitMs(timeoutMs));
-    return Math.max(roundTripMs, Math.min(responseMs, timeoutMs / ATTEMPTS_MIN, waiterIntervalMs(body)));
+    return Math.max(roundTripMs, Math.min(responseMs, timeoutMs / ATTEMPTS_MIN, waiterMs));
   }
 
   /**

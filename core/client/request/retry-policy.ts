@@ -378,7 +378,10 @@ export class RetryPolicy {
   onAck(): Decision {
     this.#acknowledge();
     if (this.#options.blocking === true && !this.#isExpedited) this.#deadline = Number.POSITIVE_INFINITY;
-    return wait(this.#backoff.afterAck(this.#timeoutMs));
+    // Each retransmission of a large request carries all its data again, so they become rarer while it is pending.
+    const pendingMs = this.#ports.clock.now() - (this.#attempts.get(1)?.sentAt ?? Number.NEGATIVE_INFINITY);
+    const largeMs = this.#attempts.latest.isSmall ? 0 : Math.min(pendingMs / 2, RESEND_CEILING_MS);
+    return wait(Math.max(largeMs, this.#backoff.afterAck(this.#timeoutMs)));
   }
 
   /** The leader has acknowledged a release but not written it. Retransmissions carry it to the next leader. */
