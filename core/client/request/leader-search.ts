@@ -145,12 +145,15 @@ export class LeaderSearch {
     this.#timer = clock.after(earlyMs > 1 ? earlyMs : pauseMs, () => this.#tick());
     if (earlyMs > 1) return;
     // A server that is probably dead gets its probe in passing, so that it delays no other.
-    // A retransmission that is not overdue itself serves as its server's probe.
-    const pending = waiting.filter(({ lastSentAt, overdueMs }) => now < lastSentAt + overdueMs);
+    // The last leader is dead or has a backlog. A retransmission that is not overdue itself serves as its probe.
+    const { lastLeader } = tracker;
+    const isPending = waiting.some(
+      (each) => each.server === lastLeader && now < each.lastSentAt + each.overdueMs,
+    );
     const isDue = (address: Address): boolean =>
       tracker.budget.mayProbe(address, now, timeoutMs) &&
       !tracker.isTooEarly(address, now) &&
-      !pending.some(({ server }) => server === address);
+      !(isPending && address === lastLeader);
     for (let to = this.#nextServer(isDue); to !== undefined; to = this.#nextServer(isDue)) {
       const isSilent = tracker.budget.isProbed(to) || tracker.isUnresponsive(to);
       this.#probe(to, now);
@@ -186,7 +189,7 @@ export class LeaderSearch {
     const now = clock.now();
     // A much longer time may include a pause of this process.
     if (now - probe.sentAt < RESEND_CEILING_MS / 2)
-      tracker.sample(probe.to, now - probe.sentAt, !probe.isImmediate, now);
+      tracker.estimate(probe.to).record(now - probe.sentAt, now, !probe.isImmediate);
     // Leaders up to 0.10.0 refuse a keep-alive without a session.
     if (body.type !== 'refused' || body.reason === 'session-unknown') {
       tracker.onResponse(probe.to, now);

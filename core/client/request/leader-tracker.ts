@@ -111,6 +111,11 @@ export class LeaderTracker {
     return Number.isFinite(this.#shortestRoundTripMs) ? this.#shortestRoundTripMs : 0;
   }
 
+  /** The server that last responded as the leader. */
+  get lastLeader(): Address | null {
+    return this.#lastLeader;
+  }
+
   get current(): Address {
     return this.#current;
   }
