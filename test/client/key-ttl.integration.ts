@@ -43,6 +43,6 @@ test('a server of 0.10.0 does not know the TTL of an ephemeral key, so ttl warns
   t.is((await bramble(t, ['kv', 'ttl', 'k', '--certain'], { environment })).code, 4);
 
   const gateway = await startGateway(t, [server.address]);
-  t.like(await jsonOf(await gateway.ask('/v1/ttl/k')), { ttlMs: null });
-  t.like(await jsonOf(await gateway.ask('/v1/ttl/k?certain=1')), { reason: 'version-too-low' });
+  t.like(await jsonOf(await gateway.ask('/ttl/k')), { ttlMs: null });
+  t.like(await jsonOf(await gateway.ask('/ttl/k?certain=1')), { reason: 'version-too-low' });
 });
