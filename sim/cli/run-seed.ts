@@ -72,11 +72,13 @@ export async function runLoadSeed(seed: number, options: Options<RunOptions> = {
 /** One seed of the API simulation in this many uses the real limits, and the others use scaled-down ones. */
 const REAL_LIMITS_EVERY = 5;
 
+export const hasSmallLimits = (seed: number): boolean => seed % REAL_LIMITS_EVERY !== 0;
+
 const loadApi = () => import('../api/simulation.ts');
 let smallLimitsModule: ReturnType<typeof loadApi> | null = null;
 
 export async function runApiSeed(seed: number, options: Options<RunOptions> = {}): Promise<Run> {
-  const isSmall = seed % REAL_LIMITS_EVERY !== 0;
+  const isSmall = hasSmallLimits(seed);
   if (isSmall) smallLimitsModule ??= withSmallLimits(loadApi);
   const { simulateApi } = await (isSmall ? smallLimitsModule! : loadApi());
   return inMacrotask(() => atOnce(simulateApi({ ...options, seed, settle }, isSmall)));

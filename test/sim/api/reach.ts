@@ -84,14 +84,20 @@ export class Coverage {
     onClientEndpoint: (endpoint: Endpoint) => this.#listen(endpoint),
   };
 
-  /** Runs seeds from 1 on until `missing` returns nothing, and at least `seedsMin`. Returns how many it took. */
+  /** Runs seeds from 1 on until `missing` returns nothing, and at least `seedsMin`. Returns the last seed. */
   async run(
     missing: () => readonly string[],
-    { seedsMin, seedsMax }: { seedsMin: number; seedsMax: number },
+    {
+      seedsMin,
+      seedsMax,
+      isUseful,
+    }: { seedsMin: number; seedsMax: number; isUseful?: (seed: number) => boolean },
   ): Promise<number> {
     let seed = 0;
     while (seed < seedsMin || (seed < seedsMax && missing().length > 0)) {
-      const { failure } = await runApiSeed(++seed, { observer: this.observer });
+      seed += 1;
+      if (isUseful?.(seed) === false) continue;
+      const { failure } = await runApiSeed(seed, { observer: this.observer });
       if (failure !== null) throw new Error(`npm run sim -- --api --seed ${seed} fails ${failure}`);
     }
     return seed;

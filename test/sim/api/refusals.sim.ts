@@ -2,8 +2,11 @@
 
 import test from 'ava';
 import { REASONS, type Reason } from '#core/base/codes.ts';
+import { Prng } from '#core/base/prng.ts';
 import { RESPONSE_TYPES } from '#core/client/request/response-types.ts';
 import type { Operation } from '#core/state-machine/commands.ts';
+import { drawPlan, type Plan } from '#sim/api/plan.ts';
+import { hasSmallLimits } from '#sim/cli/run-seed.ts';
 import { Coverage } from './reach.ts';
 
 /** The reasons that the generator cannot be relied on to reach, each with the cause. */
@@ -17,6 +20,13 @@ const UNREACHED: Readonly<Partial<Record<Reason, string>>> = {
   'lease-of-another-lock': 'the library refuses it first, unless two clients use one name at the same moment',
   'release-pending':
     'it needs a leader change right after a release; deferred-releases.integration.ts has one',
+};
+
+/** The rarest reasons, each with the plans that can reach it. Once only these are missing, other seeds are skipped. */
+const RARE: Readonly<Record<string, (plan: Plan) => boolean>> = {
+  'reason change-under-way': ({ features }) => features.includes('members'),
+  'reason too-few-left': ({ features, servers }) => features.includes('members') && servers === 3,
+  'reason values-full': ({ features, sizes }) => features.includes('many-keys') && sizes.includes('limit'),
 };
 
 const OPERATIONS: Readonly<Record<Operation['type'], true>> = {
@@ -49,7 +59,11 @@ test('api simulation: seeds reach every request, every operation and every reaso
   ];
   const reach = new Coverage();
   const missing = (): string[] => wanted.filter((name) => !reach.reached.has(name));
-  const seeds = await reach.run(missing, { seedsMin: 1, seedsMax: 3_000 });
+  const isUseful = (seed: number): boolean => {
+    const plan = drawPlan(new Prng(seed).fork(), hasSmallLimits(seed));
+    return missing().some((name) => RARE[name]?.(plan) ?? true);
+  };
+  const seeds = await reach.run(missing, { seedsMin: 1, seedsMax: 10_000, isUseful });
   t.deepEqual(missing(), []);
   t.log(`${wanted.length} requests, operations and reasons in ${seeds} seeds`);
 });
