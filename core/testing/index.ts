@@ -9,6 +9,7 @@
  */
 
 import { UsageError } from '../base/errors.ts';
+import { checkLockName } from '../client/options/arguments.ts';
 import { knownOptions } from '../client/options/validate-names.ts';
 import { type Client, type ConnectOptions, connect } from '../index.ts';
 import { ServerProcess } from './server-process.ts';
@@ -76,7 +77,11 @@ export async function startServer(options: TestServerOptions = {}): Promise<Test
       clients.push(client);
       return client;
     },
-    revokeLock: (lock) => child.request(`Cannot revoke lock "${lock}"`, { type: 'revoke-lock', lock }),
+    async revokeLock(lock) {
+      const revoke = `Cannot revoke lock "${lock}"`;
+      checkLockName(lock, revoke);
+      await child.request(revoke, { type: 'revoke-lock', lock });
+    },
     disconnect: () => child.request('Cannot start the outage', { type: 'disconnect' }),
     reconnect,
     stop,

@@ -13,9 +13,13 @@ import { keepAlive } from '../node/host-lookup.ts';
 
 /** The program of this package. A bundle has none beside it, and uses the one on the PATH. */
 function program(): readonly [string, ...string[]] {
-  // core/lib, which replaces this folder in a package, is at the same depth.
-  const script =
-    typeof import.meta.dirname === 'string' ? join(import.meta.dirname, '../../bin/bramble.cjs') : '';
+  let script = '';
+  try {
+    // core/lib, which replaces this folder in a package, is at the same depth.
+    script = join(import.meta.dirname, '../../bin/bramble.cjs');
+  } catch {
+    // The package has CommonJS's name for this folder, which a bundle in ES module format lacks.
+  }
   if (!existsSync(script)) return ['bramble'];
   const isNode = process.versions.bun === undefined && process.versions.deno === undefined;
   return [isNode ? process.execPath : 'node', script];

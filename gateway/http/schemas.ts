@@ -99,8 +99,8 @@ const timeSpan = (units: string, form: string, parse: (text: string) => number |
     .transform((text) => parse(text) as number);
 
 /** A duration such as `10s`, in milliseconds. */
-export const duration = (milliseconds: z.ZodType<number, number> = z.number()) =>
-  timeSpan('ms|s|m|h', DURATION_FORM, parseDuration).pipe(milliseconds);
+export const duration = (milliseconds: z.ZodType<number, number> = z.number(), parse = parseDuration) =>
+  timeSpan('ms|s|m|h', DURATION_FORM, parse).pipe(milliseconds);
 
 /** Like `duration`, but also accepts days. Not for timeouts: a timer cannot wait that long. */
 export const longDuration = (milliseconds: z.ZodType<number, number>) =>

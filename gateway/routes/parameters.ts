@@ -3,6 +3,7 @@
 import { createHash } from 'node:crypto';
 import { CODES, type FenceOptions, type HolderOptions, type OnceOptions, type WriteOptions } from 'bramble';
 import type * as z from 'zod';
+import { parseLongDuration } from '../../cli/parsing/durations.ts';
 import { CLIENT_NAME_CHARACTERS_MAX } from '../../core/base/client-name.ts';
 import { badRequest, refused } from '../http/problem.ts';
 import {
@@ -166,7 +167,8 @@ const SHARED = inQuery('shared', Switch, 'Several clients may hold the lock shar
 const SLOTS = inQuery('slots', decimal(Slots), 'A semaphore: at most this many clients hold the lock.');
 const LOCK_TTL = inQuery(
   'ttl',
-  duration(LockTtlMs),
+  // A TTL that is too long for a timer must still be refused with the TTL's own limit.
+  duration(LockTtlMs, parseLongDuration),
   'How long the lock outlasts its gateway, or the last renewal of its lease: `2s` by default, and `1h` at most. The servers raise a value below 1.6 s.',
 );
 

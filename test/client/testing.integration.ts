@@ -27,6 +27,7 @@ test('concurrent requests get their own responses, and misuse has a message', as
     { status: 'rejected' },
     { status: 'fulfilled' },
   ]);
+  await t.throwsAsync(server.revokeLock(undefined as never), { instanceOf: UsageError });
   await Promise.all([server.stop(), server.stop()]);
   await t.throwsAsync(server.disconnect(), { message: /the test server is stopped/ });
   await t.throwsAsync(server.connect(), { message: /the test server is stopped/ });

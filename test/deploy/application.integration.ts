@@ -69,6 +69,27 @@ test.serial('a bundle runs by itself in both formats, and has each class once', 
   }
 });
 
+test.serial('bramble/testing in a bundle uses the program on the PATH', async (t) => {
+  const { folder, write, run } = installed();
+  write(
+    'starts.mjs',
+    `import { startServer } from 'bramble/testing';
+    process.env.PATH = 'node_modules/.bin:' + process.env.PATH;
+    const server = await startServer();
+    console.log(server.options.servers.length);
+    await server.stop();`,
+  );
+  const outfile = join(temporaryFolder(t), 'bundle.mjs');
+  await build({
+    entryPoints: [join(folder, 'starts.mjs')],
+    outfile,
+    format: 'esm',
+    bundle: true,
+    platform: 'node',
+  });
+  t.is(await run(process.execPath, outfile), '1\n');
+});
+
 /** Uses a client while the timers are fake, and after `RESTORE`. Losing the lock in an outage needs real timers. */
 const underFakeTimers = (restore: string): string => `async () => {
   const server = await startServer();

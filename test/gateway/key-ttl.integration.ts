@@ -46,3 +46,13 @@ test('POST /v1/writes: touch resets a TTL, needs ttlMs, and refuses a condition 
   for (const fields of [{}, { ttlMs: 1, ifRevision: null }, { ttlMs: 1, value: 'w' }])
     t.is((await write({ touch: 'touched', ...fields })).status, 400);
 });
+
+test('a lock with a TTL of a year is refused with the limit of a lock, like one with two hours', async (t) => {
+  const { ask } = await startGateway(t, [server().address]);
+  const refusal = async (ttl: string): Promise<unknown[]> => {
+    const { status, reason } = await jsonOf(ask(`/locks/a?ttl=${ttl}`, { method: 'POST' }));
+    return [status, reason];
+  };
+  t.deepEqual(await refusal(`${365 * 24 * HOUR_MS}ms`), [400, 'bad-ttl']);
+  t.deepEqual(await refusal('2h'), [400, 'bad-ttl']);
+});

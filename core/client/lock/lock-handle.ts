@@ -53,7 +53,10 @@ export interface LockHandle {
   readonly held: boolean;
   /** The reentrancy count: how many releases are needed to free the lock; 0 if it is not held. */
   readonly depth: number;
-  /** Calls `listener` with the new deadline after each renewal. Returns a function that unsubscribes. */
+  /**
+   * Calls `listener` with the new deadline after each renewal. Returns a function that unsubscribes. No call waits for
+   * the listener, so its error is an unhandled rejection, which ends a Node process by default.
+   */
   onRenewed(listener: (deadline: number) => void): () => void;
   /**
    * Acquires the lock again without queueing (a reentrant acquire), in the same mode or in shared mode. Each acquire

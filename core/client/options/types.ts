@@ -35,7 +35,10 @@ export interface LockOptions {
   readonly try?: boolean | undefined;
   /** Cancels the wait; the call rejects with the signal's reason. It has no effect once the lock is held. */
   readonly signal?: AbortSignal | undefined;
-  /** Called once, when a server reports that the request is pending: queued behind a holder, or slow to commit. */
+  /**
+   * Called once, when a server reports that the request is pending: queued behind a holder, or slow to commit. It is not
+   * awaited, and its error is an unhandled rejection.
+   */
   readonly onQueued?: (() => void) | undefined;
   /** If false, the client does not renew the lease, and the lock is lost when it expires. True by default. */
   readonly autoRenew?: boolean | undefined;
@@ -162,7 +165,8 @@ export interface WatchOptions {
   /** Aborts the iteration, which rejects with the signal's reason. */
   readonly signal?: AbortSignal | undefined;
   /**
-   * Called once per outage, when no server responds within the timeout. The watch resumes after the outage. Without
+   * Called once per outage, when no server responds within the timeout after a long poll of up to 10 s. The watch
+   * resumes after the outage. Without
    * this callback, it rejects with the UnreachableError. It also does if its first listing exceeds a `timeoutMs` that
    * was passed to `connect`.
    */
