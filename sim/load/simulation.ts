@@ -9,6 +9,7 @@ import { readBesideBackup, readBesideSnapshot, readLogs } from './slow-links.ts'
 import {
   matchFastestRelease,
   overloadWithAppends,
+  overloadWithLockBurst,
   overloadWithLocks,
   overloadWithReads,
 } from './slow-servers.ts';
@@ -27,11 +28,15 @@ const SCRIPTS = {
   snapshot: [readBesideSnapshot, 3],
   freezes: [freezeInTurn, 5],
   'earlier-rate': [matchFastestRelease, 3],
+  'lock-burst': [overloadWithLockBurst, 3],
 } satisfies Record<string, [(stage: LoadStage) => Promise<void>, number]>;
 
 type ScriptName = keyof typeof SCRIPTS;
 
 export const LOAD_SCRIPT_NAMES = Object.keys(SCRIPTS) as ScriptName[];
+
+/** No seed draws these. The first needs git history, and the cluster misses the goals of the second. */
+const NAMED_ONLY: readonly ScriptName[] = ['earlier-rate', 'lock-burst'];
 
 const choosesReleases = (scenario: string): boolean => /^(mixed-releases$|servers=|clients=)/.test(scenario);
 
@@ -46,7 +51,7 @@ function chooseScript({ seed, scenarios = [] }: RunOptions): ScriptName {
   const drawn = new Prng(seed)
     .fork()
     .fork()
-    .pick(LOAD_SCRIPT_NAMES.filter((name) => name !== 'earlier-rate'));
+    .pick(LOAD_SCRIPT_NAMES.filter((name) => !NAMED_ONLY.includes(name)));
   return (named ?? drawn) as ScriptName;
 }
 

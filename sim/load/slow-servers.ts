@@ -95,12 +95,21 @@ class Crowd {
   }
 }
 
+interface Load {
+  /** The CPU time that a server spends on one datagram. */
+  readonly datagramMs: number;
+  readonly clients: number;
+  /** The time in which the last clients start. */
+  readonly withinMs: number;
+}
+
+const TENFOLD = { clients: 10 * SATURATING_CLIENTS, withinMs: 3_000 };
+
 /** Raises the load from what saturates the servers to `clients`, and lowers it again. */
 async function overload(
   stage: LoadStage,
   workload: Workload,
-  datagramMs: number,
-  clients: number,
+  { datagramMs, clients, withinMs }: Load,
 ): Promise<void> {
   const { name, requests } = workload;
   await stage.form();
@@ -115,7 +124,6 @@ async function overload(
   await crowd.grow(3 * SATURATING_CLIENTS, 500);
   const peak = Math.max(saturated.perSecond, (await crowd.measure(2_000)).perSecond);
   stage.report(`${name}/s at the peak`, peak);
-  const withinMs = stage.prng.pick([0, 500, 2_000]);
   stage.report('ms in which the other clients start', withinMs);
   await crowd.grow(clients, withinMs);
   const { perSecond, datagrams } = await crowd.measure(4_000);
@@ -131,15 +139,20 @@ async function overload(
 }
 
 export function overloadWithLocks(stage: LoadStage): Promise<void> {
-  return overload(stage, LOCK_CYCLES, stage.prng.pick([1, 1.5, 2]), 10 * SATURATING_CLIENTS);
+  return overload(stage, LOCK_CYCLES, { ...TENFOLD, datagramMs: stage.prng.pick([1, 1.5, 2]) });
+}
+
+/** The clients start in one instant, before any has measured the delay. Their retries still cost holders their locks. */
+export function overloadWithLockBurst(stage: LoadStage): Promise<void> {
+  return overload(stage, LOCK_CYCLES, { ...TENFOLD, datagramMs: 2, withinMs: 0 });
 }
 
 export function overloadWithAppends(stage: LoadStage): Promise<void> {
-  return overload(stage, APPENDS, stage.prng.pick([1, 1.5, 2]), 10 * SATURATING_CLIENTS);
+  return overload(stage, APPENDS, { ...TENFOLD, datagramMs: stage.prng.pick([1, 1.5, 2]) });
 }
 
 export function overloadWithReads(stage: LoadStage): Promise<void> {
-  return overload(stage, READS, 1, 170);
+  return overload(stage, READS, { datagramMs: 1, clients: 170, withinMs: stage.prng.pick([0, 500, 2_000]) });
 }
 
 /** Runs the same lock clients on FASTEST_RELEASE and on this run's releases. */

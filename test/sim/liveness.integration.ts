@@ -1,4 +1,4 @@
-// A sample of the liveness simulation, and what operators do on a slow cluster. fresh.sim.ts runs a thousand seeds.
+// A sample of the liveness simulation, and what operators do on a slow cluster. fresh.soak.ts runs more seeds.
 
 import test from 'ava';
 import { slowness } from '#cli/io/slowness.ts';

@@ -1,4 +1,4 @@
-// A sample of the load simulation. fresh.sim.ts runs more seeds.
+// A sample of the load simulation. fresh.soak.ts runs more seeds.
 
 import test from 'ava';
 import { runLoadSeed } from '#sim/cli/run-seed.ts';
