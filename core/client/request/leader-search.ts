@@ -163,7 +163,9 @@ export class LeaderSearch {
 
   #nextServer(isDue: (address: Address) => boolean): Address | undefined {
     const { tracker } = this.#host;
-    if (this.#lastProbed === null && isDue(tracker.current)) return tracker.current;
+    // After the leader has timed out, the requests poll the current server, which may be the last to learn the news.
+    const isPolled = tracker.isUnresponsive(tracker.lastLeader ?? '');
+    if (this.#lastProbed === null && !isPolled && isDue(tracker.current)) return tracker.current;
     const servers = [...new Set([...tracker.candidates, tracker.current])];
     const next = servers.indexOf(this.#lastProbed ?? tracker.current) + 1;
     return [...servers.slice(next), ...servers.slice(0, next)].find(isDue);
