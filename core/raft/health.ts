@@ -275,10 +275,10 @@ export class Health {
     this.#backlogAt = now;
   }
 
-  /** Called for each reply to a probe, whose arrival samples the queues at a time that the load does not choose. */
-  recordLoad(isSendingBulk: boolean, now: number): void {
-    const isInSameTurn = this.hasBacklog(2, now);
-    this.#load = smooth(this.#load, isSendingBulk || isInSameTurn ? 1 : 0);
+  /** Called for each reply to a probe. One that ends a queue is read after the backlog, so a recent backlog counts. */
+  recordLoad(isSendingBulk: boolean, sentAt: number, now: number): void {
+    const wasQueued = isSendingBulk || this.hasBacklog((now - sentAt) / 2, now);
+    this.#load = smooth(this.#load, wasQueued ? 1 : 0);
   }
 
   /** Takes the mean latency of the syncs since the last call as one sample. */

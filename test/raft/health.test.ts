@@ -68,7 +68,7 @@ test('Health: a server is loaded while most probes wait behind its requests, but
   const isLoadedWith = (backlogEvery: number): boolean => {
     for (let count = 0; count < 40; count++, now += 150) {
       if (count % backlogEvery === 0) health.recordBacklog(now);
-      health.recordLoad(false, now);
+      health.recordLoad(false, now - 100, now);
     }
     return health.isLoaded;
   };

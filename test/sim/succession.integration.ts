@@ -319,3 +319,36 @@ test.serial('the first successor is not a server that loses many datagrams', (t)
     { size: 5 },
   ),
 );
+
+test.serial('a leader that its own readers saturate keeps its role, and logs why', (t) =>
+  inCluster(async ({ cluster, a, pause }) => {
+    await a.kv.put('key', 'value');
+    const readers = Array.from({ length: 80 }, () => cluster.connect({ timeoutMs: 60_000 }).client);
+    for (const reader of readers) await reader.kv.get('key');
+    await pause(2_000);
+    const { term, events } = cluster;
+    for (const { life } of cluster.servers) life!.datagramMs = 4;
+    const endsAt = events.now + 25_000;
+    const read = async (reader: (typeof readers)[number]): Promise<void> => {
+      while (events.now < endsAt) await reader.kv.get('key');
+    };
+    await Promise.all(readers.map(read));
+    t.is(cluster.term, term);
+    t.true(cluster.logged.some((line) => line.includes('its own load')));
+  }),
+);
+
+test.serial('a distant leader hands over although its requests arrive in bursts', (t) =>
+  inCluster(async ({ cluster, a, pause }) => {
+    await a.kv.put('key', 'value');
+    const leader = cluster.leader!;
+    for (const roundTripMs of [40, 100])
+      await pause(2_000).then(() => moveAway(cluster, leader, roundTripMs));
+    for (
+      const endsAt = cluster.events.now + 30_000;
+      cluster.leader === leader && cluster.events.now < endsAt;
+    )
+      await Promise.all(Array.from({ length: 16 }, () => a.kv.get('key')));
+    t.not(cluster.leader?.node, leader.node);
+  }),
+);

@@ -226,7 +226,7 @@ export class Peers {
     const sentAt = this.#probesSentAt.get(number);
     if (sentAt === undefined || !this.#remotes.has(node)) return;
     health.peer(node).recordProbeReply(number, sentAt, clock.now());
-    health.recordLoad((endpoint.queuedBytes ?? 0) >= BULK_QUEUED_BYTES, clock.now());
+    health.recordLoad((endpoint.queuedBytes ?? 0) >= BULK_QUEUED_BYTES, sentAt, clock.now());
   }
 
   /** The distance to the nearest majority; 0 if there is none. */
