@@ -271,7 +271,9 @@ export class FragmentSender {
     this.#lastAckAt = nowMs;
     this.#timerStartedAt = nowMs;
     this.timeouts = 0;
-    this.#arrived(transfer, arrived, nowMs);
+    // A receiver that declines a message also acknowledges the fragments that are still queued, which measures nothing.
+    const isDeclined = transfer.unacknowledged === 0 && transfer.nextUnsent < transfer.shape.count;
+    if (!isDeclined) this.#arrived(transfer, arrived, nowMs);
     this.#unacknowledgedTimeouts = 0;
     if (transfer.unacknowledged > 0) return [];
     this.#remove(transfer, nowMs);

@@ -89,3 +89,12 @@ test('BulkPath: through a shallow queue, large datagrams reach 80 % of the rate 
   }) as [number, number];
   t.true(large >= 0.8 * small, `${large} against ${small} pages`);
 });
+
+test('Uplink: a reader that declines its messages does not make the queue seem empty', (t) => {
+  const { addClients, read, measure } = port({ megabits: 10 });
+  const [declining, ...readers] = addClients(4) as [Party, ...Party[]];
+  declining.endpoint.onFirstFragment(() => false);
+  for (const reader of [declining, ...readers]) read(reader);
+  const { delayMs } = measure(2_000, readers);
+  t.true(delayMs < 4 * QUEUE_DELAY_MS, `${delayMs} ms`);
+});
