@@ -53,13 +53,13 @@ export async function readClusterAgent<View extends AgentView = AgentView>(
 
 /** A member knows the port of the agents. Servers on the loopback interface share a host, and have no usual port. */
 function agentAddresses(members: readonly { readonly address: string }[]): string[] {
-  let own: { readonly server?: string; readonly listen?: string } | null = null;
+  let port = 0;
   try {
-    own = thisNode.read('agent');
+    const own = thisNode.read('agent', () => {});
+    if (members.some(({ address }) => address === own?.server)) port = portOf(own?.listen ?? '');
   } catch {
     // `doctor` reports a damaged file.
   }
-  const port = members.some(({ address }) => address === own?.server) ? portOf(own?.listen ?? '') : 0;
   return members
     .filter(({ address }) => !/^(127\.|\[::1\]|localhost:)/.test(localAddress(address)))
     .map(({ address }) => (port > 0 ? `${hostOf(address)}:${port}` : agentOf(address)));

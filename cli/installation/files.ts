@@ -31,12 +31,12 @@ function warnOnce(path: string, warning: string): void {
 }
 
 /** Null if the file does not exist. */
-export function readJson<T extends object>(path: string): Partial<T> | null {
+export function readJson<T extends object>(path: string, warn = warnOnce): Partial<T> | null {
   if (!fs.existsSync(path)) return null;
   try {
     // Invalid bytes are an error here, unlike a repeated field.
     readUserText(path);
-    return { ...(readUserJson(path, (warning) => warnOnce(path, warning)) as object) };
+    return { ...(readUserJson(path, (warning) => warn(path, warning)) as object) };
   } catch (error) {
     throw badConfiguration(`Cannot read ${path}: ${(error as Error).message}`);
   }

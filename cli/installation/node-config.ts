@@ -77,8 +77,8 @@ export class NodeConfig {
   }
 
   /** Null if the file does not exist. A file that was written by hand may lack any field. */
-  read<File extends keyof JsonFiles>(file: File): Partial<JsonFiles[File]> | null {
-    const fields = readJson<Record<string, unknown>>(this.path(`${file}.json`));
+  read<File extends keyof JsonFiles>(file: File, warn?: () => void): Partial<JsonFiles[File]> | null {
+    const fields = readJson<Record<string, unknown>>(this.path(`${file}.json`), warn);
     if (fields === null) return null;
     for (const [name, type] of Object.entries(FIELDS[file])) {
       const value = fields[name];

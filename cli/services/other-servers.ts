@@ -5,6 +5,9 @@ import { SET_DATA_ASIDE } from '../installation/advice.ts';
 import type { Advice } from './facts.ts';
 
 const TWO_CLUSTERS = 'Clients may reach either, so a lock can have two holders and a job can run twice';
+// The tokens show which cluster was restored, but not that the owner meant it to replace the other.
+const COMPARE =
+  'compare the two with bramble status --servers ADDRESS, because the old one may have newer writes. If the restore was a trial or is itself outdated, stop the restored servers. Otherwise';
 
 /** One entry for each relation. A server may be listed twice. */
 export function describeOtherServers(servers: readonly OtherServer[]): Advice[] {
@@ -18,11 +21,11 @@ export function describeOtherServers(servers: readonly OtherServer[]): Advice[] 
   const advice: Record<OtherServer['relation'], (list: string) => Advice> = {
     outdated: (list) => ({
       text: `there are two clusters: the old one, which a restore has replaced, runs again on ${list}. ${TWO_CLUSTERS}`,
-      remedy: `run this there, and then sudo bramble join with a new invitation. ${SET_DATA_ASIDE}`,
+      remedy: `${COMPARE} run this on the old nodes, and then sudo bramble join with a new invitation. ${SET_DATA_ASIDE}`,
     }),
     restored: (list) => ({
       text: `there are two clusters: this is the old one, and a restore has replaced it by the one on ${list}. ${TWO_CLUSTERS}`,
-      remedy: `run this on each node of the old cluster, and then sudo bramble join with an invitation from the new one. ${SET_DATA_ASIDE}`,
+      remedy: `${COMPARE} run this on each node of the old cluster, and then sudo bramble join with an invitation from the new one. ${SET_DATA_ASIDE}`,
     }),
     unknown: (list) => ({
       text: `there are two clusters: a different cluster runs on ${list}`,

@@ -172,10 +172,9 @@ function addressRow({ nodes, recipes, isLeaderless, formerAddresses }: Facts, ro
   if (state === 'last resort' || (state === 'no holder' && isUnhealthy))
     return { ...row, remedy: remedyForFailingCheck(name) };
   if (state !== 'no holder') return row;
-  return {
-    ...row,
-    remedy: remedyForVacancy(name, units.length === 0 && formerAddresses?.includes(name) === true),
-  };
+  // Without a known unit, the owner may have given the address up.
+  const mayBeRetired = units.length === 0 && formerAddresses?.includes(name) === true;
+  return { ...row, ...(mayBeRetired && warning(state)), remedy: remedyForVacancy(name, mayBeRetired) };
 }
 
 function describeOverdue({ formatSpan }: Facts, { status, dueMsAgo }: JobFacts): string {

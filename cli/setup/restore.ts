@@ -113,6 +113,7 @@ export function formerMembersWarning(members: FormerCluster['members']): string 
   return [
     `Warning: this node cannot tell whether these former members still have the old data: ${names.join(', ')}.`,
     'One that starts with it revives the old cluster beside this one, so that a job can run twice. bramble status reports such a node.',
-    `Unless you have done so, flash the SD card of each before it gets power again. Or start it without its network, and run this there. ${SET_DATA_ASIDE}`,
+    'If this restore is a trial, or they still form the cluster that you use, leave them alone and stop this node: they may have writes that the backup lacks.',
+    `Otherwise flash the SD card of each, which erases its data and its local backups, or start it without its network and run this there. ${SET_DATA_ASIDE}`,
   ].join('\n');
 }

@@ -26,6 +26,8 @@ import { VIP_FLAGS, type VipOptions } from './vip-flags.ts';
 const COMMAND_VARIABLE = 'VIP_COMMAND';
 /** Longer than a refusal takes with the default TTL, and than the client's timeout. */
 const START_MS_MAX = 20_000;
+/** An upgrade restarts no unit, and one of release 0.11.0 reports that it has settled only in these words. */
+const SETTLED_IN_0_11 = /^(Holding|Standing by|This node is)/;
 const POLL_MS = 250;
 const MESSAGES_MAX = 10;
 const AGENT_TIMEOUT_MS = 3_000;
@@ -144,7 +146,8 @@ async function firstMessages(
     const match = `_SYSTEMD_INVOCATION_ID=${run}`;
     const { stdout } = await tryTool('journalctl', [match, '--quiet', '--output=cat']);
     const messages = stdout.split('\n').filter((line) => line !== '');
-    if (hasExited || hasSettled || performance.now() > deadline)
+    const hasSaidSo = messages.some((line) => SETTLED_IN_0_11.test(line));
+    if (hasExited || hasSettled || hasSaidSo || performance.now() > deadline)
       return { messages: messages.slice(0, MESSAGES_MAX), hasExited };
   }
 }

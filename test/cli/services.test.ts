@@ -124,6 +124,10 @@ for (const [situation, [facts, state, command]] of Object.entries(REMEDIES)) {
   });
 }
 
+test('serviceRows: an address that may have been given up is a warning, not a failure', (t) => {
+  t.like(rowsOf({ formerAddresses: [VIP] }), [{ level: 'warning', state: 'no holder' }]);
+});
+
 test('describeFaults: names each fault, and accepts anything from an agent', (t) => {
   const faults = [
     { kind: 'delay', node: 'n1', peer: 'n2', expiresInMs: 5_000 },

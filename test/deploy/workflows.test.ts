@@ -1,5 +1,6 @@
 // What the GitHub workflows run, and what a release waits for.
 
+import { spawnSync } from 'node:child_process';
 import { globSync } from 'node:fs';
 import test from 'ava';
 import { parse } from 'yaml';
@@ -33,4 +34,10 @@ test('workflows: the long and the weekly tier run on a schedule', (t) => {
   const scheduled = WORKFLOWS.map((path) => parse(readText(path))).filter(({ on }) => on.schedule);
   const jobs = scheduled.flatMap(({ jobs }) => Object.values<{ with: { tier: string } }>(jobs));
   t.deepEqual(jobs.map((job) => job.with.tier).sort(), ['long', 'weekly']);
+});
+
+test('.ci/install: reads its lists, and refuses an unknown tier', (t) => {
+  const { status, stderr } = spawnSync('bash', ['.ci/install', 'daily'], { cwd: ROOT, encoding: 'utf8' });
+  t.regex(stderr, /^Cannot install for "daily"/);
+  t.is(status, 2);
 });

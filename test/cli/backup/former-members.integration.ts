@@ -51,6 +51,7 @@ test('commands work, and name the old cluster, while members that have missed a 
       stdout,
       /two clusters: the old one.* on n1 \(.*\), n3 \(.*\n.*→ .*bramble\.old.*\n +sudo systemctl stop/,
     );
+    t.regex(stdout, /may have newer writes\. If the restore was a trial/);
     t.notRegex(stdout, /UDP port/);
   }
 });
