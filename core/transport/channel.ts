@@ -400,7 +400,7 @@ export class Channel {
     // However many responses wait for the uplink, replication and requests keep moving.
     const isAdmitted = (): boolean =>
       (this.#sender.inFlight === 0 && this.#sender.sendsTo(this.#route.address)) ||
-      (this.#route.uplink?.admits(this, this.#sender.window, nowMs) ?? true);
+      (this.#route.uplink?.admits(this, this.#sender, nowMs) ?? true);
     let sentCount = 0;
     for (; sentCount < burstMax; sentCount++) {
       const next = this.#sender.next(nowMs, isAdmitted);

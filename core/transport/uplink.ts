@@ -3,8 +3,9 @@
  * queues, which may hold seconds of data before they drop any.
  *
  * One window limits the fragments to each remote, and one their sum in this host's send queue. That queue is FIFO, so
- * an acknowledgement shows that all earlier fragments have left it, whatever their receiver. A dead or distant remote
- * therefore holds up no other. Channels that find the window full take turns.
+ * an acknowledgement shows that all earlier fragments have left it, whatever their receiver. Channels that find the
+ * window full take turns. Dead remotes may fill it and take most turns, so one spare fragment may exceed it. That goes
+ * to a remote that owes no acknowledgement, and when no acknowledgement comes at all, to the latest such remote.
  */
 
 import { FRAGMENT_WINDOW_MAX, FRAGMENT_WINDOW_START } from '../base/limits.ts';
@@ -24,6 +25,8 @@ export interface DelaySample {
   /** How many fragments were ahead of the first one that it covers. */
   readonly ahead: number;
 }
+
+type SenderState = Readonly<Record<'window' | 'inFlight' | 'timeouts', number>>;
 
 export class DelayWindow {
   size = FRAGMENT_WINDOW_START;
@@ -60,6 +63,9 @@ export class Uplink {
   #sentAt = Number.NEGATIVE_INFINITY;
   #shrunkAt = Number.NEGATIVE_INFINITY;
   readonly #waiting = new Set<Flushable>();
+  /** The waiting channels whose remote owes no acknowledgement. */
+  readonly #settled = new Set<Flushable>();
+  #spareOrder = 0;
   #served: Flushable | null = null;
   #timer: Timer | null = null;
 
@@ -82,12 +88,18 @@ export class Uplink {
   }
 
   /** Whether a channel may send a fragment now. If not, it is flushed when its turn comes. */
-  admits(channel: Flushable, channelWindow: number, nowMs: number): boolean {
+  admits(channel: Flushable, { window, inFlight, timeouts }: SenderState, nowMs: number): boolean {
     // What the link carried before a pause may no longer fit.
     const restartSize =
-      this.queuedCount + Math.max(2 * channelWindow - FRAGMENT_WINDOW_START, FRAGMENT_WINDOW_START);
+      this.queuedCount + Math.max(2 * window - FRAGMENT_WINDOW_START, FRAGMENT_WINDOW_START);
     if (nowMs > this.#sentAt + RESEND_START_MS) this.#window.size = Math.min(this.#window.size, restartSize);
+    this.#settled.delete(channel);
     if ((this.#waiting.size === 0 || this.#served === channel) && this.#hasRoom(nowMs)) return true;
+    if (inFlight + timeouts === 0 && this.#spareOrder <= this.#leftOrder) {
+      this.#spareOrder = this.#lastOrder + 1;
+      return true;
+    }
+    if (inFlight + timeouts === 0) this.#settled.add(channel);
     this.#waiting.add(channel);
     this.#wakeLater();
     return false;
@@ -115,9 +127,11 @@ export class Uplink {
   }
 
   flush(): void {
-    for (const channel of this.#waiting) {
+    const isStalled = this.#clock.now() >= this.#sentAt + TRICKLE_MS;
+    for (const channel of isStalled ? [...[...this.#settled].reverse(), ...this.#waiting] : this.#waiting) {
       if (!this.#hasRoom(this.#clock.now())) break;
       this.#waiting.delete(channel);
+      this.#settled.delete(channel);
       this.#served = channel;
       channel.flush();
     }

@@ -98,3 +98,10 @@ test('Uplink: a reader that declines its messages does not make the queue seem e
   const { delayMs } = measure(2_000, readers);
   t.true(delayMs < 4 * QUEUE_DELAY_MS, `${delayMs} ms`);
 });
+
+test('Uplink: far more readers than the window has fragments do not fill the queue', (t) => {
+  const { addClients, read, measure } = port({ megabits: 10 });
+  for (const reader of addClients(150)) read(reader);
+  const { delayMs } = measure(500, []);
+  t.true(delayMs < 4 * QUEUE_DELAY_MS, `${delayMs} ms`);
+});
