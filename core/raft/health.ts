@@ -182,7 +182,8 @@ export class Health {
   readonly #stalls = new History(STALLS_REMEMBERED_MS);
   /** The smoothed fraction of probes that waited behind this server's own work. */
   #load = 0;
-  #backlogAt = Number.NEGATIVE_INFINITY;
+  /** The periods that this server spent reading and serving requests that had piled up. */
+  readonly #backlogs = new History(PAUSES_REMEMBERED_MS);
   #syncs = { syncs: 0, syncMsSum: 0 };
   #syncsMs: readonly number[] = [];
 
@@ -226,9 +227,9 @@ export class Health {
     return 2 * (this.#stalls.lengthsMs(now).sort((a, b) => b - a)[2] ?? 0);
   }
 
-  /** Whether requests have piled up within this time, so that replies from peers may wait behind them. */
-  hasBacklog(withinMs: number, now: number): boolean {
-    return this.since(this.#backlogAt, now) < withinMs;
+  /** Whether backlogs took most of the time since `time`, so that replies from peers may wait behind them. */
+  isSaturated(time: number, now: number): boolean {
+    return this.#backlogs.coveredMs(time) > this.since(time, now) / 2;
   }
 
   /** Whether this server's own requests or bulk data delay so many probes that its distances mean nothing. */
@@ -271,13 +272,13 @@ export class Health {
     this.#stalls.record(from, until);
   }
 
-  recordBacklog(now: number): void {
-    this.#backlogAt = now;
+  recordBacklog(from: number, until: number): void {
+    this.#backlogs.record(from, until);
   }
 
-  /** Called for each reply to a probe. One that ends a queue is read after the backlog, so a recent backlog counts. */
+  /** Called for each reply to a probe. */
   recordLoad(isSendingBulk: boolean, sentAt: number, now: number): void {
-    const wasQueued = isSendingBulk || this.hasBacklog((now - sentAt) / 2, now);
+    const wasQueued = isSendingBulk || this.isSaturated(sentAt, now);
     this.#load = smooth(this.#load, wasQueued ? 1 : 0);
   }
 

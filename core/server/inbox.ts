@@ -55,6 +55,7 @@ export class Inbox {
   readonly #peers = new Queue();
   readonly #clients = new Queue();
   readonly #renewals = new Queue();
+  #filledAt = 0;
 
   constructor(clock: Clock) {
     this.#clock = clock;
@@ -64,13 +65,14 @@ export class Inbox {
     return this.#peers.length + this.#clients.length + this.#renewals.length === 0;
   }
 
-  /** Whether requests have piled up. Node reads up to 32 datagrams at a time, and more may wait in the socket. */
-  get hasBacklog(): boolean {
-    return this.#clients.length >= TURN_REQUESTS_MIN / 2;
+  /** Since when messages have waited, if requests have piled up. Node reads up to 32 datagrams at a time. */
+  get backlogSince(): number | null {
+    return this.#clients.length >= TURN_REQUESTS_MIN / 2 ? this.#filledAt : null;
   }
 
   /** Returns false and drops the message if its queue is full. */
   add(received: InboxMessage): boolean {
+    if (this.isEmpty) this.#filledAt = this.#clock.now();
     if (received.message[0] !== MESSAGE_FAMILIES.clientRequest) return this.#peers.add(received);
     const type = this.#clients.length < TURN_REQUESTS_MIN ? '' : peekLeaderRequest(received.message)?.type;
     return (type === 'renew' || type === 'renew-group' ? this.#renewals : this.#clients).add(received);

@@ -87,12 +87,14 @@ export class Server implements EventLoop, StatusSource {
     // Suppresses scheduling, since the rest of this turn handles any new work.
     this.#scheduled = true;
     this.#options.endpoint.cork?.();
-    this.#replica.beginTurn(this.#inbox.hasBacklog);
+    const { backlogSince } = this.#inbox;
+    this.#replica.beginTurn(backlogSince);
     for (const { remote, message } of this.#inbox.takePeerMessages()) this.#replica.receive(remote, message);
     if (!this.#replica.snapshots.isStateless && !this.#inbox.isEmpty)
       for (const { remote, message } of this.#inbox.takeRequests()) this.#service.receive(remote, message);
     this.#scheduled = false;
     this.#replica.endTurn();
+    this.#replica.recordBacklog(backlogSince);
     if (!this.#inbox.isEmpty) this.schedule();
     this.#replica.snapshots.saveIfDue();
   }

@@ -67,7 +67,7 @@ test('Health: a server is loaded while most probes wait behind its requests, but
   let now = 0;
   const isLoadedWith = (backlogEvery: number): boolean => {
     for (let count = 0; count < 40; count++, now += 150) {
-      if (count % backlogEvery === 0) health.recordBacklog(now);
+      if (count % backlogEvery === 0) health.recordBacklog(now - 100, now);
       health.recordLoad(false, now - 100, now);
     }
     return health.isLoaded;

@@ -210,9 +210,13 @@ export class Replica implements ReplicatedState, SnapshotHost, ActivityHost {
   }
 
   /** Begins a turn of the event loop. */
-  beginTurn(hasBacklog: boolean): void {
+  beginTurn(backlogSince: number | null): void {
     this.#ticker.recordPause();
-    if (hasBacklog) this.raft.health.recordBacklog(this.#options.server.clock.now());
+    this.recordBacklog(backlogSince);
+  }
+
+  recordBacklog(since: number | null): void {
+    if (since !== null) this.raft.health.recordBacklog(since, this.#options.server.clock.now());
   }
 
   receive(remote: Remote, message: Uint8Array): void {
