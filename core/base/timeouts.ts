@@ -247,6 +247,8 @@ export const NO_LEADER_PAUSE_MAX_MS = 200;
 export const BUSY_CONSTANT_RETRIES = 12;
 /** A client searches for a leader no sooner than after this time and two round trips, since no election ends sooner. */
 export const SEARCH_AFTER_MS = 100;
+/** After this time without a response, a client's slow responses no longer delay its search for a leader. */
+export const RESPONSE_TIME_REMEMBERED_MS = 5_000;
 /** The longest that a client spares a server which refused a request late. */
 export const OVERLOAD_DELAY_MS_MAX = 500;
 /** If no fragment of a response arrives for this time, the server may have abandoned it, and the client retries. */

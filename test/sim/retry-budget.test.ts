@@ -43,6 +43,20 @@ for (const [cause, settings] of Object.entries(CAUSES)) {
   }
 }
 
+test('rare writes that steadily take 150 ms need one datagram each', async (t) => {
+  const counts = await inCluster(async (scene) => {
+    const counts: number[] = [];
+    for (let round = 0; round < 6; round++) {
+      await scene.pause(6_000);
+      const sent = countDatagrams(scene);
+      await scene.a.kv.put('key', 'value');
+      counts.push(sent.count);
+    }
+    return counts;
+  }, CAUSES['slow disks']);
+  t.deepEqual(counts.slice(3), [1, 1, 1]);
+});
+
 test('a leader that does not respond for a second gets at most eight datagrams, however the others advise', async (t) => {
   const count = await inCluster(async (scene) => {
     const { cluster, a, pause } = scene;

@@ -14,6 +14,8 @@ import {
   HELLO_RESEND_MAX_MS,
   RESEND_CEILING_MS,
   RESEND_INITIAL_MS,
+  RESPONSE_TIME_REMEMBERED_MS,
+  SEARCH_AFTER_MS,
   WAITER_MISSED_INTERVALS,
 } from '../../base/timeouts.ts';
 import type { Address } from '../../transport/interface.ts';
@@ -29,15 +31,18 @@ const RECENT_FACTOR = 3;
 
 /**
  * A queue grows faster than an average follows, so the latest sample counts in full while it is recent. Later, a time is
- * expected only if both the average and the latest sample show it, so that a past stall delays no failover.
+ * expected only if both the average and the latest sample show it, so that a past stall delays no failover. An idle
+ * client's samples say nothing about the current load, so it expects no more than an election would take.
  */
 export class ResponseTime extends RoundTripEstimate {
   #latestMs = 0;
+  #latestAt = Number.NEGATIVE_INFINITY;
   #recentUntil = Number.NEGATIVE_INFINITY;
 
   record(ms: number, now: number, isRough = false): void {
     this.sample(ms, isRough);
     this.#latestMs = ms;
+    this.#latestAt = now;
     this.#recentUntil = isRough
       ? Number.NEGATIVE_INFINITY
       : now + RECENT_FACTOR * Math.min(ms, RESEND_CEILING_MS);
@@ -45,7 +50,8 @@ export class ResponseTime extends RoundTripEstimate {
 
   expectedMs(now: number): number {
     const pick = now < this.#recentUntil ? Math.max : Math.min;
-    return pick(this.smoothedMs ?? 0, this.#latestMs);
+    const isOutdated = now - this.#latestAt > RESPONSE_TIME_REMEMBERED_MS;
+    return Math.min(pick(this.smoothedMs ?? 0, this.#latestMs), isOutdated ? SEARCH_AFTER_MS : Infinity);
   }
 }
 
