@@ -1,12 +1,25 @@
 // Fixed seeds of the API simulation find no violation and cover every public call and option of the library.
 
 import test from 'ava';
+import { Prng } from '#core/base/prng.ts';
+import { drawPlan } from '#sim/api/plan.ts';
+import { hasSmallLimits } from '#sim/cli/run-seed.ts';
 import { Coverage } from './reach.ts';
+
+const SEEDS_MIN = 100;
+
+/** `kv.touch` is the rarest call, because with all its options it needs these features in one seed. */
+function canTouch(seed: number): boolean {
+  const { features } = drawPlan(new Prng(seed).fork(), hasSmallLimits(seed));
+  return (['keys', 'key-ttls', 'locks'] as const).every((feature) => features.includes(feature));
+}
 
 test('api simulation: fixed seeds find no violation and cover every call and option of the library', async (t) => {
   const reach = new Coverage();
   const missing = (): string[] => [...reach.offered].filter((name) => !reach.reached.has(name));
-  const seeds = await reach.run(missing, { seedsMin: 100, seedsMax: 600 });
+  const isUseful = (seed: number): boolean =>
+    seed <= SEEDS_MIN || canTouch(seed) || missing().some((name) => !name.startsWith('client.kv.touch'));
+  const seeds = await reach.run(missing, { seedsMin: SEEDS_MIN, seedsMax: 5_000, isUseful });
   t.deepEqual(missing(), [], 'add these to sim/api/operations');
   t.true(reach.offered.has('client.kv.put ttlMs') && reach.offered.has('handle.reenter'));
   t.log(`${reach.offered.size} calls and options in ${seeds} seeds`);
