@@ -12,7 +12,8 @@ import {
   updateReadme,
   writeReport,
 } from '../../bench/report.ts';
-import { type Results, type Row, type Sample, spread } from '../../bench/results.ts';
+import { type Metric, type Results, type Row, type Sample, spread } from '../../bench/results.ts';
+import { figure } from '../../bench/summary.ts';
 import { comparisonTable } from '../../bench/table.ts';
 import { temporaryFolder } from '../support/processes.ts';
 
@@ -75,6 +76,15 @@ test('updatePage: replaces only the comparison, and names the cipher and every f
   t.throws(() => updatePage('# Title\n', RESULTS), { message: /no heading/ });
 });
 
+test('updatePage: a failed attempt beside a figure is described, and its raw error is left out', (t) => {
+  const rows = [
+    row('read-64', { bramble: rates(2), NATS: rates(1, 3) }, { failures: ['NATS: no heartbeat'] }),
+  ];
+  const page = updatePage('## Comparison with etcd\n', { ...RESULTS, rows });
+  t.regex(page, /^- read-64: one attempt with NATS failed, so its figure comes from the 2 that succeeded$/m);
+  t.notRegex(page, /heartbeat/);
+});
+
 /** bramble has twice etcd's figure in every row, and the same as NATS. */
 const SUMMARY_ROWS = Object.entries({
   'lock-64': 'perSecond',
@@ -86,9 +96,10 @@ const SUMMARY_ROWS = Object.entries({
   idle: 'leaderPercent',
   'idle-holders': 'leaderPercent',
   'memory-rested': 'privateMebibytes',
-}).map(([id, metric]) =>
-  row(id, { bramble: [{ [metric]: 20 }], etcd: [{ [metric]: 10 }], NATS: [{ [metric]: 21 }] }),
-);
+}).map(([id, metric]) => {
+  const samples = (value: number): Sample[] => [{ [metric]: value, residentMebibytes: 3 * value }];
+  return row(id, { bramble: samples(20), etcd: samples(10), NATS: samples(21) });
+});
 const README = '# Title\n\nThese [benchmarks] are obsolete.\n\n| old |\n\n## Limits\n\nKept.\n';
 
 test('updateReadme: replaces the summary, but only if the results have all its figures', (t) => {
@@ -132,15 +143,34 @@ test('comparisonTable: adds columns for NATS, and shows the memory of the larges
   t.is(line, '| memory-loaded: private | MiB | 60 | – | – | – | – | 30 | 2 |');
 });
 
-test('updateReadme: where bramble leads and trails, and what a node needs, follow from the results', (t) => {
+test('updateReadme: shows what a node needs, and says which kind of memory each figure is', (t) => {
   const node = row('idle-node', { bramble: [{ nodePercent: 3.3, privateMebibytes: 97 }] });
   const readme = updateReadme(README, { ...RESULTS, network: 'bridge', rows: [...SUMMARY_ROWS, node] }) ?? '';
-  t.regex(
-    readme,
-    /^- Against etcd, bramble leads in lock cycles, .* and large reads\. It trails in failover time, .* and memory\.$/m,
-  );
-  t.regex(readme, /^- Against NATS, bramble is level in lock cycles, [^.]* and memory\.$/m);
-  t.regex(readme, /Ethernet-sized.*3\.3 % of a core and 97 MiB/s);
+  t.regex(readme, /private memory.* \| 20 \| 10 \| 21 \|\n.*resident memory.* \| 60 \| 30 \| 63 \|$/m);
+  t.regex(readme, /Ethernet-sized.*3\.3 % of a core and 97 MiB of private memory/s);
+});
+
+/** Figures that differ by less than this factor support no claim, because rounds vary that much. */
+const CLEAR_FACTOR = 1.15;
+
+test('the README’s verdict follows from the stored results', (t) => {
+  const stored = JSON.parse(readFileSync(RESULTS_FILE, 'utf8'));
+  const verdict = /^## Performance\n\n(.*)/m.exec(readFileSync(README_FILE, 'utf8'))![1];
+  const clauses: string[] = [];
+  function claim(clause: string, than: 'higher' | 'lower', id: string, ...metrics: Metric[]): void {
+    clauses.push(clause);
+    for (const other of ['etcd', 'NATS'] as const)
+      for (const metric of metrics) {
+        const ratio = figure(stored, 'bramble', { id, metric }) / figure(stored, other, { id, metric });
+        t.true((than === 'higher' ? ratio : 1 / ratio) > CLEAR_FACTOR, `${clause} (${other}: ${ratio})`);
+      }
+  }
+  claim('bramble grants locks faster than etcd and NATS,', 'higher', 'lock-64', 'perSecond');
+  claim('and replaces a dead leader sooner.', 'lower', 'failover-idle', 'outageMs');
+  claim('It writes', 'lower', 'append-64k', 'megabytesPerSecond');
+  claim('and reads large records more slowly,', 'lower', 'scan-64k', 'megabytesPerSecond');
+  claim('and needs more memory.', 'higher', 'memory-rested', 'privateMebibytes', 'residentMebibytes');
+  t.is(verdict, clauses.join(' '));
 });
 
 test('describeConditions: names the network, and says if other processes disturbed the run', (t) => {
