@@ -7,7 +7,6 @@ import { cliReference, configurationReference } from './commands.ts';
 import { errorsReference } from './errors.ts';
 import { httpReference } from './http.ts';
 import { courseworkReference, libraryReference } from './library.ts';
-import { limitsReference } from './limits.ts';
 import { metricsReference } from './metrics.ts';
 import { pythonReference } from './python.ts';
 import { releasesTable } from './releases.ts';
@@ -24,7 +23,6 @@ export const GENERATORS: Readonly<Record<string, () => string>> = {
   'docs/reference/python.md': pythonReference,
   'docs/reference/ansible.md': ansibleReference,
   'docs/reference/errors.md': errorsReference,
-  'docs/reference/limits.md': limitsReference,
   'docs/reference/metrics.md': metricsReference,
   'docs/reference/coursework-api.md': courseworkReference,
 };

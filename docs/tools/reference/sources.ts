@@ -56,7 +56,7 @@ function nameOf(node: Statement): string | undefined {
   return id?.type === 'Identifier' ? id.name : undefined;
 }
 
-export function declarationsOf(source: Source): Declaration[] {
+function declarationsOf(source: Source): Declaration[] {
   return source.statements.flatMap((statement) => {
     const node = statement.type === 'ExportNamedDeclaration' ? statement.declaration : statement;
     const name = node ? nameOf(node) : undefined;
