@@ -30,7 +30,7 @@ const CHAPTERS = [
     files: 'reference/*.md',
     leadingPages: 'library python http cli configuration errors limits',
   },
-  { title: 'Teaching', files: 'teaching/*.md', leadingPages: 'lab console faults' },
+  { title: 'Teaching', files: 'teaching/*.md', leadingPages: 'lab faults' },
   {
     title: 'Internals',
     files: 'internals/*.md',

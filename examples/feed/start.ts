@@ -150,7 +150,7 @@ async function start(): Promise<void> {
 if (process.argv.length > 2) {
   const isHelp = process.argv.includes('--help') || process.argv.includes('-h');
   const usage =
-    'Usage: npm run feed\nStarts the example site. docs/recipes/feed-example.md lists its variables.\n';
+    'Usage: npm run feed\nStarts the example site. examples/feed/README.md lists its variables.\n';
   (isHelp ? process.stdout : process.stderr).write(usage);
   process.exit(isHelp ? 0 : 2);
 }

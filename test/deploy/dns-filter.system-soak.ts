@@ -9,6 +9,7 @@ import { join } from 'node:path';
 import test, { type ExecutionContext } from 'ava';
 import { VipObserver } from '../../bench/vip-observer.ts';
 import { ROOT } from '../../deploy/build/places.ts';
+import { readText } from '../../docs/tools/files.ts';
 import { packageFor } from '../support/build.ts';
 import { documentedVacancyMs } from '../support/lan.ts';
 import { Bed, type TestNode } from '../support/nodes/bed.ts';
@@ -47,14 +48,20 @@ function block(page: string, text: string): string {
   return `set -e\n${found.replaceAll('192.168.1.', vip.replace(/\d+$/, ''))}`;
 }
 
+/** The tutorial's dnsmasq, without the entries that the recipe moves into the shared list. */
+function tutorialResolver(): string {
+  const [, settings] = /^# home\.conf\n(.*?)^host-record/ms.exec(readText('docs/tutorial.md'))!;
+  return `set -e; apt-get install dnsmasq bind9-host
+    printf '${settings}' >/etc/dnsmasq.d/home.conf; systemctl restart dnsmasq\n`;
+}
+
 const onBoth = (line: string): Promise<string[]> => Promise.all([pi1, pi2].map((node) => bed.on(node, line)));
 const heldBy = (name: string) =>
   eventually(() => observer.holders().join() === name, `"${name}" is the holder`);
 const prints = (node: TestNode, line: string, pattern: RegExp) =>
   eventually(async () => pattern.test((await bed.ssh(node, line)).stdout), `${line} prints ${pattern}`);
 const journal = (name: string): string => `journalctl --output=cat --unit=${name}`;
-const resolves = () =>
-  prints(pi3, block('dns-filter', 'host -t A nas'), /nas.home.arpa has address \S+\.20$/m);
+const resolves = () => prints(pi3, `host -t A nas.home.arpa ${vip}`, /nas.home.arpa has address \S+\.20$/m);
 
 /** Runs steps during which a node always qualifies for the address. */
 async function whileQualified(t: ExecutionContext, steps: () => Promise<unknown>): Promise<void> {
@@ -116,7 +123,7 @@ step('the recipe replaces keepalived, and serves the shared list with dnsmasq', 
     ),
     bed.on(pi2, 'apt-get install avahi-daemon avahi-utils'),
   ]);
-  await onBoth(block('dns-filter', 'install dnsmasq') + block('dns-filter', 'apply-dns-list'));
+  await onBoth(tutorialResolver() + block('dns-filter', 'apply-dns-list'));
   await onBoth(
     'echo address=/example.com/192.0.2.7 >/etc/dnsmasq.d/internet.conf; systemctl restart dnsmasq',
   );
@@ -225,7 +232,7 @@ step('the recipe works with unbound, and a last resort shows in the metrics', as
     }, `the agent reports ${value}`);
   const internet = `mkdir -p /etc/unbound/unbound.conf.d
     printf 'server:\\n local-zone: example.com static\\n' >/etc/unbound/unbound.conf.d/internet.conf\n`;
-  const unbound = internet + block('dns-filter', 'install unbound') + block('dns-filter', 'apply-dns-list');
+  const unbound = internet + block('dns-filter', 'install unbound');
   await whileQualified(t, async () => {
     for (const node of [pi2, pi1]) {
       await bed.on(node, 'systemctl disable --now dns-list dnsmasq');

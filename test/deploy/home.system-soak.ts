@@ -76,7 +76,7 @@ async function finishStep(home: Home, step: string): Promise<void> {
 }
 
 async function joinLaptop({ laptop }: Home): Promise<void> {
-  for (const line of manualSteps('install.md', 'invite --client')) await laptop.type(line);
+  for (const line of manualSteps('tutorial.md', 'invite --client')) await laptop.type(line);
 }
 
 /** pi3 keeps the host name of a new Raspberry Pi. */
@@ -86,7 +86,8 @@ async function form(home: Home, initFlags = ''): Promise<void> {
     'pi3',
     'hostname raspberrypi; echo raspberrypi >/etc/hostname; echo 127.0.1.1 raspberrypi >>/etc/hosts',
   );
-  for (const line of manualSteps('install.md', 'bramble init')) {
+  const lines = ['bramble init', 'sudo bramble join'].flatMap((text) => manualSteps('tutorial.md', text));
+  for (const line of lines) {
     const flags = line.includes('pi3') ? '--node pi3' : line.endsWith('init') ? initFlags : '';
     await home.laptop.type(`${line} ${flags}`.trim());
   }
@@ -100,7 +101,8 @@ async function checkClientName(home: Home): Promise<void> {
 async function injectFault(home: Home): Promise<void> {
   const { t, laptop } = home;
   await until(home, 'pi1', `test $(grep -c :7710 /etc/bramble/agent.json) = 4 && bramble fault list`);
-  t.regex(await laptop.type(manualSteps('install.md', 'fault add')[0]!), /nft.*pi1/);
+  const [partition] = manualSteps('tutorial.md', 'fault add');
+  t.regex(await laptop.type(partition!.replace('pi3', 'pi1')), /nft.*pi1/);
   await until(home, 'pi1', 'bramble doctor | grep -q "pi1 reports: no leader"');
   t.regex(await on(home, 'pi2', 'bramble fault list'), /pi1/);
   await on(home, 'pi2', 'bramble fault clear');
@@ -192,7 +194,7 @@ async function copyBackups(home: Home): Promise<void> {
 }
 
 async function addMonitoring(home: Home): Promise<void> {
-  const [print, ...rest] = manualSteps('install.md', 'bramble inventory');
+  const [print, ...rest] = manualSteps('tutorial.md', 'bramble inventory').filter((line) => line !== 'cd ..');
   await home.laptop.type(print!);
   await playSite(home, rest);
   const query = `http://127.0.0.1:9090/api/v1/query?query=sum(bramble_has_leader)`;

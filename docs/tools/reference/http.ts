@@ -115,7 +115,7 @@ export function httpReference(): string {
     '## Schemas',
     Object.entries(components.schemas).map(schemaSection),
     '## Agent routes',
-    'Every method but GET needs the agent token, as `Authorization: Bearer TOKEN`. An error is `{"error":{"code","message"}}`. [Faults](../teaching/faults.md) lists the fields of a fault.',
+    'Every method but GET needs the agent token, as `Authorization: Bearer TOKEN`. An error is `{"error":{"code","message"}}`. [Fault injection API](fault-api.md) lists the fields of a fault.',
     table(['Route', 'Description'], agentRows),
   );
 }
