@@ -14,6 +14,7 @@ import { eventually, type Teardown, temporaryFolder } from '../support/processes
 import { CAUSES, NODE_CAUSES, runJob, type Site, setSensor } from './failure-causes.ts';
 import { FAILURES, type FailureRow } from './failure-table.ts';
 import { colorNamed, displayValue, thresholdColor } from './grafana-data.ts';
+import { memoryFolder } from './memory-folder.ts';
 import { PI, startPi } from './pi-node.ts';
 import { committedDashboard } from './pictures.ts';
 import { type Prometheus, startPrometheus, type Variables } from './prometheus.ts';
@@ -28,10 +29,7 @@ interface Viewer {
 }
 
 async function startSite(t: Teardown, subnet: number): Promise<Site> {
-  const folder = temporaryFolder(t);
-  // Other tests can make the host's disk slow enough to fire an alert, so all nodes store their data in memory.
-  execFileSync('mount', ['-t', 'tmpfs', 'tmpfs', folder]);
-  t.teardown(() => void execFileSync('umount', ['--lazy', folder]));
+  const folder = memoryFolder(t);
   const mount = 'mkdir disk && mkfs.ext4 -q -m 0 image 512M && mount -o loop image disk';
   execFileSync('sh', ['-c', mount], { cwd: folder });
   const disk = join(folder, 'disk');

@@ -5,8 +5,9 @@ import { mkdirSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { type Client, connect } from 'bramble';
 import { KernelNetwork } from '../support/kernel-network.ts';
-import { ENTRY, type Running, type Teardown, temporaryFolder } from '../support/processes.ts';
+import { ENTRY, type Running, type Teardown } from '../support/processes.ts';
 import { runJob } from './failure-causes.ts';
+import { memoryFolder } from './memory-folder.ts';
 import { type Prometheus, startPrometheus } from './prometheus.ts';
 
 const NODES = [1, 2, 3];
@@ -24,7 +25,7 @@ export interface HomeSite {
 
 /** n1 is the Raft leader, and holds the address. */
 export async function startHomeSite(t: Teardown): Promise<HomeSite> {
-  const folder = temporaryFolder(t);
+  const folder = memoryFolder(t);
   const rootOf = (node: number): string => join(folder, `n${node}`);
   const runtimeOf = (node: number): string => join(rootOf(node), 'run/bramble-vip', ADDRESS);
   const tokens = join(folder, 'tokens.json');
@@ -43,6 +44,7 @@ export async function startHomeSite(t: Teardown): Promise<HomeSite> {
   const network = await KernelNetwork.start(t, {
     subnet: 9,
     agents: NODES,
+    data: Object.fromEntries(NODES.map((node) => [node, join(folder, `data${node}`)])),
     // For a kernel without netem.
     serverFlags: ['--allow-fault-injection'],
     agentFlags: (node) => ['--sys-root', rootOf(node), '--gateway', 'http://127.0.0.1:7720'],
