@@ -106,7 +106,7 @@ export function testRelease(test: TestFn, release: ReleaseCommit, files: readonl
 }
 
 /** Runs the pytest suite of a release against today's gateway, with today's Python package or with the release's own. */
-export async function pytestPasses(
+async function pytestPasses(
   t: ExecutionContext,
   release: ReleaseCommit,
   client: 'current' | 'released',
@@ -119,4 +119,11 @@ export async function pytestPasses(
     symlinkSync(join(PYTHON_PACKAGE, 'src'), join(project, 'src'));
   }
   await passes(t, project, join(await pythonTools('client'), 'pytest'), ['-q', '--tb=short']);
+}
+
+export function testPythonSuite(test: TestFn, release: ReleaseCommit): void {
+  for (const client of ['current', 'released'] as const)
+    test.serial(`${release}: pytest passes with the ${client} Python package`, (t) =>
+      pytestPasses(t, release, client),
+    );
 }

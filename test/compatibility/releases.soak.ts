@@ -1,32 +1,9 @@
-// All black-box tests of every release against today's build.
+// All black-box tests of the previous release against today's build. releases.weekly.ts has those of the earlier releases.
 
-import { execFileSync } from 'node:child_process';
 import test from 'ava';
-import { RELEASES } from '#sim/release-list.ts';
-import { ROOT } from '../runner/compile-cache.ts';
-import { pytestPasses, testRelease } from './old-tests.ts';
+import { PREVIOUS_RELEASE } from '#sim/release-list.ts';
+import { testPythonSuite, testRelease } from './old-tests.ts';
 import { SUITES } from './suites.ts';
 
-/** Git's ids of the test files that are already declared. */
-const declared = new Set<string>();
-
-/** A file that a later release has unchanged runs only as a part of that release. */
-function isNew(commit: string, path: string): boolean {
-  const id = execFileSync('git', ['rev-parse', `${commit}:${path}`], { cwd: ROOT, encoding: 'utf8' });
-  if (declared.has(id)) return false;
-  declared.add(id);
-  return true;
-}
-
-for (const { commit } of RELEASES.toReversed()) {
-  const files = SUITES[commit].filter((file) => isNew(commit, `test/${file}`));
-  testRelease(test, commit, files);
-}
-
-// The Python package began with 0.9.0.
-for (const { commit } of RELEASES.slice(RELEASES.findIndex(({ version }) => version === '0.9.0'))) {
-  for (const client of ['current', 'released'] as const)
-    test.serial(`${commit}: pytest passes with the ${client} Python package`, (t) =>
-      pytestPasses(t, commit, client),
-    );
-}
+testRelease(test, PREVIOUS_RELEASE.commit, SUITES[PREVIOUS_RELEASE.commit]);
+testPythonSuite(test, PREVIOUS_RELEASE.commit);
