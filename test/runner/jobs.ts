@@ -18,17 +18,20 @@ export const CAPACITY_PER_CORE = 2;
 
 /** The longest files and areas start first, so that none runs alone at the end. */
 const LONGEST = [
+  'test/compatibility/releases.weekly.ts',
   'test/compatibility/releases.soak.ts',
-  'test/deploy/ansible.system-soak.ts',
-  'test/deploy/home.system-soak.ts',
+  'test/deploy/ansible.system-weekly.ts',
+  'test/deploy/home.system-weekly.ts',
+  'test/cluster/release-upgrade.weekly.ts',
   'test/cluster/release-upgrade.soak.ts',
   'test/cluster/slow.system-soak.ts',
-  'test/dashboards/failures.system-soak.ts',
+  'test/dashboards/failures.system-weekly.ts',
   'test/deploy/operations.system-weekly.ts',
   'test/python/faults.system-weekly.ts',
   'test/deploy/ansible-owner.system.ts',
-  'test/deploy/playbooks.system-soak.ts',
+  'test/deploy/playbooks.system-weekly.ts',
   'test/cluster/chaos.soak.ts',
+  'test/sim/fresh.soak.ts',
   'test/server/flood.weekly.ts',
   'test/deploy/package.system.ts',
   'test/cli/data.integration.ts',
@@ -49,10 +52,11 @@ const ALONE = [
   'test/cluster/small-machine.system-weekly.ts',
   'test/python/throughput.system-weekly.ts',
   'test/compatibility/examples.system-soak.ts',
+  'test/sim/mutations.weekly.ts',
 ];
 
 /** These system tests use less than half a core, because they wait for injected delays and for Prometheus. */
-const WAITING = ['test/cluster/slow.system-soak.ts', 'test/dashboards/dashboards.system-soak.ts'];
+const WAITING = ['test/cluster/slow.system-soak.ts', 'test/dashboards/dashboards.system-weekly.ts'];
 
 const AVA = join(ROOT, 'node_modules', 'ava', 'entrypoints', 'cli.js');
 

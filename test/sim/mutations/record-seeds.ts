@@ -2,7 +2,7 @@
 //
 //   node test/sim/mutations/record-seeds.ts
 //
-// A change of core may change what a seed does. mutations.sim.ts still passes with an outdated file, but takes longer.
+// A change of core may change what a seed does. mutations.weekly.ts still passes with an outdated file, but takes longer.
 
 import { writeFileSync } from 'node:fs';
 import process from 'node:process';
