@@ -27,6 +27,8 @@ export interface GuardOptions {
   readonly lease: JobLease;
   /** Called with the processes that could not be killed. */
   readonly onStuck: (processes: readonly JobProcess[]) => void;
+  /** Called before the first signal is sent. */
+  readonly onTerminate?: () => void;
 }
 
 export class JobGuard {
@@ -67,6 +69,11 @@ export class JobGuard {
   /** When the job must be sent SIGTERM; null once the job has ended. */
   get terminateAtMs(): number | null {
     return this.#isDone ? null : stopTimes(this.#state).terminateAtMs;
+  }
+
+  /** Whether the job has been sent SIGTERM or SIGKILL. */
+  get isTerminating(): boolean {
+    return this.#isTermSent;
   }
 
   processes(): JobProcess[] {
@@ -110,6 +117,7 @@ export class JobGuard {
     const now = nodeClock.now();
     const { terminateAtMs, killAtMs } = stopTimes(this.#state);
     if (now < terminateAtMs) return this.#scheduleCheck(terminateAtMs - now);
+    if (!this.#isTermSent) this.#options.onTerminate?.();
     this.#mustStopWholeJob ||= this.#job.pid !== null;
     const remaining = this.processes().filter(
       (jobProcess) => this.#mustStopWholeJob || jobProcess.scope !== 'detached',

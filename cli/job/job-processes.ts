@@ -12,9 +12,13 @@ import { existsSync, readdirSync, readFileSync } from 'node:fs';
 import { basename } from 'node:path';
 import process from 'node:process';
 
-export interface JobProcess {
+export interface ListedProcess {
   readonly pid: number;
+  readonly parent: number;
   readonly name: string;
+}
+
+export interface JobProcess extends ListedProcess {
   /**
    * `group`: in the wrapper's process group, where CMD starts. `session`: in another group of the same session
    * (`timeout`, a shell with `set -m`). `detached`: in another session (`setsid`, a daemon). Only Linux distinguishes
@@ -24,7 +28,6 @@ export interface JobProcess {
 }
 
 interface ProcessInfo extends JobProcess {
-  readonly parent: number;
   readonly hasJobId: boolean;
 }
 
@@ -40,7 +43,8 @@ export interface JobIdentity {
 export function listJobProcesses(job: JobIdentity): JobProcess[] {
   const candidates = process.platform === 'linux' ? scanProc(job) : scanWithPs(job);
   // If the system shows no processes (a chroot without /proc), only CMD itself is known.
-  if (candidates.length === 0 && isAlive(job.pid)) return [{ pid: job.pid, name: 'CMD', scope: 'group' }];
+  if (candidates.length === 0 && isAlive(job.pid))
+    return [{ pid: job.pid, parent: job.wrapper, name: 'CMD', scope: 'group' }];
   const children = new Map<number, ProcessInfo[]>();
   for (const info of candidates) {
     const siblings = children.get(info.parent);
@@ -67,9 +71,29 @@ function isAlive(pid: number | null): pid is number {
 
 /** Whether a process is stopped (SIGSTOP, Ctrl-Z). */
 export function isProcessSuspended(pid: number): boolean {
-  if (process.platform === 'linux') return readStat(pid)?.state === 'T';
+  return (process.platform === 'linux' ? readStat(pid)?.state : stateFromPs(pid)) === 'T';
+}
+
+/** A process counts as stopped only when all its threads are, since each first completes its system call. */
+export function runState(pid: number): 'running' | 'stopped' | 'exited' {
+  const states = process.platform === 'linux' ? threadStates(pid) : [stateFromPs(pid)];
+  const living = states.filter((state) => state !== undefined && state !== 'Z');
+  if (living.length === 0) return 'exited';
+  // A process under a debugger stops in state t.
+  return living.every((state) => state === 'T' || state === 't') ? 'stopped' : 'running';
+}
+
+function threadStates(pid: number): (string | undefined)[] {
+  try {
+    return readdirSync(`/proc/${pid}/task`).map((thread) => readStat(`${pid}/task/${thread}`)?.state);
+  } catch {
+    return [];
+  }
+}
+
+function stateFromPs(pid: number): string | undefined {
   const { stdout } = spawnSync('ps', ['-o', 'stat=', '-p', String(pid)], { encoding: 'utf8' });
-  return (stdout ?? '').trim().startsWith('T');
+  return (stdout ?? '').trim()[0];
 }
 
 /**
@@ -131,7 +155,7 @@ function fileContains(path: string, jobId: string): boolean {
 }
 
 /** Parses proc_pid_stat(5). The command name is in parentheses, and may itself contain parentheses. */
-function readStat(pid: number): Stat | null {
+function readStat(pid: number | string): Stat | null {
   let text: string;
   try {
     text = readFileSync(`/proc/${pid}/stat`, 'latin1');

@@ -17,6 +17,7 @@ import { CommandError, EXIT } from '../process/exit.ts';
 import type { Signals } from '../process/signals.ts';
 import { removeJobCgroup } from './job-cgroup.ts';
 import { JobGuard } from './job-guard.ts';
+import { JobPauser, notRunningError } from './job-pause.ts';
 import { isProcessSuspended, type JobProcess } from './job-processes.ts';
 import { changesUser, watchForOtherUsers } from './job-users.ts';
 import { trimHeapPeriodically } from './trim-heap.ts';
@@ -61,6 +62,7 @@ export class Job implements LockUser {
   readonly #options: JobOptions;
   readonly #wrapper = process.ppid;
   readonly #socket: Socket;
+  readonly #pauser = new JobPauser();
   #settle: (end: JobEnd) => void = () => {};
   #idle: Promise<void> = Promise.resolve();
   #onIdle: () => void = () => {};
@@ -123,6 +125,17 @@ export class Job implements LockUser {
     this.#send({ type: 'signal', signal });
   }
 
+  /**
+   * Calls `work` while no process of the job runs: at once between runs, and otherwise in a pause. Rejects with a
+   * PauseError if the job could not be paused for that long. Termination ends a pause.
+   */
+  whilePaused<T>(work: (resumed: AbortSignal) => Promise<T>): Promise<T> {
+    const guard = this.#guard;
+    if (guard === null || this.#allExited) return work(new AbortController().signal);
+    if (!this.#isStarted || guard.isTerminating) return Promise.reject(notRunningError());
+    return this.#pauser.whilePaused(() => guard.processes(), work);
+  }
+
   /** Whether the wrapper is suspended (Ctrl-Z), which usually means that the job is too. */
   get isSuspended(): boolean {
     return !this.#isWrapperGone && isProcessSuspended(this.#wrapper);
@@ -176,7 +189,7 @@ export class Job implements LockUser {
     const { link, onStuck } = this.#options;
     const cgroup = this.#cgroup;
     const job = { jobId: link.jobId, pid: 0, wrapper: this.#wrapper };
-    const guard = new JobGuard({ job, cgroup, lease, onStuck });
+    const guard = new JobGuard({ job, cgroup, lease, onStuck, onTerminate: () => this.#pauser.interrupt() });
     this.#guard = guard;
     const onOtherUser = (name: string): void => this.#reportOtherUser(name);
     const stopWatching = watchForOtherUsers({ processes: () => guard.processes(), cgroup, onOtherUser });
