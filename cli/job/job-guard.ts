@@ -43,6 +43,7 @@ export class JobGuard {
   /** True if the whole job must be terminated, not only the processes left in CMD's session. */
   #mustStopWholeJob = false;
   #isTermSent = false;
+  #signalledNames: readonly string[] = [];
   #stopped = false;
   #isStuck = false;
   #isDone = false;
@@ -74,6 +75,11 @@ export class JobGuard {
   /** Whether the job has been sent SIGTERM or SIGKILL. */
   get isTerminating(): boolean {
     return this.#isTermSent;
+  }
+
+  /** The names of the processes that the job had when its termination began. */
+  get signalledNames(): readonly string[] {
+    return this.#signalledNames;
   }
 
   processes(): JobProcess[] {
@@ -124,6 +130,7 @@ export class JobGuard {
     );
     if (remaining.length === 0 || (this.#isStuck && this.#job.pid === null)) return this.#finish();
     this.#stopped ||= this.#job.pid !== null;
+    if (!this.#isTermSent) this.#signalledNames = remaining.map(({ name }) => name);
     if (now >= killAtMs) {
       this.#kill(remaining, now >= killAtMs + EXIT_AFTER_KILL_MS_MAX);
     } else if (!this.#isTermSent) {

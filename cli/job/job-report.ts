@@ -5,8 +5,9 @@ import { LockLostError } from '../../core/base/errors.ts';
 import type { LockHandle } from '../../core/index.ts';
 import type { Output } from '../io/output.ts';
 import { EXIT } from '../process/exit.ts';
+import { describeTermination } from './daemon-clients.ts';
 import type { JobEnd } from './job.ts';
-import type { JobProcess } from './job-processes.ts';
+import type { ListedProcess } from './job-processes.ts';
 
 export class JobReporter {
   readonly #output: Output;
@@ -40,7 +41,7 @@ export class JobReporter {
   }
 
   /** Reports the processes that could not be killed. */
-  reportStuck(processes: readonly JobProcess[]): void {
+  reportStuck(processes: readonly ListedProcess[]): void {
     const names = [
       ...new Set(processes.map((jobProcess) => `${jobProcess.name} (process ${jobProcess.pid})`)),
     ].join(', ');
@@ -55,21 +56,21 @@ export class JobReporter {
 
   exitCode(end: JobEnd, isLost: boolean): number {
     if (end.type === 'failed') return this.#reportStartFailure(end);
-    if (end.type === 'too-late') return this.#reportLost('was not started');
+    if (end.type === 'too-late') return this.#reportLost(`${this.#program} was not started`);
+    const stopped = describeTermination(this.#program, end.daemonClient, 'stopped');
     if (end.stopped && end.hasWrapperDied) {
-      this.#output.message(
-        `The bramble process that ran ${this.#program} died, so ${this.#program} was stopped`,
-      );
+      this.#output.message(`The bramble process that ran ${this.#program} died, so ${stopped}`);
       return EXIT.lockLost;
     }
-    if (end.stopped || isLost) return this.#reportLost(end.stopped ? 'was stopped' : 'had already exited');
+    if (end.stopped) return this.#reportLost(stopped);
+    if (isLost) return this.#reportLost(`${this.#program} had already exited`);
     if (end.signal !== null) return EXIT.signalBase + (constants.signals[end.signal] ?? 0);
     return end.exit ?? EXIT.lockLost;
   }
 
   #reportLost(outcome: string): number {
     if (!this.#isLossReported && this.lock !== null) {
-      this.#output.message(`${lockLostError(this.#name, this.lock).message}; ${this.#program} ${outcome}`);
+      this.#output.message(`${lockLostError(this.#name, this.lock).message}; ${outcome}`);
     }
     return EXIT.lockLost;
   }

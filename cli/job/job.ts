@@ -15,6 +15,7 @@ import { unreachable } from '../../core/base/assert.ts';
 import type { LockUser } from '../lock/acquire.ts';
 import { CommandError, EXIT } from '../process/exit.ts';
 import type { Signals } from '../process/signals.ts';
+import { findDaemonClient } from './daemon-clients.ts';
 import { removeJobCgroup } from './job-cgroup.ts';
 import { JobGuard } from './job-guard.ts';
 import { JobPauser, notRunningError } from './job-pause.ts';
@@ -41,11 +42,13 @@ export type JobEnd =
       readonly stopped: boolean;
       /** The job was terminated because the wrapper died. */
       readonly hasWrapperDied: boolean;
+      /** A program of the job, such as docker, whose work is done by a daemon and may continue. */
+      readonly daemonClient: string | null;
     };
 
 export interface JobOptions {
   readonly link: WrapperLink;
-  readonly program: string;
+  readonly command: readonly string[];
   /** Receives the signals that reach the wrapper while CMD is not running. */
   readonly signals: Signals;
   /** Called for every signal that reaches the wrapper, and with SIGTERM if it dies. */
@@ -95,7 +98,7 @@ export class Job implements LockUser {
     this.#idle = new Promise((resolve) => {
       this.#onIdle = resolve;
     });
-    const { program } = this.#options;
+    const program = this.#options.command[0] as string;
     if (changesUser(program, this.#cgroup)) this.#reportOtherUser(basename(program));
     this.#send({ type: 'run', ...run });
     // CMD may run from now on. The wrapper may be stopped or killed before it can report that.
@@ -211,7 +214,8 @@ export class Job implements LockUser {
     const hasWrapperDied = this.#isWrapperGone;
     const { exit, signal } = this.#commandEnd ?? { exit: null, signal: null };
     if (this.#commandEnd !== null || stopped || hasWrapperDied) {
-      this.#settle({ type: 'ended', exit, signal, stopped, hasWrapperDied });
+      const daemonClient = findDaemonClient(this.#options.command, this.#guard?.signalledNames);
+      this.#settle({ type: 'ended', exit, signal, stopped, hasWrapperDied, daemonClient });
     } else if (this.isSuspended) {
       this.#settle({ type: 'too-late' });
     }

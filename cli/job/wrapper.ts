@@ -24,6 +24,7 @@ import { EXIT } from '../process/exit.ts';
 import { isUnderNohup } from '../process/nohup.ts';
 import { spawnSelf } from '../process/self.ts';
 import { Signals } from '../process/signals.ts';
+import { describeTermination, findDaemonClient } from './daemon-clients.ts';
 import { GroupProbe } from './group-probe.ts';
 import { inheritedStdio, setVariables, spawnWithEnvironment } from './inherited.ts';
 import { enterJobCgroup, type JobCgroup, removeJobCgroup } from './job-cgroup.ts';
@@ -208,11 +209,9 @@ export class Wrapper {
       return;
     }
     this.#isWatcherStalled = true;
-    void this.#terminateJob().then(() => {
+    void this.#terminateJob().then((names) => {
       setTimeout(() => {
-        this.#report(
-          `The watcher for ${this.#program} stalled and cannot renew the lock, so ${this.#program} was terminated`,
-        );
+        this.#reportTermination('stalled and cannot renew the lock', names);
         // The stalled watcher would keep the caller's pipe open. The lease has expired, so it is no longer needed.
         this.#watcher.kill('SIGKILL');
         this.#finish(EXIT.lockLost);
@@ -222,8 +221,7 @@ export class Wrapper {
 
   async #watcherEnded(exit: number | null, signal: NodeJS.Signals | null): Promise<void> {
     if (this.#child !== null) {
-      await this.#terminateJob();
-      this.#report(`The watcher for ${this.#program} died, so ${this.#program} was terminated`);
+      this.#reportTermination('died', await this.#terminateJob());
       return this.#finish(EXIT.lockLost);
     }
     if (signal === null) return this.#finish(exit as number);
@@ -238,9 +236,10 @@ export class Wrapper {
     this.#finish(end.exit ?? EXIT.signalBase + constants.signals[end.signal as NodeJS.Signals]);
   }
 
-  async #terminateJob(): Promise<void> {
+  /** Resolves to the names of the job's processes. */
+  async #terminateJob(): Promise<readonly string[]> {
     const pid = this.#child?.pid;
-    if (pid === undefined || this.#lease === null) return;
+    if (pid === undefined || this.#lease === null) return [];
     const guard = new JobGuard({
       job: { jobId: this.#jobId, pid, wrapper: process.pid },
       cgroup: this.#group?.directory ?? null,
@@ -256,6 +255,13 @@ export class Wrapper {
     this.#child?.on('exit', () => guard.commandEnded());
     guard.stop();
     await guard.done;
+    return guard.signalledNames;
+  }
+
+  #reportTermination(cause: string, processNames: readonly string[]): void {
+    const client = findDaemonClient(this.#options.command, processNames);
+    const outcome = describeTermination(this.#program, client, 'terminated');
+    this.#report(`The watcher for ${this.#program} ${cause}, so ${outcome}`);
   }
 
   async #signal(signal: NodeJS.Signals): Promise<void> {

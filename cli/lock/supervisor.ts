@@ -14,6 +14,8 @@ import { quoteExcerpt } from '../../core/base/excerpt.ts';
 import type { Client, LockHandle } from '../../core/index.ts';
 import { nodeClock } from '../../core/node/clock.ts';
 import { withClient } from '../client.ts';
+import { notice } from '../io/report.ts';
+import { daemonClientWarning, describeTermination, findDaemonClient } from '../job/daemon-clients.ts';
 import { Job, type JobEnd } from '../job/job.ts';
 import { connectionVariables, jobVariables } from '../job/job-environment.ts';
 import { JobReporter } from '../job/job-report.ts';
@@ -74,6 +76,7 @@ export async function supervise(
     );
   }
   warnIfProcessOne(context.output, process.ppid);
+  warnOfDaemonClient(context);
   context.outliveStdout();
   // Ignore signals in this process. A service manager signals every process, so the wrapper also receives and handles
   // them.
@@ -90,6 +93,15 @@ export async function supervise(
     supervisor.job.close();
     stopListening();
   }
+}
+
+function warnOfDaemonClient(context: Context): void {
+  const client = findDaemonClient(context.child ?? []);
+  const { words, flags } = context.command;
+  // A registered service holds no lock, and may run on any number of nodes.
+  if (client === null || words[0] === 'service') return;
+  const takesContainer = flags.some(({ name }) => name === 'container');
+  notice(context, daemonClientWarning(client, takesContainer));
 }
 
 export class Supervisor {
@@ -117,7 +129,7 @@ export class Supervisor {
     this.program = child[0] as string;
     this.job = new Job({
       link: wrapper,
-      program: this.program,
+      command: child,
       signals: this.signals,
       onSignal: (signal) => this.#onSignal(signal),
       onStuck: (processes) => this.#reporter?.reportStuck(processes),
@@ -185,8 +197,11 @@ export class Supervisor {
     lost.removeEventListener('abort', onLost);
     const result = runResult(end, reporter);
     if (!isOverLimit || !result.isStopped || !lock.held) return result;
+    const daemonClient = end.type === 'ended' ? end.daemonClient : null;
+    const outcome =
+      daemonClient === null ? 'was stopped' : describeTermination(program, daemonClient, 'stopped');
     this.#context.output.message(
-      `${program} exceeded its time limit of ${formatDuration(timeLimitMs as number)}, and was stopped`,
+      `${program} exceeded its time limit of ${formatDuration(timeLimitMs as number)}, and ${outcome}`,
     );
     return { end, isStopped: false, exitCode: () => EXIT.timeLimit };
   }
