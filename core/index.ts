@@ -84,6 +84,18 @@ export type { JobInfo, JobRun } from './client/recipes/job-record.ts';
 export type { JobContext, JobResult, Jobs } from './client/recipes/jobs.ts';
 export type { ObserveOptions } from './client/recipes/observer.ts';
 export { ClockError } from './client/recipes/periods.ts';
+export type { BatchOptions, BatchProgress } from './client/recipes/queue/batch.ts';
+export type { ClaimResult } from './client/recipes/queue/dispatcher.ts';
+export type { ParkedJob } from './client/recipes/queue/parked-log.ts';
+export type { QueueInfo, Queues, QueueWorker } from './client/recipes/queue/queues.ts';
+export type {
+  ClaimOptions,
+  FailOptions,
+  FailResult,
+  JoinOptions,
+  QueueSteps,
+} from './client/recipes/queue/steps.ts';
+export type { WorkContext, WorkFailure, WorkHandler, WorkOptions } from './client/recipes/queue/worker.ts';
 export type {
   RegisterOptions,
   Registration,

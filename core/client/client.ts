@@ -52,6 +52,7 @@ import { Consumers } from './recipes/consumers.ts';
 import { Elections } from './recipes/elections.ts';
 import type { Host } from './recipes/job-options.ts';
 import { Jobs } from './recipes/jobs.ts';
+import { Queues } from './recipes/queue/queues.ts';
 import { Services } from './recipes/services.ts';
 import { Channel } from './request/channel.ts';
 import { LeaderTracker, type ServerAddresses } from './request/leader-tracker.ts';
@@ -150,6 +151,8 @@ export class Client {
   readonly services: Services;
   /** Log consumers that remember their position. */
   readonly consumers: Consumers;
+  /** Work queues, whose workers share the records of a log. */
+  readonly queues: Queues;
   /** Jobs that run on one node per period. */
   readonly jobs: Jobs;
   /** The monotonic clock to which all deadlines refer, in milliseconds. */
@@ -199,6 +202,7 @@ export class Client {
     this.elections = new Elections(this, this.#reader, startup);
     this.services = new Services(this, this.#reader, this.#channel.logger, startup);
     this.consumers = new Consumers(this, startup);
+    this.queues = new Queues(this, startup, [options.name, options.host?.name]);
     this.jobs = new Jobs(this, options.host ?? { name: '', now: () => 0 }, startup);
     this.logs = logs;
     this.locks = {

@@ -191,9 +191,13 @@ export class ConsumerRun {
   }
 }
 
-function gapError(action: string, stored: Position, { state, position }: LocatedPosition): RefusedError {
+export function gapError(
+  action: string,
+  stored: Position,
+  { state, position }: LocatedPosition,
+  remedy = 'seek the consumer to continue',
+): RefusedError {
   const { offset, cluster } = parseCursor(stored.cursor);
-  const remedy = 'seek the consumer to continue';
   if (state === 'log-replaced') {
     const isLocal = parseCursor(position.cursor).cluster === cluster;
     const origin = isLocal ? 'is in' : 'is from another cluster, whose log had other records, or from';

@@ -68,7 +68,8 @@ const checkOptions = knownOptions<Omit<ConsumeOptions, 'waitMs'>>("{ from: 'end'
   onOutage: 'value',
 });
 
-function checkConsumeArguments(handler: RecordHandler, options: ConsumeOptions, action: string): void {
+/** A queue's worker takes these arguments too. */
+export function checkConsumeArguments(handler: unknown, options: ConsumeOptions, action: string): void {
   if (typeof handler !== 'function') throw new UsageError(`${action}: the handler is not a function`);
   checkOptions(options, action);
   checkSignal(options.signal, action);

@@ -26,7 +26,12 @@ const WRITE_RETRY_TIMEOUT_MS = 60_000;
 export interface Primitives {
   readonly clock: Clock;
   readonly kv: KeyValues;
-  readonly logs: { list(options?: ListOptions): Promise<ListedLog[]> };
+  readonly logs: {
+    list(options?: ListOptions): Promise<ListedLog[]>;
+    create(log: string): Promise<unknown>;
+    delete(log: string): Promise<void>;
+    trim(log: string, before: number): Promise<void>;
+  };
   lock(name: string, options?: LockOptions): Promise<LockHandle>;
   write(writes: readonly Write[], options?: WriteOptions): Promise<{ readonly results: readonly number[] }>;
   read(log: string, options?: ReadOptions): Promise<ReadResult>;
@@ -95,7 +100,7 @@ const FULL_TABLES: Partial<Record<Reason, string>> = {
 };
 
 /** The transaction's own error names an operation that the user of a recipe has never seen. */
-function explainFullTable(error: unknown, action: string): unknown {
+export function explainFullTable(error: unknown, action: string): unknown {
   if (!(error instanceof RefusedError) || error.code === null || !(error.reason in FULL_TABLES)) return error;
   const message = `${action}: ${FULL_TABLES[error.reason]}; delete keys that you no longer need (bramble kv delete --prefix)`;
   return Object.assign(new RefusedError(message, error.code, error.reason), { cause: error });

@@ -39,7 +39,7 @@ const OPTIONS: Readonly<Record<string, readonly string[]>> = {
 };
 
 /** The recipes only combine other calls, and have their own simulation (`npm run sim -- --recipes`). */
-const UNCOVERED_PARTS = ['clock', 'elections', 'services', 'consumers', 'jobs'];
+const UNCOVERED_PARTS = ['clock', 'elections', 'services', 'consumers', 'queues', 'jobs'];
 
 const CLIENT = new URL('../../../core/client/', import.meta.url);
 const SOURCE = readdirSync(CLIENT, { recursive: true, encoding: 'utf8' })
