@@ -223,6 +223,15 @@ export const ALERTS: readonly Alert[] = [
     summary: 'Periodic job {{ $labels.name }} of {{ $labels.cluster }} has not succeeded in time',
   },
   {
+    name: 'BrambleFolderNotSaved',
+    severity: 'warning',
+    // A folder that has never been saved has no age.
+    expression: `(${expr.folderSaveAge} or 0 * ${expr.folderUnsaved}) and ${expr.folderUnsaved} == 1`,
+    forSeconds: 120,
+    summary:
+      'Changes to the folder of {{ $labels.name }} in {{ $labels.cluster }} are not saved, {{ if $value }}and its last save is {{ $value | humanizeDuration }} old{{ else }}and it has no save{{ end }}; bramble status shows why',
+  },
+  {
     name: 'BrambleBackupTooOld',
     severity: 'warning',
     expression: `${expr.backupAge} > on (cluster) group_left () ${expr.backupAgeMax}`,

@@ -373,6 +373,16 @@ export const cluster = dashboard({
           softMax: 10,
           queries: [{ expression: expr.consumerLag, legend: '{{consumer}} of {{log}}' }],
         }),
+        timeSeries({
+          title: 'Folder save age',
+          description:
+            'The time since the last save of each folder that follows a service. It also rises while a folder does not change, so it is bad only if the list of problems names the folder.',
+          unit: 's',
+          width: 24,
+          min: 0,
+          softMax: 60,
+          queries: [{ expression: expr.folderSaveAge, legend: '{{name}}' }],
+        }),
         stateTimeline({
           title: 'Backup too old',
           description:

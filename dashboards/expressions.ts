@@ -316,6 +316,8 @@ function recipeExpressions({ series }: Promql) {
     consumerLag: `max by (cluster, log, consumer) (${series('bramble_consumer_lag_records')})`,
     /** 1 only if all gateways report the job as overdue, because each compares with its own clock. */
     jobOverdue: `min by (cluster, name) (${series('bramble_job_overdue')})`,
+    folderSaveAge: `min by (cluster, name) (${series('bramble_folder_save_age_seconds')})`,
+    folderUnsaved: `min by (cluster, name) (${series('bramble_folder_unsaved')})`,
   };
 }
 

@@ -54,6 +54,7 @@ export function problems(scope: Scope): string {
     candidate('Unit is stopped', 'stopped'),
     candidate('Health check fails', 'unhealthy'),
     rows(FAILURE, 'Job is overdue', `${expr.jobOverdue} == 1`, ['name']),
+    rows(WARNING, 'Folder is not saved', `${expr.folderUnsaved} == 1`, ['name']),
     rows(FAILURE, 'Disk is read-only', expr.diskReadOnly, node),
     rows(FAILURE, 'Disk is full', `${expr.diskFull} > 0`, node),
     rows(WARNING, 'Gateway is down', `${expr.gatewayUp} == 0`, node),

@@ -23,6 +23,12 @@ export interface RecipeMetrics {
     readonly lastSuccessAt: number | null;
     readonly overdue: boolean;
   }[];
+  /** Absent if the gateway runs an earlier release. */
+  readonly folders?: readonly {
+    readonly name: string;
+    readonly savedMsAgo: number | null;
+    readonly isUnsaved: boolean;
+  }[];
   /** The number of consumers and of jobs that the gateway omitted because of its limit. */
   readonly omitted: { readonly consumers: number; readonly jobs: number };
 }

@@ -101,7 +101,11 @@ function putAddress(sample: Sample, { name: address, state, hasAddress, conflict
     sample.put('bramble_vip_state', each === current ? 1 : 0, { address, state: each });
 }
 
-function putRecipes(sample: Sample, { consumers, jobs, omitted }: RecipeMetrics): void {
+function putRecipes(sample: Sample, { consumers, jobs, folders = [], omitted }: RecipeMetrics): void {
+  for (const { name, savedMsAgo, isUnsaved } of folders) {
+    sample.put('bramble_folder_save_age_seconds', savedMsAgo && savedMsAgo / 1_000, { name });
+    sample.put('bramble_folder_unsaved', isUnsaved ? 1 : 0, { name });
+  }
   for (const { log, name, lag } of consumers)
     sample.put('bramble_consumer_lag_records', lag, { log, consumer: name });
   for (const { name, lastSuccessAt, overdue } of jobs) {

@@ -174,6 +174,14 @@ export const METRICS = {
     'name',
   ),
   bramble_job_overdue: gauge('1 if a periodic job has not succeeded in time.', 'name'),
+  bramble_folder_save_age_seconds: gauge(
+    'Time since the last save of a folder, for 100 folders. An unchanged folder is not saved.',
+    'name',
+  ),
+  bramble_folder_unsaved: gauge(
+    '1 if the saves of a folder fail, or its holder runs without --folder.',
+    'name',
+  ),
   bramble_recipes_omitted: gauge('Consumers or jobs beyond the 100 that have metrics.', 'recipe'),
 
   // --- a scenario of bramble chaos or bramble lab --------------------------------------------------------------------

@@ -7,6 +7,7 @@ import type { Client, ElectionState, LockHandle } from '../../core/index.ts';
 import { CLIENT_COMMAND, CONNECTION_EXITS, withClient } from '../client.ts';
 import { CHECK_FLAGS, describeCheck, readCheck } from '../health/check-flags.ts';
 import { notice } from '../io/report.ts';
+import { FOLDER_FLAGS, FOLDER_HELP, readFolder } from '../lock/folder-flags.ts';
 import { GRACE_FLAG, readGrace, readTtl, TTL_FLAG, WAIT_FLAG } from '../lock/hold-flags.ts';
 import { CLIENT_NAME_FLAG } from '../lock/holder-name.ts';
 import { PREFER_FLAGS, readPreferredNode } from '../lock/prefer-flags.ts';
@@ -21,7 +22,7 @@ const CANDIDATE_FLAGS: readonly string[] = [
   'grace',
   'wait',
   'client-name',
-  ...[...CHECK_FLAGS, ...PREFER_FLAGS].map(({ name }) => name),
+  ...[...CHECK_FLAGS, ...PREFER_FLAGS, ...FOLDER_FLAGS].map(({ name }) => name),
 ];
 
 export const ELECT: Command = {
@@ -33,6 +34,7 @@ export const ELECT: Command = {
     'CMD runs in this terminal, as it would without bramble. It receives the lock’s name and fencing token in BRAMBLE_LOCK and BRAMBLE_TOKEN. If the lock is lost, for example during a suspend, bramble terminates CMD and all its descendants.',
     'With --check, only a healthy node campaigns. A leader that becomes unhealthy terminates CMD, resigns, and campaigns again when it has recovered. The check also runs on standbys, so it must not depend on CMD.',
     'With --prefer on every candidate, the leader resigns in the same way once the preferred node has stood by for --prefer-after.',
+    FOLDER_HELP,
     '--leader prints the leader’s value, or an empty line if it published none. If there is no leader, it exits with 1. A dead leader is reported for at most its TTL, or twice that across a failover.',
     '--observe prints a line now and after each change: "leader", the token and the value, separated by tabs; "none"; or "unknown" after 2 s without a response from the cluster. Control characters in the value are escaped. With --json, both print {"election","type","token","value"}.',
   ],
@@ -54,6 +56,7 @@ export const ELECT: Command = {
     { ...WAIT_FLAG, isFlagOnly: true },
     ...CHECK_FLAGS,
     ...PREFER_FLAGS,
+    ...FOLDER_FLAGS,
     CLIENT_NAME_FLAG,
     ...CLIENT_FLAGS,
   ],
@@ -96,10 +99,15 @@ async function campaign(context: Context, name: string): Promise<number> {
   const ttlMs = readTtl(context);
   const check = readCheck(context);
   const preferred = readPreferredNode(context);
+  const folderOptions = readFolder(context);
   // Only a unit's journal and a terminal show the check. cron would mail it, with any password in it.
   if (context.environment.BRAMBLE_UNIT !== undefined || (check !== null && context.output.errorIsTerminal))
     notice(context, describeCheck(check));
   // Imported lazily: the wrapper process (job/wrapper.ts) also loads this file, and does not need these modules.
+  const folder =
+    folderOptions === null
+      ? undefined
+      : (await import('../folder/following-folder.ts')).followFolder(context, name, folderOptions);
   const health =
     check === null ? undefined : (await import('../health/health.ts')).monitorHealth(context, check);
   const preference =
@@ -109,6 +117,7 @@ async function campaign(context: Context, name: string): Promise<number> {
   return holdLock(context, {
     health,
     preference,
+    folder,
     name,
     shared: false,
     slots: null,

@@ -21,6 +21,9 @@ import type { Preference } from './preference.ts';
 /** How often the terminal's progress line is updated. */
 const PROGRESS_INTERVAL_MS = 1_000;
 
+/** Even the shortest --wait leaves time to read whether a folder is saved. */
+const FOLDER_WAIT_MS_MIN = 2_000;
+
 export interface HoldOptions {
   readonly name: string;
   readonly shared: boolean;
@@ -39,6 +42,8 @@ export interface HoldOptions {
   readonly health?: Health | undefined;
   /** If set, the lock returns to the preferred node. */
   readonly preference?: Preference | undefined;
+  /** If set, the lock is requested only once this node could take the folder over. */
+  readonly folder?: { whenReady(client: Client, signal: AbortSignal): Promise<void> } | undefined;
   /** Called after the grant, before CMD starts or the token is printed. */
   readonly onAcquired?: (client: Client, lock: LockHandle) => Promise<void>;
 }
@@ -101,7 +106,8 @@ async function acquireOnce(request: AcquireRequest): Promise<LockHandle> {
           );
         },
       });
-    const lock = await acquireWhileHealthy(request, interrupt.signal, withPreference(request, acquire));
+    const ready = await waitForFolder(request, interrupt.signal);
+    const lock = await acquireWhileHealthy(ready, interrupt.signal, withPreference(request, acquire));
     if (options.onAcquired !== undefined) {
       await Promise.race([options.onAcquired(client, lock), once(interrupt.signal, 'abort')]);
       interrupt.signal.throwIfAborted();
@@ -117,6 +123,24 @@ async function acquireOnce(request: AcquireRequest): Promise<LockHandle> {
 }
 
 type Acquire = (waitMs: number | null, signal: AbortSignal) => Promise<LockHandle>;
+
+/** Resolves to the request with what is left of its --wait. */
+async function waitForFolder(request: AcquireRequest, interrupt: AbortSignal): Promise<AcquireRequest> {
+  const { folder, waitMs, name, conflictExit } = request.options;
+  if (folder === undefined) return request;
+  const startedAt = nodeClock.now();
+  const timeout =
+    waitMs === null ? [] : [AbortSignal.timeout(Math.ceil(Math.max(waitMs, FOLDER_WAIT_MS_MIN)))];
+  const signal = AbortSignal.any([interrupt, ...timeout]);
+  await folder.whenReady(request.client, signal);
+  if (signal.aborted)
+    throw new CommandError(
+      `Cannot acquire lock "${name}": found no first files for its folder`,
+      conflictExit,
+    );
+  const leftMs = waitMs && Math.max(1, waitMs - (nodeClock.now() - startedAt));
+  return { ...request, options: { ...request.options, waitMs: leftMs } };
+}
 
 /** A standby that rejoins the queue behind the preferred node keeps its deadline. */
 function withPreference({ client, options: { preference } }: AcquireRequest, acquire: Acquire): Acquire {

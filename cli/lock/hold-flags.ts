@@ -56,7 +56,13 @@ export function readTimeLimit({ command, settings }: Context): number | null {
   );
 }
 
+/** A move that restores a folder is costly, so a short outage must not cause one, and CMD gets time to write its files. */
+const SLOW_MOVE = { ttlMs: 30_000, graceMs: 5_000 };
+
+const movesSlowly = (settings: Context['settings']): boolean => settings.source('folder') !== null;
+
 export function readTtl({ command, settings }: Context): number {
+  if (movesSlowly(settings) && settings.source('ttl') === 'default') return SLOW_MOVE.ttlMs;
   const ttlMs = settings.number('ttl') as number;
   if (ttlMs >= 1 && ttlMs <= TTL_MAX_MS) return Math.round(ttlMs);
   throw wrongUsage(
@@ -69,8 +75,12 @@ export function readGrace({ command, settings, child }: Context, ttlMs: number):
   const graceMs = settings.number('grace');
   const prefix = `bramble ${command.words[0]}: --grace`;
   if (child === null && settings.source('grace') === 'flag') throw wrongUsage(`${prefix} requires -- CMD`);
-  if (child === null || graceMs === null) return null;
+  if (child === null) return null;
   const limitMs = graceLimitMs(Math.max(ttlMs, TTL_MIN_MS));
+  if (graceMs === null) {
+    const share = Math.min(1, ttlMs / SLOW_MOVE.ttlMs);
+    return movesSlowly(settings) ? Math.min(limitMs, Math.round(share * SLOW_MOVE.graceMs)) : null;
+  }
   if (graceMs <= limitMs) return graceMs;
   const requiredTtlMs = ttlForGraceMs(graceMs);
   const alternative = requiredTtlMs > TTL_MAX_MS ? '' : `, or --ttl ${formatDuration(requiredTtlMs)} or more`;

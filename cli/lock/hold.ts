@@ -10,6 +10,7 @@ import process from 'node:process';
 import { LockLostError } from '../../core/base/errors.ts';
 import type { Client, LockHandle } from '../../core/index.ts';
 import { withClient } from '../client.ts';
+import type { FollowingFolder } from '../folder/following-folder.ts';
 import { notice } from '../io/report.ts';
 import { lockLostError } from '../job/job-report.ts';
 import type { Context } from '../parsing/command.ts';
@@ -26,6 +27,11 @@ import { type Supervisor, supervise } from './supervisor.ts';
  * pressing Ctrl-C twice therefore still releases the lock.
  */
 const RELEASE_GRACE_MS = 500;
+
+export interface CommandOptions extends HoldOptions {
+  /** If set, this folder is restored before CMD starts, and saved while it runs. */
+  readonly folder?: FollowingFolder | undefined;
+}
 
 const startWaitMs = (options: HoldOptions): number | undefined =>
   options.waitMs ?? (options.waitsForCluster ? undefined : 0);
@@ -108,7 +114,7 @@ function ignoreSuspend({ output }: Context, name: string): () => void {
 }
 
 /** Lets the wrapper run CMD while the lock is held. Resolves to the exit code. */
-export function holdForCommand(context: Context, options: HoldOptions): Promise<number> {
+export function holdForCommand(context: Context, options: CommandOptions): Promise<number> {
   return supervise(context, { waitMs: startWaitMs(options) }, async (client, supervisor) => {
     for (;;) {
       const exit = await runOnce(context, client, options, supervisor);
@@ -123,15 +129,24 @@ export function holdForCommand(context: Context, options: HoldOptions): Promise<
 async function runOnce(
   context: Context,
   client: Client,
-  options: HoldOptions,
+  options: CommandOptions,
   supervisor: Supervisor,
 ): Promise<number | 'resigned'> {
   const { signals, job } = supervisor;
   const lock = await acquireLock({ context, client, options, signals, user: job });
+  const interrupt = new AbortController();
+  signals.setHandler((signal) => interrupt.abort(stoppedWaiting(options.name, signal)));
+  const term = options.folder && (await options.folder.takeOver(client, lock, interrupt.signal));
   signals.setHandler((signal) => job.signal(signal));
   if (context.settings.switch('json')) await context.output.json({ lock: options.name, token: lock.token });
-  const resign = mustResign(client, lock, options);
-  const { end, exitCode } = await supervisor.run(client, lock, { graceMs: options.graceMs, signal: resign });
+  const resign = mustResign(
+    client,
+    lock,
+    term === undefined ? options : { ...options, preference: undefined },
+  );
+  const run = { graceMs: options.graceMs, signal: resign };
+  const { end, exitCode, isSuperseded } = await (term?.run(supervisor, run, options.preference) ??
+    supervisor.run(client, lock, run).then((result) => ({ ...result, isSuperseded: false })));
   const lost = lock.signal.aborted;
   const isStopped = end.type === 'ended' && end.stopped;
   // If CMD was terminated, the servers are probably unreachable. Wait for the release only until the lease expires,
@@ -146,7 +161,9 @@ async function runOnce(
       : 'was not released and will expire with its lease';
     context.output.message(`The lock ${outcome}: ${error.message}`);
   });
-  return resign.aborted && (isStopped || end.type === 'too-late') ? 'resigned' : exitCode(lost);
+  return (resign.aborted || isSuperseded) && (isStopped || end.type === 'too-late')
+    ? 'resigned'
+    : exitCode(lost);
 }
 
 /**

@@ -71,12 +71,12 @@ export class Preference {
     }
   }
 
-  /** Aborted when the holder of `lock` should resign, because the preferred node is next. */
-  superseded(client: Client, lock: LockHandle): AbortSignal {
+  /** Aborted when the holder of `lock` should resign, because the preferred node is next, and `mayMove` agrees. */
+  superseded(client: Client, lock: LockHandle, mayMove: () => boolean = () => true): AbortSignal {
     const superseded = new AbortController();
     const isActive = (): boolean => !this.#node.isThisNode && lock.held && !superseded.signal.aborted;
     void poll(isActive, async () => {
-      if ((await this.#findClaim(client))?.position !== 0 || !isActive()) return;
+      if ((await this.#findClaim(client))?.position !== 0 || !isActive() || !mayMove()) return;
       notice(this.#context, 'Handing over to the preferred node.');
       superseded.abort();
     });

@@ -101,7 +101,8 @@ export function parseArguments(command: Command, rest: readonly string[]): Parse
       if (flag === undefined || !flagSpellings(flag).includes(token.rawName))
         throw unknownFlag(command, token.rawName, rest[token.index] as string);
       const value = token.value === undefined ? undefined : unescapeValue(token.value);
-      flags.set(flag.name, flagValue(command, flag, value, token.inlineValue === true));
+      const earlier = flag.isRepeatable === true && flags.has(flag.name) ? `${flags.get(flag.name)},` : '';
+      flags.set(flag.name, earlier + flagValue(command, flag, value, token.inlineValue === true));
     }
   }
   if (command.allowsBareTerminator === true && child?.length === 0) child = null;

@@ -27,6 +27,8 @@ export interface Flag {
    * files.
    */
   readonly isFlagOnly?: boolean;
+  /** If true, a list that is given several times has the items of all. Otherwise the last one counts. */
+  readonly isRepeatable?: boolean;
 }
 
 export interface Positional {

@@ -5,7 +5,17 @@ import type { Command } from './command.ts';
 /** Each group's title, and the first words of its commands. */
 const GROUPS: Readonly<Record<string, readonly string[]>> = {
   'Set-up': ['init', 'invite', 'join', 'inventory'],
-  'Locks and jobs': ['lock', 'elect', 'once', 'lease', 'service', 'vip', 'check-health'],
+  'Locks and jobs': [
+    'lock',
+    'elect',
+    'once',
+    'lease',
+    'service',
+    'vip',
+    'failover',
+    'folder',
+    'check-health',
+  ],
   Logs: ['append', 'read', 'tail', 'consume', 'log'],
   Keys: ['kv', 'write'],
   Cluster: [

@@ -66,6 +66,15 @@ export interface JobFacts {
   readonly dueMsAgo: number;
 }
 
+/** A folder that follows the holder of the lock `name`. */
+export interface FolderFacts {
+  readonly name: string;
+  /** Null before the first save. An unchanged folder is not saved, so a high age alone is no problem. */
+  readonly savedMsAgo: number | null;
+  /** Why the holder's changes are not being saved. */
+  readonly problem: string | null;
+}
+
 /** What needs the right to read keys. */
 export interface RecipeFacts {
   /** `conflict` is as in Unit. */
@@ -83,6 +92,8 @@ export interface RecipeFacts {
     readonly lag: number;
     readonly state: string;
   }[];
+  /** Absent from the response of an earlier release’s gateway. */
+  readonly folders?: readonly FolderFacts[];
 }
 
 export const ADDRESS_LOCK = /^vip-(\d+\.\d+\.\d+\.\d+)$/;

@@ -4,6 +4,7 @@ import { ELECTIONS_PREFIX, INTERNAL_PREFIX, parseValue } from '../../core/client
 import { periodEndsAt } from '../../core/client/recipes/periods.ts';
 import type { Client, JobInfo, LockInfo } from '../../core/index.ts';
 import type { JobFacts, LockFacts, Party, RecipeFacts } from './facts.ts';
+import { readFolders } from './folders.ts';
 
 const WAITERS_MAX = 64;
 /** A leader's value and an instance's address may have 64 kB. */
@@ -45,7 +46,7 @@ function jobFacts(job: JobInfo, nowMs: number): JobFacts {
   };
 }
 
-export async function readRecipes(client: Client): Promise<RecipeFacts> {
+export async function readRecipes(client: Client): Promise<Required<RecipeFacts>> {
   const [{ entries }, instances, jobs, consumers] = await Promise.all([
     // Unlike `elections.list`, this includes the leaders without a value.
     client.kv.snapshot(ELECTIONS_PREFIX),
@@ -63,6 +64,7 @@ export async function readRecipes(client: Client): Promise<RecipeFacts> {
     instances: instances.map(({ name, address }) => ({ name, address: shorten(address) })),
     jobs: jobs.map((job) => jobFacts(job, Date.now())),
     consumers: consumers.map(({ log, name, lock, lag, state }) => ({ log, name, lock, lag, state })),
+    folders: await readFolders(client, entries),
   };
 }
 

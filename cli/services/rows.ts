@@ -6,6 +6,7 @@
 import {
   ADDRESS_LOCK,
   type Advice,
+  type FolderFacts,
   type JobFacts,
   type LockFacts,
   lockOf,
@@ -177,6 +178,24 @@ function addressRow({ nodes, recipes, isLeaderless, formerAddresses }: Facts, ro
   return { ...row, ...(mayBeRetired && warning(state)), remedy: remedyForVacancy(name, mayBeRetired) };
 }
 
+/** Adds the age of the last save, and why there is no newer one. */
+function withFolder({ formatSpan }: Facts, row: ServiceRow, folder: FolderFacts | undefined): ServiceRow {
+  if (folder === undefined) return row;
+  const { savedMsAgo, problem } = folder;
+  const age = savedMsAgo === null ? 'folder never saved' : `folder saved ${formatSpan(savedMsAgo)} ago`;
+  const details = [...row.details, age];
+  if (problem === null) return { ...row, details };
+  const problems = [`changes are not saved: ${problem}`, ...row.problems];
+  return { ...row, ...(row.level !== 'failure' && warning('not saved')), details, problems };
+}
+
+/** A folder whose service has no holder, and no known unit. */
+function idleFolderRow(facts: Facts, folder: FolderFacts): ServiceRow {
+  const [, address] = ADDRESS_LOCK.exec(folder.name) ?? [];
+  const kind = address === undefined ? 'election' : 'address';
+  return withFolder(facts, { ...BLANK, kind, name: address ?? folder.name, ...ok('stopped') }, folder);
+}
+
 function describeOverdue({ formatSpan }: Facts, { status, dueMsAgo }: JobFacts): string {
   if (dueMsAgo < 0) return 'its record is dated in the future, so a clock is wrong';
   const cause = status === 'succeeded' ? ', but no node has started a new run' : '';
@@ -229,13 +248,18 @@ export function serviceRows(facts: Facts): ServiceRow[] {
     const [, name] = ADDRESS_LOCK.exec(lock) ?? [];
     if (name !== undefined) contests.set(lock, { kind: 'address', name });
   }
+  const folders = new Map(facts.recipes?.folders?.map((folder) => [folder.name, folder]));
   const services = new Map<string, string[]>();
   for (const { name, address } of instances)
     (services.get(name) ?? services.set(name, []).get(name))?.push(address);
   const rows = [
     ...[...contests]
       .map(([lock, contest]) => contestRow(facts, contest, locks.get(lock)))
-      .map((row) => (row.kind === 'address' ? addressRow(facts, row) : row)),
+      .map((row) => (row.kind === 'address' ? addressRow(facts, row) : row))
+      .map((row) => withFolder(facts, row, folders.get(lockOf(row as Pick<Unit, 'kind' | 'name'>)))),
+    ...[...folders.values()].flatMap((folder) =>
+      contests.has(folder.name) ? [] : idleFolderRow(facts, folder),
+    ),
     ...[...services].map(([name, on]): ServiceRow => {
       const details = [`${on.length} ${on.length === 1 ? 'instance' : 'instances'}`];
       return { ...BLANK, kind: 'service', name, ...ok('ok'), on, details };

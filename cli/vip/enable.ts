@@ -1,7 +1,6 @@
 /** `bramble vip enable`: saves an address's settings, and enables and starts its unit. */
 
 import process from 'node:process';
-import { setTimeout as sleep } from 'node:timers/promises';
 import { findProgram } from '../../core/node/programs.ts';
 import { hasUnitSettled } from '../health/health-file.ts';
 import { type AgentView, readAgentView } from '../installation/agent-view.ts';
@@ -18,8 +17,16 @@ import type { Context, Flag } from '../parsing/command.ts';
 import { formatDuration } from '../parsing/durations.ts';
 import { variableName } from '../parsing/read-settings.ts';
 import { badConfiguration, CommandError, EXIT } from '../process/exit.ts';
-import { runTool, tryTool } from '../process/system-tool.ts';
-import { hiddenPaths, requireProgram, unknownPreference } from './mistakes.ts';
+import { tryTool } from '../process/system-tool.ts';
+import { setDropIn } from '../units/drop-in.ts';
+import {
+  describeDropped,
+  prepareFolder,
+  requireProgram,
+  startInstance,
+  unitHasExited,
+} from '../units/enable.ts';
+import { hiddenPaths, unknownPreference } from './mistakes.ts';
 import { checkRequirements, listLinks, requireInterface } from './network.ts';
 import { VIP_FLAGS, type VipOptions } from './vip-flags.ts';
 
@@ -28,8 +35,6 @@ const COMMAND_VARIABLE = 'VIP_COMMAND';
 const START_MS_MAX = 20_000;
 /** An upgrade restarts no unit, and one of release 0.11.0 reports that it has settled only in these words. */
 const SETTLED_IN_0_11 = /^(Holding|Standing by|This node is)/;
-const POLL_MS = 250;
-const MESSAGES_MAX = 10;
 const AGENT_TIMEOUT_MS = 3_000;
 
 export async function enableVip(context: Context, options: VipOptions): Promise<number> {
@@ -53,35 +58,41 @@ export async function enableVip(context: Context, options: VipOptions): Promise<
       addr_info.length !== links[at]?.addr_info.length,
   );
   requireInterface(isOnlyAddress ? links : others, address, device);
+  const instance = { template: 'vip', name: address } as const;
+  const grants = await prepareFolder(context, instance, options.folder);
   await installArping(context);
   const file = thisNode.path(`vip/${address}.env`);
   const unit = `bramble-vip@${address}.service`;
-  const { isChanged, dropped } = saveSettings(context, address);
-  await runTool('systemctl', 'enable', unit);
-  await runTool('sync', '/etc/systemd/system/multi-user.target.wants');
-  await runTool('systemctl', isChanged ? 'restart' : 'start', unit);
-  const { messages, hasExited } = await firstMessages(unit, address);
-  const text = [`Enabled ${unit}, with its settings in ${file}.`, ...messages].join('\n');
+  const { isGiven, isChanged, dropped } = saveSettings(context, address, grants.flags.length > 0);
+  const dropIn = isGiven ? await setDropIn(instance, grants) : { isChanged: false, dropped: [] };
+  const { messages, hasExited } = await startInstance(unit, {
+    isChanged: isChanged || dropIn.isChanged,
+    hasSettled: () => hasUnitSettled(address),
+    settledMessage: SETTLED_IN_0_11,
+    waitMs: START_MS_MAX,
+  });
+  const text = [`Enabled ${unit}, with its settings in ${file}.`, ...grants.notes, ...messages].join('\n');
   await print(context, { address, unit, file, messages }, text);
   const warnings = [
     ...dropped.map(
       (line) => `${file} no longer has ${line}, because this command replaces all saved flags and CMD.`,
     ),
+    ...describeDropped(unit, dropIn.dropped),
     ...parseEnvironmentFile(thisNode.unitSettings(`vip/${address}.env`) ?? '')
       .filter(({ hasOpenQuote }) => hasOpenQuote)
       .map(
         ({ line }) =>
           `line ${line} of ${file} has an unclosed quote, so systemd ignores the lines after it. Close the quote, and restart ${unit}.`,
       ),
-    ...hiddenPaths(command, unit),
+    ...hiddenPaths(
+      command.filter((word) => !options.folder || !word.startsWith(options.folder.path)),
+      unit,
+    ),
     ...(preferredNode === null ? [] : unknownPreference(preferredNode, await readMembers())),
   ];
   for (const warning of warnings) context.output.message(`Warning: ${warning}`);
   if (!hasExited) return EXIT.fine;
-  throw new CommandError(
-    `${unit} has exited. It stays enabled, and retries unless its settings are invalid. To undo this, run: sudo systemctl disable --now ${unit}`,
-    EXIT.no,
-  );
+  throw unitHasExited(unit);
 }
 
 /** Empty if this node's agent does not respond. */
@@ -105,7 +116,8 @@ async function installArping({ output }: Context): Promise<void> {
 function saveSettings(
   { settings, child }: Context,
   address: string,
-): { isChanged: boolean; dropped: string[] } {
+  hasDropInFlags: boolean,
+): { isGiven: boolean; isChanged: boolean; dropped: string[] } {
   const name = `vip/${address}.env` as const;
   const file = thisNode.path(name);
   const format = ({ name, type }: Flag): string => {
@@ -118,7 +130,8 @@ function saveSettings(
   const lines = given.map((flag) => formatAssignment(variableName(flag), format(flag)));
   if (child !== null) lines.push(formatAssignment(COMMAND_VARIABLE, formatCommandLine(child)));
   const previous = thisNode.unitSettings(name);
-  if (previous !== null && lines.length === 0) return { isChanged: false, dropped: [] };
+  const isGiven = lines.length > 0 || hasDropInFlags;
+  if (previous !== null && !isGiven) return { isGiven, isChanged: false, dropped: [] };
   if (previous?.startsWith('# Written by Ansible'))
     throw badConfiguration(`Cannot change ${file}: site.yml would overwrite it. Change bramble_vips instead`);
   const replaced = [...VIP_FLAGS.map(variableName), COMMAND_VARIABLE];
@@ -127,27 +140,5 @@ function saveSettings(
   const dropped = removed.filter(
     ({ name }) => replaced.includes(name) && !lines.some((line) => line.startsWith(`${name}=`)),
   );
-  return { isChanged: text !== previous, dropped: dropped.map((entry) => entry.text.trim()) };
-}
-
-/** The messages of the unit's current run, once it has settled or exited, or has stayed undecided for too long. */
-async function firstMessages(
-  unit: string,
-  address: string,
-): Promise<{ messages: string[]; hasExited: boolean }> {
-  const property = async (name: string): Promise<string> =>
-    (await runTool('systemctl', 'show', `--property=${name}`, '--value', unit)).trim();
-  const run = await property('InvocationID');
-  for (const deadline = performance.now() + START_MS_MAX; ; await sleep(POLL_MS)) {
-    const hasExited =
-      (await property('ActiveState')) !== 'active' || (await property('InvocationID')) !== run;
-    const hasSettled = hasUnitSettled(address);
-    await tryTool('journalctl', ['--sync']);
-    const match = `_SYSTEMD_INVOCATION_ID=${run}`;
-    const { stdout } = await tryTool('journalctl', [match, '--quiet', '--output=cat']);
-    const messages = stdout.split('\n').filter((line) => line !== '');
-    const hasSaidSo = messages.some((line) => SETTLED_IN_0_11.test(line));
-    if (hasExited || hasSettled || hasSaidSo || performance.now() > deadline)
-      return { messages: messages.slice(0, MESSAGES_MAX), hasExited };
-  }
+  return { isGiven, isChanged: text !== previous, dropped: dropped.map((entry) => entry.text.trim()) };
 }

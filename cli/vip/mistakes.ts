@@ -3,31 +3,12 @@
  * would start without an error, and the mistake would show only at a takeover.
  */
 
-import { basename, dirname, isAbsolute, normalize } from 'node:path';
-import { findProgram } from '../../core/node/programs.ts';
 import { hostOf } from '../installation/addresses.ts';
 import type { AgentView } from '../installation/agent-view.ts';
 import { type PreferredNode, shortName } from '../lock/prefer-flags.ts';
-import { wrongUsage } from '../process/exit.ts';
 
-/** systemd's PATH for services. */
-const UNIT_PATH = '/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin';
 /** What the unit's `ProtectHome=` hides. */
 const HIDDEN = /^\/(home|root)(?=\/|$)/;
-
-export function requireProgram(program: string): void {
-  const refuse = (reason: string) =>
-    wrongUsage(`bramble vip enable: the unit cannot run ${JSON.stringify(program)}: ${reason}`);
-  if (isAbsolute(program)) {
-    if (findProgram(basename(program), dirname(program)) === normalize(program)) return;
-  } else if (program.includes('/')) throw refuse('it starts in another folder, so give the absolute path');
-  else if (findProgram(program, UNIT_PATH) !== null) return;
-  throw refuse(
-    /\s/.test(program)
-      ? 'pass the program and its arguments as separate words, or use sh -c'
-      : 'no executable file has that name',
-  );
-}
 
 /** These are only warnings, because a drop-in can open the sandbox. */
 export function hiddenPaths(command: readonly string[], unit: string): string[] {

@@ -14,6 +14,7 @@ import { outlastOutage } from '../../core/client/request/retry.ts';
 import type { Client, LockHandle } from '../../core/index.ts';
 import { nodeClock } from '../../core/node/clock.ts';
 import { hasExplicitTimeout, outageReporter, withClient } from '../client.ts';
+import type { FolderTerm, FollowingFolder } from '../folder/following-folder.ts';
 import { describeCheck } from '../health/check-flags.ts';
 import { type Health, monitorHealth } from '../health/health.ts';
 import { writeUnitFile } from '../health/health-file.ts';
@@ -47,8 +48,17 @@ export async function runVip(context: Context, options: VipOptions): Promise<num
   notice(context, describeCheck(options.check));
   const name = context.settings.text('client-name') ?? hostname();
   if (context.child !== null) {
+    const following =
+      options.folder &&
+      (await import('../folder/following-folder.ts')).followFolder(
+        context,
+        `vip-${options.address}`,
+        options.folder,
+      );
     return supervise(context, { name }, (client, supervisor) =>
-      new Candidate({ ...options, context, client, name, supervisor }).campaignWithCommand(supervisor),
+      new Candidate({ ...options, context, client, name, supervisor, following }).campaignWithCommand(
+        supervisor,
+      ),
     );
   }
   context.outliveStdout();
@@ -74,6 +84,7 @@ interface CandidateOptions extends VipOptions {
   readonly name: string;
   /** Null without CMD. */
   readonly supervisor: Supervisor | null;
+  readonly following?: FollowingFolder | null;
 }
 
 class Candidate {
@@ -110,9 +121,10 @@ class Candidate {
 
   /** Resolves to CMD's exit code, or to null after `stop`. */
   async campaign(stop: AbortSignal): Promise<number | null> {
-    const { context, address, isLastResort } = this.#options;
+    const { context, client, address, isLastResort, following } = this.#options;
     await Promise.race([refuseMemberAddress(this.#options, stop), untilAborted(stop)]);
     for (;;) {
+      await following?.whenReady(client, stop);
       await (isLastResort ? this.#health.whenChecked(stop) : this.#health.whenHealthy(stop));
       if (stop.aborted) return null;
       const device = chooseInterface(await listLinks(), address, this.#options.device);
@@ -136,7 +148,7 @@ class Candidate {
 
   /** Waits for the lock, and holds the address until this node must resign. Resolves to an exit code if CMD has ended. */
   async #serveTerm(virtual: VirtualAddress, stop: AbortSignal): Promise<number | null> {
-    const { client, address, name } = this.#options;
+    const { client, address, name, following } = this.#options;
     const grant = await this.#acquire(virtual, stop);
     if (grant === null) return null;
     const { lock, probeMs } = grant;
@@ -149,6 +161,8 @@ class Candidate {
       await Promise.all([this.#vacancy.wait(virtual, lock, end, probeMs), checkOwn()]);
       lock.signal.throwIfAborted();
       if (resign.aborted) return null;
+      const folder = following && (await following.takeOver(client, lock, stop));
+      if (resign.aborted) return null;
       // These values only inform, so the address does not depend on the writes.
       client.elections.proclaim(lock, name).catch(() => {});
       this.#vacancy.recordHolder(virtual, lock).catch(() => {});
@@ -156,7 +170,7 @@ class Candidate {
       void watchForConflict(virtual, AbortSignal.any([end, term.signal]), (mac) =>
         this.#reportConflict(lock, mac),
       );
-      const exit = await this.#hold(virtual, lock, resign).finally(() =>
+      const exit = await this.#hold(virtual, lock, resign, folder ?? null).finally(() =>
         this.#report('released', `Released ${address}.`),
       );
       if (exit === null) lock.signal.throwIfAborted();
@@ -204,17 +218,23 @@ class Candidate {
   }
 
   #reasonsToResign(virtual: VirtualAddress, lock: LockHandle, term: AbortSignal): AbortSignal[] {
-    const { client, address, isLastResort } = this.#options;
+    const { client, address, isLastResort, following } = this.#options;
     const text = `No node passes its check, so this one keeps ${address} as a last resort.`;
     const onLastResort = (): void => void virtual.added.then(() => this.#report('last-resort', text));
     return [
       isLastResort ? relieved(client, lock, this.#health, term, onLastResort) : this.#health.failed,
-      ...(this.#preference === null ? [] : [this.#preference.superseded(client, lock)]),
+      // A folder's term decides by itself when the preferred node may take over.
+      ...(this.#preference === null || following ? [] : [this.#preference.superseded(client, lock)]),
     ];
   }
 
   /** Keeps the address, and runs CMD, until `resign` or the loss of the lock. Resolves to an exit code if CMD has ended. */
-  async #hold(virtual: VirtualAddress, lock: LockHandle, resign: AbortSignal): Promise<number | null> {
+  async #hold(
+    virtual: VirtualAddress,
+    lock: LockHandle,
+    resign: AbortSignal,
+    folder: FolderTerm | null,
+  ): Promise<number | null> {
     const { client, supervisor, graceMs } = this.#options;
     const done = new AbortController();
     const end = AbortSignal.any([lock.signal, supervisor === null ? resign : done.signal]);
@@ -227,8 +247,13 @@ class Candidate {
       await Promise.race([virtual.added, untilAborted(signal, lock.signal)]);
       if (signal.aborted || lock.signal.aborted) return null;
       const variables = { BRAMBLE_VIP: virtual.address, BRAMBLE_VIP_INTERFACE: virtual.device };
-      const { isStopped, exitCode } = await supervisor.run(client, lock, { graceMs, signal, variables });
-      if (!isStopped || !signal.aborted) return exitCode(lock.signal.aborted);
+      const run = { graceMs, signal, variables };
+      const { isStopped, exitCode, isSuperseded } = await (folder?.run(
+        supervisor,
+        run,
+        this.#preference ?? undefined,
+      ) ?? supervisor.run(client, lock, run).then((result) => ({ ...result, isSuperseded: false })));
+      if (!isStopped || !(signal.aborted || isSuperseded)) return exitCode(lock.signal.aborted);
       await supervisor.job.whenIdle();
       this.#resumeWaiting();
       return null;

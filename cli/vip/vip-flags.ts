@@ -2,6 +2,7 @@
 
 import { isIPv4, isIPv6 } from 'node:net';
 import { CHECK_FLAGS, type Check, readCheck } from '../health/check-flags.ts';
+import { type FolderOptions, readFolder } from '../lock/folder-flags.ts';
 import { GRACE_FLAG, readGrace, readTtl, TTL_FLAG } from '../lock/hold-flags.ts';
 import { CLIENT_NAME_FLAG } from '../lock/holder-name.ts';
 import { PREFER_FLAGS, type PreferredNode, readPreferredNode } from '../lock/prefer-flags.ts';
@@ -39,6 +40,7 @@ export interface VipOptions {
   readonly check: Check | null;
   readonly preferredNode: PreferredNode | null;
   readonly isLastResort: boolean;
+  readonly folder: FolderOptions | null;
 }
 
 export function readVipOptions(context: Context): VipOptions {
@@ -68,5 +70,6 @@ export function readVipOptions(context: Context): VipOptions {
     graceMs: readGrace(context, ttlMs),
     preferredNode: readPreferredNode(context),
     isLastResort: settings.switch('last-resort'),
+    folder: readFolder(context),
   };
 }

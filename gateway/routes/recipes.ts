@@ -3,6 +3,7 @@
 import type { Client } from 'bramble';
 import * as z from 'zod';
 import { locksOf } from '../../cli/services/facts.ts';
+import { readFolders } from '../../cli/services/folders.ts';
 import { lockFacts, readRecipes } from '../../cli/services/read.ts';
 import { isLocalAddress } from '../../http/local-addresses.ts';
 import { paced } from '../../http/paced.ts';
@@ -22,6 +23,7 @@ const text = z.string();
 const time = int64.describe('Milliseconds since 1970.');
 const lag = { log: text, name: text, lag: int64 };
 const success = { name: text, lastSuccessAt: time.nullable(), overdue: z.boolean() };
+const folder = { name: text, savedMsAgo: z.number().nullable() };
 const Run = z
   .object({
     node: text,
@@ -50,6 +52,7 @@ const RecipeMetrics = z
   .object({
     consumers: z.array(z.object(lag).meta({ id: 'ConsumerLag' })),
     jobs: z.array(z.object(success).meta({ id: 'JobSuccess' })),
+    folders: z.array(z.object({ ...folder, isUnsaved: z.boolean() }).meta({ id: 'FolderSave' })),
     omitted: z.object({ consumers: int64, jobs: int64 }).meta({ id: 'OmittedRecipes' }),
   })
   .meta({ id: 'RecipeMetrics' });
@@ -75,6 +78,7 @@ const Services = z
         .meta({ id: 'JobSchedule' }),
     ),
     consumers: z.array(z.object({ ...lag, lock: text, state: text }).meta({ id: 'ConsumerLock' })),
+    folders: z.array(z.object({ ...folder, problem: text.nullable() }).meta({ id: 'Folder' })),
     locks: z.array(
       z
         .object({
@@ -97,6 +101,7 @@ async function listServices({ client, principal }: Call): Promise<Reply> {
     elections: all.elections.filter(isVisible),
     instances: all.instances.filter(isVisible),
     jobs: all.jobs.filter(isVisible),
+    folders: all.folders.filter(isVisible),
     consumers: all.consumers.filter(({ log }) => isInScope(principal, log)),
   };
   const names = new Set(locksOf(recipes));
@@ -121,10 +126,12 @@ async function list({ client, principal }: Call): Promise<Reply> {
 
 async function readMetrics(client: Client): Promise<Reply> {
   const [consumers, jobs] = await Promise.all([client.consumers.list(), client.jobs.list()]);
+  const folders = (await readFolders(client)).map((each) => ({ ...each, isUnsaved: each.problem !== null }));
   const beyondLimit = ({ length }: readonly unknown[]): number => Math.max(0, length - SERIES_MAX);
   const metrics = {
     consumers: consumers.toSorted((a, b) => b.lag - a.lag).slice(0, SERIES_MAX),
     jobs: jobs.toSorted((a, b) => Number(b.overdue) - Number(a.overdue)).slice(0, SERIES_MAX),
+    folders: folders.toSorted((a, b) => Number(b.isUnsaved) - Number(a.isUnsaved)).slice(0, SERIES_MAX),
     omitted: { consumers: beyondLimit(consumers), jobs: beyondLimit(jobs) },
   };
   return json(RecipeMetrics, RecipeMetrics.parse(metrics));

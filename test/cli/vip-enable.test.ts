@@ -3,7 +3,8 @@
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import test from 'ava';
-import { hiddenPaths, requireProgram, unknownPreference } from '#cli/vip/mistakes.ts';
+import { requireProgram } from '#cli/units/enable.ts';
+import { hiddenPaths, unknownPreference } from '#cli/vip/mistakes.ts';
 import { temporaryFolder } from '../support/processes.ts';
 
 test('a command that the unit cannot start is refused with the cause', (t) => {

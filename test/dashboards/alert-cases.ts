@@ -599,6 +599,24 @@ export const ALERT_CASES: readonly AlertCase[] = [
     expectedAlerts: [],
   },
   {
+    alert: 'BrambleFolderNotSaved',
+    when: 'the saves of two folders fail, of which one has none, and a third is only unchanged',
+    series: {
+      ...each('bramble_folder_unsaved', [always(1)], ',name="mqtt"'),
+      ...each('bramble_folder_save_age_seconds', [always(300)], ',name="mqtt"'),
+      ...each('bramble_folder_unsaved', [always(1)], ',name="new"'),
+      ...each('bramble_folder_unsaved', [always(0)], ',name="still"'),
+      ...each('bramble_folder_save_age_seconds', [always(90_000)], ',name="still"'),
+    },
+    at: '3m',
+    expectedAlerts: Object.entries({ mqtt: 'its last save is 5m 0s old', new: 'it has no save' }).map(
+      ([name, age]) => ({
+        labels: { ...cluster, name },
+        summary: `Changes to the folder of ${name} in c are not saved, and ${age}; bramble status shows why`,
+      }),
+    ),
+  },
+  {
     alert: 'BrambleBackupTooOld',
     when: 'local backups continue, but no node has copied one for too long',
     series: { ...backups('n1', 'local', '0+5x400'), ...backups('n1', 'remote', always(0)) },

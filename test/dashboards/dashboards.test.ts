@@ -50,7 +50,13 @@ for (const [name, titles] of Object.entries({
 test('dashboards: the panels of optional features are in collapsed rows', (t) => {
   const collapsed = (name: string) =>
     committed(name).panels.flatMap(({ panels = [] }) => panels.map(({ title }) => title));
-  t.deepEqual(collapsed('cluster'), ['Address holder', 'Job overdue', 'Consumer lag', 'Backup too old']);
+  t.deepEqual(collapsed('cluster'), [
+    'Address holder',
+    'Job overdue',
+    'Consumer lag',
+    'Folder save age',
+    'Backup too old',
+  ]);
   t.deepEqual(collapsed('node'), ['Requests by outcome', 'Connections to the gateway', 'Gateway']);
 });
 

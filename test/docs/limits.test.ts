@@ -1,6 +1,7 @@
 // The Limits page is written by hand, so its figures are compared with the constants that the servers enforce.
 
 import test from 'ava';
+import { FOLDER_BYTES_MAX } from '../../cli/folder/format.ts';
 import * as limits from '../../core/base/limits.ts';
 import { readText } from '../../docs/tools/files.ts';
 
@@ -14,6 +15,7 @@ const FIGURES = {
   'The name of a log or lock': limits.NAME_BYTES_MAX,
   'Logs in a cluster': limits.LOGS_MAX,
   'Locks that are held or awaited': limits.GRANTS_PER_SESSION_MAX,
+  'A folder that follows a service': FOLDER_BYTES_MAX / 2 ** 20,
   'Waiters for one lock': limits.WAITERS_PER_LOCK_MAX,
   'Holders of a semaphore': limits.SLOTS_MAX,
   'Client sessions': limits.SESSIONS_MAX,

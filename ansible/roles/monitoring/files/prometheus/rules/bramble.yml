@@ -219,6 +219,14 @@ groups:
         annotations:
           summary: Periodic job {{ $labels.name }} of {{ $labels.cluster }} has not succeeded in time
           runbook: docs/operations/runbook.md#bramblejoboverdue
+      - alert: BrambleFolderNotSaved
+        expr: (min by (cluster, name) (bramble_folder_save_age_seconds{}) or 0 * min by (cluster, name) (bramble_folder_unsaved{})) and min by (cluster, name) (bramble_folder_unsaved{}) == 1
+        for: 120s
+        labels:
+          severity: warning
+        annotations:
+          summary: Changes to the folder of {{ $labels.name }} in {{ $labels.cluster }} are not saved, {{ if $value }}and its last save is {{ $value | humanizeDuration }} old{{ else }}and it has no save{{ end }}; bramble status shows why
+          runbook: docs/operations/runbook.md#bramblefoldernotsaved
       - alert: BrambleBackupTooOld
         expr: time() - max by (cluster, location) (bramble_backup_last_success_timestamp_seconds{}) > on (cluster) group_left () min by (cluster) (bramble_backup_max_age_seconds{})
         for: 900s

@@ -1,0 +1,174 @@
+// What a folder that follows its service costs: bytes and pause for a small change, time for a restore, memory for a
+// save, and writes to the disk. It runs the real commands against three local servers, on Linux, in about 40 s.
+//
+//     node_modules/.bin/node bench/folder.ts
+
+import type { ChildProcess } from 'node:child_process';
+import { randomBytes } from 'node:crypto';
+import * as fs from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import process from 'node:process';
+import { setTimeout as sleep } from 'node:timers/promises';
+import { headKey } from '#cli/services/folders.ts';
+import { connect } from '#core/index.ts';
+import { randomFreePorts } from '../lab/local/ports.ts';
+import { localServers, serverArguments } from '../lab/local/servers.ts';
+import { readProcesses } from './process-tree.ts';
+import { nextLine, readUsage, start, stderrTail, stop, stopAll, withTimeout } from './processes.ts';
+
+const ENTRY = join(import.meta.dirname, '../bin/main.js');
+const SAVES = 20;
+const SAVES_PER_DAY = 86_400 / 5;
+/** Prints a line when it starts, and for each line of input the longest time since the last in which it did not run. */
+const SERVICE = `let last = performance.now(), longest = 0;
+  setInterval(() => { const now = performance.now(); longest = Math.max(longest, now - last); last = now; }, 1);
+  process.stdin.on('data', () => { console.log(longest); longest = 0; });
+  console.log('started');`;
+
+const root = fs.mkdtempSync(join(tmpdir(), 'bramble-folder-'));
+const bramble = (...args: string[]): ChildProcess =>
+  start({ command: process.execPath, args: [ENTRY, ...args] });
+process.on('exit', () => {
+  stopAll();
+  fs.rmSync(root, { recursive: true, force: true, maxRetries: 5 });
+});
+process.on('SIGINT', () => process.exit(130));
+
+async function run(...args: string[]): Promise<void> {
+  const child = bramble(...args);
+  if ((await new Promise((resolve) => child.on('close', resolve))) !== 0) throw new Error(stderrTail(child));
+}
+
+const keyFile = join(root, 'key');
+await run('key', 'new', keyFile);
+const servers = localServers(root, await randomFreePorts(3));
+const serverProcesses = servers.map((server) =>
+  bramble(...serverArguments(server, servers), '--key-file', keyFile),
+);
+const addresses = servers.map(({ address }) => address);
+const client = await connect({ servers: addresses, keyFile, timeoutMs: 30_000 });
+
+async function newFolder(name: string, files: Readonly<Record<string, number>> | null): Promise<string> {
+  const path = fs.mkdtempSync(join(root, name));
+  for (const [file, bytes] of Object.entries(files ?? {}))
+    fs.writeFileSync(join(path, file), randomBytes(bytes));
+  if (files !== null) await run('folder', 'init', name, path);
+  return path;
+}
+
+function elect(name: string, folder: string | null): ChildProcess {
+  const flags = folder === null ? [] : ['--folder', folder, '--save-interval', '200ms'];
+  const connection = ['--servers', addresses.join(), '--key-file', keyFile];
+  return bramble(
+    'elect',
+    name,
+    '--ttl',
+    '30s',
+    ...flags,
+    ...connection,
+    '--',
+    process.execPath,
+    '-e',
+    SERVICE,
+  );
+}
+
+const until = (description: string, holds: () => Promise<boolean>): Promise<void> =>
+  withTimeout(
+    60,
+    description,
+    (async () => {
+      while (!(await holds())) await sleep(20);
+    })(),
+  );
+
+async function saveAfter(name: string, change: () => void): Promise<void> {
+  const revision = async () => (await client.kv.get(headKey(name)))?.revision;
+  const before = await revision();
+  change();
+  await until('a save', async () => (await revision()) !== before);
+}
+
+function overwrite(path: string, at: number, data: Buffer): void {
+  const file = fs.openSync(path, 'r+');
+  fs.writeSync(file, data, 0, data.length, at);
+  fs.closeSync(file);
+}
+
+function watcherOf({ pid }: ChildProcess): { pid: number } {
+  const isWatcher = (each: number): boolean =>
+    fs.readFileSync(`/proc/${each}/cmdline`, 'utf8').includes('__watch');
+  return readProcesses().find((each) => each.parent === pid && isWatcher(each.pid)) as { pid: number };
+}
+
+function report(label: string, value: number, unit: string, goal?: number): void {
+  const verdict = goal === undefined ? '' : ` (goal: under ${goal}; ${value < goal ? 'met' : 'MISSED'})`;
+  console.log(`${label}: ${value.toFixed(1)} ${unit}${verdict}`);
+}
+
+async function smallChanges(): Promise<void> {
+  const folder = await newFolder('small', { data: 10e6 });
+  const holder = elect('small', folder);
+  await nextLine(holder, 'the service');
+  const appended = async () => (await client.logs.list()).reduce((sum, { bytes }) => sum + bytes, 0);
+  const longestPauseMs = async (): Promise<number> => {
+    holder.stdin?.write('\n');
+    return Number(await nextLine(holder, 'the service'));
+  };
+  const written = () => serverProcesses.reduce((sum, each) => sum + readUsage(each).writtenBytes, 0) / 3;
+  await sleep(2_000);
+  await longestPauseMs();
+  const watcher = watcherOf(holder);
+  const before = { appended: await appended(), server: written(), holder: readUsage(watcher).writtenBytes };
+  for (let save = 0; save < SAVES; save++)
+    await saveAfter('small', () => overwrite(join(folder, 'data'), save * 409_600, randomBytes(4_096)));
+  report(
+    '4 KiB changed in 10 MB, appended',
+    ((await appended()) - before.appended) / SAVES / 1_024,
+    'KiB',
+    32,
+  );
+  report(`longest pause in ${SAVES} such saves`, await longestPauseMs(), 'ms', 100);
+  const perDay = (bytes: number): number => ((bytes / SAVES) * SAVES_PER_DAY) / 1e6;
+  report('with one such save every 5 s, each server writes', perDay(written() - before.server), 'MB a day');
+  report('and the holder', perDay(readUsage(watcher).writtenBytes - before.holder), 'MB a day');
+  await stop(holder, 'SIGTERM');
+}
+
+/** From the signal that stops the holder to the start of the service on the standby. */
+async function move(name: string, holder: ChildProcess, folder: string | null) {
+  const standby = elect(name, folder);
+  await until('a standby', async () => (await client.locks.find(name))?.waiters.length === 1);
+  const startedAt = performance.now();
+  await Promise.all([stop(holder, 'SIGTERM'), nextLine(standby, 'the standby')]);
+  return { standby, tookMs: performance.now() - startedAt };
+}
+
+async function restoreAndMemory(): Promise<void> {
+  const plain = elect('plain', null);
+  await nextLine(plain, 'the service');
+  const baseline = await move('plain', plain, null);
+  await stop(baseline.standby, 'SIGTERM');
+  const files = Object.fromEntries(['a', 'b', 'c', 'd', 'e'].map((file) => [file, 10e6]));
+  const first = elect('large', await newFolder('large', files));
+  await nextLine(first, 'the service');
+  const folder = await newFolder('large', null);
+  const { standby, tookMs } = await move('large', first, folder);
+  report('50 MB add to a planned move, with the final save', (tookMs - baseline.tookMs) / 1_000, 's', 5);
+  // By then, the watcher has collected the garbage of the restore.
+  await sleep(9_000);
+  const { pid } = watcherOf(standby);
+  const idleBytes = readUsage({ pid }).residentBytes;
+  fs.writeFileSync(`/proc/${pid}/clear_refs`, '5');
+  await saveAfter('large', () => overwrite(join(folder, 'a'), 0, randomBytes(10e6)));
+  const peakBytes =
+    Number(/^VmHWM:\s+(\d+)/m.exec(fs.readFileSync(`/proc/${pid}/status`, 'utf8'))?.[1]) * 1_024;
+  report('saving 10 MB that have changed, of 50 MB, adds to the memory', (peakBytes - idleBytes) / 1e6, 'MB');
+  await stop(standby, 'SIGTERM');
+}
+
+await smallChanges();
+await restoreAndMemory();
+await client.close();
+process.exit(0);

@@ -1,0 +1,35 @@
+/** `bramble failover enable`: `bramble elect` as a systemd unit. */
+
+import { NAME_PATTERN } from '../../core/base/limits.ts';
+import { FIRST_FLAG, FOLDER_FLAGS, readFolder, UNIT_FOLDER_HELP } from '../lock/folder-flags.ts';
+import type { Command } from '../parsing/command.ts';
+import { CLIENT_FLAGS } from '../parsing/flags.ts';
+import { EXIT, wrongUsage } from '../process/exit.ts';
+
+export const FAILOVER_ENABLE: Command = {
+  words: ['failover', 'enable'],
+  family: 'local',
+  summary: 'Run CMD on one node at a time, as a systemd unit',
+  details: [
+    'Run it as root on every node that can run CMD. It needs the Debian package. It saves CMD in /etc/bramble/failover/NAME.env, keeps that file’s other lines, and enables and starts bramble-failover@NAME, which runs bramble elect NAME. A repeated command replaces the flags and CMD, and restarts the unit if they changed. With --json, it prints {"name","unit","file","messages"}.',
+    UNIT_FOLDER_HELP,
+    'To undo it, run systemctl disable --now bramble-failover@NAME.',
+  ],
+  positionals: [{ name: 'NAME' }],
+  child: 'required',
+  flags: [...FOLDER_FLAGS, FIRST_FLAG, ...CLIENT_FLAGS.filter(({ name }) => name === 'json')],
+  exits: [EXIT.no],
+  exitNotes: ['1 the unit is enabled but has exited, or it could not be set up.'],
+  examples: [
+    'sudo bramble failover enable notes --folder /srv/notes --first -- /usr/local/bin/notes /srv/notes',
+  ],
+  async run(context) {
+    const name = (context.positionals[0] as string).trim();
+    if (!NAME_PATTERN.test(name) || name.startsWith('-'))
+      throw wrongUsage(
+        `bramble failover enable: NAME must be up to 64 letters, digits, dots, dashes and underscores, not ${JSON.stringify(name)}`,
+      );
+    const folder = readFolder(context);
+    return (await import('../units/enable-failover.ts')).enableFailover(context, name, folder);
+  },
+};

@@ -1,0 +1,92 @@
+/**
+ * Decides whose files win when a node takes a folder over: its own, or those of the last save.
+ *
+ * Invariants:
+ * - No clock takes part.
+ * - A node's files win only if the owner has declared them the first, or if they continue the last save.
+ * - Files that lose are set aside. Only those that descend from the same first files are ever deleted.
+ */
+
+import type { Head, SaveId } from '../services/folders.ts';
+
+/**
+ * Why files were set aside. `original`: the saves do not descend from all of them. `unsaved`: they may have changes that no
+ * save has. `previous`: they were all saved, and a later save has replaced them. `interrupted`: a restore did not
+ * finish writing them.
+ */
+export type AsideKind = 'original' | 'unsaved' | 'previous' | 'interrupted';
+
+export interface Setting {
+  /** The lock's name. */
+  readonly name: string;
+  /** Identifies the patterns of --exclude; absent without any. */
+  readonly exclusions?: string | undefined;
+}
+
+/** What a node records in the folder about its content. */
+export type Marker = Setting &
+  (
+    | Held
+    /** A restore is moving the node's files into the copy `aside`, or has done so and is moving the saved files in. */
+    | { readonly phase: 'clearing'; readonly aside: string }
+    | { readonly phase: 'filling' }
+  );
+
+/** The files began as the save `base`, and are on the disk at least as of this node's own save `token` and `number`. */
+export interface Held extends SaveId {
+  readonly phase: 'held';
+  readonly clusterId: string;
+  readonly firstToken: number;
+  readonly base: SaveId | null;
+  /** Identifies the files as they were after the final save; null before it. */
+  readonly fingerprint: string | null;
+}
+
+/** The owner's declaration that a node's files are the first. */
+export interface FirstMark {
+  readonly name: string;
+  readonly mayBeEmpty: boolean;
+}
+
+export interface Situation extends Setting {
+  readonly clusterId: string;
+  readonly head: Pick<Head, 'token' | 'number' | 'firstToken'> | null;
+  readonly marker: Marker | null;
+  readonly first: FirstMark | null;
+  readonly isEmpty: boolean;
+  /** Identifies the files as they are now; null if they cannot be listed. */
+  readonly fingerprint: string | null;
+}
+
+export type Decision =
+  /** The folder belongs to the lock `owner`, whose service may be using it. */
+  | { readonly type: 'refuse'; readonly owner: string }
+  /** Nothing is saved, and this node's files are not the first. */
+  | { readonly type: 'wait' }
+  | { readonly type: 'first' }
+  | { readonly type: 'keep' }
+  /** `aside` is the kind of a new copy, or the name of one that an interrupted restore has begun. */
+  | { readonly type: 'restore'; readonly aside: AsideKind | { readonly name: string } };
+
+export function decide(situation: Situation): Decision {
+  const { name, clusterId, head, marker, first, isEmpty, fingerprint } = situation;
+  const owner = [marker?.name, first?.name].find((other) => other !== undefined && other !== name);
+  if (owner !== undefined) return { type: 'refuse', owner };
+  if (head === null) return { type: first !== null && (!isEmpty || first.mayBeEmpty) ? 'first' : 'wait' };
+  if (marker === null) return { type: 'restore', aside: 'original' };
+  // With other patterns, the files may include some that were excluded so far, and that no save has.
+  const restore = (aside: AsideKind | { name: string }): Decision => ({
+    type: 'restore',
+    aside: marker.exclusions === situation.exclusions ? aside : 'original',
+  });
+  if (marker.phase === 'clearing') return restore({ name: marker.aside });
+  if (marker.phase === 'filling') return restore('interrupted');
+  // After a restore from a backup, these files may be the only copy of what was written since.
+  if (marker.clusterId !== clusterId || marker.firstToken !== head.firstToken) return restore('original');
+  // A higher number means that the files are older than their node's own last save, as on a cloned SD card.
+  const isOwnSave = head.token === marker.token && head.number <= marker.number;
+  const isBase = head.token === marker.base?.token && head.number === marker.base.number;
+  if ((isOwnSave || isBase) && !isEmpty) return { type: 'keep' };
+  const wasSaved = fingerprint !== null && fingerprint === marker.fingerprint && marker.token < head.token;
+  return restore(wasSaved ? 'previous' : 'unsaved');
+}

@@ -1,0 +1,31 @@
+/** Deletes a folder's head and logs. */
+
+import { RefusedError } from '../../core/base/errors.ts';
+import type { Client } from '../../core/index.ts';
+import { CommandError, EXIT } from '../process/exit.ts';
+import { headKey, reportKey } from '../services/folders.ts';
+import { logName } from './format.ts';
+
+export async function deleteSaves(client: Client, name: string): Promise<void> {
+  const orNull = <T>(request: Promise<T>, ...reasons: string[]): Promise<T | null> =>
+    request.catch((error: unknown) =>
+      error instanceof RefusedError && reasons.includes(error.reason) ? null : Promise.reject(error),
+    );
+  // The lock keeps a holder from starting meanwhile. One that runs without --folder may keep it.
+  const lock = await orNull(client.lock(name, { try: true }), 'lock-is-held');
+  try {
+    if (lock === null && (await client.kv.get(reportKey(name))) !== null)
+      throw new CommandError(
+        `Cannot delete the saves of "${name}": its holder runs with --folder. Stop it on every node first`,
+        EXIT.no,
+      );
+    const names = [0, 1].map((side) => logName(name, side));
+    const logs = (await client.logs.list()).filter((log) => names.includes(log.name) && log.guard === name);
+    const key = await orNull(client.kv.delete(headKey(name)), 'no-such-key');
+    for (const log of logs) await client.logs.delete(log.name);
+    if (key === null && logs.length === 0)
+      throw new CommandError(`No folder is saved for "${name}"`, EXIT.no);
+  } finally {
+    await lock?.release({ durable: true }).catch(() => {});
+  }
+}

@@ -1,0 +1,35 @@
+/** Which paths of a folder are neither saved nor restored. The patterns are a subset of those of .gitignore. */
+
+import { ROOT } from './format.ts';
+
+/** Has bramble's own files, and the copies that it has set aside. */
+export const STATE_FOLDER = '.bramble';
+
+const ALWAYS = /(^|\/)\.bramble$|^lost\+found$/i;
+const WILDCARDS: Readonly<Record<string, string>> = {
+  '**/': '(?:.*/)?',
+  '**': '.*',
+  '*': '[^/]*',
+  '?': '[^/]',
+};
+
+/** Whether this path is excluded. Whatever is below an excluded folder is excluded too, which the caller ensures. */
+export type IsExcluded = (path: string) => boolean;
+
+/** A pattern with a slash before its end is relative to the folder. Any other matches a name at every depth. */
+export function compileExclusions(patterns: readonly string[]): IsExcluded {
+  const expressions = patterns.map((pattern) => {
+    const trimmed = pattern.replace(/\/+$/, '');
+    const source = trimmed
+      .replace(/^\.?\//, '')
+      .replace(/\*\*\/?|\[!?[\w.-]+\]|[*?]|[\\^$.+()[\]{}|]/g, (part) =>
+        /^\[.+\]$/.test(part) ? part.replace('[!', '[^') : (WILDCARDS[part] ?? `\\${part}`),
+      );
+    return new RegExp(`${trimmed.includes('/') ? '^' : '(?:^|/)'}${source}$`, 'su');
+  });
+  return (path) => {
+    if (path === ROOT) return false;
+    const text = expressions.length === 0 ? path : Buffer.from(path, 'latin1').toString();
+    return ALWAYS.test(path) || expressions.some((expression) => expression.test(text));
+  };
+}

@@ -1,0 +1,107 @@
+/**
+ * The two files in which a node records what its folder contains. They are inside the folder, so that they are missing
+ * when it is not mounted, and travel with it when it is copied.
+ *
+ * Each is one sector, which is overwritten in place: that costs the SD card one write, and works on a full disk. A file
+ * that cannot be parsed counts as absent, after which the folder's content is set aside for good.
+ */
+
+import { constants } from 'node:fs';
+import { lchown, mkdir, open, rm } from 'node:fs/promises';
+import { hasShape, type Shape } from '../../core/client/recipes/layout.ts';
+import type { FirstMark, Marker } from './decision.ts';
+import { STATE_FOLDER } from './exclusions.ts';
+import { ROOT } from './format.ts';
+import { type LocalFolder, unlessMissing } from './local-folder.ts';
+
+const { O_CREAT, O_NOFOLLOW, O_NONBLOCK, O_RDONLY, O_WRONLY } = constants;
+const MARKER = `${STATE_FOLDER}/state`;
+const FIRST = `${STATE_FOLDER}/first`;
+const FILE_BYTES = 512;
+
+export const ASIDE_NAME = /^(original|unsaved|previous|interrupted)-(\d{1,9})$/;
+
+const SHAPES: Readonly<Record<Marker['phase'], Shape>> = {
+  held: { name: 'string', clusterId: 'string', firstToken: 'number', token: 'number', number: 'number' },
+  clearing: { name: 'string', aside: 'string' },
+  filling: { name: 'string' },
+};
+
+async function hasStateFolder(folder: LocalFolder): Promise<boolean> {
+  const stats = await folder.stat(STATE_FOLDER);
+  if (stats?.isDirectory() === false)
+    throw new Error(`${STATE_FOLDER} in it is not a folder; move that away`);
+  return stats !== null;
+}
+
+/** What root creates goes to the folder's owner, whose unit must read it. */
+async function giveToOwner(folder: LocalFolder, path: string): Promise<void> {
+  const root = await folder.stat(ROOT);
+  if (root !== null) await lchown(folder.at(path), root.uid, root.gid).catch(() => {});
+}
+
+export async function makeStateFolder(folder: LocalFolder): Promise<void> {
+  if (await hasStateFolder(folder)) return;
+  await mkdir(folder.at(STATE_FOLDER), 0o700);
+  await giveToOwner(folder, STATE_FOLDER);
+  await folder.sync([ROOT]);
+}
+
+async function read(folder: LocalFolder, path: string): Promise<unknown> {
+  if (!(await hasStateFolder(folder))) return null;
+  const file = await unlessMissing(open(folder.at(path), O_RDONLY | O_NOFOLLOW | O_NONBLOCK));
+  if (file === null) return null;
+  const { buffer, bytesRead } = await file.read(Buffer.alloc(FILE_BYTES)).finally(() => file.close());
+  try {
+    return JSON.parse(buffer.toString('utf8', 0, bytesRead));
+  } catch {
+    return null;
+  }
+}
+
+async function write(folder: LocalFolder, path: string, value: object): Promise<void> {
+  await makeStateFolder(folder);
+  const isNew = (await folder.stat(path)) === null;
+  await overwrite(folder, path, value, O_CREAT);
+  if (!isNew) return;
+  await giveToOwner(folder, path);
+  await folder.sync([path, STATE_FOLDER]);
+}
+
+async function overwrite(folder: LocalFolder, path: string, value: object, flags = 0): Promise<void> {
+  const file = await open(folder.at(path), O_WRONLY | O_NOFOLLOW | O_NONBLOCK | flags, 0o600);
+  try {
+    await file.writeFile(`${JSON.stringify(value).padEnd(FILE_BYTES - 1)}\n`);
+    await file.datasync();
+  } finally {
+    await file.close();
+  }
+}
+
+async function remove(folder: LocalFolder, path: string): Promise<void> {
+  if (!(await hasStateFolder(folder)) || (await folder.stat(path)) === null) return;
+  await rm(folder.at(path));
+  await folder.sync([STATE_FOLDER]);
+}
+
+export async function readMarker(folder: LocalFolder): Promise<Marker | null> {
+  const marker = (await read(folder, MARKER)) as Marker | null;
+  if (marker === null || !Object.hasOwn(SHAPES, marker.phase) || !hasShape(marker, SHAPES[marker.phase]))
+    return null;
+  return marker.phase === 'clearing' && !ASIDE_NAME.test(marker.aside) ? null : marker;
+}
+
+export const writeMarker = (folder: LocalFolder, marker: Marker): Promise<void> =>
+  write(folder, MARKER, marker);
+/** Fails if there is no marker, so that it cannot claim the empty mount point of a folder that was just unmounted. */
+export const updateMarker = (folder: LocalFolder, marker: Marker): Promise<void> =>
+  overwrite(folder, MARKER, marker);
+
+export async function readFirstMark(folder: LocalFolder): Promise<FirstMark | null> {
+  const mark = await read(folder, FIRST);
+  return hasShape(mark, { name: 'string', mayBeEmpty: 'boolean' }) ? (mark as FirstMark) : null;
+}
+
+export const writeFirstMark = (folder: LocalFolder, mark: FirstMark): Promise<void> =>
+  write(folder, FIRST, mark);
+export const removeFirstMark = (folder: LocalFolder): Promise<void> => remove(folder, FIRST);

@@ -1,0 +1,68 @@
+/** Checks that the folder which a user has named can follow a service, and declares its files the first. */
+
+import { accessSync, constants, existsSync, realpathSync, statSync } from 'node:fs';
+import process from 'node:process';
+import { CONFIG_FOLDER, DATA_FOLDER } from '../installation/paths.ts';
+import type { FolderOptions } from '../lock/folder-flags.ts';
+import type { Context } from '../parsing/command.ts';
+import { fromFolder, shellWord } from '../parsing/paths.ts';
+import { badConfiguration } from '../process/exit.ts';
+import { codeOf, LocalFolder } from './local-folder.ts';
+import { writeFirstMark } from './markers.ts';
+import { describeOtherOwner, inspect } from './takeover.ts';
+
+export type Place = Pick<FolderOptions, 'path' | 'patterns'>;
+
+/** A missing folder is not created, because it may be on a disk that is not mounted. */
+export function openFolder({ settings, folder: base }: Context, { path, patterns }: Place): LocalFolder {
+  const refuse = (reason: string): Error => badConfiguration(`Cannot use the folder ${path}: ${reason}`);
+  let folder: LocalFolder;
+  try {
+    if (!statSync(path).isDirectory()) throw new Error('it is not a folder');
+    accessSync(path, constants.R_OK | constants.W_OK | constants.X_OK);
+    folder = new LocalFolder(path, patterns);
+  } catch (error) {
+    const reasons: Readonly<Record<string, string>> = {
+      ENOENT: 'it does not exist; create it, or mount its disk',
+      EACCES: 'this user may not read and change it',
+      EROFS: 'it is read-only',
+    };
+    throw refuse(reasons[codeOf(error)] ?? (error as Error).message);
+  }
+  const keyFile = settings.text('key-file');
+  // A restore would move these away, and a save would publish the keys.
+  const vital = [
+    CONFIG_FOLDER,
+    DATA_FOLDER,
+    process.execPath,
+    ...(keyFile === null ? [] : [fromFolder(base, keyFile)]),
+  ];
+  for (const each of vital.map((one) => (existsSync(one) ? realpathSync(one) : one))) {
+    if (`${each}/`.startsWith(folder.path.replace(/\/?$/, '/')))
+      throw refuse(`it contains ${each}, which bramble needs. Name a folder that only the service uses`);
+  }
+  return folder;
+}
+
+/** The declaration stays in the folder until its files are saved, or lose to a save that the cluster already has. */
+export async function declareFirst(
+  context: Context,
+  name: string,
+  place: Place,
+  mayBeEmpty: boolean,
+): Promise<void> {
+  const folder = openFolder(context, place);
+  try {
+    const { marker, isEmpty } = await inspect(folder);
+    if (marker !== null && marker.name !== name) throw new Error(describeOtherOwner(folder, marker.name));
+    if (isEmpty && !mayBeEmpty) {
+      const command = `bramble folder init ${shellWord(name)} ${shellWord(place.path)} --allow-empty`;
+      throw new Error(`it is empty. If the service has no files on any node yet, run: ${command}`);
+    }
+    await writeFirstMark(folder, { name, mayBeEmpty });
+  } catch (error) {
+    throw badConfiguration(
+      `Cannot declare the files in ${place.path} the first: ${(error as Error).message}`,
+    );
+  }
+}

@@ -1,0 +1,112 @@
+/**
+ * Replaces a folder's content with a save.
+ *
+ * | step                          | marker     | after an interruption                                 |
+ * |-------------------------------|------------|-------------------------------------------------------|
+ * | download and verify the save  | unchanged  | the node's files are untouched                        |
+ * | set the node's files aside    | `clearing` | the next restore adds the rest to the same copy       |
+ * | move the saved files in       | `filling`  | the next restore sets them aside, and begins again    |
+ * | the caller records the result | `held`     |                                                       |
+ *
+ * Invariant: each step is durable before the next marker is written, and no marker but `held` lets CMD start.
+ */
+
+import { outlastOutage } from '../../core/client/request/retry.ts';
+import type { Client } from '../../core/index.ts';
+import type { Head } from '../services/folders.ts';
+import type { Decision } from './decision.ts';
+import { STATE_FOLDER } from './exclusions.ts';
+import { ROOT } from './format.ts';
+import { type LocalFolder, parentOf, showPath } from './local-folder.ts';
+import { removeFirstMark, writeMarker } from './markers.ts';
+import { type Chain, replay, type Saved } from './replay.ts';
+import { deleteOldCopies, nextAsideName, setAside } from './set-aside.ts';
+import { Staging } from './staging.ts';
+
+export interface RestoreRequest {
+  readonly client: Client;
+  readonly name: string;
+  readonly head: Head;
+  readonly folder: LocalFolder;
+  readonly aside: Extract<Decision, { type: 'restore' }>['aside'];
+  /** Cancels the download. Once the node's files are being moved, the restore continues to its end. */
+  readonly signal: AbortSignal;
+}
+
+export interface Restored {
+  readonly chain: Chain;
+  /** The name of the copy with the node's former files; null if it had none. */
+  readonly aside: string | null;
+  /** The saved paths that this node excludes. */
+  readonly skipped: readonly string[];
+}
+
+export async function restore({
+  client,
+  name,
+  head,
+  folder,
+  aside,
+  signal,
+}: RestoreRequest): Promise<Restored> {
+  const { exclusions } = folder;
+  const staging = new Staging(folder);
+  let asideName: string | null = null;
+  try {
+    const download = async (): Promise<Chain> => {
+      await staging.begin();
+      return replay(client, name, head, { sink: staging, signal });
+    };
+    const chain = await outlastOutage(client.clock, download, { signal });
+    const { included, skipped } = select(chain, folder);
+    signal.throwIfAborted();
+    asideName = typeof aside === 'string' ? await nextAsideName(folder, aside) : aside.name;
+    await removeFirstMark(folder);
+    await writeMarker(folder, { name, exclusions, phase: 'clearing', aside: asideName });
+    const { remaining, hasCopy } = await setAside(folder, asideName, (path) => included.has(path));
+    await writeMarker(folder, { name, exclusions, phase: 'filling' });
+    // A copy that cannot be deleted only takes space.
+    await deleteOldCopies(folder).catch(() => {});
+    await staging.place(included, remaining);
+    return { chain: await withStamps(chain, included, folder), aside: hasCopy ? asideName : null, skipped };
+  } catch (error) {
+    if (asideName === null) throw error;
+    const where = `This node’s former files are in the folder, or in ${STATE_FOLDER}/${asideName} there`;
+    throw new Error(`${(error as Error).message}. ${where}`, { cause: error });
+  } finally {
+    await staging.discard().catch(() => {});
+  }
+}
+
+/** In `included`, a folder precedes its content. */
+export function select(
+  { entries }: Chain,
+  folder: LocalFolder,
+): { included: Map<string, Saved>; skipped: string[] } {
+  const included = new Map<string, Saved>();
+  const skipped: string[] = [];
+  for (const path of [...entries.keys()].sort()) {
+    if (path !== ROOT && !included.has(parentOf(path))) continue;
+    if (folder.isExcluded(path)) skipped.push(path);
+    else included.set(path, entries.get(path) as Saved);
+  }
+  return { included, skipped };
+}
+
+/** Takes the attributes as this node has them, so that one which it could not set does not count as a change. */
+async function withStamps(
+  chain: Chain,
+  included: ReadonlyMap<string, Saved>,
+  folder: LocalFolder,
+): Promise<Chain> {
+  const listing = await folder.list();
+  const entries = new Map(chain.entries);
+  for (const [path, { entry, hashes }] of included) {
+    const item = listing.get(path);
+    const sizeOf = (one: typeof entry): number => (one.type === 'file' ? one.size : 0);
+    if (item?.entry.type !== entry.type || sizeOf(item.entry) !== sizeOf(entry))
+      throw new Error(`another program has changed ${showPath(path)} during the restore`);
+    entries.set(path, { entry: item.entry, hashes, stamp: item.stamp, isSettled: true });
+  }
+  return { ...chain, entries };
+}

@@ -1,0 +1,138 @@
+/** Prepares a folder for a new holder: decides whose files win, restores the save if that wins, and reports it. */
+
+import { outlastOutage } from '../../core/client/request/retry.ts';
+import type { Client, LockHandle } from '../../core/index.ts';
+import { lockFile } from '../../core/storage/fs/flock.ts';
+import { compactDuration } from '../parsing/durations.ts';
+import { shellWord } from '../parsing/paths.ts';
+import type { Head } from '../services/folders.ts';
+import { type Decision, decide, type Situation } from './decision.ts';
+import { STATE_FOLDER } from './exclusions.ts';
+import { DamageError } from './format.ts';
+import { fingerprintOf, LimitError, type LocalFolder, showPath } from './local-folder.ts';
+import { makeStateFolder, readFirstMark, readMarker, removeFirstMark, writeMarker } from './markers.ts';
+import { type Chain, readHead, replay } from './replay.ts';
+import { restore } from './restore.ts';
+import type { SaverOptions } from './saver.ts';
+
+export interface TakeoverRequest {
+  readonly client: Client;
+  readonly lock: LockHandle;
+  readonly folder: LocalFolder;
+  readonly signal: AbortSignal;
+  report(text: string): void;
+}
+
+export interface Takeover extends Omit<SaverOptions, 'logs' | 'clock'> {
+  /** Whether the node's own files have won, which no save may have yet. */
+  readonly keepsFiles: boolean;
+}
+
+type Local = Pick<Situation, 'marker' | 'first' | 'isEmpty' | 'fingerprint'> & {
+  /** Why the folder cannot be listed. */
+  readonly error: unknown;
+};
+
+export async function inspect(folder: LocalFolder): Promise<Local> {
+  const marks = { marker: await readMarker(folder), first: await readFirstMark(folder) };
+  return folder.list().then(
+    (listing) => ({
+      ...marks,
+      isEmpty: listing.size === 1,
+      fingerprint: fingerprintOf(listing),
+      error: null,
+    }),
+    (error: unknown) => ({ ...marks, isEmpty: false, fingerprint: null, error }),
+  );
+}
+
+export function describeOtherOwner(folder: LocalFolder, owner: string): string {
+  const files = ['state', 'first'].map((name) => shellWord(`${folder.path}/${STATE_FOLDER}/${name}`));
+  return `it follows ${JSON.stringify(owner)}. If that service is retired, run rm -f ${files.join(' ')}, which keeps your files`;
+}
+
+export async function takeOver(request: TakeoverRequest): Promise<Takeover> {
+  const { folder } = request;
+  await makeStateFolder(folder);
+  // A former holder on this machine may have been suspended in the middle of its own restore.
+  const exclusive = await lockFile(`${folder.path}/${STATE_FOLDER}/lock`);
+  if (exclusive.type === 'taken') throw new Error('another bramble process is restoring it');
+  try {
+    return await takeOverAlone(request);
+  } finally {
+    if (exclusive.type === 'held') await exclusive.release();
+  }
+}
+
+async function takeOverAlone(request: TakeoverRequest): Promise<Takeover> {
+  const { client, lock, folder, signal } = request;
+  const { name, token } = lock;
+  const read = () => Promise.all([client.status(), readHead(client, name)]);
+  const [{ clusterId }, { head, revision }] = await outlastOutage(client.clock, read, { signal });
+  const identity = await folder.identity();
+  const local = await inspect(folder);
+  const { exclusions } = folder;
+  const decision = decide({ name, exclusions, clusterId, head, ...local });
+  if (decision.type === 'refuse') throw new Error(describeOtherOwner(folder, decision.owner));
+  if (decision.type === 'wait') throw new Error('nothing is saved, and its files are not declared the first');
+  signal.throwIfAborted();
+  let chain: Chain | null = null;
+  if (head === null) request.report(`The files in ${folder.path} are the first of "${name}".`);
+  else if (decision.type === 'restore') chain = await restoreSave(request, head, decision, local);
+  else chain = await keepFiles(request, head);
+  const base = head && { token: head.token, number: head.number };
+  const firstToken = head?.firstToken ?? token;
+  const marker = {
+    name,
+    exclusions,
+    phase: 'held',
+    clusterId,
+    firstToken,
+    token,
+    number: 0,
+    base,
+    fingerprint: null,
+  } as const;
+  await writeMarker(folder, marker);
+  return { folder, marker, identity, head, revision, chain, keepsFiles: decision.type !== 'restore' };
+}
+
+const describeAge = ({ savedAt }: Head): string =>
+  `${compactDuration(Math.max(0, Date.now() - savedAt))} ago`;
+
+async function keepFiles(
+  { client, lock, folder, signal, report }: TakeoverRequest,
+  head: Head,
+): Promise<Chain | null> {
+  await removeFirstMark(folder);
+  report(
+    `Keeping the files in ${folder.path}, because they continue the last save, of ${describeAge(head)}.`,
+  );
+  const read = (): Promise<Chain> => replay(client, lock.name, head, { sink: null, signal });
+  // A damaged save is replaced with these files.
+  return outlastOutage(client.clock, read, { signal }).catch((error: unknown) =>
+    error instanceof DamageError ? null : Promise.reject(error),
+  );
+}
+
+async function restoreSave(
+  { client, lock, folder, signal, report }: TakeoverRequest,
+  head: Head,
+  { aside }: Extract<Decision, { type: 'restore' }>,
+  { error }: Local,
+): Promise<Chain> {
+  // A former holder's files may well have outgrown the limit. Anything else that large is probably the wrong folder.
+  if (error instanceof LimitError && aside === 'original')
+    throw new Error(`${error.message} of its own. Check the path, and move or exclude those files`);
+  if (error !== null && !(error instanceof LimitError)) throw error;
+  const restored = await restore({ client, name: lock.name, head, folder, aside, signal });
+  const copy =
+    restored.aside && ` This node’s former files are in ${folder.path}/${STATE_FOLDER}/${restored.aside}.`;
+  report(`Restored ${folder.path} from the save of ${describeAge(head)}.${copy ?? ''}`);
+  const [skipped, ...more] = restored.skipped;
+  if (skipped !== undefined) {
+    const paths = `${showPath(skipped)}${more.length === 0 ? '' : ` and ${more.length} more`}`;
+    report(`The save has ${paths}, which this node excludes, so later saves will not.`);
+  }
+  return restored.chain;
+}

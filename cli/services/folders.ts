@@ -1,0 +1,82 @@
+/**
+ * The keys that describe a saved folder, which are a stored format (docs/internals/recipes.md), and the facts that
+ * `status`, the console and the metrics derive from them.
+ */
+
+import { ELECTIONS_PREFIX, INTERNAL_PREFIX, parseValue } from '../../core/client/recipes/layout.ts';
+import type { Client, KvEntry } from '../../core/index.ts';
+import type { FolderFacts } from './facts.ts';
+
+const FOLDERS_PREFIX = `${INTERNAL_PREFIX}folders/`;
+const REPORT_SUFFIX = '@folder';
+export const PROBLEM_CHARACTERS_MAX = 300;
+
+export const headKey = (lock: string): string => FOLDERS_PREFIX + lock;
+
+/**
+ * The ephemeral key in which a holder reports whether its saves succeed. It is among the elections' keys, because a
+ * full disk still accepts those. Their readers skip it, since it has no token.
+ */
+export const reportKey = (lock: string): string => ELECTIONS_PREFIX + lock + REPORT_SUFFIX;
+
+/** A save is identified by its holder's fencing token, and a number that increases during that holder's term. */
+export interface SaveId {
+  readonly token: number;
+  readonly number: number;
+}
+
+/** Names the last complete save. */
+export interface Head extends SaveId {
+  readonly format: number;
+  /** The token of the holder whose files were the first. */
+  readonly firstToken: number;
+  /** Which of the folder's two logs has the save, and the offset at which its chain begins. */
+  readonly side: number;
+  readonly from: number;
+  /** The hash of the chain up to this save. */
+  readonly digest: string;
+  /** Milliseconds since 1970 on the holder's clock. It is only displayed. */
+  readonly savedAt: number;
+}
+
+/** Null if no release that this one knows has written the value. */
+export function parseHead(entry: KvEntry): Head | null {
+  const numbers = ['token', 'number', 'firstToken', 'side', 'from', 'savedAt'] as const;
+  const head = parseValue<Head>(entry, { digest: 'string' });
+  const isValid = head?.format === 1 && numbers.every((name) => Number.isSafeInteger(head[name]));
+  return isValid && head.from >= 0 && [0, 1].includes(head.side) ? head : null;
+}
+
+/** `elections` has the keys below ELECTIONS_PREFIX, if the caller has already read them. */
+export async function readFolders(client: Client, elections?: readonly KvEntry[]): Promise<FolderFacts[]> {
+  const read = async (prefix: string): Promise<readonly KvEntry[]> =>
+    (await client.kv.snapshot(prefix)).entries;
+  const [heads, others] = await Promise.all([read(FOLDERS_PREFIX), elections ?? read(ELECTIONS_PREFIX)]);
+  const savedAt = new Map(
+    heads.map((entry) => [entry.key.slice(FOLDERS_PREFIX.length), parseHead(entry)?.savedAt]),
+  );
+  const reports = new Map(
+    others
+      .filter(({ key }) => key.endsWith(REPORT_SUFFIX))
+      .map((entry) => [
+        entry.key.slice(ELECTIONS_PREFIX.length, -REPORT_SUFFIX.length),
+        parseValue<{ problem?: unknown }>(entry, {})?.problem,
+      ]),
+  );
+  const names = [...new Set([...savedAt.keys(), ...reports.keys()])].sort();
+  const isUnreported = names.some((name) => !reports.has(name));
+  const locks = isUnreported ? await client.locks.list() : [];
+  const held = new Set(
+    locks.flatMap(({ lock, grants }) => (grants.some((one) => one.remainingMs > 0) ? lock : [])),
+  );
+  return names.map((name) => {
+    const [time, reported] = [savedAt.get(name), reports.get(name)];
+    const unreported = held.has(name) && !reports.has(name) ? 'the holder runs without --folder' : null;
+    return {
+      name,
+      savedMsAgo: time === undefined ? null : Math.max(0, Date.now() - time),
+      problem:
+        typeof reported === 'string' ? reported.slice(0, PROBLEM_CHARACTERS_MAX).toWellFormed() : unreported,
+    };
+  });
+}

@@ -1,0 +1,125 @@
+/**
+ * The drop-in with which one instance of `bramble-vip@` or `bramble-failover@` gets further flags, and the rights that
+ * they need. The templates stay as they are.
+ *
+ * The flags are on the command line, not in a variable, so that a release which lacks them refuses to start.
+ */
+
+import { existsSync, readFileSync, rmSync, statSync } from 'node:fs';
+import { writeFile } from '../installation/files.ts';
+import type { FolderOptions } from '../lock/folder-flags.ts';
+import { formatDuration } from '../parsing/durations.ts';
+import { wrongUsage } from '../process/exit.ts';
+import { runTool } from '../process/system-tool.ts';
+
+/** The templates' command lines, before and after the flags. */
+export const COMMAND_LINES = {
+  vip: ['/usr/bin/bramble vip %i', '-- $VIP_COMMAND'],
+  failover: [
+    `/usr/bin/bramble elect %i --ttl \${FAILOVER_TTL} --grace \${FAILOVER_GRACE}`,
+    '-- $FAILOVER_COMMAND',
+  ],
+} as const;
+
+export interface Instance {
+  readonly template: keyof typeof COMMAND_LINES;
+  readonly name: string;
+}
+
+export interface Grants {
+  readonly flags: readonly string[];
+  /** Lines of the sections [Unit] and [Service]. */
+  readonly unit: readonly string[];
+  readonly service: readonly string[];
+  /** What the owner should know about them. */
+  readonly notes: readonly string[];
+}
+
+/** A service that starts as root needs these to open its sockets and change its user, and bramble to stop it and copy its files. */
+const ROOT_CAPABILITIES =
+  'CAP_CHOWN CAP_DAC_OVERRIDE CAP_FOWNER CAP_KILL CAP_NET_ADMIN CAP_NET_BIND_SERVICE CAP_NET_RAW CAP_SETGID CAP_SETUID';
+/** What `DynamicUser=` implies. It cannot be combined with every existing user. */
+const SANDBOX = ['ProtectSystem=strict', 'PrivateTmp=yes', 'NoNewPrivileges=yes', 'RestrictSUIDSGID=yes'];
+
+export const unitName = ({ template, name }: Instance): string => `bramble-${template}@${name}.service`;
+
+/** Whether the path is in the state directory that systemd creates for this instance. */
+export function isInStateDirectory({ template, name }: Instance, path: string): boolean {
+  return (
+    template === 'failover' &&
+    `${path}/`.replace('/lib/private/', '/lib/').startsWith(`/var/lib/bramble-failover/${name}/`)
+  );
+}
+
+function quote(word: string): string {
+  if (/\p{Cc}/u.test(word))
+    throw wrongUsage(`A unit cannot have the control characters in ${JSON.stringify(word)}`);
+  const escaped = word.replaceAll('%', '%%');
+  return /^[\w.,/@=+-]+$/.test(word) ? word : `"${escaped.replace(/["\\]/g, '\\$&')}"`;
+}
+
+export function instanceGrants(
+  instance: Instance,
+  folder: FolderOptions | null,
+  ownerOf: (path: string) => { readonly uid: number; readonly gid: number } = statSync,
+): Grants {
+  if (folder === null) return { flags: [], unit: [], service: [], notes: [] };
+  const { path, patterns, intervalMs } = folder;
+  const flags = [
+    ...['--folder', path, '--save-interval', formatDuration(intervalMs)],
+    ...patterns.map((pattern) => `--exclude=${pattern}`),
+  ];
+  // The final save may take longer than the vip template allows.
+  const stop = 'TimeoutStopSec=90s';
+  if (isInStateDirectory(instance, path)) return { flags, unit: [], service: [stop], notes: [] };
+  const { uid, gid } = ownerOf(path);
+  const service = [
+    stop,
+    'DynamicUser=no',
+    `User=${uid}`,
+    `Group=${gid}`,
+    ...SANDBOX,
+    ...(/^\/(home|root|tmp|var\/tmp)\//.test(path)
+      ? ['ProtectHome=tmpfs', `BindPaths=${quote(path)}`]
+      : [
+          ...(instance.template === 'failover' ? ['ProtectHome=read-only'] : []),
+          `ReadWritePaths=${quote(path)}`,
+        ]),
+    ...(uid === 0 ? [`CapabilityBoundingSet=${ROOT_CAPABILITIES}`] : []),
+  ];
+  const asRoot = `The unit runs as root, who owns ${path}. For another user, change the folder’s owner and repeat this command.`;
+  return { flags, unit: [`RequiresMountsFor=${quote(path)}`], service, notes: uid === 0 ? [asRoot] : [] };
+}
+
+export function formatDropIn({ template }: Instance, { flags, unit, service }: Grants): string {
+  const [start, end] = COMMAND_LINES[template];
+  const words = flags.map((flag) => quote(flag).replaceAll('$', '$$$$'));
+  return `${[
+    `# Written by bramble ${template} enable, which replaces it. Put your own settings into systemctl edit.`,
+    ...(unit.length === 0 ? [] : ['[Unit]', ...unit, '']),
+    '[Service]',
+    'ExecStart=',
+    `ExecStart=${start} ${words.join(' ')} ${end}`,
+    ...service,
+  ].join('\n')}\n`;
+}
+
+/** Writes the drop-in, or removes it if there are no flags. `dropped` has the flags that it no longer has. */
+export async function setDropIn(
+  instance: Instance,
+  grants: Grants,
+): Promise<{ isChanged: boolean; dropped: string[] }> {
+  const path = `/etc/systemd/system/${unitName(instance)}.d/50-bramble.conf`;
+  const previous = existsSync(path) ? readFileSync(path, 'utf8') : null;
+  const text = grants.flags.length === 0 ? null : formatDropIn(instance, grants);
+  if (text === null) rmSync(path, { force: true });
+  else if (text !== previous) writeFile(path, text);
+  // An interrupted run may have written the file without this.
+  if (previous !== null || text !== null) await runTool('systemctl', 'daemon-reload');
+  const flagsOf = (file: string | null): string[] => file?.match(/(?<= "?)--[a-z][a-z-]*/g) ?? [];
+  const kept = [...flagsOf(text), ...flagsOf(COMMAND_LINES[instance.template][0]), '--save-interval'];
+  return {
+    isChanged: text !== previous,
+    dropped: [...new Set(flagsOf(previous))].filter((flag) => !kept.includes(flag)),
+  };
+}

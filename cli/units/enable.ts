@@ -1,0 +1,96 @@
+/** The steps that `bramble vip enable` and `bramble failover enable` share. */
+
+import { existsSync } from 'node:fs';
+import { basename, dirname, isAbsolute, normalize } from 'node:path';
+import { setTimeout as sleep } from 'node:timers/promises';
+import { findProgram } from '../../core/node/programs.ts';
+import { declareFirst, openFolder } from '../folder/open-folder.ts';
+import type { FolderOptions } from '../lock/folder-flags.ts';
+import type { Context } from '../parsing/command.ts';
+import { CommandError, EXIT, wrongUsage } from '../process/exit.ts';
+import { runTool, tryTool } from '../process/system-tool.ts';
+import { lockOf } from '../services/facts.ts';
+import { formatDropIn, type Grants, type Instance, instanceGrants, isInStateDirectory } from './drop-in.ts';
+
+/** systemd's PATH for services. */
+const UNIT_PATH = '/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin';
+const POLL_MS = 250;
+const MESSAGES_MAX = 10;
+
+/** A standby runs no command, so its unit would start without an error, and the mistake would show only at a takeover. */
+export function requireProgram(program: string, command = 'bramble vip enable'): void {
+  const refuse = (reason: string) =>
+    wrongUsage(`${command}: the unit cannot run ${JSON.stringify(program)}: ${reason}`);
+  if (isAbsolute(program)) {
+    if (findProgram(basename(program), dirname(program)) === normalize(program)) return;
+  } else if (program.includes('/')) throw refuse('it starts in another folder, so give the absolute path');
+  else if (findProgram(program, UNIT_PATH) !== null) return;
+  throw refuse(
+    /\s/.test(program)
+      ? 'pass the program and its arguments as separate words, or use sh -c'
+      : 'no executable file has that name',
+  );
+}
+
+/** Checks the folder, and applies --first. */
+export async function prepareFolder(
+  context: Context,
+  instance: Instance,
+  folder: FolderOptions | null,
+): Promise<Grants> {
+  if (folder === null) return instanceGrants(instance, null);
+  // systemd creates the state directory when the unit first starts.
+  if (existsSync(folder.path) || !isInStateDirectory(instance, folder.path)) openFolder(context, folder);
+  const grants = instanceGrants(instance, folder);
+  // This refuses a path that a unit cannot express, before anything is changed.
+  formatDropIn(instance, grants);
+  const lock = lockOf({ kind: instance.template === 'vip' ? 'address' : 'election', name: instance.name });
+  if (context.settings.switch('first')) await declareFirst(context, lock, folder, false);
+  return grants;
+}
+
+export const describeDropped = (unit: string, flags: readonly string[]): string[] =>
+  flags.map(
+    (flag) => `${unit} no longer has ${flag}, because this command replaces all saved flags and CMD.`,
+  );
+
+export const unitHasExited = (unit: string): CommandError =>
+  new CommandError(
+    `${unit} has exited. It stays enabled, and retries unless its settings are invalid. To undo this, run: sudo systemctl disable --now ${unit}`,
+    EXIT.no,
+  );
+
+export interface Start {
+  /** If true, a unit that is running is restarted. */
+  readonly isChanged: boolean;
+  hasSettled(): boolean;
+  /** Matches a message that also shows that it has settled. */
+  readonly settledMessage: RegExp;
+  readonly waitMs: number;
+}
+
+/** Resolves to the messages of the unit's current run, once it has settled or exited, or has stayed undecided for too long. */
+export async function startInstance(
+  unit: string,
+  { isChanged, hasSettled, settledMessage, waitMs }: Start,
+): Promise<{ messages: string[]; hasExited: boolean }> {
+  await runTool('systemctl', 'enable', unit);
+  await runTool('sync', '/etc/systemd/system/multi-user.target.wants');
+  await runTool('systemctl', isChanged ? 'restart' : 'start', unit);
+  const property = async (name: string): Promise<string> =>
+    (await runTool('systemctl', 'show', `--property=${name}`, '--value', unit)).trim();
+  const run = await property('InvocationID');
+  for (const deadline = performance.now() + waitMs; ; await sleep(POLL_MS)) {
+    const hasExited =
+      (await property('ActiveState')) !== 'active' || (await property('InvocationID')) !== run;
+    // The unit writes its message first, so the journal has that if the unit has settled by now.
+    const hadSettled = hasSettled();
+    await tryTool('journalctl', ['--sync']);
+    const match = `_SYSTEMD_INVOCATION_ID=${run}`;
+    const { stdout } = await tryTool('journalctl', [match, '--quiet', '--output=cat']);
+    const messages = stdout.split('\n').filter((line) => line !== '');
+    const hasSaidSo = messages.some((line) => settledMessage.test(line));
+    if (hasExited || hadSettled || hasSaidSo || performance.now() > deadline)
+      return { messages: messages.slice(0, MESSAGES_MAX), hasExited };
+  }
+}

@@ -1,0 +1,3 @@
+import { defineFolderTests } from './folders/takeovers.ts';
+
+defineFolderTests(5);

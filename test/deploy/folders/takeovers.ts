@@ -1,0 +1,305 @@
+// Debian's Mosquitto, dnsmasq as a DHCP server, and a busy SQLite writer keep their files through takeovers, on three
+// nodes with systemd. Mosquitto is set up with the recipe's commands. A fault hits a whole node, so the services
+// usually move together.
+
+import { execFileSync } from 'node:child_process';
+import { existsSync, readFileSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { setTimeout as sleep } from 'node:timers/promises';
+import test, { type ExecutionContext } from 'ava';
+import { ROOT } from '../../../deploy/build/places.ts';
+import { packageFor } from '../../support/build.ts';
+import { Bed, type TestNode } from '../../support/nodes/bed.ts';
+import { offerPackages } from '../../support/nodes/repository.ts';
+import { eventually, Scope, temporaryFolder } from '../../support/processes.ts';
+import { Census } from './census.ts';
+import { dnsmasq, mosquitto, type Service, sqlite } from './services.ts';
+
+const STEP_TIMEOUT_MS = 20 * 60_000;
+const PACKAGES = ['mosquitto', 'mosquitto-clients', 'dnsmasq-base', 'iputils-arping'];
+/** The test shortens the intervals, Mosquitto's own among them, to a second each. */
+const FAST = '--save-interval 1s';
+const TTL = '8s';
+/** A crash may lose only what is younger than this. */
+const PROMISE_MS = 5_000;
+/** What the SQLite writer lists first: for each database, the result of `integrity_check` and the sum of all balances. */
+const INTACT = 'ok:0,ok:0';
+
+const suite = new Scope();
+let bed: Bed;
+let nodes: TestNode[];
+let census: Census;
+let services: Service[];
+let broker: string;
+
+const onAll = (line: string): Promise<string[]> => Promise.all(nodes.map((node) => bed.on(node, line)));
+const otherThan = (node: TestNode): TestNode => nodes.find((each) => each !== node)!;
+const units = (): string => services.map(({ unit }) => unit).join(' ');
+
+/** The recipe's blocks for the first node and for the others. */
+function recipe(): string[] {
+  const page = readFileSync(join(ROOT, 'docs/recipes/stateful-service.md'), 'utf8');
+  return [...page.matchAll(/^```sh\n(.*?)^```/gms)].map(([, code]) =>
+    code!.replaceAll('192.168.1.83', broker),
+  );
+}
+
+async function until<T>(description: string, attempt: () => Promise<T>): Promise<T> {
+  let result: PromiseSettledResult<T> | undefined;
+  await eventually(async () => {
+    [result] = await Promise.allSettled([attempt()]);
+    return result.status === 'fulfilled' || sleep(200, false);
+  }, description).catch((error: Error) => {
+    throw new Error(`${error.message}: ${(result as PromiseRejectedResult).reason}`);
+  });
+  return (result as PromiseFulfilledResult<T>).value;
+}
+
+async function holderOf({ program }: Service, former?: TestNode): Promise<TestNode> {
+  return until(`${program} runs`, async () => {
+    const names = census.nodesOf(program).filter((name) => name !== former?.name);
+    return nodes.find(({ name }) => names.join() === name) ?? Promise.reject(new Error(`on ${names}`));
+  });
+}
+
+async function use<T>(service: Service, call: (holder: TestNode, other: TestNode) => Promise<T>): Promise<T> {
+  const holder = await holderOf(service);
+  return until(`${service.program} responds`, () => call(holder, otherThan(holder)));
+}
+
+/** Waits until each service runs once, has two standbys, and is being saved. */
+async function settled(): Promise<void> {
+  await until('all services are well', async () => {
+    const rows = JSON.parse(await bed.on(nodes[0]!, 'bramble status --json')).services as Record<
+      string,
+      string[]
+    >[];
+    const well = rows.filter(({ problems, standbys }) => problems?.length === 0 && standbys?.length === 2);
+    const isSingle = services.every(({ program }) => census.nodesOf(program).length === 1);
+    if (well.length !== services.length || !isSingle) throw new Error(JSON.stringify(rows));
+  });
+  census.excused = null;
+}
+
+function freeze(node: TestNode, isFrozen: boolean): void {
+  const paths = ['', '/unified'].map(
+    (part) => `/sys/fs/cgroup${part}/${bed.name}-${node.name}/cgroup.freeze`,
+  );
+  writeFileSync(paths.find((path) => existsSync(path))!, isFrozen ? '1' : '0');
+}
+
+const routes = (node: TestNode, verb: string): Promise<string> =>
+  bed.on(
+    node,
+    nodes.flatMap((peer) => (peer === node ? [] : `ip route ${verb} blackhole ${peer.address}`)).join(';'),
+  );
+
+/** Each fault resolves to the function that ends it. */
+const FAULTS: Record<string, (node: TestNode) => Promise<() => unknown>> = {
+  async 'planned move'(node) {
+    await bed.on(node, `systemctl stop ${units()}`);
+    return () => bed.on(node, `systemctl start ${units()}`);
+  },
+  async kill(node) {
+    await bed.ssh(node, `systemctl kill --signal=KILL ${units()}`);
+    return () => {};
+  },
+  async partition(node) {
+    await routes(node, 'add');
+    return () => routes(node, 'delete');
+  },
+  async freeze(node) {
+    census.excused = node.name;
+    freeze(node, true);
+    return () => freeze(node, false);
+  },
+  async 'power cut'(node) {
+    await bed.cutPower(node);
+    return () => bed.start(node);
+  },
+};
+
+/** The fencing token of the holder that made the last save. */
+async function savedBy({ lock }: Service, node: TestNode): Promise<number> {
+  return JSON.parse(await bed.on(node, `bramble kv get _bramble/folders/${lock}`)).token;
+}
+
+function step(title: string, run: (t: ExecutionContext) => Promise<void>): void {
+  test.serial(title, async (t) => {
+    t.timeout(STEP_TIMEOUT_MS);
+    await run(t).catch(async (error: unknown) => {
+      for (const node of nodes) freeze(node, false);
+      const journal = `journalctl --unit='bramble-*@*' --lines=200 | grep -v 'Saving in-memory' | tail -40`;
+      for (const node of nodes) t.log((await bed.ssh(node, journal, 10_000)).stdout);
+      throw error;
+    });
+    t.deepEqual([...census.overlaps], []);
+  });
+}
+
+async function startCluster(): Promise<void> {
+  bed = await Bed.open(suite);
+  nodes = [1, 2, 3].map((index) => bed.node(index));
+  broker = bed.node(73).address;
+  const deb = await packageFor(temporaryFolder(suite));
+  const scripts = ['sqlite-writer', 'dhcp-client'];
+  const prepare = async (node: TestNode): Promise<void> => {
+    await bed.start(node);
+    await offerPackages(bed, node, PACKAGES);
+    const files = [deb, ...scripts.map((name) => join(import.meta.dirname, `${name}.py`))];
+    execFileSync('scp', ['-q', ...bed.sshOptions, ...files, `pi@${node.address}:`]);
+    await bed.on(
+      node,
+      `set -e; dpkg --install ~pi/bramble_*.deb
+      echo 'APT::Get::Assume-Yes "true";' >/etc/apt/apt.conf.d/yes
+      apt-get install mosquitto-clients dnsmasq-base iputils-arping
+      for name in ${scripts.join(' ')}; do
+        sed '1i#!/usr/bin/python3' ~pi/$name.py | install /dev/stdin /usr/local/bin/$name
+      done`,
+    );
+  };
+  await Promise.all(nodes.map(prepare));
+  await bed.on(nodes[0]!, 'bramble init');
+  const invitation = (await bed.on(nodes[0]!, 'bramble invite')).trim();
+  for (const node of nodes.slice(1)) await bed.on(node, `echo '${invitation}' | bramble join`);
+  census = new Census(bed.name, []);
+  suite.teardown(() => census.stop());
+}
+
+function watch(running: Service[]): void {
+  services = running;
+  census.stop();
+  census = new Census(
+    bed.name,
+    services.map(({ program }) => program),
+  );
+}
+
+async function followRecipe(t: ExecutionContext): Promise<void> {
+  const [pi1, ...others] = nodes as [TestNode, ...TestNode[]];
+  await bed.on(
+    pi1,
+    `set -e; apt-get install mosquitto; printf 'listener 1883\\nallow_anonymous true\\n' >/etc/mosquitto/conf.d/lan.conf
+    systemctl restart mosquitto; mosquitto_pub -q 1 -r -t items/before -m before`,
+  );
+  const [first, other] = recipe() as [string, string];
+  t.deepEqual(
+    [first, other].map((block) => block.trim().split('\n').length),
+    [3, 3],
+  );
+  t.regex(await bed.on(pi1, `set -e\n${first}`), /are the first[\s\S]*Holding/);
+  for (const node of others) t.regex(await bed.on(node, `set -e\n${other}`), /Standing by/);
+  const service = mosquitto(bed, broker);
+  watch([service]);
+  await use(service, (holder, client) => service.store('after', holder, client));
+  await bed.on(pi1, `systemctl restart ${service.unit}`);
+  const holder = await holderOf(service, pi1);
+  t.deepEqual((await use(service, service.list)).filter(Boolean).sort(), ['after', 'before']);
+  t.is(await bed.on(holder, 'ps -C mosquitto -o user:20='), 'mosquitto\n');
+  await settled();
+  t.regex(await bed.on(pi1, 'bramble status'), /folder saved \S+ ago/);
+  await until('the agent exports the age', () =>
+    bed.on(
+      pi1,
+      `python3 -c "import urllib.request as u; print(u.urlopen('http://${pi1.address}:7710/metrics').read().decode())" | grep ^bramble_folder_save_age`,
+    ),
+  );
+}
+
+async function addServices(): Promise<void> {
+  const dhcp = bed.node(74).address;
+  const range = [100, 249].map((host) => dhcp.replace(/\d+$/, String(host)));
+  const enableBroker = /bramble vip enable.*/
+    .exec(recipe()[1]!)![0]
+    .replace(' -- ', ` ${FAST} --ttl ${TTL} -- `);
+  await onAll(`systemctl stop bramble-vip@${broker}`);
+  const holder = await Promise.any(
+    nodes.map(async (node) => {
+      await bed.on(
+        node,
+        `grep -q '"token":${await savedBy(services[0]!, node)},"number":[1-9]' /var/lib/mosquitto/.bramble/state`,
+      );
+      return node;
+    }),
+  );
+  await bed.on(holder, `echo 'autosave_interval 1' >>/var/lib/mosquitto/mosquitto.conf`);
+  const state = '/var/lib/bramble-failover/sqlite';
+  for (const node of [holder, ...nodes.filter((each) => each !== holder)]) {
+    await bed.on(
+      node,
+      `set -e; ${enableBroker}
+      bramble vip enable ${dhcp} --folder /var/lib/misc ${FAST} --ttl ${TTL} -- /usr/sbin/dnsmasq --keep-in-foreground \
+        --pid-file --port=0 --interface=eth0 --dhcp-authoritative --dhcp-range=${range},12h
+      mkdir -p /etc/bramble/failover; printf 'FAILOVER_TTL=${TTL}\\nFAILOVER_GRACE=1s\\n' >/etc/bramble/failover/sqlite.env
+      bramble failover enable sqlite --folder ${state} ${FAST} -- /usr/local/bin/sqlite-writer`,
+    );
+    if (node !== holder) continue;
+    await bed.on(node, `bramble folder init ${dhcp} /var/lib/misc --allow-empty`);
+    await bed.on(node, `bramble folder init sqlite ${state} --allow-empty`);
+  }
+  watch([mosquitto(bed, broker), dnsmasq(bed, dhcp), sqlite('sqlite')]);
+}
+
+/** Injects one fault, and checks the services that it moves. `required` has the items that each must have. */
+async function takeOver(
+  t: ExecutionContext,
+  round: number,
+  victim: TestNode,
+  required: ReadonlyMap<Service, string[]>,
+): Promise<Service[]> {
+  const [fault, inject] = Object.entries(FAULTS)[round % Object.keys(FAULTS).length]!;
+  const store = (item: string) =>
+    Promise.all(
+      services.map((service) => use(service, (holder, other) => service.store(item, holder, other))),
+    );
+  const moved = services.filter(({ program }) => census.nodesOf(program).includes(victim.name));
+  await store(`early${round}`);
+  await sleep(PROMISE_MS);
+  await store(`late${round}`);
+  const heal = await inject(victim);
+  await Promise.all(moved.map((service) => holderOf(service, victim)));
+  const saves = () => Promise.all(moved.map((service) => savedBy(service, otherThan(victim))));
+  const before = await saves();
+  await heal();
+  await settled();
+  t.true(
+    (await saves()).every((token, at) => token >= before[at]!),
+    'the former holder has not saved again',
+  );
+  const lists = await Promise.all(services.map((service) => use(service, service.list)));
+  for (const [at, service] of services.entries()) {
+    const items = required.get(service)!;
+    items.push(
+      `early${round}`,
+      ...(fault === 'planned move' || !moved.includes(service) ? [`late${round}`] : []),
+    );
+    const missing = items.slice(-service.itemsMax).filter((item) => !lists[at]!.includes(item));
+    t.deepEqual(missing, [], `${service.program} after ${fault} ${round} of ${victim.name}`);
+    if (service.program === 'sqlite-writer') t.is(lists[at]![0], INTACT);
+  }
+  return moved;
+}
+
+export function defineFolderTests(takeovers: number): void {
+  test.before(async (t) => {
+    t.timeout(STEP_TIMEOUT_MS);
+    await startCluster();
+  });
+  test.after.always(suite.close);
+
+  step('the recipe takes a running Mosquitto to one that moves with its retained messages', followRecipe);
+
+  step(`each service keeps its files through ${takeovers} takeovers, and never runs twice`, async (t) => {
+    await addServices();
+    await settled();
+    const counts = new Map(services.map((service) => [service, 0]));
+    const required = new Map(services.map((service) => [service, []]));
+    for (let round = 0; ; round++) {
+      t.timeout(STEP_TIMEOUT_MS);
+      const [service, count] = [...counts].sort((a, b) => a[1] - b[1])[0]!;
+      if (count >= takeovers) return t.log(`${round} faults, ${census.samples} samples`);
+      for (const moved of await takeOver(t, round, await holderOf(service), required))
+        counts.set(moved, counts.get(moved)! + 1);
+    }
+  });
+}
