@@ -57,11 +57,10 @@ export interface LeadershipPorts {
   readonly send: (to: string, body: RaftBody) => void;
   /** Ends this leadership. The term continues without a leader. */
   readonly stepDown: (now: number) => void;
+  readonly onQuorumLoss: () => void;
 }
 
 export class Leadership {
-  /** The voters, in the order in which they should succeed this leader. */
-  successors: readonly string[] = [];
   readonly #ports: LeadershipPorts;
   readonly #followers: Replication;
   readonly #reads = new ReadIndex();
@@ -267,18 +266,10 @@ export class Leadership {
       health.recordStall(now - this.#quorumSilenceMs, now);
   }
 
-  /**
-   * Steps down after losing the quorum. Followers may still receive this leader's messages, so it sends TimeoutNow to
-   * a voter, which saves an election timeout (dissertation §3.10). That is the best successor among those with the
-   * longest log, since no other could catch up.
-   */
   #resign(now: number): void {
     this.#recordStall(now);
     this.#quorumSilenceMs = 0;
-    const voters = [...this.#followers.members()].filter((progress) => progress.member.voter);
-    const position = ({ member }: Progress): number => this.successors.indexOf(member.node);
-    const [successor] = voters.sort((a, b) => b.matchIndex - a.matchIndex || position(a) - position(b));
-    if (successor !== undefined) this.transferTo(successor.member.node, now, { atOnce: true });
+    this.#ports.onQuorumLoss();
     this.#ports.stepDown(now);
   }
 

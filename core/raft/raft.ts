@@ -51,6 +51,8 @@ export class Raft {
   readonly self: ServerId;
   readonly versionMax: number;
   readonly health = new Health();
+  /** Called just before a leader steps down for lack of a quorum. It may still transfer its leadership at once. */
+  onQuorumLoss: () => void = () => {};
   readonly #local: LocalLog;
   readonly #timer: ElectionTimer;
   #role: Role = 'follower';
@@ -103,6 +105,7 @@ export class Raft {
       timer: this.#timer,
       send: (to, body) => this.#send(to, body, this.#term),
       stepDown: (now) => this.#becomeFollower(this.#term, null, now),
+      onQuorumLoss: () => this.onQuorumLoss(),
     });
     this.#term = start.hardState.term;
     this.#votedFor = start.hardState.votedFor;
@@ -249,7 +252,6 @@ export class Raft {
   setSuccessors(nodes: readonly string[]): void {
     const position = nodes.indexOf(this.self.node);
     this.#timer.turn = position === -1 || this.#leader === null ? null : { position, count: nodes.length };
-    this.#leadership.successors = nodes;
   }
 
   /** Records that this process did not run from when its timer was due until now. */

@@ -26,7 +26,7 @@ interface Transfer {
   readonly number: number;
   /** When the leader aborts the transfer. */
   readonly deadline: number;
-  /** If true, the target campaigns before it has the whole log. A leader uses this when its own disk has stalled. */
+  /** If true, the target campaigns before it has the whole log. A leader uses this when it cannot commit. */
   readonly atOnce: boolean;
   sent: boolean;
 }

@@ -79,7 +79,7 @@ export class Stage {
   }
 
   #raft(self: ServerId, disk: Pick<Actor, 'hardState' | 'entries'>): Raft {
-    return new Raft({
+    const raft = new Raft({
       self,
       versionMax: 1,
       snapshotIndex: 0,
@@ -92,6 +92,12 @@ export class Stage {
       configuration: { ...this.#configuration, members: [] },
       ...this.#overrides,
     });
+    // A server's succession rules choose the voter.
+    raft.onQuorumLoss = () => {
+      const other = raft.configuration.members.find(({ node, voter }) => voter && node !== self.node);
+      if (other !== undefined) raft.transferTo(other.node, this.now, { atOnce: true });
+    };
+    return raft;
   }
 
   actor(name: string): Actor {

@@ -33,7 +33,7 @@ export interface PolicyOptions {
   readonly storage: Storage;
   readonly clock: Clock;
   readonly logger: Logger;
-  /** Called before a leadership transfer, unless the disk is stalled. */
+  /** Called before a leadership transfer, unless this leader cannot commit. */
   readonly onLeaving?: () => void;
 }
 
@@ -141,8 +141,9 @@ export class Policy {
 
   #transfer({ to, cause, because }: HandOver, isNamed: boolean): TransferRefusal | null {
     const { raft, clock, logger, onLeaving } = this.#options;
-    if (cause !== 'stalled') onLeaving?.();
-    const refused = raft.transferTo(to, clock.now(), { atOnce: cause === 'stalled', isNamed });
+    const atOnce = cause === 'stalled' || cause === 'isolated';
+    if (!atOnce) onLeaving?.();
+    const refused = raft.transferTo(to, clock.now(), { atOnce, isNamed });
     if (refused === null)
       logger.log(cause === 'request' ? 'info' : 'warn', `transferring leadership to ${to}`, { because });
     return refused;

@@ -113,6 +113,7 @@ export class Replica implements ReplicatedState, SnapshotHost, ActivityHost {
     const succession = new Succession(linked);
     this.#succession = succession;
     this.policy = new Policy({ ...linked, succession, onLeaving: () => this.#listener?.onLeaving() });
+    raft.onQuorumLoss = () => this.policy.handOver({ type: 'quorum-loss' });
     this.servingClock = new ServingClock(pauseAwareClock);
     this.activity = new Activity({ ...linked, servingClock: this.servingClock });
     this.diskAdmission = new DiskAdmission(linked);

@@ -33,7 +33,7 @@ export interface Voter {
 /** A reason to hand over that arises outside the model. `to` is the successor that an operator has named. */
 export type HandOverRequest =
   | { readonly type: 'operator'; readonly to: string | null }
-  | { readonly type: 'shutdown' | 'corruption' };
+  | { readonly type: 'shutdown' | 'corruption' | 'quorum-loss' };
 
 /** What the leader believes about itself. */
 export interface Leader {
@@ -55,7 +55,7 @@ export interface Leader {
 export interface HandOver {
   readonly type: 'hand-over';
   readonly to: string;
-  readonly cause: 'request' | 'stalled' | 'full' | 'slow';
+  readonly cause: 'request' | 'isolated' | 'stalled' | 'full' | 'slow';
   readonly because: string;
 }
 
@@ -90,6 +90,11 @@ export function rank(voters: readonly Voter[], compare = (_a: Voter, _b: Voter) 
 /** The first rule that applies decides. */
 export function decide(leader: Leader, voters: readonly Voter[]): Decision {
   const { request, space, stalledMs, commitMs } = leader;
+  // Followers may still hear this leader, so a transfer saves an election timeout. None of them can catch up any more.
+  if (request?.type === 'quorum-loss') {
+    const [longest] = rank(voters).sort((a, b) => b.matchIndex - a.matchIndex);
+    return handOver(longest?.node, 'isolated', 'no majority responds');
+  }
   // Of equals, the one with the longest durable log can take over first.
   const able = rank(voters, (a, b) => b.matchIndex - a.matchIndex).filter(
     ({ isResponsive, disk, syncMs }) => isResponsive && disk.stalledMs < STALL_LIMIT_MS + syncMs,

@@ -143,7 +143,6 @@ export class Succession {
       const linksMs = new Map(message.links.map((link) => [link.node, link.roundTripMs]));
       this.#reports.set(node, { linksMs, at: clock.now() });
       const nodes = rank(this.voters(clock.now())).map((voter) => voter.node);
-      raft.setSuccessors(nodes);
       peers.send(node, encodePeerMessage({ type: 'successors', from: raft.self, term: raft.term, nodes }));
     }
   }

@@ -48,6 +48,8 @@ const DECISIONS: readonly [string, Partial<Leader>, Partial<Voter>[], string][] 
   ['a request without a name', { request: { type: 'operator', to: null } }, [stalled(1_500), FULL], 'n3: an operator requested it'],
   ['a request for a slow voter', { request: { type: 'operator', to: 'n3' } }, [{}, { commitMs: 900 }], 'n3: an operator requested it'],
   ['unreadable records', { request: { type: 'corruption' } }, [FULL, {}], 'n3: records are unreadable here'],
+  ['a lost quorum', { request: { type: 'quorum-loss' } }, [{ outages: 1 }, { isResponsive: false }], 'n3: no majority responds'],
+  ['a lost quorum, with a longer log', { request: { type: 'quorum-loss' } }, [{}, { matchIndex: 10, commitMs: 900 }], 'n3: no majority responds'],
   ['a short stall', { stalledMs: 999 }, [{}], 'stay: null'],
   ['a stall', { stalledMs: 1_000 }, [FULL, {}], 'n2: disk stalled for 1000 ms'],
   ['a stall of a named, loaded leader', { stalledMs: 1_000, isNamed: true, isLoaded: true }, [{}], 'n2: disk stalled for 1000 ms'],
