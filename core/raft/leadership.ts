@@ -9,7 +9,7 @@
  */
 
 import { assert } from '../base/assert.ts';
-import { DOWN_AFTER_MS } from '../base/timeouts.ts';
+import { DOWN_AFTER_MS, ELECTION_TIMEOUT_FLOOR_MS } from '../base/timeouts.ts';
 import {
   type Configuration,
   changedMembers,
@@ -26,7 +26,7 @@ import type { LocalLog } from './local-log.ts';
 import type { RaftLog } from './log.ts';
 import type { RaftBody, RaftMessage } from './messages.ts';
 import type { Progress } from './progress.ts';
-import { majority, quorumIndex, quorumMs } from './quorum.ts';
+import { hasMajority, majority, quorumIndex, quorumMs } from './quorum.ts';
 import { type Confirmation, ReadIndex } from './read-index.ts';
 import { Replication } from './replication.ts';
 import type { TransferOptions, Transfers } from './transfer.ts';
@@ -61,6 +61,8 @@ export interface LeadershipPorts {
 }
 
 export class Leadership {
+  /** Whether an operator has named this server as the leader of this term. */
+  isNamed = false;
   readonly #ports: LeadershipPorts;
   readonly #followers: Replication;
   readonly #reads = new ReadIndex();
@@ -159,14 +161,18 @@ export class Leadership {
   }
 
   /**
-   * Whether a responsive member lacks entries up to `index`, or is receiving a snapshot and will need the entries after
-   * it.
+   * Whether this leader is a voter and a majority has replied within the minimum election timeout, pauses included.
+   * Those voters cannot have elected another leader since. A leader that is removing itself steps down on commit.
    */
-  isAwaited(index: number, now: number): boolean {
-    return this.neededFrom(index, now) < index;
+  hasRecentQuorum(now: number): boolean {
+    const { self } = this.#ports;
+    const since = now - ELECTION_TIMEOUT_FLOOR_MS;
+    const follows = ({ node }: ServerId) =>
+      node === self.node || (this.progress(node)?.followedAt ?? since) > since;
+    return isVoter(this.#configuration, self) && hasMajority(this.#configuration, follows);
   }
 
-  /** Returns the index up to which no responsive member needs the log, but at most `index`. */
+  /** The index up to which no responsive member needs the log, also after its snapshot, but at most `index`. */
   neededFrom(index: number, now: number): number {
     let neededIndex = index;
     for (const progress of this.#followers.members()) {

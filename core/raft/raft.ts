@@ -16,7 +16,7 @@
 
 import { assert, unreachable } from '../base/assert.ts';
 import { SNAPSHOT_AFTER_BYTES } from '../base/limits.ts';
-import { ELECTION_TIMEOUT_FLOOR_MS, STALL_LIMIT_MS } from '../base/timeouts.ts';
+import { STALL_LIMIT_MS } from '../base/timeouts.ts';
 import { type Configuration, isVoter, votersOf } from './configuration.ts';
 import { ElectionTimer } from './election-timer.ts';
 import { Health, type Liveness } from './health.ts';
@@ -36,7 +36,7 @@ import { LocalLog } from './local-log.ts';
 import { type LogSnapshot, RaftLog } from './log.ts';
 import type { DiskReport, RaftBody, RaftMessage } from './messages.ts';
 import type { Progress } from './progress.ts';
-import { hasMajority, majority } from './quorum.ts';
+import { majority } from './quorum.ts';
 import { isNamedTransfer, type TransferOptions, Transfers } from './transfer.ts';
 import { type HardState, type LogEntry, type ServerId, serverKey } from './types.ts';
 
@@ -62,7 +62,6 @@ export class Raft {
   #leaderHeardAt = Number.NEGATIVE_INFINITY;
   /** The leader that this server followed in this term, even if it has timed out. */
   #followed: string | null = null;
-  #isNamedLeader = false;
   #preVotes = new Set<string>();
   /** This server's campaign in the current term. It outlasts the candidate's timeout, so that late votes count. */
   #election: { readonly votes: Set<string>; readonly transfer: number } | null = null;
@@ -182,33 +181,15 @@ export class Raft {
     return this.#leadership.progress(node);
   }
 
-  /** Whether a member has acknowledged anything to this leader within the election timeout. */
-  isFollowing(node: string, now: number): boolean {
-    return this.#leadership.isFollowing(this.progress(node), now);
+  /** What this server knows while it leads. */
+  get leadership(): Readonly<Pick<Leadership, 'isNamed' | 'isFollowing' | 'hasRecentQuorum'>> {
+    return this.#leadership;
   }
 
   /** A member's liveness by its acknowledgements to this leader. One that has not replied yet was heard at the election. */
   liveness(node: string, now: number): Liveness {
-    return this.health.liveness(
-      node === this.self.node ? now : (this.progress(node)?.heardAt ?? -Infinity),
-      now,
-    );
-  }
-
-  /**
-   * Whether this leader is a voter and a majority has replied within the minimum election timeout, pauses included.
-   * Those voters cannot have elected another leader since. A leader that is removing itself steps down on commit.
-   */
-  hasRecentQuorum(now: number): boolean {
-    const since = now - ELECTION_TIMEOUT_FLOOR_MS;
-    const follows = ({ node }: ServerId) =>
-      node === this.self.node || (this.progress(node)?.followedAt ?? since) > since;
-    return isVoter(this.configuration, this.self) && hasMajority(this.configuration, follows);
-  }
-
-  /** While this server leads: whether an operator has named it as the leader of this term. */
-  get isNamedLeader(): boolean {
-    return this.#isNamedLeader;
+    const heardAt = node === this.self.node ? now : (this.progress(node)?.heardAt ?? -Infinity);
+    return this.health.liveness(heardAt, now);
   }
 
   /** When `tick` must be called next. */
@@ -310,7 +291,7 @@ export class Raft {
 
   /** An operator has named this leader itself as the successor. */
   stayAsNamed(): void {
-    this.#isNamedLeader = true;
+    this.#leadership.isNamed = true;
   }
 
   /** Steps down without a leadership transfer. */
@@ -417,7 +398,7 @@ export class Raft {
       this.#durableTerm === this.#term,
       () => `cannot lead term ${this.#term}: the durable term is ${this.#durableTerm}`,
     );
-    this.#isNamedLeader = isNamedTransfer(this.#election?.transfer ?? 0);
+    this.#leadership.isNamed = isNamedTransfer(this.#election?.transfer ?? 0);
     this.#role = 'leader';
     this.#election = null;
     this.#leader = this.self.node;
@@ -685,8 +666,9 @@ export class Raft {
     if (this.hasServingLeader) this.#timer.termsWithoutCommit = 0;
     this.#followTransfer(now);
     if (this.#role === 'leader') this.#leadership.replicate(now);
-    if (this.log.snapshotIndex < this.#snapshotIndex && !this.#leadership.isAwaited(this.#snapshotIndex, now))
-      this.#local.compact(this.#snapshotIndex);
+    const saved = this.#snapshotIndex;
+    if (this.log.snapshotIndex < saved && this.#leadership.neededFrom(saved, now) === saved)
+      this.#local.compact(saved);
     const { entries, committed } = this.#local.take(this.#role);
     const { confirmed, abandoned, snapshots } = this.#leadership.take();
     const ready: Ready = {

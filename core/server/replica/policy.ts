@@ -81,7 +81,7 @@ export class Policy {
       request,
       commitMs: succession.commitMs(raft.self.node, now),
       isLoaded: raft.health.isLoaded,
-      isNamed: raft.isNamedLeader,
+      isNamed: raft.leadership.isNamed,
       space: storage.space,
       stalledMs: this.#stalledMs,
       waitedMs: now - (this.#waitingSince ?? now),

@@ -187,7 +187,7 @@ export class Replica implements ReplicatedState, SnapshotHost, ActivityHost {
   }
 
   get hasRecentQuorum(): boolean {
-    return this.raft.hasRecentQuorum(this.#options.server.clock.now());
+    return this.raft.leadership.hasRecentQuorum(this.#options.server.clock.now());
   }
 
   get isStopping(): boolean {

@@ -32,6 +32,7 @@ function leader(own: { readonly space: SpaceState; readonly stalledMs: number },
     role: 'leader',
     self: members[0],
     health,
+    leadership: { isNamed: false },
     liveness: (node: string, now: number) => health.liveness(raft.progress(node)?.heardAt ?? now, now),
     get transferring() {
       return transfers.length > 0;
