@@ -4,8 +4,9 @@
  *
  * One window limits the fragments to each remote, and one their sum in this host's send queue. That queue is FIFO, so
  * an acknowledgement shows that all earlier fragments have left it, whatever their receiver. Channels that find the
- * window full take turns. Dead remotes may fill it and take most turns, so one spare fragment may exceed it. That goes
- * to a remote that owes no acknowledgement, and when no acknowledgement comes at all, to the latest such remote.
+ * window full take turns. A remote that was not heard since the queue began may be dead, so its turn is one fragment.
+ * Dead remotes may still fill the window, so one spare fragment may exceed it. That goes to a live remote that owes no
+ * acknowledgement, and when no acknowledgement comes at all, to the latest remote that owes none.
  */
 
 import { FRAGMENT_WINDOW_MAX, FRAGMENT_WINDOW_START } from '../base/limits.ts';
@@ -61,6 +62,7 @@ export class Uplink {
   #lastOrder = 0;
   #leftOrder = 0;
   #sentAt = Number.NEGATIVE_INFINITY;
+  #queuedSince = 0;
   #shrunkAt = Number.NEGATIVE_INFINITY;
   readonly #waiting = new Set<Flushable>();
   /** The waiting channels whose remote owes no acknowledgement. */
@@ -88,14 +90,18 @@ export class Uplink {
   }
 
   /** Whether a channel may send a fragment now. If not, it is flushed when its turn comes. */
-  admits(channel: Flushable, { window, inFlight, timeouts }: SenderState, nowMs: number): boolean {
+  admits(channel: Flushable & { readonly usedAt: number }, sender: SenderState, nowMs: number): boolean {
+    const { window, inFlight, timeouts } = sender;
     // What the link carried before a pause may no longer fit.
     const restartSize =
       this.queuedCount + Math.max(2 * window - FRAGMENT_WINDOW_START, FRAGMENT_WINDOW_START);
     if (nowMs > this.#sentAt + RESEND_START_MS) this.#window.size = Math.min(this.#window.size, restartSize);
     this.#settled.delete(channel);
+    const isLive = channel.usedAt >= this.#queuedSince;
+    // The acknowledgement or its timeout flushes the channel again.
+    if (!isLive && inFlight > 0 && this.#waiting.size > 0) return false;
     if ((this.#waiting.size === 0 || this.#served === channel) && this.#hasRoom(nowMs)) return true;
-    if (inFlight + timeouts === 0 && this.#spareOrder <= this.#leftOrder) {
+    if (isLive && inFlight + timeouts === 0 && this.#spareOrder <= this.#leftOrder) {
       this.#spareOrder = this.#lastOrder + 1;
       return true;
     }
@@ -108,6 +114,7 @@ export class Uplink {
   /** Returns the fragment's number. */
   sent(nowMs: number): number {
     this.#sentAt = nowMs;
+    if (this.queuedCount + this.#waiting.size === 0) this.#queuedSince = nowMs;
     return ++this.#lastOrder;
   }
 

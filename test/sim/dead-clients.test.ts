@@ -1,6 +1,7 @@
 // Clients that have died acknowledge nothing, so their fragments stay in the window that all clients share.
 
 import test from 'ava';
+import { TRICKLE_MS } from '#core/base/timeouts.ts';
 import { inCluster, reasonOf } from '../support/simulated.ts';
 
 const LARGE = 'x'.repeat(60_000);
@@ -21,7 +22,7 @@ test.serial('large events for dead watchers hold up neither a live reader nor a 
     for (const { life } of dying) life.dead = true;
     await a.kv.put('watched', LARGE);
     void reasonOf(b.kv.get('large').then(() => done.push('read')));
-    await pause(1_000);
+    await pause(TRICKLE_MS / 2);
     t.deepEqual(done.sort(), ['read', 'watch']);
   }),
 );
