@@ -466,7 +466,7 @@ export class Leadership {
     const { heartbeatMs, idle } = this.#ports.timer.timing;
     // The first request after idleness announces the short timeout again.
     if (this.#idleMs > 0 && idle === undefined) this.tick(now, true);
-    else if (this.#reads.wantsRound(now, heartbeatMs)) this.#beginReadRound(now);
+    else if (this.#reads.wantsRound(now, heartbeatMs / FAST_ROUNDS_PER_HEARTBEAT)) this.#beginReadRound(now);
     this.#snapshots.push(...this.#followers.replicate(now));
   }
 

@@ -52,3 +52,15 @@ test('a steady stream of reads does not keep heartbeats from the other voter', (
     t.is(stage.raft('c').leader, 'a');
   }
 });
+
+test('a read waits for the round in flight for only a quarter of the heartbeat interval', (t) => {
+  const { stage, read, confirmed } = leaderOf(['a', 'b', 'c']);
+  read(1);
+  stage.take();
+  stage.now += 7;
+  t.deepEqual(read(2), []);
+  stage.now += 1;
+  t.deepEqual(read(3), ['b', 'c']);
+  stage.settle();
+  t.deepEqual(confirmed, [1, 2, 3]);
+});
