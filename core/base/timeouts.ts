@@ -232,6 +232,8 @@ export const REQUEST_TIMEOUT_MS = 10_000;
 export const RESEND_INITIAL_MS = 250;
 /** The shortest retransmission timer. Below it, the jitter of timers and of fsync is larger than the round trip. */
 export const RESEND_FLOOR_MS = 20;
+/** The shortest one after a pause in a client's requests. Many clients may resume at once, and none knows the load. */
+export const RESEND_AFTER_IDLE_MS = 150;
 /** The longest retransmission timer. Waiting longer only delays the caller. RFC 6298 allows a maximum (rule 2.5). */
 export const RESEND_CEILING_MS = 2_000;
 /** A client at maximum backoff retries within this time, including jitter and network delay. */
@@ -324,4 +326,5 @@ assert(LONG_POLL_MS_DEFAULT < LONG_POLL_MS_MAX, 'a server must accept the long p
 assert(RESEND_MAX_MS > ROUND_TRIP_MS_MAX, 'the slowest link must be able to acknowledge a fragment in time');
 assert(4 * QUEUE_DELAY_MS < ELECTION_TIMEOUT_FLOOR_MS, 'bulk data must not cause an election');
 assert(SEARCH_AFTER_MS < ELECTION_TIMEOUT_FLOOR_MS, 'a client must be searching when an election ends');
+assert(RESEND_AFTER_IDLE_MS <= RESEND_INITIAL_MS, 'an idle client must retry no later than a new one');
 assert(TRANSFER_STALL_MS > 2 * RESEND_MAX_MS, 'a transfer must survive two lost retransmissions');

@@ -35,9 +35,6 @@ type ScriptName = keyof typeof SCRIPTS;
 
 export const LOAD_SCRIPT_NAMES = Object.keys(SCRIPTS) as ScriptName[];
 
-/** No seed draws these. The first needs git history, and the cluster misses the goals of the second. */
-const NAMED_ONLY: readonly ScriptName[] = ['earlier-rate', 'lock-burst'];
-
 const choosesReleases = (scenario: string): boolean => /^(mixed-releases$|servers=|clients=)/.test(scenario);
 
 /** Only the scenarios that name earlier releases have them, so that other runs need no git history. */
@@ -48,10 +45,11 @@ function chooseScript({ seed, scenarios = [] }: RunOptions): ScriptName {
   const [named, ...others] = scenarios.filter((name) => !choosesReleases(name));
   if (others.length > 0 || (named !== undefined && !Object.hasOwn(SCRIPTS, named)))
     throw new Error(`a load run has one of the scenarios ${LOAD_SCRIPT_NAMES.join(', ')}`);
+  // That script needs git history.
   const drawn = new Prng(seed)
     .fork()
     .fork()
-    .pick(LOAD_SCRIPT_NAMES.filter((name) => !NAMED_ONLY.includes(name)));
+    .pick(LOAD_SCRIPT_NAMES.filter((name) => name !== 'earlier-rate'));
   return (named ?? drawn) as ScriptName;
 }
 

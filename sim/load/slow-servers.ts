@@ -142,7 +142,7 @@ export function overloadWithLocks(stage: LoadStage): Promise<void> {
   return overload(stage, LOCK_CYCLES, { ...TENFOLD, datagramMs: stage.prng.pick([1, 1.5, 2]) });
 }
 
-/** The clients start in one instant, before any has measured the delay. Their retries still cost holders their locks. */
+/** The clients start in one instant, before any has measured the delay. */
 export function overloadWithLockBurst(stage: LoadStage): Promise<void> {
   return overload(stage, LOCK_CYCLES, { ...TENFOLD, datagramMs: 2, withinMs: 0 });
 }

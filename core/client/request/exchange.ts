@@ -136,8 +136,8 @@ export class Exchange {
     return this.#options.timeoutMs;
   }
 
-  get lastSentAt(): number {
-    return this.#attempts.latest.sentAt;
+  get awaitedUntil(): number {
+    return this.#attempts.latest.sentAt + this.#policy.patienceMs;
   }
 
   get overdueMs(): number {

@@ -35,9 +35,9 @@ const PAUSE_FRACTION = 1 / 32;
 interface Waiting {
   readonly overdueMs: number;
   readonly timeoutMs: number;
-  /** The target of the latest attempt, and when that was sent. */
+  /** The target of the latest attempt, and until when the client awaits its response. */
   readonly server: Address;
-  readonly lastSentAt: number;
+  readonly awaitedUntil: number;
 }
 
 export interface SearchHost {
@@ -145,11 +145,9 @@ export class LeaderSearch {
     this.#timer = clock.after(earlyMs > 1 ? earlyMs : pauseMs, () => this.#tick());
     if (earlyMs > 1) return;
     // A server that is probably dead gets its probe in passing, so that it delays no other.
-    // The last leader is dead or has a backlog. A retransmission that is not overdue itself serves as its probe.
+    // The last leader is dead or has a backlog. An attempt that is neither overdue nor timed out serves as its probe.
     const { lastLeader } = tracker;
-    const isPending = waiting.some(
-      (each) => each.server === lastLeader && now < each.lastSentAt + each.overdueMs,
-    );
+    const isPending = waiting.some((each) => each.server === lastLeader && now < each.awaitedUntil);
     const isDue = (address: Address): boolean =>
       tracker.budget.mayProbe(address, now, timeoutMs) &&
       !tracker.isTooEarly(address, now) &&

@@ -156,6 +156,11 @@ export class LeaderTracker {
       : Math.max(...measured.map(({ timeoutMs }) => timeoutMs));
   }
 
+  /** True if `address` is the last leader, and the client has had no use for it lately. Its load may have changed. */
+  isIdle(address: Address, now: number): boolean {
+    return address === this.#lastLeader && !this.isAlive(address, now) && !this.isUnresponsive(address);
+  }
+
   /** The server at `address` has timed out. Rotates to the next one that has budget left for a request with `timeoutMs`. */
   onTimeout(address: Address, now: number, timeoutMs = 0): void {
     if (this.#timedOutAt.size >= 2 * SERVERS_MAX) this.#timedOutAt.clear();

@@ -12,6 +12,7 @@ import { SERVERS_MAX } from '../../base/limits.ts';
 import { RoundTripEstimate } from '../../base/round-trip.ts';
 import {
   HELLO_RESEND_MAX_MS,
+  RESEND_AFTER_IDLE_MS,
   RESEND_CEILING_MS,
   RESEND_INITIAL_MS,
   RESPONSE_TIME_REMEMBERED_MS,
@@ -65,6 +66,7 @@ interface Request {
 interface RoundTrips {
   estimate(address: Address): ResponseTime;
   timeoutMs(address: Address): number;
+  isIdle(address: Address, now: number): boolean;
 }
 
 export class RetryBudget {
@@ -102,6 +104,7 @@ export class RetryBudget {
     const { body, timeoutMs } = request;
     const responseMs = Math.max(
       this.#responseTime(request)?.timeoutMs ?? 0,
+      this.#roundTrips.isIdle(to, now) ? RESEND_AFTER_IDLE_MS : 0,
       RETRANSMIT_FACTOR * this.#expectedMs(request, to, now),
     );
     // A waiter keeps its place in the queue even if one retransmission is lost.

@@ -252,6 +252,11 @@ export class RetryPolicy {
     return this.#ports.tracker.budget.overdueMs(this.#budgeted, this.#server, this.#ports.clock.now());
   }
 
+  /** For how long an attempt is neither overdue nor due for its first retransmission, whose timer has jitter. */
+  get patienceMs(): number {
+    return Math.max(this.overdueMs, 1.1 * this.#timeoutMs);
+  }
+
   /** Sets the retransmission timeout of an attempt that was just sent. */
   afterSend(transmission: Transmission, step: number, sizeBytes: number): Decision {
     if (this.isQueued) {
