@@ -49,6 +49,8 @@ export class Handover {
     if (now > this.#deadline) return [];
     return votersOf(raft.configuration)
       .map(({ node }) => node)
-      .filter((node) => !this.#heardRounds.has(node) && raft.leadership.isFollowing(raft.progress(node), now));
+      .filter(
+        (node) => !this.#heardRounds.has(node) && raft.leadership.isFollowing(raft.progress(node), now),
+      );
   }
 }
