@@ -617,6 +617,13 @@ export const ALERT_CASES: readonly AlertCase[] = [
     ),
   },
   {
+    alert: 'BrambleFolderNotSaved',
+    when: 'saves fail for a minute',
+    series: each('bramble_folder_unsaved', ['1x11 0x100'], ',name="mqtt"'),
+    at: '2m30s',
+    expectedAlerts: [],
+  },
+  {
     alert: 'BrambleBackupTooOld',
     when: 'local backups continue, but no node has copied one for too long',
     series: { ...backups('n1', 'local', '0+5x400'), ...backups('n1', 'remote', always(0)) },

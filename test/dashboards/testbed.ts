@@ -97,6 +97,8 @@ export async function startTestbed(
 async function startRecipes(t: Teardown, { servers, keyFile }: LabJson): Promise<void> {
   const client = await connect({ servers: servers.map(({ address }) => address), keyFile });
   await client.jobs.once('report', { everyMs: 86_400_000 }, () => {});
+  const head = { format: 1, token: 1, number: 1, firstToken: 1, side: 0, from: 0, digest: '' };
+  await client.kv.put('_bramble/folders/notes', JSON.stringify({ ...head, savedAt: Date.now() }));
   await client.logs.create('orders');
   let ticks = 0;
   const timer = setInterval(() => {
