@@ -27,6 +27,8 @@ import { LEASE_ROUTES } from './routes/leases.ts';
 import { LOCK_ROUTES } from './routes/locks.ts';
 import { LOG_READ_ROUTES } from './routes/log-reads.ts';
 import { LOG_ROUTES } from './routes/logs.ts';
+import { WORKER_ROUTES } from './routes/queue-workers.ts';
+import { QUEUE_ROUTES } from './routes/queues.ts';
 import { recipeRoutes } from './routes/recipes.ts';
 import { TOKEN_ROUTE } from './routes/token-route.ts';
 import { TRANSACTION_ROUTES } from './routes/transactions.ts';
@@ -115,6 +117,7 @@ export function allRoutes(about: Parameters<typeof aboutRoutes>[1]): readonly Ro
     ...TRANSACTION_ROUTES,
     ...LOCK_ROUTES,
     ...LEASE_ROUTES,
+    ...[...WORKER_ROUTES, ...QUEUE_ROUTES].map((route): Route => ({ ...route, isAlwaysStrict: true })),
     ...recipeRoutes(),
     TOKEN_ROUTE,
   ];

@@ -75,6 +75,20 @@ export interface FolderFacts {
   readonly problem: string | null;
 }
 
+export interface QueueFacts {
+  readonly log: string;
+  readonly name: string;
+  readonly state: string;
+  readonly waiting: number;
+  readonly running: number;
+  readonly parked: number;
+  readonly workers: readonly {
+    /** It may end with `@` and the name of the worker's machine. */
+    readonly name: string;
+    readonly jobs: readonly { readonly offset: number; readonly attempt: number }[];
+  }[];
+}
+
 /** What needs the right to read keys. */
 export interface RecipeFacts {
   /** `conflict` is as in Unit. */
@@ -94,6 +108,8 @@ export interface RecipeFacts {
   }[];
   /** Absent from the response of an earlier release’s gateway. */
   readonly folders?: readonly FolderFacts[];
+  /** Likewise. */
+  readonly queues?: readonly QueueFacts[];
 }
 
 export const ADDRESS_LOCK = /^vip-(\d+\.\d+\.\d+\.\d+)$/;

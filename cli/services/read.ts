@@ -47,12 +47,13 @@ function jobFacts(job: JobInfo, nowMs: number): JobFacts {
 }
 
 export async function readRecipes(client: Client): Promise<Required<RecipeFacts>> {
-  const [{ entries }, instances, jobs, consumers] = await Promise.all([
+  const [{ entries }, instances, jobs, consumers, queues] = await Promise.all([
     // Unlike `elections.list`, this includes the leaders without a value.
     client.kv.snapshot(ELECTIONS_PREFIX),
     client.services.list(),
     client.jobs.list(),
     client.consumers.list(),
+    client.queues.list(),
   ]);
   return {
     elections: entries.flatMap((entry) => {
@@ -65,6 +66,10 @@ export async function readRecipes(client: Client): Promise<Required<RecipeFacts>
     jobs: jobs.map((job) => jobFacts(job, Date.now())),
     consumers: consumers.map(({ log, name, lock, lag, state }) => ({ log, name, lock, lag, state })),
     folders: await readFolders(client, entries),
+    queues: queues.map((queue) => ({
+      ...queue,
+      workers: queue.workers.map((worker) => ({ ...worker, name: shorten(worker.name) })),
+    })),
   };
 }
 

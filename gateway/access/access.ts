@@ -101,10 +101,10 @@ export function checkRight({ name, may }: Principal, right: Right, why = ''): vo
 }
 
 /**
- * Matches a key that a recipe stores. The group captures the name that decides the key's scope: the recipe's name, or a
- * consumer's log (docs/internals/recipes.md).
+ * Matches a key that a recipe stores. The group captures the name that decides the key's scope: the recipe's name, or the
+ * log of a consumer or a queue (docs/internals/recipes.md).
  */
-const RECIPE_KEY = /^_bramble\/(?:elections|services|consumers|jobs)\/([^@]+)/;
+const RECIPE_KEY = /^_bramble\/(?:elections|services|consumers|jobs|queues)\/([^@]+)/;
 
 /** What a scope check is about: a log or lock (`name`), or a key. */
 export type NameKind = 'name' | 'key';

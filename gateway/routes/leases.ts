@@ -31,7 +31,7 @@ const WAIT_MS_MAX = 10_000;
 const PROXY_DELAY_MS = 30_000;
 const WAIT_EXPIRED = new Error('The wait is over');
 
-const LEASE = inPath('lease', LeaseName, '32 hexadecimal digits that the client chooses, a secret.');
+export const LEASE = inPath('lease', LeaseName, '32 hexadecimal digits that the client chooses, a secret.');
 const LOCK = inQuery('lock', LockName, 'The name of the lock.', { scopeKind: 'name', isRequired: true });
 const WAIT = inQuery(
   'wait',
@@ -106,7 +106,7 @@ export async function holdByLease(call: Call, { lock, lease, waitMs }: LeaseStre
   });
 }
 
-const leaseReply = (lease: LeaseState): Reply =>
+export const leaseReply = (lease: LeaseState): Reply =>
   json(Lease, lease, { status: lease.token === null ? 202 : 200 });
 
 async function acquire(call: Call): Promise<Reply> {
@@ -180,7 +180,7 @@ async function release(call: Call): Promise<Reply> {
 }
 
 const ROUTE_DEFAULTS = { path: '/v1/leases/{lease}', right: 'write', isIdempotent: true } as const;
-const HELD_OR_WAITING = {
+export const HELD_OR_WAITING = {
   200: { help: 'The lease holds the lock', schema: Lease },
   202: { help: 'The lease waits for the lock, and `token` is null', schema: Lease },
 };

@@ -1,4 +1,4 @@
-/** Routes that list elections, services, log consumers and periodic jobs, for the console and for the agent's metrics. */
+/** Routes that list what the recipes run, for the console and for the agent's metrics. */
 
 import type { Client } from 'bramble';
 import * as z from 'zod';
@@ -13,8 +13,9 @@ import { problem } from '../http/problem.ts';
 import { Signed as int64 } from '../http/schemas.ts';
 import type { Call } from '../routing/call.ts';
 import { json, type Route } from '../routing/route.ts';
+import { Queue } from './queues.ts';
 
-/** Bounds the series that an agent exports for consumers, and for jobs. */
+/** Bounds the series that an agent exports for each kind of recipe. */
 const SERIES_MAX = 100;
 /** Requests without an API token share one read for at least this long, so that they cannot load the servers. */
 const METRICS_VALID_MS = 4_000;
@@ -53,7 +54,12 @@ const RecipeMetrics = z
     consumers: z.array(z.object(lag).meta({ id: 'ConsumerLag' })),
     jobs: z.array(z.object(success).meta({ id: 'JobSuccess' })),
     folders: z.array(z.object({ ...folder, isUnsaved: z.boolean() }).meta({ id: 'FolderSave' })),
-    omitted: z.object({ consumers: int64, jobs: int64 }).meta({ id: 'OmittedRecipes' }),
+    queues: z.array(
+      z
+        .object({ log: text, name: text, waiting: int64, running: int64, parked: int64, workers: int64 })
+        .meta({ id: 'QueueCounts' }),
+    ),
+    omitted: z.object({ consumers: int64, jobs: int64, queues: int64 }).meta({ id: 'OmittedRecipes' }),
   })
   .meta({ id: 'RecipeMetrics' });
 
@@ -79,6 +85,7 @@ const Services = z
     ),
     consumers: z.array(z.object({ ...lag, lock: text, state: text }).meta({ id: 'ConsumerLock' })),
     folders: z.array(z.object({ ...folder, problem: text.nullable() }).meta({ id: 'Folder' })),
+    queues: z.array(Queue),
     locks: z.array(
       z
         .object({
@@ -103,6 +110,7 @@ async function listServices({ client, principal }: Call): Promise<Reply> {
     jobs: all.jobs.filter(isVisible),
     folders: all.folders.filter(isVisible),
     consumers: all.consumers.filter(({ log }) => isInScope(principal, log)),
+    queues: all.queues.filter(({ log }) => isInScope(principal, log)),
   };
   const names = new Set(locksOf(recipes));
   const locks = names.size === 0 ? [] : (await client.locks.list()).filter(({ lock }) => names.has(lock));
@@ -125,14 +133,22 @@ async function list({ client, principal }: Call): Promise<Reply> {
 }
 
 async function readMetrics(client: Client): Promise<Reply> {
-  const [consumers, jobs] = await Promise.all([client.consumers.list(), client.jobs.list()]);
+  const [consumers, jobs, queues] = await Promise.all([
+    client.consumers.list(),
+    client.jobs.list(),
+    client.queues.list(),
+  ]);
   const folders = (await readFolders(client)).map((each) => ({ ...each, isUnsaved: each.problem !== null }));
   const beyondLimit = ({ length }: readonly unknown[]): number => Math.max(0, length - SERIES_MAX);
   const metrics = {
     consumers: consumers.toSorted((a, b) => b.lag - a.lag).slice(0, SERIES_MAX),
     jobs: jobs.toSorted((a, b) => Number(b.overdue) - Number(a.overdue)).slice(0, SERIES_MAX),
     folders: folders.toSorted((a, b) => Number(b.isUnsaved) - Number(a.isUnsaved)).slice(0, SERIES_MAX),
-    omitted: { consumers: beyondLimit(consumers), jobs: beyondLimit(jobs) },
+    queues: queues
+      .toSorted((a, b) => b.waiting + b.parked - a.waiting - a.parked)
+      .slice(0, SERIES_MAX)
+      .map((queue) => ({ ...queue, workers: queue.workers.length })),
+    omitted: { consumers: beyondLimit(consumers), jobs: beyondLimit(jobs), queues: beyondLimit(queues) },
   };
   return json(RecipeMetrics, RecipeMetrics.parse(metrics));
 }
@@ -178,8 +194,8 @@ export const recipeRoutes = (): readonly Route[] => [
     id: 'getRecipeMetrics',
     method: 'GET',
     path: '/v1/recipe-metrics',
-    summary: 'Get consumer lag and overdue jobs, for the node’s agent',
-    details: `Only for clients on the gateway’s machine. It has the ${SERIES_MAX} consumers that lag most, and ${SERIES_MAX} jobs, overdue ones first.`,
+    summary: 'Get consumer lag, overdue jobs and queue lengths, for the node’s agent',
+    details: `Only for clients on the gateway’s machine. It has the ${SERIES_MAX} consumers that lag most, as many jobs, overdue ones first, and the ${SERIES_MAX} longest queues.`,
     right: null,
     parameters: [],
     responses: { 200: { help: 'Names and numbers, without values', schema: RecipeMetrics } },

@@ -2,7 +2,6 @@
 
 import { CODES, type Write } from 'bramble';
 import { withoutUnsetFields } from '../../cli/io/unset-fields.ts';
-import { parseJson } from '../../core/base/json.ts';
 import { BATCH_WRITES_MAX } from '../../core/base/limits.ts';
 import { byVerb, VERB_NAMES, VERBS, verbsAmong } from '../../core/client/options/verbs.ts';
 import { checkRight } from '../access/access.ts';
@@ -11,19 +10,19 @@ import { badRequest, refused } from '../http/problem.ts';
 import { IssuedClientId, Results, WRITES, Writes } from '../http/schemas.ts';
 import { validate } from '../http/validation.ts';
 import type { Call } from '../routing/call.ts';
-import { checkCharset } from '../routing/headers.ts';
+import { parseJsonBody } from '../routing/json-body.ts';
 import { json, type Route } from '../routing/route.ts';
 import { checkIncrement } from './keys.ts';
 import { ownerOf, WRITE_PARAMETERS, writeOptionsOf } from './parameters.ts';
 
 /** Exceeds the servers' transaction size limit even if JSON escapes every character, which takes six bytes. */
-const BODY_BYTES_MAX = 7 * 1_048_576;
+export const WRITES_BYTES_MAX = 7 * 1_048_576;
 
 /** These pass unknown fields to the client library, which refuses only those that resemble an option. */
 const LEGACY_WRITES = byVerb(VERB_NAMES, (verb) => WRITES[verb].loose());
 
 /** Selects the schema by the operation's kind, so that an error names a field and not every alternative. */
-function parseWrite(call: Call, input: unknown, index: number): Write {
+export function parseWrite(call: Call, input: unknown, index: number): Write {
   const label = `Write ${index + 1}`;
   const { isLegacy } = call.parts;
   const fields = typeof input === 'object' && input !== null ? withoutUnsetFields(input, isLegacy) : {};
@@ -65,15 +64,6 @@ function fromBase64(text: string, label: string): Buffer {
   throw badRequest(`${label}: data is not valid base64`);
 }
 
-function parseJsonBody({ request, body, parts }: Call): unknown {
-  checkCharset(request.headers, body, parts.isLegacy);
-  try {
-    return (parts.isLegacy ? JSON.parse : parseJson)(new TextDecoder('utf-8', { fatal: true }).decode(body));
-  } catch (error) {
-    throw badRequest(`The body is not valid JSON in UTF-8: ${(error as Error).message}`);
-  }
-}
-
 async function runTransaction(call: Call): Promise<Reply> {
   const input = parseJsonBody(call);
   if (!Array.isArray(input)) throw badRequest('The body must be a JSON array of writes');
@@ -101,7 +91,7 @@ export const TRANSACTION_ROUTES: readonly Route[] = [
       'The writes are applied in order and may total at most 1 MiB. If one is refused, none is applied.',
     right: 'write',
     parameters: WRITE_PARAMETERS,
-    body: { help: 'The writes', bytesMax: BODY_BYTES_MAX, content: { 'application/json': Writes } },
+    body: { help: 'The writes', bytesMax: WRITES_BYTES_MAX, content: { 'application/json': Writes } },
     responses: { 200: { help: 'The result of each write', schema: Results } },
     run: runTransaction,
   },

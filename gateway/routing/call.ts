@@ -99,11 +99,11 @@ export class Call {
   constructor({ route, request, pathParameters, components, principal }: CallOptions) {
     this.#route = route;
     this.request = request;
-    this.parts = components;
+    this.parts = route.isAlwaysStrict ? { ...components, isLegacy: false } : components;
     this.client = components.client;
     this.principal = principal;
     this.#query = parseQuery(route, request.query);
-    checkHeaders(route, request, components.isLegacy);
+    checkHeaders(route, request, this.parts.isLegacy);
     for (const parameter of route.parameters) {
       const { name, in: location, schema } = parameter;
       const text =

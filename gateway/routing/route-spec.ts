@@ -72,6 +72,8 @@ export interface RouteSpec {
   readonly bodyIgnoredWith?: Parameter;
   /** A retry has no further effect, so an `Idempotency-Key` is honoured without being stored. */
   readonly isIdempotent?: true;
+  /** `--legacy-requests` does not apply, because no program from before release 0.9.0 uses the route. */
+  readonly isAlwaysStrict?: true;
   /** The available response formats. The first is the default. */
   readonly forms?: readonly Form[];
   /** A request whose `Accept` matches no form gets the default, not a 406. */

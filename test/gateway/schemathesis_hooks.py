@@ -9,6 +9,7 @@ PUNCTUATED = ("Bramble-Token", "If-None-Match")
 # The rules that OpenAPI cannot express: between parameters, against the state, and on durations and encodings.
 RELATIONS = re.compile(
     "not both|together|differ|needs as=events|needs the lock|JSON array has an end|one entity tag"
+    "|Give .offsets. or|after its end|is too long"
     "|its next record|lease holds or awaits|the lease belongs to lock|milliseconds, at least|at most 596h|not valid base64|text in UTF-8"
 )
 
@@ -32,7 +33,7 @@ def before_call(context, case, kwargs):
     if operation == "readLog" and (query.get("as") == "events" or "follow" in query):
         if str(query.get("limit", 0)).isdigit():
             query["limit"] = 0
-    if operation == "acquireLease" and re.fullmatch(r"\d+(\.\d{1,6})?(ms|s|m|h)", str(query.get("wait", "1s"))):
+    if operation in ("acquireLease", "getBatchProgress") and re.fullmatch(r"\d+(\.\d{1,6})?(ms|s|m|h)", str(query.get("wait", "1s"))):
         query["wait"] = "0s"
 
 

@@ -65,6 +65,24 @@ func main() {
 	equal(ok(c.ReleaseLeaseWithResponse(x, waiter)).JSON200.Lease, waiter)
 	equal(ok(c.ForceReleaseWithResponse(x, "go", &ForceReleaseParams{UpToToken: token})).JSON200.Lock, "go")
 
+	worker := strings.Repeat("f", 32)
+	ok(c.CreateLogWithResponse(x, "go", nil))
+	ok(c.AppendWithBodyWithResponse(x, "go", nil, "text/plain", strings.NewReader("job")))
+	token = ok(c.JoinQueueWithResponse(x, "go", "q", worker, &JoinQueueParams{Ttl: new("1m")})).JSON200.Token
+	claim := func() string {
+		return *ok(c.ClaimJobWithResponse(x, "go", "q", worker, nil, ClaimOptions{Attempts: new(int64(1))})).JSON200.Claim
+	}
+	equal(ok(c.GiveBackJobWithResponse(x, "go", "q", claim())).StatusCode(), 200)
+	equal(ok(c.FailJobWithResponse(x, "go", "q", claim(), Failure{Error: new("broken")})).JSON200.Parked, true)
+	equal(ok(c.ListParkedJobsWithResponse(x, "go", "q", nil)).JSON200.Jobs[0].Error, "broken")
+	equal(ok(c.RetryParkedJobsWithResponse(x, "go", "q", JobSelection{All: new(true)})).JSON200.Count, 1)
+	equal(ok(c.CompleteJobWithResponse(x, "go", "q", claim(), nil, Completion{})).StatusCode(), 200)
+	equal(ok(c.DropParkedJobsWithResponse(x, "go", "q", JobSelection{All: new(true)})).JSON200.Count, 0)
+	equal(ok(c.GetBatchProgressWithResponse(x, "go", "q", nil)).JSON200.Total, 1)
+	equal((*ok(c.ListQueuesWithResponse(x, nil)).JSON200)[0].Workers[0].Token, *token)
+	equal(ok(c.LeaveQueueWithResponse(x, "go", "q", worker)).JSON200.Lease, worker)
+	equal(ok(c.DeleteQueueWithResponse(x, "go", "q")).JSON200.Name, "q")
+
 	equal(ok(c.BrowseKeysWithResponse(x, &BrowseKeysParams{Prefix: new("go/a")})).JSON200.Keys[0].Preview, "grün")
 	equal(len(ok(c.ListRecipesWithResponse(x)).JSON200.Jobs), 0)
 	equal(len(ok(c.ListServicesWithResponse(x)).JSON200.Jobs), 0)

@@ -56,6 +56,27 @@ assert [lock.holders[0].token for lock in call("list_locks", 200) if lock.lock =
 assert call("release_lease", 200, "b" * 32).lease == "b" * 32
 assert call("force_release", 200, "py").lock == "py"
 
+queue, worker = ("py", "q"), "e" * 32
+token = call("join_queue", 200, *queue, worker, ttl="1m").token
+
+
+def claim() -> str:
+    job = call("claim_job", 200, *queue, worker, body=models.ClaimOptions(attempts=1))
+    assert job.record.data == "two"
+    return str(job.claim)
+
+
+call("give_back_job", 200, *queue, claim())
+assert call("fail_job", 200, *queue, claim(), body=models.Failure(exit_code=3)).parked
+assert call("list_parked_jobs", 200, *queue).jobs[0].exit_code == 3
+assert call("retry_parked_jobs", 200, *queue, body=models.JobSelection(offsets=[1])).count == 1
+call("complete_job", 200, *queue, claim(), body=models.Completion(writes=[models.AddWrite("py/n", by=1)]))
+assert call("drop_parked_jobs", 200, *queue, body=models.JobSelection(all_=True)).count == 0
+assert call("get_batch_progress", 200, *queue).parked == 0
+assert call("list_queues", 200, log="py")[0].workers[0].token == token
+assert call("leave_queue", 200, *queue, worker).lease == worker
+assert call("delete_queue", 200, *queue).name == "q"
+
 assert call("browse_keys", 200, prefix="py/", contains="GRÜN").keys[0].preview == "grün"
 assert call("list_recipes", 200).jobs == []
 assert call("list_services", 200).jobs == []
