@@ -40,6 +40,8 @@ from ._recipes._consumers import ConsumerInfo
 from ._recipes._elections import AsyncLeadership, ElectionState, Leader, Leadership
 from ._recipes._job_record import JobInfo, JobRun
 from ._recipes._jobs import JobContext, JobResult
+from ._recipes._queue_info import BatchProgress, ParkedJob, QueueInfo, RunningJob, WorkerInfo
+from ._recipes._queue_worker import AsyncWorkContext, WorkContext
 from ._recipes._services import AsyncRegistration, Instance, Registration, ServiceState
 from ._testing import TestServer, pytest_addoption  # noqa: F401
 
@@ -55,6 +57,8 @@ __all__ = [
     "AsyncRegistration",
     "AsyncSemaphore",
     "AsyncStream",
+    "AsyncWorkContext",
+    "BatchProgress",
     "Change",
     "Client",
     "ClockError",
@@ -82,9 +86,12 @@ __all__ = [
     "LogInfo",
     "NotFound",
     "OutcomeUnknown",
+    "ParkedJob",
     "Put",
+    "QueueInfo",
     "Record",
     "Registration",
+    "RunningJob",
     "Semaphore",
     "ServiceState",
     "Stopped",
@@ -94,6 +101,8 @@ __all__ = [
     "Unavailable",
     "Waiter",
     "WithOptions",
+    "WorkContext",
+    "WorkerInfo",
     "Write",
 ]
 

@@ -19,6 +19,7 @@ from ._locks._semaphore import AsyncSemaphore
 from ._recipes import Recipes
 from ._recipes._consumer_run import AsyncConsumerContext, ConsumerOptions
 from ._recipes._elections import AsyncLeadership, ElectionState
+from ._recipes._queue_worker import AsyncWorkContext, JobOptions
 from ._recipes._services import AsyncRegistration, ServiceState
 
 
@@ -137,6 +138,27 @@ class AsyncClient(Recipes):
     ) -> None:
         """Like `Client.consume`. `handler` and `on_gap` may be coroutine functions."""
         await self._consume(ConsumerOptions(log, name, handler, start, follow, ttl, stop, on_gap, time_limit, wait))
+
+    async def work(
+        self,
+        log: str,
+        name: str,
+        handler: Callable[[Record, AsyncWorkContext], object],
+        *,
+        concurrency: int = 1,
+        attempts: int = 3,
+        retry_delay: float = 1,
+        start: Literal["start", "end"] = "start",
+        follow: bool = True,
+        ttl: float = 10,
+        stop: StopSignal | None = None,
+        on_gap: Callable[[Error], object] | None = None,
+        time_limit: float | None = None,
+        wait: float | None = None,
+    ) -> None:
+        """Like `Client.work`, with a task for each job. Cancelling the call cancels them, and uses no attempt."""
+        options = ConsumerOptions(log, name, handler, start, follow, ttl, stop, on_gap, time_limit, wait)
+        await self._work(options, JobOptions(concurrency, attempts, retry_delay))
 
     async def aclose(self) -> None:
         """Closes the idle connections. Locks and streams are not affected, and a later request reconnects."""

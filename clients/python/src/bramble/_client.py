@@ -20,6 +20,7 @@ from ._locks._semaphore import Semaphore
 from ._recipes import Recipes
 from ._recipes._consumer_run import ConsumerContext, ConsumerOptions
 from ._recipes._elections import ElectionState, Leadership
+from ._recipes._queue_worker import JobOptions, WorkContext
 from ._recipes._services import Registration, ServiceState
 
 if TYPE_CHECKING:
@@ -103,6 +104,12 @@ class Client:
     consumers = _blocking(Recipes.consumers)
     seek_consumer = _blocking(Recipes.seek_consumer)
     delete_consumer = _blocking(Recipes.delete_consumer)
+    queues = _blocking(Recipes.queues)
+    wait_for_batch = _blocking(Recipes.wait_for_batch)
+    parked_jobs = _blocking(Recipes.parked_jobs)
+    retry_parked = _blocking(Recipes.retry_parked)
+    drop_parked = _blocking(Recipes.drop_parked)
+    delete_queue = _blocking(Recipes.delete_queue)
 
     def watch(
         self,
@@ -263,6 +270,42 @@ class Client:
         """
         options = ConsumerOptions(log, name, handler, start, follow, ttl, stop, on_gap, time_limit, wait)
         run_blocking(self._operations._consume(options))
+
+    def work(
+        self,
+        log: str,
+        name: str,
+        handler: Callable[[Record, WorkContext], object],
+        *,
+        concurrency: int = 1,
+        attempts: int = 3,
+        retry_delay: float = 1,
+        start: Literal["start", "end"] = "start",
+        follow: bool = True,
+        ttl: float = 10,
+        stop: StopSignal | None = None,
+        on_gap: Callable[[Error], object] | None = None,
+        time_limit: float | None = None,
+        wait: float | None = None,
+    ) -> None:
+        """Runs a worker of the work queue `name`. Each record of the log is a job, which goes to one worker at a time.
+
+        A job runs at least once, and the writes that `handler` commits apply exactly once. If the handler raises, the
+        logger `bramble` reports that, and the job is retried or parked. The call continues through outages. The names
+        of the log and the queue may have 55 characters together. The other arguments are those of `consume`.
+
+        concurrency: how many jobs run at once, up to 256. Above 1, each runs on a thread.
+        attempts: a job is parked after so many failures or crashes.
+        retry_delay: the seconds before a job's first retry. The delay then grows.
+        follow: if False, the call returns when each job is committed or parked.
+        ttl: after how many seconds its jobs go to other workers if this process stalls or is cut off.
+        stop: once it is set, the call returns after the current jobs. If a handler then raises, its job returns to
+        the queue without using an attempt.
+        time_limit: an attempt fails after so many seconds. Python cannot stop a thread, so the handler should watch
+        `WorkContext.cancelled`.
+        """
+        options = ConsumerOptions(log, name, handler, start, follow, ttl, stop, on_gap, time_limit, wait)
+        run_blocking(self._operations._work(options, JobOptions(concurrency, attempts, retry_delay)))
 
     def close(self) -> None:
         """Closes the idle connections. Locks and streams are not affected, and a later request reconnects."""

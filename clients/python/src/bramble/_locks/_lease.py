@@ -74,6 +74,10 @@ class Lease:
         self.is_released = False
 
     @property
+    def name(self) -> str:
+        return self._name
+
+    @property
     def token(self) -> int | None:
         return self._grant.token
 

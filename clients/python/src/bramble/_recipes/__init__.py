@@ -2,11 +2,11 @@
 
 from __future__ import annotations
 
-from ._consumers import Consumers
 from ._elections import Elections
 from ._jobs import Jobs
+from ._queues import Queues
 from ._services import Services
 
 
-class Recipes(Consumers, Services, Elections, Jobs):
+class Recipes(Queues, Services, Elections, Jobs):
     pass

@@ -5,6 +5,7 @@ from __future__ import annotations
 import functools
 import math
 import operator
+from collections.abc import Awaitable, Callable
 from typing import Literal, NamedTuple
 
 from .._base._errors import Error, NotFound, OutcomeUnknown, Stopped, TimeLimitExceeded, Unavailable, own_problem
@@ -44,6 +45,10 @@ def _consumer_names(log: str, name: str) -> tuple[str, str]:
 class Consumers(RecipeSteps):
     async def _consume(self, options: ConsumerOptions) -> None:
         own_lock, key = _consumer_names(options.log, options.name)
+        await self._follow_log(options, lambda: self._consume_through_outages(options, own_lock, key))
+
+    async def _follow_log(self, options: ConsumerOptions, run: Callable[[], Awaitable[None]]) -> None:
+        """Checks the options of a consumer or a queue's worker, waits for the cluster, and runs it until it stops."""
         self._check_function(options.handler, "handler")
         if options.on_gap is not None:
             self._check_function(options.on_gap, "on_gap")
@@ -57,7 +62,7 @@ class Consumers(RecipeSteps):
             # Report a wrong log name now, instead of waiting for the lock.
             read = functools.partial(position_at, self, options.log, "end")
             await self._gateways.wait_for_cluster(lambda: unless_stopped(options.stop, read), now() + wait)
-            await self._consume_through_outages(options, own_lock, key)
+            await run()
         except Stopped:
             if options.stop is None or not options.stop.is_set():
                 raise  # It belongs to a call inside the handler.

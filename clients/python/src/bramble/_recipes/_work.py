@@ -21,11 +21,16 @@ def check_time_limit(time_limit: float | None) -> None:
 
 
 async def run_work(
-    work: Callable[[], Awaitable[object]], lock: BaseLock, time_limit: float | None, action: str
+    work: Callable[[], Awaitable[object]],
+    lock: BaseLock,
+    time_limit: float | None,
+    action: str,
+    abandon: Callable[[], None] | None = None,
 ) -> object:
     """The work gets a task or thread of its own, so that it can neither hide a cancellation nor hold up the caller.
 
-    At the limit, the lock counts as lost and a task is cancelled. The work then has half a TTL to return.
+    At the limit, the lock counts as lost and a task is cancelled. The work then has half a TTL to return. Work that
+    shares its lock has `abandon`, which is called instead of losing the lock.
     """
     runtime = lock._gateways.runtime
     is_asyncio = isinstance(runtime, AsyncioRuntime)
@@ -61,7 +66,11 @@ async def run_work(
             with anyio_shield():
                 await asyncio.gather(task, return_exceptions=True)
         else:
-            lock._refused(token, own_problem("lease-ended", f'Lock "{lock.name}" is lost: its work was abandoned', 409))
+            if abandon is not None:
+                abandon()
+            else:
+                detail = f'Lock "{lock.name}" is lost: its work was abandoned'
+                lock._refused(token, own_problem("lease-ended", detail, 409))
             await ended.wait(lock._options.ttl / 2)
         raise
     return outcome.result()
