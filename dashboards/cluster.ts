@@ -374,6 +374,25 @@ export const cluster = dashboard({
           queries: [{ expression: expr.consumerLag, legend: '{{consumer}} of {{log}}' }],
         }),
         timeSeries({
+          title: 'Queue jobs',
+          description:
+            'The waiting, running and parked jobs of each work queue. Parked jobs are bad: "bramble work parked" shows why they failed.',
+          unit: 'short',
+          width: 12,
+          min: 0,
+          softMax: 10,
+          queries: [{ expression: expr.queueJobs, legend: '{{queue}} of {{log}}: {{state}}' }],
+        }),
+        timeSeries({
+          title: 'Queue workers',
+          description: 'The workers of each work queue. Zero is bad while jobs are waiting.',
+          unit: 'short',
+          width: 12,
+          min: 0,
+          softMax: 5,
+          queries: [{ expression: expr.queueWorkers, legend: '{{queue}} of {{log}}' }],
+        }),
+        timeSeries({
           title: 'Folder save age',
           description:
             'The time since the last save of each folder that follows a service. It also rises while a folder does not change, so it is bad only if the list of problems names the folder.',

@@ -310,10 +310,12 @@ function faultExpressions(promql: Promql) {
   };
 }
 
-/** Every gateway reports the consumers and periodic jobs of the whole cluster. */
+/** Every gateway reports the consumers, queues and periodic jobs of the whole cluster. */
 function recipeExpressions({ series }: Promql) {
   return {
     consumerLag: `max by (cluster, log, consumer) (${series('bramble_consumer_lag_records')})`,
+    queueJobs: `max by (cluster, log, queue, state) (${series('bramble_queue_jobs')})`,
+    queueWorkers: `max by (cluster, log, queue) (${series('bramble_queue_workers')})`,
     /** 1 only if all gateways report the job as overdue, because each compares with its own clock. */
     jobOverdue: `min by (cluster, name) (${series('bramble_job_overdue')})`,
     folderSaveAge: `min by (cluster, name) (${series('bramble_folder_save_age_seconds')})`,

@@ -1,6 +1,6 @@
 /**
- * Collects consumer lag and the state of periodic jobs from the node's gateway, because the agent's own key cannot read
- * the keys that they derive from.
+ * Collects the state of consumers, periodic jobs and queues from the node's gateway, because the agent's own key cannot
+ * read the keys that they derive from.
  */
 
 import { setTimeout as sleep } from 'node:timers/promises';
@@ -29,8 +29,12 @@ export interface RecipeMetrics {
     readonly savedMsAgo: number | null;
     readonly isUnsaved: boolean;
   }[];
-  /** The number of consumers and of jobs that the gateway omitted because of its limit. */
-  readonly omitted: { readonly consumers: number; readonly jobs: number };
+  /** Absent if the gateway runs an earlier release. */
+  readonly queues?: readonly ({ readonly log: string; readonly name: string } & Readonly<
+    Record<'waiting' | 'running' | 'parked' | 'workers', number>
+  >)[];
+  /** How many of each kind the gateway omitted because of its limit. */
+  readonly omitted: { readonly consumers: number; readonly jobs: number; readonly queues?: number };
 }
 
 export class RecipeCollector {

@@ -101,7 +101,10 @@ function putAddress(sample: Sample, { name: address, state, hasAddress, conflict
     sample.put('bramble_vip_state', each === current ? 1 : 0, { address, state: each });
 }
 
-function putRecipes(sample: Sample, { consumers, jobs, folders = [], omitted }: RecipeMetrics): void {
+function putRecipes(
+  sample: Sample,
+  { consumers, jobs, folders = [], queues = [], omitted }: RecipeMetrics,
+): void {
   for (const { name, savedMsAgo, isUnsaved } of folders) {
     sample.put('bramble_folder_save_age_seconds', savedMsAgo && savedMsAgo / 1_000, { name });
     sample.put('bramble_folder_unsaved', isUnsaved ? 1 : 0, { name });
@@ -113,6 +116,11 @@ function putRecipes(sample: Sample, { consumers, jobs, folders = [], omitted }: 
       name,
     });
     sample.put('bramble_job_overdue', overdue ? 1 : 0, { name });
+  }
+  for (const { log, name, waiting, running, parked, workers } of queues) {
+    for (const [state, count] of Object.entries({ waiting, running, parked }))
+      sample.put('bramble_queue_jobs', count, { log, queue: name, state });
+    sample.put('bramble_queue_workers', workers, { log, queue: name });
   }
   for (const [recipe, count] of Object.entries(omitted))
     sample.put('bramble_recipes_omitted', count, { recipe });

@@ -163,7 +163,7 @@ export const METRICS = {
   bramble_gateway_readers_cut_total: counter('Streaming clients disconnected because they stopped reading.'),
   bramble_gateway_connections_refused_total: counter('Connections closed because of the connection limit.'),
 
-  // --- consumers and periodic jobs, as the node's gateway reads them --------------------------------------------------
+  // --- consumers, periodic jobs and queues, as the node's gateway reads them ------------------------------------------
   bramble_consumer_lag_records: gauge(
     'Records that a consumer has not processed yet, for the 100 consumers that lag most.',
     'log',
@@ -182,7 +182,14 @@ export const METRICS = {
     '1 if the saves of a folder fail, or its holder runs without --folder.',
     'name',
   ),
-  bramble_recipes_omitted: gauge('Consumers or jobs beyond the 100 that have metrics.', 'recipe'),
+  bramble_queue_jobs: gauge(
+    'Jobs of a work queue by state: waiting, running, parked. For the 100 longest queues.',
+    'log',
+    'queue',
+    'state',
+  ),
+  bramble_queue_workers: gauge('Workers of a work queue.', 'log', 'queue'),
+  bramble_recipes_omitted: gauge('Consumers, jobs or queues beyond the 100 that have metrics.', 'recipe'),
 
   // --- a scenario of bramble chaos or bramble lab --------------------------------------------------------------------
   bramble_scenario_running: gauge('1 while a scenario runs against the cluster and reports to this agent.'),

@@ -12,6 +12,7 @@ import {
   lockOf,
   type NodeFacts,
   type Party,
+  type QueueFacts,
   type RecipeFacts,
   type Unit,
 } from './facts.ts';
@@ -24,7 +25,7 @@ import {
 } from './remedies.ts';
 
 const LEVELS = ['failure', 'warning', 'ok'] as const;
-const KINDS = ['address', 'election', 'service', 'job', 'consumer'] as const;
+const KINDS = ['address', 'election', 'service', 'job', 'consumer', 'queue'] as const;
 /** A longer list ends with the number of the others. */
 const LISTED_MAX = 8;
 
@@ -34,13 +35,13 @@ export interface ServiceRow {
   readonly level: (typeof LEVELS)[number];
   /** A word or two, such as `no standby`. */
   readonly state: string;
-  /** The holder, the leader, the instances, or the node of the last run. */
+  /** The holder, the leader, the instances, the workers, or the node of the last run. */
   readonly on: readonly string[];
   readonly standbys: readonly string[];
   readonly details: readonly string[];
   /** The nodes that cannot take over, each with the reason, or what an overdue job has missed. */
   readonly problems: readonly string[];
-  /** What to do about a virtual address in trouble. Its further lines are commands. */
+  /** What to do about a virtual address in trouble, or parked jobs. Its further lines are commands. */
   readonly remedy?: string;
 }
 
@@ -236,9 +237,38 @@ function consumerRow(
   return { ...BLANK, kind: 'consumer', name: `${name} of ${log}`, ...verdict(), on, standbys, details };
 }
 
+function queueRow({ nodes }: Facts, queue: QueueFacts): ServiceRow {
+  const { log, name, state, waiting, running, parked, workers } = queue;
+  const placeOfWorker = (worker: string): string =>
+    nodeOf({ client: worker.slice(worker.lastIndexOf('@') + 1) }, nodes)?.id ?? (worker || 'unknown');
+  const jobs = workers.flatMap((worker) =>
+    worker.jobs.map(
+      ({ offset, attempt }) =>
+        `job ${offset} on ${placeOfWorker(worker.name)}${attempt > 1 ? ` (attempt ${attempt})` : ''}`,
+    ),
+  );
+  const verdict = (): Verdict => {
+    if (state !== 'ok') return failure(state.replace('-', ' '));
+    if (waiting > 0 && workers.length === 0) return warning('no workers');
+    if (parked > 0) return warning('parked jobs');
+    return ok(waiting + running > 0 ? 'ok' : 'idle');
+  };
+  const counts = Object.entries({ waiting, running, parked });
+  const details = [
+    counts.map(([word, count]) => `${count.toLocaleString('en')} ${word}`).join(', '),
+    `${workers.length} ${workers.length === 1 ? 'worker' : 'workers'}`,
+    ...(jobs.length === 0 ? [] : [listed(jobs)]),
+  ];
+  const on = [...new Set(workers.map((worker) => placeOfWorker(worker.name)))].sort();
+  const remedy = parked > 0 && {
+    remedy: `see why its jobs were parked:\n  bramble work parked ${log} --name ${name}`,
+  };
+  return { ...BLANK, kind: 'queue', name: `${name} of ${log}`, ...verdict(), on, details, ...remedy };
+}
+
 /** Whatever needs attention comes first. */
 export function serviceRows(facts: Facts): ServiceRow[] {
-  const { elections = [], instances = [], jobs = [], consumers = [] } = facts.recipes ?? {};
+  const { elections = [], instances = [], jobs = [], consumers = [], queues = [] } = facts.recipes ?? {};
   const locks = new Map(facts.locks?.map((lock) => [lock.name, lock]));
   const contests = new Map<string, Parameters<typeof contestRow>[1]>();
   for (const unit of facts.nodes.flatMap(({ units }) => units)) contests.set(lockOf(unit), unit);
@@ -266,6 +296,7 @@ export function serviceRows(facts: Facts): ServiceRow[] {
     }),
     ...jobs.map((job) => jobRow(facts, job)),
     ...consumers.map((consumer) => consumerRow(facts, consumer, locks.get(consumer.lock))),
+    ...queues.map((queue) => queueRow(facts, queue)),
   ];
   const rank = ({ level, kind }: ServiceRow): number =>
     LEVELS.indexOf(level) * KINDS.length + KINDS.indexOf(kind);

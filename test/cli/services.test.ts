@@ -2,7 +2,7 @@
 
 import test from 'ava';
 import { assessAddresses, assessUnits } from '#cli/doctor/services.ts';
-import type { JobFacts, LockFacts, NodeFacts, RecipeFacts, Unit } from '#cli/services/facts.ts';
+import type { JobFacts, LockFacts, NodeFacts, QueueFacts, RecipeFacts, Unit } from '#cli/services/facts.ts';
 import { describeFaults } from '#cli/services/faults.ts';
 import { type Facts, serviceRows } from '#cli/services/rows.ts';
 import { serviceLines } from '#cli/services/summary.ts';
@@ -172,6 +172,43 @@ test('serviceRows: puts failures first, then warnings, and lists an address once
       'x of l|ok|n1|lag 3',
     ],
   );
+});
+
+test('serviceRows: a queue shows its jobs and where they run, and warns of parked jobs and of no workers', (t) => {
+  const rowOf = (more: Partial<QueueFacts>) => {
+    const queue = {
+      log: 'l',
+      name: 'q',
+      state: 'ok',
+      waiting: 0,
+      running: 0,
+      parked: 0,
+      workers: [],
+      ...more,
+    };
+    const nodes = [{ id: 'n1', address: '10.0.0.1:7700', hostName: 'pi1', isDown: false, units: [] }];
+    return rowsOf({ nodes, recipes: { ...NO_RECIPES, queues: [queue] } })[0];
+  };
+  const workers = [
+    { name: 'a.sh@pi1', jobs: [{ offset: 7, attempt: 2 }] },
+    { name: 'b.py@pi1', jobs: [] },
+    { name: 'b.py@laptop', jobs: [{ offset: 8, attempt: 1 }] },
+  ];
+  t.like(rowOf({ waiting: 1_200, running: 2, workers }), {
+    name: 'q of l',
+    state: 'ok',
+    on: ['b.py@laptop', 'n1'],
+    details: [
+      '1,200 waiting, 2 running, 0 parked',
+      '3 workers',
+      'job 7 on n1 (attempt 2), job 8 on b.py@laptop',
+    ],
+  });
+  t.like(rowOf({}), { level: 'ok', state: 'idle' });
+  t.like(rowOf({ waiting: 1 }), { level: 'warning', state: 'no workers' });
+  t.like(rowOf({ state: 'log-deleted' }), { level: 'failure', state: 'log deleted' });
+  t.like(rowOf({ parked: 1 }), { level: 'warning', state: 'parked jobs' });
+  t.regex(rowOf({ parked: 1 })?.remedy ?? '', /bramble work parked l --name q$/);
 });
 
 test('serviceRows: says what an overdue job has missed', (t) => {

@@ -54,6 +54,8 @@ test('dashboards: the panels of optional features are in collapsed rows', (t) =>
     'Address holder',
     'Job overdue',
     'Consumer lag',
+    'Queue jobs',
+    'Queue workers',
     'Folder save age',
     'Backup too old',
   ]);

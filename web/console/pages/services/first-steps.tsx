@@ -20,6 +20,7 @@ const RECIPES: Readonly<Record<string, readonly [string, string]>> = {
     'Process each record of a log',
     'bramble consume orders --name mailer -- ./send-receipt',
   ],
+  'recipes/work-queue': ['Share jobs among nodes', 'bramble work frames --name render -- ./render.sh'],
 };
 
 /** `page` is the selected recipe. */

@@ -23,6 +23,7 @@ const KINDS = {
   service: 'service',
   job: 'periodic job',
   consumer: 'consumer',
+  queue: 'work queue',
 } as const;
 
 const COLUMNS: Column<ServiceRow>[] = [
@@ -163,7 +164,7 @@ export function ServicesPage({
         </section>
       )}
       {!isSignedIn && session.type !== 'checking' && (
-        <SignIn session={session} subject="Other elections, services, periodic jobs and consumers" />
+        <SignIn session={session} subject="Other elections, services, periodic jobs, consumers and queues" />
       )}
     </>
   );
