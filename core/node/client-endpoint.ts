@@ -25,6 +25,8 @@ export interface ClientEndpointOptions {
   /** The `host:port` to bind. By default the system chooses. */
   readonly localAddress?: string;
   readonly loseArriving?: () => boolean;
+  /** Whether the path to or from a server is cut now. The lab imitates partitions with it. */
+  readonly isCut?: (server: Address, direction: 'in' | 'out') => boolean;
   /** The servers' IP addresses with ports. They decide whether the client opens an IPv4 socket, an IPv6 one or both. */
   readonly towards: readonly Address[];
 }
@@ -34,8 +36,9 @@ export async function openClientEndpoint(options: ClientEndpointOptions): Promis
   if (keys !== null) await ensureCipher();
   const socket = await openSocket(options);
   const { logger, loseArriving } = options;
+  const isCut = options.isCut ?? (loseArriving && ((_, direction) => direction === 'in' && loseArriving()));
   return createEndpoint({
-    socket: loseArriving === undefined ? socket : withInboundLoss(socket, loseArriving),
+    socket: isCut === undefined ? socket : withLoss(socket, isCut),
     clock: nodeClock,
     entropy: nodeEntropy,
     crypto: nodeCrypto,
@@ -47,14 +50,19 @@ export async function openClientEndpoint(options: ClientEndpointOptions): Promis
   });
 }
 
-function withInboundLoss(socket: DatagramSocket, shouldDrop: () => boolean): DatagramSocket {
+function withLoss(
+  socket: DatagramSocket,
+  isCut: NonNullable<ClientEndpointOptions['isCut']>,
+): DatagramSocket {
   return {
     address: socket.address,
-    send: (datagram, to) => socket.send(datagram, to),
+    send: (datagram, to) => {
+      if (!isCut(to, 'out')) socket.send(datagram, to);
+    },
     diagnose: (to) => socket.diagnose?.(to) ?? null,
     onDatagram: (handler) =>
       socket.onDatagram((datagram, from) => {
-        if (!shouldDrop()) handler(datagram, from);
+        if (!isCut(from, 'in')) handler(datagram, from);
       }),
     close: () => socket.close(),
   };

@@ -31,6 +31,12 @@ export const LAB: Command = {
     },
     { name: 'no-workload', type: 'switch', help: 'start the cluster without the client workload' },
     {
+      name: 'queue',
+      type: 'switch',
+      help: 'also run a work queue with a worker on each node, whose job moves when a partition cuts that node off',
+      isFlagOnly: true,
+    },
+    {
       name: 'monitoring',
       type: 'switch',
       help: 'also start Prometheus, node_exporter and Grafana, or print how to install them',

@@ -25,6 +25,8 @@ export async function runLab(context: Context): Promise<number> {
   if (smoke && !workload) {
     throw wrongUsage('bramble lab: --smoke needs the workload, so it cannot be combined with --no-workload');
   }
+  const queue = settings.switch('queue');
+  if (smoke && queue) throw wrongUsage('bramble lab: --smoke cannot be combined with --queue');
   const dir = settings.text('dir');
   const monitoring =
     settings.switch('monitoring') && !smoke ? await planMonitoring(localPlaces(context.folder)) : null;
@@ -52,7 +54,7 @@ export async function runLab(context: Context): Promise<number> {
             historyFile: dir === null ? null : lab.historyFile,
             reportFile: null,
           })
-        : supervise(lab, { stop, workload, monitoring }),
+        : supervise(lab, { stop, workload, queue, monitoring }),
     );
     if (stop.failure !== null) throw new CommandError(`The lab ended: ${stop.failure}`, EXIT.no);
     const code = exit ?? (smoke ? stop.exit : EXIT.fine);

@@ -1,5 +1,6 @@
 /** Runs an interactive lab until it is stopped: drives the workload and prints a line for each cluster event. */
 
+import { setTimeout as sleep } from 'node:timers/promises';
 import type { ClusterView, ScenarioView } from '../../agent/api.ts';
 import { EXIT } from '../../cli/process/exit.ts';
 import type { Agents } from '../chaos/agents.ts';
@@ -9,31 +10,39 @@ import type { Lab } from '../local/with-lab.ts';
 import { Monitoring, type MonitoringPlan } from '../monitoring/monitoring.ts';
 import type { Audit } from './audit.ts';
 import { follow } from './follow.ts';
+import { runQueue } from './queue.ts';
 import { StallMeter } from './stall.ts';
 import { type StatusBoard, work } from './work.ts';
 
 /** How long the console shows a scenario's verdict before it returns to the lab's own workload. */
 const VERDICT_MS = 60_000;
+const WORKERS_END_MS_MAX = 2_000;
 const NAME = 'lab';
 
 export interface SupervisorOptions {
   readonly stop: Stop;
   readonly workload: boolean;
+  readonly queue: boolean;
   readonly monitoring: MonitoringPlan | null;
 }
 
 export async function supervise(
   lab: Lab,
-  { stop, workload, monitoring }: SupervisorOptions,
+  { stop, workload, queue, monitoring }: SupervisorOptions,
 ): Promise<number> {
   const { signal } = stop;
   const board = new LabStatusBoard(lab);
   void board.follow(signal);
   const stopMonitoring = monitoring && startMonitoring(monitoring, lab, stop);
+  const workers = queue
+    ? runQueue(lab, () => board.faults, signal).catch(({ message }: Error) => stop.fail(message))
+    : null;
   try {
     if (workload) await work({ lab, board, stop: signal, hurry: stop.hurry });
     await untilAborted(signal);
     lab.printer.emit('stopping', 'stopping');
+    // Without a majority, the workers cannot return their jobs.
+    await Promise.race([workers, sleep(WORKERS_END_MS_MAX, null, { ref: false })]);
     return EXIT.fine;
   } finally {
     await stopMonitoring?.();
@@ -66,6 +75,8 @@ class LabStatusBoard implements StatusBoard {
   #leadership: string | null = null;
   /** Checks the history of the lab's clients. Null without a workload. */
   audit: Audit | null = null;
+  /** The active faults. */
+  faults: ClusterView['faults'] = [];
 
   constructor(lab: Lab) {
     const { cluster } = lab;
@@ -89,6 +100,7 @@ class LabStatusBoard implements StatusBoard {
 
   #observe(view: ClusterView): void {
     const { scenario, leader, term } = view;
+    this.faults = view.faults;
     const isScenarioRunning = scenario !== null && scenario.name !== NAME && !hasFinished(scenario);
     this.audit?.observe(view, isScenarioRunning, performance.now());
     this.#stallMeter.observe(view.faults);
