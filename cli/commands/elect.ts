@@ -5,6 +5,7 @@ import { escapeControls } from '../../core/base/printable.ts';
 import { ELECTIONS_PREFIX } from '../../core/client/recipes/layout.ts';
 import type { Client, ElectionState, LockHandle } from '../../core/index.ts';
 import { CLIENT_COMMAND, CONNECTION_EXITS, withClient } from '../client.ts';
+import { CONTAINER_FLAG, CONTAINER_HELP, runsJob } from '../container/container-flags.ts';
 import { CHECK_FLAGS, describeCheck, readCheck } from '../health/check-flags.ts';
 import { notice } from '../io/report.ts';
 import { FOLDER_FLAGS, FOLDER_HELP, readFolder } from '../lock/folder-flags.ts';
@@ -22,6 +23,7 @@ const CANDIDATE_FLAGS: readonly string[] = [
   'grace',
   'wait',
   'client-name',
+  'container',
   ...[...CHECK_FLAGS, ...PREFER_FLAGS, ...FOLDER_FLAGS].map(({ name }) => name),
 ];
 
@@ -34,6 +36,7 @@ export const ELECT: Command = {
     'CMD runs in this terminal, as it would without bramble. It receives the lock’s name and fencing token in BRAMBLE_LOCK and BRAMBLE_TOKEN. If the lock is lost, for example during a suspend, bramble terminates CMD and all its descendants.',
     'With --check, only a healthy node campaigns. A leader that becomes unhealthy terminates CMD, resigns, and campaigns again when it has recovered. The check also runs on standbys, so it must not depend on CMD.',
     'With --prefer on every candidate, the leader resigns in the same way once the preferred node has stood by for --prefer-after.',
+    CONTAINER_HELP,
     FOLDER_HELP,
     '--leader prints the leader’s value, or an empty line if it published none. If there is no leader, it exits with 1. A dead leader is reported for at most its TTL, or twice that across a failover.',
     '--observe prints a line now and after each change: "leader", the token and the value, separated by tabs; "none"; or "unknown" after 2 s without a response from the cluster. Control characters in the value are escaped. With --json, both print {"election","type","token","value"}.',
@@ -56,6 +59,7 @@ export const ELECT: Command = {
     { ...WAIT_FLAG, isFlagOnly: true },
     ...CHECK_FLAGS,
     ...PREFER_FLAGS,
+    CONTAINER_FLAG,
     ...FOLDER_FLAGS,
     CLIENT_NAME_FLAG,
     ...CLIENT_FLAGS,
@@ -89,7 +93,7 @@ export const ELECT: Command = {
 
 async function campaign(context: Context, name: string): Promise<number> {
   const value = context.settings.text('value');
-  if (value === null && context.child === null) {
+  if (!runsJob(context) && value === null) {
     throw wrongUsage(
       'bramble elect: the command to run is missing; pass -- CMD, --value, --leader or --observe',
     );

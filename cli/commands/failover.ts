@@ -1,6 +1,7 @@
 /** `bramble failover enable`: `bramble elect` as a systemd unit. */
 
 import { NAME_PATTERN } from '../../core/base/limits.ts';
+import { CONTAINER_FLAG, runsJob, UNIT_CONTAINER_HELP } from '../container/container-flags.ts';
 import { FIRST_FLAG, FOLDER_FLAGS, readFolder, UNIT_FOLDER_HELP } from '../lock/folder-flags.ts';
 import type { Command } from '../parsing/command.ts';
 import { CLIENT_FLAGS } from '../parsing/flags.ts';
@@ -12,12 +13,13 @@ export const FAILOVER_ENABLE: Command = {
   summary: 'Run CMD on one node at a time, as a systemd unit',
   details: [
     'Run it as root on every node that can run CMD. It needs the Debian package. It saves CMD in /etc/bramble/failover/NAME.env, keeps that file’s other lines, and enables and starts bramble-failover@NAME, which runs bramble elect NAME. A repeated command replaces the flags and CMD, and restarts the unit if they changed. With --json, it prints {"name","unit","file","messages"}.',
+    UNIT_CONTAINER_HELP,
     UNIT_FOLDER_HELP,
     'To undo it, run systemctl disable --now bramble-failover@NAME.',
   ],
   positionals: [{ name: 'NAME' }],
-  child: 'required',
-  flags: [...FOLDER_FLAGS, FIRST_FLAG, ...CLIENT_FLAGS.filter(({ name }) => name === 'json')],
+  child: 'optional',
+  flags: [CONTAINER_FLAG, ...FOLDER_FLAGS, FIRST_FLAG, ...CLIENT_FLAGS.filter(({ name }) => name === 'json')],
   exits: [EXIT.no],
   exitNotes: ['1 the unit is enabled but has exited, or it could not be set up.'],
   examples: [
@@ -29,6 +31,8 @@ export const FAILOVER_ENABLE: Command = {
       throw wrongUsage(
         `bramble failover enable: NAME must be up to 64 letters, digits, dots, dashes and underscores, not ${JSON.stringify(name)}`,
       );
+    if (!runsJob(context))
+      throw wrongUsage('bramble failover enable: the command to run is missing; pass -- CMD or --container');
     const folder = readFolder(context);
     return (await import('../units/enable-failover.ts')).enableFailover(context, name, folder);
   },

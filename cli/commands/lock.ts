@@ -2,6 +2,7 @@
 
 import type { LockInfo } from '../../core/index.ts';
 import { CLIENT_COMMAND, CONNECTION_EXITS, withClient } from '../client.ts';
+import { runsJob } from '../container/container-flags.ts';
 import { columns } from '../io/record-text.ts';
 import { confirm, notice } from '../io/report.ts';
 import type { CommandOptions } from '../lock/hold.ts';
@@ -142,7 +143,7 @@ function warnIfMistyped(context: Context, name: string): void {
 export async function holdLock(context: Context, options: CommandOptions): Promise<number> {
   // Imported lazily: the wrapper process (job/wrapper.ts) also loads this file, and does not need that module.
   const { holdForCommand, holdUntilSignal } = await import('../lock/hold.ts');
-  return context.child === null ? holdUntilSignal(context, options) : holdForCommand(context, options);
+  return runsJob(context) ? holdForCommand(context, options) : holdUntilSignal(context, options);
 }
 
 export const LOCK_LIST: Command = {

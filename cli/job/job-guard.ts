@@ -19,7 +19,7 @@ import { type JobLease, type StopState, stopTimes } from './watch-protocol.ts';
 /** How often to poll for remaining processes while a job is terminating. */
 const POLL_MS = 20;
 /** A process that survives KILL for this long is blocked on a device, possibly forever. */
-const EXIT_AFTER_KILL_MS_MAX = 1_000;
+export const EXIT_AFTER_KILL_MS_MAX = 1_000;
 
 export interface GuardOptions {
   readonly job: JobIdentity;

@@ -61,6 +61,15 @@ export function listJobProcesses(job: JobIdentity): JobProcess[] {
   return [...found.values()];
 }
 
+/** Returns the running processes in the cgroups whose path contains `id`, such as those of a container. Linux only. */
+export function listCgroupProcesses(id: string): ListedProcess[] {
+  return readdirSync('/proc').flatMap((entry) => {
+    const pid = Number(entry);
+    const stat = pid > 0 && fileContains(`/proc/${pid}/cgroup`, id) ? readStat(pid) : null;
+    return stat === null ? [] : [{ pid, parent: stat.parent, name: stat.name }];
+  });
+}
+
 function isAlive(pid: number | null): pid is number {
   try {
     return pid !== null && pid > 0 && process.kill(pid, 0);
@@ -145,9 +154,9 @@ function scanProc({ jobId, wrapper }: JobIdentity): ProcessInfo[] {
   return candidates;
 }
 
-function fileContains(path: string, jobId: string): boolean {
+function fileContains(path: string, id: string): boolean {
   try {
-    return readFileSync(path).includes(jobId);
+    return readFileSync(path).includes(id);
   } catch {
     // The process has exited, or belongs to another user.
     return false;

@@ -19,7 +19,7 @@ import { findDaemonClient } from './daemon-clients.ts';
 import { removeJobCgroup } from './job-cgroup.ts';
 import { JobGuard } from './job-guard.ts';
 import { JobPauser, notRunningError } from './job-pause.ts';
-import { isProcessSuspended, type JobProcess } from './job-processes.ts';
+import { isProcessSuspended, type ListedProcess } from './job-processes.ts';
 import { changesUser, watchForOtherUsers } from './job-users.ts';
 import { trimHeapPeriodically } from './trim-heap.ts';
 import {
@@ -46,9 +46,12 @@ export type JobEnd =
       readonly daemonClient: string | null;
     };
 
-export interface JobOptions {
+interface JobOptions extends JobListeners {
   readonly link: WrapperLink;
   readonly command: readonly string[];
+}
+
+export interface JobListeners {
   /** Receives the signals that reach the wrapper while CMD is not running. */
   readonly signals: Signals;
   /** Called for every signal that reaches the wrapper, and with SIGTERM if it dies. */
@@ -56,9 +59,14 @@ export interface JobOptions {
   /**
    * Called with the processes that could not be killed, because they belong to another user or are blocked on a device.
    */
-  readonly onStuck: (processes: readonly JobProcess[]) => void;
+  readonly onStuck: (processes: readonly ListedProcess[]) => void;
   /** Called while the lock is still held, with the name of a process that bramble could not kill if it were lost. */
   readonly onOtherUser: (name: string) => void;
+}
+
+/** What a supervisor needs of a job, which is CMD or a container. */
+export interface SupervisedJob extends Omit<Job, 'close'> {
+  close(): Promise<void> | void;
 }
 
 export class Job implements LockUser {

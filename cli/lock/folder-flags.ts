@@ -1,5 +1,6 @@
 /** The flags with which a folder follows its service, and their validation. */
 
+import { runsJob } from '../container/container-flags.ts';
 import { commandName } from '../parsing/arguments.ts';
 import type { Context, Flag } from '../parsing/command.ts';
 import { fromFolder } from '../parsing/paths.ts';
@@ -55,7 +56,8 @@ export interface FolderOptions {
 }
 
 /** Returns null without --folder. */
-export function readFolder({ command, settings, child, folder }: Context): FolderOptions | null {
+export function readFolder(context: Context): FolderOptions | null {
+  const { command, settings, folder } = context;
   const invalid = (problem: string) => wrongUsage(`${commandName(command)}: ${problem}`);
   const given = settings.text('folder');
   if (given === null) {
@@ -63,7 +65,7 @@ export function readFolder({ command, settings, child, folder }: Context): Folde
     if (other !== undefined) throw invalid(`--${other.name} requires --folder`);
     return null;
   }
-  if (child === null) throw invalid('--folder requires -- CMD');
+  if (!runsJob(context)) throw invalid('--folder requires -- CMD or --container');
   const intervalMs = settings.number('save-interval') as number;
   if (intervalMs < INTERVAL_MS_MIN) throw invalid(`--save-interval must be at least ${INTERVAL_MS_MIN}ms`);
   const path = fromFolder(folder, given);

@@ -1,6 +1,7 @@
 /** The flags of the commands that run CMD under a lock, and their validation. */
 
 import { TTL_MAX_MS, TTL_MIN_MS } from '../../core/base/limits.ts';
+import { runsJob } from '../container/container-flags.ts';
 import { graceLimitMs, ttlForGraceMs } from '../job/watch-protocol.ts';
 import type { Context, Flag } from '../parsing/command.ts';
 import { formatDuration, parseLongDuration } from '../parsing/durations.ts';
@@ -56,10 +57,11 @@ export function readTimeLimit({ command, settings }: Context): number | null {
   );
 }
 
-/** A move that restores a folder is costly, so a short outage must not cause one, and CMD gets time to write its files. */
+/** A move of a folder or a container is costly, so a short outage must not cause one, and CMD gets time to write its files. */
 const SLOW_MOVE = { ttlMs: 30_000, graceMs: 5_000 };
 
-const movesSlowly = (settings: Context['settings']): boolean => settings.source('folder') !== null;
+const movesSlowly = (settings: Context['settings']): boolean =>
+  ['folder', 'container'].some((flag) => settings.source(flag) !== null);
 
 export function readTtl({ command, settings }: Context): number {
   if (movesSlowly(settings) && settings.source('ttl') === 'default') return SLOW_MOVE.ttlMs;
@@ -71,11 +73,12 @@ export function readTtl({ command, settings }: Context): number {
 }
 
 /** Returns --grace, or null. Throws if it does not fit in a lease of `ttlMs`. */
-export function readGrace({ command, settings, child }: Context, ttlMs: number): number | null {
+export function readGrace(context: Context, ttlMs: number): number | null {
+  const { command, settings } = context;
   const graceMs = settings.number('grace');
   const prefix = `bramble ${command.words[0]}: --grace`;
-  if (child === null && settings.source('grace') === 'flag') throw wrongUsage(`${prefix} requires -- CMD`);
-  if (child === null) return null;
+  if (!runsJob(context) && settings.source('grace') === 'flag') throw wrongUsage(`${prefix} requires -- CMD`);
+  if (!runsJob(context)) return null;
   const limitMs = graceLimitMs(Math.max(ttlMs, TTL_MIN_MS));
   if (graceMs === null) {
     const share = Math.min(1, ttlMs / SLOW_MOVE.ttlMs);

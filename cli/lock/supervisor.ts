@@ -1,6 +1,6 @@
 /**
  * Runs CMD for every command that takes one. This code runs in the watcher process, which holds the lock and tells the
- * wrapper process (job/wrapper.ts) to start CMD.
+ * wrapper process (job/wrapper.ts) to start CMD. A container takes the place of both CMD and the wrapper.
  *
  * Invariant: under a lock, CMD runs only between the grant and the end of the lease.
  */
@@ -14,9 +14,10 @@ import { quoteExcerpt } from '../../core/base/excerpt.ts';
 import type { Client, LockHandle } from '../../core/index.ts';
 import { nodeClock } from '../../core/node/clock.ts';
 import { withClient } from '../client.ts';
+import { readContainer } from '../container/container-flags.ts';
 import { notice } from '../io/report.ts';
 import { daemonClientWarning, describeTermination, findDaemonClient } from '../job/daemon-clients.ts';
-import { Job, type JobEnd } from '../job/job.ts';
+import { Job, type JobEnd, type JobListeners, type SupervisedJob } from '../job/job.ts';
 import { connectionVariables, jobVariables } from '../job/job-environment.ts';
 import { JobReporter } from '../job/job-report.ts';
 import { warnIfProcessOne } from '../job/process-one.ts';
@@ -25,15 +26,12 @@ import { formatDuration } from '../parsing/durations.ts';
 import { isUtf8Argument } from '../parsing/raw-arguments.ts';
 import { CommandError, EXIT, wrongUsage } from '../process/exit.ts';
 import { isUnderNohup } from '../process/nohup.ts';
-import { Signals } from '../process/signals.ts';
+import { Signals, STOP_SIGNALS } from '../process/signals.ts';
 import { needsWsl } from '../process/windows.ts';
 import { holderName } from './holder-name.ts';
 
 /** How long requests may still take after a signal that arrives while CMD is not running. It outlasts a failover. */
 const INTERRUPT_GRACE_MS = 2_000;
-
-/** The signals that end a service. Many services reload on SIGHUP. */
-const STOP_SIGNALS: readonly NodeJS.Signals[] = ['SIGTERM', 'SIGINT', 'SIGQUIT'];
 
 /**
  * bramble's units set BRAMBLE_UNIT, and report these codes as faults of bramble's settings. They do not restart after 2.
@@ -75,13 +73,12 @@ export async function supervise(
       `${command}: ${quoteExcerpt(invalidArgument)} is not UTF-8 and cannot be passed to CMD intact; put the call in a script and run that`,
     );
   }
-  warnIfProcessOne(context.output, process.ppid);
-  warnOfDaemonClient(context);
   context.outliveStdout();
+  const prepared = await prepareJob(context);
   // Ignore signals in this process. A service manager signals every process, so the wrapper also receives and handles
   // them.
   const stopListening = new Signals().listen();
-  const supervisor = new Supervisor(context);
+  const supervisor = new Supervisor(context, prepared);
   try {
     const startWait = { waitMs, signal: supervisor.interrupted };
     const options = { endless: true, handlesSignals: true, name, startWait };
@@ -90,9 +87,28 @@ export async function supervise(
     context.output.message(`${supervisor.program} exited with ${exit}`);
     return EXIT.no;
   } finally {
-    supervisor.job.close();
+    await supervisor.job.close();
     stopListening();
   }
+}
+
+interface PreparedJob {
+  /** The job's name in messages. */
+  readonly program: string;
+  create(listeners: JobListeners): SupervisedJob;
+}
+
+async function prepareJob(context: Context): Promise<PreparedJob> {
+  const container = readContainer(context);
+  if (container !== null) {
+    const { prepareContainerJob } = await import('../container/container-job.ts');
+    return { program: `container ${container}`, create: await prepareContainerJob(context, container) };
+  }
+  const { wrapper: link, child: command } = context;
+  assert(link !== undefined && command !== null, 'a supervisor needs a CMD and a wrapper process to run it');
+  warnIfProcessOne(context.output, process.ppid);
+  warnOfDaemonClient(context);
+  return { program: command[0] as string, create: (listeners) => new Job({ ...listeners, link, command }) };
 }
 
 function warnOfDaemonClient(context: Context): void {
@@ -105,7 +121,7 @@ function warnOfDaemonClient(context: Context): void {
 }
 
 export class Supervisor {
-  readonly job: Job;
+  readonly job: SupervisedJob;
   readonly program: string;
   /** Receives the signals that reach the wrapper while CMD is not running. */
   readonly signals = new Signals();
@@ -119,17 +135,10 @@ export class Supervisor {
   /** Null until CMD runs under a lock. */
   #reporter: JobReporter | null = null;
 
-  constructor(context: Context) {
-    const { wrapper, child } = context;
-    assert(
-      wrapper !== undefined && child !== null,
-      'a supervisor needs a CMD and a wrapper process to run it',
-    );
+  constructor(context: Context, { program, create }: PreparedJob) {
     this.#context = context;
-    this.program = child[0] as string;
-    this.job = new Job({
-      link: wrapper,
-      command: child,
+    this.program = program;
+    this.job = create({
       signals: this.signals,
       onSignal: (signal) => this.#onSignal(signal),
       onStuck: (processes) => this.#reporter?.reportStuck(processes),

@@ -4,6 +4,9 @@ import process from 'node:process';
 
 const FORWARDED_SIGNALS = ['SIGINT', 'SIGTERM', 'SIGHUP', 'SIGQUIT', 'SIGUSR1', 'SIGUSR2'] as const;
 
+/** The signals that end a service. Many services reload on SIGHUP. */
+export const STOP_SIGNALS: readonly NodeJS.Signals[] = ['SIGTERM', 'SIGINT', 'SIGQUIT'];
+
 export class Signals {
   #unhandled: NodeJS.Signals | null = null;
   #handler = (signal: NodeJS.Signals): void => {

@@ -91,6 +91,33 @@ export function instanceGrants(
   return { flags, unit: [`RequiresMountsFor=${quote(path)}`], service, notes: uid === 0 ? [asRoot] : [] };
 }
 
+/**
+ * Adds a container to a folder's grants, or to none. Access to the engine equals root’s rights, and the container's
+ * files may belong to any user, so the unit runs as root in its sandbox.
+ */
+export function withContainer(instance: Instance, grants: Grants, container: string): Grants {
+  const asRoot = [
+    ...['DynamicUser=no', 'User=0', 'Group=0', ...SANDBOX],
+    ...(instance.template === 'failover' ? ['ProtectHome=read-only'] : []),
+    `CapabilityBoundingSet=${ROOT_CAPABILITIES}`,
+  ];
+  const nameOf = (setting: string): string => setting.slice(0, setting.indexOf('='));
+  const ofFolder = grants.service.filter((setting) => !['User', 'Group'].includes(nameOf(setting)));
+  return {
+    flags: ['--container', container, ...grants.flags],
+    unit: ['After=docker.service', ...grants.unit],
+    service: [
+      ...asRoot.filter((setting) => !ofFolder.map(nameOf).includes(nameOf(setting))),
+      ...ofFolder,
+      // The shell that kills the container if bramble dies must survive bramble.
+      'KillMode=process',
+      // `systemctl kill` kills that shell too.
+      `ExecStopPost=-/bin/sh -c '[ "$$EXIT_CODE" = exited ] || docker kill ${container}'`,
+    ],
+    notes: ['The unit runs as root, because it controls Docker.'],
+  };
+}
+
 export function formatDropIn({ template }: Instance, { flags, unit, service }: Grants): string {
   const [start, end] = COMMAND_LINES[template];
   const words = flags.map((flag) => quote(flag).replaceAll('$', '$$$$'));
@@ -99,7 +126,7 @@ export function formatDropIn({ template }: Instance, { flags, unit, service }: G
     ...(unit.length === 0 ? [] : ['[Unit]', ...unit, '']),
     '[Service]',
     'ExecStart=',
-    `ExecStart=${start} ${words.join(' ')} ${end}`,
+    `ExecStart=${[start, ...words, ...(flags[0] === '--container' ? [] : [end])].join(' ')}`,
     ...service,
   ].join('\n')}\n`;
 }

@@ -8,7 +8,7 @@ import type { FolderOptions } from '../lock/folder-flags.ts';
 import type { Context } from '../parsing/command.ts';
 import { badConfiguration, EXIT } from '../process/exit.ts';
 import { setDropIn, unitName } from './drop-in.ts';
-import { describeDropped, prepareFolder, requireProgram, startInstance, unitHasExited } from './enable.ts';
+import { describeDropped, prepareGrants, requireProgram, startInstance, unitHasExited } from './enable.ts';
 
 const COMMAND_VARIABLE = 'FAILOVER_COMMAND';
 /** A standby prints nothing, so this is only the time in which a unit with invalid settings exits. */
@@ -29,11 +29,11 @@ export async function enableFailover(
     );
   const instance = { template: 'failover', name } as const;
   const unit = unitName(instance);
-  const grants = await prepareFolder(context, instance, folder);
+  const grants = await prepareGrants(context, instance, folder);
   const settings = `failover/${name}.env` as const;
   const previous = thisNode.unitSettings(settings);
   const line = formatAssignment(COMMAND_VARIABLE, formatCommandLine(command));
-  const { text } = replaceAssignments(previous ?? '', [COMMAND_VARIABLE], [line]);
+  const { text } = replaceAssignments(previous ?? '', [COMMAND_VARIABLE], command.length === 0 ? [] : [line]);
   if (text !== previous) thisNode.setUnitSettings(settings, text);
   const { isChanged, dropped } = await setDropIn(instance, grants);
   const { messages, hasExited } = await startInstance(unit, {

@@ -4,13 +4,24 @@ import { existsSync } from 'node:fs';
 import { basename, dirname, isAbsolute, normalize } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { findProgram } from '../../core/node/programs.ts';
+import { Container } from '../container/container.ts';
+import { readContainer } from '../container/container-flags.ts';
 import { declareFirst, openFolder } from '../folder/open-folder.ts';
+import { parseEnvironmentFile } from '../installation/environment-file.ts';
+import { thisNode } from '../installation/node-config.ts';
 import type { FolderOptions } from '../lock/folder-flags.ts';
 import type { Context } from '../parsing/command.ts';
 import { CommandError, EXIT, wrongUsage } from '../process/exit.ts';
 import { runTool, tryTool } from '../process/system-tool.ts';
 import { lockOf } from '../services/facts.ts';
-import { formatDropIn, type Grants, type Instance, instanceGrants, isInStateDirectory } from './drop-in.ts';
+import {
+  formatDropIn,
+  type Grants,
+  type Instance,
+  instanceGrants,
+  isInStateDirectory,
+  withContainer,
+} from './drop-in.ts';
 
 /** systemd's PATH for services. */
 const UNIT_PATH = '/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin';
@@ -32,8 +43,25 @@ export function requireProgram(program: string, command = 'bramble vip enable'):
   );
 }
 
-/** Checks the folder, and applies --first. */
-export async function prepareFolder(
+/** Checks the container and the folder, and applies --first. */
+export async function prepareGrants(
+  context: Context,
+  instance: Instance,
+  folder: FolderOptions | null,
+): Promise<Grants> {
+  const container = readContainer(context);
+  if (container === null) return prepareFolder(context, instance, folder);
+  const settings = parseEnvironmentFile(
+    thisNode.unitSettings(`${instance.template}/${instance.name}.env`) ?? '',
+  );
+  await Container.open(
+    container,
+    settings.findLast(({ name }) => name === 'DOCKER_HOST')?.value ?? undefined,
+  );
+  return withContainer(instance, await prepareFolder(context, instance, folder), container);
+}
+
+async function prepareFolder(
   context: Context,
   instance: Instance,
   folder: FolderOptions | null,

@@ -21,7 +21,7 @@ import { tryTool } from '../process/system-tool.ts';
 import { setDropIn } from '../units/drop-in.ts';
 import {
   describeDropped,
-  prepareFolder,
+  prepareGrants,
   requireProgram,
   startInstance,
   unitHasExited,
@@ -59,7 +59,7 @@ export async function enableVip(context: Context, options: VipOptions): Promise<
   );
   requireInterface(isOnlyAddress ? links : others, address, device);
   const instance = { template: 'vip', name: address } as const;
-  const grants = await prepareFolder(context, instance, options.folder);
+  const grants = await prepareGrants(context, instance, options.folder);
   await installArping(context);
   const file = thisNode.path(`vip/${address}.env`);
   const unit = `bramble-vip@${address}.service`;

@@ -14,6 +14,7 @@ import { outlastOutage } from '../../core/client/request/retry.ts';
 import type { Client, LockHandle } from '../../core/index.ts';
 import { nodeClock } from '../../core/node/clock.ts';
 import { hasExplicitTimeout, outageReporter, withClient } from '../client.ts';
+import { runsJob } from '../container/container-flags.ts';
 import type { FolderTerm, FollowingFolder } from '../folder/following-folder.ts';
 import { describeCheck } from '../health/check-flags.ts';
 import { type Health, monitorHealth } from '../health/health.ts';
@@ -47,7 +48,7 @@ export async function runVip(context: Context, options: VipOptions): Promise<num
   requireInterface(await listLinks(), options.address, options.device);
   notice(context, describeCheck(options.check));
   const name = context.settings.text('client-name') ?? hostname();
-  if (context.child !== null) {
+  if (runsJob(context)) {
     const following =
       options.folder &&
       (await import('../folder/following-folder.ts')).followFolder(

@@ -1,0 +1,186 @@
+/**
+ * Runs a Docker container in the place of CMD. There is no wrapper process: the engine is the container's parent, and
+ * the fuse acts if this process dies or stalls.
+ *
+ * Invariant: the container is stopped whenever this process does not run it, even if someone else has started it.
+ */
+
+import process from 'node:process';
+import { setTimeout as sleep } from 'node:timers/promises';
+import { nodeClock } from '../../core/node/clock.ts';
+import type { JobEnd, JobListeners, SupervisedJob } from '../job/job.ts';
+import { signalProcess } from '../job/job-guard.ts';
+import { JobPauser, notRunningError } from '../job/job-pause.ts';
+import { trimHeapPeriodically } from '../job/trim-heap.ts';
+import type { JobLease } from '../job/watch-protocol.ts';
+import type { Context } from '../parsing/command.ts';
+import { EXIT } from '../process/exit.ts';
+import { isUnderNohup } from '../process/nohup.ts';
+import { Signals, STOP_SIGNALS } from '../process/signals.ts';
+import { untilAborted } from '../process/stop-signal.ts';
+import { Container } from './container.ts';
+import { ContainerRun, type RunOutcome } from './container-run.ts';
+import type { ContainerState } from './engine.ts';
+
+const INSPECT_INTERVAL_MS = 5_000;
+/** The grace period of a container that runs without the lock. */
+const STRAY_GRACE_MS = 5_000;
+
+/** Checks the container, and stops it if it runs. Resolves to a function that creates its job. */
+export async function prepareContainerJob(
+  context: Context,
+  name: string,
+): Promise<(listeners: JobListeners) => SupervisedJob> {
+  const container = await Container.open(name, context.environment.DOCKER_HOST);
+  await container.reserve();
+  await stopIfRunning(context, container, await container.inspect().catch(() => null));
+  return (listeners) => new ContainerJob(context, container, listeners);
+}
+
+async function stopIfRunning(
+  { output }: Context,
+  container: Container,
+  state: ContainerState | null,
+): Promise<void> {
+  if (state === null || state.pid === null) return;
+  output.message(`Stopping container ${container.name}, because this node does not hold the lock`);
+  const killAtMs = nodeClock.now() + STRAY_GRACE_MS;
+  const onStuck = (): void =>
+    output.message(`Container ${container.name} is still running and cannot be killed`);
+  await container.stop({ id: state.id, started: Promise.resolve(), killAtMs: () => killAtMs, onStuck });
+}
+
+class ContainerJob implements SupervisedJob {
+  /** Ctrl-Z stops this process itself, which is a stall. */
+  readonly isSuspended = false;
+  readonly #context: Context;
+  readonly #container: Container;
+  readonly #listeners: JobListeners;
+  readonly #pauser = new JobPauser();
+  readonly #stopListening: () => void;
+  readonly #closed = new AbortController();
+  /** Aborted by a stop signal between runs. The fuse then takes over from a run that has not finished. */
+  readonly #abandoned = new AbortController();
+  #run: ContainerRun | null = null;
+  #runCount = 0;
+  #idle: Promise<void> = Promise.resolve();
+  #stopSignal: NodeJS.Signals | null = null;
+
+  constructor(context: Context, container: Container, listeners: JobListeners) {
+    this.#context = context;
+    this.#container = container;
+    this.#listeners = listeners;
+    const received = new Signals();
+    received.setHandler((signal) => {
+      if (this.#run === null && STOP_SIGNALS.includes(signal)) this.#abandoned.abort();
+      listeners.onSignal(signal);
+      listeners.signals.dispatch(signal);
+    });
+    this.#stopListening = received.listen();
+    trimHeapPeriodically(() => this.#run?.terminateAtMs ?? null);
+    void this.#inspectPeriodically();
+  }
+
+  async run({ ttlMs, graceMs = null, deadlineMs }: JobLease): Promise<JobEnd> {
+    const run = new ContainerRun(this.#container, { ttlMs, graceMs, deadlineMs });
+    this.#run = run;
+    this.#runCount++;
+    run.due.addEventListener('abort', () => this.#pauser.interrupt());
+    if (this.#stopSignal !== null) run.requestStop();
+    const previous = this.#idle;
+    const outcome = await run.serve(previous);
+    const signal = this.#stopSignal;
+    await run.stop(this.#listeners.onStuck);
+    this.#run = null;
+    if (run.isStarting)
+      this.#context.output.message(
+        `The Docker engine is still starting container ${this.#container.name}. bramble waits for it, and then kills the container`,
+      );
+    this.#idle = Promise.all([previous, run.finish()]).then(() => {});
+    return this.#describeEnd(outcome, run.isStarted, signal);
+  }
+
+  whenIdle(): Promise<void> {
+    return Promise.race([this.#idle, untilAborted(this.#abandoned.signal)]);
+  }
+
+  async whenResumed(): Promise<void> {}
+
+  setDeadline(deadlineMs: number): void {
+    this.#run?.setDeadline(deadlineMs);
+  }
+
+  terminate(): void {
+    this.#run?.requestStop();
+  }
+
+  /** A stop signal is not forwarded: an image names its own, and a first process ignores one that it does not handle. */
+  signal(signal: NodeJS.Signals): void {
+    if (STOP_SIGNALS.includes(signal)) {
+      this.#stopSignal ??= signal;
+      return this.terminate();
+    }
+    if (signal === 'SIGHUP' && isUnderNohup(process.env)) return;
+    const first = this.#run?.processes().find(({ pid }) => pid === this.#run?.pid);
+    if (first !== undefined) signalProcess(first.pid, signal);
+  }
+
+  whilePaused<T>(work: (resumed: AbortSignal) => Promise<T>): Promise<T> {
+    const run = this.#run;
+    if (run === null) return work(new AbortController().signal);
+    if (run.pid === null || run.due.aborted) return Promise.reject(notRunningError());
+    return this.#pauser.whilePaused(() => run.processes(), work);
+  }
+
+  async close(): Promise<void> {
+    this.#closed.abort();
+    await this.whenIdle();
+    this.#stopListening();
+  }
+
+  #describeEnd(outcome: RunOutcome, isStarted: boolean, signal: NodeJS.Signals | null): JobEnd {
+    const end = {
+      type: 'ended',
+      exit: null,
+      signal: null,
+      stopped: false,
+      hasWrapperDied: false,
+      daemonClient: null,
+    } as const;
+    if (outcome.type === 'exited') return { ...end, exit: outcome.exitCode };
+    if (outcome.type === 'stop-due') {
+      if (signal !== null) return { ...end, signal };
+      return isStarted ? { ...end, stopped: true } : { type: 'too-late' };
+    }
+    if (!isStarted) return { type: 'failed', code: 'container', message: outcome.message };
+    this.#context.output.message(
+      `Cannot run container ${this.#container.name} any longer: ${outcome.message}`,
+    );
+    return { ...end, exit: EXIT.no };
+  }
+
+  /** Notices what the owner or an updater has done meanwhile, such as `docker compose up` on a standby. */
+  async #inspectPeriodically(): Promise<void> {
+    const { signal } = this.#closed;
+    let reported: string | null = null;
+    while (await sleep(INSPECT_INTERVAL_MS, true, { signal, ref: false }).catch(() => false)) {
+      const runCount = this.#run === null ? this.#runCount : null;
+      try {
+        const state = await this.#container.inspect();
+        if (runCount === this.#runCount) {
+          this.#idle = this.#idle.then(() => stopIfRunning(this.#context, this.#container, state));
+          await this.#idle;
+        }
+        this.#container.requireSuitable(state);
+        reported = null;
+      } catch (error) {
+        const { message } = error as Error;
+        if (message !== reported)
+          this.#context.output.message(
+            `Warning: container ${this.#container.name} cannot fail over safely: ${message}`,
+          );
+        reported = message;
+      }
+    }
+  }
+}
