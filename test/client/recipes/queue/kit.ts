@@ -1,6 +1,7 @@
 // The queue "render" of the log "jobs", for tests in simulated time.
 
 import type { Client, ParkedJob, WorkHandler, WorkOptions } from '#core/index.ts';
+import { collect } from '../../../support/collect.ts';
 
 export const PREFIX = '_bramble/queues/jobs@render@';
 
@@ -45,8 +46,7 @@ export async function results(client: Client): Promise<string[]> {
     .sort((a, b) => a.localeCompare(b, 'en', { numeric: true }));
 }
 
-export const parked = (client: Client): Promise<ParkedJob[]> =>
-  Array.fromAsync(client.queues.parked('jobs', 'render'));
+export const parked = (client: Client): Promise<ParkedJob[]> => collect(client.queues.parked('jobs', 'render'));
 
 /** `waiting running parked state`. */
 export async function counts(client: Client): Promise<string> {
