@@ -10,11 +10,10 @@
 import type { Head, SaveId } from '../services/folders.ts';
 
 /**
- * Why files were set aside. `original`: the saves do not descend from all of them. `unsaved`: they may have changes that no
- * save has. `previous`: they were all saved, and a later save has replaced them. `interrupted`: a restore did not
- * finish writing them.
+ * Why files were set aside. `original`: the saves may not descend from all of them. `unsaved`: they may have changes
+ * that no save has. `previous`: they were all saved, and a later save has replaced them.
  */
-export type AsideKind = 'original' | 'unsaved' | 'previous' | 'interrupted';
+export type AsideKind = 'original' | 'unsaved' | 'previous';
 
 export interface Setting {
   /** The lock's name. */
@@ -53,6 +52,7 @@ export interface Situation extends Setting {
   readonly head: Pick<Head, 'token' | 'number' | 'firstToken'> | null;
   readonly marker: Marker | null;
   readonly first: FirstMark | null;
+  /** Whether the folder has nothing but folders. */
   readonly isEmpty: boolean;
   /** Identifies the files as they are now; null if they cannot be listed. */
   readonly fingerprint: string | null;
@@ -64,7 +64,8 @@ export type Decision =
   /** Nothing is saved, and this node's files are not the first. */
   | { readonly type: 'wait' }
   | { readonly type: 'first' }
-  | { readonly type: 'keep' }
+  /** `isFork`: they were changed without a holder, so the other nodes must keep their own copies for good. */
+  | { readonly type: 'keep'; readonly isFork: boolean }
   /** `aside` is the kind of a new copy, or the name of one that an interrupted restore has begun. */
   | { readonly type: 'restore'; readonly aside: AsideKind | { readonly name: string } };
 
@@ -80,13 +81,18 @@ export function decide(situation: Situation): Decision {
     aside: marker.exclusions === situation.exclusions ? aside : 'original',
   });
   if (marker.phase === 'clearing') return restore({ name: marker.aside });
-  if (marker.phase === 'filling') return restore('interrupted');
+  if (marker.phase === 'filling') return restore('original');
   // After a restore from a backup, these files may be the only copy of what was written since.
-  if (marker.clusterId !== clusterId || marker.firstToken !== head.firstToken) return restore('original');
+  if (marker.clusterId !== clusterId) return restore('original');
   // A higher number means that the files are older than their node's own last save, as on a cloned SD card.
   const isOwnSave = head.token === marker.token && head.number <= marker.number;
   const isBase = head.token === marker.base?.token && head.number === marker.base.number;
-  if ((isOwnSave || isBase) && !isEmpty) return { type: 'keep' };
-  const wasSaved = fingerprint !== null && fingerprint === marker.fingerprint && marker.token < head.token;
+  if ((isOwnSave || isBase) && !isEmpty) {
+    const wasEdited = marker.fingerprint !== null && marker.fingerprint !== fingerprint;
+    return { type: 'keep', isFork: wasEdited || marker.exclusions !== situation.exclusions };
+  }
+  // Files that cannot be listed, as above the size limit, may have had no save for weeks.
+  if (marker.firstToken !== head.firstToken || fingerprint === null) return restore('original');
+  const wasSaved = fingerprint === marker.fingerprint && marker.token < head.token;
   return restore(wasSaved ? 'previous' : 'unsaved');
 }

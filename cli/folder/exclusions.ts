@@ -5,7 +5,7 @@ import { ROOT } from './format.ts';
 /** Has bramble's own files, and the copies that it has set aside. */
 export const STATE_FOLDER = '.bramble';
 
-const ALWAYS = /(^|\/)\.bramble$|^lost\+found$/i;
+export const NEVER_SAVED = /(^|\/)\.bramble$|^lost\+found$/i;
 const WILDCARDS: Readonly<Record<string, string>> = {
   '**/': '(?:.*/)?',
   '**': '.*',
@@ -30,6 +30,6 @@ export function compileExclusions(patterns: readonly string[]): IsExcluded {
   return (path) => {
     if (path === ROOT) return false;
     const text = expressions.length === 0 ? path : Buffer.from(path, 'latin1').toString();
-    return ALWAYS.test(path) || expressions.some((expression) => expression.test(text));
+    return NEVER_SAVED.test(path) || expressions.some((expression) => expression.test(text));
   };
 }

@@ -27,7 +27,7 @@ export async function exportFolder(
     try {
       await staging.begin();
       const chain = await replay(client, name, head, { sink: staging, signal: new AbortController().signal });
-      const { included } = select(chain, folder);
+      const { included } = await select(chain, folder);
       await staging.place(included, new Set([ROOT]));
       return { head, files: [...included.values()].filter(({ entry }) => entry.type !== 'folder').length };
     } catch (error) {

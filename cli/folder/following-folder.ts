@@ -107,6 +107,8 @@ async function waitForFirstFiles(
   request: { client: Client; name: string; options: FolderOptions; signal: AbortSignal },
 ): Promise<void> {
   const { client, name, options, signal } = request;
+  // An earlier term may have left this.
+  writeUnitFile(context, 'unsaved', null);
   const outage = {
     signal,
     waitMs: hasExplicitTimeout(context) ? 0 : undefined,
@@ -123,6 +125,14 @@ async function waitForFirstFiles(
     if (alone.type === 'refuse') refuse(new Error(describeOtherOwner(folder, alone.owner)));
     const read = outlastOutage(client.clock, () => client.kv.get(headKey(name)), outage);
     const head = await Promise.race([read, untilAborted(signal)]);
+    // This would otherwise show only at a takeover.
+    const obstacle =
+      head &&
+      (await folder.list().then(
+        (listing) => folder.findObstacle(listing),
+        () => null,
+      ));
+    if (obstacle) refuse(new Error(obstacle));
     if (head && first !== null) {
       // Otherwise these files would win long after the declaration, when the owner deletes the saves.
       await removeFirstMark(folder).catch(refuse);
@@ -165,6 +175,7 @@ class Report {
           ? `${this.#path} is saved again.`
           : `Warning: ${this.#path} is not being saved: ${problem}`,
       );
+    if (problem !== this.problem) writeUnitFile(this.#context, 'unsaved', problem && '');
     this.problem = problem;
     void this.#publish();
   }

@@ -7,17 +7,19 @@
 
 import { createHash, hash } from 'node:crypto';
 import * as fs from 'node:fs';
-import { open, readdir, readlink } from 'node:fs/promises';
+import { access, open, readdir, readlink } from 'node:fs/promises';
 import process from 'node:process';
 import { promisify } from 'node:util';
 import { escapeControls } from '../../core/base/printable.ts';
+import { shellWord } from '../parsing/paths.ts';
 import { tryTool } from '../process/system-tool.ts';
-import { compileExclusions, type IsExcluded } from './exclusions.ts';
+import { compileExclusions, type IsExcluded, STATE_FOLDER } from './exclusions.ts';
 import {
   CHUNK_BYTES,
   type Entry,
   FOLDER_BYTES_MAX,
   FOLDER_ENTRIES_MAX,
+  hashBlocks,
   PATH_BYTES_MAX,
   ROOT,
 } from './format.ts';
@@ -144,6 +146,14 @@ export class LocalFolder {
     for (const [path, { entry }] of listing) {
       if (entry.type !== 'folder') continue;
       const children = (await unlessMissing(this.children(path))) ?? [];
+      // Two services would restore and save each other's live files.
+      const state = childOf(path, STATE_FOLDER);
+      if (
+        path !== ROOT &&
+        children.includes(state) &&
+        ((await this.stat(`${state}/state`)) ?? (await this.stat(`${state}/first`)))
+      )
+        throw new Error(`${showPath(path)} follows a service of its own; exclude it`);
       const included = children.filter((child) => !this.isExcluded(child));
       await forEach(included, async (child) => add(child, await unlessMissing(exactly(child))));
     }
@@ -189,6 +199,37 @@ export class LocalFolder {
     } finally {
       await file.close();
     }
+  }
+
+  /** Whether a listed file has the blocks with these hashes. False if it cannot be read. */
+  async hasContent(path: string, item: Item, hashes: Buffer): Promise<boolean> {
+    let at = 0;
+    try {
+      for await (const chunk of this.read(path, item)) {
+        const actual = hashBlocks(chunk);
+        if (!actual.equals(hashes.subarray(at, at + actual.length))) return false;
+        at += actual.length;
+      }
+    } catch {
+      return false;
+    }
+    return at === hashes.length;
+  }
+
+  /** Why a restore could not set these files aside; null if it can. */
+  async findObstacle(listing: Listing): Promise<string | null> {
+    const user = process.geteuid?.();
+    for (const [path, { entry }] of listing) {
+      if (entry.type !== 'folder' || user === 0 || entry.uid === user) continue;
+      if (
+        await access(this.at(path), fs.constants.W_OK).then(
+          () => false,
+          () => true,
+        )
+      )
+        return `${showPath(path)} belongs to another user, so a restore could not replace it. Run: sudo chown -R ${this.owners.users.nameOf(user ?? 0) ?? user} ${shellWord(this.path)}`;
+    }
+    return null;
   }
 
   /** Makes these files and folders durable. One that is gone needs no sync. */

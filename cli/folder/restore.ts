@@ -5,22 +5,23 @@
  * |-------------------------------|------------|-------------------------------------------------------|
  * | download and verify the save  | unchanged  | the node's files are untouched                        |
  * | set the node's files aside    | `clearing` | the next restore adds the rest to the same copy       |
- * | move the saved files in       | `filling`  | the next restore sets them aside, and begins again    |
+ * | move the saved files in       | `filling`  | the next one deletes what equals the save, and keeps the rest |
  * | the caller records the result | `held`     |                                                       |
  *
  * Invariant: each step is durable before the next marker is written, and no marker but `held` lets CMD start.
  */
 
+import { rmdir, unlink } from 'node:fs/promises';
 import { outlastOutage } from '../../core/client/request/retry.ts';
 import type { Client } from '../../core/index.ts';
 import type { Head } from '../services/folders.ts';
 import type { Decision } from './decision.ts';
-import { STATE_FOLDER } from './exclusions.ts';
+import { NEVER_SAVED, STATE_FOLDER } from './exclusions.ts';
 import { ROOT } from './format.ts';
-import { type LocalFolder, parentOf, showPath } from './local-folder.ts';
+import { type Listing, type LocalFolder, parentOf, showPath } from './local-folder.ts';
 import { removeFirstMark, writeMarker } from './markers.ts';
 import { type Chain, replay, type Saved } from './replay.ts';
-import { deleteOldCopies, nextAsideName, setAside } from './set-aside.ts';
+import { deleteOldCopies, nextAsideName, setAside, setAsideWhole } from './set-aside.ts';
 import { Staging } from './staging.ts';
 
 export interface RestoreRequest {
@@ -29,6 +30,8 @@ export interface RestoreRequest {
   readonly head: Head;
   readonly folder: LocalFolder;
   readonly aside: Extract<Decision, { type: 'restore' }>['aside'];
+  /** The folder's content, if an earlier restore was interrupted while it moved the saved files in. */
+  readonly leftovers: Listing | null;
   /** Cancels the download. Once the node's files are being moved, the restore continues to its end. */
   readonly signal: AbortSignal;
 }
@@ -47,6 +50,7 @@ export async function restore({
   head,
   folder,
   aside,
+  leftovers,
   signal,
 }: RestoreRequest): Promise<Restored> {
   const { exclusions } = folder;
@@ -58,17 +62,22 @@ export async function restore({
       return replay(client, name, head, { sink: staging, signal });
     };
     const chain = await outlastOutage(client.clock, download, { signal });
-    const { included, skipped } = select(chain, folder);
+    const { included, skipped } = await select(chain, folder);
     signal.throwIfAborted();
+    if (leftovers !== null) await deleteLeftovers(folder, leftovers, included);
     asideName = typeof aside === 'string' ? await nextAsideName(folder, aside) : aside.name;
     await removeFirstMark(folder);
     await writeMarker(folder, { name, exclusions, phase: 'clearing', aside: asideName });
     const { remaining, hasCopy } = await setAside(folder, asideName, (path) => included.has(path));
+    const isInTheWay = (path: string): boolean =>
+      ['file', 'link'].includes(included.get(path)?.entry.type ?? '');
+    await setAsideWhole(folder, [...remaining].filter(isInTheWay));
     await writeMarker(folder, { name, exclusions, phase: 'filling' });
+    await staging.place(included, remaining);
+    const stamped = await withStamps(chain, included, skipped, folder);
     // A copy that cannot be deleted only takes space.
     await deleteOldCopies(folder).catch(() => {});
-    await staging.place(included, remaining);
-    return { chain: await withStamps(chain, included, folder), aside: hasCopy ? asideName : null, skipped };
+    return { chain: stamped, aside: hasCopy ? asideName : null, skipped };
   } catch (error) {
     if (asideName === null) throw error;
     const where = `This node’s former files are in the folder, or in ${STATE_FOLDER}/${asideName} there`;
@@ -78,30 +87,59 @@ export async function restore({
   }
 }
 
-/** In `included`, a folder precedes its content. */
-export function select(
+/**
+ * In `included`, a folder precedes its content. An excluded path is restored only if the node has nothing there, since
+ * the next save drops it, and this may be the last copy.
+ */
+export async function select(
   { entries }: Chain,
   folder: LocalFolder,
-): { included: Map<string, Saved>; skipped: string[] } {
+): Promise<{ included: Map<string, Saved>; skipped: string[] }> {
   const included = new Map<string, Saved>();
   const skipped: string[] = [];
   for (const path of [...entries.keys()].sort()) {
-    if (path !== ROOT && !included.has(parentOf(path))) continue;
-    if (folder.isExcluded(path)) skipped.push(path);
-    else included.set(path, entries.get(path) as Saved);
+    if (NEVER_SAVED.test(path) || (path !== ROOT && !included.has(parentOf(path)))) continue;
+    const isExcluded = folder.isExcluded(path);
+    if (isExcluded) skipped.push(path);
+    if (!isExcluded || (await folder.stat(path)) === null) included.set(path, entries.get(path) as Saved);
   }
   return { included, skipped };
+}
+
+/** Otherwise each attempt of a restore that keeps failing would set another copy of the save aside. */
+async function deleteLeftovers(
+  folder: LocalFolder,
+  listing: Listing,
+  save: ReadonlyMap<string, Saved>,
+): Promise<void> {
+  for (const [path, item] of [...listing].reverse()) {
+    const { entry } = item;
+    const saved = save.get(path);
+    if (path === ROOT || saved?.entry.type !== entry.type) continue;
+    const isEqual =
+      entry.type === 'file'
+        ? await folder.hasContent(path, item, saved.hashes)
+        : entry.type === 'link' && saved.entry.type === 'link' && entry.target === saved.entry.target;
+    if (entry.type === 'folder') await rmdir(folder.at(path)).catch(() => {});
+    else if (isEqual) await unlink(folder.at(path)).catch(() => {});
+  }
 }
 
 /** Takes the attributes as this node has them, so that one which it could not set does not count as a change. */
 async function withStamps(
   chain: Chain,
   included: ReadonlyMap<string, Saved>,
+  skipped: readonly string[],
   folder: LocalFolder,
 ): Promise<Chain> {
   const listing = await folder.list();
   const entries = new Map(chain.entries);
+  const unlisted = new Set(skipped);
   for (const [path, { entry, hashes }] of included) {
+    if (unlisted.has(path) || unlisted.has(parentOf(path))) {
+      unlisted.add(path);
+      continue;
+    }
     const item = listing.get(path);
     const sizeOf = (one: typeof entry): number => (one.type === 'file' ? one.size : 0);
     if (item?.entry.type !== entry.type || sizeOf(item.entry) !== sizeOf(entry))

@@ -15,7 +15,6 @@ import type { Clock } from '../../core/base/ports.ts';
 import type { Head } from '../services/folders.ts';
 import type { Held, Setting } from './decision.ts';
 import { type Contents, Draft, mustRead } from './draft.ts';
-import { hashBlocks } from './format.ts';
 import {
   ChangedError,
   fingerprintOf,
@@ -119,22 +118,12 @@ export class Saver {
     const entries = doubtful.length === 0 ? null : new Map(chain.entries);
     for (const [path, item] of doubtful) {
       const saved = chain.entries.get(path) as Saved;
-      if (!(await this.#hasContent(path, item, saved.hashes).catch(() => false))) return true;
+      if (!(await this.#options.folder.hasContent(path, item, saved.hashes))) return true;
       entries?.set(path, { ...saved, isSettled: true });
     }
     if (entries !== null) this.#chain = { ...chain, entries };
     this.#listing = listing;
     return false;
-  }
-
-  async #hasContent(path: string, item: Item, hashes: Buffer): Promise<boolean> {
-    let at = 0;
-    for await (const chunk of this.#options.folder.read(path, item)) {
-      const actual = hashBlocks(chunk);
-      if (!actual.equals(hashes.subarray(at, at + actual.length))) return false;
-      at += actual.length;
-    }
-    return true;
   }
 
   /** Only reads, because CMD is paused meanwhile. */

@@ -13,7 +13,7 @@ import { basename } from 'node:path/posix';
 import type { AsideKind } from './decision.ts';
 import { STATE_FOLDER } from './exclusions.ts';
 import { ROOT } from './format.ts';
-import { codeOf, forEach, type LocalFolder } from './local-folder.ts';
+import { codeOf, forEach, type LocalFolder, parentOf } from './local-folder.ts';
 import { ASIDE_NAME } from './markers.ts';
 import { removeTree, setAttributes } from './staging.ts';
 
@@ -21,7 +21,6 @@ import { removeTree, setAttributes } from './staging.ts';
 const COPIES_KEPT: Readonly<Record<AsideKind, number>> = {
   original: Number.POSITIVE_INFINITY,
   unsaved: 3,
-  interrupted: 3,
   previous: 1,
 };
 
@@ -97,6 +96,16 @@ export async function setAside(
   const hasCopy = !(await removeIfEmpty(folder, copy));
   await folder.sync(touched);
   return { remaining, hasCopy };
+}
+
+/** Moves folders together with their excluded files, because the save has something else under their names. */
+export async function setAsideWhole(folder: LocalFolder, paths: readonly string[]): Promise<void> {
+  for (const path of paths) {
+    const copy = `${STATE_FOLDER}/${await nextAsideName(folder, 'original')}`;
+    await mkdir(folder.at(`${copy}/${parentOf(path)}`), { recursive: true, mode: 0o700 });
+    await rename(folder.at(path), folder.at(`${copy}/${path}`));
+    await folder.sync([STATE_FOLDER, `${copy}/${parentOf(path)}`, parentOf(path)]);
+  }
 }
 
 function removeIfEmpty(folder: LocalFolder, path: string): Promise<boolean> {

@@ -9,10 +9,10 @@ import type { Head } from '../services/folders.ts';
 import { type Decision, decide, type Situation } from './decision.ts';
 import { STATE_FOLDER } from './exclusions.ts';
 import { DamageError } from './format.ts';
-import { fingerprintOf, LimitError, type LocalFolder, showPath } from './local-folder.ts';
+import { fingerprintOf, LimitError, type Listing, type LocalFolder, showPath } from './local-folder.ts';
 import { makeStateFolder, readFirstMark, readMarker, removeFirstMark, writeMarker } from './markers.ts';
 import { type Chain, readHead, replay } from './replay.ts';
-import { restore } from './restore.ts';
+import { type Restored, restore } from './restore.ts';
 import type { SaverOptions } from './saver.ts';
 
 export interface TakeoverRequest {
@@ -29,7 +29,8 @@ export interface Takeover extends Omit<SaverOptions, 'logs' | 'clock'> {
 }
 
 type Local = Pick<Situation, 'marker' | 'first' | 'isEmpty' | 'fingerprint'> & {
-  /** Why the folder cannot be listed. */
+  /** Null if the folder cannot be listed, because of `error`. */
+  readonly listing: Listing | null;
   readonly error: unknown;
 };
 
@@ -38,11 +39,12 @@ export async function inspect(folder: LocalFolder): Promise<Local> {
   return folder.list().then(
     (listing) => ({
       ...marks,
-      isEmpty: listing.size === 1,
+      listing,
+      isEmpty: [...listing.values()].every(({ entry }) => entry.type === 'folder'),
       fingerprint: fingerprintOf(listing),
       error: null,
     }),
-    (error: unknown) => ({ ...marks, isEmpty: false, fingerprint: null, error }),
+    (error: unknown) => ({ ...marks, listing: null, isEmpty: false, fingerprint: null, error }),
   );
 }
 
@@ -77,11 +79,20 @@ async function takeOverAlone(request: TakeoverRequest): Promise<Takeover> {
   if (decision.type === 'wait') throw new Error('nothing is saved, and its files are not declared the first');
   signal.throwIfAborted();
   let chain: Chain | null = null;
+  // With a new first token, every other node sets its files aside for good.
+  let firstToken = token;
   if (head === null) request.report(`The files in ${folder.path} are the first of "${name}".`);
-  else if (decision.type === 'restore') chain = await restoreSave(request, head, decision, local);
-  else chain = await keepFiles(request, head);
+  else if (decision.type === 'restore') {
+    const restored = await restoreSave(request, head, decision, local);
+    chain = restored.chain;
+    if (restored.skipped.length === 0) firstToken = head.firstToken;
+  } else if (decision.type === 'keep' && local.marker?.phase === 'held') {
+    chain = await keepFiles(request, head);
+    const isFork =
+      decision.isFork || (chain !== null && local.listing !== null && hasLostMost(chain, local.listing));
+    if (!isFork) firstToken = local.marker.firstToken;
+  }
   const base = head && { token: head.token, number: head.number };
-  const firstToken = head?.firstToken ?? token;
   const marker = {
     name,
     exclusions,
@@ -95,6 +106,12 @@ async function takeOverAlone(request: TakeoverRequest): Promise<Takeover> {
   } as const;
   await writeMarker(folder, marker);
   return { folder, marker, identity, head, revision, chain, keepsFiles: decision.type !== 'restore' };
+}
+
+/** A crash leaves most files in place. An owner who clears a standby does not. */
+function hasLostMost({ entries }: Chain, listing: Listing): boolean {
+  const files = [...entries].filter(([, { entry }]) => entry.type === 'file');
+  return 2 * files.filter(([path]) => !listing.has(path)).length >= Math.max(1, files.length);
 }
 
 const describeAge = ({ savedAt }: Head): string =>
@@ -119,13 +136,16 @@ async function restoreSave(
   { client, lock, folder, signal, report }: TakeoverRequest,
   head: Head,
   { aside }: Extract<Decision, { type: 'restore' }>,
-  { error }: Local,
-): Promise<Chain> {
+  { error, marker, listing }: Local,
+): Promise<Restored> {
   // A former holder's files may well have outgrown the limit. Anything else that large is probably the wrong folder.
-  if (error instanceof LimitError && aside === 'original')
+  if (error instanceof LimitError && marker === null)
     throw new Error(`${error.message} of its own. Check the path, and move or exclude those files`);
   if (error !== null && !(error instanceof LimitError)) throw error;
-  const restored = await restore({ client, name: lock.name, head, folder, aside, signal });
+  const obstacle = listing && (await folder.findObstacle(listing));
+  if (obstacle !== null) throw new Error(obstacle);
+  const leftovers = marker?.phase === 'filling' ? listing : null;
+  const restored = await restore({ client, name: lock.name, head, folder, aside, leftovers, signal });
   const copy =
     restored.aside && ` This node’s former files are in ${folder.path}/${STATE_FOLDER}/${restored.aside}.`;
   report(`Restored ${folder.path} from the save of ${describeAge(head)}.${copy ?? ''}`);
@@ -134,5 +154,5 @@ async function restoreSave(
     const paths = `${showPath(skipped)}${more.length === 0 ? '' : ` and ${more.length} more`}`;
     report(`The save has ${paths}, which this node excludes, so later saves will not.`);
   }
-  return restored.chain;
+  return restored;
 }

@@ -28,7 +28,7 @@ export interface SaveId {
 /** Names the last complete save. */
 export interface Head extends SaveId {
   readonly format: number;
-  /** The token of the holder whose files were the first. */
+  /** The token of the holder whose files were the first, or who last dropped files that the service had not deleted. */
   readonly firstToken: number;
   /** Which of the folder's two logs has the save, and the offset at which its chain begins. */
   readonly side: number;

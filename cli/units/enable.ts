@@ -20,6 +20,7 @@ import {
   type Instance,
   instanceGrants,
   isInStateDirectory,
+  unitName,
   withContainer,
 } from './drop-in.ts';
 
@@ -66,6 +67,11 @@ async function prepareFolder(
   instance: Instance,
   folder: FolderOptions | null,
 ): Promise<Grants> {
+  if (existsSync(`/run/bramble-${instance.template}/${instance.name}/unsaved`))
+    throw new CommandError(
+      `Cannot change ${unitName(instance)}: its saves fail, so a restart would return the service to its last save. Stop the unit on the standbys and then here, and run this command here first`,
+      EXIT.no,
+    );
   if (folder === null) return instanceGrants(instance, null);
   // systemd creates the state directory when the unit first starts.
   if (existsSync(folder.path) || !isInStateDirectory(instance, folder.path)) openFolder(context, folder);

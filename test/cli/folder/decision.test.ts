@@ -28,6 +28,7 @@ const CLEAN = { ...HELD, fingerprint: 'f' };
 const saved = (token: number, number: number, firstToken = 1) => ({ head: { token, number, firstToken } });
 
 function summary(decision: Decision): string {
+  if (decision.type === 'keep' && decision.isFork) return 'fork';
   if (decision.type !== 'restore') return decision.type;
   return typeof decision.aside === 'string' ? decision.aside : `continue ${decision.aside.name}`;
 }
@@ -50,6 +51,8 @@ const TABLE: readonly [title: string, changes: Partial<Situation>, expected: str
   ['another node’s first files were saved sooner', { ...saved(9, 1, 9), first: FIRST }, 'original'],
   ['a standby is declared the first again', { ...saved(9, 1), first: FIRST }, 'unsaved'],
   ['its own save is the last', saved(7, 3), 'keep'],
+  ['it restarts after its final save', { ...saved(7, 3), marker: CLEAN }, 'keep'],
+  ['its files were edited after the last save', { ...saved(7, 3), marker: CLEAN, fingerprint: 'g' }, 'fork'],
   ['its last save did not commit', saved(7, 2), 'keep'],
   ['it has not saved since it restored', saved(5, 9), 'keep'],
   ['its files are a clone from before its last save', saved(7, 4), 'unsaved'],
@@ -63,8 +66,8 @@ const TABLE: readonly [title: string, changes: Partial<Situation>, expected: str
     'unsaved',
   ],
   ['it no longer excludes some files', { ...saved(9, 1), marker: { ...HELD, exclusions: 'x' } }, 'original'],
-  ['it has other patterns, and its own save is the last', { ...saved(7, 3), exclusions: 'x' }, 'keep'],
-  ['its files cannot be listed', { ...saved(9, 1), fingerprint: null }, 'unsaved'],
+  ['it has other patterns, and its own save is the last', { ...saved(7, 3), exclusions: 'x' }, 'fork'],
+  ['its files cannot be listed', { ...saved(9, 1), fingerprint: null }, 'original'],
   ['the head has gone back to an older save', { ...saved(3, 1), marker: CLEAN }, 'unsaved'],
   ['a backup with its own last save was restored', { ...saved(7, 3), clusterId: 'd' }, 'original'],
   ['an older backup was restored', { ...saved(5, 9), marker: CLEAN, clusterId: 'd' }, 'original'],
@@ -77,7 +80,7 @@ const TABLE: readonly [title: string, changes: Partial<Situation>, expected: str
   [
     'a restore was interrupted later',
     { ...saved(7, 3), marker: { name: 'web', phase: 'filling' } },
-    'interrupted',
+    'original',
   ],
   ['the folder follows another service', { ...saved(9, 1), name: 'dns' }, 'refuse'],
   [

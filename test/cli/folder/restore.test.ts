@@ -56,8 +56,9 @@ test.serial('modes, times, owners, empty folders, links and odd names survive', 
   const second = await service.hold(service.node());
   t.deepEqual(describeAll(second.path), expected);
   for (const round of ['set aside', 'delete the copy']) {
+    const holder = round === 'set aside' ? second : await service.hold(second.path);
     writeFiles(second.path, { empty: round });
-    await (round === 'set aside' ? second : await service.hold(second.path)).stop();
+    await holder.stop();
     await (await service.hold(first.path)).stop();
     t.deepEqual(describeAll(first.path), describeAll(second.path));
   }
@@ -194,6 +195,63 @@ test.serial(
     t.deepEqual([readFiles(path), readFiles(linked), fs.readdirSync(outside)], [{ b: '2' }, { b: '2' }, []]);
   },
 );
+
+/** Moves the service back and forth, after which only the copies that are kept for good remain. */
+async function moveOften(service: Service, ...nodes: [path: string, patterns?: string[]][]): Promise<void> {
+  for (const [round, [path, patterns = []]] of [...nodes, ...nodes].entries()) {
+    const holder = await service.hold(path, { patterns });
+    writeFiles(path, { round: String(round) });
+    await holder.stop();
+  }
+}
+
+test.serial('a file that only one node excludes is restored there, and kept by the others', async (t) => {
+  const service = await newService(t);
+  const one = await service.first({ 'a.db': 'data', 'cache/x': 'x' });
+  await one.stop();
+  const two = service.node();
+  await moveOften(service, [two, ['*.db', 'cache']], [one.path]);
+  t.like(readFiles(two), { 'a.db': 'data', 'cache/x': 'x' });
+  t.is(readCopies(one.path)['original-1']?.['a.db'], 'data');
+});
+
+for (const end of ['stop', 'crash'] as const) {
+  test.serial(`a standby that was nearly cleared after a ${end} costs the others no file`, async (t) => {
+    const service = await newService(t);
+    const one = await service.first({ a: 'data', '.hidden': '' });
+    await one[end]();
+    const two = await service.hold(service.node());
+    await two.stop();
+    fs.rmSync(join(one.path, 'a'));
+    await moveOften(service, [one.path], [two.path]);
+    t.is(readCopies(two.path)['original-1']?.a, 'data');
+  });
+}
+
+test.serial('files that the owner puts back after a failed restore are kept for good', async (t) => {
+  const service = await newService(t);
+  await (await service.first({ a: 'saved', 'sub/b': 'saved' })).stop();
+  const marker = JSON.stringify({ name: service.name, phase: 'filling' });
+  const path = service.node({ a: 'mine', 'sub/b': 'saved', '.bramble/state': marker });
+  await service.hold(path);
+  t.deepEqual(readCopies(path), { 'original-1': { a: 'mine' } });
+});
+
+test.serial('a folder with excluded files gives way to a saved file of its name', async (t) => {
+  const service = await newService(t);
+  await (await service.first({ 'var/logs': 'a file' })).stop();
+  const { path } = await service.hold(service.node({ 'var/logs/x.log': 'mine' }), { patterns: ['*.log'] });
+  t.deepEqual(readFiles(path), { 'var/logs': 'a file' });
+  t.deepEqual(Object.assign({}, ...Object.values(readCopies(path))), { 'var/logs/x.log': 'mine' });
+});
+
+test.serial('a restore does not touch the folder of another service inside its own', async (t) => {
+  const service = await newService(t);
+  await (await service.first({ 'app/a': 'stale' })).stop();
+  const path = service.node({ 'app/a': 'live', 'app/.bramble/state': '' });
+  await t.throwsAsync(service.hold(path), { message: /"app" follows a service of its own/ });
+  t.deepEqual(readFiles(path), { 'app/a': 'live' });
+});
 
 const ATTRIBUTES = {
   mode: 0o755,
