@@ -207,18 +207,20 @@ export class Dispatcher {
     const { view, requests } = await this.#read();
     const isFirstOfSlot = (request: Pending): boolean =>
       requests.find(({ token, slot }) => token === request.token && slot === request.slot) === request;
+    let cursor = view.position?.cursor ?? null;
     if (requests.length > 0) {
       const plan = new ClaimPlan(this.#queue, view, requests.filter(isFirstOfSlot), this.#claimsMax);
       await plan.make();
       if (!plan.isEmpty) return this.#commit(view, plan, lock);
       this.#answerIdle(view, requests);
+      if (!plan.wantsRecords) cursor = null;
     } else if (!this.#isUsed || dueJobs(view).length > 0 || (await this.#hasUnclaimed(view))) {
       this.#stopLingering();
       return 'over';
     }
     // Only other workers may claim the due jobs, so they need the turn.
     if (dueJobs(view).length > 0) void releaseQuietly(lock);
-    if (this.#isUsed) await this.#changes.wait(view, view.position?.cursor ?? null);
+    if (this.#isUsed) await this.#changes.wait(view, cursor);
     return 'idle';
   }
 
@@ -262,7 +264,7 @@ export class Dispatcher {
     return low < high || state !== 'ok';
   }
 
-  /** Call this if the queue has no unclaimed records or retries. */
+  /** Call this if the queue has no unclaimed record or retry for these requests. */
   #answerIdle(view: QueueView, requests: readonly Pending[]): void {
     const due = dueJobs(view);
     for (const request of requests) {

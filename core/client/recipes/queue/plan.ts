@@ -27,8 +27,10 @@ import {
 } from './layout.ts';
 import { nextRetryAt, type Parking, parkedRange, parseEvent } from './parked-log.ts';
 
-/** Beyond this many jobs that wait for another attempt, the oldest are due at once. That bounds the queue's keys. */
+/** Beyond this many delayed jobs, the oldest are due at once. This limit and the next bound the queue's keys. */
 export const DELAYED_JOBS_MAX = 200;
+/** A worker gets no new job while this many that it has failed are waiting for other workers. */
+export const HELD_BACK_JOBS_MAX = 50;
 /** How many jobs one transaction claims or parks. Each takes up to four of its steps. */
 export const JOBS_PER_TURN_MAX = 24;
 const RETRY_PAGE_RECORDS = 64;
@@ -54,12 +56,12 @@ export interface PlannedClaim<C> extends JobId {
 export function dueJobs({ jobs, workers }: QueueView): { job: OpenJob; admits(token: number): boolean }[] {
   const waiting = jobs.filter(({ isRunning }) => !isRunning);
   const tokens = [...workers.keys()];
-  return waiting.flatMap((job, index) => {
-    const isForced = index < waiting.length - DELAYED_JOBS_MAX;
-    if (job.isDelayed && !isForced) return [];
+  const notDue = new Set(waiting.filter(({ isDelayed }) => isDelayed).slice(-DELAYED_JOBS_MAX));
+  return waiting.flatMap((job) => {
+    if (notDue.has(job)) return [];
     const { failedOn } = job.value;
     // A worker that fails everything must not use up a job's attempts while another worker has not tried it.
-    const isForAnyone = isForced || tokens.every((token) => failedOn.includes(token));
+    const isForAnyone = tokens.every((token) => failedOn.includes(token));
     return [{ job, admits: (token: number) => isForAnyone || !failedOn.includes(token) }];
   });
 }
@@ -89,7 +91,7 @@ export class ClaimPlan<C extends Claimant> {
   readonly #queue: Queue;
   readonly #view: QueueView;
   /** The claimants that have no job yet. */
-  readonly #free: C[];
+  #free: C[];
   /** How many more jobs the plan may claim. */
   #room: number;
 
@@ -105,6 +107,11 @@ export class ClaimPlan<C extends Claimant> {
     return this.writes.length === 0 && this.position === this.#view.position;
   }
 
+  /** Whether a claimant is left that could take a new record. */
+  get wantsRecords(): boolean {
+    return this.#free.length > 0;
+  }
+
   async make(): Promise<void> {
     const { client, log } = this.#queue;
     const view = this.#view;
@@ -117,6 +124,8 @@ export class ClaimPlan<C extends Claimant> {
       const share = new Set(this.#free.map(({ token }) => token)).size / view.workers.size;
       this.#room = Math.min(this.#room, Math.ceil(available * share));
       for (const { job, admits } of due) if (!this.#isFull) await this.#addOpen(job, admits);
+      const heldBack = (token: number): number => due.filter(({ admits }) => !admits(token)).length;
+      this.#free = this.#free.filter(({ token }) => heldBack(token) < HELD_BACK_JOBS_MAX);
       await this.#addRetries();
       for (const record of records) {
         if (this.#isFull) break;
@@ -127,11 +136,12 @@ export class ClaimPlan<C extends Claimant> {
       if (!isRefusal(error, 'trimmed-away', 'no-such-log')) throw error;
       if (this.isEmpty) await this.#relocate();
     }
-    if (this.isEmpty && view.pendingRetries > 0) await this.#skipMissingRetries();
+    if (this.isEmpty && this.wantsRecords && view.pendingRetries > 0) await this.#skipMissingRetries();
   }
 
   get #isFull(): boolean {
-    return this.claims.length >= this.#room || this.claims.length + this.parked.length >= JOBS_PER_TURN_MAX;
+    const claims = this.claims.length;
+    return !this.wantsRecords || claims >= this.#room || claims + this.parked.length >= JOBS_PER_TURN_MAX;
   }
 
   async #addOpen(job: OpenJob, admits: (token: number) => boolean): Promise<void> {

@@ -1,5 +1,5 @@
 import test from 'ava';
-import { DELAYED_JOBS_MAX } from '#core/client/recipes/queue/plan.ts';
+import { DELAYED_JOBS_MAX, HELD_BACK_JOBS_MAX } from '#core/client/recipes/queue/plan.ts';
 import type { BatchProgress, WorkHandler } from '#core/index.ts';
 import { forever, inCluster, reasonOf, startNode } from '../../../support/simulated.ts';
 import {
@@ -49,6 +49,24 @@ test('a worker that fails every job backs off and parks none, although the good 
     await good;
     t.deepEqual([await results(a), await parked(a)], [numbers(20), []]);
     t.true(failures > 5 && failures < 20, `${failures} failures`);
+  });
+});
+
+test('a worker that fails every job stops while its failures wait for a busy worker', async (t) => {
+  await inCluster(async ({ cluster, a, b, pause }) => {
+    await createLogs(a, numbers(HELD_BACK_JOBS_MAX + 10));
+    const good = drain(a, (record, context) =>
+      pause(record.offset === 0 ? 40_000 : 0).then(() => copy(record, context)),
+    );
+    await pause(100);
+    let failures = 0;
+    const bad = drain(b, failing, { retryDelayMs: 0, onFailure: () => (failures += 1) });
+    await pause(20_000);
+    const index = cluster.leader?.raft?.log.lastIndex;
+    await pause(10_000);
+    t.deepEqual([failures, cluster.leader?.raft?.log.lastIndex], [HELD_BACK_JOBS_MAX, index]);
+    await Promise.all([good, bad]);
+    t.deepEqual(await results(a), numbers(HELD_BACK_JOBS_MAX + 10));
   });
 });
 
