@@ -22,6 +22,11 @@ export class QueueChanges {
     this.#resume();
   };
 
+  /** Call this before a read, which sees whatever caused an earlier `wake`. */
+  reset(): void {
+    this.#isWoken = false;
+  }
+
   /**
    * Resolves when a key differs from `view`, or the log has a record at `cursor`. It also does after an error, which
    * the caller then gets from its own read.

@@ -226,6 +226,7 @@ export class Dispatcher {
 
   /** Reads the queue, and returns the requests that need a new job. */
   async #read(): Promise<{ readonly view: QueueView; readonly requests: readonly Pending[] }> {
+    this.#changes.reset();
     const arrived = [...this.#requests];
     const view = await readView(this.#queue);
     for (const request of arrived) {
