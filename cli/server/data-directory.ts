@@ -140,9 +140,11 @@ async function checkIdentity(config: ServerConfig, storage: Storage, logger: Log
           : null;
   if (problem !== null) {
     await storage.close();
-    throw config.isNameUnknown && member?.node !== config.node
-      ? nameUnknownError(problem)
-      : badConfiguration(problem);
+    const lacksOnlyName =
+      config.possibleNames?.includes(member?.node ?? '') &&
+      stored.version <= SUPPORTED_VERSION_MAX &&
+      stored.clusterName === config.cluster;
+    throw (lacksOnlyName ? nameUnknownError : badConfiguration)(problem);
   }
   if (config.peers === null) return;
   // A host name in --peers may now resolve differently, so substitute the stored address before comparing.

@@ -24,19 +24,18 @@ export function ownName(peers: readonly Peer[], addresses: readonly (string | nu
   return match === undefined || otherMatches.length > 0 ? null : match.id;
 }
 
-/** Whether `listen` may match a peer once the machine has a network, which at boot can take minutes. */
-export function awaitsNetwork(
-  peers: readonly Peer[],
-  listen: string,
-  interfaces = networkInterfaces,
-): boolean {
-  if (!WILDCARDS.includes(parseAddress(listen)?.host ?? '')) return false;
-  const isRemote = ({ address }: Peer): boolean => isNumeric(address) && !/^(127\.|\[::1\])/.test(address);
-  const own = Object.values(interfaces()).flatMap((addresses) => addresses ?? []);
-  return peers.some(isRemote) && own.every(({ internal, family }) => internal || family !== 'IPv4');
+/** The names that `listen` may match once the machine has a network, which at boot can take minutes. */
+export function namesAwaitingNetwork(peers: readonly Peer[], listen: string): string[] {
+  const { host = '', port } = parseAddress(listen) ?? {};
+  const own = Object.values(networkInterfaces()).flatMap((addresses) => addresses ?? []);
+  if (!WILDCARDS.includes(host) || own.some(({ internal, family }) => !internal && family === 'IPv4'))
+    return [];
+  const mayMatch = ({ address }: Peer): boolean =>
+    isNumeric(address) && !/^(127\.|\[::1\])/.test(address) && parseAddress(address)?.port === port;
+  return peers.filter(mayMatch).map(({ id }) => id);
 }
 
-/** The exit code 78 would keep systemd from starting the server again. */
+/** Only for a start that can succeed later, because the exit code 78 would keep systemd from repeating it. */
 export function nameUnknownError(problem: string): CommandError {
   return new CommandError(
     `${problem}. This machine has no address yet, from which the server could infer its name`,

@@ -16,12 +16,12 @@ import { CONFIG_FLAG } from '../parsing/flags.ts';
 import { fromFolder } from '../parsing/paths.ts';
 import type { Settings } from '../parsing/settings.ts';
 import { badConfiguration } from '../process/exit.ts';
-import { awaitsNetwork, nameUnknownError, ownName } from './own-name.ts';
+import { namesAwaitingNetwork, nameUnknownError, ownName } from './own-name.ts';
 
 export interface ServerConfig {
   readonly node: string;
-  /** Set if `node` is only the default, because the machine has no address yet from which to infer the name. */
-  readonly isNameUnknown?: true;
+  /** The names that the server may infer once the machine has an address. If set, `node` is only the default. */
+  readonly possibleNames?: readonly string[];
   /** `host:port`; port 0 lets the system choose. */
   readonly listen: string;
   /** The address that peers and clients should use; null to use the listen address. */
@@ -163,13 +163,15 @@ export function readServerConfig(settings: Settings, folder: string): ServerConf
   const inferredNode =
     settings.source('node') === 'default' ? ownName(peers ?? [], [advertise, listen]) : null;
   const node = inferredNode ?? names.node;
-  const isNameUnknown =
-    settings.source('node') === 'default' && inferredNode === null && awaitsNetwork(peers ?? [], listen);
-  if (peers !== null && !peers.some((peer) => peer.id === node)) {
-    throw (isNameUnknown ? nameUnknownError : badConfiguration)(
-      `--peers names ${peers.map((peer) => peer.id).join(', ')}, but not this server, ${node}; set --node${settings.origins('peers', 'node')}`,
-    );
-  }
+  const possibleNames =
+    settings.source('node') === 'default' && inferredNode === null
+      ? namesAwaitingNetwork(peers ?? [], listen)
+      : [];
+  const nameProblem =
+    peers === null || peers.some((peer) => peer.id === node)
+      ? null
+      : `--peers names ${peers.map((peer) => peer.id).join(', ')}, but not this server, ${node}; set --node${settings.origins('peers', 'node')}`;
+  if (nameProblem !== null && possibleNames.length === 0) throw badConfiguration(nameProblem);
   const join = readJoin(settings);
   if (join !== null && peers !== null) {
     throw badConfiguration(
@@ -192,9 +194,11 @@ export function readServerConfig(settings: Settings, folder: string): ServerConf
       `--previous-key-file is ${previousKeyFile}, but an insecure server has no keys${settings.origins('previous-key-file', 'insecure')}`,
     );
   }
+  // Last, because no network fixes the errors above.
+  if (nameProblem !== null) throw nameUnknownError(nameProblem);
   return {
     node,
-    ...(isNameUnknown ? { isNameUnknown } : {}),
+    ...(possibleNames.length > 0 ? { possibleNames } : {}),
     listen,
     advertise,
     peers,

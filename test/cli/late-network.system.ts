@@ -50,3 +50,21 @@ test('a server that cannot infer its name without an address exits so that syste
     t.is(code, 1);
   }
 });
+
+test('a server that no network could help exits with 78, also without an address', async (t) => {
+  const used = temporaryFolder(t);
+  const first = await startServer(t, { dataDir: used, flags: ['--node', 'n7'] });
+  first.running.kill('SIGTERM');
+  await first.running.ended;
+  for (const [flags, data] of [
+    ['--insecure --peers a=10.0.0.1:7701,b=10.0.0.2:7701', temporaryFolder(t)],
+    ['--insecure --peers a=10.0.0.1,b=10.0.0.2 --join 10.0.0.3', temporaryFolder(t)],
+    ['--peers a=10.0.0.1,b=10.0.0.2', temporaryFolder(t)],
+    ['--insecure --peers n1=10.0.0.1,n2=10.0.0.2', used],
+  ] as const) {
+    const server = [ENTRY, 'server', '--listen', '0.0.0.0:7700', '--data', data, ...flags.split(' ')];
+    const { code, stderr } = await answerOf('unshare', ['--net', process.execPath, ...server]);
+    t.notRegex(stderr, /has no address yet/);
+    t.is(code, 78, flags);
+  }
+});
