@@ -253,7 +253,7 @@ function readFloorFlag({ settings }: Context): number | null {
 
 async function report(context: Context, { data, logs, floor, former }: RestoreSummary): Promise<void> {
   const { settings, output } = context;
-  if (settings.switch('json')) return output.json({ data, logs, floor });
+  if (settings.switch('json')) return output.json({ data, logs, floor, former });
   const source = settings.number('floor') === null ? ` (from the clock, ${isoTime(floor / 1_000)})` : '';
   await output.line(`Fencing tokens, revisions and ids continue above ${floor}${source}.`);
   if (former.members.length > 0) {

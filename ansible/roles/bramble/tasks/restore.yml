@@ -72,8 +72,9 @@
 
     - name: Restore the backup on the seed # noqa: command-instead-of-shell
       ansible.builtin.shell:
-        cmd: "{{ bramble_restore_command }} --data /var/lib/bramble"
+        cmd: "{{ bramble_restore_command }} --data /var/lib/bramble --json"
         chdir: /
+      register: bramble_restored
       changed_when: true
       when: inventory_hostname == bramble_seed
 
@@ -86,6 +87,36 @@
 
     - name: Configure bramble
       ansible.builtin.include_tasks: configure.yml
+
+    # Releases up to 0.11.0 do not report the backup's members, and do not look for them.
+    - name: Record the former members that are not in the inventory
+      when: bramble_former is mapping
+      vars:
+        bramble_former: "{{ (hostvars[bramble_seed].bramble_restored.stdout | from_json).former | default(false) }}"
+        # A node that has joined since the backup is known only by its agent's address.
+        bramble_absent: >-
+          {% set all = bramble_former.members | list %}{%
+          for host in bramble_nodes %}{% for agent in hostvars[host].bramble_found.agent.agents | default([]) %}{%
+          set address = agent | regex_replace(':[0-9]+$', ':' ~ bramble_port | int) %}{%
+          if address is match('[0-9.]+:') and address not in all | map(attribute='address') %}{% set _ = all.append({'id': '', 'address': address}) %}{%
+          endif %}{% endfor %}{% endfor %}{{ all | rejectattr('address', 'in', bramble_servers.split(',')) | list }}
+      block:
+        - name: Let the agents look for the former members
+          ansible.builtin.copy:
+            content: "{{ {'clusterId': bramble_former.clusterId, 'members': bramble_absent} | to_nice_json }}\n"
+            dest: /etc/bramble/former-cluster.json
+            owner: root
+            group: root
+            mode: "0644"
+
+        - name: Warn of former members
+          ansible.builtin.debug:
+            msg: >-
+              WARNING: these former members are not in the inventory, and may still have the old data:
+              {% for one in bramble_absent %}{{ one.id ~ ' (' ~ one.address ~ ')' if one.id else one.address }}{{ '.' if loop.last else ', ' }}{% endfor %}
+              One that starts with it revives the old cluster beside this one, so that a job can run twice. bramble status reports such a node.
+              Flash the SD card of each, which erases its data and its local backups, or start it without its network and move its data aside.
+          when: inventory_hostname == bramble_seed and bramble_absent | length > 0
 
     - name: Start the seed
       ansible.builtin.systemd:
