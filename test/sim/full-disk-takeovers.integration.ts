@@ -2,7 +2,8 @@
 
 import test, { type ExecutionContext } from 'ava';
 import type { Client, LockHandle } from '#core/index.ts';
-import type { ServerProcess } from '#sim/world/server-process.ts';
+import { loadReleases } from '#sim/cli/releases.ts';
+import type { Release, ServerProcess } from '#sim/world/server-process.ts';
 import { Cluster, simulated } from '../support/simulated.ts';
 
 const RESERVE_BYTES = 1_048_576;
@@ -89,5 +90,79 @@ for (const fullCount of [2, 3]) {
         await cluster.pause(15_000);
         await (await client.elections.campaign('web', 'here')).resign();
       }, 600_000);
+    }));
+}
+
+/** n1 leads. Each server runs its entry of `releases`, where null is today's code. */
+function startMixed(releases: readonly (Release | null)[], fullNames: readonly string[]) {
+  const { cluster } = start(0);
+  for (const [at, server] of cluster.servers.entries()) {
+    server.kill();
+    server.release = releases[at] ?? null;
+    server.start();
+  }
+  cluster.run((client) => client.kv.put('before', 'y'));
+  cluster.advance(3_000);
+  cluster.run((client) => client.members.transferLeader('n1'));
+  const full = cluster.servers.filter(({ node }) => fullNames.includes(node));
+  fillUp(full);
+  cluster.advance(3_000);
+  return { cluster, full };
+}
+
+for (const release of await loadReleases()) {
+  /** The servers' releases, those with a full disk, and whether takeovers must work. */
+  const MIXES = {
+    'a full leader': [[release, null, null], ['n1', 'n2', 'n3'], false],
+    'the leader of two full followers': [[release, null, null], ['n2', 'n3'], false],
+    'two full followers': [[null, release, release], ['n2', 'n3'], false],
+    'one of three full servers': [[null, null, release], ['n1', 'n2', 'n3'], true],
+  } as const;
+  for (const [role, [releases, fullNames, takesOver]] of Object.entries(MIXES))
+    test(`elections: with ${release.name} as ${role}, no write hangs, and deletions and an upgrade work`, (t) =>
+      simulated(() => {
+        const { cluster, full } = startMixed(releases, fullNames);
+        const campaign = async (client: Client) =>
+          (await client.elections.campaign('web', 'v'.repeat(3_000))).resign();
+        cluster.run(async (client) => {
+          for (let count = 0; count < 150; count++) {
+            const error = await refusal(campaign(client));
+            if (takesOver) t.is(error, null);
+            else if (error !== null) t.like(error, DISK_FULL);
+            await cluster.pause(count % 10 === 0 ? 2_100 : 50);
+            fillUp(full);
+          }
+          t.like(await refusal(client.kv.put('data', 'x')), DISK_FULL);
+          await client.kv.delete('before');
+        }, 600_000);
+        for (const server of cluster.servers.filter(({ release }) => release !== null)) {
+          server.kill();
+          server.release = null;
+          server.start();
+          cluster.advance(5_000);
+        }
+        cluster.run(campaign, 30_000);
+      }));
+
+  test(`elections: after takeovers on full disks, a rollback to ${release.name} accepts a deletion`, (t) =>
+    simulated(() => {
+      const { cluster, full } = start(3);
+      cluster.run(async (client) => {
+        for (let count = 0; count < 40; count++) {
+          await (await client.elections.campaign('web', 'v'.repeat(3_000))).resign();
+          fillUp(full);
+        }
+      }, 600_000);
+      for (const server of cluster.servers) {
+        server.kill();
+        server.release = release;
+        server.start();
+        cluster.advance(5_000);
+      }
+      cluster.run((client) => client.kv.delete('before'), 30_000);
+      t.is(
+        cluster.run((client) => client.kv.get('before')),
+        null,
+      );
     }));
 }
