@@ -238,6 +238,8 @@ export interface ClusterView {
   readonly otherServers?: readonly OtherServer[];
   /** Absent if no node is known to take automatic backups. */
   readonly backups?: ClusterBackups;
+  /** Present if a node has units, which `GET /api/services` lists. */
+  readonly hasUnits?: true;
 }
 
 /** A view with the time at which the agent sent it. */

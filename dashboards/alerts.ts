@@ -236,7 +236,8 @@ export const ALERTS: readonly Alert[] = [
     severity: 'warning',
     expression: `${expr.backupAge} > on (cluster) group_left () ${expr.backupAgeMax}`,
     forSeconds: 900,
-    summary: 'Cluster {{ $labels.cluster }} has no recent {{ $labels.location }} backup',
+    summary:
+      'Cluster {{ $labels.cluster }} has no recent {{ $labels.location }} backup; run sudo bramble doctor',
   },
   {
     name: 'BrambleBackupNotCopied',

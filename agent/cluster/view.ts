@@ -64,6 +64,7 @@ export function clusterView(own: NodeReport, otherReports: readonly AgedReport[]
     ...(own.origin === undefined ? {} : { clusterId: own.origin.clusterId }),
     ...(otherServers.size === 0 ? {} : { otherServers: [...otherServers.values()] }),
     ...(backups === null ? {} : { backups }),
+    ...(reports.some(({ report }) => report.units?.length) ? { hasUnits: true } : {}),
   };
 }
 

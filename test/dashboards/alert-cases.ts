@@ -629,7 +629,10 @@ export const ALERT_CASES: readonly AlertCase[] = [
     series: { ...backups('n1', 'local', '0+5x400'), ...backups('n1', 'remote', always(0)) },
     at: '20m',
     expectedAlerts: [
-      { labels: { ...cluster, location: 'remote' }, summary: 'Cluster c has no recent remote backup' },
+      {
+        labels: { ...cluster, location: 'remote' },
+        summary: 'Cluster c has no recent remote backup; run sudo bramble doctor',
+      },
     ],
   },
   {

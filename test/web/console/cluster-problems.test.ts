@@ -2,7 +2,11 @@
 
 import test from 'ava';
 import type { ClusterView, LinkView } from '../../../agent/api.ts';
-import { clusterProblems } from '../../../web/console/pages/services/cluster-problems.ts';
+import { serviceRows } from '../../../cli/services/rows.ts';
+import {
+  clusterProblems,
+  problemsWithRemedies,
+} from '../../../web/console/pages/services/cluster-problems.ts';
 import { clusterView, nodeView } from '../../support/cluster-view.ts';
 
 /** `changes` has the links that are not healthy, by sender and receiver. */
@@ -60,4 +64,36 @@ test('clusterProblems: names a former member and ended copies, each with its com
   );
   t.regex(`${former?.text}\n${former?.remedy}`, /^There are two clusters.* n4 .*\n +sudo systemctl stop/s);
   t.regex(`${copies?.text}\n${copies?.remedy}`, /^No node copies backups.*\n.*auto-backup enable --copy-to/);
+});
+
+test('problemsWithRemedies: puts a lost address before failed backups, and leaves a dead node to the diagram', (t) => {
+  const unit = {
+    kind: 'address',
+    name: '10.0.0.53',
+    state: 'running',
+    reason: null,
+    hasAddress: false,
+  } as const;
+  const nodes = [{ id: 'n1', address: '10.0.0.1:7700', isDown: false, units: [{ ...unit, device: 'eth0' }] }];
+  const rows = serviceRows({ nodes, locks: null, recipes: null, isLeaderless: true, formatSpan: String });
+  const view = clusterView({
+    leader: null,
+    nodes: [nodeView('n1'), nodeView('n2', { heardMsAgo: 9_000 }), nodeView('n3', { heardMsAgo: 9_000 })],
+    backups: {
+      newest: null,
+      newestCopy: null,
+      haveCopiesEnded: false,
+      overdue: [],
+      failures: [{ node: 'n1', step: 'local' }],
+    },
+  });
+  const problems = problemsWithRemedies(view, rows);
+  t.deepEqual(
+    problems.map(({ level, text }) => `${level}: ${text}`),
+    [
+      'failure: Address 10.0.0.53: without a majority of the servers, no node takes the address',
+      'warning: The last backup on n1 failed',
+    ],
+  );
+  t.regex(problems[0]!.remedy!, /\n {2}sudo ip address add 10.0.0.53\/32 dev eth0\n/);
 });

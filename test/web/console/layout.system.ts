@@ -145,6 +145,35 @@ test.serial('console: a leader whose agent is unresponsive is drawn as the leade
   t.pass();
 });
 
+test.serial(
+  'console: a second cluster and an address conflict show on every page, once, with their commands',
+  async (t) => {
+    const page = await browser.newPage();
+    const unit = { kind: 'address', name: '10.0.0.53', state: 'running', reason: null, hasAddress: true };
+    const nodes = [
+      { id: 'n1', address: 'n1:7700', isDown: false, units: [{ ...unit, conflict: '02:00:00:00:00:0a' }] },
+    ];
+    await page.route('**/api/services*', (route) => route.fulfill({ json: { nodes, locks: [] } }));
+    await page.route('**/gateway/**', (route) => route.fulfill({ status: 401, json: {} }));
+    await page.route('**/api/{nodes,locks}*', (route) => route.fulfill({ status: 503, json: {} }));
+    const otherServers = [{ node: 'n4', address: '10.0.0.4:7700', relation: 'outdated' }] as const;
+    await page.goto(await serveConsole(t, clusterView({ otherServers, hasUnits: true })));
+    for (const name of ['Services', 'Nodes', 'Keys', 'Logs', 'Locks', 'Cluster']) {
+      await page.getByRole('navigation').getByRole('link', { name }).click();
+      await holds(page, `document.querySelector('#attention').hasChildNodes() === ${name !== 'Services'}`);
+      for (const command of ['sudo systemctl disable --now bramble-vip@10.0.0.53', 'sudo systemctl stop'])
+        await page.getByText(command).waitFor();
+    }
+    for (const width of [320, 1280]) {
+      await page.setViewportSize({ width, height: 900 });
+      await holds(page, `document.documentElement.scrollWidth === ${width}`);
+      await page.screenshot({ path: artifactPath(`attention-${width}.png`) });
+    }
+    await page.close();
+    t.pass();
+  },
+);
+
 test.serial('console: the form prompts for a target while no server is known', async (t) => {
   const page = await browser.newPage();
   await page.goto(await serveConsole(t, clusterView({ leader: null, nodes: [] })));

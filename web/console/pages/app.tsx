@@ -8,6 +8,7 @@ import { LocksPage } from './locks/locks.tsx';
 import { LogsPage } from './logs/logs.tsx';
 import { NodesPage } from './nodes/nodes.tsx';
 import { currentRoute, type Route, startRouter } from './router.ts';
+import { Attention } from './services/attention.tsx';
 import { ServicesPage } from './services/services.tsx';
 import { Account, SignIn, useSession } from './sign-in.tsx';
 import { latestView, useCell } from './state.ts';
@@ -64,4 +65,5 @@ export function startPages(onChange: () => void): void {
     onChange();
   });
   startRouter();
+  render(<Attention />, byId('attention'));
 }

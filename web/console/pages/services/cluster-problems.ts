@@ -6,6 +6,7 @@ import { mergeSplits } from '../../../../agent/sides.ts';
 import { backupProblems } from '../../../../cli/services/backups.ts';
 import { describeOtherServers } from '../../../../cli/services/other-servers.ts';
 import { adviseOnReadOnlyNode, remedyForHealth } from '../../../../cli/services/remedies.ts';
+import type { ServiceRow } from '../../../../cli/services/rows.ts';
 import { formatDuration, formatSpan, percent } from '../../format.ts';
 import { effectiveLeader, healthProblem, isStopped, serverState, summarize } from '../../panels/summary.ts';
 
@@ -20,6 +21,8 @@ export interface ClusterProblem {
   /** What to do. Its further lines are commands. */
   readonly remedy?: string;
 }
+
+const sentence = (text: string): string => text.charAt(0).toUpperCase() + text.slice(1);
 
 /** Joins the two directions of a link if both are in `links`, with the higher of their values. */
 function byLink(links: readonly (readonly [string, string, number])[]): [string, number][] {
@@ -45,7 +48,6 @@ export function clusterProblems(view: ClusterView): ClusterProblem[] {
         .filter(([, , amount]) => amount >= limit),
     );
   const { headline, details } = summarize(view);
-  const sentence = (text: string): string => text.charAt(0).toUpperCase() + text.slice(1);
   const advised = (level: typeof failure) => (advice: { text: string; remedy: string }) => ({
     ...level(sentence(advice.text)),
     remedy: sentence(advice.remedy),
@@ -80,4 +82,18 @@ export function clusterProblems(view: ClusterView): ClusterProblem[] {
     ...(view.backups ? backupProblems(view.backups, formatSpan) : []).map(advised(warning)),
     ...mergeSplits(view.faults).map((fault) => ({ level: 'injected' as const, text: describeFault(fault) })),
   ];
+}
+
+/** What does not pass by itself, and what no diagram shows: the problems that have a remedy. Failures come first. */
+export function problemsWithRemedies(view: ClusterView, rows: readonly ServiceRow[]): ClusterProblem[] {
+  const ofAddresses = rows.flatMap(({ name, state, level, problems, remedy }): ClusterProblem[] => {
+    if (remedy === undefined) return [];
+    // Without a majority, the address is gone, although its row cannot say so.
+    const isGone = state === 'unknown';
+    const text = `Address ${name}: ${[...(isGone ? [] : [state]), ...problems].join('; ')}`;
+    return [{ level: isGone || level === 'failure' ? 'failure' : 'warning', text, remedy: sentence(remedy) }];
+  });
+  return [...clusterProblems(view).filter(({ remedy }) => remedy !== undefined), ...ofAddresses].toSorted(
+    (a, b) => Number(b.level === 'failure') - Number(a.level === 'failure'),
+  );
 }

@@ -12,11 +12,11 @@ import { type Column, Table } from '../table.tsx';
 import { Badge, Card, Filter, Pager, Problem, wholeNumber } from '../widgets.tsx';
 import { clusterProblems } from './cluster-problems.ts';
 import { FirstSteps } from './first-steps.tsx';
+import { ProblemList, Remedy, TONES } from './problem-list.tsx';
 
 const POLL_INTERVAL_MS = 2_000;
 const PAGE_ROWS = 50;
 const PROBLEMS_MAX = 8;
-const TONES = { ok: 'good', warning: 'warning', failure: 'bad', injected: '' } as const;
 const KINDS = {
   address: 'virtual address',
   election: 'election',
@@ -53,20 +53,6 @@ const COLUMNS: Column<ServiceRow>[] = [
   },
 ];
 
-function Remedy({ text }: { readonly text: string }) {
-  const [advice, ...commands] = text.split('\n');
-  return (
-    <>
-      <p class="soft">{advice}</p>
-      {commands.map((command) => (
-        <p key={command}>
-          <code>{command.trim()}</code>
-        </p>
-      ))}
-    </>
-  );
-}
-
 function ClusterProblems() {
   const view = useCell(latestView);
   const problems = view === null ? [] : clusterProblems(view);
@@ -76,14 +62,7 @@ function ClusterProblems() {
   const shown = [measured, injected].flatMap((some) => some.slice(0, PROBLEMS_MAX));
   return (
     <Card title="Nodes and links" actions={<a href="/">Show the diagram</a>}>
-      <ul class="alerts">
-        {shown.map(({ level, text, remedy }, at) => (
-          <li key={at}>
-            <Badge tone={TONES[level]}>{level === 'injected' ? 'injected fault' : level}</Badge> {text}
-            {remedy !== undefined && <Remedy text={remedy} />}
-          </li>
-        ))}
-      </ul>
+      <ProblemList problems={shown} />
       {shown.length < problems.length && (
         <p class="note">And {formatCount(problems.length - shown.length)} more.</p>
       )}
