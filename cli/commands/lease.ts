@@ -2,11 +2,11 @@
 
 import type { Lease } from '../../core/index.ts';
 import { CLIENT_COMMAND, CONNECTION_EXITS, withClient } from '../client.ts';
+import { nodeClientSettings } from '../installation/client-settings.ts';
 import { print } from '../io/report.ts';
 import { TTL_FLAG } from '../lock/hold-flags.ts';
 import { CLIENT_NAME_FLAG, holderName } from '../lock/holder-name.ts';
 import type { Command, Context } from '../parsing/command.ts';
-import { savedClientName } from '../parsing/default-config.ts';
 import { CLIENT_FLAGS } from '../parsing/flags.ts';
 import { EXIT } from '../process/exit.ts';
 import { readSlots, SLOTS_FLAG } from './lock.ts';
@@ -79,7 +79,7 @@ export const LEASE_RENEW: Command = {
     const { settings } = context;
     // A node's saved name must not replace the one that the holder has chosen.
     const isSaved =
-      settings.source('client-name') === 'file' && settings.text('client-name') === savedClientName();
+      settings.source('client-name') === 'file' && settings.text('client-name') === nodeClientSettings.name();
     const holder = isSaved ? undefined : (settings.text('client-name') ?? undefined);
     return withClient(context, async (client) =>
       printLease(context, await client.leases.renew(context.positionals[0] as string, { holder })),

@@ -5,10 +5,9 @@
  * Invariant: no finding quotes a value, since a check may contain a password.
  */
 
-import { readdirSync, readFileSync } from 'node:fs';
 import { isIPv4 } from 'node:net';
-import { join } from 'node:path';
 import { type Entry, parseEnvironmentFile } from '../installation/environment-file.ts';
+import type { NodeConfig } from '../installation/node-config.ts';
 import { closestMatch } from '../parsing/arguments.ts';
 import type { Command } from '../parsing/command.ts';
 import { variableName } from '../parsing/read-settings.ts';
@@ -38,16 +37,15 @@ const TEMPLATES: readonly Template[] = [
 
 type Problem = readonly [text: string, remedy: string];
 
-/** `folder` is /etc/bramble. Files that this user cannot read are skipped. */
-export function checkUnitSettings(folder: string, commands: readonly Command[]): Finding[] {
-  const shared = list(folder).filter((name) => name.endsWith('.env'));
+/** Files that this user cannot read are skipped. */
+export function checkUnitSettings(config: NodeConfig, commands: readonly Command[]): Finding[] {
   return [
-    ...shared.flatMap((name) => checkFile(join(folder, name), null, commands)),
+    ...config.unitFiles().flatMap((file) => checkFile(file, null, commands)),
     ...TEMPLATES.flatMap((template) =>
-      list(join(folder, template.name)).flatMap((name) => {
-        const path = join(folder, template.name, name);
+      config.unitFiles(template.name).flatMap((file) => {
+        const { name, path } = file;
         if (name.endsWith('.env') && (template.name !== 'vip' || isIPv4(name.slice(0, -4))))
-          return checkFile(path, template, commands);
+          return checkFile(file, template, commands);
         if (/^\.|~$|\.env\.(bak|old|orig|save)$/.test(name)) return [];
         const form = template.name === 'vip' ? 'ADDRESS.env' : 'NAME.env';
         return [warning(ABOUT, `no unit reads ${path}`, `rename it to ${form}, or delete it`)];
@@ -56,21 +54,12 @@ export function checkUnitSettings(folder: string, commands: readonly Command[]):
   ];
 }
 
-function list(folder: string): string[] {
-  try {
-    return readdirSync(folder).sort();
-  } catch {
-    return [];
-  }
-}
-
-function checkFile(path: string, template: Template | null, commands: readonly Command[]): Finding[] {
-  let text: string;
-  try {
-    text = readFileSync(path, 'utf8');
-  } catch {
-    return [];
-  }
+function checkFile(
+  { path, text }: { readonly path: string; readonly text: string | null },
+  template: Template | null,
+  commands: readonly Command[],
+): Finding[] {
+  if (text === null) return [];
   if (/[\0\uFFFD]/.test(text)) return [warning(ABOUT, `${path} is not UTF-8 text`, 'save it as UTF-8')];
   const entries = parseEnvironmentFile(text);
   const values = new Map(entries.map(({ name, value }) => [name, value]));

@@ -1,6 +1,7 @@
 /**
  * A node's configuration in /etc/bramble. No other code of the program reads or writes fields of these files, except
- * that each daemon parses its own file as its flags. The Ansible role `bramble` writes the same files.
+ * that each program parses its own file as its flags. client-settings.ts has the part that client commands load. The
+ * Ansible role `bramble` writes the same files.
  *
  * Invariants:
  * - server.json is written first, so a repeated command knows whether the node was to start or to join a cluster.
@@ -8,7 +9,7 @@
  * - Each change is idempotent, and keeps the fields that the owner has added.
  */
 
-import { existsSync, rmSync, utimesSync } from 'node:fs';
+import { existsSync, readdirSync, readFileSync, rmSync, utimesSync } from 'node:fs';
 import { hostname } from 'node:os';
 import { join } from 'node:path';
 import { parseServerAddress } from '../parsing/addresses.ts';
@@ -241,6 +242,21 @@ export class NodeConfig {
     return this.has(name) ? readText(this.path(name)) : null;
   }
 
+  /**
+   * The files in the folder of a unit template, or without one the environment files that units share. `text` is as
+   * systemd would read it, with any byte order mark, and null unless it is an .env file that this user can read.
+   */
+  unitFiles(template = ''): { name: string; path: string; text: string | null }[] {
+    const folder = join(this.folder, template);
+    return (orNull(() => readdirSync(folder)) ?? [])
+      .filter((name) => template !== '' || name.endsWith('.env'))
+      .sort()
+      .map((name) => {
+        const path = join(folder, name);
+        return { name, path, text: name.endsWith('.env') ? orNull(() => readFileSync(path, 'utf8')) : null };
+      });
+  }
+
   /** Only root may read the file, because a check may contain a password. */
   setUnitSettings(name: UnitFile, text: string): void {
     writeFile(this.path(name), text, { mode: 0o600 });
@@ -276,6 +292,14 @@ export function initialFiles(server: ServerFile, servers: readonly string[], sec
     'client.json': json<'client'>({ servers, keyFile: path('client.key') }),
     'client.env': `BRAMBLE_CONFIG=${path('client.json')}\n`,
   } satisfies Partial<Record<FileName, string>>;
+}
+
+function orNull<T>(read: () => T): T | null {
+  try {
+    return read();
+  } catch {
+    return null;
+  }
 }
 
 async function userIds(user: string): Promise<[number, number]> {

@@ -6,6 +6,3 @@ export const DATA_FOLDER = '/var/lib/bramble';
 export const MEMBERS_FILE = '/var/lib/bramble-agent/members';
 
 export const SERVER_CONFIG = `${CONFIG_FOLDER}/server.json`;
-export const CLIENT_CONFIG = `${CONFIG_FOLDER}/client.json`;
-export const CLIENT_KEY = `${CONFIG_FOLDER}/client.key`;
-export const CLIENT_VARIABLES = `${CONFIG_FOLDER}/client.env`;

@@ -11,12 +11,11 @@ import { resolve } from 'node:path';
 import { assert, unreachable } from '../../core/base/assert.ts';
 import { quoteExcerpt } from '../../core/base/excerpt.ts';
 import { readUserJson } from '../../core/node/user-file.ts';
-import { CLIENT_CONFIG } from '../installation/paths.ts';
+import { nodeClientSettings } from '../installation/client-settings.ts';
 import { badConfiguration, CommandError, EXIT } from '../process/exit.ts';
 import { parseAddress } from './addresses.ts';
 import { badValueExit, closestMatch, commandName } from './arguments.ts';
 import type { Command, Flag } from './command.ts';
-import { savedClientName } from './default-config.ts';
 import { DURATION_FORM, parseDuration } from './durations.ts';
 import { CLIENT_FLAGS } from './flags.ts';
 import { environmentName, Settings, type Source, type Value } from './settings.ts';
@@ -101,7 +100,10 @@ export function readSettings(input: SettingsInput): Settings {
     const family = input.commands.filter((other) => other.family === command.family);
     const allowed = family.flatMap((other) => other.flags);
     const file = readConfiguration(input, path, allowed);
-    return mergeSources(input, resolve(input.folder, path) === CLIENT_CONFIG ? withNodeName(file) : file);
+    return mergeSources(
+      input,
+      resolve(input.folder, path) === nodeClientSettings.path ? withNodeName(file) : file,
+    );
   }
   const settings = mergeSources(input, new Map());
   // The saved settings apply only to a command that would fail without them, so they never redirect one that works.
@@ -114,7 +116,7 @@ export function readSettings(input: SettingsInput): Settings {
 
 /** On a node, the saved settings include its name. */
 function withNodeName(file: ReadonlyMap<string, Value>): ReadonlyMap<string, Value> {
-  const name = savedClientName();
+  const name = nodeClientSettings.name();
   return name === null ? file : new Map([['client-name', name], ...file]);
 }
 

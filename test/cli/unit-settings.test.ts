@@ -9,6 +9,7 @@ import {
   parseEnvironmentFile,
   replaceAssignments,
 } from '#cli/installation/environment-file.ts';
+import { NodeConfig } from '#cli/installation/node-config.ts';
 import { COMMANDS } from '#cli/table.ts';
 import { temporaryFolder } from '../support/processes.ts';
 
@@ -19,7 +20,7 @@ function warnings(t: ExecutionContext, name: string, content: string | Buffer): 
   const folder = temporaryFolder(t);
   mkdirSync(dirname(join(folder, name)), { recursive: true });
   writeFileSync(join(folder, name), content);
-  return checkUnitSettings(folder, COMMANDS)
+  return checkUnitSettings(new NodeConfig(folder), COMMANDS)
     .flatMap(({ state, text, remedy }) => (state === 'ok' ? [] : `${text}; ${remedy}`))
     .join('\n');
 }

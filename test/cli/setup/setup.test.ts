@@ -4,9 +4,9 @@ import { join } from 'node:path';
 import test from 'ava';
 import { parse } from 'yaml';
 import { JOIN } from '#cli/commands/setup.ts';
+import { ClientSettings } from '#cli/installation/client-settings.ts';
 import { readJson, readText, updateJson, writeFile } from '#cli/installation/files.ts';
 import { NodeConfig } from '#cli/installation/node-config.ts';
-import { savedClientName } from '#cli/parsing/default-config.ts';
 import { CLIENT_FLAGS } from '#cli/parsing/flags.ts';
 import { Settings } from '#cli/parsing/settings.ts';
 import { lostAddress } from '#cli/server/lost-address.ts';
@@ -157,15 +157,17 @@ test('a lost address is reported with the step that keeps the data', (t) => {
 });
 
 test('the saved client name is read as systemd reads it', (t) => {
-  const path = join(temporaryFolder(t), 'client.env');
-  t.is(savedClientName(path), null);
+  const folder = temporaryFolder(t);
+  const [path, settings] = [join(folder, 'client.env'), new ClientSettings(folder)];
+  t.is(settings.name(), null);
   for (const [text, name] of [
     ['A=b\nBRAMBLE_CLIENT_NAME=pi1\n', 'pi1'],
     ['BRAMBLE_CLIENT_NAME=pi1\r\nBRAMBLE_CLIENT_NAME="living room" \r\n', 'living room'],
+    ['BRAMBLE_CLIENT_NAME="Ann\'s \\"Pi\\""\n', 'Ann\'s "Pi"'],
     ['#BRAMBLE_CLIENT_NAME=pi1\nBRAMBLE_CLIENT_NAME=\n', null],
   ] as const) {
     writeFile(path, text);
-    t.is(savedClientName(path), name);
+    t.is(settings.name(), name);
   }
 });
 
