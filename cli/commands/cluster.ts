@@ -9,7 +9,7 @@ import { type TableUsage, tableRows, tableUsage } from '../io/tables.ts';
 import { describeAvailableRaise } from '../io/versions.ts';
 import type { Command } from '../parsing/command.ts';
 import { humanDuration } from '../parsing/durations.ts';
-import { remedyForHealth } from '../services/remedies.ts';
+import { remedyForHealth, remedyForUnresponsive } from '../services/remedies.ts';
 
 export const PING: Command = {
   ...CLIENT_COMMAND,
@@ -94,6 +94,9 @@ export const STATUS: Command = {
       for (const server of status.servers) {
         if (server.status === null) {
           await output.line(`${server.address}: ${output.colour('red', server.problem ?? 'no answer')}`);
+          // A script that looks for a member's name must not find it in more lines than before.
+          if (isTerminal && server.other === undefined)
+            await output.line(`→ ${remedyForUnresponsive(status, server.address)}`);
         } else if (server.status.health !== 'ok') {
           await output.line(`${server.status.node}: ${output.colour('yellow', server.status.health)}`);
           const remedy = remedyForHealth(server.status.node, server.status.health);

@@ -37,7 +37,7 @@ export const DOCTOR: Command = {
   details: [
     `CONFIG is the server’s configuration file; the default is ${INSTALLED_PATHS.config}, if it exists. Variables such as BRAMBLE_DATA apply as they do to the server.`,
     'On a machine without a server, doctor checks the cluster that bramble join has saved, or the one in BRAMBLE_SERVERS with BRAMBLE_KEY_FILE or BRAMBLE_INSECURE.',
-    'Checks the configuration, the encryption keys, the disk (with a few small writes), the backups, the clock, system limits, the server, the other members, and the units’ .env files for lines without effect. It also reports a bramble unit that has failed, an injected fault, and a virtual address that lacks a holder or standby or that two machines have. With --json, each line is {"about","state","text","remedy"}.',
+    'Checks the configuration, the encryption keys, the disk (with a few small writes), the backups, the clock, system limits, the server, the other members, and the units’ .env files for lines without effect. It also reports a bramble unit that has failed or still runs the program from before an upgrade, a port that ufw blocks, a cloned disk, an injected fault, and a virtual address that lacks a holder or standby or that two machines have. With --json, each line is {"about","state","text","remedy"}.',
   ],
   positionals: [{ name: 'CONFIG', optional: true }],
   flags: [JSON_FLAG],
@@ -78,7 +78,8 @@ async function* runChecks(context: Context, installedPaths: InstalledPaths): Asy
     import('../doctor/cluster.ts'),
   ]);
   const { checkUnitSettings } = await import('../doctor/unit-settings.ts');
-  yield* checkUnitSettings(dirname(installedPaths.config), context.commands);
+  const { NodeConfig } = await import('../installation/node-config.ts');
+  yield* checkUnitSettings(new NodeConfig(dirname(installedPaths.config)), context.commands);
   const { checkServices } = await import('../doctor/services.ts');
   const { checkFaults } = await import('../doctor/faults.ts');
   const agents = context.environment.BRAMBLE_AGENTS;
@@ -95,14 +96,26 @@ async function* runChecks(context: Context, installedPaths: InstalledPaths): Asy
     yield ok('configuration', `server ${config.node} of cluster ${config.cluster}`);
     yield await checkKey(config, context);
     yield* await checkDisk(config.dataDir);
-    if (config.dataDir === INSTALLED_PATHS.data)
-      yield* await (await import('../doctor/backups.ts')).checkBackups(config);
+    if (config.dataDir === INSTALLED_PATHS.data) yield* checkInstallation(config);
   }
   yield* await checkMachine();
   if ('about' in config) return;
   const local = { servers: [connectableAddress(config.listen)], keyFile: config.keyFile };
   yield* await checkFaults(local.servers, agents);
   yield* await checkServices(await checkCluster(config, context.version), local);
+}
+
+/** The checks of a node with the Debian package. */
+async function* checkInstallation(config: ServerConfig): AsyncGenerator<Finding> {
+  yield* await (await import('../doctor/backups.ts')).checkBackups(config);
+  yield* await (await import('../doctor/replaced-program.ts')).checkReplacedProgram();
+  const [{ adviseOnUfw }, { readUnits }] = await Promise.all([
+    import('../installation/ufw.ts'),
+    import('../services/units.ts'),
+  ]);
+  const hasVirtualAddress = (await readUnits()).some(({ kind }) => kind === 'address');
+  const advice = await adviseOnUfw(config.listen, { hasVirtualAddress });
+  if (advice !== null) yield warning('firewall', advice.text, advice.remedy);
 }
 
 /** Variables that are set only for a server. */

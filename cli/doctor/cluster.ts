@@ -3,28 +3,31 @@
 import { UnreachableError } from '../../core/base/errors.ts';
 import { ROUND_TRIP_MS_MAX } from '../../core/base/limits.ts';
 import type { ClusterStatus } from '../../core/index.ts';
+import { CLONE_ADVICE } from '../installation/advice.ts';
+import { DATA_FOLDER } from '../installation/paths.ts';
 import { describeDatagramSize, pathSizes } from '../io/path-sizes.ts';
 import { adviseTtl, describeSlowness, slowness } from '../io/slowness.ts';
 import { tableUsage } from '../io/tables.ts';
 import { describeAvailableRaise } from '../io/versions.ts';
 import { NEW_ADDRESSES_HINT } from '../parsing/default-config.ts';
 import { compactDuration } from '../parsing/durations.ts';
-import { isMoving, lostAddress } from '../server/lost-address.ts';
+import { isMoving, type LostAddress, lostAddress } from '../server/lost-address.ts';
 import { connectableAddress } from '../server/self-check.ts';
 import type { ServerConfig } from '../server/server-config.ts';
 import { readAgentFacts } from '../services/agent-facts.ts';
 import { backupProblems } from '../services/backups.ts';
 import { describeOtherServers } from '../services/other-servers.ts';
-import { adviseOnReadOnlyNode, remedyForHealth } from '../services/remedies.ts';
+import { adviseOnReadOnlyNode, remedyForHealth, remedyForUnresponsive } from '../services/remedies.ts';
 import { type Finding, ok, warning, wrong } from './finding.ts';
 import { assessTables } from './tables.ts';
 
 /** A handshake and a request take two round trips. */
 const TIMEOUT_MS = 2.5 * ROUND_TRIP_MS_MAX;
+const ORIGINAL_TIMEOUT_MS = 2_000;
 
 export async function checkCluster(config: ServerConfig, version: string): Promise<readonly Finding[]> {
   const lost = lostAddress(config);
-  if (lost !== null) return [wrong('address', lost.cause, lost.remedy)];
+  if (lost !== null) return [await assessLostAddress(config, lost)];
   const localAddress = connectableAddress(config.listen);
   const query = (servers: readonly string[]): Promise<ClusterStatus | null> =>
     queryStatus(servers, config.keyFile);
@@ -44,6 +47,23 @@ export async function checkCluster(config: ServerConfig, version: string): Promi
   return [warning('address', `the move to ${config.listen} is waiting for a majority`, remedy), ...findings];
 }
 
+/** A clone of a node's disk looks like that node at a new address, except that the original still responds. */
+async function assessLostAddress(
+  { node, listen, keyFile, dataDir }: ServerConfig,
+  lost: LostAddress,
+): Promise<Finding> {
+  // Only root can read the key.
+  const query = () => queryStatus([listen], keyFile, ORIGINAL_TIMEOUT_MS).catch(() => null);
+  const atFormer = dataDir === DATA_FOLDER ? await query() : null;
+  return atFormer?.servers[0]?.status?.node === node
+    ? wrong(
+        'address',
+        `this machine’s disk is a clone: it is set up as ${node}, but ${node} responds at ${listen}`,
+        `do not move it. ${CLONE_ADVICE}`,
+      )
+    : wrong('address', lost.cause, lost.remedy);
+}
+
 /**
  * Checks a cluster through some of its servers, none of which has to run on this machine. `keyFile` is null for an
  * insecure cluster.
@@ -54,7 +74,7 @@ export async function checkServers(
 ): Promise<readonly Finding[]> {
   const seedStatus = await queryStatus(servers, keyFile);
   if (seedStatus === null) {
-    const remedy = `check BRAMBLE_SERVERS, and that the servers are running and use this key. ${NEW_ADDRESSES_HINT}`;
+    const remedy = `check BRAMBLE_SERVERS, and that the servers are running and use this key; sudo bramble doctor on a node also finds a firewall. ${NEW_ADDRESSES_HINT}`;
     return [wrong('servers', `none responds at ${servers.join(', ')}`, remedy)];
   }
   const fullStatus = await queryStatus(
@@ -86,13 +106,14 @@ async function assessWithAgents(
 async function queryStatus(
   servers: readonly string[],
   keyFile: string | null,
+  timeoutMs = TIMEOUT_MS,
 ): Promise<ClusterStatus | null> {
   const { connect } = await import('../../core/index.ts');
   const security = keyFile === null ? { insecure: true } : { keyFile };
   try {
     const client = await connect({
       servers: [...new Set(servers)],
-      timeoutMs: TIMEOUT_MS,
+      timeoutMs,
       ...security,
     });
     try {
@@ -143,11 +164,13 @@ export function assessCluster(
     const remedy = `stop its server, or add it: bramble members add ${node}=HOST:PORT`;
     findings.push(warning('members', `${node} is not a member of the cluster`, remedy));
   }
-  for (const { address, problem } of status.servers) {
-    if (problem === null || leftBehind.some((other) => other.address === address)) continue;
+  for (const { address, problem, other } of status.servers) {
+    if (problem === null || leftBehind.some((each) => each.address === address)) continue;
     const id = status.members.find((member) => member.address === address)?.id ?? address;
     const remedy =
-      'check that its server is running, belongs to this cluster, and is reachable on its UDP port';
+      other === undefined
+        ? remedyForUnresponsive(status, address)
+        : 'list only the servers of one cluster, and stop one that has a member’s address';
     findings.push(warning('members', `${id} (${address}): ${problem}`, remedy));
   }
   findings.push(...assessTables(tableUsage(status)));
@@ -160,7 +183,8 @@ export function assessCluster(
   }
   const mismatchedServers = statuses.filter((view) => view.version !== version);
   for (const view of mismatchedServers) {
-    const remedy = 'finish the upgrade, or restart the server that runs the old release';
+    const remedy =
+      'finish the upgrade, or restart the server that runs the old release; sudo bramble doctor on that node prints the command';
     findings.push(
       warning('version', `${view.node} runs ${view.version}, this program is ${version}`, remedy),
     );

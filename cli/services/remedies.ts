@@ -3,6 +3,7 @@
  * further lines are commands.
  */
 
+import type { ClusterStatus } from '../../core/index.ts';
 import type { Advice } from './facts.ts';
 
 /** An owner pastes these commands into a root shell, and their parts come from agents that are not authenticated. */
@@ -55,4 +56,20 @@ export function remedyForVacancy(address: string, isKnownFromKey: boolean): stri
     ? `if you no longer use it, run bramble kv delete _bramble/vips/${name}. Otherwise, `
     : '';
   return `${retired}see on each node why it does not take the address:\n  journalctl -u bramble-vip@${name}`;
+}
+
+export function remedyForLoneHolder(address: string, holder: string): string {
+  const name = word(address, 'ADDRESS');
+  return `set up the service on a second node, such as one that you have replaced, and run sudo bramble vip enable ${name} there with the same flags. To see those, run on ${word(holder, 'its holder')}:\n  sudo cat /etc/bramble/vip/${name}.env`;
+}
+
+/** For a server that has not responded to this machine. */
+export function remedyForUnresponsive({ leader, members, servers }: ClusterStatus, address: string): string {
+  const id = members.find((member) => member.address === address)?.id;
+  if (id === undefined)
+    return 'check that its server is running, belongs to this cluster, and is reachable on its UDP port. If it has moved or was removed, correct this machine’s list of servers, for example with bramble join and a new invitation';
+  const leaderView = servers.find(({ status }) => status?.node === leader)?.status;
+  return id === leader || leaderView?.members.some((member) => member.id === id && member.reachable)
+    ? `the other servers reach ${id}, so a firewall probably blocks its UDP port for this machine. Run sudo bramble doctor on ${id}`
+    : `switch ${id} on, or run sudo bramble doctor there, which finds a stopped server, a firewall or a new address. If it is dead, join a new node with its name and address`;
 }

@@ -21,6 +21,7 @@ import {
   adviseOnPinnedAddress,
   adviseWithoutMajority,
   remedyForFailingCheck,
+  remedyForLoneHolder,
   remedyForVacancy,
 } from './remedies.ts';
 
@@ -173,6 +174,9 @@ function addressRow({ nodes, recipes, isLeaderless, formerAddresses }: Facts, ro
   const isUnhealthy = units.length > 0 && units.every((unit) => unit.state === 'unhealthy');
   if (state === 'last resort' || (state === 'no holder' && isUnhealthy))
     return { ...row, remedy: remedyForFailingCheck(name) };
+  // A node that is down may have the unit too.
+  if (state === 'no standby' && units.length === 1 && nodes.length > 1 && !nodes.some(({ isDown }) => isDown))
+    return { ...row, remedy: remedyForLoneHolder(name, units[0]?.id ?? '') };
   if (state !== 'no holder') return row;
   // Without a known unit, the owner may have given the address up.
   const mayBeRetired = units.length === 0 && formerAddresses?.includes(name) === true;

@@ -8,6 +8,7 @@ import { agentOf, hostOf, portOf } from '../installation/addresses.ts';
 import { clientSteps, nodeSteps } from '../installation/advice.ts';
 import { thisNode } from '../installation/node-config.ts';
 import type { Identity } from '../installation/schema.ts';
+import { adviseOnUfw } from '../installation/ufw.ts';
 import { confirm } from '../io/report.ts';
 import { clusterVersions } from '../io/versions.ts';
 import type { Context } from '../parsing/command.ts';
@@ -121,5 +122,11 @@ export async function reportNode(
     context.output.message(
       'Warning: two nodes tolerate no failure, because a majority needs both. Add a third node.',
     );
+  await warnOfUfw(context, listen);
   return EXIT.fine;
+}
+
+export async function warnOfUfw({ output }: Context, listen: string): Promise<void> {
+  const advice = await adviseOnUfw(listen);
+  if (advice !== null) output.message(`Warning: ${advice.text}. To fix that, ${advice.remedy}`);
 }

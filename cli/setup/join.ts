@@ -30,6 +30,7 @@ import {
   readStatus,
   reportNode,
   viewOf,
+  warnOfUfw,
 } from './cluster.ts';
 import { readExistingServer } from './existing.ts';
 import { chooseIdentity } from './identity.ts';
@@ -149,19 +150,20 @@ async function forgetFormerMembers(
 }
 
 async function checkFirewalls(
-  { output }: Context,
+  context: Context,
   listen: string,
   members: ClusterStatus['members'],
 ): Promise<void> {
   for (const { id, address } of members.filter(({ reachable }) => reachable)) {
     const result = await probeInbound(listen, agentOf(address));
     if (result === 'blocked') {
+      await warnOfUfw(context, listen);
       throw cannotJoin(
         `a firewall blocks UDP port ${portOf(listen)} of this machine for ${id}. Allow UDP ${portOf(listen)} and TCP ${AGENT_PORT} from all nodes and clients`,
       );
     }
     if (result === 'unknown')
-      output.message(
+      context.output.message(
         `Warning: the agent of ${id} did not test this machine’s firewall. Check that it runs, and that its TCP port ${AGENT_PORT} is open.`,
       );
   }

@@ -21,7 +21,7 @@ import { parseServerAddress } from '../parsing/addresses.ts';
 import type { Context } from '../parsing/command.ts';
 import { CommandError, EXIT, wrongUsage } from '../process/exit.ts';
 import { runTool, tryTool } from '../process/system-tool.ts';
-import { connectTo, isVoting, loginOf, readStatus, summaryOf } from './cluster.ts';
+import { connectTo, isVoting, loginOf, readStatus, summaryOf, warnOfUfw } from './cluster.ts';
 import { isInSubnet, thisMachine } from './identity.ts';
 import { type Progress, QUERY_TIMEOUT_MS, Relocation } from './relocation.ts';
 import { findServers, SEARCH_TIMEOUT_MS, subnetHosts } from './search.ts';
@@ -141,6 +141,7 @@ export async function completeMove(context: Context, identity: Identity, key: st
   const { node, listen } = identity;
   const recipes = enabledRecipes();
   if (recipes.length > 0) await tryTool('systemctl', ['restart', '--no-block', ...recipes]);
+  await warnOfUfw(context, listen);
   notice(context, 'Searching for the other nodes.');
   const startedAt = nodeClock.now();
   const progress = await pursueMove(

@@ -109,11 +109,13 @@ async function injectFault(home: Home): Promise<void> {
   t.not((await laptop.run(`bramble fault clear --agents ${host(home, 'pi1').address}`)).code, 0);
 }
 
+/** pi1 is switched off until the others have moved. */
 async function move(home: Home, { isUpgraded }: { isUpgraded: boolean }): Promise<void> {
   const { t, bed, laptop } = home;
   const vip = bed.node(43).address;
   await onAll(home, `systemctl enable --now bramble-vip@${vip}`);
-  await replaceRouter(home);
+  await bed.cutPower(host(home, 'pi1'));
+  await replaceRouter(home, ['pi2', 'pi3']);
   const advice = `sudo bramble init --listen ${host(home, 'pi2').address}`;
   for (const command of ['doctor', 'init'])
     t.true((await laptop.run(`ssh -t pi2 sudo bramble ${command}`)).stdout.includes(advice), command);
@@ -134,6 +136,9 @@ async function move(home: Home, { isUpgraded }: { isUpgraded: boolean }): Promis
   await boot(home, 'pi2');
   await until(home, 'pi2', 'systemctl is-active bramble && systemctl is-active bramble-move');
   t.regex(await moveNode('pi3'), /pi3 has moved/);
+  t.regex(await on(home, 'pi3', 'bramble lock door -- bramble doctor; true'), /switch pi1 on, or run sudo bramble doctor/);
+  await boot(home, 'pi1');
+  t.true((await laptop.run('ssh -t pi1 sudo bramble doctor')).stdout.includes(`--listen ${host(home, 'pi1').address}`));
   t.regex(await moveNode('pi1'), /pi1 has moved/);
   await joinLaptop(home);
   const old = subnetOf(bed.controller);
@@ -164,6 +169,9 @@ async function refuseClone(home: Home): Promise<void> {
   await until(home, 'pi3', 'systemctl is-active bramble');
   const files = 'cat /etc/bramble/*.json; ls /etc/bramble';
   const before = await on(home, 'pi5', files);
+  const { stdout: diagnosis } = await laptop.run('ssh -t pi5 sudo bramble doctor');
+  t.regex(diagnosis, /disk is a clone: it is set up as pi3.*apt purge bramble/s);
+  t.notRegex(diagnosis, /init --listen/);
   const { code, stdout } = await laptop.run(`ssh -t pi5 sudo bramble init --listen ${clone.address}`);
   t.is(code, 1);
   t.regex(stdout, /Cannot move pi3: pi3 responds at.*purge deletes.*bramble backup/s);

@@ -1,5 +1,6 @@
-// Three Debian nodes lose the one that copies the backups, and are then restored while two of them have no power. The
-// owner only follows what the commands print. Each test continues with the nodes of the one before.
+// Three Debian nodes get a firewall and an upgrade, lose the one that copies the backups, and are then restored while two
+// of them have no power. The owner only follows what the commands print. Each test continues with the nodes of the one
+// before.
 
 import { execFileSync } from 'node:child_process';
 import { globSync } from 'node:fs';
@@ -7,6 +8,8 @@ import { join } from 'node:path';
 import test from 'ava';
 import { packageFor } from '../support/build.ts';
 import { Bed, type TestNode } from '../support/nodes/bed.ts';
+import { subnetOf } from '../support/nodes/home.ts';
+import { manualSteps } from '../support/nodes/laptop.ts';
 import { buildRelease } from '../support/nodes/release-package.ts';
 import { eventually, Scope, temporaryFolder } from '../support/processes.ts';
 
@@ -22,7 +25,7 @@ let pi3: TestNode;
 
 const run = (node: TestNode, line: string): Promise<string> => bed.on(node, `exec 2>&1; ${line}`);
 const refusal = (node: TestNode, line: string): Promise<string> => run(node, `! { ${line}; }`);
-const commandsIn = (text: string): string => text.match(/^ {2}sudo .*/gm)!.join('\n');
+const commandsIn = (text: string): string => text.match(/^ {2,}sudo .*/gm)!.join('\n');
 const joinVia = async (member: TestNode): Promise<string> =>
   `echo '${(await bed.on(member, 'bramble invite')).trim()}' | bramble join`;
 
@@ -59,6 +62,35 @@ test.before(async (t) => {
 test.beforeEach((t) => t.timeout(TIMEOUT_MS));
 
 test.after.always(scope.close);
+
+test.serial('doctor names ufw on both sides, and its commands or the manual’s open the ports', async (t) => {
+  await run(pi3, 'apt-get install --yes --no-install-recommends ufw');
+  const subnet = `${subnetOf(pi3.address)}.`;
+  const fromManual = manualSteps('operations/firewall.md', 'ufw allow').join('\n').replaceAll('192.168.1.', subnet);
+  for (const followsManual of [false, true]) {
+    await run(pi3, 'ufw --force reset && ufw allow 22/tcp && ufw --force enable');
+    await shows(pi2, 'bramble doctor', /firewall probably blocks .* doctor on pi3/);
+    const found = await shows(pi3, 'bramble doctor', /^warning +firewall: ufw blocks 7700\/udp .*, 7710\/tcp /m);
+    await run(pi3, followsManual ? fromManual : commandsIn(found));
+    t.notRegex(await run(pi3, 'bramble doctor'), /firewall/);
+    await shows(pi2, 'bramble status', /^pi3 .* yes$/m);
+  }
+});
+
+test.serial('apt upgrade restarts nothing, and doctor gives the command that does', async (t) => {
+  const processes = 'systemctl show --property=MainPID bramble bramble-agent bramble-gateway';
+  const before = await run(pi2, processes);
+  t.regex(
+    await run(pi2, 'apt-get install --yes --reinstall ~pi/bramble.deb && systemctl daemon-reexec'),
+    /on one node at a time: sudo systemctl restart 'bramble' 'bramble-agent' 'bramble-gateway'$/m,
+  );
+  t.is(await run(pi2, 'bramble lock door -- bramble kv get greeting'), 'hello\n');
+  t.is(await run(pi2, processes), before);
+  const found = await run(pi2, 'bramble doctor');
+  t.regex(found, /^warning +upgrade: .* still runs in bramble, bramble-agent, bramble-gateway$/m);
+  await run(pi2, commandsIn(found));
+  t.notRegex(await run(pi2, 'bramble doctor; true'), /upgrade:/);
+});
 
 test.serial('a folder that gets no backup is not saved', async (t) => {
   await run(pi1, 'mkdir /mnt/small && mount -t tmpfs -o size=8k none /mnt/small');

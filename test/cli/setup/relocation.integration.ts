@@ -180,6 +180,21 @@ for (const swaps of [false, true]) {
   );
 }
 
+test.serial('a server that was off moves later, although another has taken its address', async (t) => {
+  const network = await Network.start(t, 3);
+  const [n1, n2, n3] = trio(network);
+  await network.stopAll();
+  const moves = [await network.start(n1, n3.address), await network.start(n2)];
+  t.deepEqual(await Promise.all(moves.map(({ finish }) => finish())), [RECORDED, RECORDED]);
+  const { members } = await (await network.client()).status();
+  t.deepEqual(
+    members.map(({ reachable }) => reachable),
+    [true, true, false],
+  );
+  t.deepEqual(await (await network.start(n3)).finish(), RECORDED);
+  await network.verify();
+});
+
 test.serial('a single server moves', async (t) => {
   const network = await Network.start(t, 1);
   await network.stopAll();

@@ -61,7 +61,8 @@ export async function boot(home: Home, name: string): Promise<void> {
   await until(home, name, 'nmcli device | grep -q "ethernet *connected" && systemctl is-active avahi-daemon');
 }
 
-export async function replaceRouter(home: Home): Promise<void> {
+/** `names` are the nodes that are switched on. */
+export async function replaceRouter(home: Home, names = NAMES): Promise<void> {
   const { bed, laptop } = home;
   const subnet = subnetOf(bed.controller).replace('10.87.', '10.187.');
   const machines = [1, 2, 3, 4, 5].map((index) => bed.node(index));
@@ -71,9 +72,10 @@ export async function replaceRouter(home: Home): Promise<void> {
   });
   await home.stopRouter();
   await bed.startRouter(subnet, new Map(machines.map((node) => [node, renumber(node).address])));
-  await onAll(home, 'systemd-run --on-active=1 --timer-property=AccuracySec=1ms nmcli connection up eth0');
+  const reconnect = 'systemd-run --on-active=1 --timer-property=AccuracySec=1ms nmcli connection up eth0';
+  await Promise.all(names.map((name) => on(home, name, reconnect)));
   for (const node of machines) laptop.hosts.set(node.name, renumber(node));
-  for (const name of NAMES) await until(home, name, 'true');
+  for (const name of names) await until(home, name, 'true');
 }
 
 /** Stands in for the manual's `lines` that run site.yml with the laptop's inventory, and returns its output. */
