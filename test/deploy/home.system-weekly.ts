@@ -136,9 +136,16 @@ async function move(home: Home, { isUpgraded }: { isUpgraded: boolean }): Promis
   await boot(home, 'pi2');
   await until(home, 'pi2', 'systemctl is-active bramble && systemctl is-active bramble-move');
   t.regex(await moveNode('pi3'), /pi3 has moved/);
-  t.regex(await on(home, 'pi3', 'bramble lock door -- bramble doctor; true'), /switch pi1 on, or run sudo bramble doctor/);
+  t.regex(
+    await on(home, 'pi3', 'bramble lock door -- bramble doctor; true'),
+    /switch pi1 on, or run sudo bramble doctor/,
+  );
   await boot(home, 'pi1');
-  t.true((await laptop.run('ssh -t pi1 sudo bramble doctor')).stdout.includes(`--listen ${host(home, 'pi1').address}`));
+  t.true(
+    (await laptop.run('ssh -t pi1 sudo bramble doctor')).stdout.includes(
+      `--listen ${host(home, 'pi1').address}`,
+    ),
+  );
   t.regex(await moveNode('pi1'), /pi1 has moved/);
   await joinLaptop(home);
   const old = subnetOf(bed.controller);

@@ -66,11 +66,17 @@ test.after.always(scope.close);
 test.serial('doctor names ufw on both sides, and its commands or the manual’s open the ports', async (t) => {
   await run(pi3, 'apt-get install --yes --no-install-recommends ufw');
   const subnet = `${subnetOf(pi3.address)}.`;
-  const fromManual = manualSteps('operations/firewall.md', 'ufw allow').join('\n').replaceAll('192.168.1.', subnet);
+  const fromManual = manualSteps('operations/firewall.md', 'ufw allow')
+    .join('\n')
+    .replaceAll('192.168.1.', subnet);
   for (const followsManual of [false, true]) {
     await run(pi3, 'ufw --force reset && ufw allow 22/tcp && ufw --force enable');
     await shows(pi2, 'bramble doctor', /firewall probably blocks .* doctor on pi3/);
-    const found = await shows(pi3, 'bramble doctor', /^warning +firewall: ufw blocks 7700\/udp .*, 7710\/tcp /m);
+    const found = await shows(
+      pi3,
+      'bramble doctor',
+      /^warning +firewall: ufw blocks 7700\/udp .*, 7710\/tcp /m,
+    );
     await run(pi3, followsManual ? fromManual : commandsIn(found));
     t.notRegex(await run(pi3, 'bramble doctor'), /firewall/);
     await shows(pi2, 'bramble status', /^pi3 .* yes$/m);

@@ -233,7 +233,7 @@ groups:
         labels:
           severity: warning
         annotations:
-          summary: Cluster {{ $labels.cluster }} has no recent {{ $labels.location }} backup
+          summary: Cluster {{ $labels.cluster }} has no recent {{ $labels.location }} backup; run sudo bramble doctor
           runbook: docs/operations/runbook.md#bramblebackuptooold
       - alert: BrambleBackupNotCopied
         expr: max by (cluster) (bramble_backup_copies_ended{}) == 1
