@@ -74,7 +74,7 @@ export async function checkServers(
 ): Promise<readonly Finding[]> {
   const seedStatus = await queryStatus(servers, keyFile);
   if (seedStatus === null) {
-    const remedy = `check BRAMBLE_SERVERS, and that the servers are running and use this key; sudo bramble doctor on a node also finds a firewall. ${NEW_ADDRESSES_HINT}`;
+    const remedy = `check BRAMBLE_SERVERS, and that the servers are running and use this key. ${NEW_ADDRESSES_HINT}`;
     return [wrong('servers', `none responds at ${servers.join(', ')}`, remedy)];
   }
   const fullStatus = await queryStatus(

@@ -8,7 +8,7 @@ import { badConfiguration } from '../process/exit.ts';
 import type { Surroundings } from './command.ts';
 
 export const NEW_ADDRESSES_HINT =
-  'If the nodes have new addresses, run sudo bramble invite --client on one, and bramble join here';
+  'To find the cause, run sudo bramble doctor on a node. If the nodes have new addresses, run sudo bramble invite --client on one, and bramble join here';
 
 export const isRootOnNode = (): boolean => process.getuid?.() === 0 && nodeClientSettings.exist();
 

@@ -49,6 +49,9 @@ export const adviseOnPinnedAddress = (address: string, node: string, device: str
 export const remedyForFailingCheck = (address: string): string =>
   `repair the service on one node, or wait for the end of an internet outage. To see why the check fails, run there:\n  sudo bramble check-health ${word(address, 'ADDRESS')}`;
 
+export const remedyForUnhealthyNode = (address: string, node: string): string =>
+  `repair the service on ${word(node, 'that node')}, or what it depends on. To see why the check fails, run there:\n  sudo bramble check-health ${word(address, 'ADDRESS')}`;
+
 /** `isKnownFromKey`: only the cluster's record of former holders says that the address is in use. */
 export function remedyForVacancy(address: string, isKnownFromKey: boolean): string {
   const name = word(address, 'ADDRESS');
@@ -69,7 +72,9 @@ export function remedyForUnresponsive({ leader, members, servers }: ClusterStatu
   if (id === undefined)
     return 'check that its server is running, belongs to this cluster, and is reachable on its UDP port. If it has moved or was removed, correct this machine’s list of servers, for example with bramble join and a new invitation';
   const leaderView = servers.find(({ status }) => status?.node === leader)?.status;
+  // A node with an empty disk cannot join without a leader.
+  const replace = leader === null ? '' : '. If it is dead, join a new node with its name and address';
   return id === leader || leaderView?.members.some((member) => member.id === id && member.reachable)
     ? `the other servers reach ${id}, so a firewall probably blocks its UDP port for this machine. Run sudo bramble doctor on ${id}`
-    : `switch ${id} on, or run sudo bramble doctor there, which finds a stopped server, a firewall or a new address. If it is dead, join a new node with its name and address`;
+    : `switch ${id} on, or run sudo bramble doctor there, which finds a stopped server, a firewall or a new address${replace}`;
 }

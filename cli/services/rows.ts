@@ -22,6 +22,7 @@ import {
   adviseWithoutMajority,
   remedyForFailingCheck,
   remedyForLoneHolder,
+  remedyForUnhealthyNode,
   remedyForVacancy,
 } from './remedies.ts';
 
@@ -174,6 +175,9 @@ function addressRow({ nodes, recipes, isLeaderless, formerAddresses }: Facts, ro
   const isUnhealthy = units.length > 0 && units.every((unit) => unit.state === 'unhealthy');
   if (state === 'last resort' || (state === 'no holder' && isUnhealthy))
     return { ...row, remedy: remedyForFailingCheck(name) };
+  const unhealthy = units.find((unit) => unit.state === 'unhealthy');
+  if (unhealthy !== undefined && (state === 'no standby' || state === 'degraded'))
+    return { ...row, remedy: remedyForUnhealthyNode(name, unhealthy.id) };
   // A node that is down may have the unit too.
   if (state === 'no standby' && units.length === 1 && nodes.length > 1 && !nodes.some(({ isDown }) => isDown))
     return { ...row, remedy: remedyForLoneHolder(name, units[0]?.id ?? '') };

@@ -112,6 +112,11 @@ const REMEDIES: Readonly<Record<string, readonly [Partial<Facts>, string, string
     'no holder',
     `sudo bramble check-health ${VIP}`,
   ],
+  'a check that fails on the standby': [
+    { nodes: nodesWith(HELD, unhealthy), locks: [lock(`vip-${VIP}`, 1)] },
+    'no standby',
+    `sudo bramble check-health ${VIP}`,
+  ],
   'a standby that a new SD card has replaced': [
     { nodes: [...nodesWith(HELD), { ...nodesWith({}, {})[1]!, units: [] }], locks: [lock(`vip-${VIP}`, 1)] },
     'no standby',

@@ -123,13 +123,13 @@ for (const release of await loadReleases()) {
       simulated(() => {
         const { cluster, full } = startMixed(releases, fullNames);
         const campaign = async (client: Client) =>
-          (await client.elections.campaign('web', 'v'.repeat(3_000))).resign();
+          (await client.elections.campaign('web', 'v'.repeat(10_000))).resign();
         cluster.run(async (client) => {
-          for (let count = 0; count < 150; count++) {
+          for (let count = 0; count < 45; count++) {
             const error = await refusal(campaign(client));
             if (takesOver) t.is(error, null);
             else if (error !== null) t.like(error, DISK_FULL);
-            await cluster.pause(count % 10 === 0 ? 2_100 : 50);
+            await cluster.pause(count % 5 === 0 ? 2_100 : 50);
             fillUp(full);
           }
           t.like(await refusal(client.kv.put('data', 'x')), DISK_FULL);
@@ -148,8 +148,8 @@ for (const release of await loadReleases()) {
     simulated(() => {
       const { cluster, full } = start(3);
       cluster.run(async (client) => {
-        for (let count = 0; count < 40; count++) {
-          await (await client.elections.campaign('web', 'v'.repeat(3_000))).resign();
+        for (let count = 0; count < 12; count++) {
+          await (await client.elections.campaign('web', 'v'.repeat(10_000))).resign();
           fillUp(full);
         }
       }, 600_000);
