@@ -83,7 +83,9 @@ type FormatSpan = (ms: number) => string;
 export function describeClusterBackups({ newest, newestCopy }: ClusterBackups, span: FormatSpan): string {
   const backup = newest
     ? `the cluster’s newest backup is ${span(newest.ageMs)} old, on ${newest.node}`
-    : newestCopy ? 'no node that responds has a backup' : 'the cluster has no backup yet';
+    : newestCopy
+      ? 'no node that responds has a backup'
+      : 'the cluster has no backup yet';
   const copy = newestCopy
     ? `its newest copy on another machine is ${span(newestCopy.ageMs)} old, from ${newestCopy.node}`
     : 'none has been copied to another machine';
