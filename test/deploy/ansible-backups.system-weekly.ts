@@ -112,11 +112,11 @@ test.serial(
     }
     const invitation = await bed.on(pi1, 'bramble init >/dev/null && bramble invite');
     await bed.on(pi2, `echo ${invitation.trim()} | bramble join`);
-    await bed.on(pi1, 'bramble backup /root/last.backup');
+    await bed.on(pi1, 'bramble backup /srv/last.backup');
     await bed.cutPower(pi2);
 
     deployment.describe([pi1], { prometheus: false });
-    const options = 'restore_from=/root/last.backup restore_from_node=pi1 restore_confirmed=yes';
+    const options = 'restore_from=/srv/last.backup restore_from_node=pi1 restore_confirmed=yes';
     const { output } = await deployment.succeed('restore.yml', '-e', options);
     t.regex(output.replace(/\s+/g, ' '), new RegExp(`old data: pi2 \\(${pi2.address}:7700\\)\\. One`));
     await bed.start(pi2);
