@@ -1,4 +1,5 @@
 import test from 'ava';
+import type { ServerProcess } from '#sim/world/server-process.ts';
 import { inCluster } from '../support/simulated.ts';
 
 test('PeerService: a removed server can rejoin although it never learned of its removal', (t) =>
@@ -38,4 +39,26 @@ test('Peers: servers whose addresses have all changed find each other and log th
       logged.join('\n'),
       /n2 is at 10\.0\.0\.2:7700, and the cluster has it at 10\.9\.9\.2:7700 .*members add n2=10\.0\.0\.2:7700"/,
     );
+  }));
+
+test('PeerService: an empty server catches up from a leader whose disk and address are both newer than the log’s start', (t) =>
+  inCluster(async ({ cluster, a, pause, until }) => {
+    await pause(2_000);
+    const [replaced, empty] = cluster.followers as [ServerProcess, ServerProcess];
+    const renew = async (server: ServerProcess): Promise<void> => {
+      server.kill();
+      server.wipe();
+      server.start();
+      await a.members.add(server.node, server.address);
+      await pause(5_000);
+      await until(() => server.raft?.commitIndex === cluster.leader?.raft?.commitIndex, 10_000);
+    };
+    // The empty server gets this configuration many appends before the current one.
+    await a.members.add(replaced.node, '10.9.9.9:7700');
+    await a.logs.create('bulk');
+    for (let count = 0; count < 12; count++) await a.append('bulk', new Uint8Array(20_000));
+    await renew(replaced);
+    await a.members.transferLeader(replaced.node);
+    await t.notThrowsAsync(renew(empty));
+    t.is(cluster.leader, replaced);
   }));

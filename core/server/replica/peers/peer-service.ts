@@ -89,8 +89,10 @@ export class PeerService {
     if (body.type === 'heartbeat' && decoded.value.term === raft.term && raft.leader === from.node) {
       this.#options.activity.recordHeartbeat(body.round);
       // If the leader moved while this server was down, the entry with its new address arrives only after a reply. A
-      // majority has elected the sender, so replying cannot help a clone.
-      if (peers.isElsewhere(from.node, remote)) peers.handleAddressChange(from, remote, true);
+      // majority has elected the sender, so replying cannot help a clone. This server's log may end before the
+      // leader got a new disk, so the storage id does not count either.
+      const known = findMember(raft.configuration, from.node) ?? from;
+      if (peers.isElsewhere(from.node, remote)) peers.handleAddressChange(known, remote, true);
     }
     trace.observeState(now);
   }
