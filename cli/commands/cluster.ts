@@ -95,7 +95,8 @@ export const STATUS: Command = {
         if (server.status === null) {
           await output.line(`${server.address}: ${output.colour('red', server.problem ?? 'no answer')}`);
           // A script that looks for a member's name must not find it in more lines than before.
-          if (isTerminal && server.other === undefined)
+          const member = status.members.find(({ address }) => address === server.address);
+          if (isTerminal && server.other === undefined && !facts.readOnlyNodes.includes(member?.id ?? ''))
             await output.line(`→ ${remedyForUnresponsive(status, server.address)}`);
         } else if (server.status.health !== 'ok') {
           await output.line(`${server.status.node}: ${output.colour('yellow', server.status.health)}`);

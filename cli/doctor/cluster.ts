@@ -33,7 +33,8 @@ export async function checkCluster(config: ServerConfig, version: string): Promi
     queryStatus(servers, config.keyFile);
   const localStatus = await query([localAddress]);
   if (localStatus === null) {
-    const remedy = 'check that it is running and uses this key; see journalctl -u bramble, or its output';
+    const remedy =
+      'fix any failure above first. Otherwise check that it is running and uses this key; see journalctl -u bramble, or its output';
     return [wrong('server', `does not respond at ${localAddress}`, remedy)];
   }
   const otherAddresses = localStatus.members
@@ -93,7 +94,10 @@ async function assessWithAgents(
   // `checkBackups` reports this node's own failure, with its cause.
   const ofOthers = backups && { ...backups, failures: backups.failures.filter((each) => each.node !== node) };
   return [
-    ...assessCluster(status, node, version),
+    // The agent of such a node has named the cause.
+    ...assessCluster(status, node, version).filter(
+      ({ text }) => !readOnlyNodes.some((id) => text.startsWith(`${id} (`)),
+    ),
     ...readOnlyNodes.map(adviseOnReadOnlyNode).map(({ text, remedy }) => warning('members', text, remedy)),
     ...(ofOthers ? backupProblems(ofOthers, compactDuration) : []).map(({ text, remedy }) =>
       warning('backups', text, remedy),

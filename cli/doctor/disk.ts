@@ -79,11 +79,7 @@ function temporaryPath(dataDir: string): string {
 export function assessSpace(dataDir: string, freeBytes: number, totalBytes: number): Finding {
   const text = `${gigabytes(freeBytes)} of ${gigabytes(totalBytes)} free at ${dataDir}`;
   if (freeBytes >= FREE_BYTES_MIN) return ok('space', text);
-  return warning(
-    'space',
-    text,
-    'free some space, for example with bramble log trim: appends fail on a full disk',
-  );
+  return warning('space', text, `writes fail on a full disk, so ${remedyForFullDisk('this node')}`);
 }
 
 export function assessMedium(medium: Medium): Finding {

@@ -6,6 +6,9 @@
 import type { ClusterStatus } from '../../core/index.ts';
 import type { Advice } from './facts.ts';
 
+/** Servers probe each other several times in this time. */
+const HEARD_MS_MAX = 1_500;
+
 /** An owner pastes these commands into a root shell, and their parts come from agents that are not authenticated. */
 const word = (text: string | undefined, otherwise: string): string =>
   text !== undefined && /^\w[\w.:@-]{0,30}$/.test(text) ? text : otherwise;
@@ -46,11 +49,21 @@ export const adviseOnPinnedAddress = (address: string, node: string, device: str
   remedy: `once a majority of the servers is up, stop the daemon that added it. If you added it by hand, run on ${node}:\n  sudo ip address delete ${onInterface(address, device)}`,
 });
 
+/** A node with several addresses looks the same, so this only suggests a clone. */
+export const adviseOnNamesake = (address: string, node: string, host: string): Advice => ({
+  text: `the lock’s holder calls itself ${node}, but is at ${word(host, 'another address')}`,
+  remedy: `run sudo bramble doctor on that machine, which may have a clone of the SD card of ${node}. Its journal shows whether it serves the address:\n  journalctl -u bramble-vip@${word(address, 'ADDRESS')}`,
+});
+
 export const remedyForFailingCheck = (address: string): string =>
   `repair the service on one node, or wait for the end of an internet outage. To see why the check fails, run there:\n  sudo bramble check-health ${word(address, 'ADDRESS')}`;
 
 export const remedyForUnhealthyNode = (address: string, node: string): string =>
-  `repair the service on ${word(node, 'that node')}, or what it depends on. To see why the check fails, run there:\n  sudo bramble check-health ${word(address, 'ADDRESS')}`;
+  `repair the service on ${word(node, 'that node')}, or what it depends on, such as an upstream resolver. To see why the check fails, run there:\n  sudo bramble check-health ${word(address, 'ADDRESS')}`;
+
+/** The lock's holder waits while another machine replies for the address, and then exits. */
+export const remedyForBlockedTakeover = (address: string, device: string | undefined): string =>
+  `if this lasts, another machine probably has the address; remove it there. To see its MAC address, which the router’s list of devices names, run on a node:\n  sudo arping -c 2 -I ${word(device, 'INTERFACE')} ${word(address, 'ADDRESS')}`;
 
 /** `isKnownFromKey`: only the cluster's record of former holders says that the address is in use. */
 export function remedyForVacancy(address: string, isKnownFromKey: boolean): string {
@@ -71,10 +84,13 @@ export function remedyForUnresponsive({ leader, members, servers }: ClusterStatu
   const id = members.find((member) => member.address === address)?.id;
   if (id === undefined)
     return 'check that its server is running, belongs to this cluster, and is reachable on its UDP port. If it has moved or was removed, correct this machine’s list of servers, for example with bramble join and a new invitation';
-  const leaderView = servers.find(({ status }) => status?.node === leader)?.status;
+  // Only the leader reports who is reachable, and it may be behind a firewall too.
+  const isUp = servers.some(({ status }) =>
+    status?.metrics.some(({ name, value }) => name === `peer_silent_ms.${id}` && value < HEARD_MS_MAX),
+  );
   // A node with an empty disk cannot join without a leader.
   const replace = leader === null ? '' : '. If it is dead, join a new node with its name and address';
-  return id === leader || leaderView?.members.some((member) => member.id === id && member.reachable)
+  return isUp
     ? `the other servers reach ${id}, so a firewall probably blocks its UDP port for this machine. Run sudo bramble doctor on ${id}`
     : `switch ${id} on, or run sudo bramble doctor there, which finds a stopped server, a firewall or a new address${replace}`;
 }

@@ -18,8 +18,10 @@ import {
 } from './facts.ts';
 import {
   adviseOnConflict,
+  adviseOnNamesake,
   adviseOnPinnedAddress,
   adviseWithoutMajority,
+  remedyForBlockedTakeover,
   remedyForFailingCheck,
   remedyForLoneHolder,
   remedyForUnhealthyNode,
@@ -141,7 +143,8 @@ function contestRow(
 }
 
 /** Adds what only an address can suffer from, and the remedy. */
-function addressRow({ nodes, recipes, isLeaderless, formerAddresses }: Facts, row: ServiceRow): ServiceRow {
+function addressRow(facts: Facts, row: ServiceRow): ServiceRow {
+  const { nodes, locks, recipes, isLeaderless, formerAddresses } = facts;
   const { name, state, on, problems } = row;
   const units = nodes.flatMap(({ id, isDown, units }) =>
     units.flatMap((unit) =>
@@ -182,6 +185,13 @@ function addressRow({ nodes, recipes, isLeaderless, formerAddresses }: Facts, ro
   if (state === 'no standby' && units.length === 1 && nodes.length > 1 && !nodes.some(({ isDown }) => isDown))
     return { ...row, remedy: remedyForLoneHolder(name, units[0]?.id ?? '') };
   if (state !== 'no holder') return row;
+  const { client, address } =
+    locks?.find((lock) => lock.name === lockOf({ kind: 'address', name }))?.holder ?? {};
+  const namesake = nodes.find(({ id }) => id === client);
+  if (namesake && address && !nodes.some((node) => hostOf(node.address) === hostOf(address)))
+    return advised(row, adviseOnNamesake(name, namesake.id, hostOf(address)));
+  if (on.length > 0)
+    return { ...row, remedy: remedyForBlockedTakeover(name, units.find(({ device }) => device)?.device) };
   // Without a known unit, the owner may have given the address up.
   const mayBeRetired = units.length === 0 && formerAddresses?.includes(name) === true;
   return { ...row, ...(mayBeRetired && warning(state)), remedy: remedyForVacancy(name, mayBeRetired) };

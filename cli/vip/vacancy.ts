@@ -44,7 +44,7 @@ export class Vacancy {
       if (mac === null || (await Promise.race([this.#isStale(virtual, mac), untilAborted(end)]))) return;
       if (end.aborted || nodeClock.now() < deadline) continue;
       throw new CommandError(
-        `Cannot use ${virtual.address}: the machine with the MAC address ${mac} already has it. Choose an unused address outside the DHCP range`,
+        `Cannot use ${virtual.address}: the machine with the MAC address ${mac} already has it. Remove it from that machine, or choose an unused address outside the DHCP range`,
         EXIT.no,
       );
     }

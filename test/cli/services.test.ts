@@ -4,9 +4,11 @@ import test from 'ava';
 import { assessAddresses, assessUnits } from '#cli/doctor/services.ts';
 import type { JobFacts, LockFacts, NodeFacts, QueueFacts, RecipeFacts, Unit } from '#cli/services/facts.ts';
 import { describeFaults } from '#cli/services/faults.ts';
+import { remedyForUnresponsive } from '#cli/services/remedies.ts';
 import { type Facts, serviceRows } from '#cli/services/rows.ts';
 import { serviceLines } from '#cli/services/summary.ts';
 import { parseUnits } from '#cli/services/units.ts';
+import type { ClusterStatus } from '#core/index.ts';
 
 const VIP = '10.0.0.53';
 const HELD = { hasAddress: true };
@@ -112,6 +114,11 @@ const REMEDIES: Readonly<Record<string, readonly [Partial<Facts>, string, string
     'no holder',
     `sudo bramble check-health ${VIP}`,
   ],
+  'a machine that blocks the takeover': [
+    { nodes: nodesWith({ device: 'end0' }, {}), locks: held },
+    'no holder',
+    `sudo arping -c 2 -I end0 ${VIP}`,
+  ],
   'a check that fails on the standby': [
     { nodes: nodesWith(HELD, unhealthy), locks: [lock(`vip-${VIP}`, 1)] },
     'no standby',
@@ -134,8 +141,26 @@ for (const [situation, [facts, state, command]] of Object.entries(REMEDIES)) {
   });
 }
 
+test('serviceRows: names the machine of a clone that holds an address under a member’s name', (t) => {
+  const holder = { client: 'n2', address: '10.0.0.9:40000', token: 1 };
+  const [row] = rowsOf({ nodes: nodesWith({}, {}), locks: [{ name: `vip-${VIP}`, holder, waiters: [] }] });
+  t.regex(`${row?.problems[0]}\n${row?.remedy}`, /calls itself n2, but is at 10.0.0.9\n.*clone/);
+});
+
 test('serviceRows: an address that may have been given up is a warning, not a failure', (t) => {
   t.like(rowsOf({ formerAddresses: [VIP] }), [{ level: 'warning', state: 'no holder' }]);
+});
+
+test('remedyForUnresponsive: tells a firewall from a node that is off, and replaces none without a leader', (t) => {
+  const remedy = (leader: string | null, silentMs: number, address = 'c:1'): string => {
+    const status = { node: 'n2', metrics: [{ name: 'peer_silent_ms.n3', value: silentMs }] };
+    const cluster = { leader, members: [{ id: 'n3', address: 'c:1' }], servers: [{ status }] };
+    return remedyForUnresponsive(cluster as unknown as ClusterStatus, address);
+  };
+  t.regex(remedy('n1', 200), /firewall probably .* doctor on n3$/);
+  t.regex(remedy('n1', 9_000), /^switch n3 on.*join a new node/);
+  t.notRegex(remedy(null, 9_000), /join/);
+  t.regex(remedy('n1', 200, 'former:1'), /If it has moved or was removed/);
 });
 
 test('describeFaults: names each fault, and accepts anything from an agent', (t) => {
