@@ -39,9 +39,14 @@ export const adviseOnConflict = (address: string, mac: string): Advice => ({
   remedy: `find that MAC address in the router’s list of devices, and remove the address from that machine. If it runs bramble, run there:\n  sudo systemctl disable --now bramble-vip@${word(address, 'ADDRESS')}`,
 });
 
-export const adviseWithoutMajority = (address: string, device: string | undefined): Advice => ({
+/** `node` has the address's unit. Without the announcement, clients keep sending to the dead holder for a while. */
+export const adviseWithoutMajority = (
+  address: string,
+  node: string | undefined,
+  device: string | undefined,
+): Advice => ({
   text: 'without a majority of the servers, no node takes the address',
-  remedy: `to restore the service at once, add the address by hand on one node that runs it. First check that ping ${word(address, 'ADDRESS')} gets no reply, or two machines will have it. It cannot fail over until you undo this:\n  sudo ip address add ${onInterface(address, device)}\n  # to undo: sudo ip address delete ${onInterface(address, device)}`,
+  remedy: `to restore the service at once, add the address by hand on ${word(node, 'one node that runs it')}. First check that ping ${word(address, 'ADDRESS')} gets no reply, or two machines will have it. It cannot fail over until you undo this:\n  sudo ip address add ${onInterface(address, device)}\n  sudo arping -U -c 2 -I ${word(device, 'INTERFACE')} ${word(address, 'ADDRESS')}\n  # to undo: sudo ip address delete ${onInterface(address, device)}`,
 });
 
 export const adviseOnPinnedAddress = (address: string, node: string, device: string | undefined): Advice => ({
@@ -76,7 +81,7 @@ export function remedyForVacancy(address: string, isKnownFromKey: boolean): stri
 
 export function remedyForLoneHolder(address: string, holder: string): string {
   const name = word(address, 'ADDRESS');
-  return `set up the service on a second node, such as one that you have replaced, and run sudo bramble vip enable ${name} there with the same flags. To see those, run on ${word(holder, 'its holder')}:\n  sudo cat /etc/bramble/vip/${name}.env`;
+  return `set up the service on a second node, such as one that you have replaced. Give it the settings file of ${word(holder, 'the holder')} at the same path, and run sudo bramble vip enable ${name} there. This prints the file:\n  sudo cat /etc/bramble/vip/${name}.env`;
 }
 
 /** For a server that has not responded to this machine. */

@@ -173,8 +173,11 @@ function addressRow(facts: Facts, row: ServiceRow): ServiceRow {
     };
   }
   if (mac !== undefined) return advised(failure('conflict'), adviseOnConflict(name, mac));
-  if (isLeaderless && on.length === 0)
-    return advised(row, adviseWithoutMajority(name, units.find(({ device }) => device)?.device));
+  const { id, device } =
+    units.find((unit) => unit.device && unit.state !== 'unhealthy') ??
+    units.find((unit) => unit.device) ??
+    {};
+  if (isLeaderless && on.length === 0) return advised(row, adviseWithoutMajority(name, id, device));
   const isUnhealthy = units.length > 0 && units.every((unit) => unit.state === 'unhealthy');
   if (state === 'last resort' || (state === 'no holder' && isUnhealthy))
     return { ...row, remedy: remedyForFailingCheck(name) };
@@ -190,8 +193,7 @@ function addressRow(facts: Facts, row: ServiceRow): ServiceRow {
   const namesake = nodes.find(({ id }) => id === client);
   if (namesake && address && !nodes.some((node) => hostOf(node.address) === hostOf(address)))
     return advised(row, adviseOnNamesake(name, namesake.id, hostOf(address)));
-  if (on.length > 0)
-    return { ...row, remedy: remedyForBlockedTakeover(name, units.find(({ device }) => device)?.device) };
+  if (on.length > 0) return { ...row, remedy: remedyForBlockedTakeover(name, device) };
   // Without a known unit, the owner may have given the address up.
   const mayBeRetired = units.length === 0 && formerAddresses?.includes(name) === true;
   return { ...row, ...(mayBeRetired && warning(state)), remedy: remedyForVacancy(name, mayBeRetired) };
