@@ -1,11 +1,12 @@
 /** Creates a client from a command's flags, and closes it however the command ends. */
 
 import { UnreachableError } from '../core/base/errors.ts';
-import { type Logger, UNKNOWN_TTL_CODE, WATCH_GAP_CODE } from '../core/base/ports.ts';
+import { FULL_TABLE_CODE, type Logger, UNKNOWN_TTL_CODE, WATCH_GAP_CODE } from '../core/base/ports.ts';
 import { type OutageWait, outlastOutage } from '../core/client/request/retry.ts';
 import type { Client } from '../core/index.ts';
 import { nodeClock } from '../core/node/clock.ts';
 import { isNumeric } from '../core/transport/address.ts';
+import { userAtHost } from './lock/holder-name.ts';
 import { ADDRESS_FORM, parseAddress } from './parsing/addresses.ts';
 import type { Context } from './parsing/command.ts';
 import { isRootOnNode, NEW_ADDRESSES_HINT } from './parsing/default-config.ts';
@@ -40,7 +41,7 @@ const PROGRESS_DELAY_MS = 1_000;
  * would stay in lock queues until it expires. The exit code is 0 unless `use` returns another.
  *
  * `endless`: the command blocks by design, so no progress line is shown. `handlesSignals`: the command installs its own
- * signal handlers. `name`: the client name shown for the locks that the command acquires. `startWait`: the command
+ * signal handlers. `name`: the client name in lock listings and audit lines. `startWait`: the command
  * waits for the cluster at its start, and so also for the servers' names, which may not resolve until they have booted.
  */
 export async function withClient(
@@ -53,7 +54,8 @@ export async function withClient(
     readonly startWait?: OutageWait | undefined;
   } = {},
 ): Promise<number> {
-  const open = () => openClient(context, options.name ?? '');
+  const open = () =>
+    openClient(context, options.name ?? (context.environment.BRAMBLE_CLIENT_NAME || userAtHost()));
   const client = await (options.startWait === undefined || hasExplicitTimeout(context)
     ? open()
     : outlastOutage(nodeClock, open, { ...options.startWait, onOutage: outageReporter(context) }));
@@ -109,7 +111,7 @@ export async function openClient(context: Context, name: string): Promise<Client
   let isConnected = false;
   const logger: Logger = {
     log(_level, message, fields) {
-      const isDoubt = fields?.code === WATCH_GAP_CODE || fields?.code === UNKNOWN_TTL_CODE;
+      const isDoubt = [WATCH_GAP_CODE, UNKNOWN_TTL_CODE, FULL_TABLE_CODE].includes(fields?.code as string);
       if (!isConnected || isDoubt) context.output.message(message);
     },
   };

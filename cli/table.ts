@@ -13,7 +13,7 @@ import { ELECT } from './commands/elect.ts';
 import { FAILOVER_ENABLE } from './commands/failover.ts';
 import { FOLDER_DELETE, FOLDER_EXPORT, FOLDER_INIT } from './commands/folder.ts';
 import { KEY_DERIVE, KEY_NEW } from './commands/key.ts';
-import { KV_GET, KV_LIST, KV_TTL, KV_WATCH } from './commands/kv.ts';
+import { KV_GET, KV_HISTORY, KV_LIST, KV_TTL, KV_WATCH } from './commands/kv.ts';
 import { KV_EXPORT, KV_IMPORT } from './commands/kv-transfer.ts';
 import { KV_WRITES } from './commands/kv-writes.ts';
 import { LEASE_ACQUIRE, LEASE_RELEASE, LEASE_RENEW } from './commands/lease.ts';
@@ -76,6 +76,7 @@ export const COMMANDS: readonly Command[] = [
   KV_GET,
   ...KV_WRITES,
   KV_TTL,
+  KV_HISTORY,
   KV_LIST,
   KV_WATCH,
   KV_EXPORT,

@@ -10,7 +10,7 @@
 
 import process from 'node:process';
 import { UsageError } from './base/errors.ts';
-import { type Logger, WATCH_GAP_CODE } from './base/ports.ts';
+import { FULL_TABLE_CODE, type Logger, WATCH_GAP_CODE } from './base/ports.ts';
 import { Client } from './client/client.ts';
 import { knownOptions } from './client/options/validate-names.ts';
 import { openClientEndpoint } from './node/client-endpoint.ts';
@@ -46,6 +46,7 @@ export type { ClusterStatus, Pinged, ServerView } from './client/admin/status.ts
 export { Client } from './client/client.ts';
 export type { ListedLog, ReadResult } from './client/data/append-log.ts';
 export type { KeyValues } from './client/data/kv.ts';
+export type { KvHistory } from './client/data/kv-history.ts';
 export type { KvPage, KvSnapshot, ScannedKey } from './client/data/listing.ts';
 export { LogRecord } from './client/data/log-record.ts';
 export type { Lease, Leases } from './client/lock/leases.ts';
@@ -155,8 +156,8 @@ export interface ConnectOptions {
    */
   readonly name?: string | undefined;
   /**
-   * Receives a line for each lost lock, each ended session, and each watch that may have missed deletions. By default
-   * only the last is reported, as a process warning.
+   * Receives a line for each lost lock, each ended session, each watch that may have missed deletions, and each
+   * recipe that finds a table full. By default only the last two are reported, as process warnings.
    */
   readonly logger?: Logger | undefined;
   /** The local address to bind, as a numeric `host:port`. By default the system chooses. */
@@ -181,7 +182,8 @@ const checkOptions = knownOptions<ConnectOptions>('{ servers: ["10.0.0.11:7700"]
 
 const DEFAULT_LOGGER: Logger = {
   log(_level, message, fields) {
-    if (fields?.code === WATCH_GAP_CODE) process.emitWarning(message, { code: WATCH_GAP_CODE });
+    const code = fields?.code;
+    if (code === WATCH_GAP_CODE || code === FULL_TABLE_CODE) process.emitWarning(message, { code });
   },
 };
 

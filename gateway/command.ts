@@ -1,7 +1,9 @@
 /** Definitions of `bramble gateway` and its API token commands. Each imports its implementation lazily. */
 
+import { existsSync } from 'node:fs';
 import type { Command, Flag } from '../cli/parsing/command.ts';
-import { CONFIG_FLAG, JSON_FLAG } from '../cli/parsing/flags.ts';
+import { CLIENT_FLAGS, CONFIG_FLAG, JSON_FLAG } from '../cli/parsing/flags.ts';
+import { limitsPathOf } from './access/limits-file.ts';
 
 const GATEWAY: Command = {
   words: ['gateway'],
@@ -156,9 +158,16 @@ const TOKEN: Command = {
 const TOKEN_LIST: Command = {
   words: ['gateway', 'token', 'list'],
   family: 'local',
-  summary: 'List the gateway’s tokens and their rights, without their secrets',
+  summary: 'List the gateway’s tokens with their rights and limits, without their secrets',
+  details: ['If a token has limits, the command also reads its usage from the cluster.'],
   positionals: [],
-  flags: [TOKENS_FLAG, JSON_FLAG],
+  flags: [
+    TOKENS_FLAG,
+    ...CLIENT_FLAGS.filter(({ name }) => ['servers', 'key-file', 'insecure', 'timeout'].includes(name)),
+    JSON_FLAG,
+  ],
+  usesSavedSettings: (settings, lacksKey) =>
+    lacksKey && existsSync(limitsPathOf(settings.text('tokens') as string)),
   examples: ['bramble gateway token list --tokens /etc/bramble/tokens.json'],
   async run(context) {
     const { listTokens } = await import('./access/token-commands.ts');
@@ -183,4 +192,46 @@ const TOKEN_REVOKE: Command = {
   },
 };
 
-export const GATEWAY_COMMANDS: readonly Command[] = [GATEWAY, TOKEN, TOKEN_LIST, TOKEN_REVOKE];
+const limitFlag = (name: string, help: string): Flag => ({
+  name,
+  type: 'integer',
+  placeholder: 'N',
+  help,
+  isFlagOnly: true,
+});
+
+const LIMIT: Command = {
+  words: ['gateway', 'limit'],
+  family: 'local',
+  summary: 'Limit what an API token may use',
+  details: [
+    'Sets the given limits in tokens.limits.json, beside the token file, and keeps the others. Gateways apply them within a second. What already exists can still be changed and renewed.',
+  ],
+  positionals: [{ name: 'NAME' }],
+  flags: [
+    TOKENS_FLAG,
+    limitFlag('keys', 'keys within its prefixes, including those of its recipes'),
+    limitFlag('logs', 'logs within its prefixes'),
+    limitFlag('leases', 'locks that it holds or waits for, by a lease or a connection'),
+    {
+      name: 'ttl',
+      type: 'duration',
+      placeholder: 'TIME',
+      help: 'the longest TTL of a lock; Python’s default is 10s',
+      isFlagOnly: true,
+    },
+    limitFlag('requests-per-second', 'requests at each gateway, including renewals'),
+    { name: 'clear', type: 'switch', help: 'first remove all of its limits', isFlagOnly: true },
+    JSON_FLAG,
+  ],
+  exitNotes: ['1 the file has no such token.'],
+  examples: [
+    'bramble gateway limit thermostat --keys 1000 --logs 5 --leases 10 --ttl 1m --requests-per-second 50',
+  ],
+  async run(context) {
+    const { limitToken } = await import('./access/token-commands.ts');
+    return limitToken(context);
+  },
+};
+
+export const GATEWAY_COMMANDS: readonly Command[] = [GATEWAY, TOKEN, TOKEN_LIST, TOKEN_REVOKE, LIMIT];

@@ -12,10 +12,14 @@ import { cannotListen, EXIT } from '../cli/process/exit.ts';
 import { watchParentPipe } from '../cli/process/parent-pipe.ts';
 import { serviceManager } from '../cli/process/service-manager.ts';
 import { limitHeapGrowth } from '../cli/server/heap-growth.ts';
+import { AuditLog } from '../core/base/audit.ts';
 import { nodeClock } from '../core/node/clock.ts';
 import { createLogger } from '../core/node/logger.ts';
 import { ownNames } from '../http/own-names.ts';
 import { Access } from './access/access.ts';
+import { Limiter } from './access/limiter.ts';
+import { type Limits, limitsPathOf, readLimits, warnOfUnknownNames } from './access/limits-file.ts';
+import { ReloadedFile } from './access/reloaded-file.ts';
 import { Tokens } from './access/tokens.ts';
 import { type CertificateFiles, type GatewayConfig, readCertificate, readGatewayConfig } from './config.ts';
 import { GatewayMetrics } from './http/metrics.ts';
@@ -42,7 +46,7 @@ import { Listings } from './state/listings.ts';
 
 /** How often the certificate files are checked for a renewal. */
 const CERTIFICATE_POLL_MS = 60_000;
-/** How often the API token file is checked for changes. */
+/** How often the files of API tokens and their limits are checked for changes. */
 const TOKENS_POLL_MS = 500;
 /** How long the client may take to release its locks at shutdown. */
 const CLOSE_MS_MAX = 2_000;
@@ -54,6 +58,7 @@ export async function runGateway(context: Context): Promise<number> {
   const stopRequested = whenStopRequested();
   const { isOpen } = config;
   const tokens = config.tokensFile === null ? null : new Tokens(config.tokensFile, logger);
+  const limits = tokens && openLimits(limitsPathOf(config.tokensFile as string), tokens, logger);
   const warn = (warning: string): void => logger.log('warn', warning);
   const certificate = config.certificate === null ? null : readCertificate(config.certificate, warn);
   const client = await openClient(config, logger);
@@ -68,23 +73,26 @@ export async function runGateway(context: Context): Promise<number> {
   const routes = allRoutes({ version: context.version, isOpen, metrics });
   const leaseStreams = new LeaseStreams(nodeClock);
   context.onEnd(() => leaseStreams.close());
-  const dispatcher = new Dispatcher(routes, access, {
+  const components = {
     client,
     clock: nodeClock,
     feeds: new Feeds(),
     listings: new Listings(),
     leaseAcquires: new LeaseAcquires(),
     leaseStreams,
+    limiter: new Limiter(limits, client, nodeClock),
     isLegacy: config.isLegacy,
     fencesAcquires: config.fencesAcquires,
     stopping: stopping.signal,
-  });
+  };
+  const dispatcher = new Dispatcher(routes, access, components, new AuditLog(logger, nodeClock));
   const server = new GatewayServer({ dispatcher, clock: nodeClock, logger, metrics, certificate });
   const address = await listen(server, config);
-  const tokenReloadTimer =
-    tokens === null
-      ? undefined
-      : setInterval(() => tokens.reload() && dispatcher.reauthorize(), TOKENS_POLL_MS);
+  const reload = (): void => {
+    if (tokens?.reload()) dispatcher.reauthorize();
+    limits?.reload();
+  };
+  const tokenReloadTimer = tokens === null ? undefined : setInterval(reload, TOKENS_POLL_MS);
   const stopCertificateReload =
     config.certificate === null ? () => {} : watchCertificate(config.certificate, server, logger);
   if (isOpen && !isLoopback(config.host)) {
@@ -122,6 +130,14 @@ export function allRoutes(about: Parameters<typeof aboutRoutes>[1]): readonly Ro
     TOKEN_ROUTE,
   ];
   return [...service, ...aboutRoutes(service, about)];
+}
+
+function openLimits(path: string, tokens: Tokens, logger: Logger): ReloadedFile<ReadonlyMap<string, Limits>> {
+  return new ReloadedFile(path, 'limits', logger, () => {
+    const limits = readLimits(path);
+    warnOfUnknownNames(path, limits, [...tokens.content.values()], (warning) => logger.log('warn', warning));
+    return limits;
+  });
 }
 
 function openClient({ servers, keyFile, timeoutMs }: GatewayConfig, logger: Logger): Promise<Client> {

@@ -234,7 +234,7 @@ async function restoredState(file: BackupReader, input: Omit<FloorInput, 'highes
   return { payload, image: restoredImage({ ...image, logs: payload.logs }, floor), floor };
 }
 
-function* readState(input: StreamReader): Steps<{ payload: SnapshotHead; image: MachineImage }> {
+export function* readState(input: StreamReader): Steps<{ payload: SnapshotHead; image: MachineImage }> {
   const payload = yield* input.read(readSnapshotHead);
   const stateBytes = yield* input.read((reader) => reader.varint());
   if (stateBytes !== input.remaining) input.fail(`it has ${input.remaining} bytes instead of ${stateBytes}`);

@@ -4,6 +4,7 @@ import { CLIENT_COMMAND, CONNECTION_EXITS } from '../client.ts';
 import { FENCE_FLAGS, FENCE_HELP } from '../lock/fence.ts';
 import type { Command } from '../parsing/command.ts';
 import { CLIENT_FLAGS } from '../parsing/flags.ts';
+import { fromFolder } from '../parsing/paths.ts';
 import { EXIT } from '../process/exit.ts';
 import { readKey } from './kv.ts';
 
@@ -16,10 +17,27 @@ export const KV_EXPORT: Command = {
     'A key with a TTL also has "ttlMs", its remaining time, which starts again at the import. Ephemeral (bound) keys are omitted, as in a backup, unless the leader runs an earlier release. An export has no revisions.',
   ],
   positionals: [{ name: 'PREFIX', optional: true }],
-  examples: ['bramble kv export app/ > app.jsonl'],
+  flags: [
+    {
+      name: 'backup',
+      type: 'text',
+      placeholder: 'FILE',
+      help: 'read this backup, of any release, instead of the cluster',
+      isFlagOnly: true,
+    },
+    ...CLIENT_FLAGS,
+  ],
+  usesSavedSettings: (settings, lacksKey) => lacksKey && settings.text('backup') === null,
+  examples: [
+    'bramble kv export app/ > app.jsonl',
+    'bramble kv export app/ --backup monday.backup | bramble kv import',
+  ],
   async run(context) {
-    const { exportKeys } = await import('../transfer/keys.ts');
-    return exportKeys(context, readKey(context));
+    const { exportKeys, printKeys } = await import('../transfer/keys.ts');
+    const backup = context.settings.text('backup');
+    if (backup === null) return exportKeys(context, readKey(context));
+    const { scanBackup } = await import('../backup/backup-keys.ts');
+    return printKeys(context, scanBackup(fromFolder(context.folder, backup), readKey(context)));
   },
 };
 

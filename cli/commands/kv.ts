@@ -1,4 +1,4 @@
-/** `bramble kv get | ttl | list | watch`. */
+/** `bramble kv get | ttl | history | list | watch`. */
 
 import process from 'node:process';
 import { isRefusal } from '../../core/client/request/outcome.ts';
@@ -88,6 +88,34 @@ export const KV_TTL: Command = {
         throw isRefusal(error, 'no-such-key') ? new CommandError(`Key "${key}" not found`, EXIT.no) : error;
       });
       await print(context, { key, ttlMs }, ttlMs === null ? 'none' : compactDuration(ttlMs));
+    });
+  },
+};
+
+export const KV_HISTORY: Command = {
+  ...CLIENT_COMMAND,
+  words: ['kv', 'history'],
+  summary: 'Print the earlier values of a key',
+  details: [
+    'Prints one line per change, oldest first: the revision, a tab and the value. A deletion has only the revision.',
+    'The servers keep the last 4,096 changes to all keys together, so the command warns if earlier values may be missing.',
+  ],
+  positionals: [{ name: 'KEY' }],
+  exits: EXITS,
+  examples: ['bramble kv history colour'],
+  async run(context) {
+    const key = readKey(context);
+    return withClient(context, async (client) => {
+      const { changes, compactedRevision } = await client.kv.history(key);
+      for (const change of changes) {
+        const value = change.value === null ? '' : `\t${shownValue(context, change.value)}`;
+        await printEntry(context, change, change.revision + value);
+      }
+      if (compactedRevision > 0)
+        context.output.message(
+          `The history may be incomplete, because the servers have compacted the changes up to revision ${compactedRevision}. For an older value, use bramble kv export --backup FILE.`,
+        );
+      if (changes.length === 0) throw new CommandError(`The servers have no change of key "${key}"`, EXIT.no);
     });
   },
 };

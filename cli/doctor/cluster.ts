@@ -2,12 +2,12 @@
 
 import { UnreachableError } from '../../core/base/errors.ts';
 import { ROUND_TRIP_MS_MAX } from '../../core/base/limits.ts';
-import type { ClusterStatus } from '../../core/index.ts';
+import type { Client, ClusterStatus } from '../../core/index.ts';
 import { CLONE_ADVICE } from '../installation/advice.ts';
 import { DATA_FOLDER } from '../installation/paths.ts';
 import { describeDatagramSize, pathSizes } from '../io/path-sizes.ts';
 import { adviseTtl, describeSlowness, slowness } from '../io/slowness.ts';
-import { tableUsage } from '../io/tables.ts';
+import { isNearlyFull, tableUsage } from '../io/tables.ts';
 import { describeAvailableRaise } from '../io/versions.ts';
 import { NEW_ADDRESSES_HINT } from '../parsing/default-config.ts';
 import { compactDuration } from '../parsing/durations.ts';
@@ -19,7 +19,7 @@ import { backupProblems } from '../services/backups.ts';
 import { describeOtherServers } from '../services/other-servers.ts';
 import { adviseOnReadOnlyNode, remedyForHealth, remedyForUnresponsive } from '../services/remedies.ts';
 import { type Finding, ok, warning, wrong } from './finding.ts';
-import { assessTables } from './tables.ts';
+import { assessTables, findCulprits } from './tables.ts';
 
 /** A handshake and a request take two round trips. */
 const TIMEOUT_MS = 2.5 * ROUND_TRIP_MS_MAX;
@@ -29,9 +29,7 @@ export async function checkCluster(config: ServerConfig, version: string): Promi
   const lost = lostAddress(config);
   if (lost !== null) return [await assessLostAddress(config, lost)];
   const localAddress = connectableAddress(config.listen);
-  const query = (servers: readonly string[]): Promise<ClusterStatus | null> =>
-    queryStatus(servers, config.keyFile);
-  const localStatus = await query([localAddress]);
+  const localStatus = await queryStatus([localAddress], config.keyFile);
   if (localStatus === null) {
     const remedy =
       'fix any failure above first. Otherwise check that it is running and uses this key; see journalctl -u bramble, or its output';
@@ -40,8 +38,8 @@ export async function checkCluster(config: ServerConfig, version: string): Promi
   const otherAddresses = localStatus.members
     .filter((member) => member.id !== config.node)
     .map((member) => member.address);
-  const fullStatus = await query([localAddress, ...otherAddresses]);
-  const findings = await assessWithAgents(fullStatus ?? localStatus, config.node, version);
+  const fullStatus = await queryStatus([localAddress, ...otherAddresses], config.keyFile);
+  const findings = await assessWithAgents(fullStatus ?? localStatus, config.node, version, config.keyFile);
   if (!isMoving(config.dataDir)) return findings;
   const remedy =
     'start the other nodes, and run sudo bramble init --listen ADDRESS on each that has a new address';
@@ -82,20 +80,26 @@ export async function checkServers(
     [...servers, ...seedStatus.members.map(({ address }) => address)],
     keyFile,
   );
-  return assessWithAgents(fullStatus ?? seedStatus, null, version);
+  return assessWithAgents(fullStatus ?? seedStatus, null, version, keyFile);
 }
 
 async function assessWithAgents(
   status: ClusterStatus,
   node: string | null,
   version: string,
+  keyFile: string | null,
 ): Promise<Finding[]> {
+  const usage = tableUsage(status);
+  const servers = status.servers.filter((server) => server.status !== null).map(({ address }) => address);
+  const culprits = usage.some(isNearlyFull)
+    ? await query(servers, keyFile, (client) => findCulprits(client, usage))
+    : null;
   const { backups, otherServers, readOnlyNodes } = await readAgentFacts(status);
   // `checkBackups` reports this node's own failure, with its cause.
   const ofOthers = backups && { ...backups, failures: backups.failures.filter((each) => each.node !== node) };
   return [
     // The agent of such a node has named the cause.
-    ...assessCluster(status, node, version).filter(
+    ...assessCluster(status, node, version, culprits ?? undefined).filter(
       ({ text }) => !readOnlyNodes.some((id) => text.startsWith(`${id} (`)),
     ),
     ...readOnlyNodes.map(adviseOnReadOnlyNode).map(({ text, remedy }) => warning('members', text, remedy)),
@@ -106,12 +110,16 @@ async function assessWithAgents(
   ];
 }
 
+const queryStatus = (servers: readonly string[], keyFile: string | null, timeoutMs?: number) =>
+  query(servers, keyFile, (client) => client.status(), timeoutMs);
+
 /** Returns null if no server responds. */
-async function queryStatus(
+async function query<T>(
   servers: readonly string[],
   keyFile: string | null,
+  read: (client: Client) => Promise<T>,
   timeoutMs = TIMEOUT_MS,
-): Promise<ClusterStatus | null> {
+): Promise<T | null> {
   const { connect } = await import('../../core/index.ts');
   const security = keyFile === null ? { insecure: true } : { keyFile };
   try {
@@ -121,7 +129,7 @@ async function queryStatus(
       ...security,
     });
     try {
-      return await client.status();
+      return await read(client);
     } finally {
       await client.close();
     }
@@ -140,6 +148,7 @@ export function assessCluster(
   status: ClusterStatus,
   node: string | null,
   version: string,
+  culprits?: ReadonlyMap<string, string>,
 ): readonly Finding[] {
   const statuses = status.servers.flatMap((server) => (server.status === null ? [] : [server.status]));
   const findings = statuses
@@ -177,7 +186,7 @@ export function assessCluster(
         : 'list only the servers of one cluster, and stop one that has a member’s address';
     findings.push(warning('members', `${id} (${address}): ${problem}`, remedy));
   }
-  findings.push(...assessTables(tableUsage(status)));
+  findings.push(...assessTables(tableUsage(status), culprits));
   const slow = slowness(status);
   if (slow !== null) findings.push(warning('latency', describeSlowness(slow), adviseTtl(slow)));
   for (const size of pathSizes(status)) {

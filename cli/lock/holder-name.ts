@@ -15,7 +15,7 @@ export function holderName({ child, settings }: Pick<Context, 'child' | 'setting
   return settings.text('client-name') ?? (child === null ? userAtHost() : programName(child));
 }
 
-function userAtHost(): string {
+export function userAtHost(): string {
   const [machine = ''] = hostname().split('.');
   try {
     return `${userInfo().username}@${machine}`;

@@ -14,6 +14,8 @@ import type { Context } from '../parsing/command.ts';
 import { EXIT } from '../process/exit.ts';
 import { stopSignal, untilAborted } from '../process/stop-signal.ts';
 
+const REGISTERED_POLL_MS = 500;
+
 interface Instance {
   readonly context: Context;
   readonly client: Client;
@@ -81,6 +83,12 @@ async function register({ context, client, ttlMs }: Instance, signal: AbortSigna
   const [service, address] = context.positionals as [string, string];
   const onOutage = outageReporter(context);
   const registration = await client.services.register(service, address, { ttlMs, signal, onOutage });
-  await confirm(context, { service, address }, `Registered ${address} with service "${service}".`);
+  const report = async (): Promise<void> => {
+    if (registration.registered)
+      await confirm(context, { service, address }, `Registered ${address} with service "${service}".`);
+    // On a full table, the library registers the address later.
+    else if (!signal.aborted) setTimeout(() => report().catch(() => {}), REGISTERED_POLL_MS).unref();
+  };
+  await report();
   return registration;
 }

@@ -2,6 +2,7 @@
 
 import { createReadStream, existsSync, statSync } from 'node:fs';
 import { escapeControls } from '../../core/base/printable.ts';
+import type { ScannedKey } from '../../core/client/data/listing.ts';
 import { INTERNAL_PREFIX } from '../../core/client/recipes/layout.ts';
 import { withClient } from '../client.ts';
 import { interactiveStdin } from '../io/input.ts';
@@ -21,42 +22,41 @@ const SKIPPED_KEYS_SHOWN_MAX = 10;
 const formatKeyCount = (count: number): string => (count === 1 ? '1 key' : `${count} keys`);
 
 export function exportKeys(context: Context, prefix: string): Promise<number> {
+  return withClient(context, (client) => printKeys(context, client.kv.scan(prefix)), NO_WAITING_MESSAGE);
+}
+
+export async function printKeys(
+  context: Context,
+  pages: AsyncIterable<readonly ScannedKey[]>,
+): Promise<number> {
   const { output, settings } = context;
-  return withClient(
-    context,
-    async (client) => {
-      let [count, omittedCount] = [0, 0];
-      let lastKey = '';
-      output.progress('Exporting');
-      try {
-        for await (const page of client.kv.scan(prefix)) {
-          const lines: string[] = [];
-          for (const { key, value, ttlMs, bound } of page) {
-            const isCorrection = key <= lastKey;
-            if (!isCorrection) lastKey = key;
-            // An ephemeral key is tied to a lock, which the importing client would not hold, so it is not exported.
-            if (bound && !isCorrection) omittedCount += 1;
-            else
-              lines.push(`${escapeControls(JSON.stringify({ key, value: bound ? null : value, ttlMs }))}\n`);
-          }
-          await output.write(lines.join(''));
-          count += lines.length;
-          output.progress(`Exported ${formatKeyCount(count)}`);
-        }
-      } catch (error) {
-        if (count > 0)
-          output.message(`The export is incomplete after ${formatKeyCount(count)}; run it again.`);
-        throw error;
+  let [count, omittedCount] = [0, 0];
+  let lastKey = '';
+  output.progress('Exporting');
+  try {
+    for await (const page of pages) {
+      const lines: string[] = [];
+      for (const { key, value, ttlMs, bound } of page) {
+        const isCorrection = key <= lastKey;
+        if (!isCorrection) lastKey = key;
+        // An ephemeral key is tied to a lock, which the importing client would not hold, so it is not exported.
+        if (bound && !isCorrection) omittedCount += 1;
+        else lines.push(`${escapeControls(JSON.stringify({ key, value: bound ? null : value, ttlMs }))}\n`);
       }
-      const omission =
-        omittedCount === 0
-          ? ''
-          : `, and omitted ${omittedCount} ephemeral ${omittedCount === 1 ? 'key' : 'keys'}`;
-      if (!settings.switch('json')) notice(context, `Exported ${formatKeyCount(count)}${omission}.`);
-      return EXIT.fine;
-    },
-    NO_WAITING_MESSAGE,
-  );
+      await output.write(lines.join(''));
+      count += lines.length;
+      output.progress(`Exported ${formatKeyCount(count)}`);
+    }
+  } catch (error) {
+    if (count > 0) output.message(`The export is incomplete after ${formatKeyCount(count)}; run it again.`);
+    throw error;
+  }
+  const omission =
+    omittedCount === 0
+      ? ''
+      : `, and omitted ${omittedCount} ephemeral ${omittedCount === 1 ? 'key' : 'keys'}`;
+  if (!settings.switch('json')) notice(context, `Exported ${formatKeyCount(count)}${omission}.`);
+  return EXIT.fine;
 }
 
 /** Reads stdin if `file` is `-`. */

@@ -70,6 +70,8 @@ export const SESSIONS_RESERVED = 500;
 export const GRANTS_PER_SESSION_MAX = 10_000;
 /** The length of the queue of one lock. */
 export const WAITERS_PER_LOCK_MAX = 10_000;
+/** How many of a lock's waiters a listing shows. */
+export const LISTED_WAITERS_MAX = 1_000;
 /** The maximum number of holders of a semaphore. The leader scans them when one releases. */
 export const SLOTS_MAX = 1_000;
 /**

@@ -49,5 +49,6 @@ export interface Logger {
 // The `code` fields of warnings that a result may be wrong. They reach the user even if nothing else is logged.
 export const WATCH_GAP_CODE = 'BRAMBLE_WATCH_GAP';
 export const UNKNOWN_TTL_CODE = 'BRAMBLE_UNKNOWN_TTL';
+export const FULL_TABLE_CODE = 'BRAMBLE_FULL_TABLE';
 
 export const SILENT_LOGGER: Logger = { log: () => {} };

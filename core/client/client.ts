@@ -19,6 +19,7 @@ import { UsageError } from '../base/errors.ts';
 import { REQUEST_TIMEOUT_MS, SERVERS_MAX } from '../base/limits.ts';
 import { type Clock, type Entropy, type Logger, SILENT_LOGGER } from '../base/ports.ts';
 import type { Endpoint } from '../transport/interface.ts';
+import { auditedAction } from '../wire/audited.ts';
 import type { LockIncident, LockInfo } from '../wire/client-messages.ts';
 import type { RaftNotes } from '../wire/raft-trace.ts';
 import { readRecords, readState } from './admin/backups.ts';
@@ -192,6 +193,9 @@ export class Client {
     const startup = new Startup(clock, this.#channel.logger, options.timeoutMs !== undefined);
     const logs = new AppendLogs(this.#sessions, this.#reader, startup);
     this.#announcer = new NameAnnouncer(this.#channel, toClientName(options.name ?? ''));
+    this.#sessions.onPerform = ({ id }, operation) => {
+      if (auditedAction(operation) !== null) this.#announcer.onAcquire(id, 0, undefined);
+    };
     const locks = new Locks(this.#channel, this.#sessions, this.#announcer, timeoutMs);
     this.#appendLogs = logs;
     this.#locks = locks;

@@ -7,6 +7,7 @@
  *   at the gateway (DNS rebinding) and pass as same-origin.
  */
 
+import type { Actor } from '../../core/base/audit.ts';
 import { FORWARDED_BY_AGENT } from '../../http/forwarded.ts';
 import type { Request } from '../http/messages.ts';
 import { type GatewayReason, type Problem, problem } from '../http/problem.ts';
@@ -48,6 +49,17 @@ export class Access {
         : authenticate(authorization, tokens);
     checkRight(principal, right);
     return principal;
+  }
+
+  /** Who sent a request, for audit lines. `client` is null unless the request has a known API token. */
+  actorOf({ headers, peer }: Pick<Request, 'headers' | 'peer'>): Actor {
+    const { authorization = '' } = headers;
+    const principal = this.#options.tokens?.find(bearerOf(authorization) ?? passwordOf(authorization) ?? '');
+    return {
+      client: principal?.name ?? null,
+      address: peer,
+      forwardedFor: headers['x-forwarded-for']?.toString(),
+    };
   }
 }
 
@@ -100,11 +112,14 @@ export function checkRight({ name, may }: Principal, right: Right, why = ''): vo
   );
 }
 
+/** The folders below `_bramble/` in which a token may write the keys of its own recipes. */
+export const RECIPE_KINDS = ['elections', 'services', 'consumers', 'jobs', 'queues'];
+
 /**
  * Matches a key that a recipe stores. The group captures the name that decides the key's scope: the recipe's name, or the
  * log of a consumer or a queue (docs/internals/recipes.md).
  */
-const RECIPE_KEY = /^_bramble\/(?:elections|services|consumers|jobs|queues)\/([^@]+)/;
+const RECIPE_KEY = new RegExp(`^_bramble/(?:${RECIPE_KINDS.join('|')})/([^@]+)`);
 
 /** What a scope check is about: a log or lock (`name`), or a key. */
 export type NameKind = 'name' | 'key';

@@ -5,8 +5,6 @@
  *
  * Prefixes apply to the names of keys, logs and locks. Without `prefixes`, a token covers all names. `may` defaults to
  * read and write.
- *
- * Invariant: if a changed file is invalid, the previous tokens stay in effect.
  */
 
 import { hash } from 'node:crypto';
@@ -15,6 +13,7 @@ import type { Logger } from 'bramble';
 import { badConfiguration } from '../../cli/process/exit.ts';
 import { openToOthers } from '../../core/node/keys-file.ts';
 import { readUserBytes, readUserJson, type Warn } from '../../core/node/user-file.ts';
+import { ReloadedFile } from './reloaded-file.ts';
 
 export const RIGHTS = ['read', 'write', 'administer'] as const;
 export type Right = (typeof RIGHTS)[number];
@@ -62,11 +61,11 @@ function problemWith(entry: Partial<TokenEntry> | null): string | null {
   return null;
 }
 
-export function readTokensFile(path: string): Buffer {
+export function readTokensFile(path: string, subject = 'tokens'): Buffer {
   try {
     return readUserBytes(path);
   } catch (error) {
-    throw badConfiguration(`Cannot read the tokens in ${path}: ${(error as Error).message}`);
+    throw badConfiguration(`Cannot read the ${subject} in ${path}: ${(error as Error).message}`);
   }
 }
 
@@ -107,56 +106,21 @@ export function parseTokens(
   return principals;
 }
 
-export class Tokens {
-  readonly #path: string;
-  readonly #logger: Logger;
-  #principals: ReadonlyMap<string, Principal>;
-  /** Identifies the file's content at the last check, so that an error is logged only once. */
-  #version: string;
-
+export class Tokens extends ReloadedFile<ReadonlyMap<string, Principal>> {
   /** Throws a CommandError if the file cannot be used. */
   constructor(path: string, logger: Logger) {
-    this.#path = path;
-    this.#logger = logger;
-    this.#version = this.#readVersion();
-    this.#principals = this.#read();
+    const warn: Warn = (warning) => logger.log('warn', warning);
+    super(path, 'tokens', logger, () => {
+      const principals = parseTokens(readTokensFile(path), path, warn);
+      if (principals.size === 0) warn(`${path} has no tokens, so every client is refused`);
+      return principals;
+    });
     const warning = openToOthers('file of tokens', path, statSync(path).mode);
-    if (warning !== null) logger.log('warn', warning);
+    if (warning !== null) warn(warning);
   }
 
   /** Returns the token's principal, or null if the token is unknown. */
   find(token: string): Principal | null {
-    return this.#principals.get(digest(token)) ?? null;
-  }
-
-  /** Reloads the file if it has changed. Returns true if new tokens took effect. */
-  reload(): boolean {
-    const version = this.#readVersion();
-    if (version === this.#version) return false;
-    this.#version = version;
-    try {
-      this.#principals = this.#read();
-      this.#logger.log('info', `Reloaded the tokens in ${this.#path}`);
-      return true;
-    } catch (error) {
-      this.#logger.log('error', `${(error as Error).message}; the previous tokens stay`);
-      return false;
-    }
-  }
-
-  #readVersion(): string {
-    try {
-      const { ctimeMs, size, ino } = statSync(this.#path);
-      return `${ctimeMs} ${size} ${ino}`;
-    } catch {
-      return 'unreadable';
-    }
-  }
-
-  #read(): ReadonlyMap<string, Principal> {
-    const warn: Warn = (warning) => this.#logger.log('warn', warning);
-    const principals = parseTokens(readTokensFile(this.#path), this.#path, warn);
-    if (principals.size === 0) warn(`${this.#path} has no tokens, so every client is refused`);
-    return principals;
+    return this.content.get(digest(token)) ?? null;
   }
 }

@@ -215,7 +215,7 @@ export const KEY_ROUTES: readonly Route[] = [
       content: { 'text/plain': Value, 'application/octet-stream': Bytes },
     },
     responses: { 200: { help: 'The key and its new revision', schema: KeyRevision, headers: ETAG } },
-    run: put,
+    run: (call) => call.withinLimit('keys', [call.required(KEY)], () => put(call)),
   },
   {
     id: 'addToKey',
@@ -228,7 +228,7 @@ export const KEY_ROUTES: readonly Route[] = [
     bodyHint: 'use PUT to store a value, or ?add=N to add to a number',
     bodyIgnoredWith: ADD,
     responses: { 200: { help: 'The new value', schema: Sum, headers: ETAG } },
-    run: add,
+    run: (call) => call.withinLimit('keys', [call.required(KEY)], () => add(call)),
   },
   {
     id: 'deleteKey',

@@ -23,7 +23,15 @@ import { ClientDisconnected } from '../http/stream-writer.ts';
 import type { Call } from '../routing/call.ts';
 import { json, type Route } from '../routing/route.ts';
 import { lockStream, untilAborted, waitBeforeHeaders } from './lock-lines.ts';
-import { CLIENT, holderOptions, inPath, inQuery, LOCK_OPTIONS, lockOptionsOf } from './parameters.ts';
+import {
+  CLIENT,
+  holderOptions,
+  inPath,
+  inQuery,
+  LOCK_OPTIONS,
+  lockOptionsOf,
+  withinLeaseLimits,
+} from './parameters.ts';
 
 /** The maximum wait of one acquire call. The next call keeps the same position in the queue. */
 const WAIT_MS_MAX = 10_000;
@@ -144,7 +152,7 @@ function trackedAcquire(call: Call): Promise<Reply> {
   return call.parts.leaseAcquires.track(
     call.required(LEASE),
     () => signal.aborted || halfClosed.aborted,
-    acquire(call),
+    withinLeaseLimits(call, call.required(LEASE), () => acquire(call)),
   );
 }
 

@@ -26,7 +26,7 @@ import type { Call } from '../routing/call.ts';
 import { json, type Route } from '../routing/route.ts';
 import { holdByLease } from './leases.ts';
 import { lockStream, untilAborted, waitBeforeHeaders } from './lock-lines.ts';
-import { inPath, inQuery, LINES, LOCK_OPTIONS, lockOptionsOf } from './parameters.ts';
+import { inPath, inQuery, LINES, LOCK_OPTIONS, lockOptionsOf, withinLeaseLimits } from './parameters.ts';
 
 const LOCK = inPath('lock', LockName, 'The name of the lock. It may contain slashes and colons.', {
   scopeKind: 'name',
@@ -109,6 +109,7 @@ async function list(call: Call): Promise<Reply> {
 async function forceRelease(call: Call): Promise<Reply> {
   const lock = call.required(LOCK);
   await call.client.locks.forceRelease(lock, { upToToken: call.get(UP_TO_TOKEN) });
+  call.audited = { type: 'force-release', lock };
   return json(ReleasedLock, { lock });
 }
 
@@ -138,7 +139,7 @@ export const LOCK_ROUTES: readonly Route[] = [
     responses: {
       200: { help: 'Lines, until the lock or the connection ends', type: LINES.type, schema: LockLine },
     },
-    run: holdLock,
+    run: (call) => withinLeaseLimits(call, call.get(LEASE), () => holdLock(call)),
   },
   {
     id: 'forceRelease',

@@ -1,6 +1,6 @@
 /** Logs over HTTP: lists, creates, trims and deletes them, and appends a body as one record. */
 
-import { CODES, type KeepOptions, RefusedError } from 'bramble';
+import { CODES, type KeepOptions, type OnceOptions, RefusedError } from 'bramble';
 import * as z from 'zod';
 import { RECORD_BYTES_MAX } from '../../core/base/limits.ts';
 import { checkRight, isInScope } from '../access/access.ts';
@@ -106,12 +106,16 @@ async function create(call: Call): Promise<Reply> {
   const keep = retentionOptions(call);
   const idempotency = idempotencyOptions(call);
   const reply = (status: number): Reply => json(CreatedLog, { log, guard: guard ?? null }, { status });
+  const changeRetention = async (options?: OnceOptions): Promise<void> => {
+    await logs.keep(log, keep ?? {}, options);
+    call.audited = { type: 'keep-log', log };
+  };
   const mayChangeRetention =
     keep !== undefined && idempotency.sender !== undefined && call.may('administer') && !call.get(IF_ABSENT);
   let isRetry = false;
   if (mayChangeRetention && (await compareWithExisting(call, keep)) === 'retention') {
     try {
-      await logs.keep(log, keep, idempotency);
+      await changeRetention(idempotency);
       return reply(200);
     } catch (error) {
       if (!hasReason(error, 'key-of-another-request')) throw error;
@@ -123,7 +127,7 @@ async function create(call: Call): Promise<Reply> {
     return reply(201);
   } catch (error) {
     if (mayChangeRetention && hasReason(error, 'key-of-another-request')) {
-      await logs.keep(log, keep, idempotency);
+      await changeRetention(idempotency);
       return reply(200);
     }
     if (!hasReason(error, 'log-exists')) throw error;
@@ -133,7 +137,7 @@ async function create(call: Call): Promise<Reply> {
     if (comparison === 'retention' && !isRetry) {
       // A lower limit deletes records, as a trim does.
       checkRight(call.principal, 'administer', `: log "${log}" exists, and has another retention`);
-      await logs.keep(log, keep ?? {});
+      await changeRetention();
     }
     return reply(200);
   }
@@ -144,6 +148,7 @@ async function remove(call: Call): Promise<Reply> {
   const before = call.get(BEFORE);
   if (before === undefined) await call.client.logs.delete(log, idempotencyOptions(call));
   else await call.client.logs.trim(log, before, idempotencyOptions(call));
+  call.audited = before === undefined ? { type: 'delete-log', log } : { type: 'trim-log', log, before };
   return json(DeletedLog, { log, before });
 }
 
@@ -182,7 +187,7 @@ export const LOG_ROUTES: readonly Route[] = [
       200: { help: 'The log existed', schema: CreatedLog },
       201: { help: 'The log is new', schema: CreatedLog },
     },
-    run: create,
+    run: (call) => call.withinLimit('logs', [call.required(LOG)], () => create(call)),
   },
   {
     id: 'append',

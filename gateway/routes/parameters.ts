@@ -190,6 +190,17 @@ export function lockOptionsOf(call: Call): LockOptions {
   return { ...(isShared && { shared: true }), slots, ttlMs: call.get(LOCK_TTL), ...holderOptions(call) };
 }
 
+/** Runs an acquire unless it exceeds the API token's limits. `lease` is undefined for a lock that a connection holds. */
+export async function withinLeaseLimits<T>(
+  call: Call,
+  lease: string | undefined,
+  acquire: () => Promise<T>,
+  ttlMs = call.get(LOCK_TTL),
+): Promise<T> {
+  call.parts.limiter.checkTtl(call.principal, ttlMs);
+  return call.withinLimit('leases', lease === undefined ? null : [lease], acquire);
+}
+
 // --- reads -----------------------------------------------------------------------------------------------------------
 
 export const lastEventId = (schema: z.ZodType<string>): Parameter<string> =>

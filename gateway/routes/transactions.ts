@@ -2,6 +2,7 @@
 
 import { CODES, type Write } from 'bramble';
 import { withoutUnsetFields } from '../../cli/io/unset-fields.ts';
+import { keyDeletion } from '../../core/base/audit.ts';
 import { BATCH_WRITES_MAX } from '../../core/base/limits.ts';
 import { byVerb, VERB_NAMES, VERBS, verbsAmong } from '../../core/client/options/verbs.ts';
 import { checkRight } from '../access/access.ts';
@@ -64,6 +65,11 @@ function fromBase64(text: string, label: string): Buffer {
   throw badRequest(`${label}: data is not valid base64`);
 }
 
+/** The keys that these writes may create. */
+export function keysWritten(writes: readonly Write[]): string[] {
+  return writes.flatMap((write) => ['put', 'cas', 'add'].flatMap((verb) => Reflect.get(write, verb) ?? []));
+}
+
 async function runTransaction(call: Call): Promise<Reply> {
   const input = parseJsonBody(call);
   if (!Array.isArray(input)) throw badRequest('The body must be a JSON array of writes');
@@ -71,7 +77,14 @@ async function runTransaction(call: Call): Promise<Reply> {
     throw sizeRefusal(`A transaction has 1 to ${BATCH_WRITES_MAX} writes, not ${input.length}`);
   }
   const writes = input.map((item, index) => parseWrite(call, item, index));
-  const { results } = await call.client.write(writes, writeOptionsOf(call));
+  const options = writeOptionsOf(call);
+  const { results } = await call.withinLimit('keys', keysWritten(writes), () =>
+    call.client.write(writes, options),
+  );
+  const deleted = writes.flatMap((write) =>
+    'delete' in write && write.ifRevision === undefined ? write.delete : [],
+  );
+  if (deleted.length === writes.length) call.audited = keyDeletion(deleted);
   const isHidden = (index: number): boolean => !call.may('read') && 'add' in (writes[index] as Write);
   return json(Results, { results: results.map((result, index) => (isHidden(index) ? null : result)) });
 }

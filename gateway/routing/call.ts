@@ -6,7 +6,10 @@
  */
 
 import type { Client, Clock } from 'bramble';
+import type { AuditedAction } from '../../core/base/audit.ts';
 import { type Access, checkScope, type NameKind } from '../access/access.ts';
+import type { Limiter } from '../access/limiter.ts';
+import type { Table } from '../access/limits-file.ts';
 import type { Principal, Right } from '../access/tokens.ts';
 import type { Request } from '../http/messages.ts';
 import { badRequest, problem } from '../http/problem.ts';
@@ -28,6 +31,7 @@ export interface Components {
   readonly listings: Listings;
   readonly leaseAcquires: LeaseAcquires;
   readonly leaseStreams: LeaseStreams;
+  readonly limiter: Limiter;
   /** Whether ambiguous requests mean what they did before release 0.9.0 (`--legacy-requests`). */
   readonly isLegacy: boolean;
   /** Whether acquires and requests for a client id check `Bramble-Token` (`--fence-acquires`). */
@@ -94,6 +98,8 @@ export class Call {
   readonly parts: Components;
   readonly client: Client;
   readonly principal: Principal;
+  /** What the handler has done, if it needs an audit line. */
+  audited: AuditedAction | null = null;
 
   /** Throws a Problem if the request does not match the route, or names something outside the principal's scope. */
   constructor({ route, request, pathParameters, components, principal }: CallOptions) {
@@ -182,6 +188,11 @@ export class Call {
   checkScope(name: string, kind: NameKind = 'name'): void {
     checkScope(this.principal, name, kind);
     this.#checkedNames.push([name, kind]);
+  }
+
+  /** Runs a step that may create `names`, unless the new ones among them exceed the API token's limit. */
+  withinLimit<T>(table: Table, names: readonly string[] | null, create: () => Promise<T>): Promise<T> {
+    return this.parts.limiter.within(this.principal, table, names, create);
   }
 
   /** Throws unless the API token still allows this request after a reload. */

@@ -4,13 +4,16 @@
  * Invariant: a waiting or streaming request is cancelled when its API token no longer allows it.
  */
 
+import type { AuditLog } from '../../core/base/audit.ts';
 import type { Access } from '../access/access.ts';
 import { conditionalRead } from '../http/conditions.ts';
 import type { Headers, Outcome, Request } from '../http/messages.ts';
-import { type Problem, problem } from '../http/problem.ts';
+import { Problem, problem } from '../http/problem.ts';
 import { quoteInput } from '../http/validation.ts';
 import { Call, type CallOptions, type Components } from './call.ts';
 import type { Route } from './route.ts';
+
+const AUDITED_REASONS = ['token-missing', 'token-unknown', 'not-allowed', 'over-limit', 'too-many-requests'];
 
 interface CompiledRoute {
   readonly route: Route;
@@ -35,13 +38,15 @@ export class Dispatcher {
   readonly #routes: readonly CompiledRoute[];
   readonly #access: Access;
   readonly #components: Components;
+  readonly #audit: AuditLog;
   /** The requests in flight that have an API token. They are authorized again when the token file changes. */
   readonly #calls = new Set<Call>();
 
-  constructor(routes: readonly Route[], access: Access, components: Components) {
+  constructor(routes: readonly Route[], access: Access, components: Components, audit: AuditLog) {
     this.#routes = routes.map(compile);
     this.#access = access;
     this.#components = components;
+    this.#audit = audit;
   }
 
   /** The headers for every response to this request, including errors. */
@@ -57,9 +62,24 @@ export class Dispatcher {
     const method = request.method === 'HEAD' ? 'GET' : request.method;
     for (const { route, pattern } of this.#routes) {
       const match = route.method === method ? pattern.exec(path) : null;
-      if (match !== null) return this.#call(route, match.groups ?? {}, request);
+      if (match !== null)
+        return this.#call(route, match.groups ?? {}, request).catch((error) =>
+          this.#refuse(route, request, error),
+        );
     }
     return this.#withoutRoute(path, request);
+  }
+
+  /** The audit line has the route's template, because the path may have the secret name of a lease. */
+  #refuse({ method, path }: Route, request: Request, error: unknown): never {
+    if (error instanceof Problem && AUDITED_REASONS.includes(error.body.reason)) {
+      const { reason, detail } = error.body;
+      this.#audit.record(
+        { type: 'refused', reason, route: `${method} ${path}`, detail },
+        this.#access.actorOf(request),
+      );
+    }
+    throw error;
   }
 
   /** Responds to OPTIONS, and refuses any other request. */
@@ -102,6 +122,7 @@ export class Dispatcher {
     // A link on any web page may open the index, because it reveals no user data.
     const isLink = route.path === '/' && request.headers['sec-fetch-mode'] === 'navigate';
     const principal = this.#access.admit(isLink ? { host: request.host, headers: {} } : request, route.right);
+    this.#components.limiter.admit(principal);
     const call = new Call({ route, request, pathParameters, components: this.#components, principal });
     if (principal.isAuthenticated) {
       this.#calls.add(call);
@@ -110,6 +131,7 @@ export class Dispatcher {
     await call.readBody();
     if (route.isIdempotent) await call.checkFences();
     const outcome = await route.run(call);
+    if (call.audited !== null) this.#audit.record(call.audited, this.#access.actorOf(request));
     if (route.method !== 'GET') return outcome;
     if (route.forms === undefined) return conditionalRead(request, outcome);
     const headers = Object.assign({}, outcome.headers, { vary: 'Accept' });

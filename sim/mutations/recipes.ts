@@ -3,9 +3,9 @@
 import type { Mutation } from './mutation.ts';
 
 const FOLDER = 'core/client/recipes';
-const COMMIT =
-  'this.#revision = await writeWithRetry(client, [put, ...writes], { action, lock, signal: options.signal });';
-const COMMIT_POSITION = 'this.#revision = await writeWithRetry(client, [put], { action, lock });';
+const COMMIT = 'this.#revision = await writeState(client, [put, ...writes], context, { shorten, warn });';
+const COMMIT_POSITION =
+  'this.#revision = await writeState(client, [put], { action, lock }, { shorten, warn });';
 const COMMIT_WRITES = 'if (writes.length > 0) await client.write(writes, { lock });';
 const SEEDS = { scenarios: ['recipes'], within: 100 };
 

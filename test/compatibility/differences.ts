@@ -234,4 +234,14 @@ export const DIFFERENCES: readonly Difference[] = [
     releases: ['ba92ad20'],
     examples: [{ states: ['saved'], command: /^bramble chaos (?!.*--(list|dir|servers))/, change: /./ }],
   },
+  {
+    kind: 'newly-accepted',
+    reason:
+      'A leader and a service instance continue on a full table, and publish their key when there is room.',
+    releases: ['3d35284f'],
+    edits: [
+      [/ *\['service "web"', 'service register web pi1:80 -- true'.*\n/g, ''],
+      [/await t\.throwsAsync\((client\.elections\.campaign\('boss', 'pi1'\)), \{[^}]*\}\)/g, 'await $1'],
+    ],
+  },
 ];

@@ -21,6 +21,7 @@ import { outlastOutage, type Startup } from '../request/retry.ts';
 import type { Sessions } from '../session/sessions.ts';
 import { cancellableIterator } from './cancellable-iterator.ts';
 import { checkWriteOptions, performFenced } from './fence.ts';
+import { type KvHistory, readHistory } from './kv-history.ts';
 import { KeyWatch } from './kv-watch.ts';
 import {
   type KvPage,
@@ -88,6 +89,13 @@ export class KeyValues {
       });
     this.#hasWarnedOfTtl = true;
     return null;
+  }
+
+  /** Returns the key's changes among the last 4,096 changes to all keys, which the servers keep, and its current value. */
+  async history(key: string): Promise<KvHistory> {
+    const action = `Cannot read the history of "${key}"`;
+    checkKey(key, action);
+    return readHistory(this.#reader, key, action);
   }
 
   /**

@@ -46,6 +46,14 @@ export function formatPosition({ cursor, checksum, history }: Position, token: n
   return JSON.stringify({ cursor, checksum, token, history });
 }
 
+/** The stored position, and then ever shorter forms of it for a full table of values. They verify less after a restore. */
+export const positionForms = (position: Position, token: number): string[] => [
+  formatPosition(position, token),
+  ...[position.checksum, null].map((checksum) =>
+    JSON.stringify({ cursor: position.cursor, checksum, token }),
+  ),
+];
+
 const checksumOf = ({ data }: LogRecord): number => crc32c(data.subarray(-CHECKSUMMED_TAIL_BYTES));
 
 export function positionAfter(record: LogRecord, { history }: Position): Position {

@@ -24,10 +24,12 @@ import {
   parsePosition,
   positionAfter,
   positionAt,
+  positionForms,
   withHistory,
 } from './consumer-position.ts';
+import { firstWithin, writeState } from './full-tables.ts';
 import { unexpectedValueError } from './layout.ts';
-import { linkedController, type Primitives, writeWithRetry } from './steps.ts';
+import { linkedController, type Primitives } from './steps.ts';
 import { runWithLimit, TimeLimitError } from './time-limit.ts';
 
 /** The options of `consumers.consume`. `ttlMs`, `holder` and `onQueued` are as for `client.lock`. */
@@ -80,6 +82,8 @@ export interface Consumer {
   readonly action: string;
   readonly handler: RecordHandler;
   readonly options: ConsumeOptions;
+  /** Warns of a full table. */
+  readonly warn: (error: RefusedError) => void;
 }
 
 export class ConsumerRun {
@@ -145,10 +149,12 @@ export class ConsumerRun {
   }
 
   async #store(position: Position, writes: readonly Write[] = []): Promise<Position> {
-    const { client, key, action, options } = this.#consumer;
+    const { client, key, action, options, warn } = this.#consumer;
     const lock = this.#lock;
     const put = { put: key, value: formatPosition(position, lock.token), ifRevision: this.#revision };
-    this.#revision = await writeWithRetry(client, [put, ...writes], { action, lock, signal: options.signal });
+    const context = { action, lock, signal: options.signal };
+    const shorten = (bytes: number) => firstWithin(bytes, positionForms(position, lock.token));
+    this.#revision = await writeState(client, [put, ...writes], context, { shorten, warn });
     this.#position = position;
     return position;
   }

@@ -26,11 +26,13 @@ import {
   parseCursor,
   parsePosition,
   positionAt,
+  positionForms,
   withHistory,
 } from './consumer-position.ts';
 import { type ConsumeOptions, ConsumerRun, type RecordHandler } from './consumer-run.ts';
+import { firstWithin, fullTableWarning, writeState } from './full-tables.ts';
 import { CONSUMERS_PREFIX, lockName } from './layout.ts';
-import { isRetryable, type Primitives, releaseQuietly, withTryLock, writeWithRetry } from './steps.ts';
+import { isRetryable, type Primitives, releaseQuietly, withTryLock } from './steps.ts';
 import { checkTimeLimit } from './time-limit.ts';
 
 /** How long a consumer that does not follow its log waits for the cluster at its start. It covers a boot. */
@@ -130,6 +132,7 @@ export class Consumers {
     // Report a wrong log name now, instead of waiting for the lock.
     const waitMs = startWaitMs(options);
     await this.#startup.run(() => positionAt(client, log, 'end'), { signal, onOutage, waitMs });
+    const consumer = { client, log, key, action, handler, options, warn: this.#warning(log, name) };
     let isInOutage = false;
     const onProgress = (): void => {
       isInOutage = false;
@@ -139,7 +142,7 @@ export class Consumers {
       let notified: Promise<void> | undefined;
       try {
         lock = await client.lock(consumerLock, { ttlMs, holder, signal, onQueued });
-        return await new ConsumerRun({ client, log, key, action, handler, options }, lock).run(onProgress);
+        return await new ConsumerRun(consumer, lock).run(onProgress);
       } catch (error) {
         signal?.throwIfAborted();
         if (!isRetryable(error) && (lock === null || lock.held)) throw error;
@@ -154,6 +157,10 @@ export class Consumers {
         else if (released !== undefined) await released;
       }
     }
+  }
+
+  #warning(log: string, name: string): (error: RefusedError) => void {
+    return fullTableWarning(this.#startup.logger, `consumer "${name}" of "${log}" stores fewer checksums`);
   }
 
   /** Lists the consumers of one log or of all, with their lag. */
@@ -218,9 +225,11 @@ export class Consumers {
       checksum: null,
       history: [],
     });
-    await withTryLock(client, consumerLock, action, (lock) =>
-      writeWithRetry(client, [{ put: key, value: formatPosition(position, lock.token) }], { action, lock }),
-    );
+    await withTryLock(client, consumerLock, action, (lock) => {
+      const put = { put: key, value: formatPosition(position, lock.token) };
+      const shorten = (bytes: number) => firstWithin(bytes, positionForms(position, lock.token));
+      return writeState(client, [put], { action, lock }, { shorten, warn: this.#warning(log, name) });
+    });
   }
 
   /**

@@ -12,8 +12,10 @@ import { findLock } from '../lock/lock-list.ts';
 import { checkFunction, checkValue } from '../options/arguments.ts';
 import type { LockOptions } from '../options/types.ts';
 import { knownOptions } from '../options/validate-names.ts';
+import { isRefusal } from '../request/outcome.ts';
 import type { Reader } from '../request/reader.ts';
 import type { Startup } from '../request/retry.ts';
+import { fullTableWarning, isTableFull, publishLater } from './full-tables.ts';
 import { ELECTIONS_PREFIX, lockName, parseValue } from './layout.ts';
 import { checkObserveOptions, type ObserveOptions, Observer, POLL_MS } from './observer.ts';
 import { type Primitives, releaseQuietly, writeWithRetry } from './steps.ts';
@@ -82,6 +84,8 @@ export class Elections {
   readonly #client: Primitives;
   readonly #reader: Reader;
   readonly #startup: Startup;
+  /** The last write that each leader has begun. It supersedes one that waits for room in a full table. */
+  readonly #latest = new WeakMap<LockHandle, object>();
 
   constructor(client: Primitives, reader: Reader, startup: Startup) {
     this.#client = client;
@@ -128,7 +132,8 @@ export class Elections {
 
   /**
    * Publishes the value of a leader that acquired the election's lock with `client.lock`. Does nothing if the cluster
-   * version is too low for ephemeral keys.
+   * version is too low for ephemeral keys. If the table of keys or values is full, it warns, and the leader has no value
+   * until there is room.
    *
    * @throws LockLostError if the lock is no longer held
    */
@@ -136,13 +141,20 @@ export class Elections {
     const action = `Cannot proclaim in election "${lock.name}"`;
     checkValue(value, action);
     const json = JSON.stringify({ value, token: lock.token });
+    const put = { put: ELECTIONS_PREFIX + lock.name, value: json, bound: true };
+    this.#latest.set(lock, put);
     try {
-      await writeWithRetry(this.#client, [{ put: ELECTIONS_PREFIX + lock.name, value: json, bound: true }], {
-        action,
-        lock,
-      });
+      await writeWithRetry(this.#client, [put], { action, lock });
     } catch (error) {
-      if (!lacksFeature(error, 'ephemeral-keys')) throw error;
+      if (lacksFeature(error, 'ephemeral-keys')) return;
+      if (!isTableFull(error)) throw error;
+      // An earlier value would mislead the observers.
+      await this.#client.kv.delete(put.put, { lock }).catch((cause: unknown) => {
+        if (!isRefusal(cause, 'no-such-key')) throw cause;
+      });
+      const consequence = `the leader of "${lock.name}" publishes its value only when there is room`;
+      fullTableWarning(this.#startup.logger, consequence)(error);
+      void publishLater(this.#client, put, lock, () => this.#latest.get(lock) === put);
     }
   }
 

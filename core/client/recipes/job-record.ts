@@ -94,6 +94,34 @@ export function historyFor(record: JobRecord | null, schedule: Schedule): Attemp
   });
 }
 
+/**
+ * The record as JSON, and then ever shorter forms of it for a full table of values. They lose the earlier periods, which
+ * only a clock that is several periods behind could repeat, then the time of the last call, and then the node's name.
+ */
+export function recordForms(record: JobRecord): string[] {
+  const { at: _, ...current } = record.periods.at(-1) as AttemptedPeriod;
+  const forms = [record];
+  let { periods } = record;
+  for (const earlier of record.periods.filter(({ start }) => start < current.start)) {
+    periods = periods.filter((each) => each !== earlier);
+    forms.push({ ...record, periods });
+  }
+  periods = periods.with(-1, current);
+  forms.push({ ...record, periods }, { ...record, periods, lastRun: { ...record.lastRun, node: '' } });
+  return forms.map((form) => JSON.stringify(form));
+}
+
+/** The record after its running attempt, which is that of the last period, has ended. */
+export function finishedRecord(record: JobRecord, exitCode: number, finishedAt: number): JobRecord {
+  const succeeded = exitCode === 0;
+  return {
+    ...record,
+    lastSuccessAt: succeeded ? finishedAt : record.lastSuccessAt,
+    lastRun: { ...record.lastRun, finishedAt, status: succeeded ? 'succeeded' : 'failed', exitCode },
+    periods: record.periods.with(-1, { ...(record.periods.at(-1) as AttemptedPeriod), succeeded }),
+  };
+}
+
 export function listJobs(entries: readonly KvEntry[], nowMs: number): JobInfo[] {
   const keys = new Set(entries.map(({ key }) => key));
   return entries.flatMap((entry) => {

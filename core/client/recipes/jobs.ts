@@ -8,19 +8,23 @@
  *   overwrite a newer attempt, and no attempt starts after a success that it has not seen.
  */
 
-import { LockLostError, UsageError } from '../../base/errors.ts';
+import { LockLostError, type RefusedError, UsageError } from '../../base/errors.ts';
+import { LOCK_NAME_PATTERN } from '../../base/limits.ts';
 import { sleep } from '../../base/ports.ts';
 import { rejectGenerator } from '../callbacks.ts';
 import type { LockHandle } from '../lock/lock-handle.ts';
 import { isRefusal } from '../request/outcome.ts';
 import type { Startup } from '../request/retry.ts';
+import { firstWithin, fullTableWarning, writeState } from './full-tables.ts';
 import { type Host, type JobOptions, type JobPlan, planJob } from './job-options.ts';
 import {
+  finishedRecord,
   historyFor,
   type JobInfo,
   type JobRecord,
   listJobs,
   parseJobRecord,
+  recordForms,
   runningKey,
 } from './job-record.ts';
 import { JOBS_PREFIX, lockName, unexpectedValueError } from './layout.ts';
@@ -35,7 +39,7 @@ import {
   periodEndsAt,
   withPeriod,
 } from './periods.ts';
-import { linkedController, type Primitives, releaseQuietly, withTryLock, writeWithRetry } from './steps.ts';
+import { linkedController, type Primitives, releaseQuietly, withTryLock } from './steps.ts';
 import { runWithLimit } from './time-limit.ts';
 
 /** The least wait for another node's run. A slow cluster or a failover must not cost the run of a short period. */
@@ -79,6 +83,7 @@ interface JobCall extends JobPlan {
   readonly period: Period;
   /** The time that selected the period. */
   readonly at: number;
+  readonly warn: (error: RefusedError) => void;
 }
 
 /** A job's record and that record's revision. */
@@ -165,7 +170,8 @@ export class Jobs {
         waitMs: startWaitMs,
       });
       const at = Math.floor(intendedTime(historyFor(stored.record, plan), plan.calledAt, plan));
-      const call = { ...plan, name, key, action, options, at, period: periodAt(at, plan) };
+      const warn = fullTableWarning(this.#startup.logger, `job "${name}" continues without its ephemeral key`);
+      const call = { ...plan, name, key, action, options, at, period: periodAt(at, plan), warn };
       // Check before locking, so that a call for a finished period does not queue.
       const initialCheck = await this.#check(call, stored);
       if (initialCheck.type === 'skipped') return initialCheck;
@@ -257,7 +263,7 @@ export class Jobs {
     due: DuePeriod,
     lock: LockHandle,
   ): Promise<{ record: JobRecord; revision: number } | null> {
-    const { key, action, period, at, node } = call;
+    const { key, action, period, at, node, warn } = call;
     const { attempt } = due;
     const startedAt = Math.round(this.#host.now());
     const run = { period: formatPeriod(period), attempt, node, token: lock.token, startedAt };
@@ -274,8 +280,13 @@ export class Jobs {
     };
     const put = { put: key, value: JSON.stringify(record), ifRevision: due.revision };
     const marker = { put: runningKey(key), value: String(lock.token), bound: true };
+    // A run whose success could not be recorded would be repeated, so it must not start.
+    const shorten = (bytes: number) =>
+      firstWithin(bytes, recordForms(finishedRecord(record, 0, startedAt))) &&
+      firstWithin(bytes, recordForms(record));
     try {
-      return { record, revision: await writeWithRetry(this.#client, [put, marker], { action, lock }) };
+      const fallback = { optional: [marker], shorten, warn };
+      return { record, revision: await writeState(this.#client, [put], { action, lock }, fallback) };
     } catch (error) {
       if (isRefusal(error, 'revision-differs')) return null;
       throw error;
@@ -283,7 +294,7 @@ export class Jobs {
   }
 
   async #run<T>(
-    { key, action, period, at, options: { timeLimitMs, stop, finishesWork } }: JobCall,
+    { key, action, warn, options: { timeLimitMs, stop, finishesWork } }: JobCall,
     { record, revision }: { readonly record: JobRecord; readonly revision: number },
     lock: LockHandle,
     job: (context: JobContext) => T | Promise<T>,
@@ -295,19 +306,10 @@ export class Jobs {
       );
     // This write is not fenced: a result is valid after the lease has expired, unless another attempt has started.
     const finish = (exitCode: number): Promise<number> => {
-      const succeeded = exitCode === 0;
-      const finishedAt = Math.round(this.#host.now());
-      const finished: JobRecord = {
-        ...record,
-        lastSuccessAt: succeeded ? finishedAt : record.lastSuccessAt,
-        lastRun: { ...record.lastRun, finishedAt, status: succeeded ? 'succeeded' : 'failed', exitCode },
-        periods: withPeriod(record.periods, { ...period, attempts: attempt, succeeded, at }, record),
-      };
-      return writeWithRetry(
-        this.#client,
-        [{ put: key, value: JSON.stringify(finished), ifRevision: revision }],
-        { action },
-      );
+      const finished = finishedRecord(record, exitCode, Math.round(this.#host.now()));
+      const put = { put: key, value: JSON.stringify(finished), ifRevision: revision };
+      const shorten = (bytes: number) => firstWithin(bytes, recordForms(finished));
+      return writeState(this.#client, [put], { action }, { shorten, warn });
     };
     if (!lock.held) throw lockLostError();
     let value: T;
@@ -333,7 +335,16 @@ export class Jobs {
   /** Lists the jobs with their last runs, sorted by name. `overdue` is by this machine's clock. */
   async list(): Promise<JobInfo[]> {
     const { entries } = await this.#client.kv.snapshot(JOBS_PREFIX);
-    return listJobs(entries, this.#host.now());
+    const jobs = listJobs(entries, this.#host.now());
+    // A run that started on a full table has no ephemeral key, so its lock shows whether it is lost.
+    for (const [index, job] of jobs.entries()) {
+      const lock = `${job.name}.once`;
+      if (job.lastRun.status !== 'lost' || !LOCK_NAME_PATTERN.test(lock)) continue;
+      const [grant] = (await this.#client.locks.find(lock))?.grants ?? [];
+      if (grant?.token === job.lastRun.token && grant.remainingMs > 0)
+        jobs[index] = { ...job, lastRun: { ...job.lastRun, status: 'running' } };
+    }
+    return jobs;
   }
 
   /**

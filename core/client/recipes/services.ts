@@ -10,6 +10,7 @@ import type { LockOptions } from '../options/types.ts';
 import { knownOptions } from '../options/validate-names.ts';
 import type { Reader } from '../request/reader.ts';
 import { RETRY_DELAY_MS, type Startup } from '../request/retry.ts';
+import { fullTableWarning, isTableFull, publishLater } from './full-tables.ts';
 import { lockName, parseValue, SERVICES_PREFIX } from './layout.ts';
 import { checkObserveOptions, type ObserveOptions, Observer } from './observer.ts';
 import { type Primitives, releaseQuietly, writeWithRetry } from './steps.ts';
@@ -40,7 +41,7 @@ export type ServiceState =
 
 /** An address that this client keeps registered. */
 export interface Registration {
-  /** False after `deregister`, and between the loss of the lease and the next registration. */
+  /** False after `deregister`, on a full table, and between the loss of the lease and the next registration. */
   readonly registered: boolean;
   /** Removes the address. If no server responds, it disappears after the TTL. Never rejects. */
   deregister(): Promise<void>;
@@ -95,6 +96,7 @@ export class Services {
     checkFunction(options.onOutage, 'onOutage', action);
     const client = this.#client;
     const { ttlMs, holder } = options;
+    const unpublished = new Set<LockHandle>();
     const publish = async (signal: AbortSignal | undefined): Promise<LockHandle> => {
       const lock = await client.lock(sharedLock, { shared: true, ttlMs, holder, signal });
       const write = {
@@ -103,7 +105,15 @@ export class Services {
         bound: true,
       };
       try {
-        await writeWithRetry(client, [write], { action, lock, signal });
+        await writeWithRetry(client, [write], { action, lock, signal }).catch((error: unknown) => {
+          if (!isTableFull(error)) throw error;
+          fullTableWarning(
+            this.#logger,
+            `service "${name}" lists this instance only when there is room`,
+          )(error);
+          unpublished.add(lock);
+          void publishLater(client, write, lock).then(() => unpublished.delete(lock));
+        });
         signal?.throwIfAborted();
         return lock;
       } catch (error) {
@@ -137,7 +147,7 @@ export class Services {
     };
     return {
       get registered() {
-        return current.held;
+        return current.held && !unpublished.has(current);
       },
       deregister,
       [Symbol.asyncDispose]: deregister,

@@ -3,6 +3,7 @@
 import { CODES, type Reason } from '../../base/codes.ts';
 import { RefusedError, UnavailableError, UnknownOutcomeError } from '../../base/errors.ts';
 import { type Clock, sleep } from '../../base/ports.ts';
+import type { LockInfo } from '../../wire/client-messages.ts';
 import { whenAborted } from '../callbacks.ts';
 import type { ListedLog, ReadResult } from '../data/append-log.ts';
 import type { KeyValues } from '../data/kv.ts';
@@ -32,6 +33,7 @@ export interface Primitives {
     delete(log: string): Promise<void>;
     trim(log: string, before: number): Promise<void>;
   };
+  readonly locks: { find(name: string): Promise<LockInfo | null> };
   lock(name: string, options?: LockOptions): Promise<LockHandle>;
   write(writes: readonly Write[], options?: WriteOptions): Promise<{ readonly results: readonly number[] }>;
   read(log: string, options?: ReadOptions): Promise<ReadResult>;
@@ -87,7 +89,7 @@ export async function withTryLock(
   }
 }
 
-interface WriteContext {
+export interface WriteContext {
   /** Begins the error for a full table, such as `Cannot run job "backup"`. */
   readonly action: string;
   readonly lock?: LockHandle;

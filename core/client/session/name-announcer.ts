@@ -1,8 +1,9 @@
 /**
  * Announces the client's name to the leader, so that operators can see who holds or waits for a lock.
  *
- * Names live only in the leader's memory. The client announces its name with the first acquire in a session, and again
- * to each new leader. No API call waits for an announcement or fails with it; servers of older releases refuse it.
+ * Names live only in the leader's memory. The client announces its name with the first acquire or audited operation in a
+ * session, and again to each new leader. No API call waits for an announcement or fails with it; servers of older
+ * releases refuse it.
  */
 
 import { toClientName } from '../../base/client-name.ts';
@@ -41,7 +42,7 @@ export class NameAnnouncer {
     channel.onLeaderChange = () => this.#announceAgain();
   }
 
-  /** Call this after sending an acquire. `holder` overrides the name for this owner. */
+  /** Call this after sending an acquire, and before an audited operation. `holder` overrides the name for this owner. */
   onAcquire(session: number, owner: number, holder: string | undefined): void {
     const name = toClientName(holder ?? '');
     if (name === null && this.#name === null) return;

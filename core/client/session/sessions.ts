@@ -110,6 +110,9 @@ export class Sessions {
   /** Called with each session that has ended, and the reason. All locks held in it are lost. */
   onSessionEnd: (session: Session, reason: string) => void = () => {};
 
+  /** Called before `perform` sends an operation. */
+  onPerform: (session: Session, operation: Operation) => void = () => {};
+
   constructor(channel: Channel, options: SessionsOptions) {
     this.#channel = channel;
     this.#options = options;
@@ -199,6 +202,7 @@ export class Sessions {
     const request: Admission = { kind, session, errorContext, largeUnits };
     const start = (target: Session): StartedRequest => {
       onStart?.();
+      this.onPerform(target, operation);
       this.#largeUnitsInFlight += largeUnits;
       const finishManually = onLate !== undefined;
       return target.begin(operation, {

@@ -6,6 +6,7 @@
  * acknowledgement of a deferred release.
  */
 
+import { AuditLog } from '../../base/audit.ts';
 import type { Command, Effects } from '../../state-machine/commands.ts';
 import type { Remote } from '../../transport/interface.ts';
 import { requestHead } from '../../wire/client-codec.ts';
@@ -90,6 +91,7 @@ export class Service implements ReplicaListener {
       time,
       sender,
       names: this.#names,
+      audit: new AuditLog(server.logger, server.clock),
     };
     const deferredReleases = new DeferredReleases(base);
     const proposer = new ServiceProposer(replica.proposals, deferredReleases);
@@ -172,8 +174,7 @@ export class Service implements ReplicaListener {
     const serving = this.serving.term;
     if (term !== serving && 'timeMs' in command) this.#time.begin(this.#options.replica.machine.timeMs);
     if (serving !== 0) {
-      const { telemetry, server } = this.#options;
-      if (term === serving) telemetry.committed();
+      if (term === serving) this.#options.telemetry.committed();
       this.#incidents.applied(command, effects);
       this.#names.applied(effects);
       this.#requests.applied(index, command, effects);
@@ -181,8 +182,6 @@ export class Service implements ReplicaListener {
       this.#trimmer.applied(effects);
       this.deferredReleases.applied(index, command);
       this.#timekeeper.schedule();
-      for (const { lock, token, cause } of effects.ended)
-        if (cause === 'forced') server.logger.log('warn', `lock "${lock}" was taken by force`, { token });
     }
     this.#usedLeases.add(effects.endedLeases);
     this.reads.applied(effects);

@@ -88,6 +88,7 @@ export async function page(user: User): Promise<void> {
   const { prng, client } = user;
   const [prefix, after, limit] = [prng.pick(PREFIXES), prng.pick(['', ...KEYS]), prng.between(1, 20)];
   if (limit <= 2 && after !== '') return ttl(user, after);
+  if (limit <= 4 && after !== '') return history(user, after);
   const call = await user.call(['kv.page', prefix, after, limit], () => client.kv.page(prefix, after, limit));
   if (call.type !== 'ok') return;
   const { more } = call.value;
@@ -96,6 +97,14 @@ export async function page(user: User): Promise<void> {
     const following = modelEntries(model, prefix).filter(({ key }) => key > after);
     return entriesDiffer(more ? following.slice(0, entries.length) : following, entries);
   });
+}
+
+/** A history ends with the key's current state. */
+async function history(user: User, key: string): Promise<void> {
+  const call = await user.call(['kv.history', key], () => user.client.kv.history(key));
+  if (call.type !== 'ok') return;
+  const last = call.value.changes.at(-1);
+  user.observe(call, (model) => mismatch(model.keys.get(key)?.value ?? null, last?.value ?? null));
 }
 
 /** Checks only whether there is a TTL, because the model does not know how long the cluster had a leader. */

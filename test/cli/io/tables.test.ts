@@ -1,5 +1,5 @@
 import test from 'ava';
-import { assessTables } from '#cli/doctor/tables.ts';
+import { assessTables, heaviestPrefix } from '#cli/doctor/tables.ts';
 import { tableRows, tableUsage } from '#cli/io/tables.ts';
 import type { ServerStatus } from '#core/index.ts';
 import { Machine } from '#core/state-machine/machine.ts';
@@ -52,4 +52,15 @@ test('assessTables: warns of every table above 80 %, with its own remedy', (t) =
   const findings = assessTables(usage(0.9));
   t.is(findings.length, usage(0).length);
   for (const { text, remedy } of findings) t.not(remedy, 'see bramble status', text);
+});
+
+test('heaviestPrefix: names the longest prefix that has most of the heaviest first part', (t) => {
+  const numbered = (start: string, count: number): string[] =>
+    Array.from({ length: count }, (_, at) => start + at);
+  const heaviest = (...names: string[]) => heaviestPrefix(new Map(names.map((name) => [name, 1])));
+  t.deepEqual(heaviest(...numbered('home/reading/', 90), 'home/mode', 'app/a'), ['home/reading/', 90]);
+  t.deepEqual(heaviest(...numbered('home/a/', 9), ...numbered('home/b/', 9)), ['home/', 18]);
+  t.deepEqual(heaviest(...numbered('team1/', 9), ...numbered('team10/', 8)), ['team1/', 9]);
+  t.deepEqual(heaviest(...numbered('reading', 20)), ['reading', 20]);
+  t.deepEqual(heaviest(), ['', 0]);
 });

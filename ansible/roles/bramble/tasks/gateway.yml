@@ -22,6 +22,8 @@
       no_log: true
       loop: >-
         {{ [{'name': 'tokens.json', 'from': bramble_keys_path ~ '/tokens.json'}]
+           + ([{'name': 'tokens.limits.json', 'from': bramble_keys_path ~ '/tokens.limits.json'}]
+              if (bramble_keys_path ~ '/tokens.limits.json') is file else [])
            + ([{'name': 'gateway.crt', 'from': bramble_gateway_certificate},
                {'name': 'gateway.pem', 'from': bramble_gateway_certificate_key}] if bramble_gateway_has_certificate else []) }}
 

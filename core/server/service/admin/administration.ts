@@ -8,8 +8,10 @@
  */
 
 import { critical } from '../../../base/assert.ts';
+import type { Actor, AuditLog } from '../../../base/audit.ts';
 import { CODES, type Code, type Reason } from '../../../base/codes.ts';
 import type { ClusterChange, OperationResult } from '../../../state-machine/commands.ts';
+import { auditedAction } from '../../../wire/audited.ts';
 import type { Membership } from '../../replica/peers/membership.ts';
 import type { DeferredReleases } from '../proposals/deferred-releases.ts';
 import type { Responder } from '../responses/responder.ts';
@@ -19,6 +21,7 @@ export interface AdministrationOptions {
   readonly membership: Pick<Membership, 'request'>;
   readonly deferredReleases: Pick<DeferredReleases, 'flush'>;
   readonly responder: Responder;
+  readonly audit: AuditLog;
 }
 
 interface TrackedChange {
@@ -41,30 +44,33 @@ export class Administration {
 
   /** Executes a change without a sequence number, as clients send it below cluster version 3. */
   change(caller: Caller, change: ClusterChange): void {
-    this.#execute(change, (refused) => {
+    this.#execute(change, { client: null, address: caller.remote.address }, (refused) => {
       if (refused === null) this.#options.responder.respond(caller, { type: 'changed' });
       else this.#options.responder.refuse(caller, codeOf(refused), refused);
     });
   }
 
   /** Executes a sequenced change when its entry is first applied. */
-  applied(key: string, caller: Caller, change: ClusterChange): void {
+  applied(key: string, caller: Caller, change: ClusterChange, actor: Actor): void {
     const tracked: TrackedChange = { caller, result: null };
     this.#changes.set(key, tracked);
     const [oldest] = this.#changes.keys();
     if (this.#changes.size > CACHED_OUTCOMES_MAX) this.#changes.delete(oldest as string);
-    this.#execute(change, (refused) => {
+    this.#execute(change, actor, (refused) => {
       const code = refused === null ? CODES.done : codeOf(refused);
       tracked.result = { code, reason: refused ?? 'none', value: 0, ttlMs: 0 };
       this.#sendOutcome(tracked);
     });
   }
 
-  #execute(change: ClusterChange, done: (refused: Reason | null) => void): void {
+  #execute(change: ClusterChange, actor: Actor, done: (refused: Reason | null) => void): void {
     critical(() => {
       // The change may end this leadership, and Raft accepts no proposals during a transfer.
       this.#options.deferredReleases.flush();
-      this.#options.membership.request(change, done);
+      this.#options.membership.request(change, (refused) => {
+        if (refused === null) this.#options.audit.record(auditedAction(change), actor);
+        done(refused);
+      });
     });
   }
 
@@ -78,11 +84,8 @@ export class Administration {
   }
 
   #sendOutcome({ caller, result }: TrackedChange): void {
-    const body =
-      result === null
-        ? { type: 'ack' as const }
-        : { type: 'answer' as const, answer: result, grantAttempt: 0 };
-    this.#options.responder.respond(caller, body);
+    if (result === null) this.#options.responder.respond(caller, { type: 'ack' });
+    else this.#options.responder.respond(caller, { type: 'answer', answer: result, grantAttempt: 0 });
   }
 
   stopServing(): void {

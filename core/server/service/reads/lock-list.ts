@@ -1,6 +1,6 @@
 /** Builds one page of the lock listing: holders and waiters, with the addresses and names known to the leader. */
 
-import { PAGE_BYTES_MAX } from '../../../base/limits.ts';
+import { LISTED_WAITERS_MAX, PAGE_BYTES_MAX } from '../../../base/limits.ts';
 import type { Clock } from '../../../base/ports.ts';
 import type { Grant, Holder, Waiter } from '../../../state-machine/commands.ts';
 import type { Machine } from '../../../state-machine/machine.ts';
@@ -14,9 +14,8 @@ import type { SessionMemory } from '../sessions/session-memory.ts';
 const PAGE_LOCKS_MAX = 100;
 const PAGE_ADDRESSES_MAX = 1_000;
 const PAGE_NAMES_MAX = 1_000;
-/** The maximum numbers of holders and waiters that are listed for one lock. */
+/** The maximum number of holders that are listed for one lock. */
 const LISTED_HOLDERS_MAX = 10_000;
-const LISTED_WAITERS_MAX = 1_000;
 /** The maximum encoded size of a holder and of a waiter. */
 const HOLDER_BYTES_MAX = 45;
 const WAITER_BYTES_MAX = 17;

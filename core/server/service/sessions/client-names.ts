@@ -1,5 +1,5 @@
 /**
- * The display names that clients have sent to this leader. They appear in lock listings and affect nothing else, so
+ * The display names that clients have sent to this leader. They appear only in lock listings and audit lines, so
  * they are not replicated: a client resends its name to each new leader.
  */
 
@@ -19,16 +19,12 @@ export class ClientNames {
   introduce(session: number, names: readonly ClientName[]): number {
     let dropped = 0;
     for (const { owner, name } of names) {
-      const sessionNames = this.#sessions.get(session);
-      if (sessionNames?.has(owner) !== true) {
-        if (this.#size >= CLIENT_NAMES_MAX) {
-          dropped++;
-          continue;
-        }
+      const sessionNames = this.#sessions.get(session) ?? new Map<number, string>();
+      if (sessionNames.has(owner)) sessionNames.set(owner, name);
+      else if (this.#size < CLIENT_NAMES_MAX) {
         this.#size++;
-      }
-      if (sessionNames === undefined) this.#sessions.set(session, new Map([[owner, name]]));
-      else sessionNames.set(owner, name);
+        this.#sessions.set(session, sessionNames.set(owner, name));
+      } else dropped++;
     }
     return dropped;
   }

@@ -9,11 +9,13 @@
  */
 
 import { assert, critical } from '../../../base/assert.ts';
+import type { AuditLog } from '../../../base/audit.ts';
 import { CODES, type Code, type Reason } from '../../../base/codes.ts';
 import { HOLDERS_MAX } from '../../../base/limits.ts';
 import type { Clock } from '../../../base/ports.ts';
 import type { Command, Effects, Operation, OperationResult } from '../../../state-machine/commands.ts';
 import type { Machine } from '../../../state-machine/machine.ts';
+import { auditedAction } from '../../../wire/audited.ts';
 import type { ClientRequest, RequestBody } from '../../../wire/client-messages.ts';
 import type { Crypto } from '../../../wire/seal.ts';
 import { locksFreedBy, needsTime } from '../../../wire/traits.ts';
@@ -28,6 +30,7 @@ import type { Responder } from '../responses/responder.ts';
 import type { Caller } from '../responses/response-sender.ts';
 import type { ClusterTime } from '../retention/cluster-time.ts';
 import type { Trimmer } from '../retention/trimmer.ts';
+import type { ClientNames } from '../sessions/client-names.ts';
 import type { SessionActivity } from '../sessions/session-activity.ts';
 import type { SessionMemory } from '../sessions/session-memory.ts';
 import { completeOperation } from './completion.ts';
@@ -43,6 +46,8 @@ export interface OperationsOptions {
   readonly responder: Responder;
   readonly sessions: SessionActivity;
   readonly memory: SessionMemory;
+  readonly names: ClientNames;
+  readonly audit: AuditLog;
   readonly leaseKeeper: LeaseKeeper;
   readonly administration: Administration;
   readonly quotas: Quotas;
@@ -243,18 +248,15 @@ export class Operations {
   }
 
   #recordAttempt(caller: Caller, { session, sequence }: ClientRequest, slot: number | undefined): void {
-    const { memory, clock } = this.#options;
-    const { lastIndex, appliedIndex } = this.#options.replica;
-    memory.received({ session, sequence, slot }, caller, {
-      now: clock.now(),
-      lastIndex,
-      appliedIndex,
-    });
+    const { memory, clock, replica } = this.#options;
+    const arrival = { now: clock.now(), lastIndex: replica.lastIndex, appliedIndex: replica.appliedIndex };
+    memory.received({ session, sequence, slot }, caller, arrival);
   }
 
   /** Sends the results of the command applied at `index` to the clients that wait on this server. */
   applied(index: number, command: Command, effects: Effects): void {
-    const { memory, leaseKeeper, deferredReleases, counters, telemetry, clock } = this.#options;
+    const { memory, leaseKeeper, deferredReleases, responder, counters, telemetry, clock } = this.#options;
+    const { names, audit } = this.#options;
     // A deferred release was acknowledged earlier, so its latency is not measured here.
     const isDeferred =
       command.type === 'request' &&
@@ -267,14 +269,15 @@ export class Operations {
       // A request completed by another command was queued for a lock, so its latency is not measured.
       const isOwnCommand =
         command.type === 'request' && command.session === session && command.sequence === sequence;
-      if (isOwnCommand && command.operation.type === 'administer')
-        this.#options.administration.applied(`${session}/${sequence}`, pending, command.operation.change);
-      else
-        this.#options.responder.respond(pending, {
-          type: 'answer',
-          answer: toClientResult(answer, pending.slot),
-          grantAttempt,
-        });
+      const operation = isOwnCommand ? command.operation : null;
+      const actor = { client: names.of({ session, owner: 0 }), address: pending.remote.address };
+      if (operation?.type === 'administer')
+        this.#options.administration.applied(`${session}/${sequence}`, pending, operation.change, actor);
+      else {
+        const result = toClientResult(answer, pending.slot);
+        responder.respond(pending, { type: 'answer', answer: result, grantAttempt });
+        if (operation && result.code === CODES.done) audit.record(auditedAction(operation, effects), actor);
+      }
       if (isOwnCommand && !isDeferred) telemetry.recordLatency(clock.now() - pending.arrivedAt);
     }
     if (command.type === 'request' && command.operation.type === 'release')
@@ -292,12 +295,8 @@ export class Operations {
     assert(!this.#options.leaseKeeper.serving, 'the lease keeper must stop first');
   }
 
-  #handleNotExecuted({
-    session,
-    sequence,
-    answeredBelow,
-    slot,
-  }: Extract<Command, { type: 'request' }>): void {
+  #handleNotExecuted(command: Extract<Command, { type: 'request' }>): void {
+    const { session, sequence, answeredBelow, slot } = command;
     const { memory, replica } = this.#options;
     const pending = memory.pending(session, sequence);
     const { type } = replica.machine.requestState(session, sequence, answeredBelow, slot);

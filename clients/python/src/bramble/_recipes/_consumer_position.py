@@ -36,6 +36,12 @@ class Position(NamedTuple):
         cursor = f"{self.offset}@{self.identity}"
         return to_json({"cursor": cursor, "checksum": self.checksum, "token": token, "history": self.history})
 
+    def forms(self, token: int | None) -> list[str]:
+        """The stored position, and then ever shorter forms for a full table of values, which verify less."""
+        cursor = f"{self.offset}@{self.identity}"
+        shorter = (to_json({"cursor": cursor, "checksum": each, "token": token}) for each in (self.checksum, None))
+        return [self.stored_by(token), *shorter]
+
 
 def parse_position(text: str | None) -> Position | None:
     stored = parse_value(text, {"cursor": (str,), "checksum": OPTIONAL_NUMBER})

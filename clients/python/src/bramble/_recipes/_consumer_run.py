@@ -21,7 +21,7 @@ from .._locks._lock import AsyncLock, Lock
 from ._consumer_history import THOROUGH_BYTES
 from ._consumer_position import Position, locate, parse_position, position_at, with_history
 from ._recipe_layout import foreign_value_error
-from ._recipe_steps import RETRY_PAUSE_S, RecipeSteps
+from ._recipe_steps import RETRY_PAUSE_S, RecipeSteps, RoomWarning, first_within
 from ._work import run_work
 
 
@@ -103,6 +103,7 @@ class ConsumerRun:
         self._options = options
         self._key = key
         self._action = f'Cannot consume "{options.log}" as "{options.name}"'
+        self._warn = RoomWarning(f'consumer "{options.name}" of "{options.log}" stores fewer checksums')
         self._revision = 0
         self.lock = lock
 
@@ -112,7 +113,14 @@ class ConsumerRun:
 
     async def store(self, position: Position, writes: Sequence[Write] = ()) -> Position:
         put = Put(self._key, position.stored_by(self.lock.token), self._revision)
-        self._revision = await self._steps._commit(self._action, put, writes, self.lock)
+        self._revision = await self._steps._commit_state(
+            self._action,
+            put,
+            writes,
+            self.lock,
+            shorten=lambda size: first_within(size, position.forms(self.lock.token)),
+            warn=self._warn,
+        )
         return position
 
     def _check(self) -> None:

@@ -17,7 +17,7 @@ from ._consumer_history import BRIEF_BYTES
 from ._consumer_position import locate, parse_position, position_at, with_history
 from ._consumer_run import ConsumerOptions, ConsumerRun
 from ._recipe_layout import CONSUMERS, lock_name
-from ._recipe_steps import RETRY_PAUSE_S, RecipeSteps, release_quietly
+from ._recipe_steps import RETRY_PAUSE_S, RecipeSteps, RoomWarning, first_within, release_quietly
 from ._work import check_time_limit
 
 # How long a consumer that does not follow its log waits for the cluster at its start. It covers a boot.
@@ -114,7 +114,11 @@ class Consumers(RecipeSteps):
             raise Error(own_problem("bad-range", f"{action}: the offset must be {start.offset} to {end.offset}", 400))
         position = await with_history(self, log, start._replace(offset=offset))
         async with self._while_idle(own_lock, action) as lock:
-            await self._commit(action, Put(key, position.stored_by(lock.token)), lock=lock)
+            forms = position.forms(lock.token)
+            warn = RoomWarning(f'consumer "{name}" of "{log}" stores fewer checksums')
+            await self._commit_state(
+                action, Put(key, forms[0]), lock=lock, shorten=lambda size: first_within(size, forms), warn=warn
+            )
 
     async def delete_consumer(self, log: str, name: str) -> None:
         """Deletes a consumer's position. Fails with `lock-is-held` while an instance runs."""

@@ -2,12 +2,13 @@
 
 from __future__ import annotations
 
+import contextlib
 import math
 from collections.abc import Callable
 from typing import Any, NamedTuple
 
 from .._base._arguments import text_of
-from .._base._errors import Error
+from .._base._errors import Error, NotFound
 from .._base._interrupts import StopSignal
 from .._base._results import lock_info_from
 from .._base._runtime import now, run_blocking
@@ -15,7 +16,7 @@ from .._data._transaction import Put
 from .._locks._lock import AsyncLock, BaseLock, Lock
 from ._observer import Observer
 from ._recipe_layout import ELECTIONS, NUMBER, lock_name, parse_value, to_json
-from ._recipe_steps import RecipeSteps, release_quietly
+from ._recipe_steps import RecipeSteps, RoomWarning, lacks_room, release_quietly
 
 # How long a new holder of the lock gets to publish its value.
 _PUBLISH_S = 0.5
@@ -51,6 +52,7 @@ class BaseLeadership(BaseLock):
         super().__init__(steps, lock_name(name), wait, ttl=ttl, on_lost=on_lost)
         self._steps = steps
         self._value = text_of(value, "value")
+        self._latest: Put | None = None
 
     async def _acquire(self, blocking: bool, timeout: float | None, stop: StopSignal | None = None) -> bool:
         if not await super()._acquire(blocking, timeout, stop):
@@ -69,8 +71,20 @@ class BaseLeadership(BaseLock):
     async def _proclaim(self, value: str) -> None:
         stored = to_json({"value": text_of(value, "value"), "token": self.token})
         action = f'Cannot proclaim in election "{self.name}"'
-        await self._steps._commit(action, Put(ELECTIONS + self.name, stored, bound=True), lock=self)
+        put = self._latest = Put(ELECTIONS + self.name, stored, bound=True)
+        try:
+            await self._steps._commit(action, put, lock=self)
+        except Error as error:
+            if not lacks_room(error):
+                raise
+            with contextlib.suppress(NotFound):  # An earlier value would mislead the observers.
+                await self._steps.delete(put.key, self)
+            RoomWarning(f'the leader of "{self.name}" publishes its value only when there is room')(error)
+            self._steps._gateways.runtime.spawn(self._proclaim_later(put), f"bramble election {self.name}")
         self._value = value
+
+    async def _proclaim_later(self, put: Put) -> None:
+        await self._steps._publish_later(put, self, lambda: self._latest is put)
 
     async def _resign(self, raises_loss: bool) -> None:
         if not self._is_released:

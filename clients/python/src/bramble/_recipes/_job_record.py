@@ -6,7 +6,7 @@ from collections.abc import Mapping
 from typing import Any, NamedTuple
 
 from .._base._results import seconds_of
-from ._recipe_layout import JOBS, NUMBER, OPTIONAL_NUMBER, has_shape, parse_value
+from ._recipe_layout import JOBS, NUMBER, OPTIONAL_NUMBER, has_shape, parse_value, to_json
 
 _RECORD_SHAPE: Mapping[str, tuple[type, ...]] = {
     **dict.fromkeys(("everyMs", "overdueAfterMs", "firstRunAt"), NUMBER),
@@ -68,6 +68,34 @@ def parse_job_record(text: str | None) -> dict[str, Any] | None:
     if record is None or not has_shape(record["lastRun"], _RUN_SHAPE):
         return None
     return record if all(has_shape(period, _PERIOD_SHAPE) for period in record["periods"]) else None
+
+
+def record_forms(record: Mapping[str, Any]) -> list[str]:
+    """The record as JSON, and then ever shorter forms of it for a full table of values.
+
+    They lose the earlier periods, which only a clock that is several periods behind could repeat, then the time of the
+    last call, and then the node's name.
+    """
+    periods, forms = record["periods"], [record]
+    for earlier in [each for each in periods if each["start"] < periods[-1]["start"]]:
+        periods = [each for each in periods if each is not earlier]
+        forms.append({**record, "periods": periods})
+    periods = [*periods[:-1], {field: value for field, value in periods[-1].items() if field != "at"}]
+    for node in (record["lastRun"]["node"], ""):
+        forms.append({**record, "periods": periods, "lastRun": {**record["lastRun"], "node": node}})
+    return [to_json(form) for form in forms]
+
+
+def finished_record(record: Mapping[str, Any], exit_code: int, finished_at: int) -> dict[str, Any]:
+    """The record after its running attempt, which is that of the last period, has ended."""
+    succeeded = exit_code == 0
+    result = {"finishedAt": finished_at, "status": "succeeded" if succeeded else "failed", "exitCode": exit_code}
+    return {
+        **record,
+        "lastSuccessAt": finished_at if succeeded else record["lastSuccessAt"],
+        "lastRun": {**record["lastRun"], **result},
+        "periods": [*record["periods"][:-1], {**record["periods"][-1], "succeeded": succeeded}],
+    }
 
 
 def list_jobs(keys: Mapping[str, str], now_ms: int) -> list[JobInfo]:

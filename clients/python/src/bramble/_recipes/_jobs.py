@@ -19,14 +19,15 @@ from typing import Any, NamedTuple
 from .._base._arguments import milliseconds_of, text_of
 from .._base._errors import ClockError, ComparisonFailed, Error, LockLost, TimeLimitExceeded, own_problem
 from .._base._interrupts import StopSignal, check_stop, is_from_signal_handler, unless_stopped
+from .._base._results import lock_info_from
 from .._base._runtime import now
 from .._data._transaction import Put
 from .._http._gateways import logger
 from .._locks._lock import AsyncLock, Lock
-from ._job_record import JobInfo, list_jobs, parse_job_record, running_key
+from ._job_record import JobInfo, finished_record, list_jobs, parse_job_record, record_forms, running_key
 from ._periods import History, Period, Schedule
 from ._recipe_layout import JOBS, foreign_value_error, lock_name, to_json
-from ._recipe_steps import RecipeSteps, release_quietly
+from ._recipe_steps import RecipeSteps, RoomWarning, first_within, release_quietly
 from ._work import check_time_limit, run_work
 
 _EVERY_MAX_MS = 366 * 86_400_000
@@ -104,6 +105,7 @@ class _JobCall:
         self._name = name
         self._key = JOBS + name
         self._action = f'Cannot run job "{name}"'
+        self._warn = RoomWarning(f'job "{name}" continues without its ephemeral key')
         self._attempts = attempts
         self._schedule = schedule
         self._overdue_ms = overdue_ms
@@ -199,8 +201,16 @@ class _JobCall:
         }
         put = Put(self._key, to_json(self._record), self._revision)
         marker = Put(running_key(self._key), str(lock.token), bound=True)
+
+        def shorten(size: int) -> str | None:
+            # A run whose success could not be recorded would be repeated, so it must not start.
+            finished = finished_record(self._record, 0, started_at)
+            return first_within(size, record_forms(finished)) and first_within(size, record_forms(self._record))
+
         try:
-            self._revision = await self._steps._commit(self._action, put, [marker], lock)
+            self._revision = await self._steps._commit_state(
+                self._action, put, (), lock, optional=[marker], shorten=shorten, warn=self._warn
+            )
         except ComparisonFailed:
             return None
         return context
@@ -236,15 +246,12 @@ class _JobCall:
 
     async def _finish(self, context: JobContext, exit_code: int) -> None:
         """This write is not fenced: a result is valid after the lease has expired, unless another attempt started."""
-        record, finished_at, succeeded = self._record, _wall_clock_ms(), exit_code == 0
-        record["lastRun"].update(
-            finishedAt=finished_at, status="succeeded" if succeeded else "failed", exitCode=exit_code
-        )
-        record["periods"][-1]["succeeded"] = succeeded
-        if succeeded:
-            record["lastSuccessAt"] = finished_at
+        forms = record_forms(finished_record(self._record, exit_code, _wall_clock_ms()))
+        put = Put(self._key, forms[0], self._revision)
         try:
-            await self._steps._commit(self._action, Put(self._key, to_json(record), self._revision))
+            await self._steps._commit_state(
+                self._action, put, shorten=lambda size: first_within(size, forms), warn=self._warn
+            )
         except ComparisonFailed:
             detail = f'{self._action}: lock "{context.lock.name}" was lost, so the run does not count'
             raise LockLost(own_problem("lease-ended", detail, 409)) from None
@@ -313,7 +320,15 @@ class Jobs(RecipeSteps):
 
     async def jobs(self, prefix: str = "") -> list[JobInfo]:
         """The periodic jobs whose names start with `prefix`, with their last runs."""
-        return list_jobs(await self.keys(JOBS + prefix), _wall_clock_ms())
+        jobs = list_jobs(await self.keys(JOBS + prefix), _wall_clock_ms())
+        # A run that started on a full table has no ephemeral key, so its lock shows whether it is lost.
+        if any(job.last_run.status == "lost" for job in jobs):
+            locks = map(lock_info_from, await self._list("/v1/locks"))
+            tokens = {holder.token for lock in locks for holder in lock.holders if holder.remaining != 0}
+            for index, job in enumerate(jobs):
+                if job.last_run.status == "lost" and job.last_run.token in tokens:
+                    jobs[index] = job._replace(last_run=job.last_run._replace(status="running"))
+        return jobs
 
     async def delete_job(self, name: str) -> None:
         """Forgets a job, so that its current period can run again. Fails with `lock-is-held` while the job runs."""

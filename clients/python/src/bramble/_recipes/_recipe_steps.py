@@ -7,11 +7,11 @@ import inspect
 from collections.abc import AsyncIterator, Callable, Sequence
 
 from .._base._callbacks import complete_call, is_generator_function
-from .._base._errors import Error, NotFound, OutcomeUnknown, Unavailable, own_problem
+from .._base._errors import ComparisonFailed, Error, NotFound, OutcomeUnknown, Unavailable, own_problem
 from .._base._runtime import AsyncioRuntime, now
 from .._data._operations import Operations
 from .._data._transaction import Put, Write
-from .._http._gateways import Gateways
+from .._http._gateways import Gateways, logger
 from .._locks._lock import AsyncLock, BaseLock, Lock
 
 RETRY_PAUSE_S = 0.25
@@ -21,6 +21,35 @@ _FULL_TABLES = {
     "too-many-keys": "it needs a new key, but the cluster has the maximum number of keys",
     "values-full": "it needs to store a value, but the total size of all values is at its limit",
 }
+# Each refused attempt costs an entry in the Raft log.
+_PUBLISH_RETRY_S = 2.0
+_NO_ROOM = {
+    "too-many-keys": "The table of keys is full",
+    "values-full": "The table of values is full",
+    "over-limit": "The API token has reached its limit of keys",
+}
+
+
+def lacks_room(error: Error) -> bool:
+    """Whether the last attempt was refused for lack of room. An earlier one may have an unknown outcome."""
+    return error.reason in _NO_ROOM
+
+
+class RoomWarning:
+    """Warns, at its first call, that a recipe continues without room for all of its state."""
+
+    def __init__(self, consequence: str) -> None:
+        self._consequence = consequence
+        self._has_warned = False
+
+    def __call__(self, error: Error) -> None:
+        if not self._has_warned:
+            logger.warning("%s, so %s", _NO_ROOM[error.reason], self._consequence)
+        self._has_warned = True
+
+
+def first_within(size: int, forms: Sequence[str]) -> str | None:
+    return next((form for form in forms if len(form.encode()) <= size), None)
 
 
 async def release_quietly(lock: BaseLock) -> None:
@@ -74,6 +103,59 @@ class RecipeSteps(Operations):
             if value == first.value:
                 return revision
         raise doubt
+
+    async def _commit_state(
+        self,
+        action: str,
+        first: Put,
+        rest: Sequence[Write] = (),
+        lock: BaseLock | None = None,
+        *,
+        optional: Sequence[Write] = (),
+        shorten: Callable[[int], str | None],
+        warn: RoomWarning,
+    ) -> int:
+        """Like `_commit`, where `first` replaces a recipe's stored state, and needs no room that it did not have.
+
+        On a full table, it omits the `optional` writes, and then stores what `shorten` returns for the stored size.
+        """
+        try:
+            return await self._commit(action, first, [*rest, *optional], lock)
+        except Error as error:
+            if not lacks_room(error):
+                raise
+            refusal = error
+        for value in (first.value, None) if optional else (None,):
+            try:
+                if value is None:
+                    size = len((await self.get(first.key) or "").encode())
+                    if (short := shorten(size)) is None:
+                        break
+                    # The padding keeps the bytes that a shorter value would free, which another program would take.
+                    value = short + " " * (size - len(short.encode()))
+                revision = await self._commit(action, first._replace(value=value), rest, lock)
+            except Error as error:
+                # The condition on the revision admits only one attempt, but that may have been an earlier one.
+                if not lacks_room(error):
+                    raise (refusal if refusal.may_have_happened else error) from None
+                refusal = refusal if refusal.may_have_happened else error
+            else:
+                warn(refusal)
+                return revision
+        raise refusal
+
+    async def _publish_later(self, put: Put, lock: BaseLock, is_wanted: Callable[[], bool] = lambda: True) -> bool:
+        """Creates an ephemeral key once there is room. Returns False if this hold or `is_wanted` ends first."""
+        token = lock.token
+        while True:
+            await lock._wait_lost(_PUBLISH_RETRY_S)
+            if not (lock.locked() and lock.token == token and is_wanted()):
+                return False
+            with contextlib.suppress(Error, ValueError):  # ValueError: the lock has just been released.
+                # The condition keeps a delayed attempt from replacing a newer value.
+                with contextlib.suppress(ComparisonFailed):
+                    await self.transaction([put._replace(revision=0)], lock)
+                return True
 
     def _check_function(self, function: object, name: str) -> None:
         if not callable(function) or is_generator_function(function):

@@ -15,7 +15,7 @@ from .._http._gateways import logger
 from .._locks._lock import BaseLock
 from ._observer import Observer
 from ._recipe_layout import SERVICES, lock_name, parse_value, to_json
-from ._recipe_steps import RecipeSteps, release_quietly
+from ._recipe_steps import RecipeSteps, RoomWarning, lacks_room, release_quietly
 
 _REGISTER_PAUSE_S = 1.0
 
@@ -50,13 +50,15 @@ class BaseRegistration:
             raise ValueError("address must not be empty")
         self._lock: BaseLock = steps._lock_class(steps, _service_lock(name), shared=True, ttl=ttl)
         self._is_published = False
+        #: The write of the address, while it waits for room in a full table.
+        self._pending: Put | None = None
         self._stopped = threading.Event()
         self._pid = os.getpid()
 
     @property
     def registered(self) -> bool:
-        """False after `deregister`, and between the loss of the lease and the next registration."""
-        return self._is_published and self._lock.locked()
+        """False after `deregister`, on a full table, and between the loss of the lease and the next registration."""
+        return self._is_published and self._pending is None and self._lock.locked()
 
     async def _start(self, stop: StopSignal | None) -> None:
         await self._steps._gateways.wait_for_cluster(lambda: self._publish(stop))
@@ -70,7 +72,14 @@ class BaseRegistration:
             # If `deregister` came during the acquire, it found nothing to release.
             if not self._stopped.is_set():
                 put = Put(f"{SERVICES}{self._name}@{lock.token}", self._value, bound=True)
-                await self._steps._commit(f'Cannot register with service "{self._name}"', put, (), lock)
+                try:
+                    await self._steps._commit(f'Cannot register with service "{self._name}"', put, (), lock)
+                    self._pending = None
+                except Error as error:
+                    if not lacks_room(error):
+                        raise
+                    RoomWarning(f'service "{self._name}" lists this instance only when there is room')(error)
+                    self._pending = put
                 self._is_published = True
         finally:
             if not self._is_published:
@@ -80,6 +89,8 @@ class BaseRegistration:
         # Unlike a thread, a greenlet survives a fork. The child must not register its parent's address.
         while not self._stopped.is_set() and self._pid == os.getpid():
             if self._is_published:
+                if self._pending is not None and await self._steps._publish_later(self._pending, self._lock):
+                    self._pending = None
                 await self._lock._wait_lost(None)
                 self._is_published = False
                 await release_quietly(self._lock)
