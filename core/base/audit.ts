@@ -21,6 +21,7 @@ export type AuditedAction =
   | { readonly type: 'force-release'; readonly lock: string; readonly token?: number | undefined }
   | { readonly type: 'delete-log' | 'keep-log'; readonly log: string }
   | { readonly type: 'trim-log'; readonly log: string; readonly before: number }
+  | { readonly type: 'delete-queue'; readonly log: string; readonly queue: string }
   | { readonly type: 'delete-keys'; readonly prefix: string; readonly keys: number }
   | { readonly type: 'member-add' | 'member-remove' | 'transfer-leader'; readonly member: string }
   | { readonly type: 'raise-version' };
@@ -52,6 +53,8 @@ function describe(action: AuditedAction): string {
       return `the retention of log "${action.log}" was changed`;
     case 'trim-log':
       return `log "${action.log}" was trimmed`;
+    case 'delete-queue':
+      return `queue "${action.queue}" of "${action.log}" was deleted`;
     case 'delete-keys':
       return `keys that begin with "${action.prefix}" were deleted`;
     case 'member-add':

@@ -36,9 +36,10 @@ import {
   idempotencyOptions,
   inPath,
   inQuery,
+  withinLeaseLimits,
 } from './parameters.ts';
 import { namesOf, QUEUE, QUEUE_PATH, WAIT_MS_MAX } from './queues.ts';
-import { parseWrite, WRITES_BYTES_MAX } from './transactions.ts';
+import { keysWritten, parseWrite, WRITES_BYTES_MAX } from './transactions.ts';
 
 const TTL_DEFAULT_MS = 10_000;
 const WORKER_PATH = `${QUEUE_PATH}/workers/{lease}`;
@@ -125,7 +126,7 @@ async function join(call: Call): Promise<Reply> {
   await call.client.read(call.required(LOG), { limit: 0 });
   const ttlMs = call.get(TTL) ?? TTL_DEFAULT_MS;
   const how = { lease, once: true, slots: steps.slots, ttlMs, waitMs: 0, ...holder };
-  const state = await leases.acquire(steps.lock, how);
+  const state = await withinLeaseLimits(call, lease, () => leases.acquire(steps.lock, how), ttlMs);
   const name = [holder.holder, call.get(HOST)].filter(Boolean).join('@');
   if (state.token !== null)
     await steps.join(state.token, { from: call.get(FROM), holder: name }).catch((error: unknown) => {
@@ -138,7 +139,10 @@ async function join(call: Call): Promise<Reply> {
 function trackedJoin(call: Call): Promise<Reply> {
   const { signal, halfClosed } = call.request;
   const isDisconnected = (): boolean => signal.aborted || halfClosed.aborted;
-  return call.parts.leaseAcquires.track(call.required(LEASE), isDisconnected, join(call));
+  // A token at its limit of keys cannot create a queue. The queues that it has keep working.
+  const position = `_bramble/queues/${namesOf(call).join('@')}@position`;
+  const joining = call.withinLimit('keys', [position], () => join(call));
+  return call.parts.leaseAcquires.track(call.required(LEASE), isDisconnected, joining);
 }
 
 /** Renews the worker's lease. Throws if it has ended, or is not one of this queue's. */
@@ -187,7 +191,9 @@ async function complete(call: Call): Promise<Reply> {
   const { writes = [] } = readOptions(call, CompletionOutline);
   const parsed = writes.map((write, index) => parseWrite(call, write, index));
   const once = idempotencyOptions(call);
-  await stepsOf(call).complete(call.required(CLAIM), parsed, once);
+  await call.withinLimit('keys', keysWritten(parsed), () =>
+    stepsOf(call).complete(call.required(CLAIM), parsed, once),
+  );
   return json(Ended, { claim: call.required(CLAIM) });
 }
 

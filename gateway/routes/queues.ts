@@ -161,6 +161,7 @@ function selectionOf(call: Call): number[] | 'all' {
 async function deleteQueue(call: Call): Promise<Reply> {
   const [log, name] = namesOf(call);
   await call.client.queues.delete(log, name);
+  call.audited = { type: 'delete-queue', log, queue: name };
   return json(Deleted, { log, name });
 }
 

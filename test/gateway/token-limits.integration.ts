@@ -278,3 +278,28 @@ test.serial('gateway token warns when one token’s prefix contains another’s'
   t.regex(await create('team1', 'team1'), warning);
   t.is(await create('team1', 'team1/'), '');
 });
+
+test.serial(
+  'the limits cover workers, new queues and a job’s writes, and a deleted queue is audited',
+  async (t) => {
+    const { gateway, send, sensor, other } = await withLimits(t, '--keys 4 --leases 2 --ttl 1m');
+    await sensor('PUT /logs/home-jobs');
+    await sensor('POST /logs/home-jobs', 'a job');
+    const queue = '/queues/home-jobs/q';
+    const workers = [0, 1, 2].map(() => `${queue}/workers/${newLease()}`);
+    t.is(await sensor(`PUT ${workers[0]}?ttl=1h`), 'over-limit');
+    t.is(await sensor(`PUT ${workers[0]}?ttl=1m`), 'ok');
+    const isRefused = async (request: string, body?: object) =>
+      (await sensor(request, body)) === 'over-limit';
+    const { claim } = await jsonOf(send(SECRETS.sensor, `POST ${workers[0]}/claim`));
+    const writes = [0, 1, 2, 3].map((at) => ({ put: `home/${at}`, value: '' }));
+    t.true(await isRefused(`POST ${queue}/claims/${claim}/complete`, { writes }));
+    t.true(await isRefused(`PUT /queues/home-jobs/new/workers/${newLease()}`));
+    t.is(await sensor(`POST ${queue}/claims/${claim}/complete`), 'ok');
+    t.is(await sensor(`PUT ${workers[1]}?ttl=1m`), 'ok');
+    t.true(await isRefused(`PUT ${workers[2]}`));
+    for (const worker of workers) await sensor(`DELETE ${worker}`);
+    t.is(await other(`DELETE ${queue}`), 'ok');
+    await eventually(() => gateway.running.stderr.includes('delete-queue'), 'the audit line');
+  },
+);
