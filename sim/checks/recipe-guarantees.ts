@@ -1,5 +1,5 @@
 /**
- * Checks the guarantees of elections, consumers and periodic jobs, from what all client processes report.
+ * Checks the guarantees of elections, consumers, queues and periodic jobs, from what all client processes report.
  *
  * A suspended machine's clock stops, which is outside the clock bound. Its locks are therefore exempt from the checks of
  * mutual exclusion, but not from those that fencing guarantees.
@@ -11,6 +11,7 @@ import type { ElectionState } from '../../core/client/recipes/elections.ts';
 import { CONSUMERS_PREFIX } from '../../core/client/recipes/layout.ts';
 import type { Machine } from '../../core/state-machine/machine.ts';
 import type { Events, Life } from '../world/events.ts';
+import { QueueGuarantees } from './queue-guarantees.ts';
 
 export const LOG = 'open';
 export const CONSUMER = 'counter';
@@ -28,10 +29,11 @@ export interface HeldLock {
   readonly sleeps: number;
 }
 
-const isValid = ({ lock, life, sleeps }: HeldLock): boolean =>
+export const isValid = ({ lock, life, sleeps }: HeldLock): boolean =>
   !life.dead && life.sleeps.length === sleeps && lock.held;
 
 export class RecipeGuarantees {
+  readonly queue: QueueGuarantees;
   readonly #events: Events;
   readonly #fail: (problem: string) => void;
   readonly #heldLocks: HeldLock[] = [];
@@ -44,6 +46,7 @@ export class RecipeGuarantees {
   constructor(events: Events, fail: (problem: string) => void) {
     this.#events = events;
     this.#fail = fail;
+    this.queue = new QueueGuarantees(fail);
   }
 
   /** Called when a process starts to act as the leader, the consumer or the job. */
@@ -96,7 +99,9 @@ export class RecipeGuarantees {
   }
 
   /** Checks the final state, after every process has consumed the log to its end. */
-  checkFinalState({ kv }: Machine): void {
+  checkFinalState(machine: Machine): void {
+    const { kv } = machine;
+    this.queue.checkFinalState(machine, LOG, this.#appendedCount);
     const entry = kv.get(`${CONSUMERS_PREFIX}${LOG}@${CONSUMER}`);
     const position = parseCursor((entry && parsePosition(entry))?.cursor ?? '').offset;
     if (position < this.#appendedCount)

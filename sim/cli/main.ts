@@ -32,7 +32,7 @@ seed. Checks Raft's invariants after every event and the linearizability of the 
   --releases     only kill, pause and partition leaders that have acknowledged a release but not yet written it
   --api          run the API simulation: random library calls with all options, sizes and cluster versions, on full
                  disks and across restores, checked against a reference model
-  --recipes      run elections, log consumers and periodic jobs; the same as --scenario recipes
+  --recipes      run elections, consumers, queues and periodic jobs; the same as --scenario recipes
   --scenario A,B give every seed these scenarios; by default, each seed draws its own
   --liveness     require progress while faults last: slow links and disks, a failed minority, frequent leader changes
   --load         raise the load past what slow servers or links can carry, and lower it again; require steady

@@ -1,12 +1,18 @@
-/** The workload of a recipe run. Each process campaigns, observes, produces, consumes and runs a periodic job. */
+/**
+ * The workload of a recipe run. Each process campaigns, observes, produces, consumes, works on a queue and runs a
+ * periodic job.
+ */
 
 import { BrambleError, UsageError } from '../../core/base/errors.ts';
 import type { Prng } from '../../core/base/prng.ts';
 import type { Client } from '../../core/client/client.ts';
 import type { RecordHandler } from '../../core/client/recipes/consumer-run.ts';
+import type { WorkOptions } from '../../core/client/recipes/queue/worker.ts';
+import { QUEUE, QUEUE_ATTEMPTS, resultKey } from '../checks/queue-guarantees.ts';
 import {
   CONSUMER,
   counterKey,
+  isValid,
   JOB_ATTEMPTS,
   LOG,
   type RecipeGuarantees,
@@ -37,7 +43,7 @@ export class RecipeUser {
   }
 
   async work(): Promise<void> {
-    const { client, isStopping } = this.#options;
+    const { client, guarantees, isStopping } = this.#options;
     const { signal } = this.#stop;
     const tasks = [
       () => this.#lead(),
@@ -45,12 +51,18 @@ export class RecipeUser {
       () => this.#produce(),
       () => this.#runJob(),
       () => client.consumers.consume(LOG, CONSUMER, this.#handler(), { signal }),
+      () => this.#work({ signal }),
+      () => this.#retryParked(),
       async () => void (isStopping() && this.#stop.abort()),
     ];
     await Promise.all(tasks.map((task) => this.#repeat(task, () => signal.aborted)));
     let isDrained = false;
     const drain = async (): Promise<void> => {
       await client.consumers.consume(LOG, CONSUMER, this.#handler(), { follow: false });
+      await this.#work({ follow: false });
+      await guarantees.queue.recordParked(() =>
+        Array.fromAsync(client.queues.parked(LOG, QUEUE), ({ offset }) => offset),
+      );
       isDrained = true;
     };
     await this.#repeat(drain, () => isDrained);
@@ -114,6 +126,38 @@ export class RecipeUser {
       this.#mayTriggerFault(0.2);
       return commit([{ add: counterKey(offset) }]);
     };
+  }
+
+  /** Some jobs always fail, and others sometimes. Now and then the worker stops gracefully. */
+  #work(options: WorkOptions): Promise<void> {
+    const { client, life, prng, guarantees } = this.#options;
+    const sleeps = life.sleeps.length;
+    const restart = new AbortController();
+    const signal = options.signal && AbortSignal.any([options.signal, restart.signal]);
+    const settings = { concurrency: prng.between(1, 4), attempts: QUEUE_ATTEMPTS, retryDelayMs: 50 };
+    return client.queues.work(
+      LOG,
+      QUEUE,
+      async ({ offset }, { attempt, lock, commit }) => {
+        const onEnded = guarantees.queue.onStarted(offset, attempt, () => isValid({ lock, life, sleeps }));
+        try {
+          this.#mayTriggerFault(0.2);
+          await this.#pause(100);
+          if (prng.chance(0.03)) restart.abort(JOB_FAILURE);
+          if (offset % 11 === 5 || prng.chance(0.2)) throw JOB_FAILURE;
+          await commit([{ add: resultKey(offset) }]);
+          guarantees.queue.onCommitted(offset);
+        } finally {
+          onEnded();
+        }
+      },
+      { ...settings, ...options, signal },
+    );
+  }
+
+  async #retryParked(): Promise<void> {
+    const { client, prng } = this.#options;
+    if (prng.chance(0.05)) await client.queues.retry(LOG, QUEUE, 'all');
   }
 
   async #runJob(): Promise<void> {

@@ -95,7 +95,7 @@ export class Simulation {
     this.#guarantees = new ClientGuarantees(events, this.#invariants, fail);
     this.#leaderStability = new LeaderStability(fail);
     this.#scenarios = chooseScenarios(seed, options.scenarios ?? []);
-    const hasRecipes = this.#scenarios.extra === 'recipes' && options.releasesOnly !== true;
+    const hasRecipes = options.scenarios?.includes('recipes') === true && options.releasesOnly !== true;
     this.#recipes = hasRecipes ? new RecipeGuarantees(events, fail) : null;
     this.#hasClockDrift = prng.chance(0.5);
     this.#faults = drawFaults(prng.fork(), { fromMs: 200, toMs: WORKLOAD_MS - 500 }, options.kinds ?? null);

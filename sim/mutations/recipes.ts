@@ -1,4 +1,4 @@
-// Mutations of elections, consumers and periodic jobs.
+// Mutations of elections, consumers, queues and periodic jobs.
 
 import type { Mutation } from './mutation.ts';
 
@@ -40,6 +40,21 @@ export const RECIPES: readonly Mutation[] = [
     from: COMMIT,
     to: COMMIT_POSITION + COMMIT_WRITES,
     kinds: ['client-killed', 'client-paused', 'partition'],
+  },
+  {
+    ...SEEDS,
+    title: 'a worker completes its job before it commits the result',
+    file: `${FOLDER}/queue/steps.ts`,
+    from: 'await this.#end(parsed, null, writes, options);',
+    to: 'await this.#end(parsed, null); await this.#write(parsed.token, writes);',
+    kinds: ['client-killed', 'client-paused', 'partition'],
+  },
+  {
+    ...SEEDS,
+    title: 'a queue gives a running job to another worker',
+    file: `${FOLDER}/queue/plan.ts`,
+    from: 'jobs.filter(({ isRunning }) => !isRunning);',
+    to: 'jobs;',
   },
   {
     ...SEEDS,

@@ -88,6 +88,11 @@ test.serial(
   },
 );
 
+test.serial('simulate: the recipes keep their guarantees on the servers of earlier releases', async (t) => {
+  for (const seed of [1, 2])
+    t.is((await runSeed(seed, { scenarios: ['recipes', 'mixed-releases'] })).failure, null, `seed ${seed}`);
+});
+
 test('simulate: an unknown scenario is refused with the known names', async (t) => {
   await t.throwsAsync(runSeed(1, { scenarios: ['idel'] }), { message: /no scenario "idel".* idle,/ });
 });
