@@ -16,7 +16,7 @@ export async function startProgram(
   );
   if (!isLink) {
     // These two return only if they cannot run the command line.
-    if (['lock', 'elect', 'once', 'consume', 'service'].includes(word) && program.argv.includes('--'))
+    if (['lock', 'elect', 'once', 'consume', 'work', 'service'].includes(word) && program.argv.includes('--'))
       await (await import('../cli/start-wrapper.ts')).startWrapper(program);
     await (await import('../cli/start-client.ts')).startClient(program);
   }

@@ -34,6 +34,7 @@ export const MODULES_BY_FIRST_WORD = new Map<string, readonly (() => Promise<obj
   ['service', [() => import('./commands/service.ts')]],
   ['status', [cluster]],
   ['tail', [records]],
+  ['work', [() => import('./commands/work.ts')]],
   ['write', [() => import('./commands/writes.ts')]],
 ]);
 

@@ -11,6 +11,7 @@ import { LOCK, LOCK_LIST, LOCK_RELEASE } from './commands/lock.ts';
 import { ONCE, ONCE_DELETE, ONCE_LIST } from './commands/once.ts';
 import { SERVICE_REGISTER } from './commands/service.ts';
 import { VIP } from './commands/vip.ts';
+import { WORK_COMMANDS } from './commands/work.ts';
 import { streamOutput } from './io/output.ts';
 import { inheritedDescriptors } from './job/inherited.ts';
 import { commandToWrap } from './job/wrapped-command.ts';
@@ -31,6 +32,7 @@ export const WRAPPER_COMMANDS = [
   CONSUME_LIST,
   CONSUME_SEEK,
   CONSUME_DELETE,
+  ...WORK_COMMANDS,
   SERVICE_REGISTER,
   // `vip enable ADDRESS -- CMD` only saves CMD. It gets no wrapper, because it is no valid command line of `vip`.
   VIP,

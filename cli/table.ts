@@ -27,6 +27,7 @@ import { SERVICE_LIST, SERVICE_REGISTER, SERVICE_WATCH } from './commands/servic
 import { FINISH_MOVE, FOLLOW_MEMBERS, INIT, INVENTORY, INVITE, JOIN } from './commands/setup.ts';
 import { VERSION } from './commands/version.ts';
 import { VIP, VIP_ENABLE } from './commands/vip.ts';
+import { WORK_COMMANDS } from './commands/work.ts';
 import { WRITE } from './commands/writes.ts';
 import type { Command } from './parsing/command.ts';
 
@@ -68,6 +69,7 @@ export const COMMANDS: readonly Command[] = [
   CONSUME_LIST,
   CONSUME_SEEK,
   CONSUME_DELETE,
+  ...WORK_COMMANDS,
   LOG_LIST,
   LOG_CREATE,
   LOG_DELETE,

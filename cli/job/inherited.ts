@@ -111,9 +111,12 @@ export function spawnWithEnvironment(
     readonly folder: string;
     readonly descriptors: readonly number[];
     readonly input?: Uint8Array | undefined;
+    /** The child's stdout and stderr, instead of this process's. */
+    readonly output?: readonly (number | 'pipe' | 'inherit')[] | undefined;
   },
 ): ChildProcess {
-  const [, ...others] = inheritedStdio(options.descriptors);
+  const [, stdout, stderr, ...extra] = inheritedStdio(options.descriptors);
+  const others = [...(options.output ?? [stdout, stderr]), ...extra];
   const spawn = (stdin: number | 'pipe' | 'inherit'): ChildProcess =>
     withShellFallback(argv, (args) => {
       const child = new ChildProcess() as ChildProcess & { spawn(options: object): number };

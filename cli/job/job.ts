@@ -8,7 +8,6 @@
  * - `run` resolves when all processes that must be terminated have exited.
  */
 
-import { Socket } from 'node:net';
 import { basename } from 'node:path';
 import process from 'node:process';
 import { unreachable } from '../../core/base/assert.ts';
@@ -23,12 +22,14 @@ import { isProcessSuspended, type ListedProcess } from './job-processes.ts';
 import { changesUser, watchForOtherUsers } from './job-users.ts';
 import { trimHeapPeriodically } from './trim-heap.ts';
 import {
+  type Captured,
   type FromWrapper,
-  forEachLine,
   type JobLease,
+  slotJobId,
   type ToWrapper,
   type WrapperLink,
 } from './watch-protocol.ts';
+import type { WrapperConnection } from './wrapper-connection.ts';
 
 const RESUME_POLL_MS = 100;
 
@@ -44,10 +45,14 @@ export type JobEnd =
       readonly hasWrapperDied: boolean;
       /** A program of the job, such as docker, whose work is done by a daemon and may continue. */
       readonly daemonClient: string | null;
+      /** Resolves when the wrapper reports CMD's end, which for a terminated job may be later than this. */
+      readonly captured?: Promise<Captured | undefined>;
     };
 
 interface JobOptions extends JobListeners {
   readonly link: WrapperLink;
+  readonly connection: WrapperConnection;
+  readonly slot: number;
   readonly command: readonly string[];
 }
 
@@ -72,7 +77,6 @@ export interface SupervisedJob extends Omit<Job, 'close'> {
 export class Job implements LockUser {
   readonly #options: JobOptions;
   readonly #wrapper = process.ppid;
-  readonly #socket: Socket;
   readonly #pauser = new JobPauser();
   #settle: (end: JobEnd) => void = () => {};
   #idle: Promise<void> = Promise.resolve();
@@ -88,13 +92,11 @@ export class Job implements LockUser {
 
   constructor(options: JobOptions) {
     this.#options = options;
-    trimHeapPeriodically(() => this.#guard?.terminateAtMs ?? null);
-    // The event loop reads a socket directly on every iteration. A file stream would use the thread pool, which could
-    // delay messages.
-    this.#socket = new Socket({ fd: options.link.descriptor });
-    forEachLine(this.#socket, (line) => this.#onMessage(JSON.parse(line) as FromWrapper));
-    const onDisconnect = (): void => this.#onWrapperExit();
-    this.#socket.on('end', onDisconnect).on('error', onDisconnect).on('close', onDisconnect);
+    if (options.slot === 0) trimHeapPeriodically(() => this.#guard?.terminateAtMs ?? null);
+    options.connection.open(options.slot, {
+      onMessage: (message) => this.#onMessage(message),
+      onDisconnect: () => this.#onWrapperExit(),
+    });
   }
 
   /** Starts CMD, and resolves when the job has ended. Before running it again, wait for `whenIdle`. */
@@ -161,11 +163,11 @@ export class Job implements LockUser {
   /** Closes the socket to the wrapper; call this last. If the wrapper has died, also removes the job's cgroup. */
   close(): void {
     if (this.#isWrapperGone && this.#cgroup !== null) removeJobCgroup(this.#cgroup);
-    this.#socket.destroy();
+    this.#options.connection.close(this.#options.slot);
   }
 
   #send(message: ToWrapper): void {
-    if (this.#socket.writable) this.#socket.write(`${JSON.stringify(message)}\n`);
+    this.#options.connection.send(this.#options.slot, message);
   }
 
   #onMessage(message: FromWrapper): void {
@@ -197,9 +199,9 @@ export class Job implements LockUser {
   }
 
   #watch(lease: JobLease): void {
-    const { link, onStuck } = this.#options;
+    const { link, slot, onStuck } = this.#options;
     const cgroup = this.#cgroup;
-    const job = { jobId: link.jobId, pid: 0, wrapper: this.#wrapper };
+    const job = { jobId: slotJobId(link.jobId, slot), pid: 0, wrapper: this.#wrapper };
     const guard = new JobGuard({ job, cgroup, lease, onStuck, onTerminate: () => this.#pauser.interrupt() });
     this.#guard = guard;
     const onOtherUser = (name: string): void => this.#reportOtherUser(name);
@@ -223,7 +225,8 @@ export class Job implements LockUser {
     const { exit, signal } = this.#commandEnd ?? { exit: null, signal: null };
     if (this.#commandEnd !== null || stopped || hasWrapperDied) {
       const daemonClient = findDaemonClient(this.#options.command, this.#guard?.signalledNames);
-      this.#settle({ type: 'ended', exit, signal, stopped, hasWrapperDied, daemonClient });
+      const captured = this.#idle.then(() => this.#commandEnd?.captured);
+      this.#settle({ type: 'ended', exit, signal, stopped, hasWrapperDied, daemonClient, captured });
     } else if (this.isSuspended) {
       this.#settle({ type: 'too-late' });
     }

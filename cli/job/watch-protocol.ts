@@ -26,6 +26,28 @@ export interface WrapperLink {
   readonly jobId: string;
 }
 
+/** A message for or from one of the wrapper's slots (command-slot.ts); the first by default. */
+export type Addressed<Message> = Message & { readonly slot?: number };
+
+export const addressedLine = (message: ToWrapper | FromWrapper, slot: number): string =>
+  `${JSON.stringify(slot === 0 ? message : { ...message, slot })}\n`;
+
+/** Processes are matched by substring, so all ids of one wrapper have the same length. */
+export const slotJobId = (jobId: string, slot: number): string =>
+  slot === 0 ? jobId : `${jobId.slice(0, -4)}s${String(slot).padStart(3, '0')}`;
+
+export interface CaptureRequest {
+  /** Null leaves CMD's stdout alone. */
+  readonly stdoutBytesMax: number | null;
+}
+
+export interface Captured {
+  /** In base64; null if it exceeded its limit. */
+  readonly stdout: string | null;
+  /** The end of it. */
+  readonly stderr: string;
+}
+
 /** The times that decide when a job is terminated. */
 export interface JobLease {
   readonly ttlMs: number;
@@ -43,7 +65,10 @@ export type ToWrapper =
       readonly input?: string;
       /** If true, the wrapper forwards a signal to CMD only through the watcher, which can act on it first. */
       readonly relaysSignals?: boolean;
+      readonly capture?: CaptureRequest | undefined;
     } & JobLease)
+  /** Creates the slot, so that it receives signals, and has its cgroup before its first run. */
+  | { readonly type: 'open' }
   | { readonly type: 'deadline'; readonly deadlineMs: number }
   /** The lock is lost: the wrapper must not start CMD, and terminates it if it has just started. */
   | { readonly type: 'cancel' }
@@ -57,7 +82,12 @@ export type FromWrapper =
   | { readonly type: 'failed'; readonly code: string; readonly message: string }
   /** The wrapper did not start CMD, because the lease was about to expire or the watcher cancelled the start. */
   | { readonly type: 'too-late' }
-  | { readonly type: 'ended'; readonly exit: number | null; readonly signal: NodeJS.Signals | null }
+  | {
+      readonly type: 'ended';
+      readonly exit: number | null;
+      readonly signal: NodeJS.Signals | null;
+      readonly captured?: Captured;
+    }
   /** A signal that the wrapper received while CMD was running. The wrapper forwards it to CMD itself. */
   | { readonly type: 'signalled'; readonly signal: NodeJS.Signals }
   /** A signal that the wrapper received while CMD was not running, or with `relaysSignals`. The watcher handles it. */

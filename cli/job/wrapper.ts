@@ -17,34 +17,26 @@ import { readFileSync } from 'node:fs';
 import type { Socket } from 'node:net';
 import { constants } from 'node:os';
 import process from 'node:process';
-import { unreachable } from '../../core/base/assert.ts';
-import { nodeClock } from '../../core/node/clock.ts';
 import type { Output } from '../io/output.ts';
 import { EXIT } from '../process/exit.ts';
-import { isUnderNohup } from '../process/nohup.ts';
 import { spawnSelf } from '../process/self.ts';
 import { Signals } from '../process/signals.ts';
+import { CommandSlot } from './command-slot.ts';
 import { describeTermination, findDaemonClient } from './daemon-clients.ts';
 import { GroupProbe } from './group-probe.ts';
-import { inheritedStdio, setVariables, spawnWithEnvironment } from './inherited.ts';
-import { enterJobCgroup, type JobCgroup, removeJobCgroup } from './job-cgroup.ts';
-import { JobGuard, signalProcess } from './job-guard.ts';
-import { listJobProcesses } from './job-processes.ts';
+import { inheritedStdio } from './inherited.ts';
 import { MALLOC_TRIM_VARIABLES, trimHeapPeriodically } from './trim-heap.ts';
 import {
-  type FromWrapper,
-  fallbackKillTime,
+  type Addressed,
+  addressedLine,
   forEachLine,
-  type JobLease,
-  stopTimes,
+  slotJobId,
   type ToWrapper,
   WATCHER_ARGUMENT,
 } from './watch-protocol.ts';
 
 /** How long a stalled watcher gets to report why the job was terminated. */
 const WATCHER_GRACE_MS = 1_000;
-
-type Run = Extract<ToWrapper, { type: 'run' }>;
 
 export interface WrapperOptions {
   readonly output: Output;
@@ -72,20 +64,14 @@ export class Wrapper {
   readonly #options: WrapperOptions;
   readonly #program: string;
   readonly #jobId = randomJobId();
+  readonly #outerJobIds = process.env.BRAMBLE_JOB;
   readonly #watcher: ChildProcess;
   readonly #probe: GroupProbe;
   readonly #fileLimitRestored: Promise<void>;
   readonly #socket: Socket;
-  readonly #group: JobCgroup | null;
-  #lease: JobLease | null = null;
-  readonly #outerJobIds = process.env.BRAMBLE_JOB;
-  #isCancelled = false;
-  #relaysSignals = false;
-  /** True once the watcher has failed to renew the lease or kill the job in time, so the wrapper kills it. */
+  /** Slot 0 always exists. A command that runs several jobs at once opens more. */
+  readonly #slots: CommandSlot[] = [];
   #isWatcherStalled = false;
-  #child: ChildProcess | null = null;
-  #commandEnd: Extract<FromWrapper, { type: 'ended' }> | null = null;
-  #fallbackTimer: NodeJS.Timeout | null = null;
   /** Whether Ctrl-C was received. A shell aborts its script only if the running program also died from SIGINT. */
   #isInterrupted = false;
   #finish: (exit: number) => void = () => {};
@@ -106,7 +92,7 @@ export class Wrapper {
     this.#probe = new GroupProbe(process.env);
     this.#fileLimitRestored = restoreOpenFileLimit();
     // Everything that this process starts from now on belongs to the job.
-    this.#group = enterJobCgroup(this.#jobId);
+    this.#openSlot();
   }
 
   /** Resolves to the exit code. */
@@ -117,115 +103,69 @@ export class Wrapper {
     const signals = new Signals();
     signals.listen();
     signals.setHandler((signal) => void this.#signal(signal));
-    this.#send({ type: 'cgroup', directory: this.#group?.directory ?? null });
-    forEachLine(this.#socket, (line) => this.#onMessage(JSON.parse(line) as ToWrapper));
+    forEachLine(this.#socket, (line) => this.#onMessage(JSON.parse(line) as Addressed<ToWrapper>));
     this.#watcher.on('error', (error) => {
       this.#report(`Cannot start the watcher for ${this.#program}: ${error.message}`);
       this.#finish(EXIT.lockLost);
     });
     // If CMD has also exited, its `exit` event fires in the same event loop iteration. Handle that event first.
     this.#watcher.on('exit', (exit, signal) => setImmediate(() => void this.#watcherEnded(exit, signal)));
-    trimHeapPeriodically(() => {
-      if (this.#child === null || this.#lease === null) return null;
-      return stopTimes({ ...this.#lease, stopRequestedAtMs: null }).terminateAtMs;
-    });
+    trimHeapPeriodically(() => Math.min(...this.#slots.map(({ terminateAtMs }) => terminateAtMs)));
     return finished;
   }
 
   /** Call this just before exiting with `code`. If Ctrl-C killed CMD, re-raises SIGINT in this process. */
   close(code: number): void {
     this.#probe.close();
-    if (this.#group !== null) removeJobCgroup(this.#group.directory);
+    for (const slot of this.#slots) slot.close();
     if (!this.#isInterrupted || code !== EXIT.signalBase + constants.signals.SIGINT) return;
     process.removeAllListeners('SIGINT');
     process.kill(process.pid, 'SIGINT');
   }
 
-  #onMessage(message: ToWrapper): void {
-    switch (message.type) {
-      case 'run':
-        this.#lease = message;
-        this.#relaysSignals = message.relaysSignals === true;
-        this.#isCancelled = this.#isWatcherStalled;
-        // Handle queued messages before starting CMD: they may report a lease renewal or the loss of the lock.
-        void this.#fileLimitRestored.then(() => setImmediate(() => this.#start(message)));
-        return;
-      case 'deadline':
-        if (this.#lease === null) return;
-        this.#lease = { ...this.#lease, deadlineMs: message.deadlineMs };
-        return this.#watchLease();
-      case 'cancel':
-        this.#isCancelled = true;
-        // CMD may have just started, and the watcher may not know it yet.
-        void this.#terminateJob();
-        return;
-      case 'signal':
-        setImmediate(() => this.#signalJob(message.signal));
-        return;
-      default:
-        unreachable(message);
-    }
+  #openSlot(): void {
+    const slot = this.#slots.length;
+    // The new slot's cgroup must not be inside that of the first.
+    this.#slots[0]?.leaveCgroup();
+    const opened = new CommandSlot({
+      ...this.#options,
+      jobId: slotJobId(this.#jobId, slot),
+      outerJobIds: this.#outerJobIds,
+      ready: this.#fileLimitRestored,
+      send: (message) => {
+        if (this.#socket.writable) this.#socket.write(addressedLine(message, slot));
+      },
+      onWatcherStalled: (processNames) => this.#onWatcherStalled(processNames),
+    });
+    if (slot > 0) opened.leaveCgroup();
+    this.#slots.push(opened);
   }
 
-  #start(run: Run): void {
-    const lease = this.#lease ?? run;
-    const { terminateAtMs } = stopTimes({ ...lease, stopRequestedAtMs: null });
-    if (this.#isCancelled || nodeClock.now() >= terminateAtMs) return this.#send({ type: 'too-late' });
-    const outerJobIds = this.#outerJobIds;
-    const jobIds = outerJobIds === undefined ? this.#jobId : `${outerJobIds},${this.#jobId}`;
-    setVariables({ ...run.variables, BRAMBLE_JOB: jobIds });
-    const { command, descriptors, folder } = this.#options;
-    // CMD must also ignore SIGHUP. stdout is no longer a terminal, so a second nohup has no other effect.
-    const argv = isUnderNohup(process.env) ? ['nohup', ...command] : command;
-    const input = run.input === undefined ? undefined : Buffer.from(run.input, 'base64');
-    this.#group?.enter();
-    const child = spawnWithEnvironment(argv, { folder, descriptors, input });
-    this.#group?.leave();
-    child.on('error', (error: NodeJS.ErrnoException) => {
-      if (child.pid !== undefined) return;
-      this.#send({ type: 'failed', code: error.code ?? 'unknown', message: error.message });
-    });
-    if (child.pid === undefined) return;
-    this.#child = child;
-    this.#send({ type: 'started', pid: child.pid });
-    child.on('exit', (exit, signal) => {
-      this.#child = null;
-      const end = { type: 'ended', exit, signal } as const;
-      // With `input`, CMD runs once per record, so this run's exit status is not that of the whole command.
-      if (input === undefined) this.#commandEnd = end;
-      this.#send(end);
-    });
-    this.#watchLease();
+  #onMessage({ slot = 0, ...message }: Addressed<ToWrapper>): void {
+    while (this.#slots.length <= slot) this.#openSlot();
+    (this.#slots[slot] as CommandSlot).onMessage(message);
   }
 
-  /** Fallback for a stalled watcher: kills the job just before the lease's deadline. */
-  #watchLease(): void {
-    if (this.#fallbackTimer !== null) clearTimeout(this.#fallbackTimer);
-    if (this.#child === null || this.#lease === null) return;
-    const remainingMs = fallbackKillTime(this.#lease) - nodeClock.now();
-    if (remainingMs > 0) {
-      const recheck = (): void => void setImmediate(() => this.#watchLease());
-      this.#fallbackTimer = setTimeout(recheck, Math.min(0x7fff_ffff, Math.ceil(remainingMs)));
-      return;
-    }
+  #onWatcherStalled(processNames: readonly string[]): void {
+    if (this.#isWatcherStalled) return;
     this.#isWatcherStalled = true;
-    void this.#terminateJob().then((names) => {
-      setTimeout(() => {
-        this.#reportTermination('stalled and cannot renew the lock', names);
-        // The stalled watcher would keep the caller's pipe open. The lease has expired, so it is no longer needed.
-        this.#watcher.kill('SIGKILL');
-        this.#finish(EXIT.lockLost);
-      }, WATCHER_GRACE_MS);
-    });
+    setTimeout(async () => {
+      await Promise.all(this.#slots.map((slot) => slot.terminate()));
+      this.#reportTermination('stalled and cannot renew the lock', processNames);
+      // The stalled watcher would keep the caller's pipe open. The lease has expired, so it is no longer needed.
+      this.#watcher.kill('SIGKILL');
+      this.#finish(EXIT.lockLost);
+    }, WATCHER_GRACE_MS);
   }
 
   async #watcherEnded(exit: number | null, signal: NodeJS.Signals | null): Promise<void> {
-    if (this.#child !== null) {
-      this.#reportTermination('died', await this.#terminateJob());
+    if (this.#slots.some(({ isRunning }) => isRunning)) {
+      const names = await Promise.all(this.#slots.map((slot) => slot.terminate()));
+      this.#reportTermination('died', names.flat());
       return this.#finish(EXIT.lockLost);
     }
     if (signal === null) return this.#finish(exit as number);
-    const end = this.#commandEnd;
+    const end = (this.#slots[0] as CommandSlot).commandEnd;
     if (end === null) {
       this.#report(`The watcher for ${this.#program} died before the command could start`);
       return this.#finish(EXIT.lockLost);
@@ -236,28 +176,6 @@ export class Wrapper {
     this.#finish(end.exit ?? EXIT.signalBase + constants.signals[end.signal as NodeJS.Signals]);
   }
 
-  /** Resolves to the names of the job's processes. */
-  async #terminateJob(): Promise<readonly string[]> {
-    const pid = this.#child?.pid;
-    if (pid === undefined || this.#lease === null) return [];
-    const guard = new JobGuard({
-      job: { jobId: this.#jobId, pid, wrapper: process.pid },
-      cgroup: this.#group?.directory ?? null,
-      // Without a watcher, nothing renews the lease.
-      lease: this.#lease,
-      onStuck: (processes) => {
-        const names = processes
-          .map((jobProcess) => `${jobProcess.name} (process ${jobProcess.pid})`)
-          .join(', ');
-        this.#report(`The lock is lost, but these processes cannot be killed: ${names}`);
-      },
-    });
-    this.#child?.on('exit', () => guard.commandEnded());
-    guard.stop();
-    await guard.done;
-    return guard.signalledNames;
-  }
-
   #reportTermination(cause: string, processNames: readonly string[]): void {
     const client = findDaemonClient(this.#options.command, processNames);
     const outcome = describeTermination(this.#program, client, 'terminated');
@@ -265,25 +183,10 @@ export class Wrapper {
   }
 
   async #signal(signal: NodeJS.Signals): Promise<void> {
-    const hadCommand = this.#child !== null;
-    if (hadCommand) this.#send({ type: 'signalled', signal });
+    const continuations = this.#slots.map((slot) => slot.onSignal(signal));
     const wasForGroup = await this.#probe.wasForGroup();
     if (wasForGroup && signal === 'SIGINT') this.#isInterrupted = true;
-    if (!hadCommand || (this.#relaysSignals && !wasForGroup)) this.#send({ type: 'signal', signal });
-    else if (!wasForGroup) this.#signalJob(signal);
-  }
-
-  /** Sends a signal to every process in CMD's process group, as Ctrl-C does. */
-  #signalJob(signal: NodeJS.Signals): void {
-    const pid = this.#child?.pid;
-    if (pid === undefined) return;
-    for (const jobProcess of listJobProcesses({ jobId: this.#jobId, pid, wrapper: process.pid })) {
-      if (jobProcess.scope === 'group') signalProcess(jobProcess.pid, signal);
-    }
-  }
-
-  #send(message: FromWrapper): void {
-    if (this.#socket.writable) this.#socket.write(`${JSON.stringify(message)}\n`);
+    for (const forward of continuations) forward(wasForGroup);
   }
 
   #report(text: string): void {

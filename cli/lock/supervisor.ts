@@ -21,6 +21,8 @@ import { Job, type JobEnd, type JobListeners, type SupervisedJob } from '../job/
 import { connectionVariables, jobVariables } from '../job/job-environment.ts';
 import { JobReporter } from '../job/job-report.ts';
 import { warnIfProcessOne } from '../job/process-one.ts';
+import type { CaptureRequest } from '../job/watch-protocol.ts';
+import { WrapperConnection } from '../job/wrapper-connection.ts';
 import type { Context } from '../parsing/command.ts';
 import { formatDuration } from '../parsing/durations.ts';
 import { isUtf8Argument } from '../parsing/raw-arguments.ts';
@@ -49,6 +51,7 @@ export interface RunOptions {
   readonly variables?: Readonly<Record<string, string>>;
   /** CMD's stdin, instead of the wrapper's. */
   readonly input?: Uint8Array;
+  readonly capture?: CaptureRequest;
 }
 
 export interface RunResult {
@@ -95,7 +98,7 @@ export async function supervise(
 interface PreparedJob {
   /** The job's name in messages. */
   readonly program: string;
-  create(listeners: JobListeners): SupervisedJob;
+  create(listeners: JobListeners, slot: number): SupervisedJob;
 }
 
 async function prepareJob(context: Context): Promise<PreparedJob> {
@@ -108,7 +111,11 @@ async function prepareJob(context: Context): Promise<PreparedJob> {
   assert(link !== undefined && command !== null, 'a supervisor needs a CMD and a wrapper process to run it');
   warnIfProcessOne(context.output, process.ppid);
   warnOfDaemonClient(context);
-  return { program: command[0] as string, create: (listeners) => new Job({ ...listeners, link, command }) };
+  const connection = new WrapperConnection(link.descriptor);
+  return {
+    program: command[0] as string,
+    create: (listeners, slot) => new Job({ ...listeners, link, command, connection, slot }),
+  };
 }
 
 function warnOfDaemonClient(context: Context): void {
@@ -128,6 +135,7 @@ export class Supervisor {
   /** Whether a signal that ends a service has arrived. */
   isStopping = false;
   readonly #context: Context;
+  readonly #prepared: PreparedJob;
   readonly #interrupt = new AbortController();
   readonly #abandoned = new AbortController();
   #isCommandRunning = false;
@@ -135,15 +143,22 @@ export class Supervisor {
   /** Null until CMD runs under a lock. */
   #reporter: JobReporter | null = null;
 
-  constructor(context: Context, { program, create }: PreparedJob) {
+  constructor(context: Context, prepared: PreparedJob, slot = 0) {
     this.#context = context;
-    this.program = program;
-    this.job = create({
+    this.#prepared = prepared;
+    this.program = prepared.program;
+    const listeners: JobListeners = {
       signals: this.signals,
       onSignal: (signal) => this.#onSignal(signal),
       onStuck: (processes) => this.#reporter?.reportStuck(processes),
       onOtherUser: (other) => this.#reporter?.warnOtherUser(other),
-    });
+    };
+    this.job = prepared.create(listeners, slot);
+  }
+
+  /** A supervisor for further runs of CMD beside this one's. The caller must close its job. */
+  forSlot(slot: number): Supervisor {
+    return new Supervisor(this.#context, this.#prepared, slot);
   }
 
   /** Aborted with a CommandError when the wrapper receives a termination signal or dies, even while CMD runs. */
@@ -163,7 +178,7 @@ export class Supervisor {
   /** Runs CMD once, and terminates it if `lock` is lost. */
   async run(client: Client, lock: LockHandle, options: RunOptions = {}): Promise<RunResult> {
     const { job, program } = this;
-    const { graceMs = null, timeLimitMs = null, variables, input } = options;
+    const { graceMs = null, timeLimitMs = null, variables, input, capture } = options;
     const reporter = new JobReporter({ output: this.#context.output, name: lock.name, program });
     reporter.lock = lock;
     this.#reporter = reporter;
@@ -171,6 +186,7 @@ export class Supervisor {
     const ended = job.run({
       variables: { ...jobVariables(this.#context, lock.name, lock.token), BRAMBLE_UNIT: null, ...variables },
       ...(input === undefined ? {} : { input: Buffer.from(input).toString('base64') }),
+      capture,
       ttlMs: lock.ttlMs,
       graceMs,
       deadlineMs: lock.deadline,

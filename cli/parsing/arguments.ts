@@ -173,7 +173,9 @@ function checkPositionals(
   supplied: readonly string[],
   child: readonly string[] | null,
 ): void {
-  const countMax = command.positionals.length;
+  const countMax = command.positionals.at(-1)?.isRepeated
+    ? Number.POSITIVE_INFINITY
+    : command.positionals.length;
   const countMin = command.positionals.filter((positional) => positional.optional !== true).length;
   if (supplied.length < countMin) {
     throw wrongUsage(
@@ -226,7 +228,8 @@ export function commandName(command: Command): string {
 export function usageLine(command: Command): string {
   const parts = [commandName(command)];
   for (const positional of command.positionals) {
-    parts.push(positional.optional === true ? `[${positional.name}]` : positional.name);
+    const name = positional.isRepeated ? `${positional.name}…` : positional.name;
+    parts.push(positional.optional === true ? `[${name}]` : name);
   }
   if (command.flags.length > 0) parts.push('[FLAGS]');
   if (command.child === 'optional') parts.push('[-- CMD…]');

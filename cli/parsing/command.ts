@@ -34,6 +34,8 @@ export interface Flag {
 export interface Positional {
   readonly name: string;
   readonly optional?: boolean;
+  /** The last positional may take any number of arguments. */
+  readonly isRepeated?: boolean;
 }
 
 /** Commands of one family can share a configuration file. A command ignores the keys that belong to the others. */

@@ -16,7 +16,7 @@ const GROUPS: Readonly<Record<string, readonly string[]>> = {
     'folder',
     'check-health',
   ],
-  Logs: ['append', 'read', 'tail', 'consume', 'log'],
+  Logs: ['append', 'read', 'tail', 'consume', 'work', 'log'],
   Keys: ['kv', 'write'],
   Cluster: [
     'status',

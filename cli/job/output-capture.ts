@@ -1,0 +1,100 @@
+/**
+ * Captures CMD's stdout, and the end of its stderr, which is also passed on.
+ *
+ * Node's pipes are sockets, on which `echo x > /dev/stderr` fails, and a file would be truncated by it. So CMD writes
+ * to unlinked FIFOs.
+ */
+
+import { type ChildProcess, spawnSync } from 'node:child_process';
+import { closeSync, constants, mkdtempSync, openSync, rmSync } from 'node:fs';
+import { Socket } from 'node:net';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import process from 'node:process';
+import type { Captured, CaptureRequest } from './watch-protocol.ts';
+
+/** Node cannot create a FIFO, so one run of `mkfifo` creates this many. */
+const FIFOS_PER_BATCH = 32;
+const STDERR_BYTES_KEPT = 4_096;
+/** How long to wait after CMD's exit for a background process that still has its output open. */
+const LINGER_MS = 100;
+
+interface Fifo {
+  readonly read: number;
+  readonly write: number;
+}
+
+const spareFifos: Fifo[] = [];
+
+function createFifos(parent: string): void {
+  let directory: string | null = null;
+  try {
+    directory = mkdtempSync(join(parent, 'bramble-output-'));
+    const paths = Array.from({ length: FIFOS_PER_BATCH }, (_, at) => join(directory as string, String(at)));
+    spawnSync('mkfifo', paths, { stdio: 'ignore' });
+    for (const path of paths) {
+      const read = openSync(path, constants.O_RDONLY | constants.O_NONBLOCK);
+      spareFifos.push({ read, write: openSync(path, constants.O_WRONLY) });
+    }
+  } catch {
+    // The caller tries the next option.
+  }
+  if (directory !== null) rmSync(directory, { recursive: true, force: true });
+}
+
+/** Null if no FIFO can be created. Only Linux reopens the file behind /dev/stdout, so the others need none. */
+function takeFifo(): Fifo | null {
+  if (process.platform !== 'linux') return null;
+  for (const parent of ['/dev/shm', tmpdir()]) if (spareFifos.length === 0) createFifos(parent);
+  return spareFifos.pop() ?? null;
+}
+
+export class OutputCapture {
+  /** CMD's stdout and stderr, for the `stdio` option. */
+  readonly stdio: readonly [number | 'pipe' | 'inherit', number | 'pipe'];
+  readonly #fifos: readonly (Fifo | null)[];
+  readonly #stdoutBytesMax: number;
+  readonly #closed: Promise<unknown>[] = [];
+  /** Null once it is too long, or CMD has ended. */
+  #stdout: Buffer[] | null = [];
+  #stdoutBytes = 0;
+  #stderr = Buffer.alloc(0);
+
+  constructor({ stdoutBytesMax }: CaptureRequest) {
+    const [stdout, stderr] = [stdoutBytesMax === null ? null : takeFifo(), takeFifo()];
+    this.#fifos = [stdout, stderr];
+    this.#stdoutBytesMax = stdoutBytesMax ?? 0;
+    this.stdio = [stdoutBytesMax === null ? 'inherit' : (stdout?.write ?? 'pipe'), stderr?.write ?? 'pipe'];
+  }
+
+  /** Call this right after the spawn, even if that has failed. */
+  attach(child: ChildProcess): void {
+    const [stdout, stderr] = [child.stdout, child.stderr].map((pipe, at) => {
+      const fifo = this.#fifos[at];
+      if (fifo) closeSync(fifo.write);
+      const stream = fifo ? new Socket({ fd: fifo.read, writable: false }) : pipe;
+      if (stream)
+        this.#closed.push(new Promise((resolve) => stream.on('error', () => {}).on('close', resolve)));
+      return stream;
+    });
+    stdout?.on('data', (chunk: Buffer) => {
+      this.#stdoutBytes += chunk.length;
+      if (this.#stdoutBytes > this.#stdoutBytesMax) this.#stdout = null;
+      this.#stdout?.push(chunk);
+    });
+    stderr?.on('data', (chunk: Buffer) => {
+      process.stderr.write(chunk);
+      this.#stderr = Buffer.concat([this.#stderr, chunk]).subarray(-STDERR_BYTES_KEPT);
+    });
+  }
+
+  /** Call this once CMD has exited. */
+  async finish(): Promise<Captured> {
+    // The immediate lets the event loop read what is in the pipes, even if this process was stalled.
+    const lingered = new Promise((resolve) => setTimeout(() => setImmediate(resolve), LINGER_MS));
+    await Promise.race([Promise.all(this.#closed), lingered]);
+    const stdout = this.#stdout && Buffer.concat(this.#stdout).toString('base64');
+    this.#stdout = null;
+    return { stdout, stderr: this.#stderr.toString() };
+  }
+}
