@@ -91,7 +91,9 @@ export class CommandSlot {
       case 'deadline':
         if (this.#lease === null) return;
         this.#lease = { ...this.#lease, deadlineMs: message.deadlineMs };
-        return this.#watchLease();
+        // After a suspension, later renewals and CMD's exit may be queued behind this message.
+        setImmediate(() => this.#watchLease());
+        return;
       case 'cancel':
         this.#isCancelled = true;
         // CMD may have just started, and the watcher may not know it yet.

@@ -85,6 +85,18 @@ test.serial(
   },
 );
 
+test.serial('the wrapper stopped for longer than the TTL, with no waiter: CMD continues', async (t) => {
+  const script = 'echo started; sleep 5; echo outlasted; read -r _';
+  const wrapper = server().start(['lock', 'kept', '--ttl', '3s', '--', 'sh', '-c', script], { keepStdin: true });
+  await wrapper.line(/started/);
+  wrapper.kill('SIGSTOP');
+  await wrapper.line(/outlasted/);
+  wrapper.kill('SIGCONT');
+  await server().run(['ping']);
+  wrapper.child.stdin?.end('\n');
+  t.like(await wrapper.ended, { code: 0, stderr: '' });
+});
+
 test.serial(
   'the wrapper stopped while it waits: other clients get the lock, and it gets the lock when it resumes',
   async (t) => {
