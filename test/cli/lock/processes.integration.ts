@@ -87,7 +87,9 @@ test.serial(
 
 test.serial('the wrapper stopped for longer than the TTL, with no waiter: CMD continues', async (t) => {
   const script = 'echo started; sleep 5; echo outlasted; read -r _';
-  const wrapper = server().start(['lock', 'kept', '--ttl', '3s', '--', 'sh', '-c', script], { keepStdin: true });
+  const wrapper = server().start(['lock', 'kept', '--ttl', '3s', '--', 'sh', '-c', script], {
+    keepStdin: true,
+  });
   await wrapper.line(/started/);
   wrapper.kill('SIGSTOP');
   await wrapper.line(/outlasted/);
