@@ -37,9 +37,10 @@ export class QueueGuarantees {
   }
 
   /** Each process lists the parked jobs after it has drained the queue, so the listing that starts last is final. */
-  async recordParked(list: () => Promise<readonly number[]>): Promise<void> {
+  async recordParked(jobs: AsyncIterable<{ readonly offset: number }>): Promise<void> {
     const listing = ++this.#listings;
-    const parked = await list();
+    const parked: number[] = [];
+    for await (const { offset } of jobs) parked.push(offset);
     if (listing === this.#listings) this.#parked = parked;
   }
 

@@ -60,9 +60,7 @@ export class RecipeUser {
     const drain = async (): Promise<void> => {
       await client.consumers.consume(LOG, CONSUMER, this.#handler(), { follow: false });
       await this.#work({ follow: false });
-      await guarantees.queue.recordParked(() =>
-        Array.fromAsync(client.queues.parked(LOG, QUEUE), ({ offset }) => offset),
-      );
+      await guarantees.queue.recordParked(client.queues.parked(LOG, QUEUE));
       isDrained = true;
     };
     await this.#repeat(drain, () => isDrained);
