@@ -184,8 +184,12 @@ export class CommandSlot {
       this.#fallbackTimer = setTimeout(recheck, Math.min(0x7fff_ffff, Math.ceil(remainingMs)));
       return;
     }
-    this.#isWatcherStalled = true;
-    void this.terminate().then(this.#options.onWatcherStalled);
+    void this.terminate().then((names) => {
+      // The watcher has ended the job while this process was suspended, and CMD's exit is not reported yet.
+      if (names.length === 0) return;
+      this.#isWatcherStalled = true;
+      this.#options.onWatcherStalled(names);
+    });
   }
 
   /** Sends a signal to every process in CMD's process group, as Ctrl-C does. */
