@@ -91,9 +91,7 @@ export class CommandSlot {
       case 'deadline':
         if (this.#lease === null) return;
         this.#lease = { ...this.#lease, deadlineMs: message.deadlineMs };
-        // After a suspension, later renewals and CMD's exit may be queued behind this message.
-        setImmediate(() => this.#watchLease());
-        return;
+        return this.#watchLease();
       case 'cancel':
         this.#isCancelled = true;
         // CMD may have just started, and the watcher may not know it yet.
@@ -175,12 +173,14 @@ export class CommandSlot {
   }
 
   /** Fallback for a stalled watcher: kills the job just before the lease's deadline. */
-  #watchLease(): void {
+  #watchLease(isRecheck = false): void {
     if (this.#fallbackTimer !== null) clearTimeout(this.#fallbackTimer);
     if (this.#child === null || this.#lease === null) return;
     const remainingMs = fallbackKillTime(this.#lease) - nodeClock.now();
+    const recheck = (): void => void setImmediate(() => this.#watchLease(true));
+    // After a suspension, later renewals may be queued on the socket. The recheck follows them.
+    if (remainingMs <= 0 && !isRecheck) return recheck();
     if (remainingMs > 0) {
-      const recheck = (): void => void setImmediate(() => this.#watchLease());
       this.#fallbackTimer = setTimeout(recheck, Math.min(0x7fff_ffff, Math.ceil(remainingMs)));
       return;
     }
