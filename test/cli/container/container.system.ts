@@ -1,7 +1,7 @@
 // `elect --container` and `vip --container` on Debian's Docker engine. Two containers on one engine stand for the same
 // container on two nodes. Each node has a cable of its own to the server.
 
-import { appendFileSync, readFileSync, writeFileSync } from 'node:fs';
+import { appendFileSync, readFileSync, statSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import process from 'node:process';
 import test, { type ExecutionContext } from 'ava';
@@ -81,6 +81,7 @@ async function createService(t: ExecutionContext, script: string, flags = '') {
     start(t, node, [...BRAMBLE, 'elect', name, ...arguments_(node), ...flags], environment);
   return {
     name,
+    folder,
     arguments_,
     elect,
     runsOn,
@@ -254,4 +255,22 @@ test.serial('vip: the container follows the address to the preferred node', asyn
   signal(preferred, 'SIGTERM');
   await runsOn('pi1');
   t.deepEqual(history(), ['pi1', 'pi1 stops', 'pi2', 'pi2 stops', 'pi1']);
+});
+
+test.serial('a container is paused while its folder is read', async (t) => {
+  const script = 'trap exit USR1; cd /shared; while :; do echo >>first; echo >>second; done';
+  const { name, folder, elect } = await createService(t, script);
+  const bramble = (...args: string[]) => start(t, 'pi2', [...BRAMBLE, ...args]).ended;
+  t.is((await bramble('folder', 'init', name, folder)).code, 0);
+  const holder = elect('pi1', ['--folder', folder, '--save-interval', '200ms']);
+  const saved = new Set<number>();
+  await eventually(async () => {
+    const copy = temporaryFolder(t);
+    await bramble('folder', 'export', name, copy);
+    const size = (file: string): number => statSync(join(copy, file), { throwIfNoEntry: false })?.size ?? 0;
+    t.true([0, 1].includes(size('first') - size('second')), 'both files are from the same moment');
+    return saved.add(size('first')).size > 3;
+  }, 'several saves have been read');
+  signal(holder, 'SIGTERM');
+  t.is((await holder.ended).code, 143);
 });
