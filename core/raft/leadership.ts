@@ -125,12 +125,13 @@ export class Leadership {
     return this.#ports.local.commitIndex >= this.#termStartIndex;
   }
 
-  /**
-   * When the next heartbeat round is due. It is due earlier while the last round lacks a quorum, since replies may be
-   * lost.
-   */
+  /** When the next round is due: earlier while the last one lacks a quorum, since replies may be lost or requests wait. */
   get heartbeatAt(): number {
-    return this.#reads.isAcknowledged ? this.#heartbeatAt : this.#fastRoundAt;
+    return this.#reads.isAcknowledged ? this.#heartbeatAt : Math.min(this.#fastRoundAt, this.#readRoundAt);
+  }
+
+  get #readRoundAt(): number {
+    return this.#reads.roundDueAt(this.#ports.timer.timing.heartbeatMs / FAST_ROUNDS_PER_HEARTBEAT);
   }
 
   /** The election timeout that this leader announces, and uses for its quorum check. */
@@ -463,10 +464,9 @@ export class Leadership {
   /** Sends each member the entries that it lacks. Starts a heartbeat round if a read is waiting for one. */
   replicate(now: number): void {
     this.#followers.sync(now);
-    const { heartbeatMs, idle } = this.#ports.timer.timing;
     // The first request after idleness announces the short timeout again.
-    if (this.#idleMs > 0 && idle === undefined) this.tick(now, true);
-    else if (this.#reads.wantsRound(now, heartbeatMs / FAST_ROUNDS_PER_HEARTBEAT)) this.#beginReadRound(now);
+    if (this.#idleMs > 0 && this.#ports.timer.timing.idle === undefined) this.tick(now, true);
+    else if (now >= this.#readRoundAt) this.#beginReadRound(now);
     this.#snapshots.push(...this.#followers.replicate(now));
   }
 

@@ -30,12 +30,12 @@ export class ReadIndex {
   }
 
   /**
-   * Whether a request needs a new round and that round may start now. While a round is in flight, new requests are
+   * When the next round for a request is due; Infinity if none needs one. While a round is in flight, new requests are
    * batched for the next one, but only for `batchMs`: on a slow link, they would wait for two round trips.
    */
-  wantsRound(now: number, batchMs: number): boolean {
-    if ((this.#waiting.at(-1)?.round ?? 0) <= this.#round) return false;
-    return this.isAcknowledged || now - (this.#sentAt.get(this.#round) ?? 0) >= batchMs;
+  roundDueAt(batchMs: number): number {
+    if ((this.#waiting.at(-1)?.round ?? 0) <= this.#round) return Number.POSITIVE_INFINITY;
+    return this.isAcknowledged ? Number.NEGATIVE_INFINITY : (this.#sentAt.get(this.#round) ?? 0) + batchMs;
   }
 
   /** Whether a majority has acknowledged the latest round. */
