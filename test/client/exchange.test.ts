@@ -144,7 +144,7 @@ test('Exchange: after not-leader the client sends the request to the leader at o
   t.deepEqual(gaps(sent), [2]);
 });
 
-test('Exchange: the client keeps polling a server that names an unresponsive leader, and soon learns of the new leader', async (t) => {
+test('Exchange: the client polls the servers that name an unresponsive leader in turn, and soon learns of the new leader', async (t) => {
   const { clock, servers, client } = scene({ [A]: willing(), [C]: willing() }, { servers: [A, B, C] });
   await settled(clock, client.append('log', 'x'));
   const diedAt = clock.now();
@@ -154,11 +154,15 @@ test('Exchange: the client keeps polling a server that names an unresponsive lea
     B,
     willing({ append: (_request, reply) => reply(refused(5, 'not-leader', noticed() ? C : A)) }),
   );
+  const leading = servers.handlers.get(C)!;
+  servers.handlers.set(C, (request, reply, sent) =>
+    noticed() ? leading(request, reply, sent) : reply(refused(5, 'not-leader', A)),
+  );
   await settled(clock, client.append('log', 'y'));
   const requested = servers.of('append').filter(({ at }) => at > diedAt);
   t.deepEqual(
     requested.slice(2, 7).map(({ to }) => to),
-    [B, B, B, B, B],
+    [B, C, B, C, B],
     'the unresponsive leader has just got a handshake, and the client does not wait for it',
   );
   t.is(requested.at(-1)?.to, C);

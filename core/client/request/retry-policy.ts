@@ -10,7 +10,7 @@
  * | ACK (in progress)                    | yes   | after `afterAck` (c)                  | same server                |
  * | deferred release acknowledged        | yes   | every 500 ms, without a deadline      | the leader                 |
  * | not-leader with a leader hint        | yes   | at once, at most twice in a row       | the hinted leader          |
- * | not-leader, hinted leader timed out  | yes   | after `afterRefusal`, serialized (b)  | the hinted leader (probed) |
+ * | not-leader, hinted leader timed out  | yes   | after `afterRefusal`, serialized (b)  | next server; probes leader |
  * | any other NO_LEADER_REASONS          | yes   | after `afterRefusal` or the server's  | next server that is        |
  * |                                      |       | retry-after time, serialized (b)      | responsive and not waiting |
  * | BUSY_REASONS                         | yes   | after `afterRefusal` or retry-after   | same server                |
@@ -442,9 +442,9 @@ export class RetryPolicy {
   }
 
   /**
-   * n2 may name n1 as the leader although n1 has just timed out. That hint is stale: n2 will soon name the next leader,
-   * so the client backs off instead of following it. It still probes n1, because n1 may be alive, but only within
-   * the budget: n1 may be slow because it is overloaded, and the probes of many clients would keep it so.
+   * n2 may name n1 as the leader although n1 has just timed out. That hint is stale, and a distant n2 may repeat it
+   * long after an election, so the client backs off and tries the other servers in turn. It still probes n1, which may be
+   * alive, but only within the budget: n1 may be overloaded, and the probes of many clients would keep it so.
    */
   #redirectOrBackOff(
     { reason, leader, retryAfterMs = 0 }: Refusal,
@@ -466,9 +466,9 @@ export class RetryPolicy {
     const lateMs = refused?.isImmediate === true ? tracker.lateMs(clock.now() - refused.sentAt) : 0;
     tracker.setRetryAfter(from, Math.max(retryAfterMs, overloadDelayMs(lateMs)), clock.now());
     if (reason === 'no-leader') tracker.onNoLeader(from, clock.now(), lateMs);
-    if (hasHint) {
-      if (!isHintStale) tracker.follow(leader);
-    } else if (NO_LEADER_REASONS.includes(reason)) tracker.onUnavailable(this.#server, clock.now());
+    if (hasHint && !isHintStale) tracker.follow(leader);
+    else if (NO_LEADER_REASONS.includes(reason)) tracker.onUnavailable(this.#server, clock.now());
+    if (isHintStale) tracker.rotateFrom(leader);
     if (this.#backoff.triesMax !== null || !NO_LEADER_REASONS.includes(reason))
       return wait(Math.max(retryAfterMs, this.#backoff.afterRefusal(this.#refusals)));
     const delayMs = (probes: number): number =>
