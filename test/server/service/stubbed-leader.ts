@@ -1,5 +1,7 @@
 // A leader's real state machine, lease keeper and request handlers, around a Raft log that the test applies.
 
+import { AuditLog } from '#core/base/audit.ts';
+import { SILENT_LOGGER } from '#core/base/ports.ts';
 import { Counters } from '#core/server/counters.ts';
 import { PauseAwareClock } from '#core/server/pause-aware-clock.ts';
 import { Administration } from '#core/server/service/admin/administration.ts';
@@ -8,6 +10,7 @@ import { NamedLeases } from '#core/server/service/leases/named-leases.ts';
 import { Renewals } from '#core/server/service/leases/renewals.ts';
 import { ClientService } from '#core/server/service/requests/client-service.ts';
 import { Responder } from '#core/server/service/responses/responder.ts';
+import { ClientNames } from '#core/server/service/sessions/client-names.ts';
 import { SessionActivity } from '#core/server/service/sessions/session-activity.ts';
 import { SessionMemory } from '#core/server/service/sessions/session-memory.ts';
 import { Operations } from '#core/server/service/writes/operations.ts';
@@ -73,7 +76,8 @@ export function stubbedLeader({
     const response = decodeResponse(message);
     if (response.ok) responses.push(response.value.body);
   };
-  const parts = { clock, pauseAwareClock, memory, leaseKeeper };
+  const audit = new AuditLog(SILENT_LOGGER, clock);
+  const parts = { clock, pauseAwareClock, memory, leaseKeeper, audit, names: new ClientNames() };
   const service = clientService({ ...stubs, ...parts, replica, proposer, serving: state, sender: { reply } });
 
   const apply = (command: Command): Effects => {
