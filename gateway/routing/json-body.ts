@@ -23,6 +23,7 @@ export function parseJsonBody({ request, body, parts: { isLegacy } }: Call): unk
 export const optionsBody = (schema: z.ZodType, bytesMax = OPTIONS_BYTES_MAX): RouteSpec['body'] & object => ({
   help: 'An object; an empty body counts as `{}`',
   bytesMax,
+  isOptional: true,
   content: { 'application/json': schema },
 });
 

@@ -100,7 +100,11 @@ function operationOf(route: Route, isOpen: boolean, components: Components): obj
     description: details,
     parameters: forms === undefined ? parameters : [...parameters, formParameter(forms)],
     ...(body && {
-      requestBody: { required: true, description: body.help, content: Object.fromEntries(content) },
+      requestBody: {
+        required: body.isOptional !== true,
+        description: body.help,
+        content: Object.fromEntries(content),
+      },
     }),
     responses: { ...Object.fromEntries(responses), default: problem },
     // An empty security requirement makes authentication optional.

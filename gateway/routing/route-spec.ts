@@ -62,6 +62,7 @@ export interface RouteSpec {
   readonly body?: {
     readonly help: string;
     readonly bytesMax: number;
+    readonly isOptional?: true;
     /** The schema of the body for each media type. */
     readonly content: Readonly<Record<string, z.ZodType>>;
   };

@@ -9,7 +9,7 @@ PUNCTUATED = ("Bramble-Token", "If-None-Match")
 # The rules that OpenAPI cannot express: between parameters, against the state, and on durations and encodings.
 RELATIONS = re.compile(
     "not both|together|differ|needs as=events|needs the lock|JSON array has an end|one entity tag"
-    "|Give .offsets. or|after its end|is too long"
+    "|Give .offsets. or|after its end|is too long|not that of a worker|not an integer from"
     "|its next record|lease holds or awaits|the lease belongs to lock|milliseconds, at least|at most 596h|not valid base64|text in UTF-8"
 )
 
