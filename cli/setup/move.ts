@@ -171,7 +171,7 @@ export async function completeMove(context: Context, identity: Identity, key: st
 
 /** The enabled instances of the templates that read the servers' addresses at their start. */
 function enabledRecipes(): string[] {
-  return globSync('/etc/systemd/system/*.wants/bramble-{vip,failover}@*.service').map((path) =>
+  return globSync('/etc/systemd/system/*.wants/bramble-{vip,failover,work}@*.service').map((path) =>
     basename(path, '.service'),
   );
 }

@@ -22,6 +22,7 @@ const FILES: Readonly<Record<string, string>> = {
   'systemd/bramble-agent.service': 'usr/lib/systemd/system/bramble-agent.service',
   'systemd/bramble-gateway.service': 'usr/lib/systemd/system/bramble-gateway.service',
   'systemd/bramble-failover@.service': 'usr/lib/systemd/system/bramble-failover@.service',
+  'systemd/bramble-work@.service': 'usr/lib/systemd/system/bramble-work@.service',
   'systemd/bramble-vip@.service': 'usr/lib/systemd/system/bramble-vip@.service',
   'systemd/bramble-members.path': 'usr/lib/systemd/system/bramble-members.path',
   'systemd/bramble-members.service': 'usr/lib/systemd/system/bramble-members.service',

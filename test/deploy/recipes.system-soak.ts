@@ -1,4 +1,4 @@
-// The failover template under systemd and `bramble once` under cron and a timer, on three nodes with the package.
+// The templates under systemd and `bramble once` under cron and a timer, on three nodes with the package.
 
 import { execFileSync } from 'node:child_process';
 import { readFileSync } from 'node:fs';
@@ -190,6 +190,28 @@ test.serial(
   },
 );
 
+test.serial('the worker template: runs the recipe’s jobs, and a stop uses no attempt', async (t) => {
+  const page = readFileSync(new URL('../../docs/recipes/work-queue.md', import.meta.url), 'utf8');
+  const run = (line: string): Promise<string> => bed.on(nodes[0]!, line);
+  await onAll(/```sh\n(sudo [^`]+)```/.exec(page)![1]!);
+  await run(`${CLIENT} log create uploads; seq 1 20 | ${CLIENT} append uploads --lines`);
+  await run(`${CLIENT} work wait uploads --name checksum`);
+  t.is(
+    await run(`${CLIENT} read checksums | grep . | sort`),
+    await run('for n in $(seq 1 20); do echo $n | sha256sum; done | sort'),
+  );
+
+  await run(`printf 'WORK_LOG=uploads\\nWORK_COMMAND=sleep 600\\n' >/etc/bramble/work/slow.env`);
+  for (let starts = 0; starts < 2; starts++) {
+    await run(
+      'systemctl start bramble-work@slow; until pgrep -u bramble-service -x sleep; do sleep 0.2; done',
+    );
+    t.regex(await run(`${CLIENT} work list --json | grep slow`), /"jobs":\[\{"offset":0,"attempt":1\}\]/);
+    await run('systemctl stop bramble-work@slow');
+    t.is(await show(nodes[0]!, 'Result', 'bramble-work@slow'), 'success');
+  }
+});
+
 test.serial('the template: the service survives a 10 s outage of all servers', async (t) => {
   const active = await activeNode();
   const pid = await bed.on(active, 'pgrep python3');
@@ -207,5 +229,6 @@ test.serial(
     const second = await activeNode(first);
     await bed.on(second, 'dpkg --remove bramble');
     t.is(await bed.on(second, 'pgrep python3; find /etc/systemd -name "bramble-failover*"'), '');
+    t.is(await bed.on(second, 'pgrep -u bramble-service; find /etc/systemd -name "bramble-work*"'), '');
   },
 );
