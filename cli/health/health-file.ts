@@ -1,6 +1,6 @@
 /** Shows a unit's state to the node's agent, through files in its runtime directory that anyone may read. */
 
-import { chmodSync, existsSync, rmSync, writeFileSync } from 'node:fs';
+import { chmodSync, existsSync, globSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import type { Context } from '../parsing/command.ts';
 
 /** Null removes the file. Does nothing outside bramble's units. */
@@ -26,3 +26,15 @@ export function writeHealthFile(context: Context, problem: string | null): void 
 /** Whether the current run of `bramble-vip@ADDRESS` has become a holder or a standby, or has failed its check. */
 export const hasUnitSettled = (address: string): boolean =>
   ['state', 'unhealthy'].some((name) => existsSync(`/run/bramble-vip/${address}/${name}`));
+
+/** Whether a `bramble-vip@` unit of this machine holds its address. */
+export function holdsAddress(folder = '/run/bramble-vip'): boolean {
+  return globSync(`${folder}/*/state`).some((path) => {
+    try {
+      return /^(holding|last-resort)$/m.test(readFileSync(path, 'utf8'));
+    } catch {
+      // The unit has just stopped.
+      return false;
+    }
+  });
+}

@@ -27,6 +27,8 @@ export interface BackupFacts {
 
 export interface ClusterBackups {
   readonly newest: Made | null;
+  /** Present if no backup is known while some members have not reported, which may have one. */
+  readonly isIncomplete?: true;
   readonly newestCopy: Made | null;
   /** True if a node has made copies, and none is set up to make the next. */
   readonly haveCopiesEnded: boolean;
@@ -68,6 +70,7 @@ export function clusterBackups(members: MemberBackups): ClusterBackups | null {
   const isOverdue = (made: Made | null): boolean => made !== null && made.ageMs > ageMsMax;
   return {
     newest,
+    ...(newest === null && all.length < members.length ? { isIncomplete: true } : {}),
     newestCopy: copy,
     haveCopiesEnded: copy !== null && !mayCopy,
     overdue: [
@@ -80,12 +83,13 @@ export function clusterBackups(members: MemberBackups): ClusterBackups | null {
 
 type FormatSpan = (ms: number) => string;
 
-export function describeClusterBackups({ newest, newestCopy }: ClusterBackups, span: FormatSpan): string {
+export function describeClusterBackups(backups: ClusterBackups, span: FormatSpan): string {
+  const { newest, newestCopy, isIncomplete } = backups;
+  const none =
+    isIncomplete || newestCopy ? 'no node that has reported has a backup' : 'the cluster has no backup yet';
   const backup = newest
     ? `the cluster’s newest backup is ${span(newest.ageMs)} old, on ${newest.node}`
-    : newestCopy
-      ? 'no node that responds has a backup'
-      : 'the cluster has no backup yet';
+    : none;
   const copy = newestCopy
     ? `its newest copy on another machine is ${span(newestCopy.ageMs)} old, from ${newestCopy.node}`
     : 'none has been copied to another machine';

@@ -7,7 +7,7 @@ import type { Advice } from './facts.ts';
 const TWO_CLUSTERS = 'Clients may reach either, so a lock can have two holders and a job can run twice';
 // The tokens show which cluster was restored, but not that the owner meant it to replace the other.
 const COMPARE =
-  'compare the two with bramble status --servers ADDRESS, because the old one may have newer writes. If the restore was a trial or is itself outdated, stop the restored servers. Otherwise';
+  'compare the two with bramble status --servers ADDRESS and bramble kv export --servers ADDRESS, because the old one may have newer writes. If the restore was a trial or is itself outdated, stop the restored servers. Otherwise';
 
 /** One entry for each relation. A server may be listed twice. */
 export function describeOtherServers(servers: readonly OtherServer[]): Advice[] {

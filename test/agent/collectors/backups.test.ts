@@ -46,6 +46,7 @@ function report(...members: (Machine | string)[]): string {
 test('the agents report that copies have ended with the node that made them, until the owner decides', (t) => {
   const [n1, n2, replacement] = [machine(t, 'n1'), machine(t, 'n2'), machine(t, 'n1')];
   t.is(report(n1, n2), 'the cluster has no backup yet');
+  t.is(report('n1', n2), 'no node that has reported has a backup');
   n1.config.setBackupSettings({ copy_to: 'me@nas:b' });
   // An earlier decision does not count for later copies.
   n2.put('etc/bramble/backup.json', 9, '{"copy_to":""}');

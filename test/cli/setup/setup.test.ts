@@ -4,6 +4,7 @@ import { join } from 'node:path';
 import test from 'ava';
 import { parse } from 'yaml';
 import { JOIN } from '#cli/commands/setup.ts';
+import { holdsAddress } from '#cli/health/health-file.ts';
 import { ClientSettings } from '#cli/installation/client-settings.ts';
 import { readJson, readText, updateJson, writeFile } from '#cli/installation/files.ts';
 import { NodeConfig } from '#cli/installation/node-config.ts';
@@ -11,6 +12,7 @@ import { CLIENT_FLAGS } from '#cli/parsing/flags.ts';
 import { Settings } from '#cli/parsing/settings.ts';
 import { lostAddress } from '#cli/server/lost-address.ts';
 import { joinProblem } from '#cli/setup/cluster.ts';
+import { restartUnits } from '#cli/setup/follow-members.ts';
 import { chooseIdentity } from '#cli/setup/identity.ts';
 import { describeCluster, yamlLines } from '#cli/setup/inventory.ts';
 import { decodeInvitation, encodeInvitation, type Invitation } from '#cli/setup/invitation.ts';
@@ -254,4 +256,27 @@ test('saved settings apply only to a command without a key, --insecure or --conf
     const { settings } = command.seen.context!;
     t.is(`${settings.list('servers')} ${settings.text('key-file')}`, expected);
   }
+});
+
+test('after a membership change, the holder of a virtual address restarts it later than a standby', async (t) => {
+  const folder = temporaryFolder(t);
+  const steps = async (state: string, ...units: string[]): Promise<string[]> => {
+    writeFile(join(folder, '10.0.0.53/state'), `${state}\n`);
+    const done: string[] = [];
+    await restartUnits(units, {
+      holdsAddress: () => holdsAddress(folder),
+      pause: async () => done.push('pause'),
+      restart: async (some) => done.push(some.join(' ')),
+    });
+    return done;
+  };
+  t.deepEqual(await steps('standby', 'bramble-vip@*', 'bramble-agent'), ['bramble-vip@* bramble-agent']);
+  for (const state of ['holding', 'last-resort'])
+    t.deepEqual(await steps(state, 'bramble-vip@*', 'bramble-agent'), [
+      'bramble-agent',
+      'pause',
+      'bramble-vip@*',
+    ]);
+  t.deepEqual(await steps('holding', 'bramble-agent'), ['bramble-agent']);
+  t.deepEqual(await steps('holding'), []);
 });
