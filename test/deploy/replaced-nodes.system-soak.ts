@@ -78,7 +78,7 @@ test.serial('doctor names ufw on both sides, and its commands or the manual’s 
       /^warning +firewall: ufw blocks 7700\/udp .*, 7710\/tcp /m,
     );
     await run(pi3, followsManual ? fromManual : commandsIn(found));
-    t.notRegex(await run(pi3, 'bramble doctor'), /firewall/);
+    t.notRegex(await run(pi3, 'bramble doctor'), /firewall:/);
     await shows(pi2, 'bramble status', /^pi3 .* yes$/m);
   }
 });
