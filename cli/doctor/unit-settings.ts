@@ -6,11 +6,13 @@
  */
 
 import { isIPv4 } from 'node:net';
+import { basename } from 'node:path';
 import { type Entry, parseEnvironmentFile } from '../installation/environment-file.ts';
 import type { NodeConfig } from '../installation/node-config.ts';
 import { closestMatch } from '../parsing/arguments.ts';
 import type { Command } from '../parsing/command.ts';
 import { variableName } from '../parsing/read-settings.ts';
+import { runsContainer } from '../units/drop-in.ts';
 import { type Finding, ok, warning } from './finding.ts';
 
 const ABOUT = 'unit settings';
@@ -63,6 +65,9 @@ function checkFile(
   if (/[\0\uFFFD]/.test(text)) return [warning(ABOUT, `${path} is not UTF-8 text`, 'save it as UTF-8')];
   const entries = parseEnvironmentFile(text);
   const values = new Map(entries.map(({ name, value }) => [name, value]));
+  // A container takes the place of the command, so a grace period has an effect.
+  if (template?.name === 'vip' && runsContainer({ template: 'vip', name: basename(path, '.env') }))
+    values.set(template.commandVariable, 'container');
   const findings = entries.flatMap((entry) => {
     const problem = syntaxProblem(entry, entries) ?? nameProblem(entry, values, template, commands);
     if (problem === null) return [];

@@ -131,12 +131,20 @@ export function formatDropIn({ template }: Instance, { flags, unit, service }: G
   ].join('\n')}\n`;
 }
 
+const dropInPath = (instance: Instance): string =>
+  `/etc/systemd/system/${unitName(instance)}.d/50-bramble.conf`;
+
+export function runsContainer(instance: Instance): boolean {
+  const path = dropInPath(instance);
+  return existsSync(path) && readFileSync(path, 'utf8').includes(' --container ');
+}
+
 /** Writes the drop-in, or removes it if there are no flags. `dropped` has the flags that it no longer has. */
 export async function setDropIn(
   instance: Instance,
   grants: Grants,
 ): Promise<{ isChanged: boolean; dropped: string[] }> {
-  const path = `/etc/systemd/system/${unitName(instance)}.d/50-bramble.conf`;
+  const path = dropInPath(instance);
   const previous = existsSync(path) ? readFileSync(path, 'utf8') : null;
   const text = grants.flags.length === 0 ? null : formatDropIn(instance, grants);
   if (text === null) rmSync(path, { force: true });
