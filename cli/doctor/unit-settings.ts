@@ -23,6 +23,8 @@ interface Template {
   /** The command that it runs. */
   readonly command: string;
   readonly commandVariable: string;
+  /** The further variables in the unit's command line. */
+  readonly variables?: readonly string[];
   /** The variables that the unit's command line overrides, each with the one that it reads instead. */
   readonly replacements: Readonly<Record<string, string>>;
 }
@@ -34,6 +36,13 @@ const TEMPLATES: readonly Template[] = [
     command: 'elect',
     commandVariable: 'FAILOVER_COMMAND',
     replacements: { BRAMBLE_TTL: 'FAILOVER_TTL', BRAMBLE_GRACE: 'FAILOVER_GRACE' },
+  },
+  {
+    name: 'work',
+    command: 'work',
+    commandVariable: 'WORK_COMMAND',
+    variables: ['WORK_LOG', 'WORK_FLAGS'],
+    replacements: { BRAMBLE_TTL: 'WORK_TTL', BRAMBLE_GRACE: 'WORK_GRACE' },
   },
 ];
 
@@ -76,6 +85,7 @@ function checkFile(
     ];
   });
   if (findings.length > 0 || template === null) return findings;
+  if (template.name === 'work') return [ok(ABOUT, `each line of ${path} has an effect`)];
   return [ok(ABOUT, `${path} sets ${values.get('BRAMBLE_CHECK') ? 'a' : 'no'} health check`)];
 }
 
@@ -114,6 +124,7 @@ function nameProblem(
           ...variablesOf(commands.filter(({ words }) => words.join(' ') === template.command)),
           ...Object.values(template.replacements),
           template.commandVariable,
+          ...(template.variables ?? []),
         ];
   const replacement = template?.replacements[name];
   if (replacement !== undefined) return noEffect(`the unit overrides ${name}`, `set ${replacement} instead`);

@@ -15,6 +15,7 @@ import { temporaryFolder } from '../support/processes.ts';
 
 const VIP = 'vip/10.0.0.53.env';
 const FAILOVER = 'failover/web.env';
+const WORK = 'work/render.env';
 
 function warnings(t: ExecutionContext, name: string, content: string | Buffer): string {
   const folder = temporaryFolder(t);
@@ -54,6 +55,10 @@ test('doctor names each line without effect, and never its value', (t) => {
     ['vip/10.0.0.53.conf', 'BRAMBLE_CHECK=secret', /no unit reads/],
     [FAILOVER, 'BRAMBLE_TTL=5s', /set FAILOVER_TTL instead/],
     [FAILOVER, 'FAILOVER_COMMAND=a\nBRAMBLE_LAST_RESORT=1', /does not read BRAMBLE_LAST_RESORT/],
+    [WORK, 'BRAMBLE_TTL=5s', /set WORK_TTL instead/],
+    [WORK, 'WORK_COMMAND=a\nBRAMBLE_LOG=secret', /write WORK_LOG /],
+    [WORK, 'WORK_COMMAND=a\nWORK_FLAG=secret', /write WORK_FLAGS /],
+    [WORK, 'WORK_COMMAND=a\nBRAMBLE_RESULTS=secret', /does not read BRAMBLE_RESULTS/],
     ['agent.env', 'export BRAMBLE_GATEWAY=secret', /export/],
   ] as const) {
     const text = warnings(t, name, content);
@@ -67,6 +72,7 @@ test('doctor accepts comments, Windows line ends, and variables for the command 
     [VIP, '\uFEFF# DNS\r\n\r\nBRAMBLE_CHECK=pg_isready\r\nPGHOST=localhost\r\nBRAMBLE_SERVERS=pi1\r\n'],
     [VIP, 'TIMEOUT=1\nBRAMBLE_CHECK=host -W $TIMEOUT localhost'],
     [FAILOVER, 'FAILOVER_COMMAND=a\nFAILOVER_TTL=5s\nBRAMBLE_PREFER=pi1\nINTERFACE=eth0\nBRAMBLE_STALE=1'],
+    [WORK, 'WORK_LOG=a\nWORK_COMMAND=b\nWORK_FLAGS=--results c\nBRAMBLE_CONCURRENCY=4\nOUTPUT=d'],
     ['client.env', 'BRAMBLE_CONFIG=/etc/bramble/client.json\nBRAMBLE_CLIENT_NAME=pi1'],
   ] as const)
     t.is(warnings(t, name, content), '');
