@@ -199,7 +199,7 @@ export class LeaderTracker {
 
   /** A server has named the leader, or '' for none. A newly elected one is worth a probe, whatever it missed before. */
   onHint(leader: Address): void {
-    if (leader !== this.#lastHint) this.budget.reset(leader);
+    if (leader !== this.#lastHint) this.budget.onElected(leader);
     this.#lastHint = leader;
   }
 

@@ -75,6 +75,8 @@ export class RetryBudget {
   readonly #responseTimes = new Map<string, ResponseTime>();
   /** By server: the number of probes since its last response, and the time of the latest. */
   readonly #unanswered = new Map<Address, { readonly count: number; readonly sentAt: number }>();
+  /** The server that the others have newly named as the leader, until a leader serves. */
+  #elected: Address | null = null;
 
   constructor(roundTrips: RoundTrips) {
     this.#roundTrips = roundTrips;
@@ -134,7 +136,9 @@ export class RetryBudget {
   mayProbe(to: Address, now: number, timeoutMs: number): boolean {
     const last = this.#unanswered.get(to);
     if (last === undefined) return true;
-    const backoffMs = Math.min(RESEND_INITIAL_MS * 2 ** (last.count - 1), HELLO_RESEND_MAX_MS);
+    // A new leader has just been heard by a majority, so its first probes were more likely lost than queued.
+    const doublings = Math.max(0, last.count - (to === this.#elected ? 2 : 1));
+    const backoffMs = Math.min(RESEND_INITIAL_MS * 2 ** doublings, HELLO_RESEND_MAX_MS);
     const intervalMs = Math.max(backoffMs, this.#roundTrips.timeoutMs(to));
     return now >= last.sentAt + Math.min(intervalMs, longestWaitMs(timeoutMs));
   }
@@ -144,8 +148,14 @@ export class RetryBudget {
     this.#unanswered.set(to, { count: (this.#unanswered.get(to)?.count ?? 0) + 1, sentAt: now });
   }
 
-  /** A server has responded or has just been elected. Without an address: a leader serves again. */
+  onElected(address: Address): void {
+    this.reset(address);
+    this.#elected = address;
+  }
+
+  /** A server has responded. Without an address: a leader serves again. */
   reset(address?: Address): void {
+    if (address === undefined) this.#elected = null;
     if (address !== undefined) this.#unanswered.delete(address);
     else if (this.#unanswered.size > 0) this.#unanswered.clear();
   }
