@@ -31,7 +31,7 @@ export class Generator {
       : Math.min(this.#firstWarmUpSeconds, 4 * seconds);
     this.#warmKinds.add(kind);
     this.#child.stdin?.write(`${JSON.stringify({ ...round, warmUpSeconds } satisfies RoundRequest)}\n`);
-    const setUpSeconds = workload.type === 'scan' ? 180 : 30;
+    const setUpSeconds = workload.records !== undefined ? 180 : 30;
     return withTimeout(setUpSeconds + warmUpSeconds + seconds, 'the round', this.#readResult(onBoundary));
   }
 

@@ -19,6 +19,7 @@ const { servers, keyFile } = JSON.parse(process.argv.at(-1) ?? '') as Target;
 const connections: CountedClient[] = [];
 const agents: Agent[] = [];
 let hasWatches = false;
+let endRound = async (): Promise<unknown> => null;
 let onChange = (): void => {};
 
 /** Opens the watches for this and all later rounds. */
@@ -62,6 +63,41 @@ async function scanOperation(client: Client, { sizeBytes, records = 0 }: Workloa
   };
 }
 
+/** Each client is a worker until the round ends. An operation lasts from one of its commits to the next. */
+async function workOperation(
+  clients: readonly Client[],
+  { sizeBytes, records = 0, jobMs = 0 }: Workload,
+): Promise<Operation> {
+  const [first] = clients as [Client];
+  const log = `work-${jobMs}`;
+  if (!(await first.logs.list()).some(({ name }) => name === log)) await first.logs.create(log);
+  const [{ waiting = 0 } = {}] = await first.queues.list(log);
+  const batch = Array.from({ length: 125 }, () => ({ append: log, data: 'x'.repeat(sizeBytes) }));
+  for (let count = waiting; count < records; count += batch.length) await first.write(batch);
+  const stop = new AbortController();
+  const commits = clients.map(() => Promise.withResolvers<void>());
+  const workers = clients.map((client, index) =>
+    client.queues
+      .work(
+        log,
+        'bench',
+        async (_record, { commit }) => {
+          if (jobMs > 0) await sleep(jobMs);
+          await commit();
+          commits[index]?.resolve();
+          commits[index] = Promise.withResolvers();
+        },
+        { signal: stop.signal },
+      )
+      .catch((error: unknown) => error === stop.signal.reason || Promise.reject(error)),
+  );
+  endRound = () => {
+    stop.abort();
+    return Promise.all(workers);
+  };
+  return async (index) => commits[index]?.promise;
+}
+
 async function libraryOperation(workload: Workload, clients: number): Promise<Operation> {
   const count = workload.connection === 'shared' ? 1 : clients;
   while (connections.length < count) connections.push(await connectWithCounters(servers, keyFile));
@@ -85,6 +121,11 @@ async function libraryOperation(workload: Workload, clients: number): Promise<Op
     }
     case 'scan':
       return scanOperation(client(0), workload);
+    case 'work':
+      return workOperation(
+        Array.from({ length: clients }, (_, index) => client(index)),
+        workload,
+      );
     case 'read':
       await client(0).kv.put('bench', value);
       return (index) => client(index).kv.get('bench');
@@ -150,10 +191,12 @@ async function runRound({ workload, seconds, warmUpSeconds, gateway }: RoundRequ
   const { user, system } = process.cpuUsage(before.cpu);
   const datagrams = datagramsSent() - before.datagrams;
   await loops;
+  await endRound();
   latenciesMs.sort((a, b) => a - b);
   return {
     operations: latenciesMs.length,
     perSecond: latenciesMs.length / elapsedSeconds,
+    meanMs: latenciesMs.reduce((sum, each) => sum + each, 0) / latenciesMs.length,
     p50Ms: quantile(latenciesMs, 0.5),
     p99Ms: quantile(latenciesMs, 0.99),
     cpuSeconds: (user + system) / 1e6,

@@ -32,6 +32,8 @@ export type Metric =
   | 'residentMebibytes'
   /** Resident memory that is not backed by a file. */
   | 'privateMebibytes'
+  /** The share of their time that a queue's workers spend in jobs. */
+  | 'busyPercent'
   /** The throughput with held locks, relative to the same cluster without them. */
   | 'percentOfBaseline'
   /** A command's duration, and its ratio to that of `node -e 0`. */

@@ -42,6 +42,7 @@ export async function measureRound(cluster: Cluster, workload: Workload, seconds
     ...(workload.type === 'append' || workload.type === 'scan'
       ? { megabytesPerSecond: (perSecond * workload.sizeBytes) / 1e6 }
       : {}),
+    ...(workload.jobMs ? { busyPercent: (100 * workload.jobMs) / result.meanMs } : {}),
     ...(datagrams
       ? { perDatagram: operations / datagrams, datagrams: ((sent[1] ?? 0) - (sent[0] ?? 0)) / operations }
       : {}),

@@ -20,6 +20,8 @@ import { measureRound } from './rounds.ts';
 import type { Run } from './run.ts';
 import { slowSyncsUnavailableReason } from './slow-syncs.ts';
 import {
+  BUSY_WORKERS,
+  EMPTY_JOBS,
   GATEWAY_WORKLOADS,
   HEADLINE_WORKLOADS,
   IDLE_WATCHES,
@@ -39,6 +41,8 @@ const ALL: readonly SystemName[] = ['bramble', 'etcd', 'etcd with TLS', 'NATS'];
 export const WITHOUT_TLS: readonly SystemName[] = ['bramble', 'etcd', 'NATS'];
 /** NATS has no HTTP gateway and no sessions, and its load generator has no watches. */
 const WITH_ETCD: readonly SystemName[] = ['bramble', 'etcd'];
+/** etcd has no work queue. */
+const WITH_NATS: readonly SystemName[] = ['bramble', 'NATS'];
 const BRAMBLE: readonly SystemName[] = ['bramble'];
 /** After this time without requests, bramble has slowed its heartbeats. */
 const IDLE_MS = IDLE_AFTER_MS + 1_500;
@@ -81,6 +85,7 @@ export async function comparisonSuite(run: Run): Promise<void> {
   await compareWorkloads(run, SHARED_WORKLOADS, WITHOUT_TLS);
   await compareWorkloads(run, GATEWAY_WORKLOADS, WITH_ETCD);
   await bulkRows(run);
+  await queueRows(run);
   for (const each of [IDLE_WATCHES, WATCHED_PUT]) {
     // A load generator keeps its watches open.
     await run.resetClusters();
@@ -124,6 +129,16 @@ async function bulkRows(run: Run): Promise<void> {
   const row = { id: 'backup', title: `backup of ${megabytes} MB`, systems: WITHOUT_TLS };
   await run.compare({ ...row, rounds: run.results.rounds }, (cluster) =>
     measureBackup(cluster, run.newFolder(), megabytes * 1e6),
+  );
+}
+
+async function queueRows(run: Run): Promise<void> {
+  await run.resetClusters();
+  await compareWorkloads(run, EMPTY_JOBS, WITH_NATS);
+  const { rounds, seconds } = run.results;
+  // Every worker must finish a job in each round.
+  await run.compare({ ...BUSY_WORKERS, systems: WITH_NATS, rounds }, (cluster) =>
+    measureRound(cluster, BUSY_WORKERS.workload, Math.max(2, seconds)),
   );
 }
 

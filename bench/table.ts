@@ -11,6 +11,8 @@ import {
   spread,
 } from './results.ts';
 import {
+  BUSY_WORKERS,
+  EMPTY_JOBS,
   GATEWAY_WORKLOADS,
   HEADLINE_WORKLOADS,
   IDLE_WATCHES,
@@ -29,6 +31,7 @@ const RATE_UNITS = {
   put: 'writes/s',
   read: 'reads/s',
   scan: 'records/s',
+  work: 'jobs/s',
 } as const;
 
 /** A line of the table. Its label is the row's title, followed by `suffix`. */
@@ -42,6 +45,8 @@ const LINES: readonly Line[] = [
   [LARGE_APPENDS_ON_LOOPBACK.id, 'megabytesPerSecond', 'MB/s'],
   [SMALL_SCAN.id, 'perSecond', RATE_UNITS.scan],
   [LARGE_SCAN.id, 'megabytesPerSecond', 'MB/s'],
+  [BUSY_WORKERS.id, 'busyPercent', '% busy'],
+  ...EMPTY_JOBS.map(({ id }): Line => [id, 'perSecond', RATE_UNITS.work]),
   ['backup', 'durationMs', 'ms'],
   [IDLE_WATCHES.id, 'perSecond', 'writes/s'],
   [WATCHED_PUT.id, 'p50Ms', 'ms', ': median latency'],

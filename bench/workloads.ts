@@ -1,9 +1,13 @@
 // The workloads, and the messages between the harness and its load generators.
 
 export interface Workload {
-  /** One operation of a `scan` reads the next record of a log, which it fills first with `records` records. */
-  readonly type: 'append' | 'lock' | 'put' | 'read' | 'scan';
+  /**
+   * One operation of a `scan` reads the next record of a log, which it fills first with `records` records. One of `work`
+   * claims, runs and completes a job of `jobMs`, from a backlog that is refilled to `records` before each round.
+   */
+  readonly type: 'append' | 'lock' | 'put' | 'read' | 'scan' | 'work';
   readonly records?: number;
+  readonly jobMs?: number;
   /** Each client has one request in flight. */
   readonly clients: number;
   /** The size of a record or value. */
@@ -80,6 +84,16 @@ export const LARGE_SCAN = named('scan-64k', 'read a log of 64 KiB records', 'sca
   records: 1_000,
 });
 
+export const BUSY_WORKERS = named('work-busy', 'work queue, 12 workers, jobs of 1 s', 'work', 12, {
+  jobMs: 1_000,
+  records: 2_000,
+});
+
+export const EMPTY_JOBS: readonly NamedWorkload[] = [
+  named('work-16', 'work queue, 16 workers, empty jobs', 'work', 16, { records: 100_000 }),
+  named('work-1-worker', 'work queue, 1 worker, empty jobs', 'work', 1, { records: 100_000 }),
+];
+
 const WATCHES = { count: 1_000, connections: 50 };
 
 export const IDLE_WATCHES = named('watches-idle', 'put, 64 clients, 1,000 idle watches', 'put', 64, {
@@ -119,6 +133,7 @@ export interface RoundRequest {
 export interface RoundResult {
   readonly operations: number;
   readonly perSecond: number;
+  readonly meanMs: number;
   readonly p50Ms: number;
   readonly p99Ms: number;
   /** The load generator's own CPU time. */

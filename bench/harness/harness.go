@@ -20,6 +20,7 @@ type Round struct {
 		Clients    int
 		SizeBytes  int
 		Records    int
+		JobMs      int
 		Contended  bool
 		Connection string
 		Watches    struct {
@@ -117,6 +118,10 @@ func measure(steps []func(), round Round) {
 		sorted = append(sorted, each...)
 	}
 	sort.Float64s(sorted)
+	mean := 0.0
+	for _, each := range sorted {
+		mean += each / float64(len(sorted))
+	}
 	quantile := func(fraction float64) float64 {
 		if len(sorted) == 0 {
 			return 0
@@ -125,7 +130,7 @@ func measure(steps []func(), round Round) {
 	}
 	out, err := json.Marshal(map[string]float64{
 		"operations": float64(len(sorted)), "perSecond": float64(len(sorted)) / elapsed,
-		"p50Ms": quantile(0.5), "p99Ms": quantile(0.99), "cpuSeconds": cpu,
+		"meanMs": mean, "p50Ms": quantile(0.5), "p99Ms": quantile(0.99), "cpuSeconds": cpu,
 	})
 	Must(err)
 	fmt.Println(string(out))

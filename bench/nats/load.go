@@ -116,12 +116,51 @@ func scan(size, count int) func() {
 	}
 }
 
+// work returns a step for each worker of a work queue. It pulls one job, and waits until its acknowledgement is stored.
+func work(round harness.Round, value []byte) []func() {
+	workload := round.Workload
+	name := fmt.Sprintf("work-%d", workload.JobMs)
+	queue := setUp(func(attempt context.Context) (jetstream.Stream, error) {
+		config := jetstream.StreamConfig{Name: name, Replicas: 3, Retention: jetstream.WorkQueuePolicy}
+		return connection(0).CreateOrUpdateStream(attempt, config)
+	})
+	publish(connection(0), name, value)
+	for count := int(setUp(func(attempt context.Context) (*jetstream.StreamInfo, error) {
+		return queue.Info(attempt)
+	}).State.Msgs); count < workload.Records; count += 1000 {
+		for range 1000 {
+			_, err := connection(0).PublishAsync(name, value)
+			must(err)
+		}
+		<-connection(0).PublishAsyncComplete()
+	}
+	setUp(func(attempt context.Context) (jetstream.Consumer, error) {
+		config := jetstream.ConsumerConfig{Durable: "bench", AckPolicy: jetstream.AckExplicitPolicy}
+		return queue.CreateOrUpdateConsumer(attempt, config)
+	})
+	steps := make([]func(), workload.Clients)
+	for worker := range steps {
+		consumer := setUp(func(attempt context.Context) (jetstream.Consumer, error) {
+			return connection(worker).Consumer(attempt, name, "bench")
+		})
+		steps[worker] = func() {
+			job, err := consumer.Next()
+			must(err)
+			time.Sleep(time.Duration(workload.JobMs) * time.Millisecond)
+			must(job.DoubleAck(ctx))
+		}
+	}
+	return steps
+}
+
 func steps(round harness.Round) []func() {
 	workload := round.Workload
 	value := []byte(strings.Repeat("x", workload.SizeBytes))
 	switch workload.Type {
 	case "scan":
 		return []func(){scan(workload.SizeBytes, workload.Records)}
+	case "work":
+		return work(round, value)
 	case "append":
 		stream("bench")
 	case "read":
