@@ -79,8 +79,11 @@ export class OutputCapture {
     });
     stdout?.on('data', (chunk: Buffer) => {
       this.#stdoutBytes += chunk.length;
-      if (this.#stdoutBytes > this.#stdoutBytesMax) this.#stdout = null;
       this.#stdout?.push(chunk);
+      if (this.#stdoutBytes <= this.#stdoutBytesMax) return;
+      this.#stdout = null;
+      // As with `head`, SIGPIPE ends a command whose output is endless.
+      stdout.destroy();
     });
     stderr?.on('data', (chunk: Buffer) => {
       process.stderr.write(chunk);

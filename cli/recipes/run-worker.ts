@@ -222,10 +222,10 @@ class CommandWorker {
       ? Promise.race([captured, sleep(REPORT_WAIT_MS, undefined, { ref: false })])
       : captured;
     const { stdout = '', stderr = '' } = (await report) ?? {};
-    if (exit !== EXIT.fine)
-      throw new AttemptError(exit, stderr, isOverLimit ? 'exceeded its time limit' : null);
     if (stdout === null)
       throw new AttemptError(exit, stderr, `wrote more than ${RESULT_BYTES_MAX} bytes to stdout`);
+    if (exit !== EXIT.fine)
+      throw new AttemptError(exit, stderr, isOverLimit ? 'exceeded its time limit' : null);
     return Buffer.from(stdout, 'base64');
   }
 

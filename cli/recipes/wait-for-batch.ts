@@ -8,6 +8,8 @@ import type { Context } from '../parsing/command.ts';
 import { EXIT } from '../process/exit.ts';
 
 const BAR_CHARACTERS = 20;
+/** Workers that start with the batch join within this time. After it, the queue's name may be mistyped. */
+const NO_WORKER_NOTICE_MS = 10_000;
 
 export function progressLine({ total, waiting, running, parked, workers }: BatchProgress): string {
   const ended = Math.max(0, total - waiting - running);
@@ -26,7 +28,11 @@ export function waitForBatch(
   { log, name, from }: { readonly log: string; readonly name: string; readonly from: number | undefined },
 ): Promise<number> {
   const { output, settings } = context;
+  const reportNoWorker = (): void => notice(context, `Queue "${name}" of "${log}" has no worker; waiting.`);
+  let noWorkerTimer: NodeJS.Timeout | undefined;
   const onProgress = (progress: BatchProgress): void => {
+    if (progress.workers > 0 || progress.waiting === 0) clearTimeout(noWorkerTimer);
+    else noWorkerTimer ??= setTimeout(reportNoWorker, NO_WORKER_NOTICE_MS).unref();
     if (!settings.switch('quiet')) output.progress(progressLine(progress));
   };
   const startWait = { waitMs: startWaitMs({ follow: false }) };

@@ -44,7 +44,7 @@ test.serial(
     const script = `case $(cat /dev/stdin) in
     text) printf 'one\\n'; printf '\\377 %s' $BRAMBLE_LOG$BRAMBLE_QUEUE$BRAMBLE_OFFSET >/dev/stdout;;
     bad) echo first >&2; echo "no such frame" >/dev/stderr; exit 9;;
-    huge) head -c 1100000 /dev/zero;;
+    huge) yes;;
     slow) echo stuck >&2; sleep 600;;
   esac`;
     const flags =

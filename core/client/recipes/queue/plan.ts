@@ -237,7 +237,7 @@ export class ClaimPlan<C extends Claimant> {
       cause,
       attempts,
       exitCode: null,
-      error: ERRORS[cause],
+      error: count === 1 ? ERRORS[cause] : `records ${offset} to ${offset + count - 1} were trimmed unread`,
       worker,
     });
   }

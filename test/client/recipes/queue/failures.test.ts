@@ -140,7 +140,7 @@ test('trimmed jobs are parked, and unclaimed ones only if the worker skips gaps'
     await drain(a, copy, { onGap: ({ reason }) => gaps.push(reason) });
     t.deepEqual([gaps, await results(a)], [['trimmed-away'], ['d', 'e']]);
     t.like(await parked(a), [
-      { offset: 1, count: 2, cause: 'trimmed' },
+      { offset: 1, count: 2, cause: 'trimmed', error: 'records 1 to 2 were trimmed unread' },
       { offset: 0, count: 1, cause: 'trimmed', attempts: 1 },
     ]);
     t.like(await a.queues.wait('jobs', 'render'), { parked: 3 });
