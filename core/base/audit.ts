@@ -56,7 +56,7 @@ function describe(action: AuditedAction): string {
     case 'delete-queue':
       return `queue "${action.queue}" of "${action.log}" was deleted`;
     case 'delete-keys':
-      return `keys that begin with "${action.prefix}" were deleted`;
+      return `deleted ${action.keys} of the keys that begin with "${action.prefix}"`;
     case 'member-add':
       return `member "${action.member}" was added or moved`;
     case 'member-remove':
