@@ -24,11 +24,12 @@ for hierarchy in /sys/fs/cgroup /sys/fs/cgroup/systemd /sys/fs/cgroup/unified /s
 done
 
 export SYSTEMD_NSPAWN_UNIFIED_HIERARCHY=1
-# nspawn exits with 133 when the node reboots.
+# nspawn exits with 133 when the node reboots. A Docker engine on the node needs bpf and keyctl.
 status=133
 while [ "$status" = 133 ]; do
   systemd-nspawn --quiet --boot --directory="$disk/root" --machine="$name" --register=no --keep-unit \
     --network-namespace-path="/run/netns/$name" --capability=CAP_NET_ADMIN --console=pipe \
+    --system-call-filter="bpf keyctl" \
     --link-journal=no --resolv-conf=off --timezone=off &
   # Kills the node's init, by its PID in the world. nspawn then exits.
   echo "pkill -KILL -P $!" >"$disk/cut-power"
