@@ -33,7 +33,7 @@ func main() {
 	equal(string(ok(c.GetKeyWithResponse(x, "go/a b", nil)).Body), "grün")
 	equal(*ok(c.GetKeyWithResponse(x, "go/a b", &GetKeyParams{As: new(GetKeyParamsAs("json"))})).JSON200, entry)
 	equal((*ok(c.ListKeysWithResponse(x, &ListKeysParams{Prefix: new("go/")})).JSON200)[0], entry)
-	equal(ok(c.GetKeyTtlWithResponse(x, "go/a b")).JSON200.Key, "go/a b")
+	equal(ok(c.GetKeyTtlWithResponse(x, "go/a b", nil)).JSON200.Key, "go/a b")
 	id := ok(c.CreateClientIdWithResponse(x)).JSON201.ClientId
 	for range 2 {
 		numbered := AddToKeyParams{Add: new(int64(5)), BrambleClientId: &id, BrambleSequence: new(int64(1))}
