@@ -3,7 +3,7 @@
  * further lines are commands.
  */
 
-import type { ClusterStatus } from '../../core/index.ts';
+import type { ClusterStatus } from '../../core/client/admin/status.ts';
 import type { Advice } from './facts.ts';
 
 /** Servers probe each other several times in this time. */

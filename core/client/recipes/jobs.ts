@@ -170,7 +170,10 @@ export class Jobs {
         waitMs: startWaitMs,
       });
       const at = Math.floor(intendedTime(historyFor(stored.record, plan), plan.calledAt, plan));
-      const warn = fullTableWarning(this.#startup.logger, `job "${name}" continues without its ephemeral key`);
+      const warn = fullTableWarning(
+        this.#startup.logger,
+        `job "${name}" continues without its ephemeral key`,
+      );
       const call = { ...plan, name, key, action, options, at, period: periodAt(at, plan), warn };
       // Check before locking, so that a call for a finished period does not queue.
       const initialCheck = await this.#check(call, stored);

@@ -46,7 +46,8 @@ export async function results(client: Client): Promise<string[]> {
     .sort((a, b) => a.localeCompare(b, 'en', { numeric: true }));
 }
 
-export const parked = (client: Client): Promise<ParkedJob[]> => collect(client.queues.parked('jobs', 'render'));
+export const parked = (client: Client): Promise<ParkedJob[]> =>
+  collect(client.queues.parked('jobs', 'render'));
 
 /** `waiting running parked state`. */
 export async function counts(client: Client): Promise<string> {
