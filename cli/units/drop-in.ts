@@ -85,7 +85,8 @@ export function instanceGrants(
           ...(instance.template === 'failover' ? ['ProtectHome=read-only'] : []),
           `ReadWritePaths=${quote(path)}`,
         ]),
-    ...(uid === 0 ? [`CapabilityBoundingSet=${ROOT_CAPABILITIES}`] : []),
+    // With `User=` and a system call filter, systemd drops CAP_SETUID unless it is ambient, even for root.
+    ...(uid === 0 ? [`CapabilityBoundingSet=${ROOT_CAPABILITIES}`, 'AmbientCapabilities=CAP_SETUID'] : []),
   ];
   const asRoot = `The unit runs as root, who owns ${path}. For another user, change the folder’s owner and repeat this command.`;
   return { flags, unit: [`RequiresMountsFor=${quote(path)}`], service, notes: uid === 0 ? [asRoot] : [] };
