@@ -10,6 +10,7 @@ import test, { type ExecutionContext } from 'ava';
 import { ROOT } from '../../../deploy/build/places.ts';
 import { packageFor } from '../../support/build.ts';
 import { Bed, type TestNode } from '../../support/nodes/bed.ts';
+import { installDocker } from '../../support/nodes/docker.ts';
 import { offerPackages } from '../../support/nodes/repository.ts';
 import { eventually, Scope, temporaryFolder } from '../../support/processes.ts';
 import { Census } from './census.ts';
@@ -280,26 +281,56 @@ async function takeOver(
   return moved;
 }
 
-export function defineFolderTests(takeovers: number): void {
+/** The image has only links, and the container takes Python from its node. Its files belong to a user of its own. */
+async function addContainer(): Promise<void> {
+  await Promise.all(nodes.map((node) => installDocker(bed, node)));
+  await onAll(`set -e; mkdir image; ln -s usr/lib usr/lib64 image; tar -C image -c . | docker import - empty
+    install -d -o 1883 -g 1883 /srv/sqlite
+    docker create --name sqlite --network host --user 1883:1883 --volume /usr:/usr:ro --volume /srv/sqlite:/data \
+      --workdir /data empty /usr/local/bin/sqlite-writer
+    mkdir -p /etc/bramble/failover; printf 'FAILOVER_TTL=${TTL}\\nFAILOVER_GRACE=1s\\n' >/etc/bramble/failover/sqlite.env
+    bramble failover enable sqlite --container sqlite --folder /srv/sqlite ${FAST}`);
+  await bed.on(nodes[0]!, 'bramble folder init sqlite /srv/sqlite --allow-empty');
+  watch([sqlite('sqlite')]);
+}
+
+async function takeOverEach(t: ExecutionContext, takeovers: number): Promise<void> {
+  await settled();
+  const counts = new Map(services.map((service) => [service, 0]));
+  const required = new Map(services.map((service) => [service, []]));
+  for (let round = 0; ; round++) {
+    t.timeout(STEP_TIMEOUT_MS);
+    const [service, count] = [...counts].sort((a, b) => a[1] - b[1])[0]!;
+    if (count >= takeovers) return t.log(`${round} faults, ${census.samples} samples`);
+    for (const moved of await takeOver(t, round, await holderOf(service), required))
+      counts.set(moved, counts.get(moved)! + 1);
+  }
+}
+
+function useCluster(): void {
   test.before(async (t) => {
     t.timeout(STEP_TIMEOUT_MS);
     await startCluster();
   });
   test.after.always(suite.close);
+}
+
+export function defineFolderTests(takeovers: number): void {
+  useCluster();
 
   step('the recipe takes a running Mosquitto to one that moves with its retained messages', followRecipe);
 
   step(`each service keeps its files through ${takeovers} takeovers, and never runs twice`, async (t) => {
     await addServices();
-    await settled();
-    const counts = new Map(services.map((service) => [service, 0]));
-    const required = new Map(services.map((service) => [service, []]));
-    for (let round = 0; ; round++) {
-      t.timeout(STEP_TIMEOUT_MS);
-      const [service, count] = [...counts].sort((a, b) => a[1] - b[1])[0]!;
-      if (count >= takeovers) return t.log(`${round} faults, ${census.samples} samples`);
-      for (const moved of await takeOver(t, round, await holderOf(service), required))
-        counts.set(moved, counts.get(moved)! + 1);
-    }
+    await takeOverEach(t, takeovers);
+  });
+}
+
+export function defineContainerTest(takeovers: number): void {
+  useCluster();
+
+  step(`a container keeps its files through ${takeovers} takeovers, and never runs twice`, async (t) => {
+    await addContainer();
+    await takeOverEach(t, takeovers);
   });
 }
