@@ -244,4 +244,18 @@ export const DIFFERENCES: readonly Difference[] = [
       [/await t\.throwsAsync\((client\.elections\.campaign\('boss', 'pi1'\)), \{[^}]*\}\)/g, 'await $1'],
     ],
   },
+  {
+    kind: 'reworded',
+    reason: REWORDED,
+    releases: ['3d35284f'],
+    examples: [{ states: ['saved'], command: /^bramble doctor /, change: /^output: \.remedy=/ }],
+  },
+  {
+    kind: 'corrected',
+    reason: 'A watch that may have missed deletions used to say nothing, and now warns.',
+    releases: ['3d35284f'],
+    examples: [
+      { states: ['saved'], command: /^bramble kv watch .*--since/, change: /^stderr: empty -> not empty$/ },
+    ],
+  },
 ];
