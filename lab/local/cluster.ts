@@ -133,6 +133,7 @@ export class LabCluster {
     const { port, nodes, directory } = this.#options;
     const savedPorts = loadPorts(directory);
     let first = port ?? PORT_DEFAULT;
+    let firstForGateway = GATEWAY_PORT;
     for (let tries = 1; ; tries++) {
       const ports = savedPorts ?? (await freePorts(first, nodes));
       if (ports.length < nodes) throw new StartError('Too few ports are free; name others with --port');
@@ -140,22 +141,24 @@ export class LabCluster {
       savePorts(directory, ports);
       await this.#makeKey();
       writeFileSync(this.tokenFile, `${this.token}\n`, { mode: 0o600 });
-      this.#gateway = await this.#makeGateway(ports);
+      this.#gateway = await this.#makeGateway(firstForGateway, ports);
       this.#nodes = localServers(directory, ports).map((server, _, all) => this.#node(server, all));
       const started = await Promise.allSettled(this.#children.map((child) => child.start()));
       const failed = started.flatMap((item) => (item.status === 'rejected' ? [item.reason as Error] : []));
       if (failed.length === 0) return;
       await Promise.all(this.#children.map((child) => child.stop()));
       const taken = failed.every((error) => error instanceof StartError && error.portTaken);
-      if (savedPorts !== null && tries === 1) {
-        // A server of a lab that was killed may still be closing its files.
+      // A server of a lab that was killed may still be closing its files.
+      const mayBeClosing = savedPorts !== null && tries === 1;
+      if (!(taken || mayBeClosing) || tries === PORT_TRIES) throw failed[0];
+      // Use random offsets, so that two labs that start simultaneously do not collide again.
+      if (taken && tries > 1) firstForGateway += 1 + randomInt(PORTS_APART_MAX);
+      if (savedPorts !== null) {
         await sleep(RESTART_MS);
         continue;
       }
-      if (savedPorts !== null || !taken || tries === PORT_TRIES) throw failed[0];
       // The servers may already have formed a cluster, which would look for them at the old ports.
       for (const { dataDir } of this.#nodes) rmSync(dataDir, { recursive: true, force: true });
-      // Use a random offset, so that two labs that start simultaneously do not collide again.
       first = (ports.at(-1) as number) + 1 + randomInt(PORTS_APART_MAX);
     }
   }
@@ -173,8 +176,8 @@ export class LabCluster {
   }
 
   /** `ports` are the nodes' ports. */
-  async #makeGateway(ports: readonly number[]): Promise<{ url: string; child: Child }> {
-    const free = await freePorts(GATEWAY_PORT, ports.length + 1);
+  async #makeGateway(first: number, ports: readonly number[]): Promise<{ url: string; child: Child }> {
+    const free = await freePorts(first, ports.length + 1);
     const port = free.find((item) => !ports.includes(item));
     if (port === undefined) throw new StartError('No port is free for the gateway');
     const servers = ports.map((item) => `${HOST}:${item}`).join(',');

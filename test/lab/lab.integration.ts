@@ -7,6 +7,7 @@ import { join } from 'node:path';
 import test from 'ava';
 import { connect } from '#core/index.ts';
 import type { LabDescription } from '../../lab/local/cluster.ts';
+import { randomFreePorts } from '../../lab/local/ports.ts';
 import { childrenOf } from '../support/process-table.ts';
 import {
   bramble,
@@ -26,6 +27,14 @@ async function labJson(lab: Running): Promise<LabDescription> {
   return JSON.parse(await lab.line(/^\{"servers"/)) as LabDescription;
 }
 
+/** Other tests start labs on the default ports, and would take them from a lab that is restarting. */
+const ownPorts = async (): Promise<string[]> => ['--port', String((await randomFreePorts(1))[0])];
+
+function furthestRead(historyFile: string): number {
+  const reads = readFileSync(historyFile, 'utf8').matchAll(/"op":"read".*"offset":(\d+)/g);
+  return Math.max(0, ...[...reads].map(([, offset]) => Number(offset)));
+}
+
 test.serial(
   'lab: writes lab.json, records its workload in the history, and stops everything on Ctrl-C',
   async (t) => {
@@ -41,25 +50,25 @@ test.serial(
     t.regex(page.headers.get('content-type') ?? '', /^text\/html/);
     t.true(description.console.endsWith(`/#token=${readFileSync(description.tokenFile, 'utf8').trim()}`));
     t.true((await fetch(`${description.gateway.url}/v1/logs`)).ok, 'the lab’s gateway needs no token');
-    t.regex(
-      await (await fetch(`${description.agents[0]?.url}/metrics`)).text(),
-      /^bramble_gateway_up\{.*\} 1$/m,
-    );
+    const metrics = async () => (await fetch(`${description.agents[0]?.url}/metrics`)).text();
+    await eventually(async () => /^bramble_gateway_up\{.*\} 1$/m.test(await metrics()), 'the gateway is up');
     const environment = {
       BRAMBLE_SERVERS: description.servers.map((server) => server.address).join(','),
       BRAMBLE_KEY_FILE: description.keyFile,
     };
-    t.is((await bramble(t, ['status'], { environment })).code, 0);
+    await eventually(async () => (await bramble(t, ['status'], { environment })).code === 0, 'it is healthy');
     await eventually(
       () =>
         existsSync(description.historyFile) &&
         /"op":"append".*"code":0/.test(readFileSync(description.historyFile, 'utf8')),
       'the workload appends',
     );
-    await eventually(
-      () => /"op":"read".*"offset":([4-9]\d|\d{3})/.test(readFileSync(description.historyFile, 'utf8')),
-      'what was written later is read too, and not only each log’s beginning',
-    );
+    // The clients pause between operations, so a log grows by only a few records per second.
+    for (const offset of [5, 10, 15, 20])
+      await eventually(
+        () => furthestRead(description.historyFile) >= offset,
+        'what was written later is read too, and not only each log’s beginning',
+      );
     const keys = readFileSync(description.historyFile, 'utf8').match(/"key":"[^"]*"/g) ?? [];
     t.deepEqual(
       keys.filter((key) => !key.startsWith('"key":"lab-')),
@@ -105,7 +114,7 @@ test.serial(
   'lab: after a restart in the same folder, the cluster keeps its data and a new history begins',
   async (t) => {
     const folder = temporaryFolder(t);
-    const args = ['lab', '--nodes', '1', '--dir', 'lab', '--json'];
+    const args = ['lab', '--nodes', '1', '--dir', 'lab', '--json', ...(await ownPorts())];
     let address = '';
     for (const signal of ['SIGKILL', 'SIGINT'] as const) {
       const lab = startBramble(t, args, { folder });
@@ -167,7 +176,7 @@ test.serial('lab: kill -9 leaves no file and no process, not even a paused serve
 });
 
 test.serial('lab: a server that is killed while it starts is started again', async (t) => {
-  const args = ['lab', '--nodes', '1', '--no-workload', '--dir', 'lab', '--json'];
+  const args = ['lab', '--nodes', '1', '--no-workload', '--dir', 'lab', '--json', ...(await ownPorts())];
   const lab = startBramble(t, args, { folder: temporaryFolder(t) });
   let killed = (await labJson(lab)).servers[0]?.pid as number;
   process.kill(killed, 'SIGKILL');
@@ -227,7 +236,8 @@ test.serial('lab: a port that is taken during the start leaves no half-formed cl
     }`,
   );
   const environment = { NODE_OPTIONS: `--import "${preload}"` };
-  const lab = startBramble(t, ['lab', '--dir', 'lab', '--no-workload', '--json'], { folder, environment });
+  const args = ['lab', '--dir', 'lab', '--no-workload', '--json', ...(await ownPorts())];
+  const lab = startBramble(t, args, { folder, environment });
   const { servers, keyFile } = await labJson(lab);
   const client = await connect({ servers: servers.map(({ address }) => address), keyFile });
   t.teardown(() => client.close());
@@ -240,4 +250,30 @@ test.serial('lab: a port that is taken during the start leaves no half-formed cl
   t.true(existsSync(`${preload}.done`));
   lab.kill('SIGTERM');
   t.is((await lab.ended).code, 0);
+});
+
+test.serial('lab: after a restart, a gateway port that is taken during the start is replaced', async (t) => {
+  const folder = temporaryFolder(t);
+  const args = ['lab', '--nodes', '1', '--dir', 'lab', '--no-workload', '--json', ...(await ownPorts())];
+  const first = startBramble(t, args, { folder });
+  const { servers } = await labJson(first);
+  first.kill('SIGTERM');
+  await first.ended;
+  const preload = join(folder, 'preload.mjs');
+  const tries = join(folder, 'tries');
+  writeFileSync(
+    preload,
+    `import { appendFileSync, statSync } from 'node:fs';
+    if (process.argv[2] === 'gateway') {
+      appendFileSync(${JSON.stringify(tries)}, '.');
+      if (statSync(${JSON.stringify(tries)}).size <= 2) {
+        console.error('listen EADDRINUSE');
+        process.exit(1);
+      }
+    }`,
+  );
+  const environment = { NODE_OPTIONS: `--import "${preload}"` };
+  const second = await labJson(startBramble(t, args, { folder, environment }));
+  t.is(second.servers[0]?.address, servers[0]?.address);
+  t.true((await fetch(`${second.gateway.url}/v1/logs`)).ok);
 });
