@@ -36,6 +36,9 @@ const OPTIONS = {
   help: { type: 'boolean', short: 'h' },
 } as const;
 
+/** The output of fewer jobs fits on a screen or two. */
+const RECAP_JOBS_MIN = 30;
+
 interface Plan {
   readonly jobs: readonly Job[];
   readonly capacity: number;
@@ -152,6 +155,9 @@ async function run({
     [...outcomes.values()].reduce((total, outcome) => total + outcome[field], 0);
   const failures = [...outcomes].filter(([, { failed }]) => failed > 0).map(([name]) => name);
   const isEmpty = sum('passed') + sum('failed') === 0;
+  // A viewer that keeps only the end of a long log must still show why a job failed.
+  if (jobs.length > RECAP_JOBS_MIN && !isVerbose)
+    for (const name of failures) console.log(`\n${name}:\n${outcomes.get(name)?.details}`);
   console.log(`\nFinished in ${secondsSince(0)}.`);
   if (isEmpty) console.log('No test matches.');
   if (leftOut > 0) console.log(`Left out ${leftOut} files that need root.`);
