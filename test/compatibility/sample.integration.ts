@@ -10,3 +10,4 @@ testRelease(
   ['several-writes', 'gateway', 'gateway-python'].map((name) => `integration/${name}.test.ts`),
 );
 testRelease(test, 'c07638f2', ['cluster/end-to-end.test.ts', 'gateway/http.integration.ts']);
+testRelease(test, 'ba92ad20', ['gateway/earlier-requests.integration.ts', 'client/leases.integration.ts']);
