@@ -1,5 +1,5 @@
 // `bramble vip` on a switch with three members: its options, proxy ARP, and neighbours of release 0.10.0. Each test
-// samples its address continuously. test/deploy/dns-filter.system-soak.ts covers the units and the recipes.
+// samples its address continuously. test/deploy/dns-filter.system-weekly.ts covers the units and the recipes.
 
 import { existsSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';

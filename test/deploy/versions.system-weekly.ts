@@ -60,7 +60,7 @@ test.serial(
 );
 
 test.serial('the dashboard shows each situation with the newest Prometheus', async (t) => {
-  await runTests(t, await prometheus3(), ['test/dashboards/situations.system-soak.ts']);
+  await runTests(t, await prometheus3(), ['test/dashboards/situations.system-weekly.ts']);
 });
 
 for (const end of ['oldest', 'newest'] as const) {

@@ -52,6 +52,7 @@ const ALONE = [
   'test/cluster/small-machine.system-weekly.ts',
   'test/python/throughput.system-weekly.ts',
   'test/compatibility/examples.system-soak.ts',
+  'test/compatibility/examples.system-weekly.ts',
   'test/sim/mutations.weekly.ts',
 ];
 

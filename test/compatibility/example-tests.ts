@@ -1,0 +1,75 @@
+// The differential test: every example of the previous release has the same result with today's build, unless
+// differences.ts lists the difference.
+//
+// BRAMBLE_TEST_COMPARE=OLD,NEW compares two releases by their commits, or OLD with today's build.
+// BRAMBLE_TEST_EXAMPLES=REGEX selects examples by their command.
+
+import process from 'node:process';
+import type { TestFn } from 'ava';
+import { PREVIOUS_RELEASE, type ReleaseCommit } from '#sim/release-list.ts';
+import { CURRENT, release } from '../support/releases.ts';
+import { DIFFERENCES } from './differences.ts';
+import { compareBuilds, type Finding } from './differential.ts';
+import { examplesOf } from './examples.ts';
+import type { StateName } from './states.ts';
+
+const { BRAMBLE_TEST_COMPARE: commits, BRAMBLE_TEST_EXAMPLES: selection = '' } = process.env;
+const [before, after] = (commits?.split(',') ?? [PREVIOUS_RELEASE.commit]) as [ReleaseCommit, ReleaseCommit?];
+
+/** The findings with the changes that differences.ts does not list for programs of `commit`. */
+function unlisted(commit: ReleaseCommit, findings: readonly Finding[]): Finding[] {
+  const listed = DIFFERENCES.filter(({ releases }) => releases.includes(commit)).flatMap(
+    ({ examples = [] }) => examples,
+  );
+  return findings.flatMap((finding) => {
+    const entries = listed.filter(
+      ({ states, command, exit = finding.exit }) =>
+        states.includes(finding.state) && command.test(finding.command) && exit === finding.exit,
+    );
+    const changes = finding.changes.filter((change) => !entries.some((entry) => entry.change.test(change)));
+    return changes.length === 0 ? [] : { ...finding, changes };
+  });
+}
+
+const describe = ({ command, changes, stderr }: Finding): string =>
+  [command, ...changes, `stderr: ${JSON.stringify(stderr)}`].join('\n    ');
+
+export function testExamples(test: TestFn, state: StateName): void {
+  test(`${state}: the examples of ${before} have the same results with ${after ?? 'today’s build'}`, async (t) => {
+    t.timeout(1_800_000);
+    const builds = [await release(before), after === undefined ? CURRENT : await release(after)] as const;
+    const examples = examplesOf(before).filter(({ command }) => new RegExp(selection).test(command));
+    const findings = await compareBuilds(builds, state, examples);
+    const exits = Map.groupBy(findings, ({ exit }) => exit);
+    t.log(
+      `${findings.length} examples; exit codes: ${[...exits].map(([exit, all]) => `${exit} (${all.length})`).join(', ')}`,
+    );
+    for (const finding of findings) if (finding.changes.length > 0) t.log(describe(finding));
+    t.true(findings.length > 0);
+    t.deepEqual(unlisted(before, findings).map(describe), [], 'Fix the break, or list it in differences.ts');
+  });
+}
+
+/** Without this, the comparisons above could pass because they see nothing. */
+const KNOWN_BREAKS = [
+  ['unreachable', /^bramble consume .*archive --no-follow/, 'exit: 5 -> none'],
+  ['saved', /^bramble chaos leader-killed$/, 'contacts: none -> 127.0.0.2'],
+] as const;
+
+export function testKnownBreaks(test: TestFn): void {
+  for (const [state, pattern, change] of commits === undefined && selection === '' ? KNOWN_BREAKS : []) {
+    test(`${state}: the comparison finds what 0.10.0 broke in ${pattern.source}`, async (t) => {
+      t.timeout(1_800_000);
+      const examples = examplesOf('c07638f2').filter(({ command }) => pattern.test(command));
+      const findings = await compareBuilds(
+        [await release('c07638f2'), await release('ba92ad20')],
+        state,
+        examples,
+      );
+      t.true(
+        unlisted('c07638f2', findings).some(({ changes }) => changes.includes(change)),
+        findings.map(describe).join('\n'),
+      );
+    });
+  }
+}
