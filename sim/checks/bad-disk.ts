@@ -55,12 +55,20 @@ export function watchBadDisk(raft: Raft, { node, isFull, isSyncBlocked, fail }: 
   /** Each doubles the stall that the leader tolerates. */
   let immediateTransfers = 0;
   let transferredAt = Number.NEGATIVE_INFINITY;
+  let isIsolated = false;
+  const { onQuorumLoss } = raft;
+  raft.onQuorumLoss = () => {
+    isIsolated = true;
+    onQuorumLoss();
+    isIsolated = false;
+  };
   raft.transferTo = (to, now, options) => {
     transferredAt = now;
-    if (options.atOnce) immediateTransfers += 1;
-    // A leader transfers immediately only if its own disk is stalled.
+    // A leader without a majority steps down in any case, and asks the voter with the longest log whatever its disk.
+    const isForStall = options.atOnce && !isIsolated;
+    if (isForStall) immediateTransfers += 1;
     const { disk, syncMs = 0 } = raft.progress(to) ?? {};
-    if (options.atOnce && (disk?.stalledMs ?? 0) >= STALL_LIMIT_MS + syncMs)
+    if (isForStall && (disk?.stalledMs ?? 0) >= STALL_LIMIT_MS + syncMs)
       fail(`${node} transfers leadership to ${to}, whose disk is stalled as well`);
     return transferTo(to, now, options);
   };
