@@ -255,7 +255,11 @@ export const DIFFERENCES: readonly Difference[] = [
     reason: 'A watch that may have missed deletions used to say nothing, and now warns.',
     releases: ['3d35284f'],
     examples: [
-      { states: ['saved'], command: /^bramble kv watch .*--since/, change: /^stderr: empty -> not empty$/ },
+      {
+        states: ['healthy', 'saved'],
+        command: /^bramble kv watch .*--since/,
+        change: /^stderr: empty -> not empty$/,
+      },
     ],
   },
 ];
