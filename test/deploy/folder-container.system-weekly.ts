@@ -2,4 +2,4 @@
 
 import { defineContainerTest } from './folders/takeovers.ts';
 
-defineContainerTest(5);
+defineContainerTest(100);

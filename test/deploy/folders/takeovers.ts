@@ -45,6 +45,10 @@ function recipe(): string[] {
   );
 }
 
+/** The recipe's command for a standby, with more flags. */
+const enableBroker = (flags: string): string =>
+  /bramble vip enable.*/.exec(recipe()[1]!)![0].replace(' -- ', ` ${flags} -- `);
+
 async function until<T>(description: string, attempt: () => Promise<T>): Promise<T> {
   let result: PromiseSettledResult<T> | undefined;
   await eventually(async () => {
@@ -207,12 +211,30 @@ async function followRecipe(t: ExecutionContext): Promise<void> {
   );
 }
 
+async function makeMistakes(t: ExecutionContext): Promise<void> {
+  const [service] = services as [Service];
+  const holder = await holderOf(service);
+  const pid = await bed.on(holder, 'pgrep -x mosquitto');
+  await bed.on(holder, 'truncate -s 200M /var/lib/mosquitto/query.log');
+  await until('the failure shows', () => bed.on(holder, `bramble status | grep 'not saved'`));
+  const enable = enableBroker(`--exclude '*.log'`);
+  t.regex(await bed.on(holder, `${enable} 2>&1; echo "exit $?"`), /its saves fail.*\nexit 1\n$/);
+  t.is(await bed.on(holder, 'pgrep -x mosquitto'), pid);
+  await bed.on(holder, 'rm /var/lib/mosquitto/query.log');
+  await settled();
+
+  const standby = otherThan(holder);
+  await bed.ssh(standby, `mkdir /var/lib/mosquitto/certs; systemctl restart ${service.unit}`);
+  const remedy = await until('the standby names the remedy', () =>
+    bed.on(standby, `journalctl --unit=${service.unit} --output=cat | grep -om1 'sudo chown -R .*'`),
+  );
+  await bed.on(standby, `set -e; ${remedy.trim()}; systemctl restart ${service.unit}`);
+  await settled();
+}
+
 async function addServices(): Promise<void> {
   const dhcp = bed.node(74).address;
   const range = [100, 249].map((host) => dhcp.replace(/\d+$/, String(host)));
-  const enableBroker = /bramble vip enable.*/
-    .exec(recipe()[1]!)![0]
-    .replace(' -- ', ` ${FAST} --ttl ${TTL} -- `);
   await onAll(`systemctl stop bramble-vip@${broker}`);
   const holder = await Promise.any(
     nodes.map(async (node) => {
@@ -228,7 +250,7 @@ async function addServices(): Promise<void> {
   for (const node of [holder, ...nodes.filter((each) => each !== holder)]) {
     await bed.on(
       node,
-      `set -e; ${enableBroker}
+      `set -e; ${enableBroker(`${FAST} --ttl ${TTL}`)}
       bramble vip enable ${dhcp} --folder /var/lib/misc ${FAST} --ttl ${TTL} -- /usr/sbin/dnsmasq --keep-in-foreground \
         --pid-file --port=0 --interface=eth0 --dhcp-authoritative --dhcp-range=${range},12h
       mkdir -p /etc/bramble/failover; printf 'FAILOVER_TTL=${TTL}\\nFAILOVER_GRACE=1s\\n' >/etc/bramble/failover/sqlite.env
@@ -319,6 +341,8 @@ export function defineFolderTests(takeovers: number): void {
   useCluster();
 
   step('the recipe takes a running Mosquitto to one that moves with its retained messages', followRecipe);
+
+  step('a restart that would lose changes, and a standby that could not restore, are refused', makeMistakes);
 
   step(`each service keeps its files through ${takeovers} takeovers, and never runs twice`, async (t) => {
     await addServices();
