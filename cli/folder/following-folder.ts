@@ -317,9 +317,11 @@ class Term implements FolderTerm {
       report.set(null);
       return true;
     } catch (error) {
-      this.#backoffMs = Math.min(BACKOFF_MS_MAX, BACKOFF_FACTOR * (client.clock.now() - startedAtMs));
       const isTransient = error instanceof ChangedError || (error instanceof PauseError && error.isTransient);
-      if (++this.#failures >= TRANSIENT_FAILURES_MAX || !isTransient) report.set((error as Error).message);
+      // A backoff widens what a crash loses, so it begins only with the report.
+      if (++this.#failures < TRANSIENT_FAILURES_MAX && isTransient) return false;
+      this.#backoffMs = Math.min(BACKOFF_MS_MAX, BACKOFF_FACTOR * (client.clock.now() - startedAtMs));
+      report.set((error as Error).message);
       return false;
     } finally {
       clearTimeout(timer);
