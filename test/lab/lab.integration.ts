@@ -7,12 +7,12 @@ import { join } from 'node:path';
 import test from 'ava';
 import { connect } from '#core/index.ts';
 import type { LabDescription } from '../../lab/local/cluster.ts';
-import { randomFreePorts } from '../../lab/local/ports.ts';
 import { childrenOf } from '../support/process-table.ts';
 import {
   bramble,
   ENTRY,
   eventually,
+  freePort,
   isAlive,
   type Running,
   startBramble,
@@ -28,7 +28,7 @@ async function labJson(lab: Running): Promise<LabDescription> {
 }
 
 /** Other tests start labs on the default ports, and would take them from a lab that is restarting. */
-const ownPorts = async (): Promise<string[]> => ['--port', String((await randomFreePorts(1))[0])];
+const ownPorts = async (): Promise<string[]> => ['--port', String(await freePort())];
 
 function furthestRead(historyFile: string): number {
   const reads = readFileSync(historyFile, 'utf8').matchAll(/"op":"read".*"offset":(\d+)/g);

@@ -3,6 +3,7 @@
 import { type ChildProcess, spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { existsSync, mkdirSync, mkdtempSync, rmSync } from 'node:fs';
+import { createServer } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
@@ -243,8 +244,20 @@ export interface ServerOptions extends Pick<RunOptions, 'entry'> {
   readonly environment?: Readonly<Record<string, string>>;
 }
 
+/** No other test gets this port while this process runs, so a server that was stopped can start on it again. */
 export async function freePort(): Promise<number> {
-  return (await randomFreePorts(1))[0] as number;
+  for (;;) {
+    const [port] = (await randomFreePorts(1)) as [number];
+    if (process.platform !== 'linux') return port;
+    // The name of an abstract socket belongs to the network namespace, like a port, and is freed with its process.
+    const reservation = createServer().listen(`\0bramble-test-port-${port}`).unref();
+    try {
+      await once(reservation, 'listening');
+      return port;
+    } catch (error) {
+      if ((error as NodeJS.ErrnoException).code !== 'EADDRINUSE') throw error;
+    }
+  }
 }
 
 /** Starts a single-server cluster in a temporary folder, and waits until it is ready. */
