@@ -57,7 +57,7 @@ const WORK: Command = {
   summary: 'Run CMD for the records of a log, shared among workers',
   details: [
     'Start this command on every node. Each record is a job, which one worker at a time runs. CMD receives the record on stdin, and BRAMBLE_LOG, BRAMBLE_OFFSET, BRAMBLE_QUEUE, BRAMBLE_ATTEMPT, BRAMBLE_LOCK and BRAMBLE_TOKEN. When it exits with 0, the job is done; with --json bramble then prints {"log","queue","offset","attempt"}.',
-    'A job runs at least once, and its result is committed exactly once. With --results, that result is CMD’s stdout, as one record. Empty output adds no record, and more than 1,023 KiB fails the attempt.',
+    'A job runs at least once, and its result is committed exactly once. With --results, that result is CMD’s stdout, as one record. Empty output adds no record, and more than 1,023 KiB fails the attempt. A worker whose --results differs from a running one’s exits with 78 before its first job.',
     'A failed job is retried after a delay, preferably on another worker, and parked after --attempts. If a worker dies, is suspended or loses its lock, another one runs its jobs. A termination signal is passed to CMD, and its job returns to the queue without using an attempt, even if CMD exits with 0, unless you pass --finishes-work.',
     'If the cluster is unreachable at the start, bramble says so and waits for it, unless --timeout is set. It exits with 5 after --wait.',
   ],

@@ -26,6 +26,7 @@ import type { JobEnd } from '../job/job.ts';
 import { type RunResult, type Supervisor, supervise } from '../lock/supervisor.ts';
 import type { Context } from '../parsing/command.ts';
 import { CommandError, EXIT } from '../process/exit.ts';
+import { findResultsConflict } from './results-log.ts';
 
 /** The rest of a transaction's size is for the job's key and the log's name. */
 const RESULT_BYTES_MAX = RECORD_BYTES_MAX - 1_024;
@@ -75,6 +76,8 @@ class CommandWorker {
   /** Stops the current call of `work` gracefully, for a cause other than a signal. */
   #stop = new AbortController();
   #stdoutExit: number | null = null;
+  /** The outcome of the check of --results, which runs once each time the worker joins. */
+  readonly #conflicts = new WeakMap<LockHandle, Promise<Error | null>>();
 
   constructor(context: Context, plan: WorkerPlan, client: Client, main: Supervisor) {
     this.#context = context;
@@ -163,6 +166,10 @@ class CommandWorker {
     const { settings, output } = this.#context;
     const { log, name, results } = this.#plan;
     const { offset } = record;
+    if (!this.#conflicts.has(lock))
+      this.#conflicts.set(lock, findResultsConflict(this.#client, this.#plan, lock));
+    const conflict = await this.#conflicts.get(lock);
+    if (conflict) this.#leave(conflict);
     const supervisor = this.#free.pop() as Supervisor;
     const stdout = await this.#runCommand(supervisor, record, attempt, lock).finally(() =>
       this.#free.push(supervisor),

@@ -136,6 +136,28 @@ test.serial('a missing program or a gap ends the worker, and costs no job', asyn
   t.is((await run('work retry e --all --name q')).code, 1);
 });
 
+test.serial(
+  'a worker whose --results differs from a running one’s exits, and costs no attempt',
+  async (t) => {
+    await createLog('g', 'one', 'two');
+    const first = work('g', 'echo blocked >&2; sleep 600', '--results', 'g.out');
+    await first.errorLine(/^blocked$/);
+    for (const flags of [[], ['--results', 'g.other']]) {
+      const { code, stdout, stderr } = await work('g', 'cat', '--attempts', '1', ...flags).ended;
+      t.deepEqual([code, stdout.length], [78, 0]);
+      t.regex(
+        stderr,
+        /this worker has (no --results|--results g.other), but a running one has --results g.out/,
+      );
+    }
+    first.kill('SIGTERM');
+    await first.ended;
+    const script = 'echo $(cat) $BRAMBLE_ATTEMPT';
+    t.is((await work('g', script, '--results', 'g.other', '--no-follow').ended).code, 0);
+    t.deepEqual((await run('read g.other')).stdout.trim().split('\n').sort(), ['one 1', 'two 1']);
+  },
+);
+
 test.serial('a restored queue runs the jobs that had not ended, and keeps its parked ones', async (t) => {
   await createLog('f', 'done', 'bad', 'running', 'waiting');
   const script =
