@@ -45,8 +45,11 @@ const HANDOVER_RETRY_MS = 60_000;
 export interface FollowingFolder {
   /** Resolves when this node could take the folder over, or when `signal` is aborted. */
   whenReady(client: Client, signal: AbortSignal): Promise<void>;
-  /** Puts the right files into the folder. If it rejects, CMD must not start. */
-  takeOver(client: Client, lock: LockHandle, signal: AbortSignal): Promise<FolderTerm>;
+  /**
+   * Tells the cluster that the new holder has a folder. The function that it returns puts the right files into the
+   * folder; if that rejects, CMD must not start.
+   */
+  announce(client: Client, lock: LockHandle): (signal: AbortSignal) => Promise<FolderTerm>;
 }
 
 export interface FolderTerm {
@@ -67,26 +70,28 @@ export function followFolder(context: Context, name: string, options: FolderOpti
   openFolder(context, options);
   return {
     whenReady: (client, signal) => waitForFirstFiles(context, { client, name, options, signal }),
-    async takeOver(client, lock, interrupted) {
-      const signal = AbortSignal.any([interrupted, lock.signal]);
+    announce(client, lock) {
       const report = new Report(context, client, lock, options.path);
-      const folder = openFolder(context, options);
-      try {
-        const takeover = await takeOver({
-          client,
-          lock,
-          folder,
-          signal,
-          report: (text) => notice(context, text),
-        });
-        const term = new Term({ context, client, lock, report, intervalMs: options.intervalMs }, takeover);
-        if (takeover.keepsFiles) await Promise.race([term.saveBeforeStart(), untilAborted(signal)]);
-        signal.throwIfAborted();
-        return term;
-      } catch (error) {
-        signal.throwIfAborted();
-        throw cannotUse(folder, name, error);
-      }
+      return async (interrupted) => {
+        const signal = AbortSignal.any([interrupted, lock.signal]);
+        const folder = openFolder(context, options);
+        try {
+          const takeover = await takeOver({
+            client,
+            lock,
+            folder,
+            signal,
+            report: (text) => notice(context, text),
+          });
+          const term = new Term({ context, client, lock, report, intervalMs: options.intervalMs }, takeover);
+          if (takeover.keepsFiles) await Promise.race([term.saveBeforeStart(), untilAborted(signal)]);
+          signal.throwIfAborted();
+          return term;
+        } catch (error) {
+          signal.throwIfAborted();
+          throw cannotUse(folder, name, error);
+        }
+      };
     },
   };
 }

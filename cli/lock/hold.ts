@@ -136,7 +136,7 @@ async function runOnce(
   const lock = await acquireLock({ context, client, options, signals, user: job });
   const interrupt = new AbortController();
   signals.setHandler((signal) => interrupt.abort(stoppedWaiting(options.name, signal)));
-  const term = options.folder && (await options.folder.takeOver(client, lock, interrupt.signal));
+  const term = options.folder && (await options.folder.announce(client, lock)(interrupt.signal));
   signals.setHandler((signal) => job.signal(signal));
   if (context.settings.switch('json')) await context.output.json({ lock: options.name, token: lock.token });
   const resign = mustResign(

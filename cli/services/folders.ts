@@ -3,6 +3,7 @@
  * `status`, the console and the metrics derive from them.
  */
 
+import { setTimeout as sleep } from 'node:timers/promises';
 import { ELECTIONS_PREFIX, INTERNAL_PREFIX, parseValue } from '../../core/client/recipes/layout.ts';
 import type { Client, KvEntry } from '../../core/index.ts';
 import type { FolderFacts } from './facts.ts';
@@ -10,6 +11,8 @@ import type { FolderFacts } from './facts.ts';
 const FOLDERS_PREFIX = `${INTERNAL_PREFIX}folders/`;
 const REPORT_SUFFIX = '@folder';
 export const PROBLEM_CHARACTERS_MAX = 300;
+/** A new holder writes its report within this time. */
+const REPORT_WAIT_MS = 500;
 
 export const headKey = (lock: string): string => FOLDERS_PREFIX + lock;
 
@@ -47,6 +50,27 @@ export function parseHead(entry: KvEntry): Head | null {
   return isValid && head.from >= 0 && [0, 1].includes(head.side) ? head : null;
 }
 
+/** Those of the locks whose holder writes no report. A holder that has just begun or ended has none either. */
+async function withSilentHolder(client: Client, names: readonly string[]): Promise<Set<string>> {
+  const readHolders = async (): Promise<Map<number, string>> =>
+    new Map(
+      (await client.locks.list())
+        .filter(({ lock }) => names.includes(lock))
+        .flatMap(({ lock, grants }) =>
+          grants.flatMap(({ token, remainingMs }) => (remainingMs > 0 ? [[token, lock] as const] : [])),
+        ),
+    );
+  const before = names.length === 0 ? new Map() : await readHolders();
+  if (before.size === 0) return new Set();
+  await sleep(REPORT_WAIT_MS);
+  const reported = new Set((await client.kv.snapshot(ELECTIONS_PREFIX)).entries.map(({ key }) => key));
+  return new Set(
+    [...(await readHolders())].flatMap(([token, name]) =>
+      before.get(token) === name && !reported.has(reportKey(name)) ? name : [],
+    ),
+  );
+}
+
 /** `elections` has the keys below ELECTIONS_PREFIX, if the caller has already read them. */
 export async function readFolders(client: Client, elections?: readonly KvEntry[]): Promise<FolderFacts[]> {
   const read = async (prefix: string): Promise<readonly KvEntry[]> =>
@@ -64,14 +88,13 @@ export async function readFolders(client: Client, elections?: readonly KvEntry[]
       ]),
   );
   const names = [...new Set([...savedAt.keys(), ...reports.keys()])].sort();
-  const isUnreported = names.some((name) => !reports.has(name));
-  const locks = isUnreported ? await client.locks.list() : [];
-  const held = new Set(
-    locks.flatMap(({ lock, grants }) => (grants.some((one) => one.remainingMs > 0) ? lock : [])),
+  const silent = await withSilentHolder(
+    client,
+    names.filter((name) => !reports.has(name)),
   );
   return names.map((name) => {
     const [time, reported] = [savedAt.get(name), reports.get(name)];
-    const unreported = held.has(name) && !reports.has(name) ? 'the holder runs without --folder' : null;
+    const unreported = silent.has(name) ? 'the holder runs without --folder' : null;
     return {
       name,
       savedMsAgo: time === undefined ? null : Math.max(0, Date.now() - time),

@@ -157,12 +157,13 @@ class Candidate {
     try {
       const resign = AbortSignal.any([stop, ...this.#reasonsToResign(virtual, lock, term.signal)]);
       const end = AbortSignal.any([resign, lock.signal]);
+      const takeOverFolder = following?.announce(client, lock);
       // Another daemon on this machine may have added the address meanwhile, and an ARP probe does not find that.
       const checkOwn = async () => chooseInterface(await listLinks(), address, null);
       await Promise.all([this.#vacancy.wait(virtual, lock, end, probeMs), checkOwn()]);
       lock.signal.throwIfAborted();
       if (resign.aborted) return null;
-      const folder = following && (await following.takeOver(client, lock, stop));
+      const folder = await takeOverFolder?.(stop);
       if (resign.aborted) return null;
       // These values only inform, so the address does not depend on the writes.
       client.elections.proclaim(lock, name).catch(() => {});

@@ -4,6 +4,8 @@ import { rmSync, truncateSync } from 'node:fs';
 import { join } from 'node:path';
 import test from 'ava';
 import { FOLDER_BYTES_MAX } from '#cli/folder/format.ts';
+import { readFolders } from '#cli/services/folders.ts';
+import { type Client, connect } from '#core/index.ts';
 import { PREVIOUS_RELEASE } from '#sim/release-list.ts';
 import {
   bramble,
@@ -53,6 +55,28 @@ test.serial(
     await shows(server, 'a', /not saved.*the holder runs without --folder/);
     t.is((await server.run(['folder', 'delete', 'a'])).code, 0);
     t.like(await rowOf(server, 'a'), { state: 'ok', details: [] });
+  },
+);
+
+test.serial(
+  'a holder that has only just acquired the lock is not reported as lacking --folder',
+  async (t) => {
+    const server = shared();
+    await elect(server, 'brief', await firstFolder(t, server, 'brief'), [], 'true').ended;
+    const client = await connect({ servers: [server.address], insecure: true });
+    t.teardown(() => client.close());
+    // Each read of the locks finds another holder, as when the service fails at its start on every node.
+    let lock = await client.lock('brief');
+    const list = async () => {
+      await lock.release();
+      lock = await client.lock('brief');
+      return client.locks.list();
+    };
+    const problemOf = async (reader: object) =>
+      (await readFolders(reader as Client)).find(({ name }) => name === 'brief')?.problem;
+    t.is(await problemOf({ kv: client.kv, locks: { list } }), null);
+    t.is(await problemOf(client), 'the holder runs without --folder');
+    await lock.release();
   },
 );
 
