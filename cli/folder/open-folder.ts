@@ -8,7 +8,7 @@ import type { Context } from '../parsing/command.ts';
 import { fromFolder, shellWord } from '../parsing/paths.ts';
 import { badConfiguration } from '../process/exit.ts';
 import { codeOf, LocalFolder } from './local-folder.ts';
-import { writeFirstMark } from './markers.ts';
+import { readFirstMark, writeFirstMark } from './markers.ts';
 import { describeOtherOwner, inspect } from './takeover.ts';
 
 export type Place = Pick<FolderOptions, 'path' | 'patterns'>;
@@ -49,12 +49,15 @@ export async function declareFirst(
   context: Context,
   name: string,
   place: Place,
-  mayBeEmpty: boolean,
+  allowsEmpty: boolean,
 ): Promise<void> {
   const folder = openFolder(context, place);
   try {
     const { marker, isEmpty } = await inspect(folder);
     if (marker !== null && marker.name !== name) throw new Error(describeOtherOwner(folder, marker.name));
+    // The owner has followed the advice below, and now repeats the command.
+    const earlier = await readFirstMark(folder);
+    const mayBeEmpty = allowsEmpty || (earlier?.name === name && earlier.mayBeEmpty);
     if (isEmpty && !mayBeEmpty) {
       const command = `bramble folder init ${shellWord(name)} ${shellWord(place.path)} --allow-empty`;
       throw new Error(`it is empty. If the service has no files on any node yet, run: ${command}`);

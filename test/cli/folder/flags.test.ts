@@ -59,6 +59,15 @@ test('mistakes are refused before connecting', async (t) => {
   }
 });
 
+test('an empty folder that was declared with --allow-empty can be declared again without it', async (t) => {
+  const empty = temporaryFolder(t);
+  const init = async (...args: string[]) => (await runCli(['folder', 'init', ...args], { commands })).exit;
+  t.deepEqual(
+    [await init('a', empty, '--allow-empty'), await init('a', empty), await init('b', empty)],
+    [0, 0, 78],
+  );
+});
+
 test('a drop-in repeats its template’s command line', (t) => {
   for (const [template, parts] of Object.entries(COMMAND_LINES)) {
     const unit = readFileSync(join(ROOT, `deploy/systemd/bramble-${template}@.service`), 'utf8');
