@@ -80,7 +80,9 @@ export class JobReporter {
     const notFoundMessage = /\s/.test(this.#program)
       ? 'no such program; to run a shell command line, use sh -c'
       : 'the program or its #! interpreter was not found';
-    this.#output.message(`Cannot run ${this.#program}: ${isMissing ? notFoundMessage : message}`);
+    const hint =
+      code === 'EACCES' ? '; it must be executable, and this user must be able to enter its folder' : '';
+    this.#output.message(`Cannot run ${this.#program}: ${isMissing ? notFoundMessage : message}${hint}`);
     return isMissing ? EXIT.notFound : EXIT.notExecutable;
   }
 }

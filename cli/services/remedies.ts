@@ -66,9 +66,9 @@ export const remedyForFailingCheck = (address: string): string =>
 export const remedyForUnhealthyNode = (address: string, node: string): string =>
   `repair the service on ${word(node, 'that node')}, or what it depends on, such as an upstream resolver. To see why the check fails, run there:\n  sudo bramble check-health ${word(address, 'ADDRESS')}`;
 
-/** The lock's holder waits while another machine replies for the address, and then exits. */
+/** The lock's holder waits while another machine replies for the address, or its command ends at once. */
 export const remedyForBlockedTakeover = (address: string, device: string | undefined): string =>
-  `if this lasts, another machine probably has the address; remove it there. To see its MAC address, which the router’s list of devices names, run on a node:\n  sudo arping -c 2 -I ${word(device, 'INTERFACE')} ${word(address, 'ADDRESS')}`;
+  `if this lasts, another machine has the address, or the service fails at its start. On a node, the first command shows that machine’s MAC address, which the router’s list of devices names, and the second shows the service’s error:\n  sudo arping -c 2 -I ${word(device, 'INTERFACE')} ${word(address, 'ADDRESS')}\n  journalctl -u bramble-vip@${word(address, 'ADDRESS')}`;
 
 /** `isKnownFromKey`: only the cluster's record of former holders says that the address is in use. */
 export function remedyForVacancy(address: string, isKnownFromKey: boolean): string {
@@ -78,6 +78,9 @@ export function remedyForVacancy(address: string, isKnownFromKey: boolean): stri
     : '';
   return `${retired}see on each node why it does not take the address:\n  journalctl -u bramble-vip@${name}`;
 }
+
+export const remedyForMissingWorkers = (queue: string): string =>
+  `start a worker. If the nodes have a unit for it, see there why it has stopped:\n  journalctl -u bramble-work@${word(queue, 'NAME')}`;
 
 export function remedyForLoneHolder(address: string, holder: string): string {
   const name = word(address, 'ADDRESS');

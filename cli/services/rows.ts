@@ -24,6 +24,7 @@ import {
   remedyForBlockedTakeover,
   remedyForFailingCheck,
   remedyForLoneHolder,
+  remedyForMissingWorkers,
   remedyForUnhealthyNode,
   remedyForVacancy,
 } from './remedies.ts';
@@ -45,7 +46,7 @@ export interface ServiceRow {
   readonly details: readonly string[];
   /** The nodes that cannot take over, each with the reason, or what an overdue job has missed. */
   readonly problems: readonly string[];
-  /** What to do about a virtual address in trouble, or parked jobs. Its further lines are commands. */
+  /** What to do about a virtual address or a queue in trouble. Its further lines are commands. */
   readonly remedy?: string;
 }
 
@@ -280,9 +281,12 @@ function queueRow({ nodes }: Facts, queue: QueueFacts): ServiceRow {
     ...(jobs.length === 0 ? [] : [listed(jobs)]),
   ];
   const on = [...new Set(workers.map((worker) => placeOfWorker(worker.name)))].sort();
-  const remedy = parked > 0 && {
-    remedy: `see why its jobs were parked:\n  bramble work parked ${log} --name ${name}`,
-  };
+  const remedy =
+    verdict().state === 'no workers'
+      ? { remedy: remedyForMissingWorkers(name) }
+      : parked > 0 && {
+          remedy: `see why its jobs were parked:\n  bramble work parked ${log} --name ${name}`,
+        };
   return { ...BLANK, kind: 'queue', name: `${name} of ${log}`, ...verdict(), on, details, ...remedy };
 }
 

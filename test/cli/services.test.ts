@@ -241,6 +241,7 @@ test('serviceRows: a queue shows its jobs and where they run, and warns of parke
   });
   t.like(rowOf({}), { level: 'ok', state: 'idle' });
   t.like(rowOf({ waiting: 1 }), { level: 'warning', state: 'no workers' });
+  t.regex(rowOf({ waiting: 1 })?.remedy ?? '', /journalctl -u bramble-work@q$/);
   t.like(rowOf({ state: 'log-deleted' }), { level: 'failure', state: 'log deleted' });
   t.like(rowOf({ parked: 1 }), { level: 'warning', state: 'parked jobs' });
   t.regex(rowOf({ parked: 1 })?.remedy ?? '', /bramble work parked l --name q$/);

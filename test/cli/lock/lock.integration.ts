@@ -54,7 +54,7 @@ test.serial(
     t.regex(line.stderr, /Cannot run echo a: .* sh -c/);
     const notExecutable = await server().run(['lock', 'start', '--', folder]);
     t.is(notExecutable.code, 126);
-    t.regex(notExecutable.stderr, /Cannot run/);
+    t.regex(notExecutable.stderr, /Cannot run .*must be executable/);
     t.is((await server().run(['lock', 'start', '--try', '--', 'true'])).code, 0);
   },
 );
