@@ -25,19 +25,19 @@ test('the dashboard and the console name what is wrong and where', async (t) => 
   const variables = { cluster: 'bramble' };
   const from = Date.now() / 1_000;
   const window = () => ({ from, to: Date.now() / 1_000 });
-  const column = async (title: string, at: number): Promise<string[]> => {
+  const columns = async (title: string): Promise<string[][]> => {
     const panel = dashboard.panels.find((each) => each.title === title)!;
     const table = await tableOf(await site.prometheus.panelData(panel, variables, window()));
-    return table[at]?.cells.map(({ text }) => text) ?? [];
+    return table.map(({ cells }) => cells.map(({ text }) => text));
   };
   const waitFor = (name: string, { problems, page: pattern }: Omit<Situation, 'cause'>): Promise<void> => {
     let seen = '';
     const isShown = async (): Promise<boolean> => {
       await page.waitForTimeout(1_000);
-      const places = await column('Problems', 2);
-      const rows = (await column('Problems', 1)).map((problem, at) => `${problem}: ${places[at]}`);
+      const [, found = [], places = []] = await columns('Problems');
+      const rows = found.map((problem, at) => `${problem}: ${places[at]}`);
       const text = (await page.locator('#page').innerText()).replace(/\s+/g, ' ');
-      const hasFault = (await column('Injected faults', 0)).includes('active');
+      const hasFault = (await columns('Injected faults'))[0]?.includes('active') ?? false;
       const scraped = await site.prometheus.query('count_over_time(up[1m]) > 3', window(), null);
       seen = `${rows.join('; ')}\n${text}`;
       const isLink = name.endsWith('link');
