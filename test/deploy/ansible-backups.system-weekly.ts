@@ -79,7 +79,9 @@ for (const { version, commit } of RELEASES.filter(({ clusterVersion }) => cluste
     if (!isEarlier) await offerPackages(bed, node, ['iputils-arping']);
     const variables = { bramble_version: '99.0.0', ...(!isEarlier && { bramble_vips: [{ address: vip }] }) };
     deployment.describe([node], { prometheus: false, variables });
-    const run = (line: string): Promise<string> => bed.on(node, line);
+    // The playbooks of 0.9.0 write no client settings on a node.
+    const settings = `export BRAMBLE_SERVERS=${node.address} BRAMBLE_KEY_FILE=/etc/bramble/client.key; `;
+    const run = (line: string): Promise<string> => bed.on(node, (isEarlier ? settings : '') + line);
 
     await deployment.succeed('site.yml');
     await run('bramble kv put greeting hello && systemctl start bramble-backup');
