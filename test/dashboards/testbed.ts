@@ -93,13 +93,14 @@ export async function startTestbed(
   return new Testbed(new Prometheus(url), folder, description);
 }
 
-/** Runs a periodic job once, and starts a consumer that processes its log in batches. */
+/** Runs a periodic job and a queue's worker once, and starts a consumer that processes its log in batches. */
 async function startRecipes(t: Teardown, { servers, keyFile }: LabJson): Promise<void> {
   const client = await connect({ servers: servers.map(({ address }) => address), keyFile });
   await client.jobs.once('report', { everyMs: 86_400_000 }, () => {});
   const head = { format: 1, token: 1, number: 1, firstToken: 1, side: 0, from: 0, digest: '' };
   await client.kv.put('_bramble/folders/notes', JSON.stringify({ ...head, savedAt: Date.now() }));
   await client.logs.create('orders');
+  await client.queues.work('orders', 'packer', () => {}, { follow: false });
   let ticks = 0;
   const timer = setInterval(() => {
     const step =
