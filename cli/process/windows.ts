@@ -6,6 +6,8 @@ import { type CommandError, wrongUsage } from './exit.ts';
 
 /** These commands need directory fsync, signals and kernel file locks. */
 const UNIX_ONLY_FAMILIES: readonly Family[] = ['server', 'agent', 'gateway', 'lab'];
+/** These need directory fsync, and a file's mode and owner. */
+const UNIX_ONLY_COMMANDS: readonly string[] = ['folder init', 'folder export'];
 
 /** `commandLine` is the command as the user types it. */
 export function needsWsl(commandLine: string): CommandError {
@@ -15,6 +17,7 @@ export function needsWsl(commandLine: string): CommandError {
 }
 
 export function refuseOnWindows({ words, family }: Pick<Command, 'words' | 'family'>): void {
-  if (process.platform === 'win32' && UNIX_ONLY_FAMILIES.includes(family))
-    throw needsWsl(`bramble ${words.join(' ')}`);
+  const name = words.join(' ');
+  const isUnixOnly = UNIX_ONLY_FAMILIES.includes(family) || UNIX_ONLY_COMMANDS.includes(name);
+  if (process.platform === 'win32' && isUnixOnly) throw needsWsl(`bramble ${name}`);
 }
