@@ -52,7 +52,7 @@ test.serial('Node 20 and 26 run the npm package’s server, commands, gateway an
 
 for (const version of ['3.9', '3.14'])
   test.serial(`Python ${version} passes the client’s tests`, async (t) => {
-    const python = await condaProgram([`python=${version}`, 'pytest'], 'python');
+    const python = await condaProgram([`python=${version}`, 'pytest', 'fastapi', 'uvicorn'], 'python');
     const { code, stdout, stderr } = await startProgram(
       t,
       python,
