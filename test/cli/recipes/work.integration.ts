@@ -64,7 +64,10 @@ test.serial(
     const table = (await run('work parked a --name q')).stdout;
     t.regex(table, /^2 +failed +2 +9 +sh@\S+ +no such frame$/m);
     t.regex(table, /^4 +failed +2 +124 +sh@\S+ +the command exceeded its time limit$/m);
-    t.true((await parked('a')).some(({ error }) => error === 'stuck\nthe command exceeded its time limit'));
+    t.regex(
+      (await run('work parked a --name q --json')).stdout,
+      /"stuck\\nthe command exceeded its time limit"/,
+    );
     t.like(await run('work retry a 2 3 --name q'), { code: 0, stderr: 'Returned 2 jobs to queue "q".\n' });
     t.regex((await run('work list a')).stdout, /\na +q +2 +0 +1 +0 +ok\n$/);
     t.like(await run('work drop a --all --name q'), { code: 0, stderr: 'Dropped 1 job of queue "q".\n' });
