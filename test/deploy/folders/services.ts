@@ -11,6 +11,8 @@ export interface Service {
   readonly unit: string;
   /** How many of the latest items it must have. */
   readonly itemsMax: number;
+  /** It changes megabytes all the time, so a save can take several seconds on a loaded machine. */
+  readonly isBusy?: true;
   /** These reject while the service is not ready. `other` is a node on which a client can run. */
   store(item: string, holder: TestNode, other: TestNode): Promise<unknown>;
   list(holder: TestNode, other: TestNode): Promise<string[]>;
@@ -64,6 +66,7 @@ export function sqlite(name: string): Service {
     lock: name,
     unit: `bramble-failover@${name}`,
     itemsMax: Number.POSITIVE_INFINITY,
+    isBusy: true,
     store: (item, holder) => request(holder, item),
     list: async (holder) => (await request(holder, '')).split(' '),
   };

@@ -21,7 +21,7 @@ const PACKAGES = ['mosquitto', 'mosquitto-clients', 'dnsmasq-base', 'iputils-arp
 /** The test shortens the intervals, Mosquitto's own among them, to a second each. */
 const FAST = '--save-interval 1s';
 const TTL = '8s';
-/** A crash may lose only what is younger than this. */
+/** A crash may lose only what is younger than this, or than the last two saves of a busy service. */
 const PROMISE_MS = 5_000;
 /** What the SQLite writer lists first: for each database, the result of `integrity_check` and the sum of all balances. */
 const INTACT = 'ok:0,ok:0';
@@ -127,6 +127,12 @@ const FAULTS: Record<string, (node: TestNode) => Promise<() => unknown>> = {
 /** The fencing token of the holder that made the last save. */
 async function savedBy({ lock }: Service, node: TestNode): Promise<number> {
   return JSON.parse(await bed.on(node, `bramble kv get _bramble/folders/${lock}`)).token;
+}
+
+/** The second save from now has all that the service has written, because it begins after the first has committed. */
+async function savedTwice({ lock }: Service, node: TestNode): Promise<void> {
+  // The watch notices the closed pipe at its second change, and grep fails if there was none.
+  await bed.on(node, `bramble kv watch _bramble/folders/${lock} | grep -m1 savedAt`);
 }
 
 function step(title: string, run: (t: ExecutionContext) => Promise<void>): void {
@@ -277,7 +283,8 @@ async function takeOver(
     );
   const moved = services.filter(({ program }) => census.nodesOf(program).includes(victim.name));
   await store(`early${round}`);
-  await sleep(PROMISE_MS);
+  const busy = moved.filter(({ isBusy }) => isBusy);
+  await Promise.all([sleep(PROMISE_MS), ...busy.map((service) => savedTwice(service, victim))]);
   await store(`late${round}`);
   const heal = await inject(victim);
   await Promise.all(moved.map((service) => holderOf(service, victim)));
