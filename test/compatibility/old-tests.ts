@@ -39,6 +39,7 @@ const FORWARDED: Readonly<Record<string, string>> = {
   'bin/main.js': ENTRY,
   'core/index.ts': join(ROOT, 'core', 'index.ts'),
   'core/rpc.ts': join(ROOT, 'core', 'rpc.ts'),
+  'core/testing/index.ts': join(ROOT, 'core', 'testing', 'index.ts'),
 };
 
 /** Returns the folder. It shares the packages of this checkout. */

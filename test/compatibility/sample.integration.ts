@@ -11,3 +11,4 @@ testRelease(
 );
 testRelease(test, 'c07638f2', ['cluster/end-to-end.test.ts', 'gateway/http.integration.ts']);
 testRelease(test, 'ba92ad20', ['gateway/earlier-requests.integration.ts', 'client/leases.integration.ts']);
+testRelease(test, 'b2578a75', ['cli/recipes/elect.integration.ts', 'gateway/queues.integration.ts']);

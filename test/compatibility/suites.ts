@@ -37,6 +37,14 @@ const SINCE_0_10 = [
   'gateway/earlier-requests.integration.ts',
 ];
 
+const SINCE_0_11 = [
+  ...SINCE_0_10,
+  ...named('cli', 'integration', 'overview recipes/preference'),
+  ...named('gateway', 'integration', 'fencing key-ttl'),
+  'client/key-ttl.integration.ts',
+  'recipes/full-table.integration.ts',
+];
+
 export const SUITES: Readonly<Record<ReleaseCommit, readonly string[]>> = {
   a7961ef: FIRST,
   f2b6ee89: [
@@ -50,11 +58,13 @@ export const SUITES: Readonly<Record<ReleaseCommit, readonly string[]>> = {
   ],
   c07638f2: SINCE_0_9,
   ba92ad20: SINCE_0_10,
-  '3d35284f': [
-    ...SINCE_0_10,
-    ...named('cli', 'integration', 'overview recipes/preference'),
-    ...named('gateway', 'integration', 'fencing key-ttl'),
-    'client/key-ttl.integration.ts',
-    'recipes/full-table.integration.ts',
+  '3d35284f': SINCE_0_11,
+  b2578a75: [
+    ...SINCE_0_11,
+    ...named('cli', 'integration', 'folder/folder folder/interruption job/daemon-clients recipes/work undo'),
+    ...named('client', 'integration', 'recipes/queue/no-room testing watch-gap'),
+    ...named('gateway', 'integration', 'maximums queues token-limits'),
+    'lab/lab-queue.integration.ts',
+    'python/watches.integration.ts',
   ],
 };

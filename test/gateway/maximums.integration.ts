@@ -4,14 +4,13 @@ import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import test, { type ExecutionContext } from 'ava';
 import * as limits from '#core/base/limits.ts';
-import { PREVIOUS_RELEASE } from '#sim/release-list.ts';
 import { startGateway } from '../support/gateways.ts';
 import { connectTo, startBramble, startServer, type TestServer } from '../support/processes.ts';
 import { pythonFolder, startPython } from '../support/python.ts';
 import { release } from '../support/releases.ts';
 
 // Unpacking and loading a release blocks this process, so it must not overlap with the tests' requests.
-const { entry } = await release(PREVIOUS_RELEASE.commit);
+const { entry } = await release('3d35284f');
 
 const DAY_MS = 86_400_000;
 const WRITE_BYTES = limits.RECORD_BYTES_MAX / limits.BATCH_WRITES_MAX;
@@ -161,4 +160,4 @@ test('the library accepts every maximum', acceptsMaximums, library);
 test('the command line accepts every maximum', acceptsMaximums, commandLine);
 test('HTTP accepts every maximum', acceptsMaximums, http);
 test('Python accepts every maximum', acceptsMaximums, python(false));
-test('Python accepts every maximum through a gateway of the previous release', acceptsMaximums, python(true));
+test('Python accepts every maximum through a gateway of 0.11.0', acceptsMaximums, python(true));

@@ -6,7 +6,6 @@ import test from 'ava';
 import { FOLDER_BYTES_MAX } from '#cli/folder/format.ts';
 import { readFolders } from '#cli/services/folders.ts';
 import { type Client, connect } from '#core/index.ts';
-import { PREVIOUS_RELEASE } from '#sim/release-list.ts';
 import {
   bramble,
   eventually,
@@ -28,9 +27,9 @@ function exceedLimit(folder: string): () => void {
 }
 
 test.serial(
-  'with a server of the previous release, nodes wait for the first files, and a move loses nothing',
+  'with a server of 0.11.0, nodes wait for the first files, and a move loses nothing',
   async (t) => {
-    const { entry } = await release(PREVIOUS_RELEASE.commit);
+    const { entry } = await release('3d35284f');
     const server = await startServer(t, { entry });
     const [one, two] = [temporaryFolder(t), temporaryFolder(t)];
     const [first, second] = [elect(server, 'a', one), elect(server, 'a', two)];
