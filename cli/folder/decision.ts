@@ -11,9 +11,10 @@ import type { Head, SaveId } from '../services/folders.ts';
 
 /**
  * Why files were set aside. `original`: the saves may not descend from all of them. `unsaved`: they may have changes
- * that no save has. `previous`: they were all saved, and a later save has replaced them.
+ * that no save has. `previous`: they were all saved, and a later save has replaced them. `newer`: they have more
+ * changes than a crash may lose, which is a problem until the owner has dealt with the copy.
  */
-export type AsideKind = 'original' | 'unsaved' | 'previous';
+export type AsideKind = 'original' | 'unsaved' | 'previous' | 'newer';
 
 export interface Setting {
   /** The lock's name. */
@@ -39,6 +40,10 @@ export interface Held extends SaveId {
   readonly base: SaveId | null;
   /** Identifies the files as they were after the final save; null before it. */
   readonly fingerprint: string | null;
+  /** The files have changes that no save has, beyond what a crash may lose. */
+  readonly isAhead?: true | undefined;
+  /** The owner has since declared the files the first, although the cluster had a save. */
+  readonly wasDeclared?: true | undefined;
 }
 
 /** The owner's declaration that a node's files are the first. */
@@ -56,6 +61,8 @@ export interface Situation extends Setting {
   readonly isEmpty: boolean;
   /** Identifies the files as they are now; null if they cannot be listed. */
   readonly fingerprint: string | null;
+  /** Whether a copy of the files would contain one that this user cannot read, and that the saves therefore lack. */
+  readonly hasUnreadable?: boolean;
 }
 
 export type Decision =
@@ -75,19 +82,16 @@ export function decide(situation: Situation): Decision {
   if (owner !== undefined) return { type: 'refuse', owner };
   if (head === null) return { type: first !== null && (!isEmpty || first.mayBeEmpty) ? 'first' : 'wait' };
   if (marker === null) return { type: 'restore', aside: 'original' };
-  // With other patterns, the files may include some that were excluded so far, and that no save has.
-  const restore = (aside: AsideKind | { name: string }): Decision => ({
-    type: 'restore',
-    aside: marker.exclusions === situation.exclusions ? aside : 'original',
-  });
-  if (marker.phase === 'clearing') return restore({ name: marker.aside });
+  const lasting = lastingKind(situation, marker);
+  const restore = (aside: AsideKind): Decision => ({ type: 'restore', aside: lasting ?? aside });
+  if (marker.phase === 'clearing') {
+    const mayContinue = lasting === null || /^(original|newer)-/.test(marker.aside);
+    return mayContinue ? { type: 'restore', aside: { name: marker.aside } } : restore('original');
+  }
   if (marker.phase === 'filling') return restore('original');
   // After a restore from a backup, these files may be the only copy of what was written since.
   if (marker.clusterId !== clusterId) return restore('original');
-  // A higher number means that the files are older than their node's own last save, as on a cloned SD card.
-  const isOwnSave = head.token === marker.token && head.number <= marker.number;
-  const isBase = head.token === marker.base?.token && head.number === marker.base.number;
-  if ((isOwnSave || isBase) && !isEmpty) {
+  if (continuesSave(marker, head) && !isEmpty) {
     const wasEdited = marker.fingerprint !== null && marker.fingerprint !== fingerprint;
     return { type: 'keep', isFork: wasEdited || marker.exclusions !== situation.exclusions };
   }
@@ -95,4 +99,19 @@ export function decide(situation: Situation): Decision {
   if (marker.firstToken !== head.firstToken || fingerprint === null) return restore('original');
   const wasSaved = fingerprint === marker.fingerprint && marker.token < head.token;
   return restore(wasSaved ? 'previous' : 'unsaved');
+}
+
+export function continuesSave(marker: Held, head: SaveId): boolean {
+  // A higher number means that the files are older than their node's own last save, as on a cloned SD card.
+  const isOwnSave = head.token === marker.token && head.number <= marker.number;
+  return isOwnSave || (head.token === marker.base?.token && head.number === marker.base.number);
+}
+
+/** The kind of copy that these files need, whichever save they lose to; null if that depends on the save. */
+function lastingKind({ first, exclusions, hasUnreadable }: Situation, marker: Marker): AsideKind | null {
+  const held = marker.phase === 'held' ? marker : null;
+  if (held?.isAhead) return 'newer';
+  // With other patterns, the files may include some that were excluded so far, and that no save has.
+  const mayHaveOthers = hasUnreadable || marker.exclusions !== exclusions;
+  return first !== null || held?.wasDeclared || mayHaveOthers ? 'original' : null;
 }

@@ -43,7 +43,14 @@ export interface Item {
 }
 
 /** By path. A folder comes before its content. */
-export type Listing = ReadonlyMap<string, Item>;
+export interface Listing extends ReadonlyMap<string, Item> {
+  /** The files and folders that are left out, because this user may not read them. */
+  readonly unreadable: ReadonlyMap<string, Entry>;
+}
+
+/** Of the unreadable paths, another user's folder stays in place at a restore, because only that user may move it. */
+export const isImmovable = ({ type, uid }: Entry): boolean =>
+  type === 'folder' && uid !== process.geteuid?.();
 
 export class LimitError extends Error {
   override readonly name = 'LimitError';
@@ -87,6 +94,13 @@ export function fingerprintOf(listing: ReadonlyMap<string, Pick<Item, 'entry' | 
   return digest.digest('hex').slice(0, 32);
 }
 
+/** Spares nearly all entries a system call. An empty file is never opened. */
+function isSurelyReadable(entry: Entry): boolean {
+  if (entry.type === 'link' || (entry.type === 'file' && entry.size === 0)) return true;
+  const [user, needed] = [process.geteuid?.(), entry.type === 'folder' ? 0o500 : 0o400];
+  return user === 0 || (entry.uid === user && (entry.mode & needed) === needed);
+}
+
 export class LocalFolder {
   /** The absolute path, without symbolic links. */
   readonly path: string;
@@ -121,7 +135,7 @@ export class LocalFolder {
 
   /** Omits sockets, FIFOs and devices. Throws a LimitError if the folder is too large to save. */
   async list(signal?: AbortSignal): Promise<Listing> {
-    const listing = new Map<string, Item>();
+    const listing = Object.assign(new Map<string, Item>(), { unreadable: new Map<string, Entry>() });
     const exactly = (path: string) => lstat(this.at(path), { bigint: true });
     const root = await exactly(ROOT);
     if (!root.isDirectory()) throw new Error('it is no longer a folder');
@@ -133,6 +147,8 @@ export class LocalFolder {
       if (entry.type === 'folder' && stats.dev !== root.dev)
         throw new Error(`${showPath(path)} is another file system; exclude it`);
       if (path.length > PATH_BYTES_MAX) throw new Error(`a path has more than ${PATH_BYTES_MAX} bytes`);
+      if (path !== ROOT && !isSurelyReadable(entry) && (await this.#isForbidden(path, entry)))
+        return void listing.unreadable.set(path, entry);
       const stamp = `${stats.ino} ${stats.size} ${stats.mtimeNs} ${stats.ctimeNs}`;
       listing.set(path, { entry, stamp, inode: stats.ino });
       bytes += entry.type === 'file' ? entry.size : 0;
@@ -158,6 +174,14 @@ export class LocalFolder {
       await forEach(included, async (child) => add(child, await unlessMissing(exactly(child))));
     }
     return listing;
+  }
+
+  /** The dot also requires the right to enter a folder. */
+  #isForbidden(path: string, { type }: Entry): Promise<boolean> {
+    return open(this.at(type === 'folder' ? `${path}/.` : path), READ_FLAGS).then(
+      (file) => file.close().then(() => false),
+      (error: unknown) => codeOf(error) === 'EACCES',
+    );
   }
 
   async #entryOf(path: string, stats: fs.BigIntStats): Promise<Entry | null> {
@@ -227,18 +251,31 @@ export class LocalFolder {
           () => true,
         )
       )
-        return `${showPath(path)} belongs to another user, so a restore could not replace it. Run: sudo chown -R ${this.owners.users.nameOf(user ?? 0) ?? user} ${shellWord(this.path)}`;
+        return this.describeObstacle(path);
     }
     return null;
   }
 
+  describeObstacle(path: string): string {
+    return `${showPath(path)} belongs to another user, so a restore could not replace it. Run: ${this.chownCommand()}`;
+  }
+
+  /** The command that gives all files to this user. */
+  chownCommand(): string {
+    const user = process.geteuid?.() ?? 0;
+    return `sudo chown -R ${this.owners.users.nameOf(user) ?? user} ${shellWord(this.path)}`;
+  }
+
   /** Makes these files and folders durable. One that is gone needs no sync. */
   async sync(paths: readonly string[]): Promise<void> {
-    const syncsAll = paths.length > SINGLE_SYNCS_MAX && process.platform === 'linux';
-    if (syncsAll && (await tryTool('sync', ['-f', this.path])).problem === null) return;
+    const syncAll = async (): Promise<boolean> =>
+      process.platform === 'linux' && (await tryTool('sync', ['-f', this.path])).problem === null;
+    if (paths.length > SINGLE_SYNCS_MAX && (await syncAll())) return;
     await forEach(paths, async (path) => {
       const file = await unlessMissing(open(this.at(path), READ_FLAGS));
       await file?.sync().finally(() => file.close());
+    }).catch(async (error: unknown) => {
+      if (codeOf(error) !== 'EACCES' || !(await syncAll())) throw error;
     });
   }
 

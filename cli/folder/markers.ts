@@ -19,7 +19,7 @@ const MARKER = `${STATE_FOLDER}/state`;
 const FIRST = `${STATE_FOLDER}/first`;
 const FILE_BYTES = 512;
 
-export const ASIDE_NAME = /^(original|unsaved|previous)-(\d{1,9})$/;
+export const ASIDE_NAME = /^(original|unsaved|previous|newer)-(\d{1,9})$/;
 
 const SHAPES: Readonly<Record<Marker['phase'], Shape>> = {
   held: { name: 'string', clusterId: 'string', firstToken: 'number', token: 'number', number: 'number' },
@@ -105,3 +105,17 @@ export async function readFirstMark(folder: LocalFolder): Promise<FirstMark | nu
 export const writeFirstMark = (folder: LocalFolder, mark: FirstMark): Promise<void> =>
   write(folder, FIRST, mark);
 export const removeFirstMark = (folder: LocalFolder): Promise<void> => remove(folder, FIRST);
+
+/**
+ * Ends a declaration because the cluster has a save. Otherwise the files would win much later, when the owner deletes
+ * the saves. The marker remembers it, so that the files are kept for good if they lose.
+ */
+export async function overruleFirstMark(folder: LocalFolder): Promise<void> {
+  if ((await readFirstMark(folder)) === null) return;
+  const marker = await readMarker(folder);
+  if (marker?.phase === 'held') await updateMarker(folder, { ...marker, wasDeclared: true });
+  // A restore that finds this phase begins a new copy of the kind `original`.
+  if (marker?.phase === 'clearing' && /^(unsaved|previous)-/.test(marker.aside))
+    await updateMarker(folder, { name: marker.name, exclusions: marker.exclusions, phase: 'filling' });
+  await removeFirstMark(folder);
+}

@@ -11,25 +11,46 @@
  * Invariant: each step is durable before the next marker is written, and no marker but `held` lets CMD start.
  */
 
-import { rmdir, unlink } from 'node:fs/promises';
+import { rmdir, statfs, unlink } from 'node:fs/promises';
+import process from 'node:process';
 import { outlastOutage } from '../../core/client/request/retry.ts';
 import type { Client } from '../../core/index.ts';
 import type { Head } from '../services/folders.ts';
-import type { Decision } from './decision.ts';
+import { equalsSaved } from './compare.ts';
+import { continuesSave, type Decision } from './decision.ts';
 import { NEVER_SAVED, STATE_FOLDER } from './exclusions.ts';
-import { ROOT } from './format.ts';
+import { BLOCK_BYTES, ROOT } from './format.ts';
 import { type Listing, type LocalFolder, parentOf, showPath } from './local-folder.ts';
-import { removeFirstMark, writeMarker } from './markers.ts';
+import { overruleFirstMark, readMarker, writeMarker } from './markers.ts';
 import { type Chain, replay, type Saved } from './replay.ts';
 import { deleteOldCopies, nextAsideName, setAside, setAsideWhole } from './set-aside.ts';
 import { Staging } from './staging.ts';
+
+/** The blocks and inodes of the state folder, the marker, the staging folder and the copy's folder. */
+const OVERHEAD = 4;
+
+/** Why a restore of this save would not fit now; null if it would, or if the node would keep its files. */
+export async function findLackOfRoom(folder: LocalFolder, head: Head): Promise<string | null> {
+  const marker = await readMarker(folder);
+  if (marker?.phase === 'held' && continuesSave(marker, head)) return null;
+  const { bavail, bfree, blocks, bsize, ffree, files } = await statfs(folder.path);
+  // A file system without a fixed number of inodes or blocks reports a total of 0.
+  if (files > 0 && ffree <= OVERHEAD) return 'its disk has no free inodes for a restore';
+  const neededBytes = ((Number(head.blocks) || 1) + OVERHEAD) * BLOCK_BYTES;
+  if (blocks === 0 || (process.geteuid?.() === 0 ? bfree : bavail) * bsize >= neededBytes) return null;
+  // The text leaves the free space out, so that it does not change at each check.
+  return `its disk lacks the ${Math.ceil(neededBytes / 2 ** 20)} MiB that a restore needs`;
+}
 
 export interface RestoreRequest {
   readonly client: Client;
   readonly name: string;
   readonly head: Head;
   readonly folder: LocalFolder;
-  readonly aside: Extract<Decision, { type: 'restore' }>['aside'];
+  /** Where the node's files go, given the files that replace them. */
+  chooseAside(save: ReadonlyMap<string, Saved>): Promise<Extract<Decision, { type: 'restore' }>['aside']>;
+  /** The folders that this user can neither read nor move. */
+  readonly immovable: readonly string[];
   /** The folder's content, if an earlier restore was interrupted while it moved the saved files in. */
   readonly leftovers: Listing | null;
   /** Cancels the download. Once the node's files are being moved, the restore continues to its end. */
@@ -49,7 +70,8 @@ export async function restore({
   name,
   head,
   folder,
-  aside,
+  chooseAside,
+  immovable,
   leftovers,
   signal,
 }: RestoreRequest): Promise<Restored> {
@@ -63,12 +85,15 @@ export async function restore({
     };
     const chain = await outlastOutage(client.clock, download, { signal });
     const { included, skipped } = await select(chain, folder);
+    const obstacle = immovable.find((path) => included.has(path));
+    if (obstacle !== undefined) throw new Error(folder.describeObstacle(obstacle));
+    const aside = await chooseAside(included);
     signal.throwIfAborted();
     if (leftovers !== null) await deleteLeftovers(folder, leftovers, included);
     asideName = typeof aside === 'string' ? await nextAsideName(folder, aside) : aside.name;
-    await removeFirstMark(folder);
+    await overruleFirstMark(folder);
     await writeMarker(folder, { name, exclusions, phase: 'clearing', aside: asideName });
-    const { remaining, hasCopy } = await setAside(folder, asideName, (path) => included.has(path));
+    const { remaining, hasCopy } = await setAside(folder, asideName, (path) => included.has(path), immovable);
     const isInTheWay = (path: string): boolean =>
       ['file', 'link'].includes(included.get(path)?.entry.type ?? '');
     await setAsideWhole(folder, [...remaining].filter(isInTheWay));
@@ -113,15 +138,8 @@ async function deleteLeftovers(
   save: ReadonlyMap<string, Saved>,
 ): Promise<void> {
   for (const [path, item] of [...listing].reverse()) {
-    const { entry } = item;
-    const saved = save.get(path);
-    if (path === ROOT || saved?.entry.type !== entry.type) continue;
-    const isEqual =
-      entry.type === 'file'
-        ? await folder.hasContent(path, item, saved.hashes)
-        : entry.type === 'link' && saved.entry.type === 'link' && entry.target === saved.entry.target;
-    if (entry.type === 'folder') await rmdir(folder.at(path)).catch(() => {});
-    else if (isEqual) await unlink(folder.at(path)).catch(() => {});
+    if (path === ROOT || !(await equalsSaved(folder, path, item, save.get(path)))) continue;
+    await (item.entry.type === 'folder' ? rmdir : unlink)(folder.at(path)).catch(() => {});
   }
 }
 
@@ -134,7 +152,7 @@ async function withStamps(
 ): Promise<Chain> {
   const listing = await folder.list();
   const entries = new Map(chain.entries);
-  const unlisted = new Set(skipped);
+  const unlisted = new Set([...skipped, ...listing.unreadable.keys()]);
   for (const [path, { entry, hashes }] of included) {
     if (unlisted.has(path) || unlisted.has(parentOf(path))) {
       unlisted.add(path);

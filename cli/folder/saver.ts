@@ -13,8 +13,10 @@
 import { RefusedError } from '../../core/base/errors.ts';
 import type { Clock } from '../../core/base/ports.ts';
 import type { Head } from '../services/folders.ts';
+import { equalsSave } from './compare.ts';
 import type { Held, Setting } from './decision.ts';
 import { type Contents, Draft, mustRead } from './draft.ts';
+import { blockCount } from './format.ts';
 import {
   ChangedError,
   fingerprintOf,
@@ -22,10 +24,12 @@ import {
   type Item,
   type Listing,
   type LocalFolder,
+  showPath,
 } from './local-folder.ts';
-import { readMarker, removeFirstMark, updateMarker, writeMarker } from './markers.ts';
+import { removeFirstMark } from './markers.ts';
 import { type Chain, isLogGone, type Saved } from './replay.ts';
 import type { SaveLogs } from './save-logs.ts';
+import { TermMarker } from './term-marker.ts';
 
 /** A chain is replaced when its changes exceed its first save, and this size. */
 const ADDED_BYTES_MIN = 4 * 1_048_576;
@@ -47,6 +51,8 @@ export interface SaverOptions {
   readonly revision: number;
   /** The head's chain; null if there is none, or if it is damaged. */
   readonly chain: Chain | null;
+  /** The service may read files that this process cannot, as a container does. No file is skipped then. */
+  readonly hasOtherUser?: boolean;
 }
 
 interface Capture {
@@ -56,13 +62,17 @@ interface Capture {
 
 export class Saver {
   readonly #options: SaverOptions;
+  readonly #marker: TermMarker;
+  #skipped: readonly string[] = [];
   #chain: Chain | null;
+  /** Whether the cluster may have a later save than that of the chain. */
+  #isInDoubt = false;
   /** The log that the head names, and the head's revision. */
   #side: number;
   #revision: number;
   #count = 0;
-  /** The number of the last save whose files are durable here; null once a sync has failed. */
-  #durableNumber: number | null = 0;
+  /** False once a sync has failed, after which the marker claims no further save. */
+  #isDurable = true;
   #listing: Listing | null = null;
   #verifiedAtMs: number;
   #copy: {
@@ -75,18 +85,24 @@ export class Saver {
 
   constructor(options: SaverOptions) {
     this.#options = options;
+    this.#marker = new TermMarker(options.folder, options.marker, options.identity);
     this.#chain = options.chain;
     this.#side = options.head?.side ?? 1;
     this.#revision = options.revision;
     this.#verifiedAtMs = options.clock.now();
   }
 
+  /** The relative paths that the saves leave out, because the service's user cannot read them. They are not escaped. */
+  get skipped(): readonly string[] {
+    return this.#skipped;
+  }
+
   /** Saves the changes, if there are any, while CMD runs. No two saves may overlap. */
   async saveRunning(pause: Pause): Promise<void> {
-    const { folder, clock } = this.#options;
+    const { clock } = this.#options;
     if (clock.now() - this.#verifiedAtMs >= VERIFY_INTERVAL_MS) await this.#verify();
-    await this.#requireFolder();
-    const listing = await folder.list();
+    await this.#marker.requireFolder();
+    const listing = await this.#list();
     if (this.#copy?.isReady === true || (await this.#hasChanged(listing))) {
       const draft = this.#copy?.isReady === true ? this.#copy.draft : await this.#newDraft(this.#chain);
       await this.#save(draft, await pause((resumed) => this.#capture(draft, resumed)), false);
@@ -99,15 +115,57 @@ export class Saver {
     const { folder } = this.#options;
     await this.#cancelCopy();
     await this.#verify();
-    await this.#requireFolder();
-    const listing = await folder.list();
+    await this.#marker.requireFolder();
+    const listing = await this.#list();
     const contents: Contents = (path, item) => folder.read(path, item);
     await this.#save(await this.#newDraft(this.#chain), { listing, contents }, true);
   }
 
   /** Records that the files are as the last save has them. Call it after the final save. */
   async markSaved(): Promise<void> {
-    if (this.#listing !== null) await this.#mark(fingerprintOf(this.#listing));
+    if (this.#listing === null) return;
+    const fingerprint = this.#isDurable ? fingerprintOf(this.#listing) : null;
+    await this.#marker.update({ fingerprint, isAhead: undefined }).catch(() => {});
+  }
+
+  /** Durably records that the files have more changes than a crash may lose. It may overlap a save. */
+  markAhead(): Promise<void> {
+    return this.#marker.update({ fingerprint: null, isAhead: true });
+  }
+
+  /** A failure only causes a needless copy of the kind `newer`. */
+  clearAhead(): Promise<void> {
+    return this.#marker.update({ isAhead: undefined }).catch(() => {});
+  }
+
+  /** Whether the stopped service's files may differ from the last save. It needs no cluster, and may overlap a save. */
+  async hasChanges(): Promise<boolean> {
+    const chain = this.#chain;
+    if (chain === null) return true;
+    const isEqual = await this.#list()
+      .then((listing) => equalsSave(this.#options.folder, listing, chain.entries))
+      .catch(() => false);
+    return !isEqual || this.#isInDoubt || this.#chain?.digest !== chain.digest;
+  }
+
+  /** Throws if a saved file is unreadable, because skipping it would delete it on the other nodes. */
+  async #list(signal?: AbortSignal): Promise<Listing> {
+    const { folder, hasOtherUser } = this.#options;
+    const listing = await folder.list(signal);
+    for (const [path, { mode, uid }] of listing.unreadable) {
+      const saved = this.#chain?.entries.get(path)?.entry;
+      // A file that was saved while it was still empty may never have been readable.
+      const wasUnread =
+        saved?.type === 'file' && saved.size === 0 && saved.mode === mode && saved.uid === uid;
+      if (hasOtherUser || (saved !== undefined && !wasUnread))
+        throw new Error(
+          `cannot read ${showPath(path)} (EACCES: permission denied); correct its owner or mode`,
+        );
+    }
+    this.#skipped = [...listing.unreadable.keys()]
+      .sort()
+      .map((path) => Buffer.from(path, 'latin1').toString());
+    return listing;
   }
 
   async #hasChanged(listing: Listing): Promise<boolean> {
@@ -129,7 +187,7 @@ export class Saver {
   /** Only reads, because CMD is paused meanwhile. */
   async #capture(draft: Draft, resumed: AbortSignal): Promise<Capture> {
     const { folder } = this.#options;
-    const listing = await folder.list(resumed);
+    const listing = await this.#list(resumed);
     const files = new Map<string, Buffer[]>();
     const due = [...listing].filter(
       ([path, item]) => item.entry.type === 'file' && mustRead(draft.entries.get(path), item),
@@ -153,10 +211,10 @@ export class Saver {
     try {
       await draft.update(listing, contents, isQuiet);
       // The folder may have been unmounted while it was read.
-      await this.#requireFolder();
+      await this.#marker.requireFolder();
       // If this node's disk is failing, the save matters all the more.
       await folder.sync([...draft.changed]).catch(() => {
-        this.#durableNumber = null;
+        this.#isDurable = false;
       });
       if (base !== null && draft.isEmpty) this.#chain = { ...base, entries: draft.entries };
       else {
@@ -180,11 +238,16 @@ export class Saver {
     const { folder, logs, marker } = this.#options;
     const { token, firstToken } = marker;
     const number = ++this.#count;
-    if (this.#durableNumber !== null) this.#durableNumber = number;
-    await this.#mark(null);
+    // Without this update, the node only sets its files aside at its next takeover, instead of keeping them.
+    if (this.#isDurable) await this.#marker.update({ number, fingerprint: null }).catch(() => {});
+    let blocks = 0;
+    for (const { entry } of chain.entries.values())
+      blocks += entry.type === 'file' ? blockCount(entry.size) : 1;
     const { side, from, digest } = chain;
-    const head = { format: 1, token, number, firstToken, side, from, digest, savedAt: Date.now() };
+    const head = { format: 1, token, number, firstToken, side, from, digest, savedAt: Date.now(), blocks };
+    this.#isInDoubt = true;
     const { revision, end } = await logs.commit(record, head, this.#revision);
+    this.#isInDoubt = false;
     const former = this.#chain;
     this.#chain = { ...chain, end: end ?? Math.max(draft.end, draft.options.base?.end ?? 0) };
     [this.#side, this.#revision] = [side, revision];
@@ -192,25 +255,6 @@ export class Saver {
     await removeFirstMark(folder).catch(() => {});
     await logs.trim(side, from);
     if (former !== null) await logs.trim(former.side, former.end);
-  }
-
-  /** Without the marker's update, the node only sets its files aside at its next takeover, instead of keeping them. */
-  async #mark(fingerprint: string | null): Promise<void> {
-    const { folder, marker } = this.#options;
-    if (this.#durableNumber === null) return;
-    await updateMarker(folder, { ...marker, number: this.#durableNumber, fingerprint }).catch(() => {});
-  }
-
-  /** Throws if the path no longer leads to the folder that this term began with. */
-  async #requireFolder(): Promise<void> {
-    const { folder, marker, identity } = this.#options;
-    const found = await readMarker(folder);
-    if (found?.phase === 'held' && found.token === marker.token && found.name === marker.name) return;
-    // An owner who deletes the copies that were set aside may delete the marker with them.
-    const hasLostMarker =
-      found === null && (await folder.identity()) === identity && (await folder.list()).size > 1;
-    if (!hasLostMarker) throw new Error('it is missing, or was unmounted, emptied or replaced');
-    await writeMarker(folder, { ...marker, number: this.#durableNumber ?? 0 });
   }
 
   /** If the last save is no longer in the cluster, the next one begins a new chain. */

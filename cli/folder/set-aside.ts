@@ -4,7 +4,7 @@
  *
  * Invariants:
  * - Files are only renamed, and never onto an existing name. After an interruption, each is in one of the two places.
- * - A copy of the kind `original` is never deleted.
+ * - A copy of the kind `original` or `newer` is never deleted.
  */
 
 import type { Stats } from 'node:fs';
@@ -13,25 +13,33 @@ import { basename } from 'node:path/posix';
 import type { AsideKind } from './decision.ts';
 import { STATE_FOLDER } from './exclusions.ts';
 import { ROOT } from './format.ts';
-import { codeOf, forEach, type LocalFolder, parentOf } from './local-folder.ts';
+import { codeOf, forEach, type LocalFolder, parentOf, unlessMissing } from './local-folder.ts';
 import { ASIDE_NAME } from './markers.ts';
 import { removeTree, setAttributes } from './staging.ts';
 
 /** Each kind has its own limit, so that routine moves do not displace the changes that a crash has left unsaved. */
 const COPIES_KEPT: Readonly<Record<AsideKind, number>> = {
   original: Number.POSITIVE_INFINITY,
+  newer: Number.POSITIVE_INFINITY,
   unsaved: 3,
   previous: 1,
 };
 
 /** The numbers of the copies of one kind, newest first. */
 async function numbersOf(folder: LocalFolder, kind: string): Promise<number[]> {
-  const matches = (await folder.children(STATE_FOLDER)).map((path) => ASIDE_NAME.exec(basename(path)));
+  const matches = ((await unlessMissing(folder.children(STATE_FOLDER))) ?? []).map((path) =>
+    ASIDE_NAME.exec(basename(path)),
+  );
   return matches.flatMap((match) => (match?.[1] === kind ? Number(match[2]) : [])).sort((a, b) => b - a);
 }
 
 export async function nextAsideName(folder: LocalFolder, kind: AsideKind): Promise<string> {
   return `${kind}-${((await numbersOf(folder, kind))[0] ?? 0) + 1}`;
+}
+
+/** The names of the copies that the owner has yet to deal with, newest first. */
+export async function listNewerCopies(folder: LocalFolder): Promise<string[]> {
+  return (await numbersOf(folder, 'newer')).map((number) => `newer-${number}`);
 }
 
 export async function deleteOldCopies(folder: LocalFolder): Promise<void> {
@@ -42,13 +50,14 @@ export async function deleteOldCopies(folder: LocalFolder): Promise<void> {
 }
 
 /**
- * Moves everything but the excluded paths to the copy `name`. Sockets, FIFOs and devices stay, unless the save needs
+ * Moves everything but the excluded and `immovable` paths to the copy `name`. Sockets, FIFOs and devices stay, unless the save needs
  * their names. Resolves to the folders that remain, because something in them stays, and to whether the copy exists.
  */
 export async function setAside(
   folder: LocalFolder,
   name: string,
   isSaved: (path: string) => boolean,
+  immovable: readonly string[],
 ): Promise<{ remaining: Set<string>; hasCopy: boolean }> {
   const remaining = new Set([ROOT]);
   const touched = [STATE_FOLDER];
@@ -66,7 +75,9 @@ export async function setAside(
     else await chmod(folder.at(target), 0o700);
     if ((stats.mode & 0o700) !== 0o700) await chmod(folder.at(source), (stats.mode & 0o1777) | 0o700);
     const others: [string, Stats][] = [];
-    const included = (await folder.children(source)).filter((path) => !folder.isExcluded(path));
+    const included = (await folder.children(source)).filter(
+      (path) => !folder.isExcluded(path) && !immovable.includes(path),
+    );
     await forEach(included, async (path) => {
       const child = await folder.stat(path);
       if (

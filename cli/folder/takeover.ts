@@ -6,12 +6,20 @@ import { lockFile } from '../../core/storage/fs/flock.ts';
 import { compactDuration } from '../parsing/durations.ts';
 import { shellWord } from '../parsing/paths.ts';
 import type { Head } from '../services/folders.ts';
+import { equalsSave } from './compare.ts';
 import { type Decision, decide, type Situation } from './decision.ts';
 import { STATE_FOLDER } from './exclusions.ts';
 import { DamageError } from './format.ts';
-import { fingerprintOf, LimitError, type Listing, type LocalFolder, showPath } from './local-folder.ts';
+import {
+  fingerprintOf,
+  isImmovable,
+  LimitError,
+  type Listing,
+  type LocalFolder,
+  showPath,
+} from './local-folder.ts';
 import { makeStateFolder, readFirstMark, readMarker, removeFirstMark, writeMarker } from './markers.ts';
-import { type Chain, readHead, replay } from './replay.ts';
+import { type Chain, readHead, replay, type Saved } from './replay.ts';
 import { type Restored, restore } from './restore.ts';
 import type { SaverOptions } from './saver.ts';
 
@@ -28,7 +36,7 @@ export interface Takeover extends Omit<SaverOptions, 'logs' | 'clock'> {
   readonly keepsFiles: boolean;
 }
 
-type Local = Pick<Situation, 'marker' | 'first' | 'isEmpty' | 'fingerprint'> & {
+type Local = Pick<Situation, 'marker' | 'first' | 'isEmpty' | 'fingerprint' | 'hasUnreadable'> & {
   /** Null if the folder cannot be listed, because of `error`. */
   readonly listing: Listing | null;
   readonly error: unknown;
@@ -40,7 +48,9 @@ export async function inspect(folder: LocalFolder): Promise<Local> {
     (listing) => ({
       ...marks,
       listing,
-      isEmpty: [...listing.values()].every(({ entry }) => entry.type === 'folder'),
+      hasUnreadable: ![...listing.unreadable.values()].every(isImmovable),
+      isEmpty:
+        listing.unreadable.size === 0 && [...listing.values()].every(({ entry }) => entry.type === 'folder'),
       fingerprint: fingerprintOf(listing),
       error: null,
     }),
@@ -51,6 +61,11 @@ export async function inspect(folder: LocalFolder): Promise<Local> {
 export function describeOtherOwner(folder: LocalFolder, owner: string): string {
   const files = ['state', 'first'].map((name) => shellWord(`${folder.path}/${STATE_FOLDER}/${name}`));
   return `it follows ${JSON.stringify(owner)}. If that service is retired, run rm -f ${files.join(' ')}, which keeps your files`;
+}
+
+/** What a node says when it calls `overruleFirstMark`. */
+export function describeOverruledFirst(folder: LocalFolder, name: string): string {
+  return `The cluster already has a save of "${name}", so this node’s files are not the first. If they lose to it, they are kept in ${folder.path}/${STATE_FOLDER}.`;
 }
 
 export async function takeOver(request: TakeoverRequest): Promise<Takeover> {
@@ -74,7 +89,8 @@ async function takeOverAlone(request: TakeoverRequest): Promise<Takeover> {
   const identity = await folder.identity();
   const local = await inspect(folder);
   const { exclusions } = folder;
-  const decision = decide({ name, exclusions, clusterId, head, ...local });
+  const situation = { name, exclusions, clusterId, head, ...local };
+  const decision = decide(situation);
   if (decision.type === 'refuse') throw new Error(describeOtherOwner(folder, decision.owner));
   if (decision.type === 'wait') throw new Error('nothing is saved, and its files are not declared the first');
   signal.throwIfAborted();
@@ -83,7 +99,7 @@ async function takeOverAlone(request: TakeoverRequest): Promise<Takeover> {
   let firstToken = token;
   if (head === null) request.report(`The files in ${folder.path} are the first of "${name}".`);
   else if (decision.type === 'restore') {
-    const restored = await restoreSave(request, head, decision, local);
+    const restored = await restoreSave(request, head, decision, situation);
     chain = restored.chain;
     if (restored.skipped.length === 0) firstToken = head.firstToken;
   } else if (decision.type === 'keep' && local.marker?.phase === 'held') {
@@ -93,6 +109,7 @@ async function takeOverAlone(request: TakeoverRequest): Promise<Takeover> {
     if (!isFork) firstToken = local.marker.firstToken;
   }
   const base = head && { token: head.token, number: head.number };
+  const keepsFiles = decision.type !== 'restore';
   const marker = {
     name,
     exclusions,
@@ -103,9 +120,10 @@ async function takeOverAlone(request: TakeoverRequest): Promise<Takeover> {
     number: 0,
     base,
     fingerprint: null,
+    isAhead: keepsFiles && local.marker?.phase === 'held' ? local.marker.isAhead : undefined,
   } as const;
   await writeMarker(folder, marker);
-  return { folder, marker, identity, head, revision, chain, keepsFiles: decision.type !== 'restore' };
+  return { folder, marker, identity, head, revision, chain, keepsFiles };
 }
 
 /** A crash leaves most files in place. An owner who clears a standby does not. */
@@ -136,8 +154,9 @@ async function restoreSave(
   { client, lock, folder, signal, report }: TakeoverRequest,
   head: Head,
   { aside }: Extract<Decision, { type: 'restore' }>,
-  { error, marker, listing }: Local,
+  situation: Situation & Local,
 ): Promise<Restored> {
+  const { error, marker, listing } = situation;
   // A former holder's files may well have outgrown the limit. Anything else that large is probably the wrong folder.
   if (error instanceof LimitError && marker === null)
     throw new Error(`${error.message} of its own. Check the path, and move or exclude those files`);
@@ -145,7 +164,26 @@ async function restoreSave(
   const obstacle = listing && (await folder.findObstacle(listing));
   if (obstacle !== null) throw new Error(obstacle);
   const leftovers = marker?.phase === 'filling' ? listing : null;
-  const restored = await restore({ client, name: lock.name, head, folder, aside, leftovers, signal });
+  const immovable = [...(listing?.unreadable ?? [])].flatMap(([path, entry]) =>
+    isImmovable(entry) ? path : [],
+  );
+  /** Files that the save has too are no loss, and so no problem to report. */
+  const chooseAside = async (save: ReadonlyMap<string, Saved>): Promise<typeof aside> => {
+    if (aside !== 'newer' || marker?.phase !== 'held' || listing === null) return aside;
+    if (!situation.isEmpty && !(await equalsSave(folder, listing, save))) return aside;
+    const ordinary = decide({ ...situation, marker: { ...marker, isAhead: undefined } });
+    return ordinary.type === 'restore' ? ordinary.aside : aside;
+  };
+  const restored = await restore({
+    client,
+    name: lock.name,
+    head,
+    folder,
+    chooseAside,
+    immovable,
+    leftovers,
+    signal,
+  });
   const copy =
     restored.aside && ` This node’s former files are in ${folder.path}/${STATE_FOLDER}/${restored.aside}.`;
   report(`Restored ${folder.path} from the save of ${describeAge(head)}.${copy ?? ''}`);

@@ -40,6 +40,8 @@ export interface Head extends SaveId {
   readonly digest: string;
   /** Milliseconds since 1970 on the holder's clock. It is only displayed. */
   readonly savedAt: number;
+  /** The room that the files take, in blocks of 4 KiB. Release 0.12.0 neither writes nor reads it. */
+  readonly blocks?: number;
 }
 
 /** Null if no release that this one knows has written the value. */

@@ -23,6 +23,7 @@ const USUAL: Situation = {
   fingerprint: 'f',
 };
 const FIRST = { name: 'web', mayBeEmpty: false };
+const AHEAD = { ...HELD, isAhead: true } as const;
 const CLEAN = { ...HELD, fingerprint: 'f' };
 
 const saved = (token: number, number: number, firstToken = 1) => ({ head: { token, number, firstToken } });
@@ -49,7 +50,19 @@ const TABLE: readonly [title: string, changes: Partial<Situation>, expected: str
   ['a new node', { ...saved(9, 1), marker: null }, 'original'],
   ['a second node was declared the first', { ...saved(9, 1), marker: null, first: FIRST }, 'original'],
   ['another node’s first files were saved sooner', { ...saved(9, 1, 9), first: FIRST }, 'original'],
-  ['a standby is declared the first again', { ...saved(9, 1), first: FIRST }, 'unsaved'],
+  ['a standby is declared the first again', { ...saved(9, 1), first: FIRST }, 'original'],
+  ['that declaration was overruled', { ...saved(9, 1), marker: { ...CLEAN, wasDeclared: true } }, 'original'],
+  ['it has an unreadable file', { ...saved(9, 1), marker: CLEAN, hasUnreadable: true }, 'original'],
+  ['it is ahead of its own save', { ...saved(7, 3), marker: AHEAD }, 'keep'],
+  ['it is ahead, and another node has saved', { ...saved(9, 1), marker: AHEAD }, 'newer'],
+  ['it is ahead, with other patterns', { ...saved(9, 1), marker: AHEAD, exclusions: 'x' }, 'newer'],
+  ['it is ahead of a restored backup', { ...saved(7, 3), marker: AHEAD, clusterId: 'd' }, 'newer'],
+  ['it is ahead, and too large to list', { ...saved(9, 1), marker: AHEAD, fingerprint: null }, 'newer'],
+  [
+    'its patterns changed while newer files were set aside',
+    { ...saved(9, 1), exclusions: 'x', marker: { name: 'web', phase: 'clearing', aside: 'newer-1' } },
+    'continue newer-1',
+  ],
   ['its own save is the last', saved(7, 3), 'keep'],
   ['it restarts after its final save', { ...saved(7, 3), marker: CLEAN }, 'keep'],
   ['its files were edited after the last save', { ...saved(7, 3), marker: CLEAN, fingerprint: 'g' }, 'fork'],

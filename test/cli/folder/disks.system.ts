@@ -5,7 +5,10 @@ import { randomBytes } from 'node:crypto';
 import { mkdirSync, readdirSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import test, { type ExecutionContext } from 'ava';
-import { eventually, startServer, temporaryFolder } from '../../support/processes.ts';
+import { LocalFolder } from '#cli/folder/local-folder.ts';
+import { readHead } from '#cli/folder/replay.ts';
+import { findLackOfRoom } from '#cli/folder/restore.ts';
+import { connectTo, eventually, startServer, temporaryFolder } from '../../support/processes.ts';
 import { elect, exported, firstFolder, shows } from './commands.ts';
 import { readCopies, readFiles, writeFiles } from './support.ts';
 
@@ -47,10 +50,14 @@ test.serial(
     await elect(server, 'b', first, [], 'true').ended;
     const small = mount(t, '1m');
     writeFiles(small, { note: 'mine' });
+    const { head } = await readHead(await connectTo(t, server), 'b');
+    const lack = () => findLackOfRoom(new LocalFolder(small, []), head!);
+    t.is(await lack(), 'its disk lacks the 2 MiB that a restore needs');
     const { code, stdout, stderr } = await elect(server, 'b', small, [], 'echo started').ended;
     t.deepEqual([code, stdout.toString(), readFiles(small)], [1, '', { note: 'mine' }]);
     t.regex(stderr, /no space left/);
     execFileSync('mount', ['-o', 'remount,size=8m', small]);
+    t.is(await lack(), null);
     t.is((await elect(server, 'b', small, [], 'true').ended).code, 0);
     t.deepEqual(
       [readFiles(small), readCopies(small)],
