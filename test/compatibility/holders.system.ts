@@ -1,0 +1,6 @@
+// Today's `elect` and `vip` keep the recorded signals, exit codes and output.
+
+import test from 'ava';
+import { testHolders } from './holders/run.ts';
+
+testHolders(test, null);
