@@ -1,7 +1,8 @@
 // What a folder that follows its service costs: bytes and pause for a small change, time for a restore, memory for a
-// save, and writes to the disk. It runs the real commands against three local servers, on Linux, in about 40 s.
+// save, writes to the disk, and the cost of many small files. It runs the real commands against three local servers, on
+// Linux, in about two minutes.
 //
-//     node_modules/.bin/node bench/folder.ts
+//     node_modules/.bin/node bench/folder.ts [small] [large] [many]
 
 import type { ChildProcess } from 'node:child_process';
 import { randomBytes } from 'node:crypto';
@@ -57,8 +58,8 @@ async function newFolder(name: string, files: Readonly<Record<string, number>> |
   return path;
 }
 
-function elect(name: string, folder: string | null): ChildProcess {
-  const flags = folder === null ? [] : ['--folder', folder, '--save-interval', '200ms'];
+function elect(name: string, folder: string | null, interval = '200ms'): ChildProcess {
+  const flags = folder === null ? [] : ['--folder', folder, '--save-interval', interval];
   const connection = ['--servers', addresses.join(), '--key-file', keyFile];
   return bramble(
     'elect',
@@ -107,18 +108,19 @@ function report(label: string, value: number, unit: string, goal?: number): void
   console.log(`${label}: ${value.toFixed(1)} ${unit}${verdict}`);
 }
 
+async function longestPauseMs(holder: ChildProcess): Promise<number> {
+  holder.stdin?.write('\n');
+  return Number(await nextLine(holder, 'the service'));
+}
+
 async function smallChanges(): Promise<void> {
   const folder = await newFolder('small', { data: 10e6 });
   const holder = elect('small', folder);
   await nextLine(holder, 'the service');
   const appended = async () => (await client.logs.list()).reduce((sum, { bytes }) => sum + bytes, 0);
-  const longestPauseMs = async (): Promise<number> => {
-    holder.stdin?.write('\n');
-    return Number(await nextLine(holder, 'the service'));
-  };
   const written = () => serverProcesses.reduce((sum, each) => sum + readUsage(each).writtenBytes, 0) / 3;
   await sleep(2_000);
-  await longestPauseMs();
+  await longestPauseMs(holder);
   const watcher = watcherOf(holder);
   const before = { appended: await appended(), server: written(), holder: readUsage(watcher).writtenBytes };
   for (let save = 0; save < SAVES; save++)
@@ -129,7 +131,7 @@ async function smallChanges(): Promise<void> {
     'KiB',
     32,
   );
-  report(`longest pause in ${SAVES} such saves`, await longestPauseMs(), 'ms', 100);
+  report(`longest pause in ${SAVES} such saves`, await longestPauseMs(holder), 'ms', 100);
   const perDay = (bytes: number): number => ((bytes / SAVES) * SAVES_PER_DAY) / 1e6;
   report('with one such save every 5 s, each server writes', perDay(written() - before.server), 'MB a day');
   report('and the holder', perDay(readUsage(watcher).writtenBytes - before.holder), 'MB a day');
@@ -137,8 +139,8 @@ async function smallChanges(): Promise<void> {
 }
 
 /** From the signal that stops the holder to the start of the service on the standby. */
-async function move(name: string, holder: ChildProcess, folder: string | null) {
-  const standby = elect(name, folder);
+async function move(name: string, holder: ChildProcess, folder: string | null, interval?: string) {
+  const standby = elect(name, folder, interval);
   await until('a standby', async () => (await client.locks.find(name))?.waiters.length === 1);
   const startedAt = performance.now();
   await Promise.all([stop(holder, 'SIGTERM'), nextLine(standby, 'the standby')]);
@@ -168,7 +170,37 @@ async function restoreAndMemory(): Promise<void> {
   await stop(standby, 'SIGTERM');
 }
 
-await smallChanges();
-await restoreAndMemory();
+/** Like Node-RED's folder with its node_modules: 16,000 entries in 85 MiB. */
+async function manyFiles(): Promise<void> {
+  const folder = await newFolder('many', { flows: 4_096 });
+  for (let index = 0; index < 2_000; index++) {
+    const path = join(folder, `node_modules/package${index >> 2}`, index % 4 === 0 ? '' : `lib${index % 4}`);
+    fs.mkdirSync(path, { recursive: true });
+    for (let file = 0; file < 7; file++)
+      fs.writeFileSync(join(path, `${file}.js`), randomBytes(1_061).toString('hex').repeat(3));
+  }
+  const holder = elect('many', folder, '5s');
+  await nextLine(holder, 'the service');
+  await sleep(7_000);
+  const cpuSeconds = (): number => readUsage(watcherOf(holder)).cpuSeconds;
+  const before = cpuSeconds();
+  await sleep(30_000);
+  report('16,000 entries in 85 MiB, idle', ((cpuSeconds() - before) / 30) * 100, '% of a core');
+  const touch = (path: string) => saveAfter('many', () => overwrite(join(path, 'flows'), 0, randomBytes(8)));
+  await longestPauseMs(holder);
+  await touch(folder);
+  report('the pause after one of them has changed', await longestPauseMs(holder), 'ms');
+  const other = await newFolder('many', null);
+  const there = await move('many', holder, other, '5s');
+  report('their move to an empty node', there.tookMs / 1_000, 's');
+  await touch(other);
+  const back = await move('many', there.standby, folder, '5s');
+  report('and back', back.tookMs / 1_000, 's');
+  await stop(back.standby, 'SIGTERM');
+}
+
+const parts = { small: smallChanges, large: restoreAndMemory, many: manyFiles };
+for (const [name, measure] of Object.entries(parts))
+  if (process.argv.length === 2 || process.argv.includes(name)) await measure();
 await client.close();
 process.exit(0);

@@ -4,13 +4,30 @@ import { isIPv4 } from 'node:net';
 import { lockName } from '../../core/client/recipes/layout.ts';
 import { CLIENT_COMMAND, CONNECTION_EXITS, withClient } from '../client.ts';
 import { confirm } from '../io/report.ts';
-import type { Command, Context } from '../parsing/command.ts';
-import { compactDuration } from '../parsing/durations.ts';
+import type { Command, Context, Flag } from '../parsing/command.ts';
 import { CLIENT_FLAGS } from '../parsing/flags.ts';
 import { fromFolder } from '../parsing/paths.ts';
-import { CommandError, EXIT, exitForError } from '../process/exit.ts';
+import { EXIT } from '../process/exit.ts';
 
 const NAME_HELP = 'NAME is that of the election, or the virtual address.';
+
+const PLACE_FLAGS: readonly Flag[] = [
+  {
+    name: 'folder',
+    type: 'text',
+    placeholder: 'DIR',
+    help: 'the service’s folder on this node; default: that of its unit',
+    isFlagOnly: true,
+  },
+  {
+    name: 'exclude',
+    type: 'list',
+    placeholder: 'PATTERNS',
+    help: 'the service’s patterns; default: those of its unit',
+    isFlagOnly: true,
+    isRepeatable: true,
+  },
+];
 
 function readName({ positionals }: Context): string {
   const name = (positionals[0] as string).trim();
@@ -23,7 +40,7 @@ export const FOLDER_INIT: Command = {
   summary: 'Declare the files in DIR the first of a folder',
   details: [
     `Run it once, on the node that has the service’s files. ${NAME_HELP} Until then, every node that runs with --folder waits, so that an empty node cannot win.`,
-    'It only leaves a mark in DIR/.bramble. If the cluster already has a save of NAME, that wins, and these files are set aside. With --json, it prints {"name","folder"}.',
+    'It only leaves a mark in DIR/.bramble. If the cluster already has a save of NAME, that wins, and these files are kept as an original copy. With --json, it prints {"name","folder"}.',
   ],
   positionals: [{ name: 'NAME' }, { name: 'DIR' }],
   flags: [
@@ -41,31 +58,72 @@ export const FOLDER_INIT: Command = {
   },
 };
 
+export const FOLDER_HISTORY: Command = {
+  ...CLIENT_COMMAND,
+  words: ['folder', 'history'],
+  summary: 'List the versions of a folder’s files',
+  details: [
+    `It lists the last save, the saves in this node’s backups, and this node’s files and copies, newest first. Each node has other copies. ${NAME_HELP}`,
+    'It warns of a place that it cannot read, including the cluster, and lists the rest. With --json, it prints {"version","path","savedAt","files","bytes"} for each.',
+  ],
+  positionals: [{ name: 'NAME' }],
+  flags: [
+    ...PLACE_FLAGS,
+    {
+      name: 'backup',
+      type: 'text',
+      placeholder: 'PATH',
+      help: 'a backup, or a folder of them; default: this node’s automatic backups',
+      isFlagOnly: true,
+    },
+    ...CLIENT_FLAGS,
+  ],
+  exits: [EXIT.no],
+  exitNotes: ['1 it has found no version.'],
+  examples: ['sudo bramble folder history 192.168.1.83', 'bramble folder history notes --folder ./notes'],
+  async run(context) {
+    return (await import('../history/list.ts')).listHistory(context, readName(context));
+  },
+};
+
 export const FOLDER_EXPORT: Command = {
   ...CLIENT_COMMAND,
   words: ['folder', 'export'],
-  summary: 'Copy the last save of a folder into DIR',
+  summary: 'Copy a version of a folder’s files into DIR',
   details: [
-    `${NAME_HELP} DIR must be empty or missing. The service keeps running.`,
+    `${NAME_HELP} DIR must be empty or missing. The service keeps running. Only the last save needs the cluster.`,
     'With --json, it prints {"name","folder","files","savedAt"}.',
   ],
   positionals: [{ name: 'NAME' }, { name: 'DIR' }],
+  flags: [
+    {
+      name: 'from',
+      type: 'text',
+      placeholder: 'VERSION',
+      help: 'a version that bramble folder history lists; default: last-save',
+      isFlagOnly: true,
+    },
+    {
+      name: 'backup',
+      type: 'text',
+      placeholder: 'FILE',
+      help: 'read this backup instead of the cluster',
+      isFlagOnly: true,
+    },
+    ...PLACE_FLAGS,
+    ...CLIENT_FLAGS,
+  ],
+  usesSavedSettings: (settings, lacksKey) =>
+    lacksKey && settings.text('backup') === null && (settings.text('from') ?? 'last-save') === 'last-save',
   exits: [EXIT.no, ...CONNECTION_EXITS],
-  exitNotes: ['1 nothing is saved, the save is damaged, or DIR cannot be used.'],
-  examples: ['bramble folder export notes ./notes-copy'],
+  exitNotes: ['1 the version is missing or damaged, or DIR cannot be used.'],
+  examples: [
+    'bramble folder export notes ./notes-copy',
+    'bramble folder export notes ./monday --backup monday.backup',
+  ],
   async run(context) {
-    const name = readName(context);
     const path = fromFolder(context.folder, context.positionals[1] as string);
-    const { exportFolder } = await import('../folder/export.ts');
-    return withClient(context, async (client) => {
-      const { head, files } = await exportFolder(client, name, path).catch((error: Error) => {
-        if (exitForError(error) !== null) throw error;
-        throw new CommandError(`Cannot export "${name}" to ${path}: ${error.message}`, EXIT.no);
-      });
-      const age = compactDuration(Math.max(0, Date.now() - head.savedAt));
-      const text = `Copied ${files} ${files === 1 ? 'file' : 'files'}, saved ${age} ago, to ${path}.`;
-      await confirm(context, { name, folder: path, files, savedAt: head.savedAt }, text);
-    });
+    return (await import('../history/export.ts')).exportVersion(context, readName(context), path);
   },
 };
 

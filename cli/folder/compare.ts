@@ -1,29 +1,60 @@
 /** Compares a node's files with a save by their content. Times and owners do not count, since they are no data. */
 
-import type { Item, Listing, LocalFolder } from './local-folder.ts';
-import type { Saved } from './replay.ts';
+import { tryEach } from './file-calls.ts';
+import { BATCH_BYTES, CHUNK_BYTES, type Entry, hashBlocks } from './format.ts';
+import { type Listing, type LocalFolder, READ_FLAGS } from './local-folder.ts';
+import { costOf, type Entries, type Saved } from './replay.ts';
 
-export async function equalsSaved(
-  folder: LocalFolder,
-  path: string,
-  item: Item,
-  saved: Saved | undefined,
-): Promise<boolean> {
-  const { entry } = item;
-  if (saved?.entry.type === 'link') return entry.type === 'link' && entry.target === saved.entry.target;
-  if (saved?.entry.type !== 'file') return entry.type === saved?.entry.type;
-  return (
-    entry.type === 'file' && entry.size === saved.entry.size && folder.hasContent(path, item, saved.hashes)
-  );
-}
+const shapeOf = (entry: Entry): string | number | null =>
+  entry.type === 'file' ? entry.size : entry.type === 'link' ? entry.target : null;
 
-export async function equalsSave(
+/** The paths that are as the save has them. Files above `bytesMax` are not read, and count as different. */
+export async function findEqual(
   folder: LocalFolder,
   listing: Listing,
-  save: ReadonlyMap<string, Saved>,
-): Promise<boolean> {
-  if (listing.size !== save.size) return false;
-  for (const [path, item] of listing)
-    if (!(await equalsSaved(folder, path, item, save.get(path)))) return false;
-  return true;
+  save: Entries,
+  bytesMax = Number.POSITIVE_INFINITY,
+): Promise<Set<string>> {
+  const equal = new Set<string>();
+  const batch: string[] = [];
+  let batchBytes = 0;
+  const compareBatch = async (): Promise<void> => {
+    const options = { flag: READ_FLAGS };
+    const contents = await tryEach<Uint8Array>(
+      'readFile',
+      batch.map((path) => [folder.at(path), options]),
+    );
+    for (const [index, path] of batch.splice(0).entries()) {
+      const data = contents[index];
+      if (data instanceof Uint8Array && hashBlocks(data).equals((save.get(path) as Saved).hashes))
+        equal.add(path);
+    }
+    batchBytes = 0;
+  };
+  for (const [path, item] of listing) {
+    const [{ entry }, saved] = [item, save.get(path)];
+    if (saved === undefined || shapeOf(saved.entry) !== shapeOf(entry)) continue;
+    if (entry.type !== 'file' || entry.size === 0) equal.add(path);
+    else if (entry.size <= Math.min(bytesMax, CHUNK_BYTES)) {
+      batch.push(path);
+      batchBytes += costOf(entry.size);
+      if (batchBytes >= BATCH_BYTES) await compareBatch();
+    } else if (entry.size <= bytesMax && (await folder.hasContent(path, item, saved.hashes))) equal.add(path);
+  }
+  await compareBatch();
+  return equal;
+}
+
+export async function equalsSave(folder: LocalFolder, listing: Listing, save: Entries): Promise<boolean> {
+  return listing.size === save.size && (await findEqual(folder, listing, save)).size === save.size;
+}
+
+export function areEqualSaves(one: Entries, other: Entries): boolean {
+  return (
+    one.size === other.size &&
+    [...one].every(([path, { entry, hashes }]) => {
+      const saved = other.get(path);
+      return saved !== undefined && shapeOf(saved.entry) === shapeOf(entry) && saved.hashes.equals(hashes);
+    })
+  );
 }

@@ -18,12 +18,12 @@ import {
   hashBlocks,
   type Operation,
 } from './format.ts';
-import type { Item, Listing } from './local-folder.ts';
+import type { Item } from './local-folder.ts';
 import { type Chain, costOf, type Saved } from './replay.ts';
 
 const NO_HASHES = Buffer.alloc(0);
 
-/** A file's content in chunks of CHUNK_BYTES; null if it need not be read. */
+/** A file's content in chunks of CHUNK_BYTES; null if the draft has that content. */
 export type Contents = (path: string, item: Item) => AsyncIterable<Buffer> | Iterable<Buffer> | null;
 
 export interface DraftOptions extends Pick<Header, 'token' | 'batch'> {
@@ -63,7 +63,7 @@ export class Draft {
   }
 
   /** Makes the draft equal to `listing`. With `isQuiet`, no program is writing, so the stamps can be trusted at once. */
-  async update(listing: Listing, contents: Contents, isQuiet: boolean): Promise<void> {
+  async update(listing: ReadonlyMap<string, Item>, contents: Contents, isQuiet: boolean): Promise<void> {
     for (const path of this.entries.keys()) {
       if (listing.has(path)) continue;
       this.entries.delete(path);
@@ -77,7 +77,11 @@ export class Draft {
       if (!isDeepStrictEqual(saved?.entry, entry)) await this.#add({ type: 'put', path, entry });
       const old = saved?.hashes ?? NO_HASHES;
       const hashes =
-        entry.type === 'file' ? await this.#addBlocks(path, entry.size, chunks ?? [], old) : NO_HASHES;
+        entry.type !== 'file'
+          ? NO_HASHES
+          : chunks === null
+            ? old
+            : await this.#addBlocks(path, entry.size, chunks, old);
       const isSame = saved?.stamp === stamp && hashes.equals(old);
       if (!isSame && entry.type !== 'link') this.changed.add(path);
       this.entries.set(path, { entry, hashes, stamp, isSettled: isQuiet || isSame || entry.type !== 'file' });

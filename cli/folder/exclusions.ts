@@ -1,6 +1,6 @@
 /** Which paths of a folder are neither saved nor restored. The patterns are a subset of those of .gitignore. */
 
-import { ROOT } from './format.ts';
+import { NOT_ASCII, ROOT } from './format.ts';
 
 /** Has bramble's own files, and the copies that it has set aside. */
 export const STATE_FOLDER = '.bramble';
@@ -29,7 +29,26 @@ export function compileExclusions(patterns: readonly string[]): IsExcluded {
   });
   return (path) => {
     if (path === ROOT) return false;
-    const text = expressions.length === 0 ? path : Buffer.from(path, 'latin1').toString();
+    const text =
+      expressions.length === 0 || !NOT_ASCII.test(path) ? path : Buffer.from(path, 'latin1').toString();
     return NEVER_SAVED.test(path) || expressions.some((expression) => expression.test(text));
   };
+}
+
+/** SQLite keeps the latest transactions of a database beside it, in files with these suffixes. */
+export const JOURNAL_SUFFIX = /(?<=[^/])-(wal|shm|journal)$/;
+
+export type Presence = 'file' | 'other' | 'missing';
+
+/** The database whose journal this path is, or null. Names such as `travel-journal` need that file beside them to count. */
+export async function databaseOf(
+  path: string,
+  find: (path: string) => Promise<Presence>,
+): Promise<string | null> {
+  const database = path.replace(JOURNAL_SUFFIX, '');
+  if (database === path || (await find(path)) === 'other') return null;
+  const presence = await find(database);
+  return presence === 'file' || (presence === 'missing' && /\.(db|sqlite)3?$/i.test(database))
+    ? database
+    : null;
 }

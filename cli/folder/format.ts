@@ -22,6 +22,8 @@ export const PATH_BYTES_MAX = 3_000;
 export const BLOCK_BYTES = 4_096;
 /** The unit of reading, and the payload at which a record is sent. It is small, so that renewals are not held up. */
 export const CHUNK_BYTES = 262_144;
+/** Files of at most one chunk are read and written in batches of this size. */
+export const BATCH_BYTES = 4 * 1_048_576;
 export const HASH_BYTES = 16;
 
 const MAGIC = 'BFL1';
@@ -31,6 +33,7 @@ const KINDS = ['start', 'part', 'commit'] as const;
 
 /** The path of the folder itself. Other paths are relative, with one character for each byte, so any name survives. */
 export const ROOT = '';
+export const NOT_ASCII = /[\x80-\xff]/;
 
 interface Attributes {
   readonly mode: number;
@@ -77,7 +80,7 @@ export function logName(lock: string, side: number): string {
 
 export const blockCount = (size: number): number => Math.ceil(size / BLOCK_BYTES);
 
-export function hashBlocks(data: Buffer): Buffer {
+export function hashBlocks(data: Uint8Array): Buffer {
   const hashes = Buffer.alloc(blockCount(data.length) * HASH_BYTES);
   for (let block = 0; block * BLOCK_BYTES < data.length; block++) {
     const bytes = data.subarray(block * BLOCK_BYTES, (block + 1) * BLOCK_BYTES);

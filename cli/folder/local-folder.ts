@@ -13,33 +13,47 @@ import { promisify } from 'node:util';
 import { escapeControls } from '../../core/base/printable.ts';
 import { shellWord } from '../parsing/paths.ts';
 import { tryTool } from '../process/system-tool.ts';
-import { compileExclusions, type IsExcluded, STATE_FOLDER } from './exclusions.ts';
+import {
+  compileExclusions,
+  databaseOf,
+  type IsExcluded,
+  JOURNAL_SUFFIX,
+  type Presence,
+  STATE_FOLDER,
+} from './exclusions.ts';
+import { codeOf, forEach, isMissing } from './file-calls.ts';
 import {
   CHUNK_BYTES,
   type Entry,
   FOLDER_BYTES_MAX,
   FOLDER_ENTRIES_MAX,
   hashBlocks,
+  NOT_ASCII,
   PATH_BYTES_MAX,
   ROOT,
 } from './format.ts';
 import { type Owners, readOwners } from './owners.ts';
+import { childOf, type Found, walk } from './walk.ts';
 
 const { O_RDONLY, O_NOFOLLOW, O_NONBLOCK } = fs.constants;
 /** Without O_NONBLOCK, opening a file that has become a FIFO would wait forever. */
-const READ_FLAGS = O_RDONLY | O_NOFOLLOW | O_NONBLOCK;
-const CONCURRENT_CALLS_MAX = 64;
+export const READ_FLAGS = O_RDONLY | O_NOFOLLOW | O_NONBLOCK;
 /** For more paths, one sync of the whole file system is faster. */
 const SINGLE_SYNCS_MAX = 64;
 
 /** Costs half as much as the one in fs/promises. */
 const lstat = promisify(fs.lstat);
 
+/** A folder as the owner has named it, with the patterns of --exclude. */
+export interface Place {
+  readonly path: string;
+  readonly patterns: readonly string[];
+}
+
 export interface Item {
   readonly entry: Entry;
   /** Changes whenever the entry or its content does, with the exceptions that draft.ts covers. */
   readonly stamp: string;
-  readonly inode: bigint;
 }
 
 /** By path. A folder comes before its content. */
@@ -56,31 +70,33 @@ export class LimitError extends Error {
   override readonly name = 'LimitError';
 }
 
+/** Names the limit that a folder exceeds, or returns null. `entries` includes the folder itself. */
+export function findExcess({
+  bytes,
+  entries,
+}: {
+  readonly bytes: number;
+  readonly entries: number;
+}): string | null {
+  if (bytes > FOLDER_BYTES_MAX) return `it has more than ${FOLDER_BYTES_MAX / 2 ** 20} MiB`;
+  return entries > FOLDER_ENTRIES_MAX + 1
+    ? `it has more than ${FOLDER_ENTRIES_MAX.toLocaleString('en')} files and folders`
+    : null;
+}
+
 /** A file was replaced or cut while it was read. */
 export class ChangedError extends Error {
   override readonly name = 'ChangedError';
 }
 
-export const codeOf = (error: unknown): string => (error as NodeJS.ErrnoException).code ?? '';
-
 /** Resolves to null if the path does not exist. */
 export function unlessMissing<T>(call: Promise<T>): Promise<T | null> {
   return call.catch((error: unknown) => {
-    if (['ENOENT', 'ENOTDIR'].includes(codeOf(error))) return null;
+    if (isMissing(error)) return null;
     throw error;
   });
 }
 
-/** Calls `step` for several items at once. After a failure, it rejects only when no call is in flight. */
-export async function forEach<T>(items: readonly T[], step: (item: T) => Promise<unknown>): Promise<void> {
-  for (let at = 0; at < items.length; at += CONCURRENT_CALLS_MAX) {
-    const results = await Promise.allSettled(items.slice(at, at + CONCURRENT_CALLS_MAX).map(step));
-    for (const result of results) if (result.status === 'rejected') throw result.reason;
-  }
-}
-
-export const childOf = (parent: string, name: string): string =>
-  parent === ROOT ? name : `${parent}/${name}`;
 export const parentOf = (path: string): string => path.slice(0, Math.max(0, path.lastIndexOf('/')));
 export const showPath = (path: string): string =>
   `"${escapeControls(Buffer.from(path, 'latin1').toString())}"`;
@@ -95,15 +111,17 @@ export function fingerprintOf(listing: ReadonlyMap<string, Pick<Item, 'entry' | 
 }
 
 /** Spares nearly all entries a system call. An empty file is never opened. */
-function isSurelyReadable(entry: Entry): boolean {
+function isSurelyReadable(entry: Found, user: number | undefined): boolean {
   if (entry.type === 'link' || (entry.type === 'file' && entry.size === 0)) return true;
-  const [user, needed] = [process.geteuid?.(), entry.type === 'folder' ? 0o500 : 0o400];
-  return user === 0 || (entry.uid === user && (entry.mode & needed) === needed);
+  const needed = entry.type === 'folder' ? 0o500 : 0o400;
+  const wanted = entry.uid === user ? needed : (needed >> 3) | (needed >> 6);
+  return user === 0 || (entry.mode & wanted) === wanted;
 }
 
 export class LocalFolder {
   /** The absolute path, without symbolic links. */
   readonly path: string;
+  /** By the patterns alone; see `excludes`. */
   readonly isExcluded: IsExcluded;
   /** Identifies the patterns. */
   readonly exclusions: string | undefined;
@@ -119,9 +137,10 @@ export class LocalFolder {
     this.#prefix = Buffer.from(this.path).toString('latin1');
   }
 
-  /** The absolute form of a path in the folder. */
-  at(path: string): Buffer {
-    return Buffer.from(path === ROOT ? this.#prefix : `${this.#prefix}/${path}`, 'latin1');
+  /** The absolute form of a path in the folder. A string is cheaper, but cannot have arbitrary bytes. */
+  at(path: string): Buffer | string {
+    if (path === ROOT) return this.path;
+    return NOT_ASCII.test(path) ? Buffer.from(`${this.#prefix}/${path}`, 'latin1') : `${this.path}/${path}`;
   }
 
   stat(path: string): Promise<fs.Stats | null> {
@@ -133,76 +152,79 @@ export class LocalFolder {
     return (await readdir(this.at(path), 'latin1')).map((name) => childOf(path, name));
   }
 
+  async find(path: string): Promise<Presence> {
+    const stats = await this.stat(path);
+    return stats === null ? 'missing' : stats.isFile() ? 'file' : 'other';
+  }
+
+  /** Whether this path stays on the node. A journal of SQLite does so exactly if its database does. */
+  async excludes(path: string): Promise<boolean> {
+    return this.isExcluded((await databaseOf(path, (each) => this.find(each))) ?? path);
+  }
+
   /** Omits sockets, FIFOs and devices. Throws a LimitError if the folder is too large to save. */
   async list(signal?: AbortSignal): Promise<Listing> {
     const listing = Object.assign(new Map<string, Item>(), { unreadable: new Map<string, Entry>() });
-    const exactly = (path: string) => lstat(this.at(path), { bigint: true });
-    const root = await exactly(ROOT);
-    if (!root.isDirectory()) throw new Error('it is no longer a folder');
+    const user = process.geteuid?.();
+    let device: string | undefined;
     let bytes = 0;
-    const add = async (path: string, stats: fs.BigIntStats | null): Promise<void> => {
-      signal?.throwIfAborted();
-      const entry = stats && (await this.#entryOf(path, stats));
-      if (stats === null || entry === null) return;
-      if (entry.type === 'folder' && stats.dev !== root.dev)
+    const add = (found: Found, target = ''): boolean => {
+      const { path, type, stamp } = found;
+      device ??= found.device;
+      if (type === 'folder' && found.device !== device)
         throw new Error(`${showPath(path)} is another file system; exclude it`);
       if (path.length > PATH_BYTES_MAX) throw new Error(`a path has more than ${PATH_BYTES_MAX} bytes`);
-      if (path !== ROOT && !isSurelyReadable(entry) && (await this.#isForbidden(path, entry)))
-        return void listing.unreadable.set(path, entry);
-      const stamp = `${stats.ino} ${stats.size} ${stats.mtimeNs} ${stats.ctimeNs}`;
-      listing.set(path, { entry, stamp, inode: stats.ino });
-      bytes += entry.type === 'file' ? entry.size : 0;
-      if (bytes > FOLDER_BYTES_MAX)
-        throw new LimitError(`it has more than ${FOLDER_BYTES_MAX / 2 ** 20} MiB`);
-      if (listing.size > FOLDER_ENTRIES_MAX + 1)
-        throw new LimitError(`it has more than ${FOLDER_ENTRIES_MAX.toLocaleString('en')} files and folders`);
+      listing.set(path, { entry: this.#entryOf(found, target), stamp });
+      bytes += type === 'file' ? found.size : 0;
+      const excess = findExcess({ bytes, entries: listing.size });
+      if (excess !== null) throw new LimitError(excess);
+      return true;
     };
-    await add(ROOT, root);
-    // The loop also visits the entries that it adds.
-    for (const [path, { entry }] of listing) {
-      if (entry.type !== 'folder') continue;
-      const children = (await unlessMissing(this.children(path))) ?? [];
+    const examine = async (found: Found): Promise<boolean> => {
+      const { path } = found;
       // Two services would restore and save each other's live files.
-      const state = childOf(path, STATE_FOLDER);
-      if (
-        path !== ROOT &&
-        children.includes(state) &&
-        ((await this.stat(`${state}/state`)) ?? (await this.stat(`${state}/first`)))
-      )
-        throw new Error(`${showPath(path)} follows a service of its own; exclude it`);
-      const included = children.filter((child) => !this.isExcluded(child));
-      await forEach(included, async (child) => add(child, await unlessMissing(exactly(child))));
-    }
+      if (isInnerState(path) && ((await this.stat(`${path}/state`)) ?? (await this.stat(`${path}/first`))))
+        throw new Error(`${showPath(parentOf(path))} follows a service of its own; exclude it`);
+      if (await this.excludes(path)) return false;
+      if (found.type === 'link') {
+        const target = await unlessMissing(readlink(this.at(path), 'latin1'));
+        return target !== null && add(found, target);
+      }
+      if (path === ROOT || isSurelyReadable(found, user) || !(await this.#isForbidden(found)))
+        return add(found);
+      listing.unreadable.set(path, this.#entryOf(found, ''));
+      return false;
+    };
+    const isInnerState = (path: string): boolean => path.endsWith(`/${STATE_FOLDER}`);
+    const isUnusual = (path: string): boolean => isInnerState(path) || JOURNAL_SUFFIX.test(path);
+    const visit = (found: Found): boolean | Promise<boolean> => {
+      signal?.throwIfAborted();
+      if (found.type === 'special') return false;
+      const isPlain = found.type !== 'link' && isSurelyReadable(found, user) && !isUnusual(found.path);
+      return isPlain ? add(found) : examine(found);
+    };
+    await walk(this, ROOT, visit, (path) => this.isExcluded(path) && !isUnusual(path));
+    if (listing.get(ROOT)?.entry.type !== 'folder') throw new Error('it is missing, or no longer a folder');
     return listing;
   }
 
   /** The dot also requires the right to enter a folder. */
-  #isForbidden(path: string, { type }: Entry): Promise<boolean> {
+  #isForbidden({ path, type }: Found): Promise<boolean> {
     return open(this.at(type === 'folder' ? `${path}/.` : path), READ_FLAGS).then(
       (file) => file.close().then(() => false),
       (error: unknown) => codeOf(error) === 'EACCES',
     );
   }
 
-  async #entryOf(path: string, stats: fs.BigIntStats): Promise<Entry | null> {
-    const [uid, gid] = [Number(stats.uid), Number(stats.gid)];
-    const limitUs = Number.MAX_SAFE_INTEGER;
-    const attributes = {
-      mode: Number(stats.mode) & 0o7777,
-      mtimeUs: Math.max(-limitUs, Math.min(limitUs, Number(stats.mtimeNs / 1_000n))),
-      uid,
-      gid,
-      user: this.owners.users.nameOf(uid),
-      group: this.owners.groups.nameOf(gid),
-    };
-    if (stats.isFile()) return { type: 'file', size: Number(stats.size), ...attributes };
-    if (stats.isDirectory()) return { type: 'folder', ...attributes };
-    const target = stats.isSymbolicLink() ? await unlessMissing(readlink(this.at(path), 'latin1')) : null;
-    return target === null ? null : { type: 'link', target, ...attributes };
+  #entryOf({ type, size, mode, mtimeUs, uid, gid }: Found, target: string): Entry {
+    const [user, group] = [this.owners.users.nameOf(uid), this.owners.groups.nameOf(gid)];
+    if (type === 'file') return { type, size, mode, mtimeUs, uid, gid, user, group };
+    const attributes = { mode, mtimeUs, uid, gid, user, group };
+    return type === 'link' ? { type, target, ...attributes } : { type: 'folder', ...attributes };
   }
 
   /** Reads a listed file in chunks. Throws a ChangedError if it has been replaced or cut since. */
-  async *read(path: string, { entry, inode }: Item): AsyncGenerator<Buffer> {
+  async *read(path: string, { entry, stamp }: Item): AsyncGenerator<Buffer> {
     if (entry.type !== 'file' || entry.size === 0) return;
     const changed = (): Error => new ChangedError(`${showPath(path)} keeps changing while it is read`);
     const file = await open(this.at(path), READ_FLAGS).catch((error: unknown) => {
@@ -210,7 +232,7 @@ export class LocalFolder {
     });
     try {
       const stats = await file.stat({ bigint: true });
-      if (!stats.isFile() || stats.ino !== inode) throw changed();
+      if (!stats.isFile() || !stamp.startsWith(`${stats.ino} `)) throw changed();
       for (let at = 0; at < entry.size; at += CHUNK_BYTES) {
         const chunk = Buffer.allocUnsafe(Math.min(CHUNK_BYTES, entry.size - at));
         for (let filled = 0; filled < chunk.length; ) {

@@ -19,7 +19,7 @@ const MARKER = `${STATE_FOLDER}/state`;
 const FIRST = `${STATE_FOLDER}/first`;
 const FILE_BYTES = 512;
 
-export const ASIDE_NAME = /^(original|unsaved|previous|newer)-(\d{1,9})$/;
+export const ASIDE_NAME = /^(original|unsaved|previous|newer|replaced)-(\d{1,9})$/;
 
 const SHAPES: Readonly<Record<Marker['phase'], Shape>> = {
   held: { name: 'string', clusterId: 'string', firstToken: 'number', token: 'number', number: 'number' },

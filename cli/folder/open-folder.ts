@@ -3,18 +3,17 @@
 import { accessSync, constants, existsSync, realpathSync, statSync } from 'node:fs';
 import process from 'node:process';
 import { CONFIG_FOLDER, DATA_FOLDER } from '../installation/paths.ts';
-import type { FolderOptions } from '../lock/folder-flags.ts';
 import type { Context } from '../parsing/command.ts';
 import { fromFolder, shellWord } from '../parsing/paths.ts';
 import { badConfiguration } from '../process/exit.ts';
-import { codeOf, LocalFolder } from './local-folder.ts';
+import { codeOf } from './file-calls.ts';
+import { LimitError, LocalFolder, type Place } from './local-folder.ts';
 import { readFirstMark, writeFirstMark } from './markers.ts';
+import { surveyFolder } from './survey.ts';
 import { describeOtherOwner, inspect } from './takeover.ts';
 
-export type Place = Pick<FolderOptions, 'path' | 'patterns'>;
-
 /** A missing folder is not created, because it may be on a disk that is not mounted. */
-export function openFolder({ settings, folder: base }: Context, { path, patterns }: Place): LocalFolder {
+export function openFolder(context: Context, { path, patterns }: Place): LocalFolder {
   const refuse = (reason: string): Error => badConfiguration(`Cannot use the folder ${path}: ${reason}`);
   let folder: LocalFolder;
   try {
@@ -29,6 +28,14 @@ export function openFolder({ settings, folder: base }: Context, { path, patterns
     };
     throw refuse(reasons[codeOf(error)] ?? (error as Error).message);
   }
+  const vital = findVitalPath(context, folder);
+  if (vital !== null)
+    throw refuse(`it contains ${vital}, which bramble needs. Name a folder that only the service uses`);
+  return folder;
+}
+
+/** One of bramble's own paths in this folder, or null. */
+export function findVitalPath({ settings, folder: base }: Context, folder: LocalFolder): string | null {
   const keyFile = settings.text('key-file');
   // A restore would move these away, and a save would publish the keys.
   const vital = [
@@ -37,11 +44,27 @@ export function openFolder({ settings, folder: base }: Context, { path, patterns
     process.execPath,
     ...(keyFile === null ? [] : [fromFolder(base, keyFile)]),
   ];
-  for (const each of vital.map((one) => (existsSync(one) ? realpathSync(one) : one))) {
-    if (`${each}/`.startsWith(folder.path.replace(/\/?$/, '/')))
-      throw refuse(`it contains ${each}, which bramble needs. Name a folder that only the service uses`);
-  }
-  return folder;
+  const paths = vital.map((path) => (existsSync(path) ? realpathSync(path) : path));
+  return paths.find((path) => `${path}/`.startsWith(folder.path.replace(/\/?$/, '/'))) ?? null;
+}
+
+/** Prints the warnings about a folder that `enable` was given, and returns its notes. Refuses first files that no save could hold. */
+export async function reviewFolder({ output, settings }: Context, place: Place): Promise<readonly string[]> {
+  if (!existsSync(place.path)) return [];
+  const { excess, notes, warnings } = await surveyFolder(place).catch((error: Error) => ({
+    excess: null,
+    notes: [],
+    warnings: [`cannot check the files in ${place.path}: ${error.message}`],
+  }));
+  for (const warning of warnings) output.message(`Warning: ${warning}`);
+  if (excess === null) return notes;
+  const problem = `${excess}, so it would never be saved. Move files out of it, or leave them on this node with --exclude.`;
+  if (settings.switch('first'))
+    throw badConfiguration(
+      [`Cannot declare the files in ${place.path} the first: ${problem}`, ...notes].join('\n'),
+    );
+  output.message(`Warning: ${place.path} is too large: ${problem}`);
+  return notes;
 }
 
 /** The declaration stays in the folder until its files are saved, or lose to a save that the cluster already has. */
@@ -53,7 +76,7 @@ export async function declareFirst(
 ): Promise<void> {
   const folder = openFolder(context, place);
   try {
-    const { marker, isEmpty } = await inspect(folder);
+    const { marker, isEmpty, error } = await inspect(folder);
     if (marker !== null && marker.name !== name) throw new Error(describeOtherOwner(folder, marker.name));
     // The owner has followed the advice below, and now repeats the command.
     const earlier = await readFirstMark(folder);
@@ -62,6 +85,11 @@ export async function declareFirst(
       const command = `bramble folder init ${shellWord(name)} ${shellWord(place.path)} --allow-empty`;
       throw new Error(`it is empty. If the service has no files on any node yet, run: ${command}`);
     }
+    // `folder init` does not know the service's patterns, which may bring the folder within the limits.
+    if (error instanceof LimitError)
+      context.output.message(
+        `Warning: ${place.path} cannot be saved without --exclude, because ${error.message}.`,
+      );
     await writeFirstMark(folder, { name, mayBeEmpty });
   } catch (error) {
     throw badConfiguration(

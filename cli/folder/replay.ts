@@ -44,6 +44,17 @@ export interface Saved {
   readonly isSettled: boolean;
 }
 
+/** By path. */
+export type Entries = ReadonlyMap<string, Saved>;
+
+/** A client, or a backup. */
+export interface Logs {
+  tail(
+    log: string,
+    options: { from: number; signal: AbortSignal },
+  ): AsyncIterable<{ offset: number; data: Uint8Array }>;
+}
+
 export interface Chain {
   readonly side: number;
   /** The offset of the start record, and the offset after the last commit. */
@@ -54,7 +65,7 @@ export interface Chain {
   /** The cost of the first save, and that of all later ones; see `costOf`. */
   readonly baseBytes: number;
   readonly addedBytes: number;
-  readonly entries: ReadonlyMap<string, Saved>;
+  readonly entries: Entries;
 }
 
 /** Receives the content of the files. */
@@ -84,7 +95,7 @@ export async function readHead(
 }
 
 export async function replay(
-  client: Client,
+  logs: Logs,
   name: string,
   head: Head,
   { sink, signal }: { readonly sink: Sink | null; readonly signal: AbortSignal },
@@ -97,7 +108,7 @@ export async function replay(
   let baseBytes: number | null = null;
   let bytes = 0;
   try {
-    for await (const { offset, data } of client.tail(log, { from: head.from, signal })) {
+    for await (const { offset, data } of logs.tail(log, { from: head.from, signal })) {
       const record = Buffer.from(data);
       start ??= record;
       for (const accepted of batches.add(record)) {

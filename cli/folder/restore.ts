@@ -16,15 +16,18 @@ import process from 'node:process';
 import { outlastOutage } from '../../core/client/request/retry.ts';
 import type { Client } from '../../core/index.ts';
 import type { Head } from '../services/folders.ts';
-import { equalsSaved } from './compare.ts';
+import { findEqual } from './compare.ts';
 import { continuesSave, type Decision } from './decision.ts';
-import { NEVER_SAVED, STATE_FOLDER } from './exclusions.ts';
+import { databaseOf, NEVER_SAVED, type Presence, STATE_FOLDER } from './exclusions.ts';
+import { codeOf } from './file-calls.ts';
 import { BLOCK_BYTES, ROOT } from './format.ts';
 import { type Listing, type LocalFolder, parentOf, showPath } from './local-folder.ts';
 import { overruleFirstMark, readMarker, writeMarker } from './markers.ts';
-import { type Chain, replay, type Saved } from './replay.ts';
-import { deleteOldCopies, nextAsideName, setAside, setAsideWhole } from './set-aside.ts';
+import { type Chain, type Entries, replay, type Saved } from './replay.ts';
+import { deleteCopy, deleteOldCopies, listSpareCopies } from './retention.ts';
+import { nextAsideName, setAside, setAsideWhole } from './set-aside.ts';
 import { Staging } from './staging.ts';
+import { measure, Totals } from './walk.ts';
 
 /** The blocks and inodes of the state folder, the marker, the staging folder and the copy's folder. */
 const OVERHEAD = 4;
@@ -34,10 +37,16 @@ export async function findLackOfRoom(folder: LocalFolder, head: Head): Promise<s
   const marker = await readMarker(folder);
   if (marker?.phase === 'held' && continuesSave(marker, head)) return null;
   const { bavail, bfree, blocks, bsize, ffree, files } = await statfs(folder.path);
-  // A file system without a fixed number of inodes or blocks reports a total of 0.
-  if (files > 0 && ffree <= OVERHEAD) return 'its disk has no free inodes for a restore';
   const neededBytes = ((Number(head.blocks) || 1) + OVERHEAD) * BLOCK_BYTES;
-  if (blocks === 0 || (process.geteuid?.() === 0 ? bfree : bavail) * bsize >= neededBytes) return null;
+  // A file system without a fixed number of inodes or blocks reports a total of 0.
+  let freeBytes = blocks === 0 ? neededBytes : (process.geteuid?.() === 0 ? bfree : bavail) * bsize;
+  const spare = await listSpareCopies(folder);
+  if (files > 0 && ffree <= OVERHEAD && spare.length === 0)
+    return 'its disk has no free inodes for a restore';
+  for (const { path } of spare)
+    if (freeBytes < neededBytes)
+      freeBytes += (await measure(folder, path).catch(() => new Totals())).blocks * BLOCK_BYTES;
+  if (freeBytes >= neededBytes) return null;
   // The text leaves the free space out, so that it does not change at each check.
   return `its disk lacks the ${Math.ceil(neededBytes / 2 ** 20)} MiB that a restore needs`;
 }
@@ -79,12 +88,19 @@ export async function restore({
   const staging = new Staging(folder);
   let asideName: string | null = null;
   try {
-    const download = async (): Promise<Chain> => {
-      await staging.begin();
-      return replay(client, name, head, { sink: staging, signal });
-    };
+    const download = (): Promise<Chain> =>
+      staging
+        .receive((sink) => replay(client, name, head, { sink, signal }))
+        .catch(async (error: unknown) => {
+          if (!['ENOSPC', 'EDQUOT'].includes(codeOf(error))) throw error;
+          await staging.discard();
+          const [oldest] = await listSpareCopies(folder);
+          if (oldest === undefined || (await findLackOfRoom(folder, head)) !== null) throw error;
+          await deleteCopy(folder, oldest);
+          return download();
+        });
     const chain = await outlastOutage(client.clock, download, { signal });
-    const { included, skipped } = await select(chain, folder);
+    const { included, skipped } = await select(chain.entries, folder);
     const obstacle = immovable.find((path) => included.has(path));
     if (obstacle !== undefined) throw new Error(folder.describeObstacle(obstacle));
     const aside = await chooseAside(included);
@@ -93,15 +109,14 @@ export async function restore({
     asideName = typeof aside === 'string' ? await nextAsideName(folder, aside) : aside.name;
     await overruleFirstMark(folder);
     await writeMarker(folder, { name, exclusions, phase: 'clearing', aside: asideName });
-    const { remaining, hasCopy } = await setAside(folder, asideName, (path) => included.has(path), immovable);
+    const { remaining, hasCopy } = await setAside(folder, asideName, included, immovable);
     const isInTheWay = (path: string): boolean =>
       ['file', 'link'].includes(included.get(path)?.entry.type ?? '');
     await setAsideWhole(folder, [...remaining].filter(isInTheWay));
     await writeMarker(folder, { name, exclusions, phase: 'filling' });
     await staging.place(included, remaining);
     const stamped = await withStamps(chain, included, skipped, folder);
-    // A copy that cannot be deleted only takes space.
-    await deleteOldCopies(folder).catch(() => {});
+    await deleteOldCopies(folder, new Totals(included.values()).blocks * BLOCK_BYTES).catch(() => {});
     return { chain: stamped, aside: hasCopy ? asideName : null, skipped };
   } catch (error) {
     if (asideName === null) throw error;
@@ -114,19 +129,27 @@ export async function restore({
 
 /**
  * In `included`, a folder precedes its content. An excluded path is restored only if the node has nothing there, since
- * the next save drops it, and this may be the last copy.
+ * the next save drops it, and this may be the last copy. A journal of SQLite is restored exactly if its database is.
  */
 export async function select(
-  { entries }: Chain,
+  entries: Entries,
   folder: LocalFolder,
 ): Promise<{ included: Map<string, Saved>; skipped: string[] }> {
   const included = new Map<string, Saved>();
   const skipped: string[] = [];
+  const find = async (path: string): Promise<Presence> => {
+    const type = entries.get(path)?.entry.type;
+    if (type !== undefined) return type === 'file' ? 'file' : 'other';
+    return folder.isExcluded(path) ? folder.find(path) : 'missing';
+  };
   for (const path of [...entries.keys()].sort()) {
     if (NEVER_SAVED.test(path) || (path !== ROOT && !included.has(parentOf(path)))) continue;
-    const isExcluded = folder.isExcluded(path);
+    const database = await databaseOf(path, find);
+    if (database !== null && !included.has(database)) continue;
+    const isExcluded = folder.isExcluded(database ?? path);
     if (isExcluded) skipped.push(path);
-    if (!isExcluded || (await folder.stat(path)) === null) included.set(path, entries.get(path) as Saved);
+    if (!isExcluded || database !== null || (await folder.stat(path)) === null)
+      included.set(path, entries.get(path) as Saved);
   }
   return { included, skipped };
 }
@@ -137,8 +160,9 @@ async function deleteLeftovers(
   listing: Listing,
   save: ReadonlyMap<string, Saved>,
 ): Promise<void> {
+  const equal = await findEqual(folder, listing, save);
   for (const [path, item] of [...listing].reverse()) {
-    if (path === ROOT || !(await equalsSaved(folder, path, item, save.get(path)))) continue;
+    if (path === ROOT || !equal.has(path)) continue;
     await (item.entry.type === 'folder' ? rmdir : unlink)(folder.at(path)).catch(() => {});
   }
 }

@@ -14,6 +14,22 @@ import type { Client, LockHandle } from '../../core/index.ts';
 import { type Head, headKey } from '../services/folders.ts';
 import { decodeHeader, logName } from './format.ts';
 import { type Chain, isLogGone, readHead } from './replay.ts';
+import { Totals } from './walk.ts';
+
+export function headOf(
+  { side, from, digest, entries }: Omit<Chain, 'end'>,
+  id: Pick<Head, 'token' | 'number' | 'firstToken'>,
+): Head {
+  return {
+    format: 1,
+    ...id,
+    side,
+    from,
+    digest,
+    savedAt: Date.now(),
+    blocks: new Totals(entries.values()).blocks,
+  };
+}
 
 export class SaveLogs {
   readonly #client: Client;

@@ -13,14 +13,14 @@
 import { RefusedError } from '../../core/base/errors.ts';
 import type { Clock } from '../../core/base/ports.ts';
 import type { Head } from '../services/folders.ts';
-import { equalsSave } from './compare.ts';
+import { equalsSave, findEqual } from './compare.ts';
 import type { Held, Setting } from './decision.ts';
 import { type Contents, Draft, mustRead } from './draft.ts';
-import { blockCount } from './format.ts';
+import { forEach } from './file-calls.ts';
+import { CHUNK_BYTES } from './format.ts';
 import {
   ChangedError,
   fingerprintOf,
-  forEach,
   type Item,
   type Listing,
   type LocalFolder,
@@ -28,7 +28,7 @@ import {
 } from './local-folder.ts';
 import { removeFirstMark } from './markers.ts';
 import { type Chain, isLogGone, type Saved } from './replay.ts';
-import type { SaveLogs } from './save-logs.ts';
+import { headOf, type SaveLogs } from './save-logs.ts';
 import { TermMarker } from './term-marker.ts';
 
 /** A chain is replaced when its changes exceed its first save, and this size. */
@@ -117,8 +117,11 @@ export class Saver {
     await this.#verify();
     await this.#marker.requireFolder();
     const listing = await this.#list();
-    const contents: Contents = (path, item) => folder.read(path, item);
-    await this.#save(await this.#newDraft(this.#chain), { listing, contents }, true);
+    const draft = await this.#newDraft(this.#chain);
+    // Small files are compared in batches. A large one that has changed would be read twice.
+    const equal = await findEqual(folder, listing, draft.entries, CHUNK_BYTES);
+    const contents: Contents = (path, item) => (equal.has(path) ? null : folder.read(path, item));
+    await this.#save(draft, { listing, contents }, true);
   }
 
   /** Records that the files are as the last save has them. Call it after the final save. */
@@ -240,11 +243,8 @@ export class Saver {
     const number = ++this.#count;
     // Without this update, the node only sets its files aside at its next takeover, instead of keeping them.
     if (this.#isDurable) await this.#marker.update({ number, fingerprint: null }).catch(() => {});
-    let blocks = 0;
-    for (const { entry } of chain.entries.values())
-      blocks += entry.type === 'file' ? blockCount(entry.size) : 1;
-    const { side, from, digest } = chain;
-    const head = { format: 1, token, number, firstToken, side, from, digest, savedAt: Date.now(), blocks };
+    const { side, from } = chain;
+    const head = headOf(chain, { token, number, firstToken });
     this.#isInDoubt = true;
     const { revision, end } = await logs.commit(record, head, this.#revision);
     this.#isInDoubt = false;

@@ -1,52 +1,85 @@
 /**
- * Moves a folder's content into a numbered copy in its state folder, and deletes the oldest copies. The folder itself
- * is never renamed, because it may be a mount point.
+ * Moves a folder's content into a numbered copy in its state folder, and lists those copies. The folder itself is never
+ * renamed, because it may be a mount point.
  *
- * Invariants:
- * - Files are only renamed, and never onto an existing name. After an interruption, each is in one of the two places.
- * - A copy of the kind `original` or `newer` is never deleted.
+ * Invariant: files are only renamed, and never onto an existing name. After an interruption, each is in one of the two
+ * places.
  */
 
 import type { Stats } from 'node:fs';
 import { chmod, mkdir, rename, rmdir } from 'node:fs/promises';
 import { basename } from 'node:path/posix';
+import process from 'node:process';
 import type { AsideKind } from './decision.ts';
-import { STATE_FOLDER } from './exclusions.ts';
+import { JOURNAL_SUFFIX, STATE_FOLDER } from './exclusions.ts';
+import { codeOf, forEach } from './file-calls.ts';
 import { ROOT } from './format.ts';
-import { codeOf, forEach, type LocalFolder, parentOf, unlessMissing } from './local-folder.ts';
+import { type LocalFolder, parentOf, unlessMissing } from './local-folder.ts';
 import { ASIDE_NAME } from './markers.ts';
-import { removeTree, setAttributes } from './staging.ts';
+import type { Entries } from './replay.ts';
+import { setAttributes } from './staging.ts';
+import { walk } from './walk.ts';
 
-/** Each kind has its own limit, so that routine moves do not displace the changes that a crash has left unsaved. */
-const COPIES_KEPT: Readonly<Record<AsideKind, number>> = {
-  original: Number.POSITIVE_INFINITY,
-  newer: Number.POSITIVE_INFINITY,
-  unsaved: 3,
-  previous: 1,
-};
-
-/** The numbers of the copies of one kind, newest first. */
-async function numbersOf(folder: LocalFolder, kind: string): Promise<number[]> {
-  const matches = ((await unlessMissing(folder.children(STATE_FOLDER))) ?? []).map((path) =>
-    ASIDE_NAME.exec(basename(path)),
-  );
-  return matches.flatMap((match) => (match?.[1] === kind ? Number(match[2]) : [])).sort((a, b) => b - a);
+export interface Copy {
+  readonly name: string;
+  /** Relative to the folder. */
+  readonly path: string;
+  /** `replaced` is the last save before the owner returned to other files. */
+  readonly kind: AsideKind | 'replaced';
+  readonly number: number;
+  /** In milliseconds since 1970. */
+  readonly madeAt: number;
 }
 
-export async function nextAsideName(folder: LocalFolder, kind: AsideKind): Promise<string> {
-  return `${kind}-${((await numbersOf(folder, kind))[0] ?? 0) + 1}`;
+/** The highest number comes first. */
+export async function listCopies(folder: LocalFolder): Promise<Copy[]> {
+  const copies: Copy[] = [];
+  for (const path of (await unlessMissing(folder.children(STATE_FOLDER))) ?? []) {
+    const [name, kind, number] = ASIDE_NAME.exec(basename(path)) ?? [];
+    const stats = name === undefined ? null : await folder.stat(path);
+    if (name === undefined || stats === null) continue;
+    copies.push({
+      name,
+      path,
+      kind: kind as Copy['kind'],
+      number: Number(number),
+      madeAt: stats.birthtimeMs || stats.ctimeMs,
+    });
+  }
+  return copies.sort((a, b) => b.number - a.number);
+}
+
+export async function nextAsideName(folder: LocalFolder, kind: Copy['kind']): Promise<string> {
+  return `${kind}-${((await listCopies(folder)).find((copy) => copy.kind === kind)?.number ?? 0) + 1}`;
 }
 
 /** The names of the copies that the owner has yet to deal with, newest first. */
 export async function listNewerCopies(folder: LocalFolder): Promise<string[]> {
-  return (await numbersOf(folder, 'newer')).map((number) => `newer-${number}`);
+  return (await listCopies(folder)).flatMap(({ kind, name }) => (kind === 'newer' ? name : []));
 }
 
-export async function deleteOldCopies(folder: LocalFolder): Promise<void> {
-  for (const [kind, kept] of Object.entries(COPIES_KEPT)) {
-    for (const number of (await numbersOf(folder, kind)).slice(kept))
-      await removeTree(folder, `${STATE_FOLDER}/${kind}-${number}`);
-  }
+/** The folders that one rename can move, because nothing in them may have to stay. */
+async function findWholeFolders(folder: LocalFolder): Promise<Set<string>> {
+  const whole = new Set<string>();
+  const user = process.geteuid?.();
+  const split = (path: string): true => {
+    for (let parent = parentOf(path); whole.delete(parent); ) parent = parentOf(parent);
+    return true;
+  };
+  let rootDevice: string | undefined;
+  await walk(
+    folder,
+    ROOT,
+    ({ path, type, mode, uid, device }) => {
+      rootDevice ??= device;
+      const isMovable = (mode & 0o700) === 0o700 && (user === 0 || uid === user) && device === rootDevice;
+      if (type === 'folder' && isMovable) whole.add(path);
+      else if (type === 'folder' || type === 'special') split(path);
+      return isMovable || path === ROOT;
+    },
+    (path) => (folder.isExcluded(path) || JOURNAL_SUFFIX.test(path)) && split(path),
+  );
+  return whole;
 }
 
 /**
@@ -56,11 +89,12 @@ export async function deleteOldCopies(folder: LocalFolder): Promise<void> {
 export async function setAside(
   folder: LocalFolder,
   name: string,
-  isSaved: (path: string) => boolean,
+  save: Entries,
   immovable: readonly string[],
 ): Promise<{ remaining: Set<string>; hasCopy: boolean }> {
   const remaining = new Set([ROOT]);
   const touched = [STATE_FOLDER];
+  const whole = await findWholeFolders(folder);
   /** A service that was started by hand after an interruption may have created the same name again. */
   const freeName = async (wanted: string, isFolder: boolean): Promise<string> => {
     for (let number = 0; ; number++) {
@@ -75,18 +109,19 @@ export async function setAside(
     else await chmod(folder.at(target), 0o700);
     if ((stats.mode & 0o700) !== 0o700) await chmod(folder.at(source), (stats.mode & 0o1777) | 0o700);
     const others: [string, Stats][] = [];
-    const included = (await folder.children(source)).filter(
-      (path) => !folder.isExcluded(path) && !immovable.includes(path),
-    );
+    const included: string[] = [];
+    for (const path of await folder.children(source))
+      if (!immovable.includes(path) && (await mustGo(folder, path, save))) included.push(path);
     await forEach(included, async (path) => {
       const child = await folder.stat(path);
       if (
         child === null ||
-        !(child.isFile() || child.isDirectory() || child.isSymbolicLink() || isSaved(path))
+        !(child.isFile() || child.isDirectory() || child.isSymbolicLink() || save.has(path))
       )
         return;
       const destination = `${target}/${basename(path)}`;
-      if (child.isDirectory() || (await folder.stat(destination)) !== null) others.push([path, child]);
+      if ((child.isDirectory() && !whole.has(path)) || (await folder.stat(destination)) !== null)
+        others.push([path, child]);
       else await rename(folder.at(path), folder.at(destination));
     });
     // One at a time, so that no two choose the same free name.
@@ -99,7 +134,7 @@ export async function setAside(
       }
     }
     const { mode, uid, gid, mtimeMs } = stats;
-    await setAttributes(folder, target, { type: 'folder', mode, uid, gid, mtimeUs: mtimeMs * 1_000 });
+    await setAttributes(folder, [{ path: target, type: 'folder', mode, uid, gid, mtimeUs: mtimeMs * 1_000 }]);
     touched.push(source, target);
     return target;
   };
@@ -107,6 +142,15 @@ export async function setAside(
   const hasCopy = !(await removeIfEmpty(folder, copy));
   await folder.sync(touched);
   return { remaining, hasCopy };
+}
+
+/** An excluded journal goes too if its database is restored, because SQLite would apply it to that other database. */
+async function mustGo(folder: LocalFolder, path: string, save: Entries): Promise<boolean> {
+  if (!(await folder.excludes(path))) return true;
+  const database = path.replace(JOURNAL_SUFFIX, '');
+  return (
+    database !== path && save.get(database)?.entry.type === 'file' && (await folder.find(path)) === 'file'
+  );
 }
 
 /** Moves folders together with their excluded files, because the save has something else under their names. */

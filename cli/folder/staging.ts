@@ -7,24 +7,15 @@
  * - It creates no device, and no setuid or setgid file.
  */
 
-import {
-  chmod,
-  type FileHandle,
-  lchown,
-  lutimes,
-  mkdir,
-  open,
-  rename,
-  rmdir,
-  symlink,
-  unlink,
-} from 'node:fs/promises';
+import { chmod, type FileHandle, mkdir, open, symlink, unlink } from 'node:fs/promises';
 import process from 'node:process';
 import { STATE_FOLDER } from './exclusions.ts';
-import { type Entry, ROOT } from './format.ts';
-import { codeOf, forEach, type LocalFolder, parentOf, showPath } from './local-folder.ts';
+import { callEach, forEach } from './file-calls.ts';
+import { BATCH_BYTES, CHUNK_BYTES, type Entry, ROOT } from './format.ts';
+import { type LocalFolder, parentOf, showPath } from './local-folder.ts';
 import { makeStateFolder } from './markers.ts';
 import type { Saved, Sink } from './replay.ts';
+import { byDepth, walk } from './walk.ts';
 
 const STAGING = `${STATE_FOLDER}/incoming`;
 /** What a user who may not give files away, or a file system without owners, responds with. */
@@ -32,45 +23,51 @@ const NOT_PERMITTED = ['EPERM', 'EINVAL', 'ENOTSUP'];
 
 /** Deletes one of bramble's own folders. Unlike `rm`, it also deletes the content of a read-only folder. */
 export async function removeTree(folder: LocalFolder, path: string): Promise<void> {
-  const stats = await folder.stat(path);
-  if (stats === null) return;
-  if (!stats.isDirectory()) return unlink(folder.at(path));
-  if (stats.dev !== (await folder.stat(STATE_FOLDER))?.dev)
-    throw new Error(`${showPath(path)} is a mount point`);
-  if ((stats.mode & 0o700) !== 0o700) await chmod(folder.at(path), 0o700);
-  await forEach(await folder.children(path), (child) => removeTree(folder, child));
-  await rmdir(folder.at(path));
+  const [folders, others]: [string[], string[]] = [[], []];
+  const device = (await folder.stat(STATE_FOLDER))?.dev;
+  await walk(folder, path, (found) => {
+    (found.type === 'folder' ? folders : others).push(found.path);
+    if (found.type !== 'folder') return false;
+    if (Number(found.device) !== device) throw new Error(`${showPath(found.path)} is a mount point`);
+    return (found.mode & 0o700) === 0o700 || chmod(folder.at(found.path), 0o700).then(() => true);
+  });
+  await callEach('unlink', others, (each) => [folder.at(each)]);
+  for (const level of byDepth(folders).reverse()) await callEach('rmdir', level, (each) => [folder.at(each)]);
 }
 
-export async function setAttributes(
-  folder: LocalFolder,
-  path: string,
-  { type, mode, mtimeUs, uid, gid }: Pick<Entry, 'type' | 'mode' | 'mtimeUs' | 'uid' | 'gid'>,
-): Promise<void> {
-  const at = folder.at(path);
-  const unlessForbidden = (call: Promise<void>, fallback?: () => Promise<void>): Promise<void> =>
-    call.catch((error: unknown) =>
-      NOT_PERMITTED.includes(codeOf(error)) ? fallback?.() : Promise.reject(error),
-    );
+type Attributes = Pick<Entry, 'type' | 'mode' | 'mtimeUs' | 'uid' | 'gid'> & { readonly path: string };
+
+export async function setAttributes(folder: LocalFolder, all: readonly Attributes[]): Promise<void> {
+  /** Resolves to those for which the call is not permitted. */
+  const set = (
+    call: 'chmod' | 'lutimes' | 'lchown',
+    some: readonly Attributes[],
+    values: (one: Attributes) => unknown[],
+  ) => callEach(call, some, (one) => [folder.at(one.path), ...values(one)], NOT_PERMITTED);
+  const withModes = all.filter(({ type }) => type !== 'link');
+  // A unit's sandbox forbids the setgid bit even on a folder.
+  const refused = await set('chmod', withModes, ({ type, mode }) => [
+    mode & (type === 'folder' ? 0o3777 : 0o1777),
+  ]);
+  await set('chmod', refused, ({ mode }) => [mode & 0o1777]);
+  await set('lutimes', all, ({ mtimeUs }) => {
+    // Node cuts a time to microseconds, and takes a negative number, but no such string, to mean now.
+    const time = String((mtimeUs + Math.sign(mtimeUs) / 2) / 1e6);
+    return [time, time];
+  });
   // The owner changes last, because only CAP_FOWNER may change the other attributes of another user's file.
-  if (type !== 'link') {
-    // A unit's sandbox forbids the setgid bit even on a folder.
-    const plain = mode & 0o1777;
-    await unlessForbidden(chmod(at, type === 'folder' ? mode & 0o3777 : plain), () =>
-      unlessForbidden(chmod(at, plain)),
-    );
-  }
-  // Node cuts a time to microseconds, and takes a negative number, but no such string, to mean now.
-  const time = String((mtimeUs + Math.sign(mtimeUs) / 2) / 1e6);
-  await unlessForbidden(lutimes(at, time, time));
-  if (type === 'file' && uid === process.geteuid?.() && gid === process.getegid?.()) return;
-  await unlessForbidden(lchown(at, uid, gid), () => unlessForbidden(lchown(at, -1, gid)));
+  const [user, group] = [process.geteuid?.(), process.getegid?.()];
+  const foreign = all.filter(({ type, uid, gid }) => type !== 'file' || uid !== user || gid !== group);
+  await set('lchown', await set('lchown', foreign, ({ uid, gid }) => [uid, gid]), ({ gid }) => [-1, gid]);
 }
 
 export class Staging implements Sink {
   readonly #folder: LocalFolder;
   readonly #names = new Map<string, string>();
   #count = 0;
+  /** Small new files, which are written together. */
+  readonly #batch = new Map<string, Buffer>();
+  #batchBytes = 0;
   /** Most writes go to the same file as the one before. */
   #open: { readonly path: string; readonly file: FileHandle } | null = null;
 
@@ -78,24 +75,25 @@ export class Staging implements Sink {
     this.#folder = folder;
   }
 
-  /** Discards what an earlier attempt has left. */
-  async begin(): Promise<void> {
-    await makeStateFolder(this.#folder);
-    await this.discard();
-    await mkdir(this.#folder.at(STAGING), 0o700);
-  }
-
   async discard(): Promise<void> {
     await this.#close();
     this.#names.clear();
+    this.#batch.clear();
     await removeTree(this.#folder, STAGING);
   }
 
   async resize(path: string, size: number): Promise<void> {
-    await (await this.#file(path)).truncate(size);
+    if (this.#batchBytes >= BATCH_BYTES || (size > CHUNK_BYTES && this.#batch.has(path))) await this.#flush();
+    if (size > CHUNK_BYTES || this.#names.has(path)) return (await this.#file(path)).truncate(size);
+    const content = Buffer.alloc(size);
+    this.#batch.get(path)?.copy(content);
+    this.#batch.set(path, content);
+    this.#batchBytes += size;
   }
 
   async write(path: string, at: number, data: Buffer): Promise<void> {
+    const content = this.#batch.get(path);
+    if (content !== undefined) return void data.copy(content, at);
     const file = await this.#file(path);
     // On a full disk, only the write after a short one fails.
     for (let done = 0; done < data.length; )
@@ -103,9 +101,20 @@ export class Staging implements Sink {
   }
 
   async remove(path: string): Promise<void> {
+    if (this.#batch.delete(path)) return;
     await this.#close();
     await unlink(this.#folder.at(this.#names.get(path) as string));
     this.#names.delete(path);
+  }
+
+  /** Runs `download` into an empty staging folder. When this resolves, all its files have found room on the disk. */
+  async receive<T>(download: (sink: Sink) => Promise<T>): Promise<T> {
+    await makeStateFolder(this.#folder);
+    await this.discard();
+    await mkdir(this.#folder.at(STAGING), 0o700);
+    const result = await download(this);
+    await this.#flush();
+    return result;
   }
 
   /** Moves the entries, in which a folder precedes its content, into place. `existing` has the folders that are there. */
@@ -114,31 +123,45 @@ export class Staging implements Sink {
     await this.#close();
     const ofType = (type: Entry['type']): string[] =>
       [...entries].flatMap(([path, { entry }]) => (entry.type === type ? path : []));
-    const apply = (path: string): Promise<void> => {
+    const attributesOf = (path: string): Attributes => {
       const { entry } = entries.get(path) as Saved;
       const { users, groups } = folder.owners;
       // bramble itself must still be able to enter the folder.
       const mode = path === ROOT ? entry.mode | 0o700 : entry.mode;
       const owner = { uid: users.idOf(entry.user, entry.uid), gid: groups.idOf(entry.group, entry.gid) };
-      return setAttributes(folder, path, { ...entry, mode, ...owner });
+      return { path, type: entry.type, mtimeUs: entry.mtimeUs, mode, ...owner };
     };
     const [folders, files] = [ofType('folder'), ofType('file')];
-    for (const path of folders) if (!existing.has(path)) await mkdir(folder.at(path), 0o700);
-    await forEach(files, async (path) => {
-      if (existing.has(parentOf(path)) && (await folder.stat(path)) !== null)
+    for (const level of byDepth(folders.filter((path) => !existing.has(path))))
+      await callEach('mkdir', level, (path) => [folder.at(path), 0o700]);
+    const mayExist = files.filter((path) => existing.has(parentOf(path)));
+    await forEach(mayExist, async (path) => {
+      if ((await folder.stat(path)) !== null)
         throw new Error(
           `${showPath(path)} is a saved file, but something that bramble leaves in place has that name`,
         );
-      await rename(folder.at(this.#names.get(path) as string), folder.at(path));
-      await apply(path);
     });
+    await callEach('rename', files, (path) => [folder.at(this.#names.get(path) as string), folder.at(path)]);
+    await setAttributes(folder, files.map(attributesOf));
     await forEach(ofType('link'), async (path) => {
       const { entry } = entries.get(path) as Saved;
       if (entry.type === 'link') await symlink(Buffer.from(entry.target, 'latin1'), folder.at(path));
-      await apply(path);
     });
-    for (const path of folders.toReversed()) await apply(path);
+    for (const level of [ofType('link'), ...byDepth(folders).reverse()])
+      await setAttributes(folder, level.map(attributesOf));
     await folder.sync([...files, ...folders]);
+  }
+
+  async #flush(): Promise<void> {
+    const options = { flag: 'wx', mode: 0o600 };
+    for (const path of this.#batch.keys()) this.#names.set(path, `${STAGING}/${this.#count++}`);
+    await callEach('writeFile', [...this.#batch], ([path, content]) => [
+      this.#folder.at(this.#names.get(path) as string),
+      content,
+      options,
+    ]);
+    this.#batch.clear();
+    this.#batchBytes = 0;
   }
 
   async #file(path: string): Promise<FileHandle> {

@@ -21,7 +21,7 @@ export const FOLDER_FLAGS: readonly Flag[] = [
     name: 'exclude',
     type: 'list',
     placeholder: 'PATTERNS',
-    help: 'paths in the folder that stay on each node, such as cache,*.log',
+    help: 'paths in the folder that stay on each node, such as cache,/query.log',
     isFlagOnly: true,
     isRepeatable: true,
   },

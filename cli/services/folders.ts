@@ -45,7 +45,7 @@ export interface Head extends SaveId {
 }
 
 /** Null if no release that this one knows has written the value. */
-export function parseHead(entry: KvEntry): Head | null {
+export function parseHead(entry: Pick<KvEntry, 'value'>): Head | null {
   const numbers = ['token', 'number', 'firstToken', 'side', 'from', 'savedAt'] as const;
   const head = parseValue<Head>(entry, { digest: 'string' });
   const isValid = head?.format === 1 && numbers.every((name) => Number.isSafeInteger(head[name]));

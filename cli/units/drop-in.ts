@@ -132,7 +132,7 @@ export function formatDropIn({ template }: Instance, { flags, unit, service }: G
   ].join('\n')}\n`;
 }
 
-const dropInPath = (instance: Instance): string =>
+export const dropInPath = (instance: Instance): string =>
   `/etc/systemd/system/${unitName(instance)}.d/50-bramble.conf`;
 
 export function runsContainer(instance: Instance): boolean {

@@ -6,9 +6,10 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { findProgram } from '../../core/node/programs.ts';
 import { Container } from '../container/container.ts';
 import { readContainer } from '../container/container-flags.ts';
-import { declareFirst, openFolder } from '../folder/open-folder.ts';
+import { declareFirst, openFolder, reviewFolder } from '../folder/open-folder.ts';
 import { parseEnvironmentFile } from '../installation/environment-file.ts';
 import { thisNode } from '../installation/node-config.ts';
+import { notice } from '../io/report.ts';
 import type { FolderOptions } from '../lock/folder-flags.ts';
 import type { Context } from '../parsing/command.ts';
 import { CommandError, EXIT, wrongUsage } from '../process/exit.ts';
@@ -79,6 +80,7 @@ async function prepareFolder(
   // This refuses a path that a unit cannot express, before anything is changed.
   formatDropIn(instance, grants);
   const lock = lockOf({ kind: instance.template === 'vip' ? 'address' : 'election', name: instance.name });
+  for (const note of await reviewFolder(context, folder)) notice(context, note);
   if (context.settings.switch('first')) await declareFirst(context, lock, folder, false);
   return grants;
 }

@@ -37,7 +37,7 @@ export function hasShape(value: unknown, shape: Shape): boolean {
 }
 
 /** Parses a key's JSON value. Returns null if it does not match `shape`, since any client may write to any key. */
-export function parseValue<T>({ value }: KvEntry, shape: Shape): T | null {
+export function parseValue<T>({ value }: Pick<KvEntry, 'value'>, shape: Shape): T | null {
   try {
     const parsed: unknown = JSON.parse(value);
     return hasShape(parsed, shape) ? (parsed as T) : null;

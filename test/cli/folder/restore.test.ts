@@ -62,7 +62,7 @@ test.serial('modes, times, owners, empty folders, links and odd names survive', 
     await (await service.hold(first.path)).stop();
     t.deepEqual(describeAll(first.path), describeAll(second.path));
   }
-  t.deepEqual(Object.keys(readCopies(first.path)), ['previous-2']);
+  t.deepEqual(Object.keys(readCopies(first.path)), ['previous-1', 'previous-2']);
   execFileSync('chmod', ['-R', 'u+w', first.path, second.path]);
 });
 
@@ -102,9 +102,11 @@ test.serial('original files are kept for good, and only the last few other copie
   }
   t.deepEqual(readCopies(two), {
     'original-1': { a: 'mine', 'sub/b': 'also mine' },
+    'unsaved-1': { a: 'two 0' },
     'unsaved-2': { a: 'two 1' },
     'unsaved-3': { a: 'two 2' },
     'unsaved-4': { a: 'two 3' },
+    'previous-1': { a: 'two 4' },
     'previous-2': { a: 'two 5' },
   });
   t.is(fs.statSync(two).ino, ino);

@@ -7,6 +7,7 @@ import { LocalFolder } from '#cli/folder/local-folder.ts';
 import { writeFirstMark } from '#cli/folder/markers.ts';
 import { SaveLogs } from '#cli/folder/save-logs.ts';
 import { type Pause, Saver } from '#cli/folder/saver.ts';
+import { lastSave } from '#cli/folder/sources.ts';
 import { takeOver } from '#cli/folder/takeover.ts';
 import type { Client } from '#core/index.ts';
 import { type Teardown, temporaryFolder } from '../../support/processes.ts';
@@ -110,7 +111,7 @@ export class Service {
   /** The files of the last save. */
   async saved(): Promise<Files> {
     const path = this.node();
-    await exportFolder(this.client, this.name, path);
+    await exportFolder(lastSave(this.client, this.name), path);
     return readFiles(path);
   }
 

@@ -1,0 +1,81 @@
+/** Reads one version of a service's files: the cluster's last save, or a folder on this node. */
+
+import type { Client } from '../../core/index.ts';
+import { CommandError, EXIT } from '../process/exit.ts';
+import { DamageError, hashBlocks } from './format.ts';
+import { ChangedError, fingerprintOf, type LocalFolder, showPath } from './local-folder.ts';
+import { readMarker } from './markers.ts';
+import { type Entries, readHead, replay, type Saved, type Sink } from './replay.ts';
+import { Totals } from './walk.ts';
+
+const ATTEMPTS_MAX = 5;
+
+export interface Version {
+  readonly entries: Entries;
+  /** The time of the save, or of a folder's latest change, in milliseconds since 1970. */
+  readonly savedAt: number;
+}
+
+/** Writes the files to `sink`. After a ChangedError, another attempt with an empty sink may succeed. */
+export type Source = (sink: Sink | null) => Promise<Version>;
+
+export async function untilUnchanged<T>(read: () => Promise<T>): Promise<T> {
+  for (let attempt = 1; ; attempt++) {
+    try {
+      return await read();
+    } catch (error) {
+      if (!(error instanceof ChangedError) || attempt === ATTEMPTS_MAX) throw error;
+    }
+  }
+}
+
+export class NoSaveError extends CommandError {
+  constructor(name: string, where = '') {
+    super(`No folder is saved for "${name}"${where}`, EXIT.no);
+  }
+}
+
+/** It needs no lock, and does not disturb the holder. */
+export function lastSave(client: Client, name: string): Source {
+  return async (sink) => {
+    const { head } = await readHead(client, name);
+    if (head === null) throw new NoSaveError(name);
+    try {
+      const { entries } = await replay(client, name, head, { sink, signal: new AbortController().signal });
+      return { entries, savedAt: head.savedAt };
+    } catch (error) {
+      // The holder may have replaced the chain, and trimmed this one.
+      const now = error instanceof DamageError ? (await readHead(client, name)).head : head;
+      throw now?.side === head.side && now.from === head.from
+        ? error
+        : new ChangedError('the save keeps being replaced while it is read');
+    }
+  };
+}
+
+/** Nothing pauses a program that writes there, so the result counts only if no file has changed meanwhile. */
+export function filesIn(folder: LocalFolder): Source {
+  return async (sink) => {
+    const listing = await folder.list();
+    const [unreadable] = listing.unreadable.keys();
+    if (unreadable !== undefined) throw new Error(`this user cannot read ${showPath(unreadable)}; use sudo`);
+    const phase = (await readMarker(folder))?.phase ?? 'held';
+    if (phase !== 'held')
+      throw new Error(`${folder.path} is incomplete, because a takeover has begun to replace its files`);
+    const entries = new Map<string, Saved>();
+    for (const [path, item] of listing) {
+      if (item.entry.type === 'file') await sink?.resize(path, item.entry.size);
+      const hashes: Buffer[] = [];
+      let at = 0;
+      for await (const chunk of folder.read(path, item)) {
+        hashes.push(hashBlocks(chunk));
+        await sink?.write(path, at, chunk);
+        at += chunk.length;
+      }
+      entries.set(path, { entry: item.entry, hashes: Buffer.concat(hashes), stamp: '', isSettled: false });
+    }
+    if (fingerprintOf(await folder.list()) !== fingerprintOf(listing))
+      throw new ChangedError(`${folder.path} keeps changing while it is read`);
+    return { entries, savedAt: new Totals(entries.values()).changedAt };
+  };
+}

@@ -1,0 +1,139 @@
+/** Visits everything below a folder, each folder before its content. It follows no symbolic link. */
+
+import { constants } from 'node:fs';
+import { isMissing, slices, tryEach } from './file-calls.ts';
+import { blockCount, type Entry, ROOT } from './format.ts';
+
+const FIELDS = ['mode', 'uid', 'gid', 'dev', 'ino', 'size', 'mtimeNs', 'ctimeNs'];
+const EXACTLY = { bigint: true };
+const TYPES: Readonly<Record<number, Entry['type']>> = {
+  [constants.S_IFREG]: 'file',
+  [constants.S_IFDIR]: 'folder',
+  [constants.S_IFLNK]: 'link',
+};
+
+export interface Found extends Pick<Entry, 'mode' | 'uid' | 'gid' | 'mtimeUs'> {
+  readonly path: string;
+  /** `special` is a socket, a FIFO or a device. */
+  readonly type: Entry['type'] | 'special';
+  readonly size: number;
+  readonly device: string;
+  /** The inode's number, its size and its two times. */
+  readonly stamp: string;
+}
+
+interface Tree {
+  at(path: string): Buffer | string;
+}
+
+export const childOf = (parent: string, name: string): string =>
+  parent === ROOT ? name : `${parent}/${name}`;
+
+function parse(path: string, line: string): Found {
+  let at = 0;
+  const next = (): string => {
+    const from = at;
+    at = line.indexOf(' ', at) + 1;
+    return line.slice(from, at - 1);
+  };
+  const [mode, uid, gid, device] = [Number(next()), Number(next()), Number(next()), next()];
+  const [stamp, , size, mtimeNs] = [line.slice(at), next(), Number(next()), next()];
+  const limitUs = Number.MAX_SAFE_INTEGER;
+  const mtimeUs = Math.max(-limitUs, Math.min(limitUs, Number(mtimeNs.slice(0, -3)) || 0));
+  return {
+    path,
+    type: TYPES[mode & constants.S_IFMT] ?? 'special',
+    mode: mode & 0o7777,
+    uid,
+    gid,
+    device,
+    size,
+    mtimeUs,
+    stamp,
+  };
+}
+
+/** `visit` begins with `root`, and returns whether to enter a folder. Paths that vanish, or that `skips` names, are left out. */
+export async function walk(
+  tree: Tree,
+  root: string,
+  visit: (found: Found) => boolean | Promise<boolean>,
+  skips: (path: string) => boolean = () => false,
+): Promise<void> {
+  const isThere = <T>(result: T | Error): result is T => {
+    if (result instanceof Error && !isMissing(result)) throw result;
+    return !(result instanceof Error);
+  };
+  const folders: string[] = [];
+  const visitAll = async (paths: readonly string[]): Promise<void> => {
+    const lines = await tryEach<string>(
+      'lstat',
+      paths.map((path) => [tree.at(path), EXACTLY]),
+      FIELDS,
+    );
+    for (const [index, line] of lines.entries()) {
+      if (!isThere(line)) continue;
+      const found = parse(paths[index] as string, line);
+      const enters = visit(found);
+      if ((typeof enters === 'boolean' ? enters : await enters) && found.type === 'folder')
+        folders.push(found.path);
+    }
+  };
+  await visitAll([root]);
+  for (const parents of slices(folders)) {
+    const lists = await tryEach<string[]>(
+      'readdir',
+      parents.map((path) => [tree.at(path), 'latin1']),
+    );
+    const children = lists.flatMap((names, index) =>
+      isThere(names) ? names.map((name) => childOf(parents[index] as string, name)) : [],
+    );
+    for (const paths of slices(children.filter((path) => !skips(path)))) await visitAll(paths);
+  }
+}
+
+/** Groups paths by their depth, the shallowest first, so that no group has both a folder and its content. */
+export function byDepth(paths: readonly string[]): string[][] {
+  const levels: string[][] = [];
+  for (const path of paths) {
+    const depth = path === ROOT ? 0 : path.split('/').length;
+    levels[depth] ??= [];
+    levels[depth].push(path);
+  }
+  return Object.values(levels);
+}
+
+/** Adds up entries. */
+export class Totals {
+  entries = 0;
+  /** Includes the links. */
+  files = 0;
+  bytes = 0;
+  /** The room on a disk, in blocks of 4 KiB. */
+  blocks = 0;
+  /** The latest modification, in milliseconds since 1970. */
+  changedAt = 0;
+
+  constructor(items: Iterable<{ readonly entry: Entry }> = []) {
+    for (const { entry } of items) this.add(entry);
+  }
+
+  add(entry: Entry | Found): void {
+    if (entry.type === 'special') return;
+    this.entries++;
+    if (entry.type !== 'folder') this.files++;
+    if (entry.type === 'file') this.bytes += entry.size;
+    this.blocks += entry.type === 'file' ? blockCount(entry.size) : 1;
+    this.changedAt = Math.max(this.changedAt, Math.floor(entry.mtimeUs / 1_000));
+  }
+}
+
+export async function measure(tree: Tree, root: string, skips?: (path: string) => boolean): Promise<Totals> {
+  const totals = new Totals();
+  const add = (found: Found): boolean => {
+    totals.add(found);
+    return true;
+  };
+  await walk(tree, root, add, skips);
+  return totals;
+}

@@ -1,0 +1,31 @@
+/** `bramble folder export`: copies a version of a service's files into a new folder. */
+
+import { saveInBackup } from '../backup/backup-saves.ts';
+import { withClient } from '../client.ts';
+import { exportFolder } from '../folder/export.ts';
+import { lastSave, type Source } from '../folder/sources.ts';
+import { countFiles } from '../folder/survey.ts';
+import { confirm } from '../io/report.ts';
+import type { Context } from '../parsing/command.ts';
+import { compactDuration } from '../parsing/durations.ts';
+import { fromFolder } from '../parsing/paths.ts';
+import { EXIT, wrongUsage } from '../process/exit.ts';
+import { choose, failing, LAST_SAVE } from './versions.ts';
+
+export async function exportVersion(context: Context, name: string, path: string): Promise<number> {
+  const [version, backup] = [context.settings.text('from'), context.settings.text('backup')];
+  if (version !== null && backup !== null)
+    throw wrongUsage('bramble folder export: --from and --backup are mutually exclusive');
+  const fail = failing(`Cannot export "${name}" to ${path}`);
+  const copy = async (source: Source): Promise<number> => {
+    const { savedAt, files } = await exportFolder(source, path).catch(fail);
+    const text = `Copied ${countFiles(files)}, saved ${compactDuration(Math.max(0, Date.now() - savedAt))} ago, to ${path}.`;
+    await confirm(context, { name, folder: path, files, savedAt }, text);
+    return EXIT.fine;
+  };
+  if (backup !== null) return copy(saveInBackup(fromFolder(context.folder, backup), name));
+  const choice = await choose(context, name, version ?? LAST_SAVE, { isWhole: true }).catch(fail);
+  return choice.type === 'save'
+    ? withClient(context, (client) => copy(lastSave(client, name)))
+    : copy(choice.source);
+}

@@ -1,0 +1,118 @@
+/** `bramble folder history`: lists the versions of a service's files that this node can reach. */
+
+import { readdir, stat } from 'node:fs/promises';
+import { join } from 'node:path';
+import { escapeControls } from '../../core/base/printable.ts';
+import { saveInBackup } from '../backup/backup-saves.ts';
+import { withClient } from '../client.ts';
+import { ROOT } from '../folder/format.ts';
+import { type LocalFolder, unlessMissing } from '../folder/local-folder.ts';
+import { readMarker } from '../folder/markers.ts';
+import { listCopies } from '../folder/set-aside.ts';
+import { lastSave, NoSaveError, type Source, untilUnchanged } from '../folder/sources.ts';
+import { formatSize } from '../folder/survey.ts';
+import { measure, Totals } from '../folder/walk.ts';
+import { thisNode } from '../installation/node-config.ts';
+import { printList } from '../io/report.ts';
+import type { Context } from '../parsing/command.ts';
+import { compactDuration } from '../parsing/durations.ts';
+import { fromFolder } from '../parsing/paths.ts';
+import { CommandError, EXIT } from '../process/exit.ts';
+import { describeError, findPlace, isIncomplete, LAST_SAVE, openPlace, THIS_NODE } from './versions.ts';
+
+interface Row {
+  readonly version: string;
+  /** Null for the last save. */
+  readonly path: string | null;
+  readonly savedAt: number;
+  readonly files: number;
+  readonly bytes: number;
+}
+
+/** One place that cannot be read must not hide the others, since the owner may need any of them now. */
+class History {
+  readonly rows: Row[] = [];
+  readonly #context: Context;
+
+  constructor(context: Context) {
+    this.#context = context;
+  }
+
+  async attempt(what: string, read: () => Promise<unknown>): Promise<void> {
+    await read().catch((error: unknown) => {
+      if (!(error instanceof NoSaveError))
+        this.#context.output.message(`Warning: the list lacks ${what}: ${describeError(error)}`);
+    });
+  }
+
+  async addSave(version: string, path: string | null, source: Source): Promise<void> {
+    const { entries, savedAt } = await untilUnchanged(() => source(null));
+    const { files, bytes } = new Totals(entries.values());
+    this.rows.push({ version, path, savedAt, files, bytes });
+  }
+
+  async addBackups(name: string): Promise<void> {
+    const { settings, folder: base } = this.#context;
+    const given = settings.text('backup');
+    const folder = given === null ? thisNode.backupSettings().folder : fromFolder(base, given);
+    if (given !== null && !(await stat(folder)).isDirectory())
+      return this.addSave(folder, folder, saveInBackup(folder, name));
+    const files = ((await unlessMissing(readdir(folder))) ?? []).filter((file) => file.endsWith('.backup'));
+    for (const file of files.sort().reverse()) {
+      const path = join(folder, file);
+      await this.attempt(escapeControls(file), () =>
+        this.addSave(given === null ? file : path, path, saveInBackup(path, name)),
+      );
+    }
+  }
+
+  async addCopies(folder: LocalFolder): Promise<void> {
+    const add = (version: string, path: string): Promise<void> =>
+      this.attempt(version, async () => {
+        const { changedAt, files, bytes } = await measure(
+          folder,
+          path,
+          path === ROOT ? folder.isExcluded : undefined,
+        );
+        if (files > 0)
+          this.rows.push({ version, path: join(folder.path, path), savedAt: changedAt, files, bytes });
+      });
+    if (((await readMarker(folder))?.phase ?? 'held') === 'held') await add(THIS_NODE, ROOT);
+    for (const { name, path } of await listCopies(folder))
+      if (!(await isIncomplete(folder, name))) await add(name, path);
+  }
+}
+
+/** In this node's time zone, like the journal in which the owner looks for the mistake. */
+function localTime(timeMs: number): string {
+  const date = new Date(timeMs - new Date(timeMs).getTimezoneOffset() * 60_000);
+  return date.toJSON()?.slice(0, 19).replace('T', ' ') ?? 'unknown';
+}
+
+export async function listHistory(context: Context, name: string): Promise<number> {
+  const history = new History(context);
+  await history.attempt('the last save', () =>
+    withClient(context, (client) => history.addSave(LAST_SAVE, null, lastSave(client, name))),
+  );
+  await history.attempt('the backups', () => history.addBackups(name));
+  await history.attempt('this node’s copies', async () =>
+    history.addCopies(await openPlace(findPlace(context, name), name)),
+  );
+  if (history.rows.length === 0) throw new CommandError(`This node has found no files of "${name}"`, EXIT.no);
+  await printList(
+    context,
+    history.rows.sort((a, b) => b.savedAt - a.savedAt),
+    {
+      header: ['VERSION', 'TIME', 'AGE', 'FILES', 'SIZE'],
+      row: ({ version, savedAt, files, bytes }) => [
+        escapeControls(version),
+        localTime(savedAt),
+        compactDuration(Math.max(0, Date.now() - savedAt)),
+        String(files),
+        formatSize(bytes),
+      ],
+      json: (row) => row,
+    },
+  );
+  return EXIT.fine;
+}

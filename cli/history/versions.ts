@@ -1,0 +1,108 @@
+/** Finds the version of a service's files that an owner has named. */
+
+import { existsSync, realpathSync, statSync } from 'node:fs';
+import { basename, dirname, join } from 'node:path';
+import { saveInBackup } from '../backup/backup-saves.ts';
+import { STATE_FOLDER } from '../folder/exclusions.ts';
+import { codeOf } from '../folder/file-calls.ts';
+import { LocalFolder, type Place } from '../folder/local-folder.ts';
+import { ASIDE_NAME, readMarker } from '../folder/markers.ts';
+import { findVitalPath } from '../folder/open-folder.ts';
+import { filesIn, type Source } from '../folder/sources.ts';
+import { thisNode } from '../installation/node-config.ts';
+import type { Context } from '../parsing/command.ts';
+import { fromFolder, shellWord } from '../parsing/paths.ts';
+import { CommandError, EXIT, exitForError } from '../process/exit.ts';
+import { findUnitFolder } from '../units/unit-folder.ts';
+
+export const LAST_SAVE = 'last-save';
+export const THIS_NODE = 'this-node';
+export const NO_FOLDER = 'no unit on this node names the service’s folder, so pass it with --folder';
+
+export type Choice =
+  | { readonly type: 'save' }
+  /** `own` is the service's folder on this node, and `other` a folder that the owner has prepared. */
+  | { readonly type: 'backup' | 'own' | 'other'; readonly source: Source }
+  | { readonly type: 'copy'; readonly source: Source; readonly home: LocalFolder; readonly name: string };
+
+export const describeError = (error: unknown): string =>
+  `${(error as Error).message}${codeOf(error) === 'EACCES' ? '; use sudo' : ''}`;
+
+/** Returns a handler that names the action, unless the error has a message and an exit code of its own. */
+export function failing(action: string): (error: unknown) => never {
+  return (error) => {
+    throw exitForError(error) === null
+      ? new CommandError(`${action}: ${describeError(error)}`, EXIT.no)
+      : error;
+  };
+}
+
+/** The service's folder on this node, from the flags or else from its unit. */
+export function findPlace({ settings, folder: base }: Context, name: string): Place | null {
+  const [given, unit] = [settings.text('folder'), findUnitFolder(name)];
+  const path = given === null ? unit?.path : fromFolder(base, given);
+  return path === undefined ? null : { path, patterns: settings.list('exclude') ?? unit?.patterns ?? [] };
+}
+
+export async function openPlace(place: Place | null, name: string): Promise<LocalFolder> {
+  if (place === null) throw new Error(NO_FOLDER);
+  if (statSync(place.path, { throwIfNoEntry: false })?.isDirectory() !== true)
+    throw new Error(
+      `the service’s folder ${place.path} is missing. Create it for the service’s user, or use another node`,
+    );
+  const folder = new LocalFolder(place.path, place.patterns);
+  const owner = (await readMarker(folder))?.name ?? name;
+  if (owner !== name) throw new Error(`${place.path} follows ${JSON.stringify(owner)}`);
+  return folder;
+}
+
+/** Whether a takeover is still moving files into this copy. */
+export async function isIncomplete(folder: LocalFolder, copy: string): Promise<boolean> {
+  const marker = await readMarker(folder);
+  return marker?.phase === 'clearing' && marker.aside === copy;
+}
+
+/** The names that `folder history` prints take precedence over paths. */
+async function pathOf(context: Context, name: string, version: string, place: Place | null): Promise<string> {
+  if (version === THIS_NODE) return (await openPlace(place, name)).path;
+  if (ASIDE_NAME.test(version)) return join((await openPlace(place, name)).path, STATE_FOLDER, version);
+  const path = fromFolder(context.folder, version);
+  return /^[^/]+\.backup$/.test(version) && !existsSync(path)
+    ? join(thisNode.backupSettings().folder, version)
+    : path;
+}
+
+/** With `isWhole`, a copy includes the files that the service now excludes, which may be why it was kept. */
+export async function choose(
+  context: Context,
+  name: string,
+  version: string,
+  { isWhole = false } = {},
+): Promise<Choice> {
+  if (version === LAST_SAVE) return { type: 'save' };
+  const place = findPlace(context, name);
+  const path = await pathOf(context, name, version, place);
+  // An unset variable in a script must not mean the working directory.
+  const stats = version === '' ? undefined : statSync(path, { throwIfNoEntry: false });
+  if (stats === undefined)
+    throw new Error(
+      `this node has no version, folder or backup ${JSON.stringify(version)}. To list the versions, run: bramble folder history ${shellWord(name)}`,
+    );
+  if (!stats.isDirectory()) return { type: 'backup', source: saveInBackup(path, name) };
+  const folder = new LocalFolder(path, place?.patterns ?? []);
+  const vital = findVitalPath(context, folder);
+  if (vital !== null)
+    throw new Error(
+      `${path} contains ${vital}, which belongs to bramble. Name a folder with only the service’s files`,
+    );
+  const [source, parent, copy] = [filesIn(folder), dirname(folder.path), basename(folder.path)];
+  if (copy === STATE_FOLDER) throw new Error(`${path} has all the copies; name one of them`);
+  if (basename(parent) === STATE_FOLDER && ASIDE_NAME.test(copy)) {
+    const home = await openPlace({ path: dirname(parent), patterns: [] }, name);
+    if (await isIncomplete(home, copy))
+      throw new Error(`${copy} is incomplete until this node’s next takeover has ended`);
+    return { type: 'copy', source: isWhole ? filesIn(new LocalFolder(path, [])) : source, home, name: copy };
+  }
+  const isOwn = place !== null && existsSync(place.path) && realpathSync(place.path) === folder.path;
+  return { type: isOwn ? 'own' : 'other', source };
+}
