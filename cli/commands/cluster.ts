@@ -51,7 +51,10 @@ export const STATUS: Command = {
   async run(context) {
     const { output, settings } = context;
     return withClient(context, async (client) => {
+      const { handshakeLimitMs } = await import('../installation/agent-view.ts');
+      const startedAtMs = client.clock.now();
       const status = await client.status({ everyMember: true });
+      const handshakeMs = handshakeLimitMs(client.clock.now() - startedAtMs);
       const tables = tableUsage(status);
       const slow = slowness(status);
       const { backupOfNode, describeBackup } = await import('../installation/backups.ts');
@@ -64,8 +67,8 @@ export const STATUS: Command = {
         ({ other }) => other !== undefined && other.relation !== 'unknown',
       );
       const [services, facts] = await Promise.all([
-        isAmbiguous ? [] : readServices(client, status),
-        readAgentFacts(status),
+        isAmbiguous ? [] : readServices(client, status, handshakeMs),
+        readAgentFacts(status, handshakeMs),
       ]);
       if (settings.switch('json')) {
         await output.json({

@@ -4,6 +4,8 @@
  */
 
 import { basename } from 'node:path';
+import { isJournal } from '../../core/node/logger.ts';
+import type { Context } from '../parsing/command.ts';
 
 const DAEMON_CLIENTS = ['docker', 'docker-compose', 'podman', 'podman-compose', 'systemctl'];
 /** Programs whose arguments are another command. */
@@ -18,6 +20,16 @@ export function findDaemonClient(
   const words = LAUNCHERS.test(program) ? command.join(' ').split(/[\s;&|()`'"]+/) : [program];
   const names = [...words.map((word) => word.replace(/^.*\/bin\//, '')), ...processNames];
   return names.find((name) => DAEMON_CLIENTS.includes(name)) ?? null;
+}
+
+/** cron mails whatever a job prints, so a script learns of the risk only when its command is really terminated. */
+export function warnsInAdvance({ command, environment, output }: Context): boolean {
+  const [word] = command.words;
+  // A registered service holds no lock, and may run on any number of nodes.
+  if (word === 'service') return false;
+  if (word === 'elect' || word === 'vip' || output.errorIsTerminal) return true;
+  // cron is a unit too, and its jobs may inherit systemd's variables. But their stderr is not the journal.
+  return environment.BRAMBLE_UNIT !== undefined || isJournal(2);
 }
 
 export function daemonClientWarning(client: string, takesContainer: boolean): string {

@@ -16,7 +16,12 @@ import { nodeClock } from '../../core/node/clock.ts';
 import { withClient } from '../client.ts';
 import { readContainer } from '../container/container-flags.ts';
 import { notice } from '../io/report.ts';
-import { daemonClientWarning, describeTermination, findDaemonClient } from '../job/daemon-clients.ts';
+import {
+  daemonClientWarning,
+  describeTermination,
+  findDaemonClient,
+  warnsInAdvance,
+} from '../job/daemon-clients.ts';
 import { Job, type JobEnd, type JobListeners, type SupervisedJob } from '../job/job.ts';
 import { connectionVariables, jobVariables } from '../job/job-environment.ts';
 import { JobReporter } from '../job/job-report.ts';
@@ -120,9 +125,8 @@ async function prepareJob(context: Context): Promise<PreparedJob> {
 
 function warnOfDaemonClient(context: Context): void {
   const client = findDaemonClient(context.child ?? []);
-  const { words, flags } = context.command;
-  // A registered service holds no lock, and may run on any number of nodes.
-  if (client === null || words[0] === 'service') return;
+  const { flags } = context.command;
+  if (client === null || !warnsInAdvance(context)) return;
   const takesContainer = flags.some(({ name }) => name === 'container');
   notice(context, daemonClientWarning(client, takesContainer));
 }

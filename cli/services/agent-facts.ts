@@ -21,8 +21,12 @@ export interface AgentFacts {
 }
 
 /** The agents are not authenticated, so their names are escaped for the terminal. */
-export async function readAgentFacts(status: ClusterStatus): Promise<AgentFacts> {
-  const view = await readClusterAgent<AgentView & { readonly backups?: ClusterBackups }>(status);
+export async function readAgentFacts(status: ClusterStatus, handshakeMs?: number): Promise<AgentFacts> {
+  const view = await readClusterAgent<AgentView & { readonly backups?: ClusterBackups }>(
+    status,
+    undefined,
+    handshakeMs,
+  );
   const {
     backups = null,
     otherServers = [],

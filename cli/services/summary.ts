@@ -65,14 +65,18 @@ function nodeFacts(
   ];
 }
 
-export async function readServices(client: Client, status: ClusterStatus): Promise<ServiceRow[]> {
+export async function readServices(
+  client: Client,
+  status: ClusterStatus,
+  handshakeMs?: number,
+): Promise<ServiceRow[]> {
   const hasLeader = status.leader !== null;
   const [locks, recipes, formerAddresses, units, agent] = await Promise.all([
     hasLeader ? attempt(client.locks.list()) : null,
     hasLeader ? attempt(readRecipes(client)) : null,
     hasLeader ? attempt(readFormerAddresses(client)) : null,
     readUnits(),
-    readClusterAgent(status, '/api/services'),
+    readClusterAgent(status, '/api/services', handshakeMs),
   ]);
   return serviceRows({
     nodes: nodeFacts(status, units, agent?.nodes ?? []),

@@ -50,7 +50,7 @@ export function createLogger(options: {
  * Returns true if the descriptor is connected to journald. JOURNAL_STREAM alone does not prove it, because a child
  * process inherits the variable even if its output is redirected.
  */
-function isJournal(descriptor: number): boolean {
+export function isJournal(descriptor: number): boolean {
   const stream = process.env.JOURNAL_STREAM;
   if (stream === undefined) return false;
   const { dev, ino } = fstatSync(descriptor);

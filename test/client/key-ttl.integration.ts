@@ -29,10 +29,7 @@ test('a server of 0.10.0 does not know the TTL of an ephemeral key, so ttl warns
   const client = await connectTo(t, server, { logger: { log: (_, message) => void warnings.push(message) } });
   const lock = await client.lock('owner', { ttlMs: 60_000 });
   await client.kv.put('k', 'v', { lock, bound: true, ttlMs: 60_000 });
-  t.deepEqual(await Promise.all(['k', 'k'].map(client.kv.ttl.bind(client.kv) as () => unknown)), [
-    null,
-    null,
-  ]);
+  t.deepEqual(await Promise.all(['k', 'k'].map(client.kv.ttl.bind(client.kv))), [null, null]);
   t.is(warnings.filter((message) => message.includes('may have a TTL')).length, 1);
   t.like(await t.throwsAsync(client.kv.ttl('k', { certain: true })), { reason: 'version-too-low' });
 

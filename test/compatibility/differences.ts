@@ -252,6 +252,13 @@ export const DIFFERENCES: readonly Difference[] = [
   },
   {
     kind: 'corrected',
+    reason:
+      'In scripts, lock and once warned of docker, podman and systemctl on every call, and cron mailed that.',
+    releases: ['b2578a75'],
+    edits: [["['lock', 'podman']", "['elect', 'podman']"]],
+  },
+  {
+    kind: 'corrected',
     reason: 'A watch that may have missed deletions used to say nothing, and now warns.',
     releases: ['3d35284f'],
     examples: [

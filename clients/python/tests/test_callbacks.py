@@ -3,8 +3,12 @@
 from __future__ import annotations
 
 import asyncio
+import glob
+import os
 import threading
+import types
 from collections.abc import AsyncIterator, Callable, Iterator
+from pathlib import Path
 from typing import Any
 
 import pytest
@@ -53,6 +57,23 @@ def test_a_wrapped_generator_is_not_done(
 
 def test_a_job_may_return_a_generator_expression(client: Client, name: str) -> None:
     assert list(client.once(name, lambda _: (2 * number for number in (1, 2)), every=YEAR).value) == [2, 4]
+
+
+@pytest.mark.parametrize(
+    "find", [lambda path: path.glob("*"), Path.iterdir, os.walk, lambda path: glob.iglob(f"{path}/*")]
+)
+def test_a_job_may_return_a_generator_of_the_standard_library(
+    client: Client, name: str, tmp_path: Path, find: Callable[[Path], Iterator[object]]
+) -> None:
+    (tmp_path / "file").touch()
+    assert len(list(client.once(name, lambda _: find(tmp_path), every=YEAR).value)) == 1
+
+
+@pytest.mark.parametrize("folder", ["app", os.path.join(os.path.dirname(os.__file__), "site-packages")])
+def test_a_module_with_a_standard_name_is_not_the_standard_library(client: Client, name: str, folder: str) -> None:
+    own = types.FunctionType(generator.__code__, {"__name__": "site", "__file__": os.path.join(folder, "site.py")})
+    with pytest.raises(TypeError, match="returned a generator"):
+        client.once(name, lambda _: own(), every=YEAR)
 
 
 def test_a_coroutine_that_a_job_returns_is_awaited(url: str, name: str) -> None:

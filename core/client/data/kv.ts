@@ -71,18 +71,22 @@ export class KeyValues {
   /**
    * Returns the milliseconds until a key expires, or null if it has no TTL. A leader of release 0.10.0 or earlier does
    * not report whether an ephemeral key has a TTL. The client then warns once and returns null, or with `certain`, throws.
+   * A number in place of the options is ignored, so that the method can be passed to `map`.
    *
    * @throws RefusedError code 1 if the key is absent; with `certain`, reason version-too-low if the TTL is unknown
    */
-  async ttl(key: string, options: { readonly certain?: boolean | undefined } = {}): Promise<number | null> {
+  async ttl(
+    key: string,
+    options: { readonly certain?: boolean | undefined } | number = {},
+  ): Promise<number | null> {
     const action = `Cannot read the TTL of "${key}"`;
     checkKey(key, action);
-    // Released programs may pass this method to `map`, which adds an index.
     if (typeof options === 'object') CHECK_OPTIONS.ttl(options, action);
     const ttlMs = await readTtl(this.#reader, { action, key });
     if (ttlMs !== 'unknown') return ttlMs;
     const cause = "the leader's release does not report the TTL of an ephemeral key; upgrade that server";
-    if (options.certain) throw new RefusedError(`${action}: ${cause}`, CODES.badRequest, 'version-too-low');
+    if (typeof options === 'object' && options.certain)
+      throw new RefusedError(`${action}: ${cause}`, CODES.badRequest, 'version-too-low');
     if (!this.#hasWarnedOfTtl)
       this.#startup.logger.log('warn', `Key "${key}" may have a TTL, because ${cause}`, {
         code: UNKNOWN_TTL_CODE,

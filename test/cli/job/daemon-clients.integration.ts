@@ -21,15 +21,50 @@ const childWith = (pid: number, text: string): number | undefined =>
 test.serial('CMD still runs, after a warning that --quiet omits', async (t) => {
   for (const [command, name] of [
     ['elect', 'docker'],
-    ['lock', 'podman'],
+    ['elect', 'podman'],
     ['elect', 'systemctl'],
   ] as const) {
     const { code, stderr } = await server().run([command, 'warned', '--', client(t, name), '0']);
     t.is(code, 0);
     t.regex(stderr, new RegExp(`^Warning: .* but not what ${name} has started\\. .*\\n$`));
   }
-  const quiet = await server().run(['lock', 'warned', '--quiet', '--', client(t, 'docker'), '0']);
+  const quiet = await server().run(['elect', 'warned', '--quiet', '--', client(t, 'docker'), '0']);
   t.like(quiet, { code: 0, stderr: '' });
+});
+
+test.serial(
+  'lock and once warn in a unit and on a terminal, but not under cron, which would mail it',
+  async (t) => {
+    const docker = client(t, 'docker');
+    for (const command of ['lock cron', 'once cron --every 1d']) {
+      const line = `"$0" "$1" ${command} -- ${docker} 0`;
+      const underCron = await server().script('sh', `INVOCATION_ID=1 JOURNAL_STREAM=8:1 ${line}`);
+      t.like(underCron, { code: 0, stderr: '' });
+      for (const script of [
+        `BRAMBLE_UNIT=unit ${line} 2>&1`,
+        `exec 2>&1; JOURNAL_STREAM=$(python3 -c 'import os; s = os.fstat(2); print(f"{s.st_dev}:{s.st_ino}")') ${line}`,
+        `python3 -c 'import pty, sys; pty.spawn(sys.argv[1:])' ${line}`,
+      ])
+        t.regex(
+          `${(await server().script('sh', script)).stdout}`,
+          /Warning: .* what docker has started/,
+          script,
+        );
+    }
+  },
+);
+
+test.serial('a job under cron that is really terminated names what may still run', async (t) => {
+  const { stderr } = await server().run([
+    'once',
+    'limited',
+    '--every=1d',
+    '--time-limit=2s',
+    '--',
+    client(t, 'docker'),
+    '600',
+  ]);
+  t.regex(stderr, /what docker has started may still be running\n/);
 });
 
 for (const cause of ['a lost lock', 'the wrapper’s death', 'the watcher’s death']) {

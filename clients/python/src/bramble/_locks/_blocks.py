@@ -42,8 +42,16 @@ def calling_generator() -> Block | None:
 
 
 class _BlockMethod:
+    """Passes for the function that it wraps, because `unittest.mock` chooses the kind of its replacement by that."""
+
     def __init__(self, method: Callable[..., object]) -> None:
         self._method = method
+
+    def __getattribute__(self, name: str) -> Any:
+        return super().__getattribute__(name) if name in ("_method", "__get__") else getattr(self._method, name)
+
+    def __call__(self, *arguments: object) -> object:
+        return self._method(*arguments)
 
     def __get__(self, instance: object, _owner: type | None = None) -> Callable[..., object]:
         frame = sys._getframe(1)
