@@ -75,6 +75,41 @@ export interface FolderFacts {
   readonly problem: string | null;
 }
 
+/** What a holder, or a standby in trouble, says about itself. */
+export interface CandidateFacts {
+  readonly node: string;
+  /** For the holder, the fencing token of the service's lock. */
+  readonly token: number;
+  /** A state of life-cycle/machine.ts, and why the node is in it. */
+  readonly state: string;
+  readonly reason: string | null;
+  /** What its saves leave out. */
+  readonly warning: string | null;
+}
+
+/** A node's recent failed starts. */
+export interface FailureFacts {
+  readonly node: string;
+  readonly count: number;
+  readonly exitCode: number;
+}
+
+/** Files without which the service has continued, although they were newer than a crash may lose. */
+export interface NewerFilesFacts {
+  readonly node: string;
+  readonly path: string;
+  /** The key that records them; null while the node runs, and deletes that key by itself. */
+  readonly key: string | null;
+}
+
+/** The life cycle of the service that runs under the lock `name`. */
+export interface LifeCycleFacts {
+  readonly name: string;
+  readonly candidates: readonly CandidateFacts[];
+  readonly failures: readonly FailureFacts[];
+  readonly newerFiles: readonly NewerFilesFacts[];
+}
+
 export interface QueueFacts {
   readonly log: string;
   readonly name: string;
@@ -110,6 +145,7 @@ export interface RecipeFacts {
   readonly folders?: readonly FolderFacts[];
   /** Likewise. */
   readonly queues?: readonly QueueFacts[];
+  readonly lifeCycles?: readonly LifeCycleFacts[];
 }
 
 export const ADDRESS_LOCK = /^vip-(\d+\.\d+\.\d+\.\d+)$/;
@@ -118,7 +154,7 @@ export const lockOf = ({ kind, name }: Pick<Unit, 'kind' | 'name'>): string =>
   kind === 'address' ? `vip-${name}` : name;
 
 /** The locks that show who runs these recipes. */
-export const locksOf = ({ elections, consumers }: RecipeFacts): string[] => [
-  ...elections.map(({ name }) => name),
+export const locksOf = ({ elections, consumers, lifeCycles = [] }: RecipeFacts): string[] => [
+  ...[...elections, ...lifeCycles].map(({ name }) => name),
   ...consumers.map(({ lock }) => lock),
 ];

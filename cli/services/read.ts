@@ -5,6 +5,7 @@ import { periodEndsAt } from '../../core/client/recipes/periods.ts';
 import type { Client, JobInfo, LockInfo } from '../../core/index.ts';
 import type { JobFacts, LockFacts, Party, RecipeFacts } from './facts.ts';
 import { readFolders } from './folders.ts';
+import { readLifeCycles } from './life-cycles.ts';
 
 const WAITERS_MAX = 64;
 /** A leader's value and an instance's address may have 64 kB. */
@@ -66,6 +67,7 @@ export async function readRecipes(client: Client): Promise<Required<RecipeFacts>
     jobs: jobs.map((job) => jobFacts(job, Date.now())),
     consumers: consumers.map(({ log, name, lock, lag, state }) => ({ log, name, lock, lag, state })),
     folders: await readFolders(client, entries),
+    lifeCycles: await readLifeCycles(client, entries),
     queues: queues.map((queue) => ({
       ...queue,
       workers: queue.workers.map((worker) => ({ ...worker, name: shorten(worker.name) })),

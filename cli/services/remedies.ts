@@ -4,7 +4,7 @@
  */
 
 import type { ClusterStatus } from '../../core/client/admin/status.ts';
-import type { Advice } from './facts.ts';
+import type { Advice, NewerFilesFacts } from './facts.ts';
 
 /** Servers probe each other several times in this time. */
 const HEARD_MS_MAX = 1_500;
@@ -77,6 +77,19 @@ export function remedyForVacancy(address: string, isKnownFromKey: boolean): stri
     ? `if you no longer use it, run bramble kv delete _bramble/vips/${name}. Otherwise, `
     : '';
   return `${retired}see on each node why it does not take the address:\n  journalctl -u bramble-vip@${name}`;
+}
+
+/** `unit` is the template's name, and `name` the instance's. */
+export const remedyForFailingService = (unit: string, name: string, node: string): string =>
+  `repair the service or its files. To see its error, run on ${word(node, 'a node that has tried it')}:\n  sudo journalctl -u ${unit}@${word(name, 'NAME')}`;
+
+export function remedyForNewerFiles({ node, path, key }: NewerFilesFacts): string {
+  const place = word(node, 'that node');
+  const advice = /\/newer-\d+$/.test(path)
+    ? `take what you need from that copy on ${place}, and then delete it or move it out of the folder`
+    : `move the service back to ${place}. Its files win if no other node has saved by then; otherwise they become a copy, which this report then names`;
+  if (key === null || !/^[\w./:@-]+$/.test(key)) return advice;
+  return `${advice}. If ${place} will not run the service again, end this report with:\n  bramble kv delete ${key}`;
 }
 
 export const remedyForMissingWorkers = (queue: string): string =>

@@ -16,6 +16,7 @@ import {
   type RecipeFacts,
   type Unit,
 } from './facts.ts';
+import { holderOf, isInUse, withLifeCycle } from './life-cycle-row.ts';
 import {
   adviseOnConflict,
   adviseOnNamesake,
@@ -28,27 +29,12 @@ import {
   remedyForUnhealthyNode,
   remedyForVacancy,
 } from './remedies.ts';
+import { KINDS, LEVELS, type ServiceRow } from './row.ts';
 
-const LEVELS = ['failure', 'warning', 'ok'] as const;
-const KINDS = ['address', 'election', 'service', 'job', 'consumer', 'queue'] as const;
+export type { ServiceRow };
+
 /** A longer list ends with the number of the others. */
 const LISTED_MAX = 8;
-
-export interface ServiceRow {
-  readonly kind: (typeof KINDS)[number];
-  readonly name: string;
-  readonly level: (typeof LEVELS)[number];
-  /** A word or two, such as `no standby`. */
-  readonly state: string;
-  /** The holder, the leader, the instances, the workers, or the node of the last run. */
-  readonly on: readonly string[];
-  readonly standbys: readonly string[];
-  readonly details: readonly string[];
-  /** The nodes that cannot take over, each with the reason, or what an overdue job has missed. */
-  readonly problems: readonly string[];
-  /** What to do about a virtual address or a queue in trouble. Its further lines are commands. */
-  readonly remedy?: string;
-}
 
 export interface Facts {
   readonly nodes: readonly NodeFacts[];
@@ -125,8 +111,11 @@ function contestRow(
   const inKernel = candidates.filter((node) => !node.isDown && unitOn(node)?.hasAddress).map(({ id }) => id);
   const on = holder === null ? inKernel : [placeOf(holder, nodes)];
   const holderUnit = holder === null ? undefined : unitOn(nodeOf(holder, nodes));
+  const lifeCycle = facts.recipes?.lifeCycles?.find((each) => each.name === lock?.name);
+  // The address is removed before the final save.
+  const isSaving = ['saving', 'unsaved'].includes(holderOf(lifeCycle, lock)?.state ?? '');
   const isWithoutAddress =
-    kind === 'address' && holderUnit?.hasAddress === false && holderUnit.state !== 'unknown';
+    kind === 'address' && !isSaving && holderUnit?.hasAddress === false && holderUnit.state !== 'unknown';
   if (isWithoutAddress) problems.push(`${on[0]} has the lock, but not the address`);
   const verdict = (): Verdict => {
     if (locks === null) return warning('unknown');
@@ -295,6 +284,9 @@ export function serviceRows(facts: Facts): ServiceRow[] {
   const { elections = [], instances = [], jobs = [], consumers = [], queues = [] } = facts.recipes ?? {};
   const locks = new Map(facts.locks?.map((lock) => [lock.name, lock]));
   const contests = new Map<string, Parameters<typeof contestRow>[1]>();
+  const lifeCycles = new Map(facts.recipes?.lifeCycles?.map((lifeCycle) => [lifeCycle.name, lifeCycle]));
+  for (const [name, lifeCycle] of lifeCycles)
+    if (isInUse(lifeCycle)) contests.set(name, { kind: 'election', name });
   for (const unit of facts.nodes.flatMap(({ units }) => units)) contests.set(lockOf(unit), unit);
   for (const election of elections) contests.set(election.name, { kind: 'election', ...election });
   const formerLocks = (facts.formerAddresses ?? []).map((name) => lockOf({ kind: 'address', name }));
@@ -310,7 +302,16 @@ export function serviceRows(facts: Facts): ServiceRow[] {
     ...[...contests]
       .map(([lock, contest]) => contestRow(facts, contest, locks.get(lock)))
       .map((row) => (row.kind === 'address' ? addressRow(facts, row) : row))
-      .map((row) => withFolder(facts, row, folders.get(lockOf(row as Pick<Unit, 'kind' | 'name'>)))),
+      .map((row) => {
+        const lock = lockOf(row as Pick<Unit, 'kind' | 'name'>);
+        const nameOf = (node: string): string => nodeOf({ client: node }, facts.nodes)?.id ?? node;
+        return withLifeCycle(
+          withFolder(facts, row, folders.get(lock)),
+          lifeCycles.get(lock),
+          locks.get(lock),
+          nameOf,
+        );
+      }),
     ...[...folders.values()].flatMap((folder) =>
       contests.has(folder.name) ? [] : idleFolderRow(facts, folder),
     ),

@@ -11,7 +11,7 @@ import { join } from 'node:path';
 import { tryTool } from '../process/system-tool.ts';
 import type { Unit } from './facts.ts';
 
-const ENABLED_UNITS = 'etc/systemd/system/multi-user.target.wants';
+export const ENABLED_UNITS = 'etc/systemd/system/multi-user.target.wants';
 const UNIT_NAME = /^(?:bramble-vip@(?<address>[\d.]+)|bramble-failover@(?<election>.+))\.service$/;
 const SYSTEMCTL_TIMEOUT_MS = 2_000;
 const REASON_CHARACTERS_MAX = 200;

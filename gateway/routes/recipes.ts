@@ -64,6 +64,25 @@ const RecipeMetrics = z
   .meta({ id: 'RecipeMetrics' });
 
 const party = { client: text.optional(), address: text.optional() };
+const candidate = {
+  node: text,
+  token: z.number(),
+  state: text,
+  reason: text.nullable(),
+  warning: text.nullable(),
+};
+const LifeCycle = z
+  .object({
+    name: text,
+    candidates: z.array(z.object(candidate).meta({ id: 'CandidateState' })),
+    failures: z.array(
+      z.object({ node: text, count: z.number(), exitCode: z.number() }).meta({ id: 'FailedStarts' }),
+    ),
+    newerFiles: z.array(
+      z.object({ node: text, path: text, key: text.nullable() }).meta({ id: 'NewerFiles' }),
+    ),
+  })
+  .meta({ id: 'LifeCycle' });
 const Services = z
   .object({
     elections: z.array(z.object({ name: text, value: text.nullable() }).meta({ id: 'ElectionValue' })),
@@ -85,6 +104,7 @@ const Services = z
     ),
     consumers: z.array(z.object({ ...lag, lock: text, state: text }).meta({ id: 'ConsumerLock' })),
     folders: z.array(z.object({ ...folder, problem: text.nullable() }).meta({ id: 'Folder' })),
+    lifeCycles: z.array(LifeCycle),
     queues: z.array(Queue),
     locks: z.array(
       z
@@ -109,6 +129,7 @@ async function listServices({ client, principal }: Call): Promise<Reply> {
     instances: all.instances.filter(isVisible),
     jobs: all.jobs.filter(isVisible),
     folders: all.folders.filter(isVisible),
+    lifeCycles: all.lifeCycles.filter(isVisible),
     consumers: all.consumers.filter(({ log }) => isInScope(principal, log)),
     queues: all.queues.filter(({ log }) => isInScope(principal, log)),
   };

@@ -1,0 +1,93 @@
+/**
+ * The keys in which the candidates of `elect` and `vip` record their life cycle, which are a stored format
+ * (docs/internals/recipes.md), and the facts that `status` and the console derive from them.
+ */
+
+import { ELECTIONS_PREFIX, hasShape, INTERNAL_PREFIX, parseValue } from '../../core/client/recipes/layout.ts';
+import type { Client, KvEntry } from '../../core/index.ts';
+import type { CandidateFacts, FailureFacts, LifeCycleFacts, NewerFilesFacts } from './facts.ts';
+
+const RECORDS_PREFIX = `${INTERNAL_PREFIX}life-cycles/`;
+const TEXT_CHARACTERS_MAX = 400;
+/** A node reports its further copies once the owner has removed these. */
+export const NEWER_COPIES_MAX = 4;
+
+export const recordKey = (
+  lock: string,
+  kind: 'holder' | 'running' | 'failures' | `newer@${string}`,
+): string => `${RECORDS_PREFIX}${lock}@${kind}`;
+
+/** Like the key of `reportKey`, it is accepted on a full disk, and skipped by the readers of elections. */
+export const stateKey = (lock: string, token: number): string => `${ELECTIONS_PREFIX}${lock}@state@${token}`;
+
+export interface StateRecord extends Omit<CandidateFacts, 'token'> {
+  /** As `paths` in a NewerRecord. */
+  readonly newer: readonly string[];
+}
+
+export interface NewerRecord {
+  readonly node: string;
+  readonly paths: readonly string[];
+}
+
+export interface Failure extends FailureFacts {
+  readonly settingsId: string;
+  /** How long the service ran before its last failure. */
+  readonly ranMs: number;
+}
+
+/** The latest failure is the last. */
+export function parseFailures(entry: KvEntry | null): Failure[] {
+  const shape = { node: 'string', count: 'number', exitCode: 'number', ranMs: 'number' } as const;
+  const list = entry && parseValue<unknown>(entry, {});
+  return Array.isArray(list) ? list.filter((failure) => hasShape(failure, shape)) : [];
+}
+
+/** Any client may write to any key. */
+const shorten = (text: string): string => text.slice(0, TEXT_CHARACTERS_MAX).toWellFormed();
+const textOrNull = (value: unknown): string | null => (typeof value === 'string' ? shorten(value) : null);
+
+function newerFiles(node: string, paths: unknown, key: string | null): NewerFilesFacts[] {
+  const texts = Array.isArray(paths) ? paths.flatMap((path) => textOrNull(path) ?? []) : [];
+  return texts.slice(0, NEWER_COPIES_MAX + 1).map((path) => ({ node: shorten(node), path, key }));
+}
+
+function factsOf(name: string, entries: readonly KvEntry[]): LifeCycleFacts {
+  const candidates: CandidateFacts[] = [];
+  const failures: FailureFacts[] = [];
+  const newer: NewerFilesFacts[] = [];
+  for (const entry of entries) {
+    const [, kind, token] = entry.key.split('@');
+    if (kind === 'failures')
+      for (const { node, count, exitCode } of parseFailures(entry))
+        failures.push({ node: shorten(node), count, exitCode });
+    const record = parseValue<NewerRecord & StateRecord>(entry, { node: 'string' });
+    if (record === null) continue;
+    if (kind === 'newer') newer.push(...newerFiles(record.node, record.paths, entry.key));
+    if (kind !== 'state') continue;
+    newer.push(...newerFiles(record.node, record.newer, null));
+    candidates.push({
+      node: shorten(record.node),
+      token: Number.parseInt(token ?? '', 10) || 0,
+      state: textOrNull(record.state) ?? 'unknown',
+      reason: textOrNull(record.reason),
+      warning: textOrNull(record.warning),
+    });
+  }
+  const distinct = new Map(newer.map((files) => [`${files.node}\0${files.path}`, files]));
+  return { name, candidates, failures, newerFiles: [...distinct.values()] };
+}
+
+/** `elections` has the keys below ELECTIONS_PREFIX. */
+export async function readLifeCycles(
+  client: Client,
+  elections: readonly KvEntry[],
+): Promise<LifeCycleFacts[]> {
+  const { entries } = await client.kv.snapshot(RECORDS_PREFIX);
+  // A running node's own report comes last, and so replaces its lasting record.
+  const byName = Map.groupBy(
+    [...entries, ...elections],
+    ({ key }) => /^_bramble\/[^/]+\/([^@]+)@(state@|newer@|failures$)/.exec(key)?.[1],
+  );
+  return [...byName].flatMap(([name, own]) => (name === undefined ? [] : factsOf(name, own)));
+}
