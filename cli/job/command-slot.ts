@@ -4,23 +4,19 @@
  */
 
 import type { ChildProcess } from 'node:child_process';
+import { writeFileSync } from 'node:fs';
 import process from 'node:process';
 import { unreachable } from '../../core/base/assert.ts';
 import { nodeClock } from '../../core/node/clock.ts';
 import type { Output } from '../io/output.ts';
 import { isUnderNohup } from '../process/nohup.ts';
+import { STOP_SIGNALS } from '../process/signals.ts';
 import { setVariables, spawnWithEnvironment } from './inherited.ts';
 import { enterJobCgroup, type JobCgroup, removeJobCgroup } from './job-cgroup.ts';
 import { JobGuard, signalProcess } from './job-guard.ts';
 import { listJobProcesses } from './job-processes.ts';
 import { OutputCapture } from './output-capture.ts';
-import {
-  type FromWrapper,
-  fallbackKillTime,
-  type JobLease,
-  stopTimes,
-  type ToWrapper,
-} from './watch-protocol.ts';
+import { type FromWrapper, fallbackKillTime, stopTimes, type ToWrapper } from './watch-protocol.ts';
 
 type Run = Extract<ToWrapper, { type: 'run' }>;
 
@@ -44,7 +40,7 @@ export class CommandSlot {
   commandEnd: Extract<FromWrapper, { type: 'ended' }> | null = null;
   readonly #options: SlotOptions;
   readonly #group: JobCgroup | null;
-  #lease: JobLease | null = null;
+  #lease: Run | null = null;
   #isCancelled = false;
   #relaysSignals = false;
   /** True once the watcher has failed to renew the lease or kill the job in time, so the wrapper kills it. */
@@ -127,6 +123,15 @@ export class CommandSlot {
     return guard.signalledNames;
   }
 
+  /** Records that the job has run without its watcher, which alone saves its folder. */
+  markUnwatched(): void {
+    try {
+      if (this.#lease?.unwatchedFile) writeFileSync(this.#lease.unwatchedFile, '', { flag: 'wx' });
+    } catch {
+      // The folder's files then count as after a crash.
+    }
+  }
+
   /** Reports a signal that the wrapper has received. Call the result once it is known whether CMD's group got it too. */
   onSignal(signal: NodeJS.Signals): (wasForGroup: boolean) => void {
     const hadCommand = this.#child !== null;
@@ -134,7 +139,7 @@ export class CommandSlot {
     return (wasForGroup) => {
       if (!hadCommand || (this.#relaysSignals && !wasForGroup))
         this.#options.send({ type: 'signal', signal });
-      else if (!wasForGroup) this.#signalJob(signal);
+      else if (!wasForGroup || this.#translate(signal) !== signal) this.#signalJob(signal);
     };
   }
 
@@ -192,12 +197,18 @@ export class CommandSlot {
     });
   }
 
+  #translate(signal: NodeJS.Signals): NodeJS.Signals {
+    return STOP_SIGNALS.includes(signal) ? (this.#lease?.stopSignal ?? signal) : signal;
+  }
+
   /** Sends a signal to every process in CMD's process group, as Ctrl-C does. */
   #signalJob(signal: NodeJS.Signals): void {
     const pid = this.#child?.pid;
     if (pid === undefined) return;
     for (const jobProcess of listJobProcesses({ jobId: this.#options.jobId, pid, wrapper: process.pid })) {
-      if (jobProcess.scope === 'group') signalProcess(jobProcess.pid, signal);
+      // systemd no longer signals a service that has its own stop signal, so CMD gets it in any group.
+      const isAddressed = jobProcess.pid === pid && this.#lease?.stopSignal !== undefined;
+      if (jobProcess.scope === 'group' || isAddressed) signalProcess(jobProcess.pid, this.#translate(signal));
     }
   }
 }

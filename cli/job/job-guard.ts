@@ -6,6 +6,7 @@
  * - If CMD exited on its own, only the processes in its session are terminated. A process that left the session
  *   (setsid, a daemon) was meant to survive.
  * - Each process receives TERM at most once. Processes started after the TERM are cleanup work and receive none.
+ * - A service's own stop signal goes to CMD's process group. The other processes receive TERM once CMD has exited.
  * - `onStuck` is called once, with the processes that cannot be killed.
  */
 
@@ -14,7 +15,7 @@ import { join } from 'node:path';
 import process from 'node:process';
 import { nodeClock } from '../../core/node/clock.ts';
 import { type JobIdentity, type JobProcess, listJobProcesses, runsAsOtherUser } from './job-processes.ts';
-import { type JobLease, type StopState, stopTimes } from './watch-protocol.ts';
+import { type JobLease, type StopState, stopTimes, withStopTimeout } from './watch-protocol.ts';
 
 /** How often to poll for remaining processes while a job is terminating. */
 const POLL_MS = 20;
@@ -42,7 +43,9 @@ export class JobGuard {
   #timer: NodeJS.Timeout | null = null;
   /** True if the whole job must be terminated, not only the processes left in CMD's session. */
   #mustStopWholeJob = false;
+  #isTerminating = false;
   #isTermSent = false;
+  #wasKilled = false;
   #signalledNames: readonly string[] = [];
   #stopped = false;
   #isStuck = false;
@@ -74,7 +77,12 @@ export class JobGuard {
 
   /** Whether the job has been sent SIGTERM or SIGKILL. */
   get isTerminating(): boolean {
-    return this.#isTermSent;
+    return this.#isTerminating;
+  }
+
+  /** Whether a job that was told to stop had to be sent SIGKILL. */
+  get wasKilled(): boolean {
+    return this.#wasKilled;
   }
 
   /** The names of the processes that the job had when its termination began. */
@@ -96,9 +104,16 @@ export class JobGuard {
   }
 
   /** Terminates the whole job, because the lock is lost or the wrapper has exited. */
-  stop(): void {
+  stop(timeoutMs: number | null = null): void {
+    this.#state = withStopTimeout(this.#state, nodeClock.now(), timeoutMs);
     this.#mustStopWholeJob ||= this.#job.pid !== null;
     this.#requestStop();
+  }
+
+  /** Kills the job after this time, without a signal now, because it has already received the user's. */
+  killAfter(timeoutMs: number | null): void {
+    this.#state = withStopTimeout(this.#state, nodeClock.now(), timeoutMs);
+    this.#check();
   }
 
   commandEnded(): void {
@@ -123,25 +138,33 @@ export class JobGuard {
     const now = nodeClock.now();
     const { terminateAtMs, killAtMs } = stopTimes(this.#state);
     if (now < terminateAtMs) return this.#scheduleCheck(terminateAtMs - now);
-    if (!this.#isTermSent) this.#options.onTerminate?.();
+    if (!this.#isTerminating) this.#options.onTerminate?.();
     this.#mustStopWholeJob ||= this.#job.pid !== null;
     const remaining = this.processes().filter(
       (jobProcess) => this.#mustStopWholeJob || jobProcess.scope !== 'detached',
     );
     if (remaining.length === 0 || (this.#isStuck && this.#job.pid === null)) return this.#finish();
     this.#stopped ||= this.#job.pid !== null;
-    if (!this.#isTermSent) this.#signalledNames = remaining.map(({ name }) => name);
+    if (!this.#isTerminating) this.#signalledNames = remaining.map(({ name }) => name);
     if (now >= killAtMs) {
+      this.#wasKilled ||= this.#stopped || this.#state.stopEndsAtMs !== undefined;
       this.#kill(remaining, now >= killAtMs + EXIT_AFTER_KILL_MS_MAX);
-    } else if (!this.#isTermSent) {
-      for (const { pid } of remaining) {
-        signalProcess(pid, 'SIGTERM');
-        // A stopped process handles its TERM only when it continues.
-        signalProcess(pid, 'SIGCONT');
-      }
-    }
-    this.#isTermSent = true;
+    } else if (!this.#isTermSent) this.#signal(remaining);
+    this.#isTerminating = true;
     this.#scheduleCheck(this.#isStuck ? EXIT_AFTER_KILL_MS_MAX : POLL_MS);
+  }
+
+  #signal(remaining: readonly JobProcess[]): void {
+    const isCommand = ({ pid }: JobProcess): boolean => pid === this.#job.pid;
+    const own = remaining.some(isCommand) ? this.#state.stopSignal : undefined;
+    if (own !== undefined && this.#isTerminating) return;
+    this.#isTermSent = own === undefined;
+    for (const jobProcess of remaining) {
+      if (own === undefined || jobProcess.scope === 'group' || isCommand(jobProcess))
+        signalProcess(jobProcess.pid, own ?? 'SIGTERM');
+      // A stopped process handles its signal only when it continues.
+      signalProcess(jobProcess.pid, 'SIGCONT');
+    }
   }
 
   #scheduleCheck(waitMs: number): void {

@@ -54,6 +54,8 @@ export interface JobLease {
   /** The time between TERM and KILL, at most `graceLimitMs(ttlMs)`. The default is derived from the TTL. */
   readonly graceMs?: number | null;
   readonly deadlineMs: number;
+  /** The service's own signal for a stop, which takes the place of TERM. */
+  readonly stopSignal?: NodeJS.Signals | undefined;
 }
 
 export type ToWrapper =
@@ -66,6 +68,8 @@ export type ToWrapper =
       /** If true, the wrapper forwards a signal to CMD only through the watcher, which can act on it first. */
       readonly relaysSignals?: boolean;
       readonly capture?: CaptureRequest | undefined;
+      /** The wrapper creates this file if it has to terminate the job, because the watcher has died or stalled. */
+      readonly unwatchedFile?: string | undefined;
     } & JobLease)
   /** Creates the slot, so that it receives signals, and has its cgroup before its first run. */
   | { readonly type: 'open' }
@@ -96,6 +100,24 @@ export type FromWrapper =
 export interface StopState extends JobLease {
   /** When termination was requested for a reason other than lease expiry, or null. */
   readonly stopRequestedAtMs: number | null;
+  /** The end of a stop timeout, which replaces the grace period of such a request. */
+  readonly stopEndsAtMs?: number;
+}
+
+/** Limits a stop to `timeoutMs` from now, or else to the grace period. It never postpones a kill. */
+export function withStopTimeout(state: StopState, nowMs: number, timeoutMs: number | null): StopState {
+  const stopEndsAtMs = Math.min(requestedKillTime(state), nowMs + (timeoutMs ?? requestedGraceMs(state)));
+  return { ...state, stopEndsAtMs };
+}
+
+const requestedGraceMs = ({ graceMs, ttlMs }: JobLease): number =>
+  graceMs ?? Math.min(STOP_GRACE_MS_MAX, ttlMs * KILL_GRACE_FRACTION);
+
+/** When the job is killed if its lease lasts that long. */
+export function requestedKillTime(state: StopState): number {
+  return (
+    state.stopEndsAtMs ?? (state.stopRequestedAtMs ?? Number.POSITIVE_INFINITY) + requestedGraceMs(state)
+  );
 }
 
 /**
@@ -107,13 +129,9 @@ export function stopTimes(state: StopState): { readonly terminateAtMs: number; r
   const defaultGraceMs = ttlMs * KILL_GRACE_FRACTION;
   const killAtMs = deadlineMs - killMarginMs(ttlMs);
   const terminateAtMs = graceMs === null ? deadlineMs - defaultGraceMs : killAtMs - graceMs;
-  if (state.stopRequestedAtMs === null) return { terminateAtMs, killAtMs };
   return {
-    terminateAtMs: Math.min(state.stopRequestedAtMs, terminateAtMs),
-    killAtMs: Math.min(
-      state.stopRequestedAtMs + (graceMs ?? Math.min(STOP_GRACE_MS_MAX, defaultGraceMs)),
-      killAtMs,
-    ),
+    terminateAtMs: Math.min(state.stopRequestedAtMs ?? requestedKillTime(state), terminateAtMs),
+    killAtMs: Math.min(requestedKillTime(state), killAtMs),
   };
 }
 

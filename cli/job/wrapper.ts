@@ -177,6 +177,7 @@ export class Wrapper {
   }
 
   #reportTermination(cause: string, processNames: readonly string[]): void {
+    for (const slot of this.#slots) slot.markUnwatched();
     const client = findDaemonClient(this.#options.command, processNames);
     const outcome = describeTermination(this.#program, client, 'terminated');
     this.#report(`The watcher for ${this.#program} ${cause}, so ${outcome}`);
