@@ -101,6 +101,11 @@ export function decide(situation: Situation): Decision {
   return restore(wasSaved ? 'previous' : 'unsaved');
 }
 
+/** Whether these files were ahead of the saves, and can no longer win, because a later holder has saved. */
+export function isOutdated(marker: Marker | null, head: SaveId): boolean {
+  return marker?.phase === 'held' && marker.isAhead === true && marker.token < head.token;
+}
+
 export function continuesSave(marker: Held, head: SaveId): boolean {
   // A higher number means that the files are older than their node's own last save, as on a cloned SD card.
   const isOwnSave = head.token === marker.token && head.number <= marker.number;

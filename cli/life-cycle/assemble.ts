@@ -1,0 +1,54 @@
+/** Builds the life cycle of one service on one node. The command line and the simulator differ only in what they pass. */
+
+import type { Health } from '../health/health.ts';
+import { Candidate, type CandidateOptions } from './candidate.ts';
+import { Claim } from './claim.ts';
+import { Failures } from './failures.ts';
+import { FolderResource, type FolderResourceOptions } from './folder-resource.ts';
+import { MAINTENANCE } from './maintenance.ts';
+import { Preference, type PreferenceOptions, type PreferredNode } from './preference.ts';
+import { type Program, type ProgramOptions, ProgramResource } from './program-resource.ts';
+import type { Participant, Resource, Site } from './resource.ts';
+import { StateReport } from './state-report.ts';
+
+/** What differs between `elect` and `vip`. */
+export interface Role extends Omit<CandidateOptions, 'site' | 'resources' | 'health' | 'claims' | 'traits'> {
+  /** The resources that start before the folder, and between the folder and the program. */
+  readonly beforeFolder: readonly Resource[];
+  readonly afterFolder: readonly Resource[];
+  readonly address: PreferenceOptions['address'];
+}
+
+export interface Parts extends Pick<ProgramOptions, 'graceMs' | 'stopTimeoutMs'> {
+  readonly health: Health;
+  readonly preferredNode: PreferredNode | null;
+  readonly folder: Pick<FolderResourceOptions, 'store' | 'intervalMs' | 'holderWaitMs'> | null;
+  readonly program: Program | null;
+  /** Identifies the command line. */
+  readonly settingsId: string;
+  readonly unit: (FolderResourceOptions['unit'] & ProgramOptions['unit']) | null;
+}
+
+const present = <T>(...items: (T | null)[]): T[] => items.filter((item) => item !== null);
+
+export function assemble(site: Site, role: Role, parts: Parts): Candidate {
+  const { health, preferredNode: node, unit, graceMs, stopTimeoutMs, settingsId } = parts;
+  const { address } = role;
+  const report = new StateReport(site);
+  const folder = parts.folder && new FolderResource(site, { ...parts.folder, report, unit });
+  const program =
+    parts.program && new ProgramResource(site, parts.program, { graceMs, stopTimeoutMs, folder, unit });
+  const failures = program && new Failures(site, { settingsId, backsOff: unit !== null });
+  return new Candidate({
+    ...role,
+    site,
+    health,
+    traits: { hasProgram: program !== null, outlastsLoss: address !== null },
+    resources: present<Resource>(...role.beforeFolder, folder, ...role.afterFolder, program),
+    observers: present<Participant>(report, failures, ...role.observers),
+    claims: present(
+      node && new Preference(site, { node, health, address, folder }),
+      folder && new Claim(site, MAINTENANCE),
+    ),
+  });
+}

@@ -1,0 +1,77 @@
+/**
+ * Gives a lock to one particular waiter, although the lock's queue is FIFO.
+ *
+ * 1. That waiter queues like any other. It also holds a claim: a second lock, in the same session.
+ * 2. A standby that sees a new claim rejoins the queue at its end.
+ * 3. The holder resigns when the first waiter has the claim, so the lock moves once.
+ *
+ * Invariant: a claim only causes an ordinary release, so it cannot cause two holders. A candidate that ignores it only
+ * keeps the lock from moving.
+ */
+
+import { NAME_BYTES_MAX } from '../../core/base/limits.ts';
+import type { Client } from '../../core/index.ts';
+import { poll } from './pause.ts';
+import type { Site, Term } from './resource.ts';
+
+/** A lock that goes with the lock `name`. Long names may share one, so its holders must not exclude each other. */
+export const companionLock = (name: string, purpose: string): string =>
+  `${name.slice(0, NAME_BYTES_MAX - purpose.length - 1)}.${purpose}`;
+
+export interface ClaimKind {
+  /** Also the suffix of the claim's lock. */
+  readonly reason: 'preferred' | 'maintenance';
+  readonly pollMs: number;
+  /** What the holder says when it resigns. */
+  readonly notice: string;
+}
+
+/** The unexpired claim of the first waiter that has one, with that waiter's position in the queue. */
+export async function findClaim(
+  client: Client,
+  name: string,
+  { reason }: ClaimKind,
+): Promise<{ token: number; position: number } | null> {
+  const grants = (await client.locks.find(companionLock(name, reason)))?.grants ?? [];
+  const claims = grants.filter(({ remainingMs }) => remainingMs > 0);
+  if (claims.length === 0) return null;
+  const waiters = (await client.locks.find(name))?.waiters ?? [];
+  for (const [position, { session }] of waiters.entries()) {
+    const claim = claims.find((grant) => grant.session === session);
+    if (claim !== undefined) return { token: claim.token, position };
+  }
+  return null;
+}
+
+/** How a candidate honours the claims of one kind. */
+export class Claim {
+  readonly #site: Site;
+  readonly #kind: ClaimKind;
+  /** The fencing token of the last claim for which this standby has moved back. */
+  #honoured = 0;
+
+  constructor(site: Site, kind: ClaimKind) {
+    this.#site = site;
+    this.#kind = kind;
+  }
+
+  watchAsWaiter(signal: AbortSignal, stepBack: () => void): Promise<void> {
+    const { client, name } = this.#site;
+    return poll(client.clock, this.#kind.pollMs, signal, async () => {
+      const claim = await findClaim(client, name, this.#kind);
+      if (claim === null || claim.position === 0 || claim.token === this.#honoured || signal.aborted) return;
+      this.#honoured = claim.token;
+      stepBack();
+    });
+  }
+
+  watchAsHolder(term: Term, signal: AbortSignal, mayYield: () => boolean): Promise<void> {
+    const { client, name } = this.#site;
+    return poll(client.clock, this.#kind.pollMs, signal, async () => {
+      if (!mayYield() || (await findClaim(client, name, this.#kind))?.position !== 0) return;
+      if (signal.aborted || !mayYield()) return;
+      this.#site.notice(this.#kind.notice);
+      term.end({ reason: this.#kind.reason });
+    });
+  }
+}

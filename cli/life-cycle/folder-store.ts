@@ -1,0 +1,43 @@
+/** What the life cycle needs of a folder's files. folder/disk-store.ts has them on a disk, and the simulator in memory. */
+
+import type { LockHandle } from '../../core/index.ts';
+import type { TermId } from './precedence.ts';
+import type { Impediment } from './resource.ts';
+
+export interface FolderStore {
+  readonly path: string;
+  /** Waits for the cluster, and rejects if the folder's settings are wrong. */
+  open(signal: AbortSignal): Promise<void>;
+  /** Why this node could not take the folder over now. */
+  check(): Promise<Impediment | null>;
+  /** The term from which the files are. `isAhead`: they have more unsaved changes than a crash may lose. */
+  lastTerm(): Promise<(TermId & { readonly isAhead?: boolean | undefined }) | null>;
+  /** Moves files that are ahead into a copy, if a later holder has saved, so that they can no longer win. */
+  setAsideIfOutdated(): Promise<void>;
+  /** The absolute paths of such copies. */
+  listNewerCopies(): Promise<string[]>;
+  /** Puts the right files into the folder. `onOutage` is called when a later save waits for the cluster. */
+  takeOver(lock: LockHandle, signal: AbortSignal, onOutage: () => void): Promise<HeldFolder>;
+  /** Shows this node's commands whether the saves fail. */
+  showUnsaved(isUnsaved: boolean): void;
+}
+
+export interface HeldFolder {
+  readonly term: TermId;
+  /** Whether the node's own files have won, which no save may have yet. */
+  readonly keepsFiles: boolean;
+  /** Pauses the service while it reads the changes. */
+  saveRunning(): Promise<void>;
+  /** Whether the next save usually does not have this error. */
+  isTransient(error: unknown): boolean;
+  /** What the saves leave out although the owner has not excluded it, as a clause. */
+  describeSkipped(): string | null;
+  /** folder/saver.ts describes these. */
+  readonly saver: {
+    saveStopped(): Promise<void>;
+    markSaved(): Promise<void>;
+    markAhead(): Promise<void>;
+    clearAhead(): Promise<void>;
+    hasChanges(): Promise<boolean>;
+  };
+}

@@ -1,0 +1,74 @@
+/**
+ * Reports the files on this node that have lost although they were ahead of the last save, until the owner removes
+ * them. The record is a lasting key, so that the problem also shows while this node is off.
+ */
+
+import { utf8 } from '../../core/base/bytes.ts';
+import { crc32c } from '../../core/base/crc32c.ts';
+import { reportKey } from '../services/folders.ts';
+import { NEWER_COPIES_MAX, type NewerRecord, recordKey } from '../services/life-cycles.ts';
+import type { FolderStore } from './folder-store.ts';
+import { poll } from './pause.ts';
+import type { Site } from './resource.ts';
+import type { StateReport } from './state-report.ts';
+
+const POLL_MS = 3_000;
+
+type Role = 'holder' | 'standby';
+
+export class NewerFiles {
+  /** Resolves when no update is in flight, which may be moving the folder's files. */
+  idle: Promise<void> = Promise.resolve();
+  readonly #site: Site;
+  readonly #store: FolderStore;
+  readonly #report: StateReport;
+  readonly #key: string;
+  /** The key's value; undefined until it has been read. */
+  #recorded: string | null | undefined;
+  /** Whether another node has run the service without the files that are still in this node's folder. */
+  #isPassedOver = false;
+
+  constructor(site: Site, store: FolderStore, report: StateReport) {
+    this.#site = site;
+    this.#store = store;
+    this.#report = report;
+    this.#key = recordKey(site.name, `newer@${crc32c(utf8(`${site.node} ${store.path}`)).toString(16)}`);
+  }
+
+  watch(role: Role, signal: AbortSignal): Promise<void> {
+    return poll(this.#site.client.clock, POLL_MS, signal, () => this.update(role, signal));
+  }
+
+  /** After a failure, the next call is the retry. */
+  update(role: Role, signal?: AbortSignal): Promise<void> {
+    this.idle = this.idle.then(() => this.#update(role, signal)).catch(() => {});
+    return this.idle;
+  }
+
+  async #update(role: Role, signal: AbortSignal | undefined): Promise<void> {
+    const { client, name, node } = this.#site;
+    const store = this.#store;
+    const isAhead = async (): Promise<boolean> =>
+      role === 'standby' && (await store.lastTerm())?.isAhead === true;
+    if (await isAhead()) await store.setAsideIfOutdated().catch(() => {});
+    const isPassedOver =
+      (await isAhead()) && (this.#isPassedOver || (await client.kv.get(reportKey(name))) !== null);
+    const copies = (await store.listNewerCopies()).slice(0, NEWER_COPIES_MAX);
+    // That report may be this node's own.
+    if (signal?.aborted) return;
+    this.#isPassedOver = isPassedOver;
+    const paths = [...(isPassedOver ? [store.path] : []), ...copies];
+    const record: NewerRecord | null = paths.length === 0 ? null : { node, paths };
+    // Full disks refuse the lasting key, but not the node's ephemeral one.
+    if (this.#report.update({ newer: paths }) && record !== null)
+      this.#site.warn(
+        `Warning: the service has continued without the newer files in ${paths.join(' and ')}.`,
+      );
+    const value = record && JSON.stringify(record);
+    if (value === this.#recorded) return;
+    this.#recorded = undefined;
+    if (value !== ((await client.kv.get(this.#key))?.value ?? null))
+      await (value === null ? client.kv.delete(this.#key) : client.kv.put(this.#key, value));
+    this.#recorded = value;
+  }
+}

@@ -1,0 +1,91 @@
+/** Returns a lock to its preferred node, which claims it after a period without trouble. */
+
+import type { LockHandle } from '../../core/index.ts';
+import type { Health } from '../health/health.ts';
+import { Claim, type ClaimKind, companionLock } from './claim.ts';
+import { poll, scoped } from './pause.ts';
+import type { Site, Term } from './resource.ts';
+
+const PREFERRED: ClaimKind = {
+  reason: 'preferred',
+  pollMs: 500,
+  notice: 'Handing over to the preferred node.',
+};
+/** A longer pause between two responses means that the node had lost the cluster. A leader election is shorter. */
+const RESPONSE_GAP_MS_MAX = 3_000;
+
+export interface PreferredNode {
+  readonly name: string;
+  /** May become true later, since a unit can start before DHCP has given the machine its address or name. */
+  readonly isThisNode: boolean;
+  readonly afterMs: number;
+}
+
+export interface PreferenceOptions {
+  readonly node: PreferredNode;
+  readonly health: Health;
+  /** The preferred node claims the lock only while its address's interface is connected. */
+  readonly address: { readonly isConnected: boolean } | null;
+  /** The holder resigns only while its saves succeed. */
+  readonly folder: { readonly mayMove: boolean } | null;
+}
+
+export class Preference extends Claim {
+  readonly #site: Site;
+  readonly #options: PreferenceOptions;
+
+  constructor(site: Site, options: PreferenceOptions) {
+    super(site, PREFERRED);
+    this.#site = site;
+    this.#options = options;
+  }
+
+  override async watchAsWaiter(signal: AbortSignal, stepBack: () => void): Promise<void> {
+    await scoped(signal, (asOther, cancel) => {
+      void poll(this.#site.client.clock, PREFERRED.pollMs, asOther, async () => {
+        if (this.#options.node.isThisNode) cancel();
+      });
+      return super.watchAsWaiter(asOther, stepBack);
+    });
+    await this.#claim(signal);
+  }
+
+  override async watchAsHolder(term: Term, signal: AbortSignal, mayYield: () => boolean): Promise<void> {
+    const { node, folder } = this.#options;
+    if (node.isThisNode) return;
+    await super.watchAsHolder(
+      term,
+      signal,
+      () => !node.isThisNode && folder?.mayMove !== false && mayYield(),
+    );
+  }
+
+  async #claim(signal: AbortSignal): Promise<void> {
+    const { client, name } = this.#site;
+    const { node, health, address } = this.#options;
+    let claim = null as LockHandle | null;
+    const withdraw = async (): Promise<void> => {
+      if (claim?.held) await claim.release().catch(() => {});
+    };
+    let steadySince = client.clock.now();
+    let respondedAt = steadySince;
+    let { failedChecks } = health;
+    await poll(client.clock, PREFERRED.pollMs, signal, async () => {
+      await client.locks.find(name);
+      const now = client.clock.now();
+      const isSteady =
+        now - respondedAt <= RESPONSE_GAP_MS_MAX &&
+        failedChecks === health.failedChecks &&
+        address?.isConnected !== false;
+      respondedAt = now;
+      failedChecks = health.failedChecks;
+      if (!isSteady) {
+        steadySince = now;
+        await withdraw();
+      } else if (now - steadySince >= node.afterMs && !claim?.held) {
+        claim = await client.lock(companionLock(name, PREFERRED.reason), { shared: true, signal });
+      }
+    });
+    await withdraw();
+  }
+}

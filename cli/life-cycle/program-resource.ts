@@ -1,0 +1,112 @@
+/**
+ * A command or a container as a resource. It has the one stop procedure: the service's own signal, its timeout, and
+ * then a reported kill. A lease that ends earlier overrides the timeout, by timers that do not depend on this code.
+ */
+
+import type { LockHandle } from '../../core/index.ts';
+import type { Cause, State, Stop } from './machine.ts';
+import { type Impediment, notReady, type Resource, type Site, type Term } from './resource.ts';
+
+export const STOP_TIMEOUT_MS_MAX = 3_600_000;
+/** systemd's default, which `enable --folder` also sets. */
+export const UNIT_STOP_MS_DEFAULT = 90_000;
+/** What is left of a unit's stop timeout after the kill, to release the lock, and also to make a small final save. */
+const RELEASE_RESERVE_MS = 3_000;
+const SAVE_RESERVE_MS = 15_000;
+/** A large folder gets this many times the duration of its takeover in addition. */
+const SAVE_RESERVE_FACTOR = 3;
+
+export interface StopRequest {
+  /** Whether the service has already received the user's signal. */
+  readonly isSignalled: boolean;
+  /** The time until the kill; null for the grace period. An earlier kill that is already due stays. */
+  readonly timeoutMs: number | null;
+}
+
+export interface Program {
+  readonly name: string;
+  /** The stop timeout that a container has by itself, or 0. Null for a command, which receives the user's signals. */
+  readonly ownStopTimeoutMs: number | null;
+  /** Why it could not start now. */
+  findProblem(): Promise<string | null>;
+  /** Resolves when none of its processes is left. */
+  run(lock: LockHandle): Promise<{ readonly cause: Cause; readonly wasKilled: boolean }>;
+  stop(request: StopRequest): void;
+}
+
+export interface ProgramOptions {
+  readonly graceMs: number | null;
+  readonly stopTimeoutMs: number | null;
+  readonly folder: { readonly takeoverMs: number } | null;
+  /** Null outside bramble's units. The timeout is null if systemd does not say. */
+  readonly unit: { readStopTimeoutMs(): Promise<number | null> } | null;
+}
+
+export class ProgramResource implements Resource {
+  readonly #site: Site;
+  readonly #program: Program;
+  readonly #options: ProgramOptions;
+  /** Null unless the program runs. */
+  #ended: Promise<void> | null = null;
+  #unitStopMs: number | null = null;
+
+  constructor(site: Site, program: Program, options: ProgramOptions) {
+    this.#site = site;
+    this.#program = program;
+    this.#options = options;
+  }
+
+  async check(): Promise<Impediment | null> {
+    return notReady(await this.#program.findProblem());
+  }
+
+  async start({ lock, end }: Term): Promise<void> {
+    const { name } = this.#program;
+    this.#ended = this.#program.run(lock).then(({ cause, wasKilled }) => {
+      this.#ended = null;
+      if (wasKilled)
+        this.#site.warn(
+          `Warning: ${name} did not stop in time, so it was killed. --stop-signal and --stop-timeout set how it is stopped, and --grace its time when the lease ends.`,
+        );
+      end(cause);
+    });
+    // D-Bus may be gone when the machine shuts down.
+    if (this.#timeoutAfterSignalMs() !== null) void this.#readUnitTimeout();
+  }
+
+  async stop({ reason }: Stop): Promise<void> {
+    // `onChange` has acted on a signal, and the program's own timers act on the end of the lease.
+    if (this.#ended !== null && reason !== 'signal' && reason !== 'lease')
+      this.#program.stop({ isSignalled: false, timeoutMs: this.#timeoutMs() });
+    await this.#ended;
+  }
+
+  onChange(state: State): void {
+    if (state.name !== 'stopping' || state.stop.signal === null || this.#ended === null) return;
+    const timeoutMs = this.#timeoutAfterSignalMs();
+    if (timeoutMs !== null) this.#program.stop({ isSignalled: true, timeoutMs });
+    else if (state.stop.isUrged) this.#program.stop({ isSignalled: false, timeoutMs });
+  }
+
+  async #readUnitTimeout(): Promise<void> {
+    this.#unitStopMs = (await this.#options.unit?.readStopTimeoutMs()) ?? this.#unitStopMs;
+  }
+
+  #timeoutMs(): number | null {
+    const { stopTimeoutMs, graceMs } = this.#options;
+    const { ownStopTimeoutMs } = this.#program;
+    return stopTimeoutMs ?? (ownStopTimeoutMs === null ? null : Math.max(ownStopTimeoutMs, graceMs ?? 0));
+  }
+
+  /** Null if the service may take any time. In a unit, the stop must end before systemd kills this process. */
+  #timeoutAfterSignalMs(): number | null {
+    const { unit, folder } = this.#options;
+    const timeoutMs = this.#timeoutMs();
+    if (unit === null || (timeoutMs === null && folder === null)) return timeoutMs;
+    if (timeoutMs !== null && this.#unitStopMs === null) return timeoutMs;
+    const unitMs = this.#unitStopMs ?? UNIT_STOP_MS_DEFAULT;
+    const extraMs = timeoutMs === null ? SAVE_RESERVE_FACTOR * (folder?.takeoverMs ?? 0) : 0;
+    const reserveMs = folder === null ? RELEASE_RESERVE_MS : SAVE_RESERVE_MS + extraMs;
+    return Math.min(timeoutMs ?? unitMs, unitMs - Math.min(reserveMs, unitMs / 2));
+  }
+}

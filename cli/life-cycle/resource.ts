@@ -1,0 +1,60 @@
+/** What the life cycle needs of the parts of a service: its folder, its address, and its command or container. */
+
+import type { Client, LockHandle } from '../../core/index.ts';
+import type { Cause, ImpededName, State, Stop } from './machine.ts';
+
+/** One service on one node. */
+export interface Site {
+  readonly client: Client;
+  /** The lock's name. */
+  readonly name: string;
+  /** This node's name in reports. */
+  readonly node: string;
+  readonly ttlMs: number;
+  warn(text: string): void;
+  /** Like `warn`, but --quiet omits it. */
+  notice(text: string): void;
+}
+
+/** The time from a grant to its release. */
+export interface Term {
+  readonly lock: LockHandle;
+  /** Stops the service. It does nothing once the term is over. */
+  end(cause: Cause): void;
+}
+
+/** Why a node stays out of the lock's queue. */
+export interface Impediment {
+  readonly name: ImpededName;
+  readonly detail?: string;
+  /** Whether the node still takes the lock if nobody else holds it or waits for it. */
+  readonly mayTry: boolean;
+}
+
+export const notReady = (detail: string | null): Impediment | null =>
+  detail === null ? null : { name: 'not-ready', detail, mayTry: true };
+
+/** The methods are in the order of their calls. Each `signal` is aborted when the state of that call ends. */
+export interface Participant {
+  /** Begins a campaign. A rejection ends the process. */
+  standBy?(signal: AbortSignal): Promise<void>;
+  /** Polled during a campaign, and never on the holder. A rejection ends the process. */
+  check?(): Promise<Impediment | null>;
+  /** Runs after the grant, for all participants at once, and may end the term before anything has started. */
+  prepare?(term: Term, signal: AbortSignal): Promise<void>;
+  /** Runs before the release, in reverse order. It must not reject. */
+  finish?(term: Term, stop: Stop): Promise<void>;
+  /** Called after every transition. */
+  onChange?(state: State): void;
+}
+
+/** Resources start in order, and stop in reverse. */
+export interface Resource extends Participant {
+  /** Whether its stop is the final save. Only that stop may reject, and it is then repeated. */
+  readonly savesOnStop?: boolean;
+  /** Whether the standbys wait for this node's final save. It then takes the lock for that, whatever impedes it. */
+  readonly owesSave?: boolean;
+  /** Unless this rejects, `stop` follows. */
+  start(term: Term, signal: AbortSignal): Promise<void>;
+  stop(stop: Stop, signal: AbortSignal): Promise<void>;
+}
