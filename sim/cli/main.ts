@@ -15,12 +15,13 @@ import { SCRIPT_NAMES } from '../liveness/simulation.ts';
 import { LOAD_SCRIPT_NAMES } from '../load/simulation.ts';
 import type { Run } from '../runner.ts';
 import { SCENARIO_NAMES } from '../scenarios/names.ts';
+import { EPISODE_NAMES } from '../services/simulation.ts';
 import { playgroundUrl } from './playground.ts';
 import { type SeedReport, Summary, toReport } from './report.ts';
-import { runApiSeed, runLivenessSeed, runLoadSeed, runSeed } from './run-seed.ts';
+import { runApiSeed, runLivenessSeed, runLoadSeed, runSeed, runServicesSeed } from './run-seed.ts';
 import { shrink } from './shrink.ts';
 
-const HELP = `Usage: npm run sim -- [--seeds N | --for 3m] [--seed S] [--jobs J] [--json] [--no-shrink] [--api | --recipes | --liveness | --load]
+const HELP = `Usage: npm run sim -- [--seeds N | --for 3m] [--seed S] [--jobs J] [--json] [--no-shrink] [--api | --recipes | --liveness | --load | --services]
 
 Runs four or six servers and several clients on a simulated network, disk and clock, and injects faults drawn from the
 seed. Checks Raft's invariants after every event and the linearizability of the clients' history at the end.
@@ -37,6 +38,7 @@ seed. Checks Raft's invariants after every event and the linearizability of the 
   --liveness     require progress while faults last: slow links and disks, a failed minority, frequent leader changes
   --load         raise the load past what slow servers or links can carry, and lower it again; require steady
                  throughput, no lost lock and no leader change. A single seed also prints its measurements
+  --services     run the life cycle of a service with a folder; require one copy at a time, and no unreported loss
   --jobs J       number of parallel processes (default: 1)
   --json         print one JSON object per seed
   --log          print server logs and injected faults to stderr
@@ -45,6 +47,7 @@ seed. Checks Raft's invariants after every event and the linearizability of the 
 Scenarios: ${SCENARIO_NAMES.join(', ')}
 Scenarios of --liveness: ${SCRIPT_NAMES.join(', ')}
 Scenarios of --load: ${LOAD_SCRIPT_NAMES.join(', ')}
+Scenarios of --services: ${EPISODE_NAMES.join(', ')}
 mixed-releases runs the servers of earlier releases from git history, with upgrades and rollbacks as faults. With --load,
 it gives them the followers and a quarter of the clients; servers=0.10.0 and clients=0.10.0 give one release all of them.
 
@@ -68,6 +71,7 @@ async function reportSeed(seed: number, flags: Flags, faults: readonly number[] 
     toReport(run, [...scenarioFlags(flags), ...replay].join(' '));
   if (flags.liveness) return report(await runLivenessSeed(seed, options), '--liveness');
   if (flags.load) return report(await runLoadSeed(seed, options), '--load');
+  if (flags.services) return report(await runServicesSeed(seed, options), '--services');
   if (flags.api) return report(await runApiSeed(seed, options), '--api');
   if (flags.releases) return report(await runSeed(seed, { ...options, releasesOnly: true }), '--releases');
   const run = await runSeed(seed, { ...options, faults });
@@ -111,6 +115,7 @@ function parse() {
       recipes: { type: 'boolean' },
       liveness: { type: 'boolean' },
       load: { type: 'boolean' },
+      services: { type: 'boolean' },
       api: { type: 'boolean' },
       log: { type: 'boolean' },
       help: { type: 'boolean', short: 'h' },
@@ -152,7 +157,7 @@ async function main(): Promise<number> {
         : values.faults.split(',').map((each) => parseInteger(each, 'faults'));
   const untilMs = forMs === null ? Number.POSITIVE_INFINITY : startedAt + forMs;
   const summary = new Summary({
-    hasMinimums: !values.releases && !values.api && !values.liveness && !values.load,
+    hasMinimums: !values.releases && !values.api && !values.liveness && !values.load && !values.services,
   });
   const printReport = (report: SeedReport): void => {
     summary.add(report);
@@ -170,7 +175,7 @@ async function main(): Promise<number> {
     for (let number = 0; number < count && performance.now() < untilMs; number += step)
       printReport(await reportSeed(first + number, values, faults));
   } else {
-    const switches = (['no-shrink', 'releases', 'api', 'liveness', 'load'] as const).filter(
+    const switches = (['no-shrink', 'releases', 'api', 'liveness', 'load', 'services'] as const).filter(
       (name) => values[name],
     );
     const sharedArgs = ['--json', '--step', String(jobs), ...switches.map((name) => `--${name}`)];
@@ -192,7 +197,7 @@ async function main(): Promise<number> {
 
 /** Formats the playground URL that replays a failing run event by event. */
 function watchLine({ seed, replay }: SeedReport): string {
-  if (/ --(releases|api|liveness|load|scenario)\b/.test(replay ?? '')) return '';
+  if (/ --(releases|api|liveness|load|services|scenario)\b/.test(replay ?? '')) return '';
   const faults = / --faults (\S+)$/.exec(replay ?? '')?.[1] ?? null;
   const address = playgroundUrl(seed, faults);
   return address === null ? '' : `  watch:  ${address}\n`;

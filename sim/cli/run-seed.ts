@@ -69,6 +69,11 @@ export async function runLoadSeed(seed: number, options: Options<RunOptions> = {
   return inMacrotask(() => atOnce(simulateLoad({ ...options, releases, seed, settle })));
 }
 
+export async function runServicesSeed(seed: number, options: Options<RunOptions> = {}): Promise<Run> {
+  const { simulateServices } = await import('../services/simulation.ts');
+  return inMacrotask(() => atOnce(simulateServices({ ...options, seed, settle })));
+}
+
 /** One seed of the API simulation in this many uses the real limits, and the others use scaled-down ones. */
 const REAL_LIMITS_EVERY = 5;
 

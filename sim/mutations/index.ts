@@ -27,6 +27,7 @@ import { MEMBERS } from './members.ts';
 import type { Mutation } from './mutation.ts';
 import { RECIPES } from './recipes.ts';
 import { REPLICATION } from './replication.ts';
+import { SERVICES } from './services.ts';
 import { STATE_MACHINE } from './state-machine.ts';
 
 export type { Mutation };
@@ -43,4 +44,5 @@ export const MUTATIONS: readonly Mutation[] = [
   ...API,
   ...RECIPES,
   ...LIVENESS,
+  ...SERVICES,
 ];

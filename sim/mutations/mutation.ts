@@ -17,6 +17,8 @@ export interface Mutation extends Edit {
   readonly isApi?: boolean;
   /** True: the seeds are those of the liveness simulation (`npm run sim -- --liveness`). */
   readonly isLiveness?: boolean;
+  /** True: the seeds are those of the service simulation (`npm run sim -- --services`). */
+  readonly isServices?: boolean;
   /**
    * The simulator must detect the mutation within this many seeds. Allow a wide margin, because any code change alters
    * what a seed does.

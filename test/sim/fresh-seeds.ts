@@ -15,6 +15,7 @@ const MODES = [
   { title: 'simulation with earlier releases', flags: ['--scenario', 'mixed-releases'] },
   { title: 'liveness simulation', flags: ['--liveness'] },
   { title: 'load simulation', flags: ['--load'] },
+  { title: 'service simulation', flags: ['--services'] },
 ];
 
 /** Declares a test for each mode of the simulator, which runs as many seeds as fit into `budget`, such as `2m`. */

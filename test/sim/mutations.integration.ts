@@ -16,6 +16,9 @@ const QUICK = [
   'no fsync before the acknowledgement',
   'a deadline is measured from the response to the acquire',
   'a fencing token repeats after a failover',
+  'a standby does not wait for the last holder after an outage',
+  'a service that ignores its signal is left to systemd, which prevents the final save',
+  'a standby checks its readiness only once',
 ];
 
 test('mutation: each pattern occurs exactly once in its file', async (t) => {

@@ -1,0 +1,76 @@
+/** Faults that overlap at random, some of them aimed at a node that has just changed its state. */
+
+import { CommandError } from '../../cli/process/exit.ts';
+import { BrambleError } from '../../core/base/errors.ts';
+import { type ServiceNode, TTL_MS } from './node.ts';
+import type { ServiceStage } from './stage.ts';
+
+const AIMED_CHANCE = 0.15;
+const AIMED_MAX = 4;
+
+type Fault = (stage: ServiceStage, node: ServiceNode, forMs: number) => unknown;
+
+/** Begins a fault, and ends it with the function that `begin` returns. */
+const lasting =
+  (begin: (node: ServiceNode, stage: ServiceStage) => () => void): Fault =>
+  (stage, node, forMs) =>
+    stage.pause(forMs).then(begin(node, stage));
+
+function raise<Flag extends string>(flags: Record<NoInfer<Flag>, boolean>, flag: Flag): () => void {
+  flags[flag] = true;
+  return () => {
+    flags[flag] = false;
+  };
+}
+
+const FAULTS: Readonly<Record<string, Fault>> = {
+  signal: ({ prng }, node) => node.signal(prng.pick(['SIGTERM', 'SIGTERM', 'SIGINT', 'SIGHUP'] as const)),
+  crash: (_stage, node) => node.crashUnit(),
+  freeze: (_stage, node, forMs) => node.freeze(forMs),
+  partition: lasting((node, stage) => stage.cutOff([node])),
+  'switch-off': lasting((_node, stage) => stage.cutOff(stage.nodes)),
+  'failing-saves': lasting(({ disk }) => raise(disk, 'failsSaves')),
+  'failing-check': lasting((node) => raise(node, 'failsCheck')),
+  'failing-start': lasting((node) => raise(node, 'failsAtStart')),
+  'missing-program': lasting((node) => raise(node, 'isProgramMissing')),
+  'pulled-plug': lasting((node) => {
+    node.cutPower();
+    return () => node.boot();
+  }),
+  async reboot(stage, node, forMs) {
+    await node.powerOff();
+    await stage.pause(forMs);
+    node.boot();
+  },
+  async 'interrupted-restore'(stage, _node, forMs) {
+    const { client, life } = stage.connect();
+    const restored = stage.restore(client).catch((error: unknown) => {
+      if (!(error instanceof BrambleError || error instanceof CommandError)) throw error;
+    });
+    await Promise.race([restored, stage.pause(forMs)]);
+    life.dead = true;
+  },
+};
+
+export async function mixFaults(stage: ServiceStage): Promise<void> {
+  const { prng } = stage;
+  const active: unknown[] = [];
+  const inject = (node: ServiceNode, kind = prng.pick(Object.keys(FAULTS))): void => {
+    stage.recordFault(kind === 'signal' ? `signal-while-${node.state}` : kind, node.name);
+    active.push((FAULTS[kind] as Fault)(stage, node, prng.between(100, 2 * TTL_MS)));
+  };
+  const aimed: Promise<void>[] = [];
+  stage.onState = (node) => {
+    if (aimed.length >= AIMED_MAX || !prng.chance(AIMED_CHANCE)) return;
+    const kind = prng.chance(0.5) ? 'signal' : undefined;
+    aimed.push(stage.pause(prng.pick([0, 5, 100])).then(() => inject(node, kind)));
+  };
+  for (let left = prng.between(3, 8); left > 0; left--) {
+    inject((prng.chance(0.6) && stage.holder) || prng.pick(stage.nodes));
+    await stage.pause(prng.between(0, TTL_MS));
+  }
+  await Promise.all(active);
+  stage.onState = () => {};
+  await Promise.all(aimed);
+  await Promise.all(active);
+}

@@ -1,0 +1,162 @@
+/**
+ * A folder whose content is one number (history.ts). The real `decide` chooses whose files win, from real markers, and a
+ * save is one fenced write of the real head. The copying of blocks has its own tests in test/cli/folder.
+ */
+
+import { decide, type FirstMark, type Held, isOutdated, type Setting } from '../../cli/folder/decision.ts';
+import type { FolderStore, HeldFolder } from '../../cli/life-cycle/folder-store.ts';
+import type { Impediment } from '../../cli/life-cycle/resource.ts';
+import { type Head, headKey } from '../../cli/services/folders.ts';
+import { sleep } from '../../core/base/ports.ts';
+import type { Client } from '../../core/client/client.ts';
+import type { LockHandle } from '../../core/client/lock/lock-handle.ts';
+import { type OutageWait, outlastOutage } from '../../core/client/request/retry.ts';
+
+export const NAME = 'app';
+export const PATH = '/srv/app';
+/** Long enough for faults to meet a node in the states `starting` and `saving`. */
+const COPY_MS = 150;
+
+export type ModelHead = Head & { readonly content: number };
+
+/** What outlasts a node's processes. */
+export class Disk {
+  content: number | null = null;
+  marker: (Held & Setting) | null = null;
+  first: FirstMark | null = null;
+  /** By path. The other kinds of copies are not reported, and may be deleted. */
+  readonly newerCopies = new Map<string, number>();
+  failsSaves = false;
+  /** When the last save that has ended began, whether it has succeeded or not. */
+  attemptedAtMs = 0;
+
+  setAsideAsNewer(): void {
+    if (this.content !== null) this.newerCopies.set(`${PATH}/.bramble/newer-${this.content}`, this.content);
+    [this.content, this.marker] = [null, null];
+  }
+}
+
+export async function readHead(client: Client, wait: OutageWait = {}): Promise<ModelHead | null> {
+  const entry = await outlastOutage(client.clock, () => client.kv.get(headKey(NAME)), wait);
+  return entry && JSON.parse(entry.value);
+}
+
+export async function commit(
+  client: Client,
+  lock: LockHandle,
+  save: Pick<ModelHead, 'number' | 'firstToken' | 'content'>,
+  onOutage?: () => void,
+): Promise<void> {
+  const head: ModelHead = { ...save, token: lock.token, format: 1, side: 0, from: 0, digest: '', savedAt: 0 };
+  const put = () => client.kv.put(headKey(NAME), JSON.stringify(head), { lock });
+  await outlastOutage(client.clock, put, { signal: lock.signal, onOutage });
+}
+
+export class ModelFolder implements FolderStore {
+  readonly path = PATH;
+  readonly #client: Client;
+  readonly #disk: Disk;
+  #isSaved = false;
+
+  constructor(client: Client, disk: Disk) {
+    this.#client = client;
+    this.#disk = disk;
+  }
+
+  async open(signal: AbortSignal): Promise<void> {
+    this.#isSaved = (await readHead(this.#client, { signal })) !== null;
+  }
+
+  async check(): Promise<Impediment | null> {
+    this.#isSaved ||= (await readHead(this.#client)) !== null;
+    return this.#isSaved || this.#disk.first !== null ? null : { name: 'waiting', mayTry: false };
+  }
+
+  async lastTerm(): Promise<Held | null> {
+    return this.#disk.marker;
+  }
+
+  async setAsideIfOutdated(): Promise<void> {
+    const head = await readHead(this.#client);
+    if (head !== null && isOutdated(this.#disk.marker, head)) this.#disk.setAsideAsNewer();
+  }
+
+  async listNewerCopies(): Promise<string[]> {
+    return [...this.#disk.newerCopies.keys()];
+  }
+
+  showUnsaved(): void {}
+
+  async takeOver(lock: LockHandle, signal: AbortSignal, onOutage: () => void): Promise<HeldFolder> {
+    const [client, disk, { token }] = [this.#client, this.#disk, lock];
+    const { clusterId } = await outlastOutage(client.clock, () => client.status(), { signal });
+    const head = await readHead(client, { signal });
+    await sleep(client.clock, COPY_MS);
+    signal.throwIfAborted();
+    const { marker, first, content } = disk;
+    const local = { marker, first, isEmpty: content === null, fingerprint: String(content) };
+    const decision = decide({ name: NAME, clusterId, head, ...local });
+    if (decision.type === 'wait' || decision.type === 'refuse')
+      throw new Error(`a holder must ${decision.type}`);
+    const keepsFiles = decision.type !== 'restore';
+    if (!keepsFiles && decision.aside === 'newer') disk.setAsideAsNewer();
+    if (!keepsFiles) disk.content = (head as ModelHead).content;
+    disk.attemptedAtMs = client.clock.now();
+    disk.marker = {
+      name: NAME,
+      phase: 'held',
+      clusterId,
+      firstToken: head?.firstToken ?? token,
+      token,
+      number: 0,
+      base: head && { token: head.token, number: head.number },
+      fingerprint: null,
+      isAhead: keepsFiles ? marker?.isAhead : undefined,
+    };
+    const saver = this.#createSaver(lock, disk.marker, head?.content ?? null, onOutage);
+    const { saveStopped } = saver;
+    return {
+      term: disk.marker,
+      keepsFiles,
+      saver,
+      saveRunning: saveStopped,
+      isTransient: () => false,
+      describeSkipped: () => null,
+    };
+  }
+
+  #createSaver(
+    lock: LockHandle,
+    { firstToken }: Held,
+    base: number | null,
+    onOutage: () => void,
+  ): HeldFolder['saver'] {
+    const [client, disk] = [this.#client, this.#disk];
+    /** Null while a commit is in doubt. */
+    let saved = base;
+    let number = 0;
+    const mark = async (changes: Partial<Held>): Promise<void> => {
+      if (disk.marker?.token === lock.token) disk.marker = { ...disk.marker, ...changes };
+    };
+    const save = async (): Promise<void> => {
+      const content = disk.content as number;
+      await sleep(client.clock, COPY_MS);
+      if (disk.failsSaves) throw new Error('the folder is too large');
+      if (content === saved) return;
+      saved = null;
+      await mark({ number: ++number });
+      await commit(client, lock, { number, firstToken, content }, onOutage);
+      [saved, disk.first] = [content, null];
+    };
+    return {
+      saveStopped() {
+        const startedAtMs = client.clock.now();
+        return save().finally(() => (disk.attemptedAtMs = startedAtMs));
+      },
+      markSaved: () => mark({ fingerprint: String(saved), isAhead: undefined }),
+      markAhead: () => mark({ isAhead: true }),
+      clearAhead: () => mark({ isAhead: undefined }),
+      hasChanges: async () => disk.content !== saved,
+    };
+  }
+}

@@ -1,0 +1,39 @@
+/**
+ * The service simulation. Three nodes run the real life cycle of `elect` and `vip` (cli/life-cycle) for a model service
+ * with a folder. Two copies must never run, every loss beyond the promise must be reported and its files kept, and the
+ * service must return.
+ */
+
+import { type Run, Runner, type RunOptions, type Steps } from '../runner.ts';
+import { EPISODES } from './episodes.ts';
+import { ServiceStage } from './stage.ts';
+
+const RUN_MS_MAX = 900_000;
+
+type EpisodeName = keyof typeof EPISODES;
+
+export const EPISODE_NAMES = Object.keys(EPISODES) as EpisodeName[];
+
+/** Without scenarios, a seed has the mixed faults and one episode that it draws, in either order. */
+export function simulateServices(options: RunOptions): Steps<Run> {
+  const runner = new Runner(options);
+  const named = (options.scenarios ?? []) as readonly EpisodeName[];
+  if (!named.every((name) => EPISODE_NAMES.includes(name)))
+    throw new Error(`a service run has the scenarios ${EPISODE_NAMES.join(', ')}`);
+  const drawn: EpisodeName[] = [runner.prng.pick(EPISODE_NAMES), 'mixed-faults'];
+  if (runner.prng.chance(0.5)) drawn.reverse();
+  return runner.run(
+    runner.script(RUN_MS_MAX, async () => {
+      const stage = new ServiceStage(runner);
+      let holder = await stage.settle();
+      for (const name of named.length > 0 ? named : drawn) {
+        stage.recordFault(name, holder.name);
+        await EPISODES[name].play(stage, holder);
+        holder = await stage.settle();
+        await stage.checkFiles(holder, name, EPISODES[name].mayLose);
+      }
+      runner.results.leaders = stage.cluster.terms.size;
+      runner.results.entries = Math.max(...stage.cluster.servers.map(({ raft }) => raft?.commitIndex ?? 0));
+    }),
+  );
+}

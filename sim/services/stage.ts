@@ -1,0 +1,181 @@
+/** Three nodes that share a service, their owner's view through `status`, and the checks after each episode. */
+
+import { BACKOFF_MS_MAX } from '../../cli/life-cycle/failures.ts';
+import type { State } from '../../cli/life-cycle/machine.ts';
+import { whileStopped } from '../../cli/life-cycle/maintenance.ts';
+import { readLifeCycles } from '../../cli/services/life-cycles.ts';
+import { lockFacts } from '../../cli/services/read.ts';
+import { type ServiceRow, serviceRows } from '../../cli/services/rows.ts';
+import { SNAPSHOT_AFTER_ENTRIES } from '../../core/base/limits.ts';
+import type { Client } from '../../core/client/client.ts';
+import { ELECTIONS_PREFIX } from '../../core/client/recipes/layout.ts';
+import { Stage } from '../liveness/stage.ts';
+import type { Runner } from '../runner.ts';
+import { History } from './history.ts';
+import { commit, type ModelHead, NAME, PATH, readHead } from './model-folder.ts';
+import { KINDS } from './model-program.ts';
+import { HOLDER_WAIT_MS, ServiceNode, type Setup, TTL_MS, UNIT_STOP_MS } from './node.ts';
+
+const STATUS_POLL_MS = 500;
+/** A node notices a change within a few of its polls. */
+const REPORT_MS_MAX = 15_000;
+/** Each delay may occur once. */
+const RECOVERY_MS_MAX = UNIT_STOP_MS + 2 * TTL_MS + HOLDER_WAIT_MS + BACKOFF_MS_MAX;
+/** After a failed hand-over, the preferred node waits for a minute. */
+const RETURN_MS_MAX = RECOVERY_MS_MAX + 60_000;
+
+export class ServiceStage extends Stage {
+  readonly setup: Setup;
+  readonly history = new History();
+  readonly nodes: readonly ServiceNode[];
+  /** Called after each transition of any node. */
+  onState: (node: ServiceNode, state: State) => void = () => {};
+  /** No fault affects the owner's machine. */
+  readonly #owner: Client;
+
+  constructor(runner: Runner) {
+    super(runner, [], { servers: 3, snapshotAfterEntries: SNAPSHOT_AFTER_ENTRIES });
+    const { prng, cluster } = this;
+    this.nodes = cluster.servers.map((server) => new ServiceNode(this, server));
+    this.setup = {
+      kind: prng.pick(Object.keys(KINDS) as Setup['kind'][]),
+      stopTimeoutMs: prng.pick([null, 3_000]),
+      preferred: prng.chance(0.3) ? prng.pick(this.nodes).name : null,
+    };
+    runner.log?.(JSON.stringify(this.setup));
+    const first = prng.pick(this.nodes);
+    first.write();
+    first.disk.first = { name: NAME, mayBeEmpty: false };
+    this.#owner = this.connect().client;
+  }
+
+  get holder(): ServiceNode | undefined {
+    return this.nodes.find(({ state, runsService }) => state === 'holding' && runsService);
+  }
+
+  inAnyOrder(): ServiceNode[] {
+    const left = [...this.nodes];
+    return this.nodes.flatMap(() => left.splice(this.prng.between(0, left.length), 1));
+  }
+
+  /** Cuts these nodes off from all others. Returns the function that heals them. */
+  cutOff(nodes: readonly ServiceNode[]): () => void {
+    const othersOf = (node: ServiceNode) => this.nodes.flatMap((other) => (other === node ? [] : other.name));
+    const heals = nodes.map((node) => this.cluster.network.partition([node.name], othersOf(node)));
+    return () => {
+      for (const heal of heals) heal();
+    };
+  }
+
+  /** Ends every fault, and waits until one node runs the service and the others stand by. */
+  async settle(): Promise<ServiceNode> {
+    const { preferred } = this.setup;
+    for (const node of this.nodes) {
+      Object.assign(node, {
+        isProgramMissing: false,
+        failsAtStart: false,
+        failsCheck: false,
+        isDisabled: false,
+      });
+      node.disk.failsSaves = false;
+      node.boot();
+    }
+    await this.require(
+      'the service runs again',
+      RECOVERY_MS_MAX,
+      this.until(() => this.holder !== undefined),
+    );
+    const isSettled = (): boolean =>
+      this.nodes.filter(({ state }) => state === 'standby').length === 2 &&
+      this.holder !== undefined &&
+      (preferred ?? this.holder.name) === this.holder.name;
+    // By then, the standbys have seen the holder renew its lease.
+    let [sinceMs, starts] = [this.now, 0];
+    const isSteady = (): boolean => {
+      if (!isSettled() || starts !== this.holder?.starts)
+        [sinceMs, starts] = [this.now, this.holder?.starts ?? 0];
+      return this.now - sinceMs >= 0.8 * TTL_MS;
+    };
+    await this.require('every node is back in its place', RETURN_MS_MAX, this.until(isSteady, 200));
+    return this.holder as ServiceNode;
+  }
+
+  /** Requires that `status` soon shows something. */
+  async requireStatus(
+    what: string,
+    shows: (row: ServiceRow) => boolean,
+    withinMs = REPORT_MS_MAX,
+  ): Promise<void> {
+    const poll = async (): Promise<void> => {
+      while (!shows(await this.retry(() => this.#readRow()))) await this.pause(STATUS_POLL_MS);
+    };
+    await this.require(`status shows that ${what}`, withinMs, poll());
+  }
+
+  async #readRow(): Promise<ServiceRow> {
+    const client = this.#owner;
+    const lifeCycles = await readLifeCycles(client, (await client.kv.snapshot(ELECTIONS_PREFIX)).entries);
+    const recipes = {
+      elections: [{ name: NAME, value: null }],
+      instances: [],
+      jobs: [],
+      consumers: [],
+      lifeCycles,
+    };
+    const locks = (await client.locks.list()).map(lockFacts);
+    const nodes = this.nodes.map(({ name }) => ({ id: name, address: name, isDown: false, units: [] }));
+    return serviceRows({ nodes, locks, recipes, formatSpan: String })[0] as ServiceRow;
+  }
+
+  /** Every write must be in the service's files, or else, if the episode may lose any, in files that `status` names. */
+  async checkFiles(holder: ServiceNode, episode: string, mayLose: boolean): Promise<void> {
+    const reported = ({ level, problems }: ServiceRow): (number | null)[] =>
+      this.nodes.flatMap(({ name, disk }) =>
+        [...disk.newerCopies, [PATH, disk.content] as const].flatMap(([path, content]) =>
+          level !== 'ok' && problems.some((text) => text.includes(`${path} on ${name}`)) ? [content] : [],
+        ),
+      );
+    const lost = this.history.findLost([holder.disk.content]);
+    if (lost !== undefined) {
+      const what = `${episode} has lost what ${lost.node} wrote at ${Math.round(lost.atMs)} ms`;
+      if (!mayLose) throw new Error(what);
+      this.runner.countFault('reported-loss');
+      await this.requireStatus(
+        what,
+        (row) => !this.history.findLost([holder.disk.content, ...reported(row)]),
+      );
+    }
+    await this.#resolveProblems(holder);
+  }
+
+  /** The owner deletes the copies, which must end the report. */
+  async #resolveProblems(holder: ServiceNode): Promise<void> {
+    const isAhead = (node: ServiceNode): boolean => node !== holder && node.disk.marker?.isAhead === true;
+    if (!this.nodes.some((node) => isAhead(node) || node.disk.newerCopies.size > 0)) return;
+    holder.write();
+    await this.require(
+      'the newer files become a copy',
+      REPORT_MS_MAX,
+      this.until(() => !this.nodes.some(isAhead)),
+    );
+    for (const { disk } of this.nodes) {
+      for (const content of disk.newerCopies.values()) this.history.excuse(content, holder.disk.content);
+      disk.newerCopies.clear();
+    }
+    await this.requireStatus('the copies are gone', ({ problems }) => !problems.join().includes(PATH));
+  }
+
+  /** Like `folder restore`, which keeps the save that it replaces. Its files count as a write once they are committed. */
+  async restore(client = this.#owner): Promise<void> {
+    const options = { signal: new AbortController().signal, report: () => {} };
+    await whileStopped(client, NAME, options, async (lock) => {
+      if (lock.held && this.nodes.some(({ runsService }) => runsService))
+        this.runner.fail('the service runs during a restore');
+      const { content: replaced, firstToken } = (await readHead(client)) as ModelHead;
+      const chosen = this.history.write(null, 'the owner', this.now);
+      for (const content of [replaced, chosen]) this.history.excuse(content, null);
+      await commit(client, lock, { number: 1, firstToken, content: chosen });
+      this.history.insist(chosen);
+    });
+  }
+}

@@ -1,0 +1,14 @@
+// One seed of each episode of the service simulation. fresh-seeds.ts runs many more.
+
+import test from 'ava';
+import { runServicesSeed } from '#sim/cli/run-seed.ts';
+import { EPISODE_NAMES } from '#sim/services/simulation.ts';
+
+for (const [seed, name] of EPISODE_NAMES.entries())
+  test.serial(`a service keeps its promises in the episode ${name}`, async (t) => {
+    t.like(await runServicesSeed(seed, { scenarios: [name] }), { failure: null, faults: { [name]: 1 } });
+  });
+
+test.serial('a seed replays its run', async (t) => {
+  t.deepEqual(await runServicesSeed(1), await runServicesSeed(1));
+});
