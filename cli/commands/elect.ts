@@ -2,20 +2,20 @@
 
 import { VALUE_BYTES_MAX } from '../../core/base/limits.ts';
 import { escapeControls } from '../../core/base/printable.ts';
-import { ELECTIONS_PREFIX } from '../../core/client/recipes/layout.ts';
-import type { Client, ElectionState, LockHandle } from '../../core/index.ts';
+import type { Client, ElectionState } from '../../core/index.ts';
 import { CLIENT_COMMAND, CONNECTION_EXITS, withClient } from '../client.ts';
 import { CONTAINER_FLAG, CONTAINER_HELP, runsJob } from '../container/container-flags.ts';
-import { CHECK_FLAGS, describeCheck, readCheck } from '../health/check-flags.ts';
+import { PREFER_FLAGS } from '../election/prefer-flags.ts';
+import { readServiceOptions, STOP_FLAGS, STOP_HELP } from '../election/service-flags.ts';
+import { FOLDER_FLAGS, FOLDER_HELP } from '../folder/folder-flags.ts';
+import { CHECK_FLAGS, describeCheck } from '../health/check-flags.ts';
 import { notice } from '../io/report.ts';
-import { FOLDER_FLAGS, FOLDER_HELP, readFolder } from '../lock/folder-flags.ts';
-import { GRACE_FLAG, readGrace, readTtl, TTL_FLAG, WAIT_FLAG } from '../lock/hold-flags.ts';
+import { GRACE_FLAG, TTL_FLAG, WAIT_FLAG } from '../lock/hold-flags.ts';
 import { CLIENT_NAME_FLAG } from '../lock/holder-name.ts';
-import { PREFER_FLAGS, readPreferredNode } from '../lock/prefer-flags.ts';
 import type { Command, Context } from '../parsing/command.ts';
 import { CLIENT_FLAGS } from '../parsing/flags.ts';
 import { EXIT, wrongUsage } from '../process/exit.ts';
-import { CMD_EXIT_NOTES, holdLock } from './lock.ts';
+import { CMD_EXIT_NOTES } from './lock.ts';
 
 const CANDIDATE_FLAGS: readonly string[] = [
   'value',
@@ -24,7 +24,7 @@ const CANDIDATE_FLAGS: readonly string[] = [
   'wait',
   'client-name',
   'container',
-  ...[...CHECK_FLAGS, ...PREFER_FLAGS, ...FOLDER_FLAGS].map(({ name }) => name),
+  ...[...CHECK_FLAGS, ...PREFER_FLAGS, ...STOP_FLAGS, ...FOLDER_FLAGS].map(({ name }) => name),
 ];
 
 export const ELECT: Command = {
@@ -36,6 +36,7 @@ export const ELECT: Command = {
     'CMD runs in this terminal, as it would without bramble. It receives the lock’s name and fencing token in BRAMBLE_LOCK and BRAMBLE_TOKEN. If the lock is lost, for example during a suspend, bramble terminates CMD and all its descendants.',
     'With --check, only a healthy node campaigns. A leader that becomes unhealthy terminates CMD, resigns, and campaigns again when it has recovered. The check also runs on standbys, so it must not depend on CMD.',
     'With --prefer on every candidate, the leader resigns in the same way once the preferred node has stood by for --prefer-after.',
+    STOP_HELP,
     CONTAINER_HELP,
     FOLDER_HELP,
     '--leader prints the leader’s value, or an empty line if it published none. If there is no leader, it exits with 1. A dead leader is reported for at most its TTL, or twice that across a failover.',
@@ -59,6 +60,7 @@ export const ELECT: Command = {
     { ...WAIT_FLAG, isFlagOnly: true },
     ...CHECK_FLAGS,
     ...PREFER_FLAGS,
+    ...STOP_FLAGS,
     CONTAINER_FLAG,
     ...FOLDER_FLAGS,
     CLIENT_NAME_FLAG,
@@ -100,50 +102,13 @@ async function campaign(context: Context, name: string): Promise<number> {
   }
   if (Buffer.byteLength(value ?? '') > VALUE_BYTES_MAX)
     throw wrongUsage(`bramble elect: --value must have at most ${VALUE_BYTES_MAX} bytes`);
-  const ttlMs = readTtl(context);
-  const check = readCheck(context);
-  const preferred = readPreferredNode(context);
-  const folderOptions = readFolder(context);
+  const options = readServiceOptions(context);
+  const { check } = options;
   // Only a unit's journal and a terminal show the check. cron would mail it, with any password in it.
   if (context.environment.BRAMBLE_UNIT !== undefined || (check !== null && context.output.errorIsTerminal))
     notice(context, describeCheck(check));
   // Imported lazily: the wrapper process (job/wrapper.ts) also loads this file, and does not need these modules.
-  const folder =
-    folderOptions === null
-      ? undefined
-      : (await import('../folder/following-folder.ts')).followFolder(context, name, folderOptions);
-  const health =
-    check === null ? undefined : (await import('../health/health.ts')).monitorHealth(context, check);
-  const preference =
-    preferred === null
-      ? undefined
-      : new (await import('../lock/preference.ts')).Preference(context, name, preferred, health);
-  return holdLock(context, {
-    health,
-    preference,
-    folder,
-    name,
-    shared: false,
-    slots: null,
-    ttlMs,
-    graceMs: readGrace(context, ttlMs),
-    waitMs: context.settings.number('wait'),
-    try: false,
-    waitsForCluster: true,
-    conflictExit: EXIT.no,
-    progressLabel: `Waiting to be leader of "${name}"`,
-    onAcquired: (client, lock) =>
-      value === null ? markElection(client, lock) : client.elections.proclaim(lock, value),
-  });
-}
-
-/**
- * Lets `status` and the console tell this election from a plain lock. Readers skip a key without a value, so the leader
- * still has none. The key only informs, so CMD does not depend on this write.
- */
-async function markElection(client: Client, lock: LockHandle): Promise<void> {
-  const value = JSON.stringify({ value: null, token: lock.token });
-  await client.kv.put(ELECTIONS_PREFIX + lock.name, value, { lock, bound: true }).catch(() => {});
+  return (await import('../election/run-elect.ts')).runElect(context, name, value, options);
 }
 
 async function printLeader(context: Context, client: Client, name: string): Promise<number> {

@@ -2,7 +2,8 @@
 
 import { NAME_PATTERN } from '../../core/base/limits.ts';
 import { CONTAINER_FLAG, runsJob, UNIT_CONTAINER_HELP } from '../container/container-flags.ts';
-import { FIRST_FLAG, FOLDER_FLAGS, readFolder, UNIT_FOLDER_HELP } from '../lock/folder-flags.ts';
+import { readStopOptions, STOP_FLAGS } from '../election/service-flags.ts';
+import { FIRST_FLAG, FOLDER_FLAGS, readFolder, UNIT_FOLDER_HELP } from '../folder/folder-flags.ts';
 import type { Command } from '../parsing/command.ts';
 import { CLIENT_FLAGS } from '../parsing/flags.ts';
 import { EXIT, wrongUsage } from '../process/exit.ts';
@@ -19,7 +20,13 @@ export const FAILOVER_ENABLE: Command = {
   ],
   positionals: [{ name: 'NAME' }],
   child: 'optional',
-  flags: [CONTAINER_FLAG, ...FOLDER_FLAGS, FIRST_FLAG, ...CLIENT_FLAGS.filter(({ name }) => name === 'json')],
+  flags: [
+    ...STOP_FLAGS.map((flag) => ({ ...flag, isFlagOnly: true })),
+    CONTAINER_FLAG,
+    ...FOLDER_FLAGS,
+    FIRST_FLAG,
+    ...CLIENT_FLAGS.filter(({ name }) => name === 'json'),
+  ],
   exits: [EXIT.no],
   exitNotes: ['1 the unit is enabled but has exited, or it could not be set up.'],
   examples: [
@@ -33,7 +40,7 @@ export const FAILOVER_ENABLE: Command = {
       );
     if (!runsJob(context))
       throw wrongUsage('bramble failover enable: the command to run is missing; pass -- CMD or --container');
-    const folder = readFolder(context);
-    return (await import('../units/enable-failover.ts')).enableFailover(context, name, folder);
+    const options = { folder: readFolder(context), ...readStopOptions(context) };
+    return (await import('../units/enable-failover.ts')).enableFailover(context, name, options);
   },
 };

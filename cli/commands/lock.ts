@@ -5,7 +5,7 @@ import { CLIENT_COMMAND, CONNECTION_EXITS, withClient } from '../client.ts';
 import { runsJob } from '../container/container-flags.ts';
 import { columns } from '../io/record-text.ts';
 import { confirm, notice } from '../io/report.ts';
-import type { CommandOptions } from '../lock/hold.ts';
+import type { HoldOptions } from '../lock/acquire.ts';
 import { GRACE_FLAG, readGrace, readTtl, TTL_FLAG, WAIT_FLAG } from '../lock/hold-flags.ts';
 import { CLIENT_NAME_FLAG, clientDisplayName } from '../lock/holder-name.ts';
 import { closestMatch } from '../parsing/arguments.ts';
@@ -140,7 +140,7 @@ function warnIfMistyped(context: Context, name: string): void {
 }
 
 /** Holds the lock. With CMD, this process is the watcher, and its parent is the wrapper that runs CMD. */
-export async function holdLock(context: Context, options: CommandOptions): Promise<number> {
+async function holdLock(context: Context, options: HoldOptions): Promise<number> {
   // Imported lazily: the wrapper process (job/wrapper.ts) also loads this file, and does not need that module.
   const { holdForCommand, holdUntilSignal } = await import('../lock/hold.ts');
   return runsJob(context) ? holdForCommand(context, options) : holdUntilSignal(context, options);

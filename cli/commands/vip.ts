@@ -2,7 +2,8 @@
 
 import { CONNECTION_EXITS } from '../client.ts';
 import { CONTAINER_FLAG, CONTAINER_HELP, UNIT_CONTAINER_HELP } from '../container/container-flags.ts';
-import { FIRST_FLAG, FOLDER_FLAGS, FOLDER_HELP, UNIT_FOLDER_HELP } from '../lock/folder-flags.ts';
+import { STOP_HELP } from '../election/service-flags.ts';
+import { FIRST_FLAG, FOLDER_FLAGS, FOLDER_HELP, UNIT_FOLDER_HELP } from '../folder/folder-flags.ts';
 import type { Command } from '../parsing/command.ts';
 import { CLIENT_FLAGS } from '../parsing/flags.ts';
 import { EXIT } from '../process/exit.ts';
@@ -19,6 +20,7 @@ export const VIP: Command = {
     'Run it as root on every node, until Ctrl-C. The leader of the election vip-ADDRESS adds the IPv4 address to its interface in that subnet, and announces it by gratuitous ARP. It needs Linux, iproute2 and iputils-arping.',
     'The kernel removes the address before the lease expires, even if bramble is killed or frozen. Without a majority of the servers, no node holds the address.',
     'CMD runs as under bramble elect. It starts when this node has the address, and is terminated before the node gives it up. If CMD exits, the address moves and bramble exits. CMD also receives BRAMBLE_VIP and BRAMBLE_VIP_INTERFACE. The check runs on standbys too, so it must not depend on CMD.',
+    STOP_HELP,
     CONTAINER_HELP,
     FOLDER_HELP,
     'With --json, each change is {"address","state"}; state is "standby", "holding", "last-resort" or "released".',

@@ -13,6 +13,7 @@ import { signalProcess } from '../job/job-guard.ts';
 import { JobPauser, notRunningError } from '../job/job-pause.ts';
 import { trimHeapPeriodically } from '../job/trim-heap.ts';
 import type { JobLease } from '../job/watch-protocol.ts';
+import type { StopRequest } from '../life-cycle/program-resource.ts';
 import type { Context } from '../parsing/command.ts';
 import { EXIT } from '../process/exit.ts';
 import { isUnderNohup } from '../process/nohup.ts';
@@ -31,10 +32,15 @@ export async function prepareContainerJob(
   context: Context,
   name: string,
 ): Promise<(listeners: JobListeners) => SupervisedJob> {
-  const container = await Container.open(name, context.environment.DOCKER_HOST);
-  await container.reserve();
-  await stopIfRunning(context, container, await container.inspect().catch(() => null));
-  return (listeners) => new ContainerJob(context, container, listeners);
+  const container = new Container(name, context.environment.DOCKER_HOST);
+  // A unit stands by as not ready instead of exiting, so that `status` can say why.
+  const problem = await container.reserve().then(
+    () => null,
+    (error: Error) =>
+      context.environment.BRAMBLE_UNIT === undefined ? container.refuse(error) : error.message,
+  );
+  if (problem === null) await stopIfRunning(context, container, await container.inspect().catch(() => null));
+  return (listeners) => new ContainerJob(context, container, listeners, problem);
 }
 
 async function stopIfRunning(
@@ -47,7 +53,13 @@ async function stopIfRunning(
   const killAtMs = nodeClock.now() + STRAY_GRACE_MS;
   const onStuck = (): void =>
     output.message(`Container ${container.name} is still running and cannot be killed`);
-  await container.stop({ id: state.id, started: Promise.resolve(), killAtMs: () => killAtMs, onStuck });
+  await container.stop({
+    id: state.id,
+    started: Promise.resolve(),
+    timeoutAtMs: killAtMs,
+    killAtMs: () => killAtMs,
+    onStuck,
+  });
 }
 
 class ContainerJob implements SupervisedJob {
@@ -65,8 +77,11 @@ class ContainerJob implements SupervisedJob {
   #runCount = 0;
   #idle: Promise<void> = Promise.resolve();
   #stopSignal: NodeJS.Signals | null = null;
+  /** The result of the last inspection. */
+  #problem: string | null;
 
-  constructor(context: Context, container: Container, listeners: JobListeners) {
+  constructor(context: Context, container: Container, listeners: JobListeners, problem: string | null) {
+    this.#problem = problem;
     this.#context = context;
     this.#container = container;
     this.#listeners = listeners;
@@ -81,23 +96,33 @@ class ContainerJob implements SupervisedJob {
     void this.#inspectPeriodically();
   }
 
-  async run({ ttlMs, graceMs = null, deadlineMs }: JobLease): Promise<JobEnd> {
-    const run = new ContainerRun(this.#container, { ttlMs, graceMs, deadlineMs });
+  get ownStopTimeoutMs(): number {
+    return this.#container.stopTimeoutMs;
+  }
+
+  findProblem(): string | null {
+    return this.#problem && `container ${this.#container.name} cannot run: ${this.#problem}`;
+  }
+
+  async run({ ttlMs, graceMs = null, deadlineMs, stopSignal }: JobLease): Promise<JobEnd> {
+    const run = new ContainerRun(this.#container, { ttlMs, graceMs, deadlineMs, stopSignal });
     this.#run = run;
     this.#runCount++;
     run.due.addEventListener('abort', () => this.#pauser.interrupt());
-    if (this.#stopSignal !== null) run.requestStop();
+    if (this.#stopSignal !== null) run.requestStop(null);
     const previous = this.#idle;
     const outcome = await run.serve(previous);
     const signal = this.#stopSignal;
-    await run.stop(this.#listeners.onStuck);
+    const isOverdue = await run.stop(this.#listeners.onStuck);
     this.#run = null;
     if (run.isStarting)
       this.#context.output.message(
         `The Docker engine is still starting container ${this.#container.name}. bramble waits for it, and then kills the container`,
       );
     this.#idle = Promise.all([previous, run.finish()]).then(() => {});
-    return this.#describeEnd(outcome, run.isStarted, signal);
+    const end = this.#describeEnd(outcome, run.isStarted, signal);
+    const wasKilled = isOverdue && run.isStarted && outcome.type === 'stop-due';
+    return end.type === 'ended' ? { ...end, wasKilled } : end;
   }
 
   whenIdle(): Promise<void> {
@@ -111,14 +136,19 @@ class ContainerJob implements SupervisedJob {
   }
 
   terminate(): void {
-    this.#run?.requestStop();
+    this.#run?.requestStop(null);
+  }
+
+  stop({ timeoutMs }: StopRequest): void {
+    this.#run?.requestStop(timeoutMs);
   }
 
   /** A stop signal is not forwarded: an image names its own, and a first process ignores one that it does not handle. */
   signal(signal: NodeJS.Signals): void {
     if (STOP_SIGNALS.includes(signal)) {
       this.#stopSignal ??= signal;
-      return this.terminate();
+      // The life cycle calls `stop`.
+      return;
     }
     if (signal === 'SIGHUP' && isUnderNohup(process.env)) return;
     const first = this.#run?.processes().find(({ pid }) => pid === this.#run?.pid);
@@ -162,24 +192,24 @@ class ContainerJob implements SupervisedJob {
   /** Notices what the owner or an updater has done meanwhile, such as `docker compose up` on a standby. */
   async #inspectPeriodically(): Promise<void> {
     const { signal } = this.#closed;
-    let reported: string | null = null;
     while (await sleep(INSPECT_INTERVAL_MS, true, { signal, ref: false }).catch(() => false)) {
       const runCount = this.#run === null ? this.#runCount : null;
       try {
+        await this.#container.reserve();
         const state = await this.#container.inspect();
         if (runCount === this.#runCount) {
           this.#idle = this.#idle.then(() => stopIfRunning(this.#context, this.#container, state));
           await this.#idle;
         }
         this.#container.requireSuitable(state);
-        reported = null;
+        this.#problem = null;
       } catch (error) {
         const { message } = error as Error;
-        if (message !== reported)
+        if (message !== this.#problem)
           this.#context.output.message(
             `Warning: container ${this.#container.name} cannot fail over safely: ${message}`,
           );
-        reported = message;
+        this.#problem = message;
       }
     }
   }

@@ -9,7 +9,13 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { nodeClock } from '../../core/node/clock.ts';
 import { type ListedProcess, listCgroupProcesses, runState } from '../job/job-processes.ts';
-import { type JobLease, type StopState, stopTimes } from '../job/watch-protocol.ts';
+import {
+  type JobLease,
+  requestedKillTime,
+  type StopState,
+  stopTimes,
+  withStopTimeout,
+} from '../job/watch-protocol.ts';
 import { formatDuration } from '../parsing/durations.ts';
 import { untilAborted } from '../process/stop-signal.ts';
 import { type Container, killProcesses } from './container.ts';
@@ -68,8 +74,11 @@ export class ContainerRun {
     this.#check();
   }
 
-  requestStop(): void {
-    this.#state = { ...this.#state, stopRequestedAtMs: this.#state.stopRequestedAtMs ?? nodeClock.now() };
+  /** Null stands for the grace period. */
+  requestStop(timeoutMs: number | null): void {
+    const nowMs = nodeClock.now();
+    const state = withStopTimeout(this.#state, nowMs, timeoutMs);
+    this.#state = { ...state, stopRequestedAtMs: state.stopRequestedAtMs ?? nowMs };
     this.#check();
   }
 
@@ -86,12 +95,18 @@ export class ContainerRun {
     ]);
   }
 
-  /** Resolves when the container has no process. Call `finish` next. */
-  async stop(onStuck: (processes: readonly ListedProcess[]) => void): Promise<void> {
-    this.requestStop();
-    if (this.#id === null) return;
-    const killAtMs = (): number => stopTimes(this.#state).killAtMs;
-    await this.#container.stop({ id: this.#id, started: this.#started, killAtMs, onStuck });
+  /** Resolves when the container has no process, to whether it had to be killed. Call `finish` next. */
+  async stop(onStuck: (processes: readonly ListedProcess[]) => void): Promise<boolean> {
+    if (this.#state.stopRequestedAtMs === null) this.requestStop(null);
+    if (this.#id === null) return false;
+    return this.#container.stop({
+      id: this.#id,
+      started: this.#started,
+      timeoutAtMs: requestedKillTime(this.#state),
+      killAtMs: () => stopTimes(this.#state).killAtMs,
+      signal: this.#state.stopSignal,
+      onStuck,
+    });
   }
 
   /** A slow engine may still start the container, so this kills its processes until the engine has responded. */
@@ -106,6 +121,7 @@ export class ContainerRun {
 
   async #start(): Promise<void> {
     const container = this.#container;
+    await container.reserve();
     const state = await container.inspect();
     // After a stall, the timer may not have fired yet.
     this.#check();

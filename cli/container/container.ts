@@ -24,59 +24,70 @@ export interface StopOptions {
   readonly id: string;
   /** Settles when the engine has responded to the request that started the container. */
   readonly started: Promise<unknown>;
+  /** The end of the stop timeout. `killAtMs` is earlier while the lease ends before that. */
+  readonly timeoutAtMs: number;
   readonly killAtMs: () => number;
+  /** Replaces the container's own stop signal. */
+  readonly signal?: NodeJS.Signals | undefined;
   readonly onStuck: (processes: readonly ListedProcess[]) => void;
 }
 
 export class Container {
   readonly name: string;
   readonly engine: Engine;
-  /** Its id when it was opened. The owner may since have created another container under the same name. */
-  readonly #firstId: string;
+  /** Its stop timeout at the last inspection. */
+  stopTimeoutMs = 0;
+  #isReserved = false;
 
-  private constructor(name: string, engine: Engine, firstId: string) {
+  /** Throws a configuration error if this process could not stop any container. */
+  constructor(name: string, dockerHost: string | undefined) {
     this.name = name;
-    this.engine = engine;
-    this.#firstId = firstId;
-  }
-
-  /** Throws a configuration error unless the container is suitable. A standby thus learns of a mistake at its start. */
-  static async open(name: string, dockerHost: string | undefined): Promise<Container> {
     try {
       if (process.platform !== 'linux') throw new ContainerError('--container needs Linux');
-      const engine = new Engine(dockerHost);
+      this.engine = new Engine(dockerHost);
       if (!mayKillAnyProcess())
         throw new ContainerError('only root could kill it if the engine hangs, so run bramble with sudo');
-      const machine = await engine.machine();
-      if (machine.hostname !== hostname() || machine.kernel !== release())
-        throw new ContainerError(
-          `the engine runs on another machine (${machine.hostname}), where bramble could not stop a container`,
-        );
-      const state = await engine.inspect(name);
-      const container = new Container(name, engine, state.id);
-      container.requireSuitable(state);
-      return container;
     } catch (error) {
-      if (!(error instanceof ContainerError)) throw error;
-      throw badConfiguration(`Cannot run container ${name}: ${error.message}`);
+      this.refuse(error);
     }
   }
 
-  /**
-   * Reserves the container for this process, since a standby would stop it under a holder on the same machine. The
-   * kernel frees an abstract socket's name when its process dies.
-   */
-  async reserve(): Promise<void> {
-    const server = createServer((socket) => socket.destroy()).unref();
-    await once(server.listen(`\0bramble-container-${this.#firstId}`), 'listening').catch(() => {
-      throw badConfiguration(
-        `Cannot run container ${this.name}: another bramble process on this node runs it`,
-      );
-    });
+  /** Turns a ContainerError into a configuration error. */
+  refuse(error: unknown): never {
+    if (!(error instanceof ContainerError)) throw error;
+    throw badConfiguration(`Cannot run container ${this.name}: ${error.message}`);
   }
 
-  inspect(): Promise<ContainerState> {
-    return this.engine.inspect(this.name);
+  /** Throws a ContainerError unless the engine is on this machine, and the container is suitable. */
+  async verify(): Promise<ContainerState> {
+    const machine = await this.engine.machine();
+    if (machine.hostname !== hostname() || machine.kernel !== release())
+      throw new ContainerError(
+        `the engine runs on another machine (${machine.hostname}), where bramble could not stop a container`,
+      );
+    const state = await this.inspect();
+    this.requireSuitable(state);
+    return state;
+  }
+
+  /**
+   * Verifies the container, and reserves it for this process, since a standby would stop it under a holder on the same
+   * machine. The kernel frees an abstract socket's name when its process dies.
+   */
+  async reserve(): Promise<void> {
+    if (this.#isReserved) return;
+    const { id } = await this.verify();
+    const server = createServer((socket) => socket.destroy()).unref();
+    await once(server.listen(`\0bramble-container-${id}`), 'listening').catch(() => {
+      if (!this.#isReserved) throw new ContainerError('another bramble process on this node runs it');
+    });
+    this.#isReserved = true;
+  }
+
+  async inspect(): Promise<ContainerState> {
+    const state = await this.engine.inspect(this.name);
+    this.stopTimeoutMs = state.stopTimeoutMs;
+    return state;
   }
 
   requireSuitable({ restartPolicy, isRemovedOnExit }: ContainerState): void {
@@ -89,14 +100,17 @@ export class Container {
   }
 
   /**
-   * Asks the engine to stop the container, and kills what is left at `killAtMs`. Resolves when it has no process. A
-   * start that is still pending then is the caller's concern.
+   * Asks the engine to stop the container, and kills what is left at `killAtMs`. Resolves when it has no process, to
+   * whether its time ran out. A start that is still pending then is the caller's concern.
    */
-  async stop({ id, started, killAtMs, onStuck }: StopOptions): Promise<void> {
+  async stop({ id, started, timeoutAtMs, killAtMs, signal, onStuck }: StopOptions): Promise<boolean> {
     let isAwaited = true;
     const stop = async (): Promise<void> => {
       if (!isAwaited) return;
-      await this.engine.stop(id, killAtMs() - nodeClock.now());
+      const graceMs = timeoutAtMs - nodeClock.now();
+      await (signal === undefined
+        ? this.engine.stop(id, graceMs)
+        : this.engine.stopWith(id, signal, graceMs));
       isAwaited = false;
     };
     // After an error, the grace period still passes: an engine that shuts down also stops its containers.
@@ -105,6 +119,7 @@ export class Container {
     });
     while (isAwaited && nodeClock.now() < killAtMs()) await sleep(POLL_MS);
     isAwaited = false;
+    const isOverdue = nodeClock.now() >= killAtMs();
     const stuckAtMs = nodeClock.now() + EXIT_AFTER_KILL_MS_MAX;
     let isStuck = false;
     for (let left = killProcesses(id); left.length > 0; left = killProcesses(id)) {
@@ -114,6 +129,7 @@ export class Container {
       }
       await sleep(isStuck ? EXIT_AFTER_KILL_MS_MAX : POLL_MS);
     }
+    return isOverdue;
   }
 }
 

@@ -5,6 +5,7 @@
 
 import { type IncomingMessage, request } from 'node:http';
 import { text } from 'node:stream/consumers';
+import { STOP_TIMEOUT_MS_MAX } from '../life-cycle/program-resource.ts';
 import { formatDuration } from '../parsing/durations.ts';
 
 const DEFAULT_HOST = 'unix:///var/run/docker.sock';
@@ -21,12 +22,15 @@ export interface ContainerState {
   /** Null if the engine never starts it by itself. */
   readonly restartPolicy: string | null;
   readonly isRemovedOnExit: boolean;
+  /** 0 unless the container was created with a stop timeout. */
+  readonly stopTimeoutMs: number;
 }
 
 interface Inspected {
   readonly Id: string;
   readonly Name: string;
   readonly State: { readonly Running: boolean; readonly Pid: number; readonly ExitCode: number };
+  readonly Config?: { readonly StopTimeout?: number | null };
   readonly HostConfig: { readonly RestartPolicy?: { readonly Name: string }; readonly AutoRemove?: boolean };
 }
 
@@ -58,12 +62,15 @@ export class Engine {
       );
     const { Id: id, State, HostConfig } = found;
     const policy = HostConfig.RestartPolicy?.Name || 'no';
+    const stopSeconds = found.Config?.StopTimeout ?? 0;
     return {
       id,
       pid: State.Running ? State.Pid : null,
       exitCode: State.ExitCode,
       restartPolicy: policy === 'no' ? null : policy,
       isRemovedOnExit: HostConfig.AutoRemove === true,
+      // -1 means no limit.
+      stopTimeoutMs: Math.min(STOP_TIMEOUT_MS_MAX, stopSeconds < 0 ? Infinity : stopSeconds * 1_000),
     };
   }
 
@@ -76,6 +83,12 @@ export class Engine {
   async stop(id: string, graceMs: number): Promise<void> {
     const seconds = Math.max(0, Math.ceil(graceMs / 1_000));
     await this.#request('POST', `/containers/${id}/stop?t=${seconds}`, seconds * 1_000 + TIMEOUT_MS);
+  }
+
+  /** Like `stop` with another signal, which older engines cannot do in one request. The engine sends no SIGKILL. */
+  async stopWith(id: string, signal: NodeJS.Signals, graceMs: number): Promise<void> {
+    await this.#request('POST', `/containers/${id}/kill?signal=${signal}`);
+    await this.#request('POST', `/containers/${id}/wait`, Math.max(0, Math.ceil(graceMs)) + TIMEOUT_MS);
   }
 
   /** Resolves to the response's JSON, or to null if it has none or the resource does not exist. */

@@ -4,6 +4,7 @@ import { RefusedError } from '../../core/base/errors.ts';
 import type { Client } from '../../core/index.ts';
 import { CommandError, EXIT } from '../process/exit.ts';
 import { headKey, reportKey } from '../services/folders.ts';
+import { recordKey } from '../services/life-cycles.ts';
 import { logName } from './format.ts';
 
 export async function deleteSaves(client: Client, name: string): Promise<void> {
@@ -22,6 +23,8 @@ export async function deleteSaves(client: Client, name: string): Promise<void> {
     const names = [0, 1].map((side) => logName(name, side));
     const logs = (await client.logs.list()).filter((log) => names.includes(log.name) && log.guard === name);
     const key = await orNull(client.kv.delete(headKey(name)), 'no-such-key');
+    for (const kind of ['holder', 'running', 'failures'] as const)
+      await orNull(client.kv.delete(recordKey(name, kind)), 'no-such-key');
     for (const log of logs) await client.logs.delete(log.name);
     if (key === null && logs.length === 0)
       throw new CommandError(`No folder is saved for "${name}"`, EXIT.no);

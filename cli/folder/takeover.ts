@@ -68,14 +68,18 @@ export function describeOverruledFirst(folder: LocalFolder, name: string): strin
   return `The cluster already has a save of "${name}", so this node’s files are not the first. If they lose to it, they are kept in ${folder.path}/${STATE_FOLDER}.`;
 }
 
-export async function takeOver(request: TakeoverRequest): Promise<Takeover> {
-  const { folder } = request;
+export function takeOver(request: TakeoverRequest): Promise<Takeover> {
+  return whileExclusive(request.folder, () => takeOverAlone(request));
+}
+
+/** Throws if another process is moving the folder's files. */
+export async function whileExclusive<T>(folder: LocalFolder, work: () => Promise<T>): Promise<T> {
   await makeStateFolder(folder);
   // A former holder on this machine may have been suspended in the middle of its own restore.
   const exclusive = await lockFile(`${folder.path}/${STATE_FOLDER}/lock`);
   if (exclusive.type === 'taken') throw new Error('another bramble process is restoring it');
   try {
-    return await takeOverAlone(request);
+    return await work();
   } finally {
     if (exclusive.type === 'held') await exclusive.release();
   }

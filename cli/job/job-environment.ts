@@ -4,13 +4,22 @@
  */
 
 import { resolve } from 'node:path';
-import { enclosingLocks } from '../lock/fence.ts';
 import type { Context } from '../parsing/command.ts';
 import { fromFolder, PROC_SELF_CWD } from '../parsing/paths.ts';
 import { readInsecure } from '../server/server-config.ts';
 
 /** Null removes the variable from CMD's environment. */
 type Variables = Record<string, string | null>;
+
+/**
+ * Returns the locks that this command runs under, with their fencing tokens, innermost last. BRAMBLE_LOCK is the
+ * innermost; BRAMBLE_OUTER_LOCKS (`a=3,b=4`) lists the others.
+ */
+export function enclosingLocks(environment: Context['environment']): ReadonlyMap<string, string> {
+  const { BRAMBLE_LOCK = '', BRAMBLE_TOKEN = '', BRAMBLE_OUTER_LOCKS = '' } = environment;
+  const outer = BRAMBLE_OUTER_LOCKS.split(',').map((pair) => pair.split('=') as [string, string]);
+  return new Map([...outer, [BRAMBLE_LOCK, BRAMBLE_TOKEN] as const].filter(([lock]) => lock !== ''));
+}
 
 export function jobVariables(context: Context, name: string, token: number): Variables {
   const variables = { BRAMBLE_LOCK: name, BRAMBLE_TOKEN: String(token), ...connectionVariables(context) };

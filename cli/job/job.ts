@@ -11,7 +11,7 @@
 import { basename } from 'node:path';
 import process from 'node:process';
 import { unreachable } from '../../core/base/assert.ts';
-import type { LockUser } from '../lock/acquire.ts';
+import type { StopRequest } from '../life-cycle/program-resource.ts';
 import { CommandError, EXIT } from '../process/exit.ts';
 import type { Signals } from '../process/signals.ts';
 import { findDaemonClient } from './daemon-clients.ts';
@@ -41,6 +41,8 @@ export type JobEnd =
       readonly signal: NodeJS.Signals | null;
       /** CMD was terminated because of the lock, instead of exiting on its own. */
       readonly stopped: boolean;
+      /** It did not stop in time. */
+      readonly wasKilled?: boolean;
       /** The job was terminated because the wrapper died. */
       readonly hasWrapperDied: boolean;
       /** A program of the job, such as docker, whose work is done by a daemon and may continue. */
@@ -72,9 +74,12 @@ export interface JobListeners {
 /** What a supervisor needs of a job, which is CMD or a container. */
 export interface SupervisedJob extends Omit<Job, 'close'> {
   close(): Promise<void> | void;
+  /** Why it could not start now, unless it is a command. */
+  findProblem?(): string | null;
 }
 
-export class Job implements LockUser {
+export class Job {
+  readonly ownStopTimeoutMs: number | null = null;
   readonly #options: JobOptions;
   readonly #wrapper = process.ppid;
   readonly #pauser = new JobPauser();
@@ -130,8 +135,13 @@ export class Job implements LockUser {
 
   /** Terminates the job, because the lock was lost or yielded, or at its time limit. */
   terminate(): void {
+    this.stop({ isSignalled: false, timeoutMs: null });
+  }
+
+  stop({ isSignalled, timeoutMs }: StopRequest): void {
+    if (isSignalled) return this.#guard?.killAfter(timeoutMs);
     if (!this.#isStarted) this.#send({ type: 'cancel' });
-    this.#guard?.stop();
+    this.#guard?.stop(timeoutMs);
   }
 
   signal(signal: NodeJS.Signals): void {
@@ -226,7 +236,17 @@ export class Job implements LockUser {
     if (this.#commandEnd !== null || stopped || hasWrapperDied) {
       const daemonClient = findDaemonClient(this.#options.command, this.#guard?.signalledNames);
       const captured = this.#idle.then(() => this.#commandEnd?.captured);
-      this.#settle({ type: 'ended', exit, signal, stopped, hasWrapperDied, daemonClient, captured });
+      const wasKilled = this.#guard?.wasKilled === true;
+      this.#settle({
+        type: 'ended',
+        exit,
+        signal,
+        stopped,
+        wasKilled,
+        hasWrapperDied,
+        daemonClient,
+        captured,
+      });
     } else if (this.isSuspended) {
       this.#settle({ type: 'too-late' });
     }

@@ -1,6 +1,5 @@
 /** Acquires a lock, waiting through outages for as long as the user allows, and shows the current holder meanwhile. */
 
-import { once } from 'node:events';
 import { constants } from 'node:os';
 import process from 'node:process';
 import { CODES } from '../../core/base/codes.ts';
@@ -9,20 +8,15 @@ import { isOutage, retry } from '../../core/client/request/retry.ts';
 import type { Client, LockHandle } from '../../core/index.ts';
 import { nodeClock } from '../../core/node/clock.ts';
 import { hasExplicitTimeout, outageReporter } from '../client.ts';
-import type { Health } from '../health/health.ts';
+import { enclosingLocks } from '../job/job-environment.ts';
 import type { Context } from '../parsing/command.ts';
 import { humanDuration } from '../parsing/durations.ts';
 import { CommandError, EXIT } from '../process/exit.ts';
 import type { Signals } from '../process/signals.ts';
-import { enclosingLocks } from './fence.ts';
 import { clientDisplayName } from './holder-name.ts';
-import type { Preference } from './preference.ts';
 
 /** How often the terminal's progress line is updated. */
 const PROGRESS_INTERVAL_MS = 1_000;
-
-/** Even the shortest --wait leaves time to read whether a folder is saved. */
-const FOLDER_WAIT_MS_MIN = 2_000;
 
 export interface HoldOptions {
   readonly name: string;
@@ -38,23 +32,15 @@ export interface HoldOptions {
   readonly conflictExit: number;
   /** The start of the progress line, such as `Waiting for lock "files"`. */
   readonly progressLabel: string;
-  /** If set, the lock is requested and held only while the node is healthy. */
-  readonly health?: Health | undefined;
-  /** If set, the lock returns to the preferred node. */
-  readonly preference?: Preference | undefined;
-  /** If set, the lock is requested only once this node could take the folder over. */
-  readonly folder?: { whenReady(client: Client, signal: AbortSignal): Promise<void> } | undefined;
-  /** Called after the grant, before CMD starts or the token is printed. */
-  readonly onAcquired?: (client: Client, lock: LockHandle) => Promise<void>;
 }
 
 interface AcquireRequest {
   readonly context: Context;
   readonly client: Client;
   readonly options: HoldOptions;
-  readonly signals: Signals;
   /** The job that will use the lock; absent if this process uses it. */
-  readonly user?: LockUser;
+  readonly user?: LockUser | undefined;
+  readonly onQueued?: () => void;
 }
 
 export interface LockUser {
@@ -64,123 +50,50 @@ export interface LockUser {
   whenResumed(): Promise<void>;
 }
 
-/**
- * Acquires the lock. A grant to a suspended job would block other clients for nothing, so it is released, and the lock
- * is requested again when the job resumes.
- */
-export async function acquireLock(request: AcquireRequest): Promise<LockHandle> {
-  for (;;) {
-    const lock = await acquireOnce(request);
-    if (request.user?.isSuspended !== true) return lock;
-    await lock.release().catch(() => {});
-    await request.user.whenResumed();
-  }
-}
-
-/** Makes one attempt, as configured by `options`. Throws with the conflict exit code if the lock is not acquired. */
-async function acquireOnce(request: AcquireRequest): Promise<LockHandle> {
+/** Acquires the lock, unless a signal arrives first. */
+export async function acquireLock(
+  request: AcquireRequest & { readonly signals: Signals },
+): Promise<LockHandle> {
   const { context, client, options, signals } = request;
   const interrupt = new AbortController();
-  let interruptedBy: NodeJS.Signals | null = null;
-  signals.setHandler((signal) => {
-    interruptedBy = signal;
-    interrupt.abort();
-  });
+  signals.setHandler((signal) => interrupt.abort(stoppedWaiting(options.name, signal)));
   signals.dispatchUnhandled();
   const progressLine = showWaiting(context, client, options);
-  try {
-    interrupt.signal.throwIfAborted();
-    const acquire: Acquire = (waitMs, signal) =>
-      client.lock(options.name, {
-        ...(options.slots === null ? { shared: options.shared } : { slots: options.slots }),
-        ...(options.ttlMs === null ? {} : { ttlMs: options.ttlMs }),
-        ...(waitMs === null ? {} : { waitMs }),
-        try: options.try,
-        signal,
-        onQueued: () => {
-          // Warn of a likely deadlock: a script that holds the lock has called another script that requests it.
-          if (!enclosingLocks(context.environment).has(options.name)) return;
-          const advice = 'this deadlocks if the outer command waits for this one; acquire the lock only once';
-          context.output.message(
-            `Waiting for lock "${options.name}", which an enclosing bramble lock holds: ${advice}`,
-          );
-        },
-      });
-    const ready = await waitForFolder(request, interrupt.signal);
-    const lock = await acquireWhileHealthy(ready, interrupt.signal, withPreference(request, acquire));
-    if (options.onAcquired !== undefined) {
-      await Promise.race([options.onAcquired(client, lock), once(interrupt.signal, 'abort')]);
-      interrupt.signal.throwIfAborted();
-    }
-    return lock;
-  } catch (error) {
-    if (interruptedBy !== null) throw stoppedWaiting(options.name, interruptedBy);
-    if (isConflict(error)) throw new CommandError(error.message, options.conflictExit);
-    throw error;
-  } finally {
-    progressLine.close();
-  }
+  return requestLock(request, interrupt.signal).finally(progressLine.close);
 }
 
-type Acquire = (waitMs: number | null, signal: AbortSignal) => Promise<LockHandle>;
-
-/** Resolves to the request with what is left of its --wait. */
-async function waitForFolder(request: AcquireRequest, interrupt: AbortSignal): Promise<AcquireRequest> {
-  const { folder, waitMs, name, conflictExit } = request.options;
-  if (folder === undefined) return request;
-  const startedAt = nodeClock.now();
-  const timeout =
-    waitMs === null ? [] : [AbortSignal.timeout(Math.ceil(Math.max(waitMs, FOLDER_WAIT_MS_MIN)))];
-  const signal = AbortSignal.any([interrupt, ...timeout]);
-  await folder.whenReady(request.client, signal);
-  if (signal.aborted)
-    throw new CommandError(
-      `Cannot acquire lock "${name}": found no first files for its folder`,
-      conflictExit,
-    );
-  const leftMs = waitMs && Math.max(1, waitMs - (nodeClock.now() - startedAt));
-  return { ...request, options: { ...request.options, waitMs: leftMs } };
-}
-
-/** A standby that rejoins the queue behind the preferred node keeps its deadline. */
-function withPreference({ client, options: { preference } }: AcquireRequest, acquire: Acquire): Acquire {
-  if (preference === undefined) return acquire;
-  return (waitMs, signal) => {
-    const startedAt = nodeClock.now();
-    const leftMs = () => waitMs && Math.max(1, waitMs - (nodeClock.now() - startedAt));
-    return preference.acquire(client, (attempt) => acquire(leftMs(), attempt), signal);
-  };
-}
-
-/** Leaves the lock's queue while the node is unhealthy. That time counts towards --wait. */
-async function acquireWhileHealthy(
-  request: AcquireRequest,
-  interrupt: AbortSignal,
-  acquire: Acquire,
-): Promise<LockHandle> {
-  const { health, waitMs, name, conflictExit } = request.options;
-  if (health === undefined) return acquireThroughOutages(request, (leftMs) => acquire(leftMs, interrupt));
-  const startedAt = nodeClock.now();
-  const timeout = new AbortController();
-  const timer = waitMs === null ? null : nodeClock.after(waitMs, () => timeout.abort());
-  try {
-    for (;;) {
-      await health.whenHealthy(AbortSignal.any([interrupt, timeout.signal]));
-      const signal = AbortSignal.any([interrupt, health.failed]);
-      if (signal.aborted)
-        throw new CommandError(`Cannot acquire lock "${name}": this node is unhealthy`, conflictExit);
-      const options = {
-        ...request.options,
-        waitMs: waitMs && Math.max(1, waitMs - (nodeClock.now() - startedAt)),
-      };
-      try {
-        return await acquireThroughOutages({ ...request, options }, (leftMs) => acquire(leftMs, signal));
-      } catch (error) {
-        if (!signal.aborted) throw error;
-      }
-    }
-  } finally {
-    timer?.cancel();
+/**
+ * Throws with the conflict exit code if the lock is not acquired. A grant to a suspended job would block other clients
+ * for nothing, so it is released, and the lock is requested again when the job resumes.
+ */
+export async function requestLock(request: AcquireRequest, signal: AbortSignal): Promise<LockHandle> {
+  const { context, client, options, user } = request;
+  const acquire = (waitMs: number | null): Promise<LockHandle> =>
+    client.lock(options.name, {
+      ...(options.slots === null ? { shared: options.shared } : { slots: options.slots }),
+      ...(options.ttlMs === null ? {} : { ttlMs: options.ttlMs }),
+      ...(waitMs === null ? {} : { waitMs }),
+      try: options.try,
+      signal,
+      onQueued: () => {
+        request.onQueued?.();
+        // Warn of a likely deadlock: a script that holds the lock has called another script that requests it.
+        if (!enclosingLocks(context.environment).has(options.name)) return;
+        const advice = 'this deadlocks if the outer command waits for this one; acquire the lock only once';
+        context.output.message(
+          `Waiting for lock "${options.name}", which an enclosing bramble lock holds: ${advice}`,
+        );
+      },
+    });
+  for (;;) {
+    signal.throwIfAborted();
+    const lock = await acquireThroughOutages(request, acquire).catch((error: unknown) => {
+      signal.throwIfAborted();
+      throw isConflict(error) ? new CommandError(error.message, options.conflictExit) : error;
+    });
+    if (user?.isSuspended !== true) return lock;
+    await lock.release().catch(() => {});
+    await user.whenResumed();
   }
 }
 
@@ -243,7 +156,11 @@ function isConflict(error: unknown): error is RefusedError {
 }
 
 /** Shows a progress line with the lock's holder, on a terminal only. */
-function showWaiting(context: Context, client: Client, options: HoldOptions): { readonly close: () => void } {
+export function showWaiting(
+  context: Context,
+  client: Client,
+  options: HoldOptions,
+): { readonly close: () => void } {
   const { output } = context;
   if (!output.errorIsTerminal) return { close: () => {} };
   const startedAt = nodeClock.now();

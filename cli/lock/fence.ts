@@ -6,6 +6,7 @@
 import { RefusedError } from '../../core/base/errors.ts';
 import { lacksFeature } from '../../core/base/features.ts';
 import type { Client, OnceOptions, WriteOptions } from '../../core/index.ts';
+import { enclosingLocks } from '../job/job-environment.ts';
 import type { Context, Flag } from '../parsing/command.ts';
 import { wrongUsage } from '../process/exit.ts';
 
@@ -39,16 +40,6 @@ export interface FenceArguments {
   readonly lock: string;
   /** Null if the command has to acquire the lock. */
   readonly token: number | null;
-}
-
-/**
- * Returns the locks that this command runs under, with their fencing tokens, innermost last. BRAMBLE_LOCK is the
- * innermost; BRAMBLE_OUTER_LOCKS (`a=3,b=4`) lists the others.
- */
-export function enclosingLocks(environment: Context['environment']): ReadonlyMap<string, string> {
-  const { BRAMBLE_LOCK = '', BRAMBLE_TOKEN = '', BRAMBLE_OUTER_LOCKS = '' } = environment;
-  const outer = BRAMBLE_OUTER_LOCKS.split(',').map((pair) => pair.split('=') as [string, string]);
-  return new Map([...outer, [BRAMBLE_LOCK, BRAMBLE_TOKEN] as const].filter(([lock]) => lock !== ''));
 }
 
 /**

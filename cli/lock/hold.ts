@@ -10,7 +10,6 @@ import process from 'node:process';
 import { LockLostError } from '../../core/base/errors.ts';
 import type { Client, LockHandle } from '../../core/index.ts';
 import { withClient } from '../client.ts';
-import type { FollowingFolder } from '../folder/following-folder.ts';
 import { notice } from '../io/report.ts';
 import { lockLostError } from '../job/job-report.ts';
 import type { Context } from '../parsing/command.ts';
@@ -20,7 +19,7 @@ import { Signals } from '../process/signals.ts';
 import { untilAborted } from '../process/stop-signal.ts';
 import { acquireLock, type HoldOptions, stoppedWaiting } from './acquire.ts';
 import { holderName } from './holder-name.ts';
-import { type Supervisor, supervise } from './supervisor.ts';
+import { supervise } from './supervisor.ts';
 
 /**
  * How long the command still waits for a release after another signal has arrived. If the servers are responsive,
@@ -28,16 +27,15 @@ import { type Supervisor, supervise } from './supervisor.ts';
  */
 const RELEASE_GRACE_MS = 500;
 
-export interface CommandOptions extends HoldOptions {
-  /** If set, this folder is restored before CMD starts, and saved while it runs. */
-  readonly folder?: FollowingFolder | undefined;
-}
-
-const startWaitMs = (options: HoldOptions): number | undefined =>
+export const startWaitMs = (options: HoldOptions): number | undefined =>
   options.waitMs ?? (options.waitsForCluster ? undefined : 0);
 
-/** Holds the lock until a signal arrives (exit code 0) or the lock is lost (exit code 75). */
-export async function holdUntilSignal(context: Context, options: HoldOptions): Promise<number> {
+/** Calls `use` with a client and this process's signals, for a holder without CMD. */
+export async function withSignals(
+  context: Context,
+  options: HoldOptions,
+  use: (client: Client, signals: Signals) => Promise<number>,
+): Promise<number> {
   const signals = new Signals();
   const stopListening = signals.listen();
   const connecting = new AbortController();
@@ -50,8 +48,7 @@ export async function holdUntilSignal(context: Context, options: HoldOptions): P
       context,
       async (client) => {
         connecting.signal.throwIfAborted();
-        while ((await holdOnce(context, client, options, signals)) === 'resigned');
-        return EXIT.fine;
+        return use(client, signals);
       },
       { endless: true, handlesSignals: true, name: holderName(context), startWait },
     );
@@ -60,44 +57,37 @@ export async function holdUntilSignal(context: Context, options: HoldOptions): P
   }
 }
 
-/** Aborted when the holder becomes unhealthy, or the preferred node is ready to take over. */
-function mustResign(client: Client, lock: LockHandle, { health, preference }: HoldOptions): AbortSignal {
-  return AbortSignal.any([health?.failed ?? [], preference?.superseded(client, lock) ?? []].flat());
+const nextSignal = (signals: Signals): Promise<NodeJS.Signals> =>
+  new Promise((resolve) => signals.setHandler(resolve));
+
+/** Holds the lock until a signal arrives (exit code 0) or the lock is lost (exit code 75). */
+export function holdUntilSignal(context: Context, options: HoldOptions): Promise<number> {
+  return withSignals(context, options, async (client, signals) => {
+    const lock = await acquireLock({ context, client, options, signals });
+    const interrupted = nextSignal(signals);
+    const endHold = await beginInteractiveHold(context, lock);
+    const signal = await Promise.race([interrupted, untilAborted(lock.signal)]);
+    endHold();
+    if (signal === undefined) throw lockLostError(options.name, lock);
+    await releaseLock(lock, nextSignal(signals));
+    return EXIT.fine;
+  });
 }
 
-/** Acquires and holds the lock, and resolves to the reason for its release. */
-async function holdOnce(
-  context: Context,
-  client: Client,
-  options: HoldOptions,
-  signals: Signals,
-): Promise<'interrupted' | 'resigned'> {
-  const lock = await acquireLock({ context, client, options, signals });
+/** Prints the fencing token of a holder without CMD. Call the result before the release. */
+export async function beginInteractiveHold(context: Context, lock: LockHandle): Promise<() => void> {
   const unregisterCleanup = context.onEnd(() => lock.release({ durable: true }));
-  const interrupted = new Promise<'interrupted'>((done) => signals.setHandler(() => done('interrupted')));
-  const lost = untilAborted(lock.signal).then(() => 'lost' as const);
-  const resigned = untilAborted(mustResign(client, lock, options)).then(() => 'resigned' as const);
-  const allowSuspend = ignoreSuspend(context, options.name);
+  const allowSuspend = ignoreSuspend(context, lock.name);
   if (context.settings.switch('json')) {
-    await context.output.json({ lock: options.name, token: lock.token });
+    await context.output.json({ lock: lock.name, token: lock.token });
   } else {
     await context.output.line(String(lock.token));
     if (context.output.errorIsTerminal) notice(context, 'Held until Ctrl-C.');
   }
-  const end = await Promise.race([interrupted, lost, resigned]);
-  allowSuspend();
-  unregisterCleanup();
-  if (end === 'lost') throw lockLostError(options.name, lock);
-  if (end === 'resigned')
-    return Promise.race([
-      interrupted,
-      lock.release().then(
-        () => end,
-        () => end,
-      ),
-    ]);
-  await releaseLock(lock, signals);
-  return end;
+  return () => {
+    allowSuspend();
+    unregisterCleanup();
+  };
 }
 
 /**
@@ -114,46 +104,32 @@ function ignoreSuspend({ output }: Context, name: string): () => void {
 }
 
 /** Lets the wrapper run CMD while the lock is held. Resolves to the exit code. */
-export function holdForCommand(context: Context, options: CommandOptions): Promise<number> {
+export function holdForCommand(context: Context, options: HoldOptions): Promise<number> {
   return supervise(context, { waitMs: startWaitMs(options) }, async (client, supervisor) => {
-    for (;;) {
-      const exit = await runOnce(context, client, options, supervisor);
-      if (exit !== 'resigned') return exit;
-      await supervisor.job.whenIdle();
-      if (supervisor.isStopping) throw supervisor.interrupted.reason;
-    }
+    const { signals, job } = supervisor;
+    const lock = await acquireLock({ context, client, options, signals, user: job });
+    signals.setHandler((signal) => job.signal(signal));
+    if (context.settings.switch('json')) await context.output.json({ lock: options.name, token: lock.token });
+    const { end, exitCode } = await supervisor.run(client, lock, { graceMs: options.graceMs });
+    const lost = lock.signal.aborted;
+    await releaseAfterCommand(context, lock, end.type === 'ended' && end.stopped, nextSignal(signals));
+    return exitCode(lost);
   });
 }
 
-/** Acquires the lock, runs CMD and releases the lock. */
-async function runOnce(
+/** Reports a failed release, which does not change the exit code. */
+export async function releaseAfterCommand(
   context: Context,
-  client: Client,
-  options: CommandOptions,
-  supervisor: Supervisor,
-): Promise<number | 'resigned'> {
-  const { signals, job } = supervisor;
-  const lock = await acquireLock({ context, client, options, signals, user: job });
-  const interrupt = new AbortController();
-  signals.setHandler((signal) => interrupt.abort(stoppedWaiting(options.name, signal)));
-  const term = options.folder && (await options.folder.announce(client, lock)(interrupt.signal));
-  signals.setHandler((signal) => job.signal(signal));
-  if (context.settings.switch('json')) await context.output.json({ lock: options.name, token: lock.token });
-  const resign = mustResign(
-    client,
-    lock,
-    term === undefined ? options : { ...options, preference: undefined },
-  );
-  const run = { graceMs: options.graceMs, signal: resign };
-  const { end, exitCode, isSuperseded } = await (term?.run(supervisor, run, options.preference) ??
-    supervisor.run(client, lock, run).then((result) => ({ ...result, isSuperseded: false })));
+  lock: LockHandle,
+  isStopped: boolean,
+  interrupted: Promise<NodeJS.Signals>,
+): Promise<void> {
   const lost = lock.signal.aborted;
-  const isStopped = end.type === 'ended' && end.stopped;
   // If CMD was terminated, the servers are probably unreachable. Wait for the release only until the lease expires,
   // so that the caller gets the exit code promptly.
   const timeoutMs = isStopped ? lock.remainingMs : null;
-  await releaseLock(lock, signals, timeoutMs).catch((error: Error) => {
-    // In these cases `exitCode` reports the lost lock below.
+  await releaseLock(lock, interrupted, timeoutMs).catch((error: Error) => {
+    // In these cases the exit code's message reports the lost lock.
     if (lost || isStopped) return;
     const isExpired = error instanceof LockLostError;
     const outcome = isExpired
@@ -161,19 +137,20 @@ async function runOnce(
       : 'was not released and will expire with its lease';
     context.output.message(`The lock ${outcome}: ${error.message}`);
   });
-  return (resign.aborted || isSuperseded) && (isStopped || end.type === 'too-late')
-    ? 'resigned'
-    : exitCode(lost);
 }
 
 /**
  * Releases the lock. During an outage this waits for --timeout, a further signal or `timeoutMs`, whichever comes first.
  * The release must be durable, because this process exits and cannot retry it.
  */
-function releaseLock(lock: LockHandle, signals: Signals, timeoutMs: number | null = null): Promise<void> {
+export function releaseLock(
+  lock: LockHandle,
+  interrupted: Promise<NodeJS.Signals>,
+  timeoutMs: number | null = null,
+): Promise<void> {
   const aborted = new Promise<never>((_resolve, reject) => {
     if (timeoutMs !== null) setTimeout(reject, timeoutMs).unref();
-    signals.setHandler((signal) => {
+    void interrupted.then((signal) => {
       const exit = EXIT.signalBase + constants.signals[signal];
       const error = new CommandError(`Cannot release lock "${lock.name}": interrupted by ${signal}`, exit);
       setTimeout(() => reject(error), RELEASE_GRACE_MS).unref();

@@ -57,6 +57,9 @@ export interface RunOptions {
   /** CMD's stdin, instead of the wrapper's. */
   readonly input?: Uint8Array;
   readonly capture?: CaptureRequest;
+  /** watch-protocol.ts describes these. */
+  readonly stopSignal?: NodeJS.Signals | undefined;
+  readonly unwatchedFile?: string | undefined;
 }
 
 export interface RunResult {
@@ -136,6 +139,8 @@ export class Supervisor {
   readonly program: string;
   /** Receives the signals that reach the wrapper while CMD is not running. */
   readonly signals = new Signals();
+  /** Receives every signal that reaches the wrapper, and SIGTERM if the wrapper dies. */
+  readonly allSignals = new Signals();
   /** Whether a signal that ends a service has arrived. */
   isStopping = false;
   readonly #context: Context;
@@ -191,6 +196,8 @@ export class Supervisor {
       variables: { ...jobVariables(this.#context, lock.name, lock.token), BRAMBLE_UNIT: null, ...variables },
       ...(input === undefined ? {} : { input: Buffer.from(input).toString('base64') }),
       capture,
+      stopSignal: options.stopSignal,
+      unwatchedFile: options.unwatchedFile,
       ttlMs: lock.ttlMs,
       graceMs,
       deadlineMs: lock.deadline,
@@ -262,6 +269,7 @@ export class Supervisor {
   #onSignal(signal: NodeJS.Signals): void {
     this.isStopping ||= STOP_SIGNALS.includes(signal);
     if (STOP_SIGNALS.includes(signal)) this.#onStopSignal();
+    this.allSignals.dispatch(signal);
     if (signal.startsWith('SIGUSR') || (signal === 'SIGHUP' && isUnderNohup(process.env))) return;
     const message = `bramble ${this.#context.command.words.join(' ')}: interrupted by ${signal}`;
     this.#interrupt.abort(new CommandError(message, EXIT.signalBase + constants.signals[signal]));

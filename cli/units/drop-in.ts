@@ -6,8 +6,8 @@
  */
 
 import { existsSync, readFileSync, rmSync, statSync } from 'node:fs';
+import type { FolderOptions } from '../folder/folder-flags.ts';
 import { writeFile } from '../installation/files.ts';
-import type { FolderOptions } from '../lock/folder-flags.ts';
 import { formatDuration } from '../parsing/durations.ts';
 import { wrongUsage } from '../process/exit.ts';
 import { runTool } from '../process/system-tool.ts';
@@ -40,6 +40,11 @@ const ROOT_CAPABILITIES =
   'CAP_CHOWN CAP_DAC_OVERRIDE CAP_FOWNER CAP_KILL CAP_NET_ADMIN CAP_NET_BIND_SERVICE CAP_NET_RAW CAP_SETGID CAP_SETUID';
 /** What `DynamicUser=` implies. It cannot be combined with every existing user. */
 const SANDBOX = ['ProtectSystem=strict', 'PrivateTmp=yes', 'NoNewPrivileges=yes', 'RestrictSUIDSGID=yes'];
+
+/** The templates' stop timeouts, and what a stop needs beyond the service's own. */
+const STOP_SECONDS = { vip: 15, failover: 90 } as const;
+const FINAL_SAVE_SECONDS = 60;
+const RELEASE_SECONDS = 10;
 
 export const unitName = ({ template, name }: Instance): string => `bramble-${template}@${name}.service`;
 
@@ -119,6 +124,26 @@ export function withContainer(instance: Instance, grants: Grants, container: str
   };
 }
 
+/** Lets bramble alone stop the service, and gives it the time for that and for the final save. */
+export function withStop(
+  { template }: Instance,
+  grants: Grants,
+  timeoutMs: number,
+  hasSignal: boolean,
+): Grants {
+  const has = (name: string): boolean => grants.service.some((setting) => setting.startsWith(`${name}=`));
+  const hasFolder = grants.flags.includes('--folder');
+  const seconds = Math.ceil(timeoutMs / 1_000) + (hasFolder ? FINAL_SAVE_SECONDS : RELEASE_SECONDS);
+  const isRaised = seconds > STOP_SECONDS[hasFolder ? 'failover' : template];
+  const service = [
+    ...grants.service.filter((setting) => !(isRaised && setting.startsWith('TimeoutStopSec='))),
+    ...(isRaised ? [`TimeoutStopSec=${seconds}s`] : []),
+    // systemd would otherwise send the service SIGTERM as well.
+    ...(hasSignal && template === 'failover' && !has('KillMode') ? ['KillMode=mixed'] : []),
+  ];
+  return { ...grants, service };
+}
+
 export function formatDropIn({ template }: Instance, { flags, unit, service }: Grants): string {
   const [start, end] = COMMAND_LINES[template];
   const words = flags.map((flag) => quote(flag).replaceAll('$', '$$$$'));
@@ -140,14 +165,14 @@ export function runsContainer(instance: Instance): boolean {
   return existsSync(path) && readFileSync(path, 'utf8').includes(' --container ');
 }
 
-/** Writes the drop-in, or removes it if there are no flags. `dropped` has the flags that it no longer has. */
+/** Writes the drop-in, or removes it if it would be empty. `dropped` has the flags that it no longer has. */
 export async function setDropIn(
   instance: Instance,
   grants: Grants,
 ): Promise<{ isChanged: boolean; dropped: string[] }> {
   const path = dropInPath(instance);
   const previous = existsSync(path) ? readFileSync(path, 'utf8') : null;
-  const text = grants.flags.length === 0 ? null : formatDropIn(instance, grants);
+  const text = grants.flags.length + grants.service.length === 0 ? null : formatDropIn(instance, grants);
   if (text === null) rmSync(path, { force: true });
   else if (text !== previous) writeFile(path, text);
   // An interrupted run may have written the file without this.

@@ -6,12 +6,16 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { findProgram } from '../../core/node/programs.ts';
 import { Container } from '../container/container.ts';
 import { readContainer } from '../container/container-flags.ts';
+import type { ServiceOptions, StopOptions } from '../election/service-flags.ts';
+import { STATE_PREFIX } from '../election/state-log.ts';
+import type { FolderOptions } from '../folder/folder-flags.ts';
 import { declareFirst, openFolder, reviewFolder } from '../folder/open-folder.ts';
-import { parseEnvironmentFile } from '../installation/environment-file.ts';
+import { formatAssignment, parseEnvironmentFile } from '../installation/environment-file.ts';
 import { thisNode } from '../installation/node-config.ts';
 import { notice } from '../io/report.ts';
-import type { FolderOptions } from '../lock/folder-flags.ts';
-import type { Context } from '../parsing/command.ts';
+import type { Context, Flag } from '../parsing/command.ts';
+import { formatDuration } from '../parsing/durations.ts';
+import { variableName } from '../parsing/read-settings.ts';
 import { CommandError, EXIT, wrongUsage } from '../process/exit.ts';
 import { runTool, tryTool } from '../process/system-tool.ts';
 import { lockOf } from '../services/facts.ts';
@@ -23,6 +27,7 @@ import {
   isInStateDirectory,
   unitName,
   withContainer,
+  withStop,
 } from './drop-in.ts';
 
 /** systemd's PATH for services. */
@@ -45,22 +50,44 @@ export function requireProgram(program: string, command = 'bramble vip enable'):
   );
 }
 
+export type UnitOptions = StopOptions &
+  Pick<ServiceOptions, 'folder'> &
+  Partial<Pick<ServiceOptions, 'graceMs'>>;
+
 /** Checks the container and the folder, and applies --first. */
 export async function prepareGrants(
   context: Context,
   instance: Instance,
-  folder: FolderOptions | null,
+  options: UnitOptions,
 ): Promise<Grants> {
-  const container = readContainer(context);
-  if (container === null) return prepareFolder(context, instance, folder);
+  const { folder, stopTimeoutMs, stopSignal, graceMs } = options;
+  const name = readContainer(context);
+  const ownTimeoutMs = name === null ? 0 : Math.max(await verifyContainer(instance, name), graceMs ?? 0);
+  const ofFolder = await prepareFolder(context, instance, folder);
+  const grants = name === null ? ofFolder : withContainer(instance, ofFolder, name);
+  return withStop(instance, grants, stopTimeoutMs ?? ownTimeoutMs, stopSignal !== undefined);
+}
+
+/** Resolves to the container's own stop timeout. */
+async function verifyContainer(instance: Instance, name: string): Promise<number> {
   const settings = parseEnvironmentFile(
     thisNode.unitSettings(`${instance.template}/${instance.name}.env`) ?? '',
   );
-  await Container.open(
-    container,
-    settings.findLast(({ name }) => name === 'DOCKER_HOST')?.value ?? undefined,
-  );
-  return withContainer(instance, await prepareFolder(context, instance, folder), container);
+  const dockerHost = settings.findLast((setting) => setting.name === 'DOCKER_HOST')?.value ?? undefined;
+  const container = new Container(name, dockerHost);
+  return (await container.verify().catch((error: unknown) => container.refuse(error))).stopTimeoutMs;
+}
+
+/** The lines of a unit's settings file for those of `flags` that the command line has. */
+export function formatGivenFlags({ settings }: Context, flags: readonly Flag[]): string[] {
+  const format = ({ name, type }: Flag): string => {
+    if (type === 'text') return settings.text(name) as string;
+    if (type === 'switch') return String(Number(settings.switch(name)));
+    const value = settings.number(name) as number;
+    return type === 'duration' ? formatDuration(value) : String(value);
+  };
+  const given = flags.filter(({ name }) => settings.source(name) === 'flag');
+  return given.map((flag) => formatAssignment(variableName(flag), format(flag)));
 }
 
 async function prepareFolder(
@@ -124,7 +151,7 @@ export async function startInstance(
     await tryTool('journalctl', ['--sync']);
     const match = `_SYSTEMD_INVOCATION_ID=${run}`;
     const { stdout } = await tryTool('journalctl', [match, '--quiet', '--output=cat']);
-    const messages = stdout.split('\n').filter((line) => line !== '');
+    const messages = stdout.split('\n').filter((line) => line !== '' && !line.startsWith(STATE_PREFIX));
     const hasSaidSo = messages.some((line) => settledMessage.test(line));
     if (hasExited || hadSettled || hasSaidSo || performance.now() > deadline)
       return { messages: messages.slice(0, MESSAGES_MAX), hasExited };

@@ -13,14 +13,14 @@ import {
 import { thisNode } from '../installation/node-config.ts';
 import { requireRoot } from '../installation/units.ts';
 import { print } from '../io/report.ts';
-import type { Context, Flag } from '../parsing/command.ts';
-import { formatDuration } from '../parsing/durations.ts';
+import type { Context } from '../parsing/command.ts';
 import { variableName } from '../parsing/read-settings.ts';
 import { badConfiguration, CommandError, EXIT } from '../process/exit.ts';
 import { tryTool } from '../process/system-tool.ts';
 import { setDropIn } from '../units/drop-in.ts';
 import {
   describeDropped,
+  formatGivenFlags,
   prepareGrants,
   requireProgram,
   startInstance,
@@ -59,7 +59,7 @@ export async function enableVip(context: Context, options: VipOptions): Promise<
   );
   requireInterface(isOnlyAddress ? links : others, address, device);
   const instance = { template: 'vip', name: address } as const;
-  const grants = await prepareGrants(context, instance, options.folder);
+  const grants = await prepareGrants(context, instance, options);
   await installArping(context);
   const file = thisNode.path(`vip/${address}.env`);
   const unit = `bramble-vip@${address}.service`;
@@ -114,20 +114,14 @@ async function installArping({ output }: Context): Promise<void> {
 
 /** Replaces the variables that this command can set, and keeps all other lines. `dropped` has those that are now unset. */
 function saveSettings(
-  { settings, child }: Context,
+  context: Context,
   address: string,
   hasDropInFlags: boolean,
 ): { isGiven: boolean; isChanged: boolean; dropped: string[] } {
   const name = `vip/${address}.env` as const;
   const file = thisNode.path(name);
-  const format = ({ name, type }: Flag): string => {
-    if (type === 'text') return settings.text(name) as string;
-    if (type === 'switch') return String(Number(settings.switch(name)));
-    const value = settings.number(name) as number;
-    return type === 'duration' ? formatDuration(value) : String(value);
-  };
-  const given = VIP_FLAGS.filter(({ name }) => settings.source(name) === 'flag');
-  const lines = given.map((flag) => formatAssignment(variableName(flag), format(flag)));
+  const { child } = context;
+  const lines = formatGivenFlags(context, VIP_FLAGS);
   if (child !== null) lines.push(formatAssignment(COMMAND_VARIABLE, formatCommandLine(child)));
   const previous = thisNode.unitSettings(name);
   const isGiven = lines.length > 0 || hasDropInFlags;

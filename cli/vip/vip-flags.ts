@@ -1,11 +1,11 @@
 /** The arguments that `bramble vip` and `bramble vip enable` share, and their validation. */
 
 import { isIPv4, isIPv6 } from 'node:net';
-import { CHECK_FLAGS, type Check, readCheck } from '../health/check-flags.ts';
-import { type FolderOptions, readFolder } from '../lock/folder-flags.ts';
-import { GRACE_FLAG, readGrace, readTtl, TTL_FLAG } from '../lock/hold-flags.ts';
+import { PREFER_FLAGS } from '../election/prefer-flags.ts';
+import { readServiceOptions, type ServiceOptions, STOP_FLAGS } from '../election/service-flags.ts';
+import { CHECK_FLAGS, readCheck } from '../health/check-flags.ts';
+import { GRACE_FLAG, readTtl, TTL_FLAG } from '../lock/hold-flags.ts';
 import { CLIENT_NAME_FLAG } from '../lock/holder-name.ts';
-import { PREFER_FLAGS, type PreferredNode, readPreferredNode } from '../lock/prefer-flags.ts';
 import type { Context, Flag } from '../parsing/command.ts';
 import { formatDuration } from '../parsing/durations.ts';
 import { wrongUsage } from '../process/exit.ts';
@@ -23,6 +23,7 @@ export const VIP_FLAGS: readonly Flag[] = [
   },
   { ...TTL_FLAG, help: `how long a dead node blocks the address; at least ${TTL_MIN}`, default: TTL_MIN },
   GRACE_FLAG,
+  ...STOP_FLAGS,
   {
     name: 'interface',
     type: 'text',
@@ -32,15 +33,10 @@ export const VIP_FLAGS: readonly Flag[] = [
   { ...CLIENT_NAME_FLAG, help: 'holder name (default: the host name)' },
 ];
 
-export interface VipOptions {
+export interface VipOptions extends ServiceOptions {
   readonly address: string;
   readonly device: string | null;
-  readonly ttlMs: number;
-  readonly graceMs: number | null;
-  readonly check: Check | null;
-  readonly preferredNode: PreferredNode | null;
   readonly isLastResort: boolean;
-  readonly folder: FolderOptions | null;
 }
 
 export function readVipOptions(context: Context): VipOptions {
@@ -63,13 +59,9 @@ export function readVipOptions(context: Context): VipOptions {
   if (check === null && settings.source('last-resort') === 'flag')
     throw wrongUsage('bramble vip: --last-resort requires --check');
   return {
+    ...readServiceOptions(context),
     address,
-    ttlMs,
-    check,
     device: settings.text('interface'),
-    graceMs: readGrace(context, ttlMs),
-    preferredNode: readPreferredNode(context),
     isLastResort: settings.switch('last-resort'),
-    folder: readFolder(context),
   };
 }

@@ -13,7 +13,7 @@ export interface Chapter {
 /** `leadingPages` lists the pages that open a chapter, in reading order. The other pages follow alphabetically. */
 const CHAPTERS = [
   { title: 'Start', files: '*.md', leadingPages: 'tutorial getting-started install how-it-works' },
-  { title: 'Concepts', files: 'concepts/*.md', leadingPages: 'guarantees locks logs key-value' },
+  { title: 'Concepts', files: 'concepts/*.md', leadingPages: 'guarantees locks logs key-value services' },
   {
     title: 'Recipes',
     files: 'recipes/*.md',

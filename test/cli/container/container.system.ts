@@ -274,3 +274,39 @@ test.serial('a container is paused while its folder is read', async (t) => {
   signal(holder, 'SIGTERM');
   t.is((await holder.ended).code, 143);
 });
+
+test.serial(
+  'a container gets its own stop timeout, even beyond the TTL, and a kill is reported',
+  async (t) => {
+    const slow = POLITE.replace(`'echo`, `'sleep 6; echo`);
+    const { elect, runsOn, history, hasStandby } = await createService(t, slow, '--stop-timeout 60');
+    const holder = elect('pi1');
+    await runsOn('pi1');
+    const standby = elect('pi2', ['--stop-timeout', '500ms']);
+    await hasStandby();
+    signal(holder, 'SIGTERM');
+    t.like(await holder.ended, { code: 143, stderr: '' });
+    await runsOn('pi2');
+    signal(standby, 'SIGTERM');
+    t.regex((await standby.ended).stderr, /did not stop in time, so it was killed/);
+    t.deepEqual(history(), ['pi1', 'pi1 stops', 'pi2']);
+  },
+);
+
+test.serial('a standby without its container is not ready until it has one again', async (t) => {
+  const { name, elect, runsOn, hasStandby, history } = await createService(t, POLITE.replace('USR1', 'USR2'));
+  const holder = elect('pi1', ['--stop-signal', 'USR2']);
+  await runsOn('pi1');
+  await machine().shell(`docker rename ${name}-pi2 ${name}-gone`);
+  elect('pi2', ['--client-name', 'pi2'], { BRAMBLE_UNIT: `bramble-failover@${name}.service` });
+  const status = async () => `${(await start(t, 'pi2', [...BRAMBLE, 'status']).ended).stdout}`;
+  await eventually(
+    async () => /pi2 is not ready: .* no container has that name/.test(await status()),
+    'a report',
+  );
+  await machine().shell(`docker rename ${name}-gone ${name}-pi2`);
+  await hasStandby();
+  signal(holder, 'SIGTERM');
+  await runsOn('pi2');
+  t.deepEqual(history(), ['pi1', 'pi1 stops', 'pi2']);
+});

@@ -4,7 +4,7 @@ import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import test from 'ava';
 import { ELECT } from '#cli/commands/elect.ts';
-import { readFolder } from '#cli/lock/folder-flags.ts';
+import { readFolder } from '#cli/folder/folder-flags.ts';
 import { readGrace, readTtl } from '#cli/lock/hold-flags.ts';
 import { COMMANDS as commands } from '#cli/table.ts';
 import { COMMAND_LINES, formatDropIn, instanceGrants } from '#cli/units/drop-in.ts';

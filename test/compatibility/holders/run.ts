@@ -79,6 +79,10 @@ async function openNetwork(scope: Teardown, commit: ReleaseCommit | null): Promi
 const descendantsOf = (pid: number): number[] =>
   childrenOf(pid).flatMap((child) => [child.pid, ...descendantsOf(child.pid)]);
 
+/** Whichever request comes first finds out that the lock is lost. */
+const LOST_BY_WRITE = 'a write under it was refused';
+const LOST_BY_RENEWAL = 'a renewal was refused, because its lease had expired or the lock was force-released';
+
 class Trial {
   readonly #t: ExecutionContext;
   readonly #network: Network;
@@ -141,8 +145,10 @@ class Trial {
       .replace(/^\d+$|(?<=token |"token":)\d+/gm, 'TOKEN')
       .replace(/(?<=\(this is )[^)]+/, 'HOST')
       .replace(/\S+(?= ago)/g, 'TIME')
+      .replace(LOST_BY_WRITE, LOST_BY_RENEWAL)
       .split('\n')
-      .slice(0, -1);
+      .slice(0, -1)
+      .filter((line) => !line.startsWith('State: '));
   }
 
   async #perform(step: Step): Promise<unknown> {

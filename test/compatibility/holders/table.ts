@@ -231,6 +231,13 @@ export const CASES: Readonly<Record<string, Case>> = {
     exit: 75,
     stdout: ['{"lock":"NAME","token":TOKEN}', 'started', 'SIGTERM'],
     stderr: [`{"message":"lock \\"NAME\\" ${IS_LOST}; python3 was stopped"}`],
+    // A kill is no longer silent.
+    today: {
+      stderr: [
+        '{"message":"Warning: python3 did not stop in time, so it was killed. --stop-signal and --stop-timeout set how it is stopped, and --grace its time when the lease ends."}',
+        `{"message":"lock \\"NAME\\" ${IS_LOST}; python3 was stopped"}`,
+      ],
+    },
   },
   'elect CMD: CMD is stopped for the preferred node': {
     run: 'elect --prefer best -- CMD 3 SIGTERM',

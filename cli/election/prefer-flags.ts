@@ -2,6 +2,7 @@
 
 import { isIP } from 'node:net';
 import { hostname, networkInterfaces } from 'node:os';
+import type { PreferredNode } from '../life-cycle/preference.ts';
 import { commandName } from '../parsing/arguments.ts';
 import type { Context, Flag } from '../parsing/command.ts';
 import { wrongUsage } from '../process/exit.ts';
@@ -21,13 +22,6 @@ export const PREFER_FLAGS: readonly Flag[] = [
     default: '30s',
   },
 ];
-
-export interface PreferredNode {
-  readonly name: string;
-  /** May become true later, since a unit can start before DHCP has given the machine its address or name. */
-  readonly isThisNode: boolean;
-  readonly afterMs: number;
-}
 
 /** Returns null without --prefer. */
 export function readPreferredNode({ command, settings }: Context): PreferredNode | null {
