@@ -10,7 +10,7 @@
 
 import process from 'node:process';
 import { UsageError } from './base/errors.ts';
-import { FULL_TABLE_CODE, type Logger, WATCH_GAP_CODE } from './base/ports.ts';
+import { FULL_TABLE_CODE, type Logger, WATCH_GAP_CODE, WORKER_CODE } from './base/ports.ts';
 import { Client } from './client/client.ts';
 import { knownOptions } from './client/options/validate-names.ts';
 import { openClientEndpoint } from './node/client-endpoint.ts';
@@ -86,9 +86,10 @@ export type { JobContext, JobResult, Jobs } from './client/recipes/jobs.ts';
 export type { ObserveOptions } from './client/recipes/observer.ts';
 export { ClockError } from './client/recipes/periods.ts';
 export type { BatchOptions, BatchProgress } from './client/recipes/queue/batch.ts';
+export type { QueueInfo, QueueWorker } from './client/recipes/queue/describe.ts';
 export type { ClaimResult } from './client/recipes/queue/dispatcher.ts';
 export type { ParkedJob } from './client/recipes/queue/parked-log.ts';
-export type { QueueInfo, Queues, QueueWorker } from './client/recipes/queue/queues.ts';
+export type { QueueListOptions, Queues } from './client/recipes/queue/queues.ts';
 export type {
   ClaimOptions,
   FailOptions,
@@ -156,8 +157,9 @@ export interface ConnectOptions {
    */
   readonly name?: string | undefined;
   /**
-   * Receives a line for each lost lock, each ended session, each watch that may have missed deletions, and each
-   * recipe that finds a table full. By default only the last two are reported, as process warnings.
+   * Receives a line for each lost lock, each ended session, each watch that may have missed deletions, each recipe
+   * that finds a table full, and each failure or outage of a queue's worker. By default only the last three are
+   * reported, as process warnings.
    */
   readonly logger?: Logger | undefined;
   /** The local address to bind, as a numeric `host:port`. By default the system chooses. */
@@ -183,7 +185,8 @@ const checkOptions = knownOptions<ConnectOptions>('{ servers: ["10.0.0.11:7700"]
 const DEFAULT_LOGGER: Logger = {
   log(_level, message, fields) {
     const code = fields?.code;
-    if (code === WATCH_GAP_CODE || code === FULL_TABLE_CODE) process.emitWarning(message, { code });
+    if (code === WATCH_GAP_CODE || code === FULL_TABLE_CODE || code === WORKER_CODE)
+      process.emitWarning(message, { code });
   },
 };
 

@@ -34,6 +34,7 @@ export const APPEND: Command = {
   details: [
     'The record is TEXT, or all of stdin if TEXT is omitted. No newline is added. A record is 1 byte to 1 MiB of arbitrary data.',
     'With --lines, each line of stdin is appended as it arrives, including its newline, and each offset is printed. The command waits out outages. If the outcome of a line is unknown, it exits with 3. With --idempotency-key it retries that line instead, and rerunning the command within ten minutes appends no duplicates. If an outage lasts longer than that, the command reports the line that may be duplicated, continues, and exits with 3 at the end.',
+    'With --text, stdin is a list from any editor or system: UTF-8, or UTF-16 with a byte order mark, with any line ending. Each line that is not blank becomes a record in UTF-8 that ends with one newline, and keeps its spaces. The command exits with 2 at the first line in another encoding. Outages are handled as with --lines.',
     'With --from-json, stdin has the lines of read --json, and each becomes a record with the same bytes and a new offset. Outages are handled as with --lines.',
     'A guarded log accepts only the fencing token of the current exclusive holder of its lock.',
     FENCE_HELP,
@@ -41,6 +42,12 @@ export const APPEND: Command = {
   positionals: [{ name: 'LOG' }, { name: 'TEXT', optional: true }],
   flags: [
     { name: 'lines', type: 'switch', help: 'append a record for each line of stdin' },
+    {
+      name: 'text',
+      type: 'switch',
+      help: 'like --lines, but convert line endings and UTF-16, and skip blank lines',
+      isFlagOnly: true,
+    },
     {
       name: 'from-json',
       type: 'switch',
@@ -62,6 +69,14 @@ export const APPEND: Command = {
     const { settings, positionals } = context;
     const log = positionals[0] as string;
     const fence = readFence(context);
+    if (settings.switch('text')) {
+      if (positionals[1] !== undefined || settings.switch('from-json'))
+        throw wrongUsage(
+          'bramble append: --text reads lines from stdin, so it takes neither TEXT nor --from-json',
+        );
+      const { readTextLines } = await import('../io/text-lines.ts');
+      return appendLines(context, log, fence, readTextLines(interactiveStdin(context), RECORD_BYTES_MAX));
+    }
     if (settings.switch('from-json')) {
       if (positionals[1] !== undefined || settings.source('lines') === 'flag')
         throw wrongUsage('bramble append: --from-json, --lines and TEXT are mutually exclusive');
@@ -69,7 +84,7 @@ export const APPEND: Command = {
     }
     // TEXT takes precedence over BRAMBLE_LINES in the environment. Only --lines on the command line conflicts with it.
     if (settings.switch('lines') && positionals[1] === undefined)
-      return appendLines(context, log, fence, textRecords(context));
+      return appendLines(context, log, fence, exactLines(context));
     if (settings.source('lines') === 'flag') {
       throw wrongUsage('bramble append: --lines and TEXT are mutually exclusive');
     }
@@ -90,7 +105,7 @@ export const APPEND: Command = {
   },
 };
 
-async function* textRecords({ stdin }: Context): AsyncGenerator<Line<Uint8Array>, void, undefined> {
+async function* exactLines({ stdin }: Context): AsyncGenerator<Line<Uint8Array>, void, undefined> {
   let number = 0;
   for await (const item of splitLines(stdin(), RECORD_BYTES_MAX)) yield { number: ++number, item };
 }

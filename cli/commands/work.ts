@@ -1,5 +1,6 @@
 /** `bramble work …`: queues whose workers share the records of a log. */
 
+import { escapeControls } from '../../core/base/printable.ts';
 import type { ParkedJob } from '../../core/index.ts';
 import { CLIENT_COMMAND, CONNECTION_EXITS, withClient } from '../client.ts';
 import { confirm, printList } from '../io/report.ts';
@@ -18,11 +19,12 @@ import { commandName } from '../parsing/arguments.ts';
 import type { Command, Context, Flag } from '../parsing/command.ts';
 import { CLIENT_FLAGS } from '../parsing/flags.ts';
 import { EXIT, wrongUsage } from '../process/exit.ts';
+import { errorLine } from '../recipes/error-line.ts';
 
 const CONCURRENCY_MAX = 256;
 const ATTEMPTS_MAX = 1_000_000;
 const RETRY_DELAY_MS_MAX = 86_400_000;
-/** How much of an error's last line the table of parked jobs shows. */
+/** How much of an error's line the table of parked jobs shows. */
 const ERROR_COLUMN_CHARACTERS = 100;
 
 const NAME_FLAG: Flag = {
@@ -57,7 +59,9 @@ const WORK: Command = {
   summary: 'Run CMD for the records of a log, shared among workers',
   details: [
     'Start this command on every node. Each record is a job, which one worker at a time runs. CMD receives the record on stdin, and BRAMBLE_LOG, BRAMBLE_OFFSET, BRAMBLE_QUEUE, BRAMBLE_ATTEMPT, BRAMBLE_LOCK and BRAMBLE_TOKEN. When it exits with 0, the job is done; with --json bramble then prints {"log","queue","offset","attempt"}.',
-    'A job runs at least once, and its result is committed exactly once. With --results, that result is CMD’s stdout, as one record. Empty output adds no record, and more than 1,023 KiB fails the attempt. A worker whose --results differs from a running one’s exits with 78 before its first job.',
+    'A job runs at least once, and its result is committed exactly once. With --results, that result is CMD’s stdout, as one record. Empty output adds no record, and more than 1,023 KiB fails the attempt. A worker whose --results or --tag differs from a running one’s exits with 78 before its first job.',
+    'With --tag, every job adds a record, which begins with LOG/NAME/OFFSET and a tab. bramble work wait --print then prints the results in the order of their jobs.',
+    'After CMD has exited with 0, bramble waits up to 5 s for background processes to close its output. It then warns, and commits what it has.',
     'A failed job is retried after a delay, preferably on another worker, and parked after --attempts. If a worker dies, is suspended or loses its lock, another one runs its jobs. A termination signal is passed to CMD, and its job returns to the queue without using an attempt, even if CMD exits with 0, unless you pass --finishes-work.',
     'If the cluster is unreachable at the start, bramble says so and waits for it, unless --timeout is set. It exits with 5 after --wait.',
   ],
@@ -76,6 +80,12 @@ const WORK: Command = {
       type: 'text',
       placeholder: 'LOG',
       help: 'append each job’s stdout to this log, which is created if necessary',
+      isFlagOnly: true,
+    },
+    {
+      name: 'tag',
+      type: 'switch',
+      help: 'begin each result with its job’s log, queue and offset',
       isFlagOnly: true,
     },
     {
@@ -121,7 +131,7 @@ const WORK: Command = {
   exitNotes: ['A failed job does not end the worker. 127: CMD was not found; 126: it cannot be run.'],
   examples: [
     'bramble work frames --name render -- ./render.sh',
-    'bramble work files --name hash --concurrency 4 --results hashes --no-follow -- sh -c \'sha256sum "$(cat)"\'',
+    'bramble work files --name hash --concurrency 4 --results hashes --tag --no-follow -- sh -c \'sha256sum "$(cat)"\'',
   ],
   async run(context) {
     const { settings } = context;
@@ -131,10 +141,13 @@ const WORK: Command = {
     const retryDelayMs = Math.round(settings.number('retry-delay') as number);
     if (retryDelayMs > RETRY_DELAY_MS_MAX)
       throw wrongUsage('bramble work: --retry-delay must be at most 24h');
+    if (settings.switch('tag') && settings.text('results') === null)
+      throw wrongUsage('bramble work: --tag needs --results LOG');
     const ttlMs = readTtl(context);
     const plan = {
       ...readQueue(context),
       results: settings.text('results'),
+      isTagged: settings.switch('tag'),
       skipGaps: settings.switch('skip-gaps'),
       timeLimitMs: readTimeLimit(context),
       graceMs: readGrace(context, ttlMs),
@@ -159,18 +172,26 @@ const WORK_LIST: Command = {
   words: ['work', 'list'],
   summary: 'List the queues of all logs or of LOG, with their jobs',
   details: [
-    'WAITING includes the failed jobs that wait for their retry. A state other than ok is a gap: trimmed, log-replaced or log-deleted.',
-    'With --json, each line is {"log","queue","lock","offset","waiting","delayed","running","parked","state","workers"}. Each worker has its name and its jobs.',
+    'WAITING includes the failed jobs that wait for their retry. STATE is ok, a gap (trimmed, log-replaced or log-deleted), or a problem. too-many-delayed means that 1,000 jobs wait for their retry, so no new one starts. stalled means that a job is due and a worker has none, but nothing happened during the 3 s for which this command then watches.',
+    'With --json, each line is {"log","queue","lock","offset","waiting","delayed","running","suspects","parked","state","problem","workers"}. Each worker has its name and its jobs.',
   ],
   positionals: [{ name: 'LOG', optional: true }],
   examples: ['bramble work list frames'],
   async run(context) {
     const [logFilter] = context.positionals;
     return withClient(context, async (client) => {
-      await printList(context, await client.queues.list(logFilter), {
+      await printList(context, await client.queues.list(logFilter, { detectStalls: true }), {
         header: ['LOG', 'QUEUE', 'WAITING', 'RUNNING', 'PARKED', 'WORKERS', 'STATE'],
-        row: ({ log, name, waiting, running, parked, workers, state }) =>
-          [log, name, waiting, running, parked, workers.length, state].map(String),
+        row: ({ log, name, waiting, running, parked, workers, state, problem }) =>
+          [
+            log,
+            name,
+            waiting,
+            running,
+            parked,
+            workers.length,
+            state === 'ok' ? (problem ?? state) : state,
+          ].map(String),
         json: ({ log, name, ...rest }) => ({ log, queue: name, ...rest }),
         empty: logFilter === undefined ? 'No log has queues.' : `Log "${logFilter}" has no queues.`,
       });
@@ -183,7 +204,8 @@ const WORK_WAIT: Command = {
   words: ['work', 'wait'],
   summary: 'Wait until the records now in the log are done or parked',
   details: [
-    'A terminal shows a progress bar. The command also waits if the queue has no worker yet, and through outages. With --json, it finally prints {"log","queue","from","to","total","parked"}.',
+    'A terminal shows a progress bar. The command also waits if the queue has no worker yet, and through outages. With --json, it finally prints {"log","queue","from","to","total","parked"}, plus "skipped" if the queue began after the batch’s first record.',
+    'With --print, it instead prints what each job wrote to stdout, in the order of the jobs, once the batch has ended. The workers need --results and --tag. With --json, each line is then {"log","offset","data","queue"}, as for bramble read, with the job’s offset.',
   ],
   flags: [
     NAME_FLAG,
@@ -194,32 +216,42 @@ const WORK_WAIT: Command = {
       help: 'the batch’s first record; earlier jobs do not count, even if they are parked',
       isFlagOnly: true,
     },
+    {
+      name: 'print',
+      type: 'text',
+      placeholder: 'RESULTS',
+      help: 'print the batch’s results from this log, in the order of their jobs',
+      isFlagOnly: true,
+    },
     ...CLIENT_FLAGS,
   ],
   exits: [EXIT.no, ...CONNECTION_EXITS],
-  exitNotes: ['1: a job of the batch is parked.'],
-  examples: ['bramble work wait frames --name render', 'bramble work wait frames --name render --from 240'],
+  exitNotes: ['1: a job of the batch is parked, is older than the queue, or has no result for --print.'],
+  examples: [
+    'bramble work wait frames --name render',
+    'bramble work wait frames --name render --from 240',
+    'bramble work wait files --name hash --print hashes',
+  ],
   async run(context) {
     const queue = readQueue(context);
     const { waitForBatch } = await import('../recipes/wait-for-batch.ts');
-    return waitForBatch(context, { ...queue, from: context.settings.number('from') ?? undefined });
+    return waitForBatch(context, {
+      ...queue,
+      from: context.settings.number('from') ?? undefined,
+      results: context.settings.text('print'),
+    });
   },
 };
 
 function parkedRow({ offset, count, cause, attempts, exitCode, worker, error }: ParkedJob): string[] {
-  const lastLine = error
-    .trimEnd()
-    .split(/[\r\n]/)
-    .at(-1) as string;
+  const line = escapeControls(errorLine(error).replaceAll('\t', ' '));
   return [
     count === 1 ? String(offset) : `${offset}-${offset + count - 1}`,
-    cause,
+    escapeControls(cause),
     String(attempts),
     String(exitCode ?? '-'),
-    worker || '-',
-    lastLine.length > ERROR_COLUMN_CHARACTERS
-      ? `${lastLine.slice(0, ERROR_COLUMN_CHARACTERS)}…`
-      : lastLine || '-',
+    escapeControls(worker) || '-',
+    line.length > ERROR_COLUMN_CHARACTERS ? `${line.slice(0, ERROR_COLUMN_CHARACTERS)}…` : line || '-',
   ];
 }
 
@@ -228,7 +260,7 @@ const WORK_PARKED: Command = {
   words: ['work', 'parked'],
   summary: 'List a queue’s parked jobs, with their errors',
   details: [
-    'CAUSE is failed, lost (the worker died), trimmed or log-replaced. ERROR is the last line of CMD’s stderr.',
+    'CAUSE is failed, lost (the worker died), trimmed or log-replaced. ERROR is the last line of CMD’s stderr, or the message before a stack trace.',
     'With --json, each line is {"offset","count","cause","attempts","exitCode","error","worker"}, and "error" has the last 2,000 characters.',
   ],
   examples: ['bramble work parked frames --name render'],

@@ -25,6 +25,8 @@ interface Template {
   readonly commandVariable: string;
   /** The further variables in the unit's command line. */
   readonly variables?: readonly string[];
+  /** The variables without which the unit cannot start. */
+  readonly required?: readonly string[];
   /** The variables that the unit's command line overrides, each with the one that it reads instead. */
   readonly replacements: Readonly<Record<string, string>>;
 }
@@ -42,6 +44,7 @@ const TEMPLATES: readonly Template[] = [
     command: 'work',
     commandVariable: 'WORK_COMMAND',
     variables: ['WORK_LOG', 'WORK_FLAGS'],
+    required: ['WORK_LOG', 'WORK_COMMAND'],
     replacements: { BRAMBLE_TTL: 'WORK_TTL', BRAMBLE_GRACE: 'WORK_GRACE' },
   },
 ];
@@ -78,12 +81,24 @@ function checkFile(
   if (template?.name === 'vip' && runsContainer({ template: 'vip', name: basename(path, '.env') }))
     values.set(template.commandVariable, 'container');
   const findings = entries.flatMap((entry) => {
-    const problem = syntaxProblem(entry, entries) ?? nameProblem(entry, values, template, commands);
+    const problem =
+      syntaxProblem(entry, entries) ??
+      commentProblem(entry) ??
+      nameProblem(entry, values, template, commands);
     if (problem === null) return [];
     return [
       warning(ABOUT, `line ${entry.line} of ${path} ${problem[0]}`, `${problem[1]}, and restart the unit`),
     ];
   });
+  for (const name of template?.required ?? [])
+    if (!values.has(name))
+      findings.push(
+        warning(
+          ABOUT,
+          `${path} does not set ${name}, so its unit cannot start`,
+          `add a line ${name}=…, and restart the unit`,
+        ),
+      );
   if (findings.length > 0 || template === null) return findings;
   if (template.name === 'work') return [ok(ABOUT, `each line of ${path} has an effect`)];
   return [ok(ABOUT, `${path} sets ${values.get('BRAMBLE_CHECK') ? 'a' : 'no'} health check`)];
@@ -106,6 +121,14 @@ function syntaxProblem(
     return ['has an unclosed quote, so its value includes the rest of the file', 'close the quote'];
   const later = entries.find((other) => other.line > line && other.name === name && other.value !== null);
   return later === undefined ? null : noEffect(`line ${later.line} sets ${name} again`, 'delete one of them');
+}
+
+/** systemd knows comments only at the start of a line. A health check runs in a shell, which drops the comment itself. */
+function commentProblem({ name, text }: Entry): Problem | null {
+  const unquoted = text.replace(/\\.|"(?:\\.|[^"\\])*"|'[^']*'/gs, '_');
+  if (!/^(BRAMBLE|VIP|FAILOVER|WORK)_/.test(name) || name === 'BRAMBLE_CHECK' || !/[ \t]#/.test(unquoted))
+    return null;
+  return [`ends with a comment, which becomes part of ${name}`, 'move the comment to a line of its own'];
 }
 
 function nameProblem(
@@ -135,7 +158,10 @@ function nameProblem(
   const nested = variablesOf(commands.filter(({ words }) => words[0] !== 'vip'));
   if (isUsed || (hasCommand && nested.includes(name))) return null;
   const upper = name.toUpperCase();
-  const bare = upper.replace(/^(BRAMBLE|VIP|FAILOVER)_/, '');
+  const bare = upper.replace(
+    template?.name === 'work' ? /^(BRAMBLE|VIP|FAILOVER|WORK)_/ : /^(BRAMBLE|VIP|FAILOVER)_/,
+    '',
+  );
   const isMeantForBramble = bare !== upper;
   const sameSuffix = own.find((known) => known.replace(/^[A-Z]+_/, '') === bare);
   const nearest = closestMatch(upper, own);

@@ -78,7 +78,9 @@ function decodeLine(rawLine: string): string {
 }
 
 /** Yields the lines that each chunk completes, with one character per byte. Stops after an overlong line. */
-async function* splitRawLines(chunks: AsyncIterable<Buffer>): AsyncGenerator<string[], void, undefined> {
+export async function* splitRawLines(
+  chunks: AsyncIterable<Buffer>,
+): AsyncGenerator<string[], void, undefined> {
   let partialLine = '';
   let followsCarriageReturn = false;
   for await (const chunk of chunks) {

@@ -43,6 +43,8 @@ export class CommandSlot {
   #lease: Run | null = null;
   #isCancelled = false;
   #relaysSignals = false;
+  /** A queue's worker continues with a new lock after a pause, so a stall ends only its job. */
+  #outlastsStall = false;
   /** True once the watcher has failed to renew the lease or kill the job in time, so the wrapper kills it. */
   #isWatcherStalled = false;
   #child: ChildProcess | null = null;
@@ -80,6 +82,7 @@ export class CommandSlot {
       case 'run':
         this.#lease = message;
         this.#relaysSignals = message.relaysSignals === true;
+        this.#outlastsStall = message.capture !== undefined;
         this.#isCancelled = this.#isWatcherStalled;
         // Handle queued messages before starting CMD: they may report a lease renewal or the loss of the lock.
         void this.#options.ready.then(() => setImmediate(() => this.#start(message)));
@@ -191,7 +194,7 @@ export class CommandSlot {
     }
     void this.terminate().then((names) => {
       // The watcher has ended the job while this process was suspended, and CMD's exit is not reported yet.
-      if (names.length === 0) return;
+      if (names.length === 0 || this.#outlastsStall) return;
       this.#isWatcherStalled = true;
       this.#options.onWatcherStalled(names);
     });

@@ -11,13 +11,29 @@ import { Socket } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import process from 'node:process';
+import { nodeClock } from '../../core/node/clock.ts';
 import type { Captured, CaptureRequest } from './watch-protocol.ts';
 
 /** Node cannot create a FIFO, so one run of `mkfifo` creates this many. */
 const FIFOS_PER_BATCH = 32;
 const STDERR_BYTES_KEPT = 4_096;
-/** How long to wait after CMD's exit for a background process that still has its output open. */
+/** How long to wait after CMD's success for a background process, such as a filter, that still has its output open. */
+const OUTPUT_WAIT_MS = 5_000;
+/** The same for output that is no result. */
 const LINGER_MS = 100;
+/** The time in which the watcher must learn of CMD's end, so that a job that has succeeded stays within its time limit. */
+const REPORT_MS = 500;
+
+/** Whether `event` happens in time. The immediate lets the event loop read the pipes, even if this process was stalled. */
+function happensWithin(event: Promise<unknown> | undefined, waitMs: number): Promise<boolean> {
+  return new Promise((resolve) => {
+    const timer = setTimeout(() => setImmediate(resolve, false), waitMs);
+    void Promise.resolve(event).then(() => {
+      clearTimeout(timer);
+      resolve(true);
+    });
+  });
+}
 
 interface Fifo {
   readonly read: number;
@@ -54,13 +70,16 @@ export class OutputCapture {
   readonly stdio: readonly [number | 'pipe' | 'inherit', number | 'pipe'];
   readonly #fifos: readonly (Fifo | null)[];
   readonly #stdoutBytesMax: number;
+  readonly #limitAtMs: number;
+  #child: ChildProcess | null = null;
   readonly #closed: Promise<unknown>[] = [];
   /** Null once it is too long, or CMD has ended. */
   #stdout: Buffer[] | null = [];
   #stdoutBytes = 0;
   #stderr = Buffer.alloc(0);
 
-  constructor({ stdoutBytesMax }: CaptureRequest) {
+  constructor({ stdoutBytesMax, limitAtMs }: CaptureRequest) {
+    this.#limitAtMs = limitAtMs ?? Number.POSITIVE_INFINITY;
     const [stdout, stderr] = [stdoutBytesMax === null ? null : takeFifo(), takeFifo()];
     this.#fifos = [stdout, stderr];
     this.#stdoutBytesMax = stdoutBytesMax ?? 0;
@@ -69,6 +88,7 @@ export class OutputCapture {
 
   /** Call this right after the spawn, even if that has failed. */
   attach(child: ChildProcess): void {
+    this.#child = child;
     const [stdout, stderr] = [child.stdout, child.stderr].map((pipe, at) => {
       const fifo = this.#fifos[at];
       if (fifo) closeSync(fifo.write);
@@ -93,11 +113,14 @@ export class OutputCapture {
 
   /** Call this once CMD has exited. */
   async finish(): Promise<Captured> {
-    // The immediate lets the event loop read what is in the pipes, even if this process was stalled.
-    const lingered = new Promise((resolve) => setTimeout(() => setImmediate(resolve), LINGER_MS));
-    await Promise.race([Promise.all(this.#closed), lingered]);
+    const leftMs = this.#child?.exitCode === 0 ? this.#limitAtMs - nodeClock.now() - REPORT_MS : 0;
+    const [isClosed] = await Promise.all([
+      // If stdout is not captured, the end of stderr shows that the processes which share both have ended.
+      happensWithin(this.#closed[0], Math.max(LINGER_MS, Math.min(OUTPUT_WAIT_MS, leftMs))),
+      happensWithin(this.#closed.at(-1), LINGER_MS),
+    ]);
     const stdout = this.#stdout && Buffer.concat(this.#stdout).toString('base64');
     this.#stdout = null;
-    return { stdout, stderr: this.#stderr.toString() };
+    return { stdout, stderr: this.#stderr.toString(), isOpen: !isClosed };
   }
 }

@@ -39,6 +39,8 @@ export const slotJobId = (jobId: string, slot: number): string =>
 export interface CaptureRequest {
   /** Null leaves CMD's stdout alone. */
   readonly stdoutBytesMax: number | null;
+  /** When the job's time limit ends. The wait for late output must not exceed it. */
+  readonly limitAtMs: number | null;
 }
 
 export interface Captured {
@@ -46,6 +48,8 @@ export interface Captured {
   readonly stdout: string | null;
   /** The end of it. */
   readonly stderr: string;
+  /** True if a background process still had CMD's output open at the end of the wait. */
+  readonly isOpen: boolean;
 }
 
 /** The times that decide when a job is terminated. */

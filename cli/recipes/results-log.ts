@@ -12,11 +12,16 @@ const describe = (results: string): string => (results === '' ? 'no --results' :
  */
 export async function findResultsConflict(
   client: Client,
-  plan: { readonly log: string; readonly name: string; readonly results: string | null },
+  plan: {
+    readonly log: string;
+    readonly name: string;
+    readonly results: string | null;
+    readonly isTagged: boolean;
+  },
   lock: LockHandle,
 ): Promise<Error | null> {
   const queue = queueOf(client, plan.log, plan.name, 'work on');
-  const [prefix, own] = [`${queue.prefix}results@`, plan.results ?? ''];
+  const [prefix, own] = [`${queue.prefix}results@`, `${plan.results ?? ''}${plan.isTagged ? ' --tag' : ''}`];
   const entries = await client.kv
     .put(prefix + lock.token, own, { lock, bound: true })
     .then(async () => (await client.kv.snapshot(prefix)).entries)

@@ -10,6 +10,7 @@ import { RefusedError } from '../../core/base/errors.ts';
 import { RECORD_BYTES_MAX } from '../../core/base/limits.ts';
 import { startWaitMs } from '../../core/client/recipes/consumers.ts';
 import { GAP_REMEDY } from '../../core/client/recipes/queue/backlog.ts';
+import { NotStartedError } from '../../core/client/recipes/queue/worker.ts';
 import { isRefusal } from '../../core/client/request/outcome.ts';
 import { outlastOutage } from '../../core/client/request/retry.ts';
 import type {
@@ -27,8 +28,9 @@ import { type RunResult, type Supervisor, supervise } from '../lock/supervisor.t
 import type { Context } from '../parsing/command.ts';
 import { CommandError, EXIT } from '../process/exit.ts';
 import { findResultsConflict } from './results-log.ts';
+import { tagResult } from './tagged-results.ts';
 
-/** The rest of a transaction's size is for the job's key and the log's name. */
+/** The rest of a transaction's size is for the job's key, its tag and the log's name. */
 const RESULT_BYTES_MAX = RECORD_BYTES_MAX - 1_024;
 /** How long to wait for the stderr of a terminated CMD. A suspended wrapper does not report it. */
 const REPORT_WAIT_MS = 1_000;
@@ -37,6 +39,7 @@ export interface WorkerPlan {
   readonly log: string;
   readonly name: string;
   readonly results: string | null;
+  readonly isTagged: boolean;
   readonly graceMs: number | null;
   readonly timeLimitMs: number | null;
   readonly skipGaps: boolean;
@@ -129,6 +132,10 @@ class CommandWorker {
       signal: interrupted,
       onOutage,
     };
+    if (this.#plan.results === log)
+      context.output.message(
+        `Warning: --results is the log of jobs, so each result becomes a new job of "${log}"`,
+      );
     await outlastOutage(this.#client.clock, () => this.#prepareResults(), startWait);
     for (;;) {
       try {
@@ -174,8 +181,9 @@ class CommandWorker {
     const stdout = await this.#runCommand(supervisor, record, attempt, lock).finally(() =>
       this.#free.push(supervisor),
     );
+    const data = this.#plan.isTagged ? tagResult(this.#plan, offset, stdout) : stdout;
     try {
-      await commit(results === null || stdout.length === 0 ? [] : [{ append: results, data: stdout }]);
+      await commit(results === null || data.length === 0 ? [] : [{ append: results, data }]);
     } catch (error) {
       // The log of results is gone or guarded, which is no fault of this job.
       if (error instanceof RefusedError && error.reason !== 'token-not-current') this.#stop.abort(error);
@@ -207,7 +215,10 @@ class CommandWorker {
           BRAMBLE_ATTEMPT: String(attempt),
         },
         input: record.data,
-        capture: { stdoutBytesMax: results === null ? null : RESULT_BYTES_MAX },
+        capture: {
+          stdoutBytesMax: results === null ? null : RESULT_BYTES_MAX,
+          limitAtMs: timeLimitMs === null ? null : this.#client.clock.now() + timeLimitMs,
+        },
         signal: suspension.signal,
         graceMs,
         timeLimitMs,
@@ -224,15 +235,25 @@ class CommandWorker {
       );
       throw this.#interrupted.reason;
     }
+    return this.#outputOf(result, exit, record);
+  }
+
+  /** Throws if the attempt has failed. */
+  async #outputOf(result: RunResult, exit: number, { log, offset }: LogRecord): Promise<Buffer> {
     const { captured, stopped: isOverLimit } = result.end as Extract<JobEnd, { type: 'ended' }>;
     const report = isOverLimit
       ? Promise.race([captured, sleep(REPORT_WAIT_MS, undefined, { ref: false })])
       : captured;
-    const { stdout = '', stderr = '' } = (await report) ?? {};
+    const { stdout, stderr = '', isOpen } = (await report) ?? {};
     if (stdout === null)
       throw new AttemptError(exit, stderr, `wrote more than ${RESULT_BYTES_MAX} bytes to stdout`);
     if (exit !== EXIT.fine)
       throw new AttemptError(exit, stderr, isOverLimit ? 'exceeded its time limit' : null);
+    if (stdout === undefined) throw new AttemptError(exit, stderr, 'ended, but its output was lost');
+    if (isOpen)
+      this.#context.output.message(
+        `Warning: the output of job ${offset} of "${log}" may be incomplete, because a background process of ${this.#main.program} kept it open. End the script with "wait", or redirect that process's stdout and stderr`,
+      );
     return Buffer.from(stdout, 'base64');
   }
 
@@ -240,6 +261,7 @@ class CommandWorker {
   async #exitCode(result: RunResult, lock: LockHandle): Promise<number> {
     const { end } = result;
     const exit = result.exitCode();
+    if (end.type === 'too-late') throw new NotStartedError();
     // Every further job would fail in the same way.
     if (end.type === 'failed')
       this.#leave(new CommandError('bramble work: cannot start a job, so the worker stops', exit));

@@ -117,6 +117,9 @@ export interface QueueFacts {
   readonly waiting: number;
   readonly running: number;
   readonly parked: number;
+  /** A gateway of release 0.12.0 omits these two. */
+  readonly problem?: string | null | undefined;
+  readonly suspects?: number | undefined;
   readonly workers: readonly {
     /** It may end with `@` and the name of the worker's machine. */
     readonly name: string;

@@ -47,14 +47,17 @@ function jobFacts(job: JobInfo, nowMs: number): JobFacts {
   };
 }
 
-export async function readRecipes(client: Client): Promise<Required<RecipeFacts>> {
+export async function readRecipes(
+  client: Client,
+  { detectStalls = false } = {},
+): Promise<Required<RecipeFacts>> {
   const [{ entries }, instances, jobs, consumers, queues] = await Promise.all([
     // Unlike `elections.list`, this includes the leaders without a value.
     client.kv.snapshot(ELECTIONS_PREFIX),
     client.services.list(),
     client.jobs.list(),
     client.consumers.list(),
-    client.queues.list(),
+    client.queues.list(undefined, { detectStalls }),
   ]);
   return {
     elections: entries.flatMap((entry) => {

@@ -115,3 +115,11 @@ export function remedyForUnresponsive({ leader, members, servers }: ClusterStatu
     ? `the other servers reach ${id}, so a firewall probably blocks its UDP port for this machine. Run sudo bramble doctor on ${id}`
     : `switch ${id} on, or run sudo bramble doctor there, which finds a stopped server, a firewall or a new address${replace}`;
 }
+
+export function remedyForHeldQueue(queue: string, problem: string): string {
+  const cause =
+    problem === 'stalled'
+      ? 'a free worker takes no job, so it may be frozen, short of room, or failing every job'
+      : 'no new job starts until fewer failed ones wait for their retry';
+  return `${cause}. See the workers' output; for a unit, that is:\n  journalctl -u bramble-work@${word(queue, 'NAME')}`;
+}

@@ -24,6 +24,7 @@ import {
   adviseWithoutMajority,
   remedyForBlockedTakeover,
   remedyForFailingCheck,
+  remedyForHeldQueue,
   remedyForLoneHolder,
   remedyForMissingWorkers,
   remedyForUnhealthyNode,
@@ -248,7 +249,7 @@ function consumerRow(
 }
 
 function queueRow({ nodes }: Facts, queue: QueueFacts): ServiceRow {
-  const { log, name, state, waiting, running, parked, workers } = queue;
+  const { log, name, state, waiting, running, parked, workers, problem, suspects } = queue;
   const placeOfWorker = (worker: string): string =>
     nodeOf({ client: worker.slice(worker.lastIndexOf('@') + 1) }, nodes)?.id ?? (worker || 'unknown');
   const jobs = workers.flatMap((worker) =>
@@ -260,6 +261,7 @@ function queueRow({ nodes }: Facts, queue: QueueFacts): ServiceRow {
   const verdict = (): Verdict => {
     if (state !== 'ok') return failure(state.replace('-', ' '));
     if (waiting > 0 && workers.length === 0) return warning('no workers');
+    if (problem) return warning(problem.replaceAll('-', ' '));
     if (parked > 0) return warning('parked jobs');
     return ok(waiting + running > 0 ? 'ok' : 'idle');
   };
@@ -268,14 +270,17 @@ function queueRow({ nodes }: Facts, queue: QueueFacts): ServiceRow {
     counts.map(([word, count]) => `${count.toLocaleString('en')} ${word}`).join(', '),
     `${workers.length} ${workers.length === 1 ? 'worker' : 'workers'}`,
     ...(jobs.length === 0 ? [] : [listed(jobs)]),
+    ...(suspects ? [`${suspects} must run alone after a crash`] : []),
   ];
   const on = [...new Set(workers.map((worker) => placeOfWorker(worker.name)))].sort();
   const remedy =
     verdict().state === 'no workers'
       ? { remedy: remedyForMissingWorkers(name) }
-      : parked > 0 && {
-          remedy: `see why its jobs were parked:\n  bramble work parked ${log} --name ${name}`,
-        };
+      : problem
+        ? { remedy: remedyForHeldQueue(name, problem) }
+        : parked > 0 && {
+            remedy: `see why its jobs were parked:\n  bramble work parked ${log} --name ${name}`,
+          };
   return { ...BLANK, kind: 'queue', name: `${name} of ${log}`, ...verdict(), on, details, ...remedy };
 }
 

@@ -3,13 +3,14 @@
 import { hostname, networkInterfaces } from 'node:os';
 import { BrambleError } from '../../core/base/errors.ts';
 import { escapeControls } from '../../core/base/printable.ts';
+import { STALL_MS } from '../../core/client/recipes/queue/describe.ts';
 import type { Client, ClusterStatus } from '../../core/index.ts';
 import { readClusterAgent } from '../installation/agent-view.ts';
 import type { Output } from '../io/output.ts';
 import { columns } from '../io/record-text.ts';
 import { compactDuration } from '../parsing/durations.ts';
 import { wrap } from '../parsing/help.ts';
-import type { NodeFacts, Unit } from './facts.ts';
+import type { NodeFacts, RecipeFacts, Unit } from './facts.ts';
 import { lockFacts, readFormerAddresses, readRecipes } from './read.ts';
 import { describeDetails, listed, type ServiceRow, serviceRows } from './rows.ts';
 import { readUnits } from './units.ts';
@@ -20,8 +21,8 @@ const LINES_MAX = 10;
 const COLOURS = { ok: 'green', warning: 'yellow', failure: 'red' } as const;
 
 /** Resolves to null if the read fails or takes too long. An observer key, for one, may not read keys. */
-async function attempt<T>(read: Promise<T>): Promise<T | null> {
-  const timeout = new Promise<null>((resolve) => setTimeout(resolve, READ_MS_MAX, null).unref());
+async function attempt<T>(read: Promise<T>, waitMs = READ_MS_MAX): Promise<T | null> {
+  const timeout = new Promise<null>((resolve) => setTimeout(resolve, waitMs, null).unref());
   return Promise.race([read, timeout]).catch((error: unknown) => {
     if (error instanceof BrambleError) return null;
     throw error;
@@ -65,6 +66,18 @@ function nodeFacts(
   ];
 }
 
+/** Only a cluster that has responded in time gets the further seconds in which a stalled queue shows. */
+async function readRecipesAndStalls(client: Client): Promise<RecipeFacts | null> {
+  const recipes = await attempt(readRecipes(client));
+  if (
+    !recipes?.queues.some(
+      ({ waiting, workers }) => waiting > 0 && workers.some(({ jobs }) => jobs.length === 0),
+    )
+  )
+    return recipes;
+  return (await attempt(readRecipes(client, { detectStalls: true }), READ_MS_MAX + STALL_MS)) ?? recipes;
+}
+
 export async function readServices(
   client: Client,
   status: ClusterStatus,
@@ -73,7 +86,7 @@ export async function readServices(
   const hasLeader = status.leader !== null;
   const [locks, recipes, formerAddresses, units, agent] = await Promise.all([
     hasLeader ? attempt(client.locks.list()) : null,
-    hasLeader ? attempt(readRecipes(client)) : null,
+    hasLeader ? readRecipesAndStalls(client) : null,
     hasLeader ? attempt(readFormerAddresses(client)) : null,
     readUnits(),
     readClusterAgent(status, '/api/services', handshakeMs),

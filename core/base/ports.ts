@@ -50,5 +50,6 @@ export interface Logger {
 export const WATCH_GAP_CODE = 'BRAMBLE_WATCH_GAP';
 export const UNKNOWN_TTL_CODE = 'BRAMBLE_UNKNOWN_TTL';
 export const FULL_TABLE_CODE = 'BRAMBLE_FULL_TABLE';
+export const WORKER_CODE = 'BRAMBLE_WORKER';
 
 export const SILENT_LOGGER: Logger = { log: () => {} };

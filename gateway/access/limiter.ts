@@ -104,6 +104,10 @@ export class Limiter {
     state.busyUntil = Math.max(state.busyUntil, now) + 1_000 / rate;
   }
 
+  hasLimit(principal: Principal, table: Table): boolean {
+    return this.#limitsOf(principal)?.[table] !== undefined;
+  }
+
   checkTtl(principal: Principal, ttlMs: number | undefined): void {
     const limit = this.#limitsOf(principal)?.ttl;
     if (limit !== undefined && (ttlMs ?? 0) > (parseDuration(limit) as number))

@@ -1,7 +1,7 @@
 /**
  * The routes of a work queue's workers. Each is one of the library's steps.
  *
- * Invariant: a gateway keeps nothing about a worker between requests. Its claims belong to its named lease, so they end
+ * Invariant: a gateway needs nothing from a worker's earlier requests. Its claims belong to its named lease, so they end
  * with that lease, and any request may go to any gateway.
  */
 
@@ -38,7 +38,7 @@ import {
   inQuery,
   withinLeaseLimits,
 } from './parameters.ts';
-import { namesOf, QUEUE, QUEUE_PATH, WAIT_MS_MAX } from './queues.ts';
+import { namesOf, Parked, QUEUE, QUEUE_PATH, WAIT_MS_MAX } from './queues.ts';
 import { keysWritten, parseWrite, WRITES_BYTES_MAX } from './transactions.ts';
 
 const TTL_DEFAULT_MS = 10_000;
@@ -77,6 +77,9 @@ const ClaimOptions = options('ClaimOptions', {
   ),
   attempts: PositiveInteger.describe('A job is parked after this many attempts; 3 by default.'),
   follow: flag.describe('If false, the state is `drained` once all jobs have ended.'),
+  confirm: flag.describe(
+    'If a job arrives during the wait, respond with `waiting`, so that the next request claims it. A worker that has frozen meanwhile then costs the job no attempt.',
+  ),
   skipGaps: flag.describe('Park records that were trimmed or replaced, and continue, instead of failing.'),
 });
 const Claimed = z
@@ -86,6 +89,12 @@ const Claimed = z
     attempt: Signed.optional().describe('Counts from 1.'),
     record: LogEntry.optional(),
     gaps: z.array(ProblemDetails).optional().describe('The gaps that this request has skipped.'),
+    parked: z
+      .array(Parked)
+      .optional()
+      .describe(
+        'The jobs that this request has parked, because their workers died or their records are gone.',
+      ),
   })
   .meta({ id: 'Claim' });
 
@@ -161,6 +170,7 @@ async function claim(call: Call): Promise<Reply> {
     throw refused(CODES.notHolder, 'token-not-current', 'The worker has not joined the queue');
   const { signal, halfClosed } = call.request;
   const gaps: z.output<typeof ProblemDetails>[] = [];
+  const parked: z.output<typeof Parked>[] = [];
   const outcome = await steps
     .claim(token, {
       ...rest,
@@ -168,22 +178,25 @@ async function claim(call: Call): Promise<Reply> {
       waitMs: Math.min(waitMs, WAIT_MS_MAX, Math.floor(ttlMs / 2)),
       // A worker that has died must not get a job, which would lose an attempt.
       signal: AbortSignal.any([signal, halfClosed]),
+      // Reserved jobs have keys, which would take the room that the API token has for its results.
+      reserve: !call.parts.limiter.hasLimit(call.principal, 'keys'),
+      onParked: (job) => void parked.push(job),
       onGap: skipGaps ? (error) => void gaps.push(problemOf(error).body) : undefined,
     })
     .catch((error: unknown) => {
       if (halfClosed.aborted && error === halfClosed.reason) return { type: 'timeout' } as const;
       throw error;
     });
-  const skipped = gaps.length === 0 ? {} : { gaps };
-  if (outcome.type === 'drained') return json(Claimed, { state: 'drained', ...skipped });
-  if (outcome.type === 'timeout') return json(Claimed, { state: 'waiting', ...skipped }, { status: 202 });
+  const events = { ...(gaps.length > 0 && { gaps }), ...(parked.length > 0 && { parked }) };
+  if (outcome.type === 'drained') return json(Claimed, { state: 'drained', ...events });
+  if (outcome.type === 'timeout') return json(Claimed, { state: 'waiting', ...events }, { status: 202 });
   const { attempt, record } = outcome;
   return json(Claimed, {
     state: 'claimed',
     claim: outcome.claim,
     attempt,
     record: recordJson(record.log, record.offset, record.data),
-    ...skipped,
+    ...events,
   });
 }
 

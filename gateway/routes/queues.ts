@@ -35,9 +35,15 @@ export const Queue = z
     log: text,
     name: text,
     state: text.describe('`ok`, or a gap: `trimmed`, `log-replaced` or `log-deleted`.'),
+    problem: text
+      .nullable()
+      .describe(
+        '`too-many-delayed` if no new job starts for that reason. `/v1/services` also reports `stalled`.',
+      ),
     waiting: int64,
     delayed: int64.describe('The waiting jobs whose retry is not due yet.'),
     running: int64,
+    suspects: int64.describe('The jobs that must run alone, because they may have killed their workers.'),
     parked: int64,
     workers: z.array(
       z
@@ -60,25 +66,25 @@ const Progress = z
     waiting: int64,
     running: int64,
     parked: int64,
+    skipped: int64.optional().describe('The records that never ran, because the queue began after them.'),
     workers: int64,
   })
   .meta({ id: 'BatchProgress' });
 
+export const Parked = z
+  .object({
+    offset: int64,
+    count: int64.describe('1, or the number of records in a skipped gap.'),
+    cause: text.describe('`failed`, `lost`, `trimmed` or `log-replaced`.'),
+    attempts: int64,
+    exitCode: int64.nullable(),
+    error: text,
+    worker: text,
+  })
+  .meta({ id: 'ParkedJob' });
 const ParkedJobs = z
   .object({
-    jobs: z.array(
-      z
-        .object({
-          offset: int64,
-          count: int64.describe('1, or the number of records in a skipped gap.'),
-          cause: text.describe('`failed`, `lost`, `trimmed` or `log-replaced`.'),
-          attempts: int64,
-          exitCode: int64.nullable(),
-          error: text,
-          worker: text,
-        })
-        .meta({ id: 'ParkedJob' }),
-    ),
+    jobs: z.array(Parked),
     next: int64.nullable().describe('Pass it as `skip` for the next page. Null on the last page.'),
   })
   .meta({ id: 'ParkedJobs' });

@@ -122,7 +122,7 @@ const Services = z
   .meta({ id: 'Services' });
 
 async function listServices({ client, principal }: Call): Promise<Reply> {
-  const all = await readRecipes(client);
+  const all = await readRecipes(client, { detectStalls: true });
   const isVisible = ({ name }: { readonly name: string }): boolean => isInScope(principal, name);
   const recipes = {
     elections: all.elections.filter(isVisible),

@@ -149,7 +149,8 @@ export class RecipeUser {
           onEnded();
         }
       },
-      { ...settings, ...options, signal },
+      // Faults last only seconds, so they would rarely outlast the default TTL.
+      { ...settings, ...options, ttlMs: 2_000, signal },
     );
   }
 

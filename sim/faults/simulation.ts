@@ -24,6 +24,7 @@ import { type ScenarioContext, scenarioContext } from '../scenarios/context.ts';
 import { Eavesdropper } from '../scenarios/eavesdropper.ts';
 import { strikeWhileIdle } from '../scenarios/idle-phase.ts';
 import { loseReleases } from '../scenarios/lost-release.ts';
+import { mixJobs } from '../scenarios/mixed-jobs.ts';
 import { MixedReleases } from '../scenarios/mixed-releases.ts';
 import { chooseScenarios, type Scenarios } from '../scenarios/names.ts';
 import { ClientProcess } from '../world/client-process.ts';
@@ -257,11 +258,12 @@ export class Simulation {
       this.#mixedReleases.upgradeAll();
       yield* checkLiveness(this.#context);
     }
+    if (this.#nemesis?.faultCounts.has('full-disk')) yield* this.#runner.advance(SPACE_NOTICED_MS);
     if (this.#recipes !== null) {
       const [member] = yield* awaitConvergence(this.#context);
-      return this.#recipes.checkFinalState(member!.server!.inside.machine);
+      this.#recipes.checkFinalState(member!.server!.inside.machine);
+      return yield* mixJobs(this.#options.seed, this.#context);
     }
-    if (this.#nemesis?.faultCounts.has('full-disk')) yield* this.#runner.advance(SPACE_NOTICED_MS);
     yield* this.#eavesdropper.replay(this.#context);
     yield* runSlowScenarios(this.#options.seed, this.#scenarios, this.#context);
     yield* this.#runFinalScenarios(yield* awaitConvergence(this.#context));

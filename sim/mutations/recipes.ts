@@ -52,9 +52,30 @@ export const RECIPES: readonly Mutation[] = [
   {
     ...SEEDS,
     title: 'a queue gives a running job to another worker',
-    file: `${FOLDER}/queue/plan.ts`,
+    file: `${FOLDER}/queue/admission.ts`,
     from: 'jobs.filter(({ isRunning }) => !isRunning);',
     to: 'jobs;',
+  },
+  {
+    ...SEEDS,
+    title: 'a failed job waits for another worker without a deadline',
+    file: `${FOLDER}/queue/worker-health.ts`,
+    from: 'return dueAtMs + PREFERENCE_MS;',
+    to: 'return Number.POSITIVE_INFINITY;',
+  },
+  {
+    ...SEEDS,
+    title: 'a queue ignores the retry delay',
+    file: `${FOLDER}/queue/admission.ts`,
+    from: '!job.isDelayed && !reserved.has(job)',
+    to: '!reserved.has(job)',
+  },
+  {
+    ...SEEDS,
+    title: 'a crash counts against each job of its worker',
+    file: `${FOLDER}/queue/suspects.ts`,
+    from: '!wasAlone && job.attemptsMax > 1;',
+    to: 'false;',
   },
   {
     ...SEEDS,

@@ -224,6 +224,9 @@ test('serviceRows: a queue shows its jobs and where they run, and warns of parke
     const nodes = [{ id: 'n1', address: '10.0.0.1:7700', hostName: 'pi1', isDown: false, units: [] }];
     return rowsOf({ nodes, recipes: { ...NO_RECIPES, queues: [queue] } })[0];
   };
+  const held = { waiting: 5, parked: 1, workers: [{ name: 'a.sh@pi1', jobs: [] }] };
+  t.is(rowOf({ ...held, problem: 'stalled' })?.state, 'stalled');
+  t.regex(rowOf({ ...held, problem: 'too-many-delayed' })?.remedy ?? '', /^no new job starts/);
   const workers = [
     { name: 'a.sh@pi1', jobs: [{ offset: 7, attempt: 2 }] },
     { name: 'b.py@pi1', jobs: [] },

@@ -59,6 +59,12 @@ test('doctor names each line without effect, and never its value', (t) => {
     [WORK, 'WORK_COMMAND=a\nBRAMBLE_LOG=secret', /write WORK_LOG /],
     [WORK, 'WORK_COMMAND=a\nWORK_FLAG=secret', /write WORK_FLAGS /],
     [WORK, 'WORK_COMMAND=a\nBRAMBLE_RESULTS=secret', /does not read BRAMBLE_RESULTS/],
+    [WORK, 'WORK_COMMAND=secret', /does not set WORK_LOG/],
+    [WORK, 'WORK_LOG=secret', /does not set WORK_COMMAND/],
+    [WORK, 'WORK_COMMAND=a\nWORK_LOG=secret # the jobs', /line 2 .* comment, which becomes part of WORK_LOG/],
+    [FAILOVER, 'FAILOVER_COMMAND="secret"\t# web', /ends with a comment/],
+    [WORK, 'WORK_COMMAND=a\nWORK_CONCURRENCY=4', /write BRAMBLE_CONCURRENCY /],
+    [WORK, 'WORK_COMMAND=a\nWORK_RESULTS=secret', /does not read WORK_RESULTS/],
     ['agent.env', 'export BRAMBLE_GATEWAY=secret', /export/],
   ] as const) {
     const text = warnings(t, name, content);
@@ -73,6 +79,7 @@ test('doctor accepts comments, Windows line ends, and variables for the command 
     [VIP, 'TIMEOUT=1\nBRAMBLE_CHECK=host -W $TIMEOUT localhost'],
     [FAILOVER, 'FAILOVER_COMMAND=a\nFAILOVER_TTL=5s\nBRAMBLE_PREFER=pi1\nINTERFACE=eth0\nBRAMBLE_STALE=1'],
     [WORK, 'WORK_LOG=a\nWORK_COMMAND=b\nWORK_FLAGS=--results c\nBRAMBLE_CONCURRENCY=4\nOUTPUT=d'],
+    [WORK, 'WORK_LOG=a\nWORK_COMMAND=b "c #d" e#f'],
     ['client.env', 'BRAMBLE_CONFIG=/etc/bramble/client.json\nBRAMBLE_CLIENT_NAME=pi1'],
   ] as const)
     t.is(warnings(t, name, content), '');

@@ -149,6 +149,18 @@ export const DIFFERENCES: readonly Difference[] = [
     edits: [[/test\((\s*'Python and TypeScript compute)/g, 'test.skip($1']],
   },
   {
+    kind: 'corrected',
+    reason:
+      'Jobs that lost their worker together have their last attempts apart, so that one cannot get the other parked.',
+    releases: ['b2578a75'],
+    edits: [
+      ["pids().length === 2, 'both jobs run'", "pids().length === 3 - attempt, 'the jobs run'"],
+      ['\\n){2}$`', '\\n)+$$`'],
+      ['/^Job 0 of "b" is parked', '/^Job [01] of "b" is parked'],
+      ["[{ cause: 'lost' }, { cause: 'lost' }]", "[{ cause: 'lost' }, undefined]"],
+    ],
+  },
+  {
     kind: 'releases-contradict',
     option: '--end-if-suspended',
     reason:

@@ -195,10 +195,9 @@ test.serial('the worker template: runs the recipe’s jobs, and a stop uses no a
   const run = (line: string): Promise<string> => bed.on(nodes[0]!, line);
   await onAll(/```sh\n(sudo [^`]+)```/.exec(page)![1]!);
   await run(`${CLIENT} log create uploads; seq 1 20 | ${CLIENT} append uploads --lines`);
-  await run(`${CLIENT} work wait uploads --name checksum`);
   t.is(
-    await run(`${CLIENT} read checksums | grep . | sort`),
-    await run('for n in $(seq 1 20); do echo $n | sha256sum; done | sort'),
+    await run(`${CLIENT} work wait uploads --name checksum --print checksums --quiet`),
+    await run('for n in $(seq 1 20); do echo $n | sha256sum; done'),
   );
 
   await run(`printf 'WORK_LOG=uploads\\nWORK_COMMAND=sleep 600\\n' >/etc/bramble/work/slow.env`);

@@ -64,6 +64,9 @@ elif recipe == "service":
 elif recipe == "consume":
     start = settings.get("from", "start")
     client.consume(name, "c", lambda record, _: work(record.text), start=start, time_limit=time_limit, ttl=ttl)
+elif recipe == "work":
+    start = settings.get("from", "start")
+    client.work(name, "q", lambda record, _: work(record.text), start=start, time_limit=time_limit, ttl=ttl)
 else:
     for change in client.watch(name, latest=True):
         work(change.value)

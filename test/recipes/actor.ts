@@ -4,7 +4,7 @@ import { once } from 'node:events';
 import { existsSync } from 'node:fs';
 import process from 'node:process';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { connect } from '#core/index.ts';
+import { connect, type WorkHandler } from '#core/index.ts';
 import type { Recipe, Settings } from './site.ts';
 
 const [recipe, name, json] = process.argv.slice(2) as [Recipe, string, string];
@@ -52,6 +52,10 @@ const recipes: Record<Recipe, () => Promise<void>> = {
   async consume() {
     const handle = ({ text }: { text: string | null }) => work(text).then(() => signal.throwIfAborted());
     await client.consumers.consume(name, 'c', handle, { from, timeLimitMs, ttlMs, signal, onOutage });
+  },
+  async work() {
+    const handle: WorkHandler = ({ text }, job) => work(text, job.signal).then(() => signal.throwIfAborted());
+    await client.queues.work(name, 'q', handle, { from, timeLimitMs, ttlMs, signal, onOutage });
   },
   async watch() {
     for await (const { value } of client.kv.watch(name, { initial: true, latest: true, signal, onOutage }))

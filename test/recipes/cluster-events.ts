@@ -2,7 +2,7 @@
 
 import { eventually, type Running } from '../support/processes.ts';
 import { release } from '../support/releases.ts';
-import { all, type Column } from './matrix.ts';
+import { all, type Check, type Column } from './matrix.ts';
 import { type Cell, DAY_MS, NOON, type Site, starts } from './site.ts';
 
 async function stop(running: Running): Promise<void> {
@@ -10,7 +10,7 @@ async function stop(running: Running): Promise<void> {
   await running.ended;
 }
 
-/** Runs the consumer until it has reached `offset`, and returns the records that it received. */
+/** Runs the consumer or worker until it has reached `offset`, and returns the records that it received. */
 async function consumeTo(cell: Cell, offset: number, settings = {}): Promise<string[]> {
   const running = cell.start(settings);
   await cell.untilOffset(offset);
@@ -39,6 +39,17 @@ export const BOOT: Column = {
 
 let exported: Uint8Array = new Uint8Array();
 
+const importPosition: Check = async (cell, strike) => {
+  await consumeTo(cell, 1);
+  await strike();
+  await cell.publish('b');
+  await consumeTo(cell, 2);
+  await strike();
+  await cell.untilOffset(2);
+  await strike();
+  cell.expect(await consumeTo(cell, 2), ['b']);
+};
+
 export const IMPORT: Column = {
   title: 'import: an old export rewinds settings, and recipe state only if asked',
   steps: [
@@ -48,7 +59,7 @@ export const IMPORT: Column = {
     async ({ t, run }) =>
       t.regex(
         (await run(['kv', 'import'], { input: exported })).stderr,
-        /^Skipped \d key.*_bramble\/jobs\/once-command/,
+        /^Skipped \d+ key.*_bramble\/jobs\/once-command/,
       ),
     ({ run }) => run(['kv', 'import', '--overwrite-internal'], { input: exported }),
   ],
@@ -72,16 +83,8 @@ export const IMPORT: Column = {
       await strike();
       await cell.expectRun('2026-03-11T00', tomorrow);
     },
-    async consume(cell, strike) {
-      await consumeTo(cell, 1);
-      await strike();
-      await cell.publish('b');
-      await consumeTo(cell, 2);
-      await strike();
-      await cell.untilOffset(2);
-      await strike();
-      cell.expect(await consumeTo(cell, 2), ['b']);
-    },
+    consume: importPosition,
+    work: importPosition,
     async watch(cell, strike) {
       await strike();
       await cell.publish('b');
@@ -95,6 +98,17 @@ export const IMPORT: Column = {
 };
 
 const backupFile = ({ cluster }: Site): string => `${cluster.member('n1').dataDir}.backup`;
+
+const restorePosition: Check = async (cell, strike) => {
+  await consumeTo(cell, 1);
+  await cell.publish('b');
+  await strike();
+  const running = cell.start();
+  await cell.untilOffset(2);
+  await strike();
+  await eventually(() => starts(running).length === 2, 'the record is delivered again');
+  cell.expect(starts(running), ['b', 'b']);
+};
 
 export const RESTORE: Column = {
   title: 'restore: locks end, services register again, and work after the backup is repeated',
@@ -126,16 +140,8 @@ export const RESTORE: Column = {
       await cell.expectRun(null);
       await cell.expectRun('2026-03-11T00', { nowMs: NOON + DAY_MS });
     },
-    async consume(cell, strike) {
-      await consumeTo(cell, 1);
-      await cell.publish('b');
-      await strike();
-      const running = cell.start();
-      await cell.untilOffset(2);
-      await strike();
-      await eventually(() => starts(running).length === 2, 'the record is delivered again');
-      cell.expect(starts(running), ['b', 'b']);
-    },
+    consume: restorePosition,
+    work: restorePosition,
     async watch(cell, strike) {
       await strike();
       await cell.publish('b');
@@ -185,6 +191,7 @@ export const UPGRADE: Column = {
       await cell.expectRun(null, { everyMs: 3_600_000, nowMs: NOON + 2 * DAY_MS });
       await cell.expectRun('2026-03-12T18', { everyMs: 3_600_000, nowMs: NOON + 2.25 * DAY_MS });
     },
+    work: 'release 0.9.0 has no queues; see SHARED_QUEUE',
     async consume(cell, strike) {
       await consumeTo(cell, 1, { entry: await previousEntry() });
       await cell.publish('b');
@@ -202,6 +209,23 @@ export const UPGRADE: Column = {
       await cell.publish('b');
       await running.line(/start b/);
       cell.expect(starts(running), ['a', 'b']);
+    },
+  },
+};
+
+export const SHARED_QUEUE: Column = {
+  title: 'shared queue: beside a worker of 0.12.0, each job runs once',
+  cells: {
+    ...all('the rolling upgrade covers it'),
+    async work(cell) {
+      const { client } = cell.site;
+      const workers = [cell.start(), cell.start({ entry: (await release('b2578a75')).entry })];
+      await cell.untilWorkers(2);
+      const jobs = Array.from({ length: 120 }, (_, at) => String(at));
+      await client.write(jobs.map((data) => ({ append: cell.name, data })));
+      await client.queues.wait(cell.name, 'q');
+      await Promise.all(workers.map(stop));
+      cell.expect(workers.flatMap(starts).sort(), ['a', ...jobs].sort());
     },
   },
 };

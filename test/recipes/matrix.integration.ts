@@ -1,11 +1,12 @@
 // The quickest cells of the matrix of recipes and ordinary events. matrix.system-soak.ts runs all of them.
 
-import { IMPORT } from './cluster-events.ts';
+import { IMPORT, SHARED_QUEUE } from './cluster-events.ts';
 import { testColumn } from './matrix.ts';
 import {
   CHANGED_SETTINGS,
   DRAIN,
   EARLY_TIMER,
+  HANG,
   MONTHLY,
   OTHER_CONFIG,
   SHUTDOWN,
@@ -20,3 +21,5 @@ testColumn(MONTHLY, /command|python/);
 testColumn(IMPORT, /once-command/);
 testColumn(OTHER_CONFIG, /watch/);
 testColumn(SLOW_RELOAD, /watch/);
+testColumn(HANG, /work-library/);
+testColumn(SHARED_QUEUE, /library/);

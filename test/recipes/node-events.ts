@@ -33,7 +33,7 @@ export const DRAIN: Column = {
       await first.line(/stopping/);
       if (cell.recipe === 'service') return cell.expect(await cell.isListed(), false);
       const second = cell.start();
-      await cell.untilWaiters(1);
+      await (cell.recipe === 'work' ? cell.untilWorkers(2) : cell.untilWaiters(1));
       cell.expect(starts(second), []);
       cell.set('drain', false);
       await second.line(/^start /);
@@ -93,6 +93,12 @@ export const HANG: Column = {
       await exceedTimeLimit(cell);
       cell.expect(starts(await cell.working()), ['a']);
     },
+    async work(cell) {
+      const running = await cell.working({ timeLimitMs: 2_000, ttlMs: 10_000 });
+      await running.errorLine(/exceeded its time limit of 2/);
+      await eventually(() => starts(running).length > 1, 'the job is retried');
+      cell.expect(running.hasEnded, false);
+    },
     service: 'bramble cannot tell a hung service from a running one',
     watch: slowReload,
   },
@@ -135,6 +141,12 @@ export const CHANGED_SETTINGS: Column = {
       await cell.site.client.consumers.seek(cell.name, 'c', 'start');
       cell.expect(starts(await cell.working({ from: 'end' })), ['a']);
     },
+    async work(cell) {
+      const first = await cell.working();
+      first.kill('SIGTERM');
+      await first.ended;
+      cell.expect(starts(await cell.working({ from: 'end' })), ['a']);
+    },
     async semaphore(cell) {
       await cell.site.client.lock(cell.name, { slots: 2, ttlMs: 60_000 });
       await cell.working({ slots: 3 });
@@ -171,8 +183,8 @@ export const OTHER_CONFIG: Column = {
 };
 
 export const SLOW_RELOAD: Column = {
-  title: 'slow reload: a watch applies only the current value, and a consumer every record',
-  cells: { ...all('it follows no changes'), watch: slowReload, consume: slowReload },
+  title: 'slow reload: a watch applies only the current value, and a consumer or worker every record',
+  cells: { ...all('it follows no changes'), watch: slowReload, consume: slowReload, work: slowReload },
 };
 
 const childrenOf = (pid: number): number[] =>
@@ -201,7 +213,7 @@ export const INTERRUPTED_ENTRY: Column = {
     ...all(async (cell) => {
       const holder = await cell.working();
       const waiter = cell.start({ ttlMs: 600_000 });
-      await cell.untilWaiters(1);
+      await (cell.recipe === 'work' ? cell.untilWorkers(2) : cell.untilWaiters(1));
       waiter.kill('SIGINT');
       holder.kill('SIGTERM');
       await Promise.all([waiter.ended, holder.ended]);

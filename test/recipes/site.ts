@@ -22,7 +22,7 @@ import {
 } from '../support/processes.ts';
 import { PYTHON_PACKAGE } from '../support/python.ts';
 
-export const RECIPES = ['once', 'elect', 'semaphore', 'service', 'consume', 'watch'] as const;
+export const RECIPES = ['once', 'elect', 'semaphore', 'service', 'consume', 'work', 'watch'] as const;
 export const FORMS = ['command', 'library', 'python'] as const;
 export type Recipe = (typeof RECIPES)[number];
 export type Form = (typeof FORMS)[number];
@@ -72,6 +72,7 @@ function commandLine(recipe: Recipe, name: string, settings: Settings): string[]
     semaphore: ['lock', name, ...flag('slots', slots)],
     service: ['service', 'register', name, 'a'],
     consume: ['consume', name, '--name=c', ...flag('from', from)],
+    work: ['work', name, '--name=q', ...flag('from', from)],
     watch: ['kv', 'watch', name, '--initial', '--latest'],
   }[recipe];
   const ttl = recipe === 'watch' ? [] : flag('ttl', ttlMs, 'ms');
@@ -190,8 +191,21 @@ export class Cell {
     );
   }
 
+  untilWorkers(count: number): Promise<void> {
+    const list = () => this.site.client.queues.list(this.name);
+    return eventually(
+      async () => (await list())[0]?.workers.length === count,
+      `${this.name} has ${count} workers`,
+    );
+  }
+
+  /** Waits until the consumer or the queue has finished the records before `offset`, and no others. */
   untilOffset(offset: number): Promise<void> {
-    const list = () => this.site.client.consumers.list(this.name);
+    const { consumers, queues } = this.site.client;
+    const list = async () =>
+      this.recipe === 'work'
+        ? (await queues.list(this.name)).filter(({ running }) => running === 0)
+        : consumers.list(this.name);
     return eventually(async () => (await list())[0]?.offset === offset, `${this.name} is at ${offset}`);
   }
 

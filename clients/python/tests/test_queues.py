@@ -180,7 +180,36 @@ def test_a_commit_whose_response_is_lost_succeeds_once(client: Client, url: str,
     assert (len(results), client.get(log)) == (1, "1")
 
 
-def test_a_gap_ends_the_worker_unless_it_has_on_gap(client: Client, log: str) -> None:
+@pytest.mark.parametrize("fault", ["drops_requests", "drops_responses"])
+def test_a_commit_outlasts_an_outage_and_its_job_runs_once(
+    client: Client, relay: Relay, log: str, fault: str, caplog: pytest.LogCaptureFixture
+) -> None:
+    committed: list[int] = []
+
+    def handle(_: Record, job: WorkContext) -> None:
+        setattr(relay, fault, True)
+        job.commit([Add(log)])
+        committed.append(job.attempt)
+
+    worker = Client(relay.url, timeout=3)
+    worker.put(f"{log}/warm", "the client now has an id")
+    with ThreadPoolExecutor() as pool:
+        working = pool.submit(worker.work, log, "q", handle, ttl=120, follow=False)
+        eventually(lambda: getattr(relay, fault) and "waits" in caplog.text)
+        setattr(relay, fault, False)
+        working.result()
+    assert (committed, client.get(log)) == ([1], "1")
+
+
+def test_a_batch_omits_the_records_that_are_older_than_its_queue(
+    client: Client, log: str, caplog: pytest.LogCaptureFixture
+) -> None:
+    client.work(log, "q", print, start="end", follow=False)
+    assert client.wait_for_batch(log, "q", 0)[:3] == (1, 1, 0)
+    assert "never ran" in caplog.text
+
+
+def test_a_gap_ends_the_worker_unless_it_has_on_gap(client: Client, log: str, caplog: pytest.LogCaptureFixture) -> None:
     drain(client, log)
     client.transaction(Append(log, text) for text in "12")
     client.trim_log(log, 2)
@@ -190,6 +219,7 @@ def test_a_gap_ends_the_worker_unless_it_has_on_gap(client: Client, log: str) ->
     client.work(log, "q", lambda *_: None, on_gap=gaps.append, follow=False)
     assert [caught.value.reason] == [gap.reason for gap in gaps] == ["trimmed-away"]
     assert [job[:3] for job in client.parked_jobs(log, "q")] == [(1, 1, "trimmed")]
+    assert "is parked: its record was trimmed" in caplog.text
 
 
 def test_wrong_arguments_fail_at_once(client: Client, log: str) -> None:

@@ -88,8 +88,10 @@ test.serial('SIGTERM returns all running jobs without an attempt, and a crash us
   ] as const) {
     const worker = start();
     const pids = (): number[] => [...worker.stdout.matchAll(/^\d (\d+)$/gm)].map(([, pid]) => Number(pid));
-    await eventually(() => pids().length === 2, 'both jobs run');
-    t.regex(worker.stdout, new RegExp(`^(${attempt} \\d+\n){2}$`));
+    // After a crash, a job has its last attempt alone.
+    const count = attempt === 1 ? 2 : 1;
+    await eventually(() => pids().length === count, 'the jobs run');
+    t.regex(worker.stdout, new RegExp(`^(${attempt} \\d+\n){${count}}$`));
     const children = readFileSync(`/proc/${worker.pid}/task/${worker.pid}/children`, 'utf8');
     if (end === 'the watcher') process.kill(Number.parseInt(children, 10), 'SIGKILL');
     else worker.kill(end);
@@ -97,8 +99,9 @@ test.serial('SIGTERM returns all running jobs without an attempt, and a crash us
     t.false(pids().some(isRunning));
   }
   const last = await work('b', 'echo ran', '--no-follow').ended;
-  t.regex(last.stderr, /^Job 0 of "b" is parked: its worker died or lost its lock$/m);
-  t.like(await parked('b'), [{ cause: 'lost' }, { cause: 'lost' }]);
+  t.regex(last.stderr, /^Job [01] of "b" is parked: its worker died or lost its lock$/m);
+  t.like(await parked('b'), [{ cause: 'lost' }, undefined]);
+  t.is(last.stdout.toString(), 'ran\n');
 });
 
 test.serial('with --finishes-work, a job whose CMD exits with 0 after SIGTERM is done', async (t) => {

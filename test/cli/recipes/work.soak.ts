@@ -100,7 +100,7 @@ async function runJobs(client: Client, observer: Client, log: string) {
 }
 
 test.serial(
-  'a job costs the same requests and keys with a backlog of a million as of a thousand',
+  'a job’s requests, records and keys are bounded, whether the backlog is a thousand or a million',
   async (t) => {
     const server = await startServer(t);
     const client = await connectTo(t, server);
@@ -116,9 +116,7 @@ test.serial(
       t.is(run.waiting, count - 1_000);
       runs.push(run.cost);
     }
-    const [small, large] = runs as [(typeof runs)[0], (typeof runs)[0]];
-    t.deepEqual([large.keys, large.records], [small.keys, small.records]);
-    // A slow sync lets a worker read the queue once more while it waits for its turn.
-    t.true(large.requests < 1.1 * small.requests);
+    // How many jobs a turn reserves depends on their measured times, so the two runs need not be equal.
+    for (const { keys, records, requests } of runs) t.true(keys < 100 && records < 1_500 && requests < 2_500);
   },
 );

@@ -18,7 +18,7 @@ const PROGRESS_PAUSE_MS = 100;
 
 /** The options of `queues.wait`. */
 export interface BatchOptions {
-  /** The offset of the batch's first record; by default that of the log's oldest unfinished or retained record. */
+  /** The offset of the batch's first record; by default that of the queue's oldest unfinished or retained job. */
   readonly from?: number | undefined;
   /** The offset after its last record; by default the end of the log when the call starts. */
   readonly to?: number | undefined;
@@ -46,6 +46,8 @@ export interface BatchProgress {
   readonly running: number;
   /** The jobs that are parked. */
   readonly parked: number;
+  /** The records that no worker has run or will run, because the queue began after them. Absent if there are none. */
+  readonly skipped?: number;
   /** The number of the queue's workers. */
   readonly workers: number;
 }
@@ -97,7 +99,10 @@ export class Batch {
     const generation = (view.position?.generation ?? 0) + (state === 'log-replaced' ? 1 : 0);
     const own = view.jobs.filter((job) => job.generation === generation);
     const to = this.#to;
-    this.#from ??= Math.min(to, low, this.#head.next, ...own.map(({ offset }) => offset));
+    const { position } = view;
+    const recordedStart = position?.first?.generation === generation ? position.first.offset : 0;
+    const start = position === null || state === 'log-replaced' ? low : recordedStart;
+    this.#from ??= Math.min(to, low, Math.max(start, this.#head.next), ...own.map(({ offset }) => offset));
     const from = this.#from;
     const jobs = own.filter(({ offset }) => offset >= from && offset < to);
     const running = jobs.filter(({ isRunning }) => isRunning).length;
@@ -114,7 +119,24 @@ export class Batch {
     if (this.#parkedElsewhere === null || waiting + running === 0)
       this.#parkedElsewhere = view.parked - (view.parked === 0 ? 0 : await this.#countParked(generation));
     const parked = Math.max(0, view.parked - this.#parkedElsewhere);
-    const progress = { from, to, total: to - from, waiting, running, parked, workers: view.workers.size };
+    // A job that was retried since the view is no longer parked, but has not ended either.
+    if (
+      waiting + running === 0 &&
+      view.parked > 0 &&
+      (await readView(queue)).retries.requested !== view.retries.requested
+    )
+      return this.#read();
+    const skipped = Math.min(to, start) > from && { skipped: Math.min(to, start) - from };
+    const progress = {
+      from,
+      to,
+      total: to - from,
+      waiting,
+      running,
+      parked,
+      ...skipped,
+      workers: view.workers.size,
+    };
     return { view, end, progress };
   }
 

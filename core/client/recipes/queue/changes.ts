@@ -28,10 +28,14 @@ export class QueueChanges {
   }
 
   /**
-   * Resolves when a key differs from `view`, or the log has a record at `cursor`. It also does after an error, which
-   * the caller then gets from its own read.
+   * Resolves when a key differs from `view`, when the log has a record at `cursor`, or at `untilMs`. It also does after
+   * an error, which the caller then gets from its own read.
    */
-  async wait({ snapshot }: QueueView, cursor: string | null): Promise<void> {
+  async wait(
+    { snapshot }: QueueView,
+    cursor: string | null,
+    untilMs = Number.POSITIVE_INFINITY,
+  ): Promise<void> {
     const { client, log, prefix } = this.#queue;
     const stopWatch = new AbortController();
     if (!this.#isWoken) {
@@ -44,9 +48,12 @@ export class QueueChanges {
         this.#logPoll = { cursor, stop };
         void this.#wakeAfter(client.tail(log, { from: cursor, follow: true, signal: stop.signal }), stop);
       }
+      const waitMs = Math.max(1, untilMs - client.clock.now());
+      const timer = Number.isFinite(waitMs) ? client.clock.after(waitMs, this.wake) : null;
       await new Promise<void>((resolve) => {
         this.#resume = resolve;
       });
+      timer?.cancel();
     }
     stopWatch.abort();
     this.#isWoken = false;

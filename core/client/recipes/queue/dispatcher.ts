@@ -5,7 +5,7 @@
  * the holder keeps its turn and waits for a job, so one new record wakes one client.
  *
  * Invariants:
- * - A claim is conditional on the revision of the queue's position. Safety therefore does not depend on the lock.
+ * - A turn's write is conditional on the revision of the queue's position. Safety therefore does not depend on the lock.
  * - A slot has at most one job. While it has one, a request for that slot receives it again.
  * - A request is answered only from a view that was read after it arrived.
  */
@@ -16,8 +16,10 @@ import type { Timer } from '../../../base/ports.ts';
 import { runCallback, whenAborted } from '../../callbacks.ts';
 import type { LogRecord } from '../../data/log-record.ts';
 import type { LockHandle } from '../../lock/lock-handle.ts';
+import type { Write } from '../../options/types.ts';
 import { isRefusal } from '../../request/outcome.ts';
 import { explainFullTable, releaseQuietly } from '../steps.ts';
+import { Admission } from './admission.ts';
 import { noSuchQueue, readBacklog } from './backlog.ts';
 import { QueueChanges } from './changes.ts';
 import {
@@ -29,9 +31,10 @@ import {
   type QueueView,
   readView,
 } from './layout.ts';
+import type { QueueMemory } from './memory.ts';
 import { ensureParkedLog, type ParkedJob, parkWrites, withoutGeneration } from './parked-log.ts';
 import { pause } from './pause.ts';
-import { type Claimant, ClaimPlan, dueJobs, JOBS_PER_TURN_MAX, readJobRecord } from './plan.ts';
+import { type Claimant, ClaimPlan, readJobRecords } from './plan.ts';
 
 /** How long the turn is kept after a request has timed out. An idle worker's next long poll then writes nothing. */
 const LINGER_MS = 1_000;
@@ -47,19 +50,22 @@ export type ClaimResult =
 
 export interface ClaimRequest extends Claimant {
   readonly follow: boolean;
+  readonly confirm: boolean;
   readonly waitMs: number | undefined;
   readonly onParked: ((job: ParkedJob) => void) | undefined;
 }
 
 interface Pending extends ClaimRequest {
   isExpired: boolean;
+  /** True once a request with `confirm` has found no job. Its worker may have frozen since. */
+  needsConfirmation: boolean;
   /** True while its claim is in flight. An abort must wait for that, or nobody would know of the job. */
   isClaiming: boolean;
   answer(result: ClaimResult): void;
   fail(error: unknown): void;
 }
 
-const formatClaim = ({ generation, offset }: JobId, token: number, revision: number): string =>
+export const formatClaim = ({ generation, offset }: JobId, token: number, revision: number): string =>
   [generation, offset, token, revision].join('.');
 
 export const workerGoneError = ({ action }: Queue, token: number): RefusedError =>
@@ -70,6 +76,7 @@ export const workerGoneError = ({ action }: Queue, token: number): RefusedError 
   );
 
 export class Dispatcher {
+  readonly memory: QueueMemory;
   readonly #queue: Queue;
   readonly #requests = new Set<Pending>();
   readonly #changes: QueueChanges;
@@ -78,10 +85,13 @@ export class Dispatcher {
   #lingerTimer: Timer | null = null;
   /** Aborted when the current turn is granted, refused or no longer needed. */
   #waitForTurn = new AbortController();
-  #claimsMax = JOBS_PER_TURN_MAX;
+  /** Aborted by a new request, while the client has passed on its turn. */
+  #standBack: AbortController | null = null;
+  #isTableNearlyFull = false;
 
   /** `onClosed` is called when no request is left. */
-  constructor(queue: Queue, onClosed: () => void) {
+  constructor(queue: Queue, memory: QueueMemory, onClosed: () => void) {
+    this.memory = memory;
     this.#queue = queue;
     this.#changes = new QueueChanges(queue);
     this.#onClosed = onClosed;
@@ -101,6 +111,7 @@ export class Dispatcher {
       const pending: Pending = {
         ...request,
         isExpired: false,
+        needsConfirmation: false,
         isClaiming: false,
         answer(result) {
           end(result.type === 'timeout');
@@ -118,6 +129,7 @@ export class Dispatcher {
       const timer = Number.isFinite(waitMs) ? clock.after(waitMs, expire) : null;
       const stopListening = whenAborted(signal, () => pending.isClaiming || pending.fail(signal.reason));
       this.#requests.add(pending);
+      this.#standBack?.abort();
       this.#changes.wake();
       if (!this.#isServing) void this.#serve();
     });
@@ -141,6 +153,7 @@ export class Dispatcher {
   #stopIfUnused(): void {
     if (this.#isUsed) return;
     this.#waitForTurn.abort();
+    this.#standBack?.abort();
     this.#changes.wake();
   }
 
@@ -194,38 +207,49 @@ export class Dispatcher {
     for (let workers = 0; ; ) {
       await pause(this.#queue.client.clock, REVIEW_PAUSE_MS + workers * REVIEW_PAUSE_MS_PER_WORKER, signal);
       if (signal.aborted) return;
-      const { view, requests } = await this.#read();
+      const { view, admission, requests } = await this.#read();
       workers = view.workers.size;
-      if (requests.some(({ isExpired, follow }) => isExpired || !follow) && !(await this.#hasUnclaimed(view)))
-        this.#answerIdle(view, requests);
+      const mayEnd = requests.some(({ isExpired, follow, confirm }) => isExpired || !follow || confirm);
+      if (mayEnd && !(await this.#hasUnclaimed(view))) this.#answerIdle(admission, requests);
       if (!signal.aborted) await this.#changes.wait(view, null);
     }
   }
 
-  /** Returns 'idle' after it has waited for a change, and the turn continues. */
+  /** Returns 'idle' if it has written nothing, and the turn continues. */
   async #useTurn(lock: LockHandle): Promise<'idle' | 'over'> {
-    const { view, requests } = await this.#read();
+    const { view, admission, requests } = await this.#read();
     const isFirstOfSlot = (request: Pending): boolean =>
       requests.find(({ token, slot }) => token === request.token && slot === request.slot) === request;
     let cursor = view.position?.cursor ?? null;
     if (requests.length > 0) {
-      const plan = new ClaimPlan(this.#queue, view, requests.filter(isFirstOfSlot), this.#claimsMax);
+      const claimants = requests
+        .filter(isFirstOfSlot)
+        .sort((a, b) => Number(a.needsConfirmation) - Number(b.needsConfirmation));
+      const plan = new ClaimPlan(this.#queue, admission, claimants, this.#isTableNearlyFull);
       await plan.make();
-      if (!plan.isEmpty) return this.#commit(view, plan, lock);
-      this.#answerIdle(view, requests);
+      const unconfirmed = plan.claims.filter(({ claimant }) => claimant.needsConfirmation);
+      for (const { claimant } of unconfirmed) claimant.answer({ type: 'timeout' });
+      if (unconfirmed.length > 0) return 'idle';
+      if (!plan.isEmpty) return this.#commit(admission, plan, lock);
+      this.#answerIdle(admission, requests);
       if (!plan.wantsRecords) cursor = null;
-    } else if (!this.#isUsed || dueJobs(view).length > 0 || (await this.#hasUnclaimed(view))) {
+    } else if (!this.#isUsed || admission.hasOpenWork || (await this.#hasUnclaimed(view))) {
       this.#stopLingering();
       return 'over';
     }
-    // Only other workers may claim the due jobs, so they need the turn.
-    if (dueJobs(view).length > 0) void releaseQuietly(lock);
-    if (this.#isUsed) await this.#changes.wait(view, cursor);
+    // Only other workers may claim the due jobs or the next record, so they need the turn.
+    if (admission.hasOpenWork || cursor === null) void releaseQuietly(lock);
+    if (cursor === null && this.#isUsed) {
+      // Each of their claims is a change, after which this client would take another useless turn.
+      this.#standBack = new AbortController();
+      await pause(this.#queue.client.clock, REVIEW_PAUSE_MS, this.#standBack.signal);
+    }
+    if (this.#isUsed) await this.#changes.wait(view, cursor, admission.changesAtMs);
     return 'idle';
   }
 
   /** Reads the queue, and returns the requests that need a new job. */
-  async #read(): Promise<{ readonly view: QueueView; readonly requests: readonly Pending[] }> {
+  async #read(): Promise<{ view: QueueView; admission: Admission; requests: readonly Pending[] }> {
     this.#changes.reset();
     const arrived = [...this.#requests];
     const view = await readView(this.#queue);
@@ -238,16 +262,17 @@ export class Dispatcher {
       else if (view.position === null) request.fail(noSuchQueue(this.#queue));
       else if (job !== undefined && !(await this.#redeliver(request, view, job))) return this.#read();
     }
-    return { view, requests: arrived.filter((request) => this.#requests.has(request)) };
+    const admission = new Admission(view, this.memory, this.#queue.client.clock.now());
+    return { view, admission, requests: arrived.filter((request) => this.#requests.has(request)) };
   }
 
   /** If the record is gone, this returns false and frees the slot. The next claim then parks the job. */
   async #redeliver(request: Pending, { position }: QueueView, job: OpenJob): Promise<boolean> {
     const queue = this.#queue;
-    const record = await readJobRecord(queue, position!, job).catch((error: unknown) =>
-      isRefusal(error, 'no-such-log') ? null : Promise.reject(error),
+    const [record] = await readJobRecords(queue, position!, job).catch((error: unknown) =>
+      isRefusal(error, 'no-such-log') ? [] : Promise.reject(error),
     );
-    if (record !== null) {
+    if (record !== undefined) {
       const claim = formatClaim(job, request.token, job.revision);
       request.answer({ type: 'job', claim, record, attempt: job.value.attempts });
       return true;
@@ -266,38 +291,54 @@ export class Dispatcher {
   }
 
   /** Call this if the queue has no unclaimed record or retry for these requests. */
-  #answerIdle(view: QueueView, requests: readonly Pending[]): void {
-    const due = dueJobs(view);
+  #answerIdle(admission: Admission, requests: readonly Pending[]): void {
     for (const request of requests) {
-      if (!request.follow && view.jobs.length === 0) request.answer({ type: 'drained' });
-      else if (request.isExpired && !due.some(({ admits }) => admits(request.token)))
-        request.answer({ type: 'timeout' });
+      if (!request.follow && admission.view.jobs.length === 0) request.answer({ type: 'drained' });
+      else if ((request.isExpired || request.confirm) && !admission.hasOpenWorkFor(request.token)) {
+        if (request.isExpired) request.answer({ type: 'timeout' });
+        else request.needsConfirmation = true;
+      }
     }
   }
 
-  async #commit(view: QueueView, plan: ClaimPlan<Pending>, lock: LockHandle): Promise<'over'> {
+  async #commit(admission: Admission, plan: ClaimPlan<Pending>, lock: LockHandle): Promise<'over'> {
     const queue = this.#queue;
+    const { view } = admission;
     const { claims, parked } = plan;
     if (parked.length > 0) await ensureParkedLog(queue);
     if (claims.some(({ claimant }) => !this.#requests.has(claimant))) return 'over';
     const value = JSON.stringify(plan.position);
     const position = { put: `${queue.prefix}position`, value, ifRevision: view.revisionOf('position') };
     const [reporter] = this.#requests;
+    // After a pause of this process, the worker may have lost its lock since the view, and could not start the jobs.
+    const first = claims[0]?.claimant;
+    const fence = first && { token: { lock: queue.locks.workers, token: first.token } };
     for (const { claimant } of claims) claimant.isClaiming = true;
     try {
-      const writing = queue.client.write([...plan.writes, ...parkWrites(queue, parked), position]);
+      const writing = queue.client.write([...plan.writes, ...parkWrites(queue, parked), position], fence);
       // The release follows the claim into the Raft log, so both need only one sync.
       void releaseQuietly(lock);
       const { results } = await writing;
-      this.#claimsMax = JOBS_PER_TURN_MAX;
+      const revisionOf = (write: Write): number => results[plan.writes.indexOf(write)] as number;
+      this.#isTableNearlyFull = false;
+      admission.onCommitted();
       for (const job of parked) void runCallback(() => reporter?.onParked?.(withoutGeneration(job)));
-      for (const { claimant, record, attempt, write, ...id } of claims) {
-        const claim = formatClaim(id, claimant.token, results[write] as number);
+      for (const { claimant, record, attempt, write, reserved, ...id } of claims) {
+        const worker = this.memory.worker(claimant.token);
+        worker.name = view.workers.get(claimant.token) ?? '';
+        worker.slot(claimant.slot).reserved = reserved.map((job) => ({
+          ...job,
+          revision: revisionOf(job.write),
+        }));
+        const claim = formatClaim(id, claimant.token, revisionOf(write));
         claimant.answer({ type: 'job', claim, record, attempt });
       }
     } catch (error) {
       // A table that is nearly full may still have room for one job.
-      if (claims.length > 1 && isRefusal(error, 'too-many-keys', 'values-full')) this.#claimsMax = 1;
+      const hasSeveral = claims.length > 1 || claims.some(({ reserved }) => reserved.length > 0);
+      if (hasSeveral && isRefusal(error, 'too-many-keys', 'values-full')) this.#isTableNearlyFull = true;
+      else if (first && isRefusal(error, 'token-not-current'))
+        first.fail(workerGoneError(queue, first.token));
       else ignoreConflict(error);
     } finally {
       for (const { claimant } of claims) claimant.isClaiming = false;

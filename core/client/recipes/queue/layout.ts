@@ -4,7 +4,7 @@ import { SLOTS_MAX } from '../../../base/limits.ts';
 import type { KvEntry } from '../../../wire/client-messages.ts';
 import type { KvSnapshot } from '../../data/listing.ts';
 import { checkLogName } from '../../options/arguments.ts';
-import { type Position, parsePosition } from '../consumer-position.ts';
+import { type Position, parseCursor, parsePosition } from '../consumer-position.ts';
 import {
   hasShape,
   INTERNAL_PREFIX,
@@ -47,13 +47,15 @@ export function queueOf(client: Primitives, log: string, name: string, verb: str
   };
 }
 
-/** The key `position`. Every claim rewrites it, so its revision orders the claims. */
+/** The key `position`. Every turn rewrites it, so its revision orders the turns. */
 export interface QueuePosition extends Position {
   /** How often the log was replaced. An offset identifies a job only within one generation. */
   readonly generation: number;
   /** How many retries of parked jobs have been claimed, and where the log of parked jobs has the next. */
   readonly retried: number;
   readonly retryAt: number;
+  /** The first job of its generation. No worker has run the earlier records. Release 0.12.0 does not set it. */
+  readonly first?: JobId;
 }
 
 /** The key `retries`. Only the holder of the lock `parked` writes it, so a request does not conflict with claims. */
@@ -69,18 +71,26 @@ export interface JobId {
   readonly offset: number;
 }
 
-/** The key of a job that has started and not ended. */
+/** The key of a job that is reserved or started, and has not ended. Release 0.12.0 ignores the optional fields. */
 export interface JobValue {
   /** The attempts that count, including a running one. */
   readonly attempts: number;
   readonly attemptsMax: number;
-  /** The fencing token of the worker that has claimed it; null after a failure or a graceful stop. */
+  /** The fencing token of the worker that has claimed it; null while it waits. */
   readonly token: number | null;
   readonly slot: number;
   /** The name of its last worker. */
   readonly worker: string;
   /** The fencing tokens of the last workers on which it has failed. */
   readonly failedOn: readonly number[];
+  /** The fencing token of the worker whose `slot` intends to start this job soon. */
+  readonly reservedFor?: number;
+  /** How many consecutive attempts have lost their worker. */
+  readonly losses?: number | undefined;
+  /** How many of `attempts` lost their worker beside other jobs, and so may not be this job's fault. */
+  readonly excused?: number | undefined;
+  /** The retry delay, if the table had no room for its key. Each client counts it from when it first sees this value. */
+  readonly delayMs?: number;
 }
 
 export interface OpenJob extends JobId {
@@ -177,6 +187,10 @@ export function viewOf({ prefix, action }: Queue, snapshot: KvSnapshot): QueueVi
     revisionOf,
   };
 }
+
+/** A number that increases by one for each job that is completed or dropped. */
+export const completedCount = ({ position, jobs, parked, pendingRetries }: QueueView): number =>
+  parseCursor(position?.cursor ?? '').offset - jobs.length - parked - pendingRetries;
 
 export async function readView(queue: Queue, signal?: AbortSignal): Promise<QueueView> {
   return viewOf(queue, await queue.client.kv.snapshot(queue.prefix, { signal }));

@@ -1,12 +1,13 @@
 /**
  * Decides which jobs the waiting workers of one client claim, and which jobs must be parked instead. It only reads.
  *
- * Unfinished jobs come first, then retries of parked jobs, then new records. So the number of keys depends on the
- * workers, and not on the backlog.
+ * Unfinished jobs come first, then retries of parked jobs, then new records. So the number of keys does not depend on
+ * the backlog. Jobs that another slot has reserved and is about to run come last.
  */
 
 import { CODES } from '../../../base/codes.ts';
 import { RefusedError } from '../../../base/errors.ts';
+import { BATCH_WRITES_MAX } from '../../../base/limits.ts';
 import { awaitGapCallback } from '../../callbacks.ts';
 import { cursorAt, type LogRecord } from '../../data/log-record.ts';
 import type { Write } from '../../options/types.ts';
@@ -14,9 +15,9 @@ import { isRefusal } from '../../request/outcome.ts';
 import { THOROUGH_BYTES } from '../consumer-history.ts';
 import { locatePosition, parseCursor, positionAfter } from '../consumer-position.ts';
 import { gapError } from '../consumer-run.ts';
+import { type Admission, DELAYED_JOBS_MAX } from './admission.ts';
 import { GAP_REMEDY } from './backlog.ts';
 import {
-  delayKey,
   type JobId,
   type JobValue,
   jobKey,
@@ -26,13 +27,19 @@ import {
   type QueueView,
 } from './layout.ts';
 import { nextRetryAt, type Parking, parkedRange, parseEvent } from './parked-log.ts';
+import {
+  cancelReservation,
+  RESERVED_PER_SLOT_MAX,
+  RESERVED_RECORD_BYTES_MAX,
+  slotId,
+} from './reservations.ts';
+import { afterLoss, isSuspect, lostTogether } from './suspects.ts';
 
-/** Beyond this many delayed jobs, the oldest are due at once. This limit and the next bound the queue's keys. */
-export const DELAYED_JOBS_MAX = 200;
-/** A worker gets no new job while this many that it has failed are waiting for other workers. */
-export const HELD_BACK_JOBS_MAX = 50;
 /** How many jobs one transaction claims or parks. Each takes up to four of its steps. */
 export const JOBS_PER_TURN_MAX = 24;
+/** Fewer waiting jobs than this gain nothing from reservations. */
+const RESERVING_BACKLOG_MIN = 16;
+const STEPS_PER_JOB = 4;
 const RETRY_PAGE_RECORDS = 64;
 
 /** One free slot of a worker. */
@@ -40,44 +47,37 @@ export interface Claimant {
   readonly token: number;
   readonly slot: number;
   readonly attempts: number;
+  /** How many further jobs to reserve for it. */
+  readonly wanted: number;
   readonly signal: AbortSignal;
   readonly onGap: ((error: RefusedError) => void) | undefined;
 }
 
-export interface PlannedClaim<C> extends JobId {
-  readonly claimant: C;
+interface PlannedJob extends JobId {
   readonly record: LogRecord;
+  /** The write that puts the job's key. */
+  readonly write: Write;
+}
+
+export interface PlannedClaim<C> extends PlannedJob {
+  readonly claimant: C;
   readonly attempt: number;
-  /** The index of the write that puts the job's key. */
-  readonly write: number;
+  readonly reserved: PlannedJob[];
 }
 
-/** The open jobs that may be claimed now, each with a test for the workers that may. */
-export function dueJobs({ jobs, workers }: QueueView): { job: OpenJob; admits(token: number): boolean }[] {
-  const waiting = jobs.filter(({ isRunning }) => !isRunning);
-  const tokens = [...workers.keys()];
-  const notDue = new Set(waiting.filter(({ isDelayed }) => isDelayed).slice(-DELAYED_JOBS_MAX));
-  return waiting.flatMap((job) => {
-    if (notDue.has(job)) return [];
-    const { failedOn } = job.value;
-    // A worker that fails everything must not use up a job's attempts while another worker has not tried it.
-    const isForAnyone = tokens.every((token) => failedOn.includes(token));
-    return [{ job, admits: (token: number) => isForAnyone || !failedOn.includes(token) }];
-  });
-}
-
-/** Null if the record is gone. */
-export async function readJobRecord(
+/** The record of a job, and up to `limit` − 1 that follow it. Empty if the record is gone. */
+export async function readJobRecords(
   { client, log }: Queue,
   position: QueuePosition,
   { generation, offset }: JobId,
-): Promise<LogRecord | null> {
-  if (generation !== position.generation) return null;
+  limit = 1,
+): Promise<readonly LogRecord[]> {
+  if (generation !== position.generation) return [];
   try {
     const from = cursorAt(offset, parseCursor(position.cursor).identity);
-    return (await client.read(log, { from, limit: 1 })).records[0] ?? null;
+    return (await client.read(log, { from, limit })).records;
   } catch (error) {
-    if (isRefusal(error, 'trimmed-away')) return null;
+    if (isRefusal(error, 'trimmed-away')) return [];
     throw error;
   }
 }
@@ -90,17 +90,29 @@ export class ClaimPlan<C extends Claimant> {
   readonly parked: Parking[] = [];
   readonly #queue: Queue;
   readonly #view: QueueView;
+  readonly #admission: Admission;
+  readonly #claimants: readonly C[];
+  /** The open jobs whose keys the plan changes. */
+  readonly #changed = new Set<OpenJob>();
   /** The claimants that have no job yet. */
   #free: C[];
-  /** How many more jobs the plan may claim. */
+  /** How many jobs the plan may claim. */
   #room: number;
+  /** How many more jobs it may reserve, and how many steps of the transaction its reservations take. */
+  #reservable: number;
+  #reservationSteps = 0;
 
-  constructor(queue: Queue, view: QueueView, claimants: readonly C[], claimsMax: number) {
+  /** If the table of keys `isNearlyFull`, the plan adds at most one key. */
+  constructor(queue: Queue, admission: Admission, claimants: readonly C[], isNearlyFull: boolean) {
     this.#queue = queue;
-    this.#view = view;
-    this.#free = [...claimants];
-    this.#room = Math.min(claimants.length, claimsMax);
-    this.position = view.position as QueuePosition;
+    this.#admission = admission;
+    this.#view = admission.view;
+    this.#claimants = claimants;
+    this.#free = ofWorkers(claimants, (token) => !admission.isHeld(token));
+    this.#room = Math.min(this.#free.length, isNearlyFull ? 1 : JOBS_PER_TURN_MAX);
+    const wanted = this.#free.reduce((sum, claimant) => sum + claimant.wanted, 0);
+    this.#reservable = isNearlyFull ? 0 : Math.min(wanted, BATCH_WRITES_MAX);
+    this.position = this.#view.position as QueuePosition;
   }
 
   get isEmpty(): boolean {
@@ -113,47 +125,129 @@ export class ClaimPlan<C extends Claimant> {
   }
 
   async make(): Promise<void> {
-    const { client, log } = this.#queue;
-    const view = this.#view;
-    const due = dueJobs(view);
     try {
-      const limit = Math.max(0, this.#room - view.pendingRetries);
-      const { records, count } = await client.read(log, { from: this.position.cursor, limit });
-      // With few jobs, each worker gets its share, so that one node does not run them all while the others are idle.
-      const available = due.length + view.pendingRetries + count - parseCursor(this.position.cursor).offset;
-      const share = new Set(this.#free.map(({ token }) => token)).size / view.workers.size;
-      this.#room = Math.min(this.#room, Math.ceil(available * share));
-      for (const { job, admits } of due) if (!this.#isFull) await this.#addOpen(job, admits);
-      const heldBack = (token: number): number => due.filter(({ admits }) => !admits(token)).length;
-      this.#free = this.#free.filter(({ token }) => heldBack(token) < HELD_BACK_JOBS_MAX);
-      await this.#addRetries();
-      for (const record of records) {
-        if (this.#isFull) break;
-        this.#claim(0, { generation: this.position.generation, offset: record.offset }, record, null);
-        this.position = { ...this.position, ...positionAfter(record, this.position) };
-      }
+      await this.#choose();
     } catch (error) {
       if (!isRefusal(error, 'trimmed-away', 'no-such-log')) throw error;
       if (this.isEmpty) await this.#relocate();
     }
-    if (this.isEmpty && this.wantsRecords && view.pendingRetries > 0) await this.#skipMissingRetries();
+    if (this.isEmpty && this.wantsRecords && this.#view.pendingRetries > 0) await this.#skipMissingRetries();
+    for (const { claimant, reserved } of this.claims) {
+      const [first] = this.#admission.reservations.get(slotId(claimant.token, claimant.slot)) ?? [];
+      if (first && !this.#changed.has(first)) this.writes.push(cancelReservation(this.#queue, first));
+      // Workers of release 0.12.0 take the oldest key first. In this order they begin at the far end, and rarely conflict.
+      this.writes.push(...reserved.map(({ write }) => write).reverse());
+    }
   }
 
+  async #choose(): Promise<void> {
+    const { client, log } = this.#queue;
+    const admission = this.#admission;
+    const { view, due } = admission;
+    const limit = Math.max(0, this.#room + this.#reservable - view.pendingRetries);
+    const { records, count } = await client.read(log, { from: this.position.cursor, limit });
+    if (this.#settleLost()) return;
+    const { open, taken } = this.#splitReserved();
+    // With few jobs, each worker gets its share, so that one node does not run them all while the others are idle.
+    const unstarted = open.length + count - parseCursor(this.position.cursor).offset;
+    const available = due.length + view.pendingRetries + taken.length + unstarted;
+    const share = new Set(this.#free.map(({ token }) => token)).size / view.workers.size;
+    this.#room = Math.min(this.#room, Math.ceil(available * share));
+    // Each worker's last jobs are not reserved, since the workers would only take them from each other.
+    this.#reservable = Math.min(this.#reservable, Math.floor((unstarted * share) / 2));
+    if (unstarted < RESERVING_BACKLOG_MIN) this.#reservable = 0;
+    // A suspect needs a worker without a job, so it must be placed first.
+    for (const job of due) if (!this.#isFull && isSuspect(job)) await this.#addOpen(job);
+    for (const job of due) if (!this.#isFull && !isSuspect(job)) await this.#addOpen(job);
+    const hasPlacedAll = await this.#addReserved(open);
+    const mayStart = ofWorkers(this.#free, (token) => admission.admitsNew(token));
+    const mayNotStart = this.#free.filter((claimant) => !mayStart.includes(claimant));
+    this.#free = mayStart;
+    await this.#addRetries();
+    if (hasPlacedAll) this.#addNew(records);
+    if (taken.length > 0) this.#free.push(...mayNotStart);
+    for (const job of taken) if (!this.#isFull) await this.#addOpen(job);
+  }
+
+  /** Records what a dead worker's jobs have lost. That comes before any claim, which would hide who ran beside whom. */
+  #settleLost(): boolean {
+    const lost = lostTogether(this.#view, JOBS_PER_TURN_MAX);
+    for (const job of lost) {
+      const value = afterLoss(job.value, lost.length === 1);
+      if (value === null) this.#parkOpen(job, 'lost');
+      else this.writes.push(this.#put(job, value, job));
+    }
+    return lost.length > 0;
+  }
+
+  /** `taken` are the reserved jobs that another slot is about to run, beginning with those that it would run last. */
+  #splitReserved(): { readonly open: OpenJob[]; readonly taken: OpenJob[] } {
+    const own = new Set(this.#claimants.map(({ token, slot }) => slotId(token, slot)));
+    const open: OpenJob[] = [];
+    const taken: OpenJob[] = [];
+    for (const [id, jobs] of this.#admission.reservations)
+      (own.has(id) || this.#admission.isAbandoned(jobs[0]) ? open : taken).push(...jobs);
+    return {
+      open: open.sort((a, b) => a.offset - b.offset),
+      taken: taken.sort((a, b) => b.offset - a.offset),
+    };
+  }
+
+  /** Claims these jobs in their order, or reserves them again. Returns false if some are left. */
+  async #addReserved(jobs: readonly OpenJob[]): Promise<boolean> {
+    let page: LogRecord[] = [];
+    for (const [at, job] of jobs.entries()) {
+      if (this.#isFull && this.#reserver === undefined) return false;
+      if (page.length === 0) {
+        const next = jobs.slice(at, at + RESERVED_PER_SLOT_MAX);
+        const adjacent = next.filter(({ offset }, index) => offset === job.offset + index).length;
+        page = [...(await readJobRecords(this.#queue, this.position, job, adjacent))];
+      }
+      const record = page.shift();
+      if (this.#isFull) {
+        if (record === undefined || !this.#reserve(job, record, job)) return false;
+      } else if (record === undefined) this.#parkOpen(job, 'trimmed');
+      else this.#claim(0, job, record, job);
+    }
+    return true;
+  }
+
+  #addNew(records: readonly LogRecord[]): void {
+    // Each reserved job may become a delayed one.
+    const keysLeft = DELAYED_JOBS_MAX - this.#view.jobs.length - this.#room;
+    this.#reservable = this.#view.pendingRetries > 0 ? 0 : Math.min(this.#reservable, keysLeft);
+    for (const record of records) {
+      const id = { generation: this.position.generation, offset: record.offset };
+      if (!this.#isFull) this.#claim(0, id, record, null);
+      else if (!this.#reserve(id, record, null)) return;
+      this.position = { ...this.position, ...positionAfter(record, this.position) };
+    }
+  }
+
+  /** Reservations take the steps that the claims have left, so no claim may follow one. */
   get #isFull(): boolean {
     const claims = this.claims.length;
-    return !this.wantsRecords || claims >= this.#room || claims + this.parked.length >= JOBS_PER_TURN_MAX;
+    const hasSteps = claims + this.parked.length < JOBS_PER_TURN_MAX && this.#reservationSteps === 0;
+    return !this.wantsRecords || claims >= this.#room || !hasSteps;
   }
 
-  async #addOpen(job: OpenJob, admits: (token: number) => boolean): Promise<void> {
-    const { token, attempts, attemptsMax } = job.value;
-    const isExhausted = token !== null && attempts >= attemptsMax;
-    const index = this.#free.findIndex((claimant) => admits(claimant.token));
-    if (index < 0 && !isExhausted) return;
-    const record = isExhausted ? null : await readJobRecord(this.#queue, this.position, job);
-    if (job.isDelayed) this.writes.push({ delete: delayKey(this.#queue, job) });
-    if (record !== null) return this.#claim(index, job, record, job);
-    this.writes.push({ delete: jobKey(this.#queue, job), ifRevision: job.revision });
-    this.#park(job, isExhausted ? 'lost' : this.#causeOfAbsence(job), job.value);
+  /** The claim whose slot gets the next reservation. */
+  get #reserver(): PlannedClaim<C> | undefined {
+    // The position, the counter of parked jobs and the next reservation need steps too.
+    const steps = STEPS_PER_JOB * (this.claims.length + this.parked.length + 2) + this.#reservationSteps;
+    if (this.#reservable <= 0 || steps > BATCH_WRITES_MAX) return undefined;
+    return this.claims.find(({ claimant, reserved }) => reserved.length < claimant.wanted);
+  }
+
+  async #addOpen(job: OpenJob): Promise<void> {
+    const index = this.#free.findIndex(({ token }) => this.#admission.admits(token, job));
+    if (index < 0) return;
+    const [record] = await readJobRecords(this.#queue, this.position, job);
+    if (record === undefined) return this.#parkOpen(job, this.#causeOfAbsence(job));
+    const { token } = this.#free[index] as C;
+    this.#claim(index, job, record, job);
+    this.#admission.onPlanned(token, job);
+    if (isSuspect(job)) this.#free = this.#free.filter((claimant) => claimant.token !== token);
   }
 
   async #addRetries(): Promise<void> {
@@ -168,8 +262,8 @@ export class ClaimPlan<C extends Claimant> {
       for (const entry of records) {
         const event = parseEvent(entry);
         if (event?.type !== 'retry' || isDone()) continue;
-        const record = await readJobRecord(this.#queue, this.position, event);
-        if (record === null) this.#park(event, this.#causeOfAbsence(event), null);
+        const [record] = await readJobRecords(this.#queue, this.position, event);
+        if (record === undefined) this.#park(event, this.#causeOfAbsence(event), null);
         else this.#claim(0, event, record, null);
         this.position = { ...this.position, retried: this.position.retried + 1, retryAt: entry.offset + 1 };
       }
@@ -196,13 +290,18 @@ export class ClaimPlan<C extends Claimant> {
     if (located.state !== 'ok') await this.#reportGap(gapError(action, stored, located, GAP_REMEDY));
     const generation = stored.generation + (located.state === 'log-replaced' ? 1 : 0);
     this.position = { ...stored, ...located.position, generation };
+    if (located.state === 'log-replaced')
+      this.position = {
+        ...this.position,
+        first: { generation, offset: parseCursor(this.position.cursor).offset },
+      };
     if (located.state !== 'trimmed') return;
     const { offset } = parseCursor(stored.cursor);
     this.#park({ generation, offset }, 'trimmed', null, parseCursor(this.position.cursor).offset - offset);
   }
 
   async #reportGap(error: RefusedError): Promise<void> {
-    const claimant = this.#free.find(({ onGap }) => onGap);
+    const claimant = this.#claimants.find(({ onGap }) => onGap);
     if (claimant === undefined) throw error;
     await awaitGapCallback(claimant.onGap?.(error), this.#queue.action, claimant.signal);
   }
@@ -218,10 +317,34 @@ export class ClaimPlan<C extends Claimant> {
       slot,
       worker: this.#view.workers.get(token) ?? '',
       failedOn: job?.value.failedOn ?? [],
+      losses: job?.value.losses,
+      excused: job?.value.excused,
     };
-    const put = jobKey(this.#queue, { generation, offset });
-    const write = this.writes.push({ put, value: JSON.stringify(value), ifRevision: job?.revision }) - 1;
-    this.claims.push({ claimant, generation, offset, record, attempt, write });
+    const write = this.#put({ generation, offset }, value, job);
+    this.writes.push(write);
+    this.claims.push({ claimant, generation, offset, record, attempt, write, reserved: [] });
+  }
+
+  #reserve({ generation, offset }: JobId, record: LogRecord, job: OpenJob | null): boolean {
+    const claim = this.#reserver;
+    if (claim === undefined || record.data.length > RESERVED_RECORD_BYTES_MAX) return false;
+    const { token: reservedFor, slot, attempts: attemptsMax } = claim.claimant;
+    const value = { attempts: 0, attemptsMax, token: null, slot, worker: '', failedOn: [], reservedFor };
+    claim.reserved.push({ generation, offset, record, write: this.#put({ generation, offset }, value, job) });
+    this.#reservable -= 1;
+    this.#reservationSteps += job === null ? 1 : 2;
+    return true;
+  }
+
+  #put(id: JobId, value: JobValue, job: OpenJob | null): Write {
+    if (job !== null) this.#changed.add(job);
+    return { put: jobKey(this.#queue, id), value: JSON.stringify(value), ifRevision: job?.revision };
+  }
+
+  #parkOpen(job: OpenJob, cause: keyof typeof ERRORS): void {
+    this.#changed.add(job);
+    this.writes.push({ delete: jobKey(this.#queue, job), ifRevision: job.revision });
+    this.#park(job, cause, job.value);
   }
 
   #causeOfAbsence({ generation }: JobId): 'trimmed' | 'log-replaced' {
@@ -241,6 +364,12 @@ export class ClaimPlan<C extends Claimant> {
       worker,
     });
   }
+}
+
+/** Tests each worker once, since it may have hundreds of slots. */
+function ofWorkers<C extends Claimant>(claimants: readonly C[], test: (token: number) => boolean): C[] {
+  const tokens = new Set([...new Set(claimants.map(({ token }) => token))].filter(test));
+  return claimants.filter(({ token }) => tokens.has(token));
 }
 
 const ERRORS = {

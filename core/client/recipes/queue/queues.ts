@@ -13,51 +13,27 @@ import {
 import { knownOptions } from '../../options/validate-names.ts';
 import { isRefusal } from '../../request/outcome.ts';
 import type { Startup } from '../../request/retry.ts';
-import { parseCursor, positionAt } from '../consumer-position.ts';
+import { positionAt } from '../consumer-position.ts';
 import { checkConsumeArguments, startWaitMs } from '../consumers.ts';
 import { type Primitives, withTryLock } from '../steps.ts';
-import { noSuchQueue, readBacklog } from './backlog.ts';
+import { noSuchQueue } from './backlog.ts';
 import { Batch, type BatchOptions, type BatchProgress } from './batch.ts';
+import { describe, isStalled, type QueueInfo } from './describe.ts';
 import type { Dispatcher } from './dispatcher.ts';
 import { QUEUES_PREFIX, type Queue, type QueueView, queueOf, viewOf } from './layout.ts';
-import { countParked, type ParkedJob, parkedJobs, parkedRange, withoutGeneration } from './parked-log.ts';
+import { QueueMemories } from './memory.ts';
+import { type ParkedJob, parkedJobs, parkedRange, withoutGeneration } from './parked-log.ts';
 import { CONCURRENCY_MAX, checkAttempts, checkRange, checkRetryDelay, QueueSteps } from './steps.ts';
 import { type Selection, unpark } from './unpark.ts';
 import { Worker, type WorkHandler, type WorkOptions } from './worker.ts';
 
-/** A queue and its jobs by state. */
-export interface QueueInfo {
-  /** The name of the log. */
-  readonly log: string;
-  /** The name of the queue. */
-  readonly name: string;
-  /** The semaphore that its workers hold. */
-  readonly lock: string;
-  /** The offset of the next record to claim. */
-  readonly offset: number;
-  /** The jobs that wait for a worker or for their retry, including trimmed records. */
-  readonly waiting: number;
-  /** Those of the waiting jobs whose retry delay has not passed. */
-  readonly delayed: number;
-  /** The jobs that a worker is running. */
-  readonly running: number;
-  /** The jobs that are parked. */
-  readonly parked: number;
-  /** Any state but `ok` is a gap: unclaimed records were trimmed, or the log was recreated or deleted. */
-  readonly state: 'ok' | 'trimmed' | 'log-replaced' | 'log-deleted';
-  /** Its workers, in the order in which they acquired the lock. */
-  readonly workers: readonly QueueWorker[];
+/** The options of `queues.list`. */
+export interface QueueListOptions {
+  /** If true, a queue that may be stalled is watched for up to three seconds. Only then can `problem` be `stalled`. */
+  readonly detectStalls?: boolean | undefined;
 }
 
-/** A worker of a queue. */
-export interface QueueWorker {
-  /** The fencing token of its lock. */
-  readonly token: number;
-  /** Its `holder`, or else the names of its client and its machine, as in `render.sh@pi1`. */
-  readonly name: string;
-  /** The jobs that it is running. */
-  readonly jobs: readonly { readonly offset: number; readonly attempt: number }[];
-}
+const checkListOptions = knownOptions<QueueListOptions>('{ detectStalls: true }', { detectStalls: 'switch' });
 
 const checkWorkOptions = knownOptions<WorkOptions>('{ concurrency: 4 }', {
   concurrency: 'value',
@@ -96,6 +72,7 @@ export class Queues {
   readonly #startup: Startup;
   readonly #workerName: string;
   readonly #dispatchers = new Map<string, Dispatcher>();
+  readonly #memories = new QueueMemories();
 
   /** `names` are those of the client and its machine. */
   constructor(client: Primitives, startup: Startup, names: readonly (string | undefined)[]) {
@@ -126,19 +103,19 @@ export class Queues {
     const { signal, onOutage } = options;
     const waitMs = startWaitMs(options);
     await this.#startup.run(() => positionAt(this.#client, log, 'end'), { signal, onOutage, waitMs });
-    const steps = new QueueSteps(queue, this.#dispatchers);
+    const steps = new QueueSteps(queue, this.#dispatchers, this.#memories);
     const { logger } = this.#startup;
     await new Worker({ queue, steps, handler, options, name: this.#workerName, logger }).run();
   }
 
   /** The single steps of a worker. Programs use `work` instead. */
   steps(log: string, name: string): QueueSteps {
-    return new QueueSteps(queueOf(this.#client, log, name, 'work on'), this.#dispatchers);
+    return new QueueSteps(queueOf(this.#client, log, name, 'work on'), this.#dispatchers, this.#memories);
   }
 
   /**
-   * Waits until every job of a batch is completed or parked, even if the queue has no worker yet. Check `parked` in the
-   * result.
+   * Waits until every job of a batch is completed or parked, even if the queue has no worker yet. Check `parked` and
+   * `skipped` in the result.
    *
    * @throws RefusedError with reason no-such-log or trimmed-away if the queue is at a gap and has no worker
    */
@@ -167,7 +144,8 @@ export class Queues {
   }
 
   /** Lists the queues of one log or of all. */
-  async list(log?: string): Promise<QueueInfo[]> {
+  async list(log?: string, options: QueueListOptions = {}): Promise<QueueInfo[]> {
+    checkListOptions(options, 'Cannot list the queues');
     if (log !== undefined) checkLogName(log, `Cannot list the queues of "${log}"`);
     const prefix = log === undefined ? QUEUES_PREFIX : `${QUEUES_PREFIX}${log}@`;
     const { entries, revision } = await this.#client.kv.snapshot(prefix);
@@ -176,7 +154,7 @@ export class Queues {
       const id = entry.key.slice(QUEUES_PREFIX.length).split('@', 2).join('@');
       if (groups.get(id)?.push(entry) === undefined) groups.set(id, [entry]);
     }
-    const queues: QueueInfo[] = [];
+    const queues: { queue: Queue; view: QueueView; info: QueueInfo }[] = [];
     for (const [id, own] of groups) {
       const [logName = '', name = ''] = id.split('@');
       let queue: Queue;
@@ -188,9 +166,16 @@ export class Queues {
         // Any client may write to any key, which must not hide the other queues.
         continue;
       }
-      if (view.position !== null) queues.push(await describe(queue, view));
+      if (view.position !== null) queues.push({ queue, view, info: await describe(queue, view) });
     }
-    return queues;
+    return Promise.all(
+      queues.map(
+        async ({ queue, view, info }): Promise<QueueInfo> =>
+          options.detectStalls && (await isStalled(queue, view, info))
+            ? { ...info, problem: 'stalled' }
+            : info,
+      ),
+    );
   }
 
   /**
@@ -254,27 +239,4 @@ export class Queues {
         await client.write(rest.slice(at, at + BATCH_WRITES_MAX), { lock });
     });
   }
-}
-
-async function describe(queue: Queue, view: QueueView): Promise<QueueInfo> {
-  const { low, high, state } = await readBacklog(queue, view);
-  const running = view.jobs.filter(({ isRunning }) => isRunning);
-  const jobsOf = (token: number): QueueWorker['jobs'] =>
-    running.flatMap(({ offset, value }) =>
-      value.token === token ? [{ offset, attempt: value.attempts }] : [],
-    );
-  return {
-    log: queue.log,
-    name: queue.name,
-    lock: queue.locks.workers,
-    offset: parseCursor(view.position?.cursor ?? '').offset,
-    waiting: Math.max(0, high - low) + view.jobs.length - running.length + view.pendingRetries,
-    delayed: view.jobs.filter(({ isDelayed }) => isDelayed).length,
-    running: running.length,
-    parked: await countParked(queue, view),
-    state,
-    workers: [...view.workers]
-      .sort(([a], [b]) => a - b)
-      .map(([token, name]) => ({ token, name, jobs: jobsOf(token) })),
-  };
 }

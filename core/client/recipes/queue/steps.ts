@@ -1,5 +1,5 @@
 /**
- * The steps of a worker. They keep no state between calls, so a worker can send each through another gateway.
+ * The steps of a worker. They depend on no state between calls, so a worker can send each through another gateway.
  *
  * Invariant: a job ends only in a transaction that deletes its key on the condition of the claim's revision. So it ends
  * exactly once.
@@ -17,9 +17,9 @@ import {
 import type { OnceOptions, Write } from '../../options/types.ts';
 import { knownOptions } from '../../options/validate-names.ts';
 import { isRefusal } from '../../request/outcome.ts';
-import { positionAt, withHistory } from '../consumer-position.ts';
+import { parseCursor, positionAt, withHistory } from '../consumer-position.ts';
 import { explainFullTable } from '../steps.ts';
-import { type ClaimResult, Dispatcher, ignoreConflict, workerGoneError } from './dispatcher.ts';
+import { type ClaimResult, Dispatcher, formatClaim, ignoreConflict, workerGoneError } from './dispatcher.ts';
 import {
   delayKey,
   givenBack,
@@ -34,9 +34,13 @@ import {
   WORKERS_MAX,
   workerKey,
 } from './layout.ts';
+import type { QueueMemories, QueueMemory } from './memory.ts';
 import { ERROR_CHARACTERS_MAX, ensureParkedLog, type ParkedJob, parkWrites } from './parked-log.ts';
 import { JOBS_PER_TURN_MAX } from './plan.ts';
+import { cancelReservation, type ReservedJob, reservationsOf } from './reservations.ts';
+import { forNextAttempt } from './suspects.ts';
 
+export const WORKER_TTL_MS_DEFAULT = 10_000;
 export const ATTEMPTS_DEFAULT = 3;
 export const RETRY_DELAY_MS_DEFAULT = 1_000;
 /** A retry delay doubles up to this, unless it is longer from the start. */
@@ -45,9 +49,6 @@ const RETRY_DELAY_MS_MAX = 86_400_000;
 export const CONCURRENCY_MAX = 256;
 const FAILED_WORKERS_KEPT = 16;
 const WORKER_NAME_CHARACTERS_MAX = 100;
-/** A worker pauses from this many consecutive failures on, for a quarter to ten times the retry delay. */
-const FAILURES_BEFORE_PAUSE = 3;
-const PAUSE_UNIT_MS = { min: 20, max: 1_000 };
 
 /** The options of `QueueSteps.join`. */
 export interface JoinOptions {
@@ -67,6 +68,13 @@ export interface ClaimOptions {
   readonly follow?: boolean | undefined;
   /** How long to wait while no job is available, in milliseconds; unlimited by default. */
   readonly waitMs?: number | undefined;
+  /**
+   * If true, a call that had to wait returns `timeout` when a job arrives, and the next call claims it. A remote worker
+   * that has frozen during the wait then costs that job no attempt.
+   */
+  readonly confirm?: boolean | undefined;
+  /** If false, no further jobs are reserved for a slot whose jobs are quick. That is slower, but needs fewer keys. */
+  readonly reserve?: boolean | undefined;
   /** Ends the wait. The call rejects with the signal's reason, unless its claim is already in flight. */
   readonly signal?: AbortSignal | undefined;
   /** As for `queues.work`. */
@@ -110,6 +118,8 @@ const checkClaim = knownOptions<ClaimOptions>('{ slot: 1 }', {
   slot: 'value',
   attempts: 'value',
   follow: 'switch',
+  confirm: 'switch',
+  reserve: 'switch',
   waitMs: 'value',
   signal: 'value',
   onGap: 'value',
@@ -140,11 +150,18 @@ export class QueueSteps {
   readonly slots: number = WORKERS_MAX;
   readonly #queue: Queue;
   readonly #dispatchers: Map<string, Dispatcher>;
+  readonly #memories: QueueMemories;
 
-  constructor(queue: Queue, dispatchers: Map<string, Dispatcher>) {
+  constructor(queue: Queue, dispatchers: Map<string, Dispatcher>, memories: QueueMemories) {
     this.lock = queue.locks.workers;
     this.#queue = queue;
     this.#dispatchers = dispatchers;
+    this.#memories = memories;
+  }
+
+  get #memory(): QueueMemory {
+    const { prefix } = this.#queue;
+    return this.#dispatchers.get(prefix)?.memory ?? this.#memories.of(prefix);
   }
 
   /** Makes the holder of `lock` with this fencing token a worker, and creates the queue if necessary. It is idempotent. */
@@ -159,8 +176,9 @@ export class QueueSteps {
         if (!isRefusal(error, 'revision-differs')) throw explainFullTable(error, action);
       });
     if ((await client.kv.get(`${prefix}position`)) === null) {
-      const first = await withHistory(client, log, await positionAt(client, log, from));
-      const position: QueuePosition = { ...first, generation: 0, retried: 0, retryAt: 0 };
+      const start = await withHistory(client, log, await positionAt(client, log, from));
+      const first = { generation: 0, offset: parseCursor(start.cursor).offset };
+      const position: QueuePosition = { ...start, generation: 0, retried: 0, retryAt: 0, first };
       await create([
         { put: `${prefix}position`, value: JSON.stringify(position), ifRevision: 0 },
         { put: `${prefix}retries`, value: JSON.stringify(NO_RETRIES) },
@@ -177,10 +195,18 @@ export class QueueSteps {
    * @throws RefusedError with reason token-not-current if the worker has lost its lock or has not joined
    */
   async claim(token: number, options: ClaimOptions = {}): Promise<ClaimResult> {
-    const { prefix, action } = this.#queue;
+    const { client, action } = this.#queue;
     checkNonNegativeInteger(token, 'the token', action);
     checkClaim(options, action);
-    const { slot = 0, attempts = ATTEMPTS_DEFAULT, follow = true, waitMs, onGap, onParked } = options;
+    const {
+      slot = 0,
+      attempts = ATTEMPTS_DEFAULT,
+      follow = true,
+      confirm = false,
+      waitMs,
+      onGap,
+      onParked,
+    } = options;
     checkRange(slot, 'slot', [0, CONCURRENCY_MAX - 1], action);
     checkAttempts(attempts, action);
     checkWait(waitMs ?? 0, action);
@@ -189,11 +215,52 @@ export class QueueSteps {
     checkFunction(onParked, 'onParked', action);
     const signal = options.signal ?? new AbortController().signal;
     signal.throwIfAborted();
+    const memory = this.#memory.worker(token).slot(slot);
+    const reserved = memory.takeReserved(client.clock.now());
+    let result = reserved && (await this.#claimReserved(reserved, token, slot, attempts));
+    if (result === undefined) {
+      memory.reserved = [];
+      signal.throwIfAborted();
+      const wanted = options.reserve === false ? 0 : memory.wanted;
+      const request = { token, slot, attempts, wanted, follow, confirm, waitMs, signal, onGap, onParked };
+      result = await this.#dispatcher().claim(request);
+    }
+    if (result.type === 'job')
+      this.#memory.worker(token).slot(slot).onClaimed(result.claim, result.record, client.clock.now());
+    return result;
+  }
+
+  /** Undefined if the claim was refused, mostly because another slot has taken the job. A turn finds out more. */
+  async #claimReserved(
+    job: ReservedJob,
+    token: number,
+    slot: number,
+    attemptsMax: number,
+  ): Promise<ClaimResult | undefined> {
+    const worker = this.#memory.worker(token).name;
+    const value: JobValue = { attempts: 1, attemptsMax, token, slot, worker, failedOn: [] };
+    const put = { put: jobKey(this.#queue, job), value: JSON.stringify(value), ifRevision: job.revision };
+    try {
+      const { results } = await this.#write(token, [put]);
+      return {
+        type: 'job',
+        claim: formatClaim(job, token, results[0] as number),
+        record: job.record,
+        attempt: 1,
+      };
+    } catch (error) {
+      if (error instanceof RefusedError) return undefined;
+      throw error;
+    }
+  }
+
+  #dispatcher(): Dispatcher {
+    const { prefix } = this.#queue;
     const dispatchers = this.#dispatchers;
     const dispatcher =
-      dispatchers.get(prefix) ?? new Dispatcher(this.#queue, () => dispatchers.delete(prefix));
+      dispatchers.get(prefix) ?? new Dispatcher(this.#queue, this.#memory, () => dispatchers.delete(prefix));
     dispatchers.set(prefix, dispatcher);
-    return dispatcher.claim({ token, slot, attempts, follow, waitMs, signal, onGap, onParked });
+    return dispatcher;
   }
 
   /** The fencing token of the worker that made a claim. */
@@ -210,7 +277,13 @@ export class QueueSteps {
   async complete(claim: string, writes: readonly Write[] = [], options: OnceOptions = {}): Promise<void> {
     const parsed = this.#parse(claim);
     if (!Array.isArray(writes)) throw new UsageError(`${this.#queue.action}: writes is not an array`);
+    const { clock } = this.#queue.client;
+    const finishedAtMs = clock.now();
     await this.#end(parsed, null, writes, options);
+    const { health, slots } = this.#memory.worker(parsed.token);
+    const nowMs = clock.now();
+    health.onSuccess();
+    for (const slot of slots.values()) slot.onCompleted(claim, finishedAtMs, nowMs);
   }
 
   /** Ends an attempt as failed. The job is retried after a delay, or parked. */
@@ -225,7 +298,8 @@ export class QueueSteps {
     const parsed = this.#parse(claim);
     const job = await this.#read(parsed);
     const { attempts, worker } = job;
-    const parked = attempts >= job.attemptsMax;
+    const next = forNextAttempt({ ...job, losses: undefined });
+    const parked = next === null;
     if (parked) {
       const { generation, offset } = parsed;
       const error = String(options.error ?? '').slice(-ERROR_CHARACTERS_MAX);
@@ -241,9 +315,15 @@ export class QueueSteps {
       } as const;
       await ensureParkedLog(queue);
       await this.#end(parsed, null, parkWrites(queue, [parking]));
-    } else await this.#delay(parsed, job, retryDelayMs);
+    } else await this.#delay(parsed, next, retryDelayMs, attempts);
     if (attempts > 1) return { parked, failures, pauseMs: 0 };
-    return { parked, failures: failures + 1, pauseMs: backOffMs(failures + 1, retryDelayMs) };
+    const { health } = this.#memory.worker(parsed.token);
+    health.onFirstAttemptFailed(failures);
+    // The attempt has ended, so the call must not fail now.
+    const view =
+      health.isFailing && this.#memory.workerCount !== 1 ? await readView(queue).catch(() => null) : null;
+    const pauseMs = view === null ? 0 : health.backOffMs(view, retryDelayMs, parked);
+    return { parked, failures: failures + 1, pauseMs };
   }
 
   /** Returns a job to the queue, as at a graceful stop. The attempt does not count. */
@@ -253,12 +333,22 @@ export class QueueSteps {
     await this.#end(parsed, givenBack(job));
   }
 
+  /** Like `giveBack`, for a job that never started. It also works after the loss of the lock, until a turn counts that. */
+  async unclaim(claim: string): Promise<void> {
+    const parsed = this.#parse(claim);
+    const value = JSON.stringify(givenBack(await this.#read(parsed)));
+    await this.#queue.client
+      .write([{ put: jobKey(this.#queue, parsed), value, ifRevision: parsed.revision }])
+      .catch(ignoreConflict);
+  }
+
   /**
    * Gives back all jobs of a worker, including any whose claim it never received, and ends its pending claims. Call it
    * before releasing `lock`.
    */
   async leave(token: number): Promise<void> {
     const queue = this.#queue;
+    this.#memory.forget(token);
     for (let view = await readView(queue); view.workers.has(token); view = await readView(queue)) {
       const own = view.jobs.filter(({ isRunning, value }) => isRunning && value.token === token);
       const writes: Write[] = own.slice(0, JOBS_PER_TURN_MAX).map((job) => ({
@@ -266,7 +356,10 @@ export class QueueSteps {
         value: JSON.stringify(givenBack(job.value)),
         ifRevision: job.revision,
       }));
-      const isLast = writes.length === own.length;
+      // A claim of a reserved job may still be in flight at another gateway.
+      const next = [...reservationsOf(view).values()].filter(([{ value }]) => value.reservedFor === token);
+      writes.push(...next.slice(0, JOBS_PER_TURN_MAX).map(([job]) => cancelReservation(queue, job)));
+      const isLast = writes.length === own.length + next.length;
       try {
         await this.#write(token, isLast ? [...writes, { delete: workerKey(queue, token) }] : writes);
         if (isLast) return;
@@ -277,19 +370,16 @@ export class QueueSteps {
   }
 
   /** The delay is a key with a TTL, because the nodes' clocks need not agree, and its expiry wakes the watches. */
-  async #delay(claim: Claim, job: JobValue, firstDelayMs: number): Promise<void> {
+  async #delay(claim: Claim, job: JobValue, firstDelayMs: number, attempt: number): Promise<void> {
     const failedOn = [...job.failedOn.filter((token) => token !== claim.token), claim.token];
-    const value = { ...job, token: null, failedOn: failedOn.slice(-FAILED_WORKERS_KEPT) };
+    const value = { ...job, failedOn: failedOn.slice(-FAILED_WORKERS_KEPT) };
     if (firstDelayMs === 0) return this.#end(claim, value);
-    const ttlMs = Math.max(
-      firstDelayMs,
-      Math.min(GROWN_DELAY_MS_MAX, firstDelayMs * 2 ** (job.attempts - 1)),
-    );
+    const ttlMs = Math.max(firstDelayMs, Math.min(GROWN_DELAY_MS_MAX, firstDelayMs * 2 ** (attempt - 1)));
     try {
       await this.#end(claim, value, [{ put: delayKey(this.#queue, claim), value: '', ttlMs }]);
     } catch (error) {
       if (!isRefusal(error, 'too-many-keys')) throw error;
-      await this.#end(claim, value);
+      await this.#end(claim, { ...value, delayMs: ttlMs });
     }
   }
 
@@ -333,13 +423,11 @@ export class QueueSteps {
     }
   }
 
-  #write(token: number, writes: readonly Write[], once?: OnceOptions): Promise<unknown> {
+  #write(
+    token: number,
+    writes: readonly Write[],
+    once?: OnceOptions,
+  ): Promise<{ readonly results: readonly number[] }> {
     return this.#queue.client.write(writes, { ...once, token: { lock: this.lock, token } });
   }
-}
-
-function backOffMs(failures: number, retryDelayMs: number): number {
-  if (failures < FAILURES_BEFORE_PAUSE) return 0;
-  const unitMs = Math.min(PAUSE_UNIT_MS.max, Math.max(PAUSE_UNIT_MS.min, retryDelayMs));
-  return Math.round(unitMs * Math.min(10, 2 ** (failures - FAILURES_BEFORE_PAUSE) / 4));
 }

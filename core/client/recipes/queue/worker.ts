@@ -1,7 +1,7 @@
 /** The loop of one worker: each of its slots claims a job, runs the handler, and ends the attempt. */
 
 import { LockLostError, type RefusedError, UnknownOutcomeError, UsageError } from '../../../base/errors.ts';
-import type { Logger } from '../../../base/ports.ts';
+import { type Logger, WORKER_CODE } from '../../../base/ports.ts';
 import { awaitNotification, rejectGenerator, runCallback } from '../../callbacks.ts';
 import type { LogRecord } from '../../data/log-record.ts';
 import type { LockHandle } from '../../lock/lock-handle.ts';
@@ -16,15 +16,15 @@ import type { ClaimResult } from './dispatcher.ts';
 import type { Queue } from './layout.ts';
 import type { ParkedJob } from './parked-log.ts';
 import { pause } from './pause.ts';
-import { ClaimEndedError, type QueueSteps } from './steps.ts';
+import { ClaimEndedError, type QueueSteps, WORKER_TTL_MS_DEFAULT } from './steps.ts';
 
 /** The pause after a refusal for lack of room. Such a write is a Raft entry, and room takes an operator to make. */
 const FULL_RETRY_DELAY_MS = 2_000;
 
-/** The options of `queues.work`. `ttlMs` and `holder` are as for `client.lock`, `from` and `waitMs` as for consumers. */
-export interface WorkOptions
-  extends Pick<LockOptions, 'ttlMs' | 'holder'>,
-    Pick<ConsumeOptions, 'from' | 'waitMs'> {
+/** The options of `queues.work`. `holder` is as for `client.lock`, `from` and `waitMs` as for consumers. */
+export interface WorkOptions extends Pick<LockOptions, 'holder'>, Pick<ConsumeOptions, 'from' | 'waitMs'> {
+  /** How long after its last renewal a dead or blocked worker loses its jobs; 10,000 ms by default. */
+  readonly ttlMs?: number | undefined;
   /** How many jobs this worker runs at once, up to 256; 1 by default. */
   readonly concurrency?: number | undefined;
   /** The number of attempts after which a job is parked; 3 by default. An attempt whose worker dies counts. */
@@ -45,9 +45,12 @@ export interface WorkOptions
    * as one entry, and continues with the oldest record. Without this callback, the call rejects with the error.
    */
   readonly onGap?: ((error: RefusedError) => void) | undefined;
-  /** Called once per outage, lost lock, full disk or full table of keys. The worker continues afterwards. */
+  /** Called once per outage, lost lock, full disk or full table of keys. The worker continues afterwards. By default it warns. */
   readonly onOutage?: ((error: Error) => void) | undefined;
-  /** Called for each attempt that fails on this worker, and for each job that it parks for another cause. */
+  /**
+   * Called for each attempt that fails on this worker, and for each job that it parks for another cause. By default the
+   * worker warns through the client's logger, or else on stderr.
+   */
   readonly onFailure?: ((failure: WorkFailure) => void) | undefined;
 }
 
@@ -92,6 +95,9 @@ export interface WorkerParts {
   readonly name: string;
   readonly logger: Logger;
 }
+
+/** A handler throws this if it could not start its job in time, which is no fault of the job. */
+export class NotStartedError extends Error {}
 
 type Job = Extract<ClaimResult, { type: 'job' }>;
 
@@ -151,7 +157,7 @@ export class Worker {
 
   async #join(): Promise<LockHandle> {
     const { queue, steps, options, name } = this.#parts;
-    const { ttlMs, holder, from } = options;
+    const { ttlMs = WORKER_TTL_MS_DEFAULT, holder, from } = options;
     const { signal } = this.#stop.controller;
     try {
       for (;;) {
@@ -203,7 +209,14 @@ export class Worker {
     const { clock } = this.#parts.queue.client;
     const isNew = !this.#isInOutage;
     this.#isInOutage = true;
-    if (isNew) await awaitNotification(this.#parts.options.onOutage?.(error as Error), clock);
+    const { queue, options } = this.#parts;
+    const warn = ({ message }: Error): void =>
+      this.#warn(`The worker of queue "${queue.name}" of "${queue.log}" waits: ${message}`);
+    if (isNew)
+      await awaitNotification(
+        options.onOutage ? options.onOutage(error as Error) : warn(error as Error),
+        clock,
+      );
     await pause(clock, isFull(error) ? FULL_RETRY_DELAY_MS : RETRY_DELAY_MS, this.#stop.controller.signal);
   }
 
@@ -217,6 +230,13 @@ export class Worker {
       // No attempt is left to record this error, and it must not go unnoticed.
       if (errors.length > 0 && !(error instanceof TimeLimitError)) throw error;
       return 0;
+    }
+    if (error instanceof NotStartedError) {
+      await steps
+        .unclaim(job.claim)
+        .catch((refusal: unknown) => refusal instanceof ClaimEndedError || Promise.reject(refusal));
+      this.#checkHeld(lock);
+      return RETRY_DELAY_MS;
     }
     if (options.signal?.aborted && !(error instanceof TimeLimitError)) {
       await this.#end(lock, () => steps.giveBack(job.claim));
@@ -263,7 +283,7 @@ export class Worker {
     };
     const errors: unknown[] = [];
     try {
-      this.#checkHeld(lock);
+      if (!lock.held) throw new NotStartedError();
       await runWithLimit(
         { clock: client.clock, lock, action, timeLimitMs: options.timeLimitMs },
         (signal) => {
@@ -313,9 +333,13 @@ export class Worker {
   }
 
   #reportFailure(failure: WorkFailure): void {
-    const { queue, options, logger } = this.#parts;
+    const { queue, options } = this.#parts;
     const { offset, error, parked } = failure;
     if (options.onFailure) return void runCallback(() => options.onFailure?.(failure));
-    logger.log('warn', `Job ${offset} of "${queue.log}" ${parked ? 'was parked' : 'failed'}: ${error}`);
+    this.#warn(`Job ${offset} of "${queue.log}" ${parked ? 'was parked' : 'failed'}: ${error}`);
+  }
+
+  #warn(message: string): void {
+    this.#parts.logger.log('warn', message, { code: WORKER_CODE });
   }
 }

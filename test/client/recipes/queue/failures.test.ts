@@ -1,5 +1,4 @@
 import test from 'ava';
-import { DELAYED_JOBS_MAX, HELD_BACK_JOBS_MAX } from '#core/client/recipes/queue/plan.ts';
 import type { BatchProgress, WorkHandler } from '#core/index.ts';
 import { forever, inCluster, reasonOf, startNode } from '../../../support/simulated.ts';
 import {
@@ -52,39 +51,6 @@ test('a worker that fails every job backs off and parks none, although the good 
   });
 });
 
-test('a worker that fails every job stops while its failures wait for a busy worker', async (t) => {
-  await inCluster(async ({ cluster, a, b, pause }) => {
-    await createLogs(a, numbers(HELD_BACK_JOBS_MAX + 10));
-    const good = drain(a, (record, context) =>
-      pause(record.offset === 0 ? 40_000 : 0).then(() => copy(record, context)),
-    );
-    await pause(100);
-    let failures = 0;
-    const bad = drain(b, failing, { retryDelayMs: 0, onFailure: () => (failures += 1) });
-    await pause(20_000);
-    const index = cluster.leader?.raft?.log.lastIndex;
-    await pause(10_000);
-    t.deepEqual([failures, cluster.leader?.raft?.log.lastIndex], [HELD_BACK_JOBS_MAX, index]);
-    await Promise.all([good, bad]);
-    t.deepEqual(await results(a), numbers(HELD_BACK_JOBS_MAX + 10));
-  });
-});
-
-test('a long retry delay and many failures need only a bounded number of keys', async (t) => {
-  await inCluster(async ({ a }) => {
-    const count = DELAYED_JOBS_MAX + 50;
-    await createLogs(a, numbers(count));
-    const steps = a.queues.steps('jobs', 'render');
-    const { token } = await a.lock(steps.lock, { slots: steps.slots });
-    await steps.join(token);
-    const claim = () => steps.claim(token, { waitMs: 0, attempts: 2 });
-    for (let job = await claim(); job.type === 'job'; job = await claim())
-      await steps.fail(job.claim, { retryDelayMs: 3_600_000 });
-    t.is(await counts(a), `${DELAYED_JOBS_MAX} 0 50 ok`);
-    t.is((await a.kv.snapshot(PREFIX)).entries.length, 2 * DELAYED_JOBS_MAX + 4);
-  });
-});
-
 test('parked jobs are retried and dropped, singly or all, without a key for each', async (t) => {
   await inCluster(async ({ a }) => {
     const offsets = async (): Promise<number[]> =>
@@ -128,7 +94,7 @@ test('trimmed jobs are parked, and unclaimed ones only if the worker skips gaps'
   await inCluster(async ({ cluster, a, pause }) => {
     await createLogs(a, 'abcde');
     const node = startNode(cluster, 'pi1');
-    startWorker(node.client, forever);
+    startWorker(node.client, forever, { ttlMs: 2_000 });
     await pause(1_000);
     node.kill();
     await a.logs.trim('jobs', 3);

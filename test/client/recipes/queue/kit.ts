@@ -39,6 +39,14 @@ export function startWorker(client: Client, handler = copy, options: WorkOptions
   };
 }
 
+/** Joins a worker whose steps the test takes itself. */
+export async function joinSteps(client: Client) {
+  const steps = client.queues.steps('jobs', 'render');
+  const lock = await client.lock(steps.lock, { slots: steps.slots });
+  await steps.join(lock.token);
+  return { steps, lock, token: lock.token };
+}
+
 export async function results(client: Client): Promise<string[]> {
   const { records } = await client.read('out');
   return records

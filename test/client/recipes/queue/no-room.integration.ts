@@ -43,11 +43,18 @@ test('on full disks a worker keeps its finished job, and commits it when there i
 });
 
 test('with a full table a worker says so and waits, and one free key lets it run and park jobs', async (t) => {
-  await inCluster(async ({ a, b, pause }) => {
+  await inCluster(async ({ cluster, a, b, pause }) => {
     await createLogs(a, []);
     const outages: string[] = [];
     const handler: WorkHandler = (record, context) => (record.text === '2' ? failing : copy)(record, context);
-    startWorker(b, handler, { concurrency: 4, onOutage: ({ message }) => outages.push(message) });
+    const failedAt: number[] = [];
+    const onFailure = (): unknown => failedAt.push(cluster.events.now);
+    startWorker(b, handler, {
+      concurrency: 4,
+      retryDelayMs: 10_000,
+      onFailure,
+      onOutage: ({ message }) => outages.push(message),
+    });
     await pause(1_000);
     const fill = numbers(KEYS_MAX - 4).map((key) => ({ put: key, value: '' }));
     for (let at = 0; at < fill.length; at += 128) await a.write(fill.slice(at, at + 128));
@@ -61,5 +68,7 @@ test('with a full table a worker says so and waits, and one free key lets it run
     t.like(await a.queues.wait('jobs', 'render'), { parked: 1 });
     t.deepEqual(await results(a), [...'01345']);
     t.like(await parked(a), [{ offset: 2, attempts: 3 }]);
+    // The delays had no room for their keys.
+    t.true(Number(failedAt[2]) - Number(failedAt[0]) >= 30_000);
   });
 });

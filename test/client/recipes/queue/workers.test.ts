@@ -19,7 +19,7 @@ test('sixteen workers commit each job once, without a conflict and faster than o
   const simulatedMs = (workers: number): Promise<number> =>
     inCluster(
       async ({ cluster, a }) => {
-        await createLogs(a, numbers(100));
+        await createLogs(a, numbers(160));
         const clients = Array.from({ length: workers }, () =>
           countRefusals(cluster.connect().client, refusals),
         );
@@ -30,7 +30,7 @@ test('sixteen workers commit each job once, without a conflict and faster than o
           lastAt = cluster.events.now;
         };
         await Promise.all(clients.map((client) => drain(client, handler)));
-        t.deepEqual(await results(a), numbers(100));
+        t.deepEqual(await results(a), numbers(160));
         t.is(await counts(a), '0 0 0 ok');
         return lastAt - startedAt;
       },
@@ -91,7 +91,7 @@ for (const fault of ['kill', 'pause', 'cutOff'] as const) {
       let heal: (() => void) | undefined;
       startWorker(node.client, async (_record, { commit }) => {
         heal = node[fault]();
-        await new Promise<void>((resolve) => node.client.clock.after(8_000, resolve));
+        await new Promise<void>((resolve) => node.client.clock.after(12_000, resolve));
         outcomes.push(await commit([{ append: 'out', data: 'late' }]).catch(({ name }) => name));
       });
       await pause(1_000);
@@ -120,7 +120,7 @@ test('a job that kills its workers is parked, and a graceful stop is no attempt'
         throw new Error('stopping');
       };
       const stop = startWorker(node.client, handler, { attempts: 2 });
-      await pause(5_000);
+      await pause(15_000);
     }
     const failures: unknown[] = [];
     await drain(a, copy, { onFailure: (failure) => failures.push(failure) });

@@ -70,7 +70,9 @@ def queue_info_from(json: Mapping[str, Any]) -> QueueInfo:
 
 
 def batch_progress_from(json: Mapping[str, Any]) -> BatchProgress:
-    return BatchProgress._make(json[field] for field in ("from", "to", *BatchProgress._fields[2:]))
+    progress = BatchProgress._make(json[field] for field in ("from", "to", *BatchProgress._fields[2:]))
+    skipped = json.get("skipped", 0)
+    return progress._replace(start=progress.start + skipped, total=progress.total - skipped)
 
 
 def parked_job_from(json: Mapping[str, Any]) -> ParkedJob:

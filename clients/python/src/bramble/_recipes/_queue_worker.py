@@ -36,6 +36,8 @@ _LEAVE_S = 5.0
 # The gateway keeps less than this.
 _ERROR_CHARACTERS_MAX = 8192
 _LEASE_ENDED = ("lease-ended", "token-not-current")
+# Tells the end of an attempt from a false condition of one of its writes, which has the same reason.
+_ATTEMPT_ENDED = "has already ended"
 _TABLE_FULL = ("too-many-keys", "values-full")
 
 
@@ -79,7 +81,7 @@ class BaseWorkContext:
             raise RuntimeError("the job is already committed, or its attempt has ended")
         self._is_open = False
         try:
-            await self._worker.complete(self._claim, writes)
+            await self._worker.complete(self, writes)
         except BaseException as error:
             self._is_open, self._failure = True, error
             raise
@@ -128,6 +130,8 @@ class QueueWorker:
         #: The gateway derives the worker's back-off from this number.
         self._failures = 0
         self._is_waiting_reported = False
+        #: A gateway of release 0.12.0 refuses this option of a claim.
+        self._confirm = {"confirm": True}
         #: What has ended a slot. The other slots then finish their jobs, and end too.
         self._errors: list[BaseException] = []
         self.lock = lock
@@ -203,9 +207,18 @@ class QueueWorker:
         wait = min(LONG_POLL_S, options.ttl / 2, self._gateways.settings.timeout / 2)
         body = {"slot": slot, "attempts": self._jobs.attempts, "follow": bool(options.follow)}
         more = {"waitMs": milliseconds_of(wait, "wait"), "skipGaps": options.on_gap is not None}
-        request = json_request(f"{self._own_path}/claim", {**body, **more})._replace(long_poll=wait)
         while True:
-            claimed: Mapping[str, Any] = await self._send_until_stopped(request)
+            confirm = self._confirm
+            request = json_request(f"{self._own_path}/claim", {**body, **more, **confirm})._replace(long_poll=wait)
+            try:
+                claimed: Mapping[str, Any] = await self._send_until_stopped(request)
+            except Error as error:
+                if not confirm or 'unknown field "confirm"' not in str(error):
+                    raise
+                self._confirm = {}
+                continue
+            for job in claimed.get("parked", ()):
+                logger.warning("Job %d of %s is parked: %s", job["offset"], self._queue, job["error"])
             for gap in claimed.get("gaps", ()):
                 if options.on_gap is not None:
                     await self._steps._call(options.on_gap, refusal(gap))
@@ -236,9 +249,29 @@ class QueueWorker:
             context._is_open = False
         self._failures = 0
 
-    async def complete(self, claim: str, writes: Iterable[Write]) -> None:
+    async def complete(self, context: BaseWorkContext, writes: Iterable[Write]) -> None:
+        """Retries for as long as the worker has its lease, so that an outage or a full disk costs no finished work."""
         body = b'{"writes":%s}' % transaction_body(writes)
-        request = json_request(f"{self._path}/claims/{claim}/complete", {})._replace(body=body, is_write=True)
+        request = json_request(f"{self._path}/claims/{context._claim}/complete", {})._replace(body=body, is_write=True)
+        doubt: Error | None = None
+        while True:
+            try:
+                await self._complete_once(request)
+                self._is_waiting_reported = False
+                return
+            except Error as error:
+                has_ended = error.reason == "revision-differs" and _ATTEMPT_ENDED in str(error)
+                if doubt is not None and has_ended and not context._is_abandoned:
+                    return
+                doubt = error if error.may_have_happened else doubt
+                if not isinstance(error, (Unavailable, OutcomeUnknown)) or self.is_set() or context._is_abandoned:
+                    if doubt is None or doubt is error:
+                        raise
+                    raise doubt from error
+                self._report_waiting(error)
+            await self._gateways.runtime.sleep(RETRY_PAUSE_S)
+
+    async def _complete_once(self, request: Request) -> None:
         self.lock.check()
         try:
             await self._steps._writer.send(request, Response.json, None)
@@ -292,7 +325,10 @@ class QueueWorker:
                     self.lock._refused(self._token, error.problem)
                 if not isinstance(error, (Unavailable, OutcomeUnknown)) and error.reason not in _TABLE_FULL:
                     raise
-                if not self._is_waiting_reported:
-                    logger.warning("The worker of %s waits: %s", self._queue, error)
-                self._is_waiting_reported = True
+                self._report_waiting(error)
             await self._gateways.runtime.sleep(RETRY_PAUSE_S)
+
+    def _report_waiting(self, error: Error) -> None:
+        if not self._is_waiting_reported:
+            logger.warning("The worker of %s waits: %s", self._queue, error)
+        self._is_waiting_reported = True

@@ -78,7 +78,8 @@ class Queues(Consumers):
         """Waits until each job from offset `start` up to `end` is committed or parked. Check `parked` in the result.
 
         By default, the batch is all that the log has now. The call waits through outages, unless the client has a
-        `timeout`. It raises Stopped if the event `stop` is set.
+        `timeout`. It raises Stopped if the event `stop` is set. Records that are older than the queue never run, so the
+        result omits them, and the logger `bramble` warns if `start` included them.
 
         on_progress: called when the progress has changed, about twice per second at most.
         """
@@ -95,6 +96,9 @@ class Queues(Consumers):
             if on_progress is not None and progress != reported:
                 await self._call(on_progress, progress)
             if progress.waiting + progress.running == 0:
+                if start is not None and progress.start > start:
+                    skipped = progress.start - start
+                    logger.warning('%d jobs are older than queue "%s" of "%s", and never ran', skipped, name, log)
                 return progress
             end, reported = progress.end, progress
             wait = min(

@@ -1,0 +1,71 @@
+/** Results that name their jobs: each record is `LOG/QUEUE/OFFSET`, a tab, and the job's output. */
+
+import type { BatchProgress, Client } from '../../core/index.ts';
+import { recordJson } from '../io/record-text.ts';
+import type { Context } from '../parsing/command.ts';
+
+/** Results beyond this size are read a second time when it is their turn, so a batch need not fit in memory. */
+const BUFFERED_BYTES_MAX = 32 * 1_048_576;
+const TAG_BYTES_MAX = 128;
+
+interface QueueName {
+  readonly log: string;
+  readonly name: string;
+}
+
+export const tagResult = ({ log, name }: QueueName, offset: number, output: Uint8Array): Buffer =>
+  Buffer.concat([Buffer.from(`${log}/${name}/${offset}\t`), output]);
+
+/** Null if the record is not a tagged result of this queue. */
+function untag({ log, name }: QueueName, data: Uint8Array): { offset: number; output: Uint8Array } | null {
+  const head = Buffer.from(data.subarray(0, TAG_BYTES_MAX)).toString('latin1');
+  const [tag = '', queue, offset] = /^([^\t]+)\/(\d+)\t/.exec(head) ?? [];
+  return queue === `${log}/${name}` ? { offset: Number(offset), output: data.subarray(tag.length) } : null;
+}
+
+/** For each job of the batch, its last result or the offset of that. A queue that was created again has several. */
+async function findResults(
+  client: Client,
+  queue: QueueName,
+  results: string,
+  { from, to }: BatchProgress,
+): Promise<Map<number, Uint8Array | number>> {
+  const found = new Map<number, Uint8Array | number>();
+  let bytes = 0;
+  for await (const record of client.tail(results)) {
+    const result = untag(queue, record.data);
+    if (result === null || result.offset < from || result.offset >= to) continue;
+    bytes += record.data.length;
+    found.set(result.offset, bytes > BUFFERED_BYTES_MAX ? record.offset : new Uint8Array(result.output));
+  }
+  return found;
+}
+
+/** Prints the results of an ended batch in the order of its jobs. Returns the offsets of the jobs that have none. */
+export async function printResults(
+  { output, settings }: Context,
+  client: Client,
+  queue: QueueName,
+  results: string,
+  batch: BatchProgress,
+): Promise<number[]> {
+  if (batch.total === 0) return [];
+  const found = await findResults(client, queue, results, batch);
+  // A parked job has no result, so any that names it is left from an earlier queue of this name.
+  if (batch.parked > 0)
+    for await (const { offset, cause } of client.queues.parked(queue.log, queue.name))
+      if (cause !== 'log-replaced') found.delete(offset);
+  const missing: number[] = [];
+  for (let offset = batch.from; offset < batch.to; offset++) {
+    let data = found.get(offset);
+    if (typeof data === 'number') {
+      const [record] = (await client.read(results, { from: data, limit: 1 })).records;
+      data = record && untag(queue, record.data)?.output;
+    }
+    if (data === undefined) missing.push(offset);
+    else if (settings.switch('json'))
+      await output.json({ ...recordJson(queue.log, offset, data), queue: queue.name });
+    else await output.write(data);
+  }
+  return missing;
+}
