@@ -15,7 +15,7 @@ export const RESERVED_PER_SLOT_MAX = 64;
 export const RESERVED_RECORD_BYTES_MAX = 4_096;
 /** A slot that has claimed none of its reserved jobs for this time loses its precedence for them. */
 export const RESERVATION_MS = 500;
-const QUICK_JOB_MS = 100;
+const QUICK_JOB_MS = 250;
 
 export interface ReservedJob extends JobId {
   readonly record: LogRecord;
