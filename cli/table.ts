@@ -11,7 +11,13 @@ import { CONSUME, CONSUME_DELETE, CONSUME_LIST, CONSUME_SEEK } from './commands/
 import { DOCTOR } from './commands/doctor.ts';
 import { ELECT } from './commands/elect.ts';
 import { FAILOVER_ENABLE } from './commands/failover.ts';
-import { FOLDER_DELETE, FOLDER_EXPORT, FOLDER_HISTORY, FOLDER_INIT } from './commands/folder.ts';
+import {
+  FOLDER_DELETE,
+  FOLDER_EXPORT,
+  FOLDER_HISTORY,
+  FOLDER_INIT,
+  FOLDER_RESTORE,
+} from './commands/folder.ts';
 import { KEY_DERIVE, KEY_NEW } from './commands/key.ts';
 import { KV_GET, KV_HISTORY, KV_LIST, KV_TTL, KV_WATCH } from './commands/kv.ts';
 import { KV_EXPORT, KV_IMPORT } from './commands/kv-transfer.ts';
@@ -60,6 +66,7 @@ export const COMMANDS: readonly Command[] = [
   FOLDER_INIT,
   FOLDER_HISTORY,
   FOLDER_EXPORT,
+  FOLDER_RESTORE,
   FOLDER_DELETE,
   CHECK_HEALTH,
   RUN_CHECK,

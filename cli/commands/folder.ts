@@ -40,7 +40,7 @@ export const FOLDER_INIT: Command = {
   summary: 'Declare the files in DIR the first of a folder',
   details: [
     `Run it once, on the node that has the service’s files. ${NAME_HELP} Until then, every node that runs with --folder waits, so that an empty node cannot win.`,
-    'It only leaves a mark in DIR/.bramble. If the cluster already has a save of NAME, that wins, and these files are kept as an original copy. With --json, it prints {"name","folder"}.',
+    'It only leaves a mark in DIR/.bramble. If the cluster already has a save of NAME, that wins, and these files are kept as an original copy; bramble folder restore makes them win. With --json, it prints {"name","folder"}.',
   ],
   positionals: [{ name: 'NAME' }, { name: 'DIR' }],
   flags: [
@@ -124,6 +124,32 @@ export const FOLDER_EXPORT: Command = {
   async run(context) {
     const path = fromFolder(context.folder, context.positionals[1] as string);
     return (await import('../history/export.ts')).exportVersion(context, readName(context), path);
+  },
+};
+
+export const FOLDER_RESTORE: Command = {
+  ...CLIENT_COMMAND,
+  words: ['folder', 'restore'],
+  summary: 'Make a version, or any folder, a service’s files',
+  details: [
+    `VERSION is one that bramble folder history lists, or the path of a folder or a backup. ${NAME_HELP}`,
+    'It stops the service wherever it runs, keeps its files in a copy on this node, and lets it start again with VERSION. An interrupted restore leaves the old files or the new ones. With --json, it prints {"name","version","files","replaced"}.',
+  ],
+  positionals: [{ name: 'NAME' }, { name: 'VERSION' }],
+  flags: [
+    ...PLACE_FLAGS,
+    { name: 'allow-empty', type: 'switch', help: 'accept a version without files', isFlagOnly: true },
+    ...CLIENT_FLAGS,
+  ],
+  exits: [EXIT.no, ...CONNECTION_EXITS, EXIT.lockLost],
+  exitNotes: ['1 the version cannot be used, or the holder runs an earlier release.'],
+  examples: [
+    'sudo bramble folder restore 192.168.1.83 previous-2',
+    'bramble folder restore notes ./repaired --folder ./notes',
+  ],
+  async run(context) {
+    const { restoreVersion } = await import('../history/restore.ts');
+    return restoreVersion(context, readName(context), context.positionals[1] as string);
   },
 };
 

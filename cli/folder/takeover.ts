@@ -65,7 +65,7 @@ export function describeOtherOwner(folder: LocalFolder, owner: string): string {
 
 /** What a node says when it calls `overruleFirstMark`. */
 export function describeOverruledFirst(folder: LocalFolder, name: string): string {
-  return `The cluster already has a save of "${name}", so this node’s files are not the first. If they lose to it, they are kept in ${folder.path}/${STATE_FOLDER}.`;
+  return `The cluster already has a save of "${name}", so this node’s files are not the first. If they lose to it, they are kept as an original copy in ${folder.path}/${STATE_FOLDER}. To make them win, find them with bramble folder history ${shellWord(name)}, and pass that version to bramble folder restore.`;
 }
 
 export function takeOver(request: TakeoverRequest): Promise<Takeover> {

@@ -7,7 +7,12 @@ import { type CommandError, wrongUsage } from './exit.ts';
 /** These commands need directory fsync, signals and kernel file locks. */
 const UNIX_ONLY_FAMILIES: readonly Family[] = ['server', 'agent', 'gateway', 'lab'];
 /** These need directory fsync, and a file's mode and owner. */
-const UNIX_ONLY_COMMANDS: readonly string[] = ['folder init', 'folder history', 'folder export'];
+const UNIX_ONLY_COMMANDS: readonly string[] = [
+  'folder init',
+  'folder history',
+  'folder export',
+  'folder restore',
+];
 
 /** `commandLine` is the command as the user types it. */
 export function needsWsl(commandLine: string): CommandError {

@@ -76,7 +76,8 @@ export function withLifeCycle(
   const [newer] = newerFiles;
   if (newer !== undefined) {
     const isWorse = row.level === 'failure' || row.state === 'not saved';
-    const remedy = (isWorse && row.remedy) || remedyForNewerFiles({ ...newer, node: nameOf(newer.node) });
+    const remedy =
+      (isWorse && row.remedy) || remedyForNewerFiles({ ...newer, node: nameOf(newer.node) }, row.name);
     return { ...known, ...(!isWorse && { level: 'warning', state: 'newer files' }), remedy };
   }
   if (row.level !== 'ok') return known;

@@ -81,12 +81,13 @@ export function remedyForVacancy(address: string, isKnownFromKey: boolean): stri
 
 /** `unit` is the template's name, and `name` the instance's. */
 export const remedyForFailingService = (unit: string, name: string, node: string): string =>
-  `repair the service or its files. To see its error, run on ${word(node, 'a node that has tried it')}:\n  sudo journalctl -u ${unit}@${word(name, 'NAME')}`;
+  `repair the service. If its files follow it, bramble folder restore can replace them. To see its error, run on ${word(node, 'a node that has tried it')}:\n  sudo journalctl -u ${unit}@${word(name, 'NAME')}`;
 
-export function remedyForNewerFiles({ node, path, key }: NewerFilesFacts): string {
+export function remedyForNewerFiles({ node, path, key }: NewerFilesFacts, name: string): string {
   const place = word(node, 'that node');
-  const advice = /\/newer-\d+$/.test(path)
-    ? `take what you need from that copy on ${place}, and then delete it or move it out of the folder`
+  const copy = /\/(newer-\d+)$/.exec(path)?.[1];
+  const advice = copy
+    ? `to return to that copy, run sudo bramble folder restore ${word(name, 'NAME')} ${copy} on ${place}. Otherwise take what you need from it, and then delete it or move it out of the folder`
     : `move the service back to ${place}. Its files win if no other node has saved by then; otherwise they become a copy, which this report then names`;
   if (key === null || !/^[\w./:@-]+$/.test(key)) return advice;
   return `${advice}. If ${place} will not run the service again, end this report with:\n  bramble kv delete ${key}`;

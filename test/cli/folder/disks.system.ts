@@ -93,3 +93,18 @@ test.serial('a restore does not move the files of a disk that is mounted inside 
   t.is((await elect(server, 'd', folder, ['--exclude', 'usb'], 'true').ended).code, 0);
   t.deepEqual(readFiles(folder), { note: 'first\n', 'usb/photo': 'mine' });
 });
+
+test.serial('a copy that is kept only for its age gives way to a restore', async (t) => {
+  const server = await startServer(t);
+  const first = await firstFolder(t, server, 'e');
+  writeFiles(first, { data: randomBytes(2e6) });
+  await elect(server, 'e', first, [], 'true').ended;
+  const small = mount(t, '3m');
+  writeFiles(join(small, '.bramble'), {
+    'previous-1/a': randomBytes(2e6),
+    'previous-2/a': '',
+    'newer-1/a': '',
+  });
+  t.is((await elect(server, 'e', small, [], 'true').ended).code, 0);
+  t.deepEqual(readCopies(small), { 'previous-2': { a: '' }, 'newer-1': { a: '' } });
+});

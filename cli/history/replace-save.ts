@@ -1,0 +1,114 @@
+/**
+ * Makes a version the last save, under the service's lock. The save has that lock's token, so no node's files continue
+ * it, and every node of every release restores it at its next takeover.
+ *
+ * Invariants:
+ * - The save that is replaced is durable in a copy on this node before anything is sent to the cluster.
+ * - One fenced transaction commits the new save. An interruption therefore leaves the old files or the new ones.
+ */
+
+import { rename } from 'node:fs/promises';
+import { join } from 'node:path';
+import { RefusedError } from '../../core/base/errors.ts';
+import type { Client, LockHandle } from '../../core/index.ts';
+import { areEqualSaves, equalsSave } from '../folder/compare.ts';
+import { Draft } from '../folder/draft.ts';
+import { STATE_FOLDER } from '../folder/exclusions.ts';
+import { exportFolder } from '../folder/export.ts';
+import { DamageError } from '../folder/format.ts';
+import { LocalFolder } from '../folder/local-folder.ts';
+import { makeStateFolder } from '../folder/markers.ts';
+import { type Entries, replay } from '../folder/replay.ts';
+import { headOf, SaveLogs } from '../folder/save-logs.ts';
+import { type Copy, listCopies, nextAsideName } from '../folder/set-aside.ts';
+import { lastSave } from '../folder/sources.ts';
+import { removeTree } from '../folder/staging.ts';
+import { CommandError, EXIT } from '../process/exit.ts';
+import { type Snapshot, withOwnersOf } from './snapshot.ts';
+
+const UNFINISHED_COPY = `${STATE_FOLDER}/replacing`;
+
+export interface Replacement {
+  readonly client: Client;
+  readonly lock: LockHandle;
+  /** The service's folder on this node. Only its state folder is changed. */
+  readonly home: LocalFolder;
+  readonly snapshot: Snapshot;
+  /** The users who may have prepared the files; null if the owners are the service's own. */
+  readonly preparedBy: readonly number[] | null;
+  warn(text: string): void;
+}
+
+/** Resolves to the name of the copy with the replaced save; null if there was none to read, or it had the same content. */
+export async function replaceSave(request: Replacement): Promise<string | null> {
+  const { client, lock, home, snapshot, preparedBy, warn } = request;
+  const { name, token, signal } = lock;
+  const logs = new SaveLogs(client, lock, ({ message }) => warn(`${message}; retrying`));
+  const { head, revision } = await logs.readHead();
+  const base =
+    head &&
+    (await replay(client, name, head, { sink: null, signal }).catch((error: unknown) => {
+      if (!(error instanceof DamageError)) throw error;
+      warn(
+        `Warning: the last save cannot be kept, because ${error.message}. Each node keeps its own files as an original copy.`,
+      );
+      return null;
+    }));
+  const copy =
+    base === null || areEqualSaves(base.entries, snapshot.entries)
+      ? null
+      : await keepLastSave(request, base.entries);
+  const model = base?.entries ?? (await home.list().catch(() => new Map()));
+  const entries = preparedBy === null ? snapshot.entries : withOwnersOf(model, snapshot.entries, preparedBy);
+  const side = base?.side ?? 1 - (head?.side ?? 1);
+  if (base === null) await logs.prepare(side);
+  const draft = new Draft({ base, side, token, batch: 1, append: (record) => logs.append(side, record) });
+  // With a stamp that the chain does not have, the draft compares every entry.
+  const listing = new Map([...entries].map(([path, { entry }]) => [path, { entry, stamp: 'restored' }]));
+  await draft.update(listing, (path) => snapshot.contents.get(path) ?? [], true);
+  const { record, chain } = await draft.finish();
+  // With a new first token, every node sets its files aside for good.
+  const firstToken = head === null || base === null ? token : head.firstToken;
+  await logs
+    .commit(record, headOf(chain, { token, number: 1, firstToken }), revision)
+    .catch((error: Error) => {
+      if (error instanceof RefusedError) throw error;
+      throw new CommandError(
+        `The restore of "${name}" may or may not have taken effect: ${error.message}. It is safe to repeat it`,
+        EXIT.unknown,
+      );
+    });
+  if (base === null) await logs.trim(side, chain.from);
+  return copy;
+}
+
+async function keepLastSave({ client, lock, home }: Replacement, save: Entries): Promise<string> {
+  // Otherwise each attempt of a restore that keeps failing would add a copy that is never deleted.
+  const last = (await listCopies(home)).find(({ kind }) => kind === 'replaced');
+  if (last !== undefined && (await hasSave(join(home.path, last.path), save).catch(() => false)))
+    return last.name;
+  try {
+    await makeStateFolder(home);
+    await removeTree(home, UNFINISHED_COPY);
+    await exportFolder(lastSave(client, lock.name), join(home.path, UNFINISHED_COPY));
+    return await nameCopy(home, UNFINISHED_COPY, 'replaced');
+  } catch (error) {
+    if ((error as NodeJS.ErrnoException).syscall === undefined) throw error;
+    throw new Error(
+      `this node cannot keep the present files, so they stay in use: ${(error as Error).message}`,
+    );
+  }
+}
+
+async function hasSave(path: string, save: Entries): Promise<boolean> {
+  const copy = new LocalFolder(path, []);
+  return equalsSave(copy, await copy.list(), save);
+}
+
+/** Makes `path` the next copy of this kind, and resolves to its name. */
+export async function nameCopy(home: LocalFolder, path: string, kind: Copy['kind']): Promise<string> {
+  const name = await nextAsideName(home, kind);
+  await rename(home.at(path), home.at(`${STATE_FOLDER}/${name}`));
+  await home.sync([STATE_FOLDER]);
+  return name;
+}

@@ -1,0 +1,91 @@
+/** `bramble folder restore`: makes a version, or any folder, the files of a service. */
+
+import { access, constants } from 'node:fs/promises';
+import process from 'node:process';
+import type { Client } from '../../core/index.ts';
+import { withClient } from '../client.ts';
+import { equalsSave } from '../folder/compare.ts';
+import { STATE_FOLDER } from '../folder/exclusions.ts';
+import { findExcess, type LocalFolder } from '../folder/local-folder.ts';
+import { readMarker, updateMarker } from '../folder/markers.ts';
+import type { Entries } from '../folder/replay.ts';
+import { lastSave } from '../folder/sources.ts';
+import { countFiles } from '../folder/survey.ts';
+import { whileExclusive } from '../folder/takeover.ts';
+import { Totals } from '../folder/walk.ts';
+import { confirm, notice } from '../io/report.ts';
+import { whileStopped } from '../life-cycle/maintenance.ts';
+import type { Context } from '../parsing/command.ts';
+import { nameCopy, replaceSave } from './replace-save.ts';
+import { takeSnapshot } from './snapshot.ts';
+import { type Choice, choose, describeError, failing, findPlace, openPlace } from './versions.ts';
+
+export function restoreVersion(context: Context, name: string, version: string): Promise<number> {
+  const fail = failing(`Cannot restore "${name}" from ${version}`);
+  return withClient(context, (client) => restore(context, client, name, version).catch(fail), {
+    endless: true,
+  });
+}
+
+async function restore(context: Context, client: Client, name: string, version: string): Promise<void> {
+  const { settings, output, environment } = context;
+  const choice = await choose(context, name, version);
+  const place = findPlace(context, name);
+  const home = place === null && choice.type === 'copy' ? choice.home : await openPlace(place, name);
+  await access(home.path, constants.W_OK);
+  const snapshot = await takeSnapshot(choice.type === 'save' ? lastSave(client, name) : choice.source);
+  const totals = new Totals(snapshot.entries.values());
+  const excess = findExcess(totals);
+  if (excess !== null) throw new Error(excess);
+  if (totals.files === 0 && !settings.switch('allow-empty'))
+    throw new Error('it has no files. To start the service without any, add --allow-empty');
+  // The wait for the lock would outlast an outage, and restore the files at a time that the owner no longer expects.
+  await client.locks.find(name);
+  const preparedBy =
+    choice.type === 'other' ? [0, process.geteuid?.() ?? 0, Number(environment.SUDO_UID ?? 0)] : null;
+  // A signal closes the client, which releases the lock.
+  const options = { signal: new AbortController().signal, report: (text: string) => notice(context, text) };
+  const replaced = await whileStopped(client, name, options, async (lock) => {
+    const copy = await replaceSave({
+      client,
+      lock,
+      home,
+      snapshot,
+      preparedBy,
+      warn: (text) => output.message(text),
+    });
+    await resolveNewer(context, choice);
+    await resolveAhead(home, snapshot.entries).catch(() => {});
+    return copy;
+  });
+  const lines = [
+    `Restored ${countFiles(totals.files)} from ${version}. The next holder starts "${name}" with this version.`,
+    ...(replaced === null
+      ? []
+      : [
+          `The replaced files are in ${home.path}/${STATE_FOLDER}/${replaced}. To undo this, restore ${replaced}.`,
+        ]),
+  ];
+  await confirm(context, { name, version, files: totals.files, replaced }, lines.join('\n'));
+}
+
+/** The copy is no longer a loss. It stays under another name, because it may have files that the service excludes. */
+async function resolveNewer(context: Context, choice: Choice): Promise<void> {
+  if (choice.type !== 'copy' || !choice.name.startsWith('newer-')) return;
+  await nameCopy(choice.home, `${STATE_FOLDER}/${choice.name}`, 'original').then(
+    (name) => notice(context, `The copy ${choice.name} is now named ${name}.`),
+    (error: unknown) =>
+      context.output.message(
+        `Warning: ${choice.name} is reported until you delete it: ${describeError(error)}`,
+      ),
+  );
+}
+
+/** If the owner has chosen this node's unsaved files, they must not be reported as lost to the new save. */
+async function resolveAhead(home: LocalFolder, save: Entries): Promise<void> {
+  await whileExclusive(home, async () => {
+    const marker = await readMarker(home);
+    if (marker?.phase === 'held' && marker.isAhead && (await equalsSave(home, await home.list(), save)))
+      await updateMarker(home, { ...marker, isAhead: undefined });
+  });
+}
