@@ -39,6 +39,7 @@ export const STATUS: Command = {
   words: ['status'],
   summary: 'Show members, leader, term, indexes, health, table usage and services',
   details: [
+    'On a terminal, the first line names the worst problem.',
     '--json prints one object: {"leader","term","cluster","clusterId","members":[{"id","address","role","voter","commitIndex","appliedIndex","durableIndex","reachable"}],"servers":[…],"tables":[{"table","used","limit","unit"}]}; leader is null if there is no leader.',
     'If links, disks or stalls make a failover too slow for the default TTL, the command says which TTL a lock needs. --json then adds "slow":{"roundTripMs","syncMs","electionTimeoutMs","neededTtlMs"}.',
     'Virtual addresses, elections, services, periodic jobs, consumers and work queues follow, with whatever needs attention first. --json then adds "services":[{"kind","name","level","state","on","standbys","details","problems"}]; level is ok, warning or failure, and an address in trouble or a queue with parked jobs also has "remedy". The units of other nodes are known only if a member’s agent responds.',
@@ -82,6 +83,8 @@ export const STATUS: Command = {
         });
         return;
       }
+      const { headline } = await import('../services/headline.ts');
+      if (output.isTerminal) await output.line(headline(status, services, facts, output));
       const leader = status.leader ?? output.colour('red', 'none');
       await output.line(
         `cluster ${status.cluster} (${status.clusterId}), leader ${leader}, term ${status.term}`,

@@ -53,16 +53,24 @@ export async function readAgentFacts(status: ClusterStatus, handshakeMs?: number
   };
 }
 
-export function agentFactLines(
-  { backups, otherServers, faults, readOnlyNodes }: AgentFacts,
-  { colour }: Pick<Output, 'colour'>,
-): string[] {
-  const lines = (problems: readonly Advice[], tone: 'red' | 'yellow'): string[] =>
-    problems.flatMap(({ text, remedy }) => [colour(tone, text), `→ ${remedy}`]);
+type Problem = Advice & { readonly level: 'failure' | 'warning' };
+
+export function agentProblems({ backups, otherServers, faults, readOnlyNodes }: AgentFacts): Problem[] {
+  const rated = (level: Problem['level'], problems: readonly Advice[]): Problem[] =>
+    problems.map((problem) => ({ ...problem, level }));
   return [
-    ...(backups === null ? [] : [describeClusterBackups(backups, compactDuration)]),
-    ...lines(backups === null ? [] : backupProblems(backups, compactDuration), 'yellow'),
-    ...lines([...describeOtherServers(otherServers), ...readOnlyNodes.map(adviseOnReadOnlyNode)], 'red'),
-    ...lines(faults === null ? [] : [faults], 'yellow'),
+    ...rated('warning', backups === null ? [] : backupProblems(backups, compactDuration)),
+    ...rated('failure', [...describeOtherServers(otherServers), ...readOnlyNodes.map(adviseOnReadOnlyNode)]),
+    ...rated('warning', faults === null ? [] : [faults]),
+  ];
+}
+
+export function agentFactLines(facts: AgentFacts, { colour }: Pick<Output, 'colour'>): string[] {
+  return [
+    ...(facts.backups === null ? [] : [describeClusterBackups(facts.backups, compactDuration)]),
+    ...agentProblems(facts).flatMap(({ level, text, remedy }) => [
+      colour(level === 'failure' ? 'red' : 'yellow', text),
+      `→ ${remedy}`,
+    ]),
   ];
 }

@@ -78,25 +78,36 @@ async function readRecipesAndStalls(client: Client): Promise<RecipeFacts | null>
   return (await attempt(readRecipes(client, { detectStalls: true }), READ_MS_MAX + STALL_MS)) ?? recipes;
 }
 
+/** `hasAgent`: whether the other nodes' units are known. */
+export async function readNodes(
+  status: ClusterStatus,
+  handshakeMs?: number,
+): Promise<{ nodes: NodeFacts[]; hasAgent: boolean }> {
+  const [units, agent] = await Promise.all([
+    readUnits(),
+    readClusterAgent(status, '/api/services', handshakeMs),
+  ]);
+  return { nodes: nodeFacts(status, units, agent?.nodes ?? []), hasAgent: agent !== null };
+}
+
 export async function readServices(
   client: Client,
   status: ClusterStatus,
   handshakeMs?: number,
 ): Promise<ServiceRow[]> {
   const hasLeader = status.leader !== null;
-  const [locks, recipes, formerAddresses, units, agent] = await Promise.all([
+  const [locks, recipes, formerAddresses, { nodes, hasAgent }] = await Promise.all([
     hasLeader ? attempt(client.locks.list()) : null,
     hasLeader ? readRecipesAndStalls(client) : null,
     hasLeader ? attempt(readFormerAddresses(client)) : null,
-    readUnits(),
-    readClusterAgent(status, '/api/services', handshakeMs),
+    readNodes(status, handshakeMs),
   ]);
   return serviceRows({
-    nodes: nodeFacts(status, units, agent?.nodes ?? []),
+    nodes,
     locks: locks?.map(lockFacts) ?? null,
     recipes,
     isLeaderless: !hasLeader,
-    formerAddresses: (agent === null && formerAddresses) || [],
+    formerAddresses: (!hasAgent && formerAddresses) || [],
     formatSpan: compactDuration,
   });
 }
@@ -104,7 +115,11 @@ export async function readServices(
 /** A table of the first rows; empty without any. On a terminal that is too narrow, the details follow their row. */
 export function serviceLines(
   rows: readonly ServiceRow[],
-  { colour, columns: width }: Pick<Output, 'colour' | 'columns'>,
+  {
+    colour,
+    columns: width,
+    isTerminal,
+  }: Pick<Output, 'colour' | 'columns'> & { readonly isTerminal?: boolean },
 ): string[] {
   if (rows.length === 0) return [];
   const cells = rows.slice(0, LINES_MAX).map((row) => {
@@ -116,17 +131,26 @@ export function serviceLines(
   const [header = '', ...lines] = columns(isNarrow ? table.map((row) => row.slice(0, -1)) : table);
   const rest = rows.slice(LINES_MAX);
   const needy = rest.filter(({ level }) => level !== 'ok').length;
+  const adviceOf = ({ level, remedy }: ServiceRow, subject = ''): string[] =>
+    level === 'ok' || remedy === undefined ? [] : `→ ${subject}${remedy}`.split('\n').map(escapeControls);
+  // Scripts read the piped lines, where a remedy follows its row.
+  const below = isTerminal
+    ? rows.slice(0, LINES_MAX).flatMap((row) => adviceOf(row, `${escapeControls(row.name)}: `))
+    : [];
   return [
     header,
     ...lines.flatMap((line, at) => {
-      const { level, remedy } = rows[at] as ServiceRow;
+      const row = rows[at] as ServiceRow;
       const details = cells[at]?.at(-1);
       const texts = [line.trimEnd(), ...(isNarrow && details ? wrap(details, 4, width) : [])];
-      const advice = remedy === undefined ? [] : `→ ${remedy}`.split('\n').map(escapeControls);
-      return level === 'ok' ? texts : [...texts.map((text) => colour(COLOURS[level], text)), ...advice];
+      const advice = isTerminal ? [] : adviceOf(row);
+      return row.level === 'ok'
+        ? texts
+        : [...texts.map((text) => colour(COLOURS[row.level], text)), ...advice];
     }),
     ...(rest.length === 0
       ? []
       : [`and ${rest.length} more, of which ${needy} need attention; --json lists all`]),
+    ...(below.length === 0 ? [] : ['', ...below]),
   ];
 }

@@ -48,6 +48,8 @@ test('status and doctor name what runs where and write nothing, and only a termi
   t.notRegex(text, /\n\n/);
   const screen = await onTerminal(t, server, 'status');
   t.regex(screen, /\n\nMEMBER.*\n\nTABLE.*\nvalues +[\d.]+ k?B +205 MB .*\n\nKIND/s);
+  t.regex(screen, /^Needs attention: /);
+  t.notRegex(text, /Needs attention/);
   t.like(JSON.parse(await piped('status', '--json')).services, [{ kind: 'address', level: 'warning' }]);
 
   const doctor = await bramble(t, ['doctor'], { environment });
