@@ -1,5 +1,6 @@
 /** Wires the agent's components to its HTTP routes. */
 
+import type { Verdict } from '../cli/services/verdicts.ts';
 import { nodeClock } from '../core/node/clock.ts';
 import { ownNames } from '../http/own-names.ts';
 import type { AgentConfig } from './agent-config.ts';
@@ -10,7 +11,7 @@ import { fetchGatewayMetrics, fetchRecipeMetrics } from './collectors/gateway.ts
 import type { LocalServer } from './collectors/local-server.ts';
 import type { OtherAgents } from './collectors/other-agents.ts';
 import type { Pi } from './collectors/pi.ts';
-import { RecipeCollector } from './collectors/recipe-metrics.ts';
+import { RecipeCollector, type RecipeMetrics } from './collectors/recipe-metrics.ts';
 import type { Recorder } from './collectors/recorder.ts';
 import { socketDrops } from './collectors/socket-drops.ts';
 import type { Units } from './collectors/units.ts';
@@ -23,6 +24,7 @@ import { takeLabCommand } from './lab-variable.ts';
 import { MetricsExport } from './metrics/export.ts';
 import type { FaultValues } from './metrics/fault-values.ts';
 import { buildSample, type Labels } from './metrics/sample.ts';
+import { Verdicts } from './metrics/verdicts.ts';
 import { consolePage, playgroundPage } from './pages/pages.ts';
 import { Events } from './routes/events.ts';
 import { routes } from './routes/routes.ts';
@@ -43,6 +45,9 @@ export interface AgentParts {
 
 export function agentRoutes(parts: AgentParts): ReturnType<typeof routes> {
   const { config, server, others, secret, nodeFaults, recorder, watch } = parts;
+  const { prometheus, grafana } = config;
+  const inventory = new Inventory({ clock: nodeClock, watch, server, others, prometheus, grafana });
+  const collect = serviceCollector(parts, inventory);
   return routes({
     watch,
     nodeFaults,
@@ -67,34 +72,41 @@ export function agentRoutes(parts: AgentParts): ReturnType<typeof routes> {
       addresses: [config.listen, config.server, ...config.agents],
       extraNames: config.hostNames,
     }),
-    inventory: new Inventory({
-      clock: nodeClock,
-      watch,
-      server,
-      others,
-      prometheus: config.prometheus,
-      grafana: config.grafana,
-    }),
+    inventory,
+    verdicts: async () => (await collect()).verdicts,
     gateway: new GatewayProxy(config.consoleGateway),
-    metrics: scraper(parts),
+    metrics: scraper(parts, collect),
     console: consolePage,
     playground: playgroundPage,
   });
 }
 
+type CollectServices = () => Promise<{ recipes: RecipeMetrics | null; verdicts: readonly Verdict[] }>;
+
+function serviceCollector({ config: { gateway }, watch }: AgentParts, inventory: Inventory): CollectServices {
+  const collector =
+    gateway === null ? null : new RecipeCollector(nodeClock, () => fetchRecipeMetrics(gateway));
+  const verdicts = new Verdicts(nodeClock, inventory);
+  return async () => {
+    const recipes = (await collector?.collect()) ?? null;
+    return {
+      recipes,
+      verdicts: await verdicts.collect(recipes?.services ?? null, watch.view().hasUnits === true),
+    };
+  };
+}
+
 /** Returns the handler for Prometheus scrapes. */
-function scraper({ config, server, faultValues, watch, pi, units }: AgentParts) {
+function scraper({ config, server, faultValues, watch, pi, units }: AgentParts, collect: CollectServices) {
   const metrics = new MetricsExport((): Labels => {
     const { node } = config;
     // Omit the label while the cluster name is unknown: an empty value would override Prometheus' target label.
     return server.status === null ? { node } : { cluster: server.status.cluster, node };
   });
   const { gateway } = config;
-  const recipeCollector =
-    gateway === null ? null : new RecipeCollector(nodeClock, () => fetchRecipeMetrics(gateway));
   return async () => {
     const gatewayMetrics = gateway === null ? undefined : fetchGatewayMetrics(gateway);
-    const recipes = recipeCollector?.collect() ?? null;
+    const services = collect();
     await Promise.all([pi.poll(), units.poll()]);
     const sample = buildSample({
       isResponsive: server.isResponsive,
@@ -107,7 +119,7 @@ function scraper({ config, server, faultValues, watch, pi, units }: AgentParts) 
       isDiskReadOnly: watch.report().node.isDiskReadOnly === true,
       units: units.latest,
       view: watch.view(),
-      recipes: await recipes,
+      ...(await services),
       ...(gatewayMetrics === undefined ? {} : { gateway: await gatewayMetrics }),
     });
     return { contentType: metrics.contentType, text: await metrics.text(sample) };

@@ -9,6 +9,7 @@
  */
 
 import type { LockFacts, NodeFacts } from '../cli/services/facts.ts';
+import type { Verdict } from '../cli/services/verdicts.ts';
 import type { LockView, NodeVitals, WaiterView } from './api.ts';
 
 export interface ServicesView {
@@ -17,6 +18,8 @@ export interface ServicesView {
   readonly nodes: readonly NodeFacts[];
   /** The locks of virtual addresses and failover units. Null without a leader. */
   readonly locks: readonly LockFacts[] | null;
+  /** Only with `?verdicts=1`, because they wait for the gateway. */
+  readonly verdicts?: readonly Verdict[];
 }
 
 export interface AlertView {

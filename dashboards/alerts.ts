@@ -18,6 +18,16 @@ const expr = expressions(ALERT_SCOPE);
 /** A partition's lost datagrams are counted when it heals. They must leave the window before an alert fires. */
 const lastMinute = expressions({ ...ALERT_SCOPE, window: '1m' });
 
+const firing = (names: string): string => `ALERTS{alertname=~"${names}",alertstate="firing"}`;
+/**
+ * The level of each row of `bramble status`, unless another alert reports its cause. The state is no label, because it
+ * changes while a service keeps failing, which would restart the alert.
+ */
+const unreportedServices = `(max by (cluster, kind, name) (${[
+  expr.serviceLevel('state!~"overdue|not saved|degraded|no standby"'),
+  `(${expr.serviceLevel('state=~"degraded|no standby"')} unless on (cluster) ${firing('BrambleNodeDown|BrambleNodeUnreachable')})`,
+].join(' or ')}) unless on (cluster, kind, name) ${expr.asAddressRow(firing('BrambleVip.+'))})`;
+
 export const ALERTS: readonly Alert[] = [
   {
     name: 'BrambleNoLeader',
@@ -230,6 +240,23 @@ export const ALERTS: readonly Alert[] = [
     forSeconds: 120,
     summary:
       'Changes to the folder of {{ $labels.name }} in {{ $labels.cluster }} are not saved, {{ if $value }}and its last save is {{ $value | humanizeDuration }} old{{ else }}and it has no save{{ end }}; bramble status shows why',
+  },
+  {
+    name: 'BrambleServiceDown',
+    severity: 'critical',
+    expression: `${unreportedServices} == 2`,
+    // Longer than the standbys wait for the last holder.
+    forSeconds: 90,
+    summary:
+      'The {{ $labels.kind }} {{ $labels.name }} of {{ $labels.cluster }} is not working; bramble status shows why',
+  },
+  {
+    name: 'BrambleServiceDegraded',
+    severity: 'warning',
+    expression: `${unreportedServices} > 0 unless on (cluster, kind, name) ${firing('BrambleServiceDown')}`,
+    forSeconds: 300,
+    summary:
+      'The {{ $labels.kind }} {{ $labels.name }} of {{ $labels.cluster }} needs attention; bramble status shows why',
   },
   {
     name: 'BrambleBackupTooOld',

@@ -331,9 +331,19 @@ export const cluster = dashboard({
       ],
     },
     {
-      title: 'Virtual addresses, periodic jobs, consumers and backups',
+      title: 'Services, virtual addresses, periodic jobs, consumers and backups',
       isCollapsed: true,
       panels: [
+        stateTimeline({
+          title: 'Service holder',
+          description:
+            'Which node ran each failover service and virtual address, in the colour of its row in "bramble status". The shaded regions are injected faults. Red is bad: the service did not work.',
+          unit: 'none',
+          width: 24,
+          axisWidth: 180,
+          queries: [{ expression: expr.serviceHolder, legend: '{{name}} on {{holder}}' }],
+          valueLabels: SEVERITIES,
+        }),
         stateTimeline({
           title: 'Address holder',
           description:

@@ -323,6 +323,18 @@ function recipeExpressions({ series }: Promql) {
   };
 }
 
+/** Every agent reports the rows of `bramble status`. One without a gateway knows fewer problems, so the worst counts. */
+function serviceExpressions({ series }: Promql) {
+  return {
+    serviceLevel: (matchers = ''): string =>
+      `max by (cluster, kind, name, state) (${series('bramble_service_level', matchers)})`,
+    serviceHolder: `max by (cluster, name, holder) (${series('bramble_service_level', 'holder!=""')})`,
+    /** Gives a series about an address the labels of its row. */
+    asAddressRow: (inner: string): string =>
+      `label_replace(label_join(group by (cluster, address) (${inner}), "name", "", "address"), "kind", "address", "", "")`,
+  };
+}
+
 /** Virtual addresses, from the nodes on which their units are enabled. */
 function addressExpressions({ series }: Promql) {
   const byCandidate = (inner: string): string => `max by (cluster, address, node) (${inner})`;
@@ -387,6 +399,7 @@ export function expressions(scope: Scope) {
     ...faultExpressions(promql),
     ...recipeExpressions(promql),
     ...addressExpressions(promql),
+    ...serviceExpressions(promql),
     ...backupExpressions(promql),
   };
 }

@@ -24,6 +24,23 @@ function rows(
   return `label_replace(${severity} * ${placed}, "problem", "${problem}", "", "")`;
 }
 
+/** A row such as "election: failing" for each verdict of `bramble status` that no other row of the list already gives. */
+function serviceRows(scope: Scope): string {
+  const expr = expressions(scope);
+  const unlessListed = (states: string, listed: string): string =>
+    `(${expr.serviceLevel(`state=~"${states}"`)} unless on (cluster, kind, name) ${expr.asAddressRow(listed)})`;
+  const misplaced = [`${expr.vipHolders} == 0`, expr.vipConflict, expr.vipPinned, expr.vipLastResort];
+  const placeStates = 'no holder|conflict|pinned|last resort';
+  const found = [
+    expr.serviceLevel(`state!~"${placeStates}|no standby|degraded|overdue|not saved"`),
+    unlessListed(placeStates, misplaced.join(' or ')),
+    unlessListed('no standby', expr.vipWithoutStandby),
+    `(${unlessListed('degraded', ['failed', 'stopped', 'unhealthy'].map(expr.vipNodes).join(' or '))} unless on (cluster) ${expr.nodeUp} == 0)`,
+  ].join(' or ');
+  const named = `label_join(label_join((${found}) > 0, "problem", ": ", "kind", "state"), "where", "", "name")`;
+  return `max by (cluster, problem, where) (${named})`;
+}
+
 /** The result has the labels `problem` and `where`, and the severity as its value. It is empty without any agent. */
 export function problems(scope: Scope): string {
   const expr = expressions(scope);
@@ -55,6 +72,7 @@ export function problems(scope: Scope): string {
     candidate('Health check fails', 'unhealthy'),
     rows(FAILURE, 'Job is overdue', `${expr.jobOverdue} == 1`, ['name']),
     rows(WARNING, 'Folder is not saved', `${expr.folderUnsaved} == 1`, ['name']),
+    serviceRows(scope),
     rows(FAILURE, 'Disk is read-only', expr.diskReadOnly, node),
     rows(FAILURE, 'Disk is full', `${expr.diskFull} > 0`, node),
     rows(WARNING, 'Gateway is down', `${expr.gatewayUp} == 0`, node),

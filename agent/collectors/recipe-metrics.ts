@@ -5,6 +5,7 @@
 
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { Clock } from 'bramble';
+import type { PublicFacts } from '../../cli/services/verdicts.ts';
 
 /**
  * How long a scrape waits for the gateway. Listing 10,000 logs can take longer; the next scrape then gets the result.
@@ -33,6 +34,8 @@ export interface RecipeMetrics {
   readonly queues?: readonly ({ readonly log: string; readonly name: string } & Readonly<
     Record<'waiting' | 'running' | 'parked' | 'workers', number>
   >)[];
+  /** Absent if the gateway runs an earlier release. */
+  readonly services?: PublicFacts;
   /** How many of each kind the gateway omitted because of its limit. */
   readonly omitted: { readonly consumers: number; readonly jobs: number; readonly queues?: number };
 }

@@ -76,7 +76,8 @@ export class Inventory {
     return { vitals: Object.fromEntries(vitals), recordBytes: this.#recordBytes, ...alerts, grafana };
   }
 
-  async services(): Promise<ServicesView> {
+  /** `names` are further locks to include. */
+  async services(names: readonly string[] = []): Promise<ServicesView> {
     const { server, watch, others, clock } = this.#options;
     const all = watch.view().leader === null ? null : await this.#locks();
     const reports = [{ report: watch.report(), msAgo: 0 }, ...others.latestReports];
@@ -93,9 +94,9 @@ export class Inventory {
     });
     const { clusterId } = watch.view();
     if (all === null || all instanceof BrambleError) return { clusterId, nodes, locks: null };
-    const ofUnits = new Set(nodes.flatMap(({ units }) => units.map(lockOf)));
+    const wanted = new Set([...names, ...nodes.flatMap(({ units }) => units.map(lockOf))]);
     const locks = all
-      .filter(({ lock }) => ofUnits.has(lock) || ADDRESS_LOCK.test(lock))
+      .filter(({ lock }) => wanted.has(lock) || ADDRESS_LOCK.test(lock))
       .map(lockFacts)
       .map((lock) => ({ ...lock, age: lock.holder && server.tokenAges.of(lock.holder.token, clock.now()) }));
     return { clusterId, nodes, locks };

@@ -2,6 +2,7 @@
 
 import type { ServerStatus } from 'bramble';
 import type { Unit } from '../../cli/services/facts.ts';
+import type { Verdict } from '../../cli/services/verdicts.ts';
 import type { ClusterView, ScenarioView } from '../api.ts';
 import type { PiHealth } from '../collectors/pi.ts';
 import type { RecipeMetrics } from '../collectors/recipe-metrics.ts';
@@ -32,6 +33,7 @@ export interface SampleInput {
   readonly gateway?: StatusMetrics | null;
   readonly units?: readonly Unit[];
   readonly recipes?: RecipeMetrics | null;
+  readonly verdicts?: readonly Verdict[];
   readonly view?: Pick<ClusterView, 'backups' | 'otherServers'>;
 }
 
@@ -82,6 +84,8 @@ export function buildSample(input: SampleInput): Sample {
   if (input.gateway !== undefined) putGateway(sample, input.gateway);
   if (input.recipes) putRecipes(sample, input.recipes);
   for (const unit of input.units ?? []) if (unit.kind === 'address') putAddress(sample, unit);
+  for (const { level, ...labels } of input.verdicts ?? [])
+    sample.put('bramble_service_level', SEVERITIES[level], labels);
   const { backups, otherServers = [] } = input.view ?? {};
   if (backups !== undefined) sample.put('bramble_backup_copies_ended', backups.haveCopiesEnded ? 1 : 0);
   for (const peer of new Set(otherServers.map(({ node }) => node)))
@@ -89,6 +93,7 @@ export function buildSample(input: SampleInput): Sample {
   return sample;
 }
 
+const SEVERITIES = { ok: 0, warning: 1, failure: 2 } as const;
 const ADDRESS_STATES = ['holder', 'standby', 'unhealthy', 'failed', 'stopped', 'unknown'] as const;
 
 function putAddress(sample: Sample, { name: address, state, hasAddress, conflict, isPermanent }: Unit): void {

@@ -74,6 +74,13 @@ export const METRICS = {
   bramble_disk_read_only: gauge('1 if the file system of the data directory has turned read-only.'),
   bramble_sessions: gauge('Open client sessions.'),
   bramble_locks_held: gauge('Lock grants that are currently held.'),
+  bramble_service_level: gauge(
+    'The verdict of a row of bramble status: 0 ok, 1 warning, 2 failure. For 100 addresses and elections, and with a gateway for 100 other rows, the worst first.',
+    'kind',
+    'name',
+    'state',
+    'holder',
+  ),
   bramble_vip_held: gauge(
     '1 if this node has a virtual address whose bramble-vip@ unit is enabled here.',
     'address',

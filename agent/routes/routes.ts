@@ -1,5 +1,6 @@
 /** The agent's HTTP routes. agent/api.ts defines the request and response types. */
 
+import type { Verdict } from '../../cli/services/verdicts.ts';
 import type { HolderPauses } from '../cluster/holder-pauses.ts';
 import type { Recordings } from '../cluster/recordings.ts';
 import type { Watch } from '../cluster/watch.ts';
@@ -21,6 +22,7 @@ export interface RoutesOptions {
   readonly recordings: Recordings;
   readonly events: Events;
   readonly inventory: Inventory;
+  readonly verdicts: () => Promise<readonly Verdict[]>;
   readonly gateway: GatewayProxy;
   readonly authenticator: Authenticator;
   /** Whether a `Host` header refers to this agent. */
@@ -98,7 +100,17 @@ function misdirected(host: string): ApiProblem {
 }
 
 async function handleRead(
-  { watch, nodeFaults, recordings, events, inventory, metrics, console: page, playground }: RoutesOptions,
+  {
+    watch,
+    nodeFaults,
+    recordings,
+    events,
+    inventory,
+    verdicts,
+    metrics,
+    console: page,
+    playground,
+  }: RoutesOptions,
   { method, path, query, headers, remoteAddress }: Request,
 ): Promise<HttpResponse | Stream> {
   if (CONSOLE_PATHS.includes(path)) return page();
@@ -123,7 +135,10 @@ async function handleRead(
     case '/api/nodes':
       return json(200, await inventory.nodes());
     case '/api/services':
-      return json(200, await inventory.services());
+      return json(200, {
+        ...(await inventory.services()),
+        ...(query.get('verdicts') === '1' && { verdicts: await verdicts() }),
+      });
     case '/api/history':
       return json(200, { samples: watch.trend.samples });
     case '/api/locks':

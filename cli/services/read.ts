@@ -47,15 +47,16 @@ function jobFacts(job: JobInfo, nowMs: number): JobFacts {
   };
 }
 
+/** `listing` has the jobs, if the caller needs them itself. */
 export async function readRecipes(
   client: Client,
-  { detectStalls = false } = {},
+  { detectStalls = false, listing = client.jobs.list() } = {},
 ): Promise<Required<RecipeFacts>> {
   const [{ entries }, instances, jobs, consumers, queues] = await Promise.all([
     // Unlike `elections.list`, this includes the leaders without a value.
     client.kv.snapshot(ELECTIONS_PREFIX),
     client.services.list(),
-    client.jobs.list(),
+    listing,
     client.consumers.list(),
     client.queues.list(undefined, { detectStalls }),
   ]);

@@ -3,8 +3,8 @@
 import type { Client } from 'bramble';
 import * as z from 'zod';
 import { locksOf } from '../../cli/services/facts.ts';
-import { readFolders } from '../../cli/services/folders.ts';
 import { lockFacts, readRecipes } from '../../cli/services/read.ts';
+import { publicFacts } from '../../cli/services/verdicts.ts';
 import { isLocalAddress } from '../../http/local-addresses.ts';
 import { paced } from '../../http/paced.ts';
 import { isInScope } from '../access/access.ts';
@@ -49,21 +49,6 @@ const Recipes = z
   })
   .meta({ id: 'Recipes' });
 
-const RecipeMetrics = z
-  .object({
-    consumers: z.array(z.object(lag).meta({ id: 'ConsumerLag' })),
-    jobs: z.array(z.object(success).meta({ id: 'JobSuccess' })),
-    folders: z.array(z.object({ ...folder, isUnsaved: z.boolean() }).meta({ id: 'FolderSave' })),
-    queues: z.array(
-      z
-        .object({ log: text, name: text, waiting: int64, running: int64, parked: int64, workers: int64 })
-        .meta({ id: 'QueueCounts' }),
-    ),
-    omitted: z.object({ consumers: int64, jobs: int64, queues: int64 }).meta({ id: 'OmittedRecipes' }),
-  })
-  .meta({ id: 'RecipeMetrics' });
-
-const party = { client: text.optional(), address: text.optional() };
 const candidate = {
   node: text,
   token: z.number(),
@@ -83,6 +68,32 @@ const LifeCycle = z
     ),
   })
   .meta({ id: 'LifeCycle' });
+
+const ServiceVerdicts = z
+  .object({
+    verdicts: z.array(z.object({ kind: text, name: text, level: text, state: text }).meta({ id: 'Verdict' })),
+    elections: z.array(z.object({ name: text, hasConflict: z.boolean() }).meta({ id: 'ElectionName' })),
+    unsavedFolders: z.array(text),
+    lifeCycles: z.array(LifeCycle),
+  })
+  .meta({ id: 'ServiceVerdicts' });
+
+const RecipeMetrics = z
+  .object({
+    consumers: z.array(z.object(lag).meta({ id: 'ConsumerLag' })),
+    jobs: z.array(z.object(success).meta({ id: 'JobSuccess' })),
+    folders: z.array(z.object({ ...folder, isUnsaved: z.boolean() }).meta({ id: 'FolderSave' })),
+    queues: z.array(
+      z
+        .object({ log: text, name: text, waiting: int64, running: int64, parked: int64, workers: int64 })
+        .meta({ id: 'QueueCounts' }),
+    ),
+    services: ServiceVerdicts,
+    omitted: z.object({ consumers: int64, jobs: int64, queues: int64 }).meta({ id: 'OmittedRecipes' }),
+  })
+  .meta({ id: 'RecipeMetrics' });
+
+const party = { client: text.optional(), address: text.optional() };
 const Services = z
   .object({
     elections: z.array(z.object({ name: text, value: text.nullable() }).meta({ id: 'ElectionValue' })),
@@ -154,12 +165,11 @@ async function list({ client, principal }: Call): Promise<Reply> {
 }
 
 async function readMetrics(client: Client): Promise<Reply> {
-  const [consumers, jobs, queues] = await Promise.all([
-    client.consumers.list(),
-    client.jobs.list(),
-    client.queues.list(),
-  ]);
-  const folders = (await readFolders(client)).map((each) => ({ ...each, isUnsaved: each.problem !== null }));
+  const listing = client.jobs.list();
+  const [jobs, recipes] = await Promise.all([listing, readRecipes(client, { listing, detectStalls: true })]);
+  const { consumers, queues } = recipes;
+  const locks = consumers.length === 0 ? [] : await client.locks.list();
+  const folders = recipes.folders.map((each) => ({ ...each, isUnsaved: each.problem !== null }));
   const beyondLimit = ({ length }: readonly unknown[]): number => Math.max(0, length - SERIES_MAX);
   const metrics = {
     consumers: consumers.toSorted((a, b) => b.lag - a.lag).slice(0, SERIES_MAX),
@@ -169,6 +179,7 @@ async function readMetrics(client: Client): Promise<Reply> {
       .toSorted((a, b) => b.waiting + b.parked - a.waiting - a.parked)
       .slice(0, SERIES_MAX)
       .map((queue) => ({ ...queue, workers: queue.workers.length })),
+    services: publicFacts(recipes, locks.map(lockFacts)),
     omitted: { consumers: beyondLimit(consumers), jobs: beyondLimit(jobs), queues: beyondLimit(queues) },
   };
   return json(RecipeMetrics, RecipeMetrics.parse(metrics));

@@ -54,6 +54,7 @@ test('the agent forwards only the console’s requests, and only with a token th
     'the job has metrics',
   );
   t.regex(metrics, /^bramble_consumer_lag_records\{.*log="events",consumer="mailer"\} 1$/m);
+  t.regex(metrics, /^bramble_service_level\{.*name="mailer of events",state="not running"\} 1$/m);
   t.regex(metrics, /^bramble_job_overdue\{.*name="backup"\} 0$/m);
   t.regex(metrics, /^bramble_job_last_success_timestamp_seconds\{.*name="backup"\} \d{10}\b/m);
 

@@ -29,6 +29,8 @@ const OPTIONAL_ALERTS = [
   'BrambleLeaderFlapping',
   'BramblePacketLoss',
   'BrambleLinkDown',
+  // The test bed's queue has no worker, and its consumer runs only now and then.
+  'BrambleServiceDegraded',
 ];
 
 /** Injects faults, waits until these alerts fire and each fault was scraped, and ends them. */

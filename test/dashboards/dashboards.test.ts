@@ -51,6 +51,7 @@ test('dashboards: the panels of optional features are in collapsed rows', (t) =>
   const collapsed = (name: string) =>
     committed(name).panels.flatMap(({ panels = [] }) => panels.map(({ title }) => title));
   t.deepEqual(collapsed('cluster'), [
+    'Service holder',
     'Address holder',
     'Job overdue',
     'Consumer lag',

@@ -361,6 +361,15 @@ const PROBLEMS: Readonly<Record<string, readonly [Record<string, string>, ...str
     '1|Unhealthy last resort|a on n1',
   ],
   'an overdue job': [{ 'bramble_job_overdue{cluster="c",name="j"}': '1x9' }, '2|Job is overdue|j'],
+  'a verdict that repeats another row, and one that does not': [
+    {
+      ...vip('n1', 'holder'),
+      'bramble_service_level{cluster="c",kind="address",name="a",state="no standby"}': '1x9',
+      'bramble_service_level{cluster="c",kind="election",name="a",state="failing"}': '2x9',
+    },
+    '1|Address has no standby|a',
+    '2|election: failing|a',
+  ],
   'another alert': [
     { 'ALERTS{cluster="c",alertname="A",node="n1",alertstate="firing"}': '1x9' },
     '1|Alert is firing|A n1',

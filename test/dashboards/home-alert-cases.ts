@@ -1,4 +1,4 @@
-// The cases of the alerts about a read-only disk and a misplaced virtual address, in the form of alert-cases.ts.
+// The cases of the alerts about a service, a read-only disk and a misplaced address, in the form of alert-cases.ts.
 
 import type { AlertCase } from './alert-cases.ts';
 
@@ -43,7 +43,34 @@ const readOnly = (values: string) => ({ [`bramble_disk_read_only${on('n1')}`]: v
 const conflict = (values: string) => ({ [`bramble_vip_conflict${on('n1', ADDRESS)}`]: values });
 const pinned = { [`bramble_vip_pinned${on('n1', ADDRESS)}`]: '1x60' };
 
+const service = (state: string, values: string) => ({
+  [`bramble_service_level${on('n1', `,kind="election",name="web",state="${state}"`)}`]: values,
+});
+const web = { cluster: 'c', kind: 'election', name: 'web' };
+
 export const HOME_ALERT_CASES: readonly AlertCase[] = [
+  ...cases(
+    'BrambleServiceDown',
+    { labels: web, summary: 'The election web of c is not working; bramble status shows why' },
+    {
+      'its state changes while it fails': {
+        ...service('no leader', '2x9 stale'),
+        ...service('failing', '_x10 2x60'),
+      },
+      'the standbys have waited for a minute': service('waiting', '_x12 2x12'),
+    },
+  ),
+  ...cases(
+    'BrambleServiceDegraded',
+    { labels: web, summary: 'The election web of c needs attention; bramble status shows why' },
+    {
+      'it has no standby': service('no standby', '1x80'),
+      'a dead node is the cause': {
+        ...service('no standby', '1x80'),
+        'ALERTS{alertname="BrambleNodeDown",alertstate="firing",cluster="c"}': '1x80',
+      },
+    },
+  ).map((each) => ({ ...each, at: '6m' })),
   ...cases(
     'BrambleDiskReadOnly',
     {

@@ -99,6 +99,7 @@ async function startRecipes(t: Teardown, { servers, keyFile }: LabJson): Promise
   await client.jobs.once('report', { everyMs: 86_400_000 }, () => {});
   const head = { format: 1, token: 1, number: 1, firstToken: 1, side: 0, from: 0, digest: '' };
   await client.kv.put('_bramble/folders/notes', JSON.stringify({ ...head, savedAt: Date.now() }));
+  await client.elections.proclaim(await client.lock('scheduler', { ttlMs: 600_000 }), 'n1');
   await client.logs.create('orders');
   await client.queues.work('orders', 'packer', () => {}, { follow: false });
   let ticks = 0;

@@ -16,16 +16,16 @@ const SHOWN_MAX = 3;
 export function Attention() {
   const view = useCell(latestView);
   const isShown = useCell(currentRoute).page !== 'services';
-  const needsRows = isShown && view?.hasUnits === true;
+  const needsRows = isShown && view !== null;
   const { value, error } = usePolled(`${needsRows}`, POLL_INTERVAL_MS, async (signal) =>
-    needsRows ? readAgent<ServicesView>('services', {}, signal) : null,
+    needsRows ? readAgent<ServicesView>('services', { verdicts: '1' }, signal) : null,
   );
   if (view === null || !isShown) return null;
   const rows =
     value && error === null
       ? serviceRows({ ...value, recipes: null, isLeaderless: view.leader === null, formatSpan })
       : [];
-  const problems = problemsWithRemedies(view, rows);
+  const problems = problemsWithRemedies(view, rows, (error === null && value?.verdicts) || []);
   if (problems.length === 0) return null;
   return (
     <Card title="Needs attention" actions={<a href="/services">Show the services</a>}>

@@ -7,6 +7,7 @@ import { backupProblems } from '../../../../cli/services/backups.ts';
 import { describeOtherServers } from '../../../../cli/services/other-servers.ts';
 import { adviseOnReadOnlyNode, remedyForHealth } from '../../../../cli/services/remedies.ts';
 import type { ServiceRow } from '../../../../cli/services/rows.ts';
+import type { Verdict } from '../../../../cli/services/verdicts.ts';
 import { formatDuration, formatSpan, percent } from '../../format.ts';
 import { effectiveLeader, healthProblem, isStopped, serverState, summarize } from '../../panels/summary.ts';
 
@@ -84,16 +85,28 @@ export function clusterProblems(view: ClusterView): ClusterProblem[] {
   ];
 }
 
-/** What does not pass by itself, and what no diagram shows: the problems that have a remedy. Failures come first. */
-export function problemsWithRemedies(view: ClusterView, rows: readonly ServiceRow[]): ClusterProblem[] {
-  const ofAddresses = rows.flatMap(({ name, state, level, problems, remedy }): ClusterProblem[] => {
-    if (remedy === undefined) return [];
+/** What does not pass by itself, and what no diagram shows: the servers' problems that have a remedy, and the services'. Failures come first. */
+export function problemsWithRemedies(
+  view: ClusterView,
+  rows: readonly ServiceRow[],
+  verdicts: readonly Verdict[] = [],
+): ClusterProblem[] {
+  // The rows lack what only the gateway knows, and the verdicts lack the texts.
+  const byName = new Map(rows.map((row) => [`${row.kind} ${row.name}`, row]));
+  for (const verdict of verdicts) {
+    const key = `${verdict.kind} ${verdict.name}`;
+    if (![verdict.state, 'unknown'].includes(byName.get(key)?.state ?? ''))
+      byName.set(key, { ...verdict, on: [], standbys: [], details: [], problems: [] });
+  }
+  const ofServices = [...byName.values()].flatMap((row): ClusterProblem[] => {
+    const { kind, name, state, level, problems, remedy = 'the Services page has the details' } = row;
+    if (level === 'ok' || (state === 'unknown' && row.remedy === undefined)) return [];
     // Without a majority, the address is gone, although its row cannot say so.
     const isGone = state === 'unknown';
-    const text = `Address ${name}: ${[...(isGone ? [] : [state]), ...problems].join('; ')}`;
+    const text = `${sentence(kind)} ${name}: ${[...(isGone ? [] : [state]), ...problems].join('; ')}`;
     return [{ level: isGone || level === 'failure' ? 'failure' : 'warning', text, remedy: sentence(remedy) }];
   });
-  return [...clusterProblems(view).filter(({ remedy }) => remedy !== undefined), ...ofAddresses].toSorted(
+  return [...clusterProblems(view).filter(({ remedy }) => remedy !== undefined), ...ofServices].toSorted(
     (a, b) => Number(b.level === 'failure') - Number(a.level === 'failure'),
   );
 }

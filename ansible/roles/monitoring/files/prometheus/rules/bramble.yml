@@ -227,6 +227,22 @@ groups:
         annotations:
           summary: Changes to the folder of {{ $labels.name }} in {{ $labels.cluster }} are not saved, {{ if $value }}and its last save is {{ $value | humanizeDuration }} old{{ else }}and it has no save{{ end }}; bramble status shows why
           runbook: docs/operations/runbook.md#bramblefoldernotsaved
+      - alert: BrambleServiceDown
+        expr: (max by (cluster, kind, name) (max by (cluster, kind, name, state) (bramble_service_level{state!~"overdue|not saved|degraded|no standby"}) or (max by (cluster, kind, name, state) (bramble_service_level{state=~"degraded|no standby"}) unless on (cluster) ALERTS{alertname=~"BrambleNodeDown|BrambleNodeUnreachable",alertstate="firing"})) unless on (cluster, kind, name) label_replace(label_join(group by (cluster, address) (ALERTS{alertname=~"BrambleVip.+",alertstate="firing"}), "name", "", "address"), "kind", "address", "", "")) == 2
+        for: 90s
+        labels:
+          severity: critical
+        annotations:
+          summary: The {{ $labels.kind }} {{ $labels.name }} of {{ $labels.cluster }} is not working; bramble status shows why
+          runbook: docs/operations/runbook.md#brambleservicedown
+      - alert: BrambleServiceDegraded
+        expr: (max by (cluster, kind, name) (max by (cluster, kind, name, state) (bramble_service_level{state!~"overdue|not saved|degraded|no standby"}) or (max by (cluster, kind, name, state) (bramble_service_level{state=~"degraded|no standby"}) unless on (cluster) ALERTS{alertname=~"BrambleNodeDown|BrambleNodeUnreachable",alertstate="firing"})) unless on (cluster, kind, name) label_replace(label_join(group by (cluster, address) (ALERTS{alertname=~"BrambleVip.+",alertstate="firing"}), "name", "", "address"), "kind", "address", "", "")) > 0 unless on (cluster, kind, name) ALERTS{alertname=~"BrambleServiceDown",alertstate="firing"}
+        for: 300s
+        labels:
+          severity: warning
+        annotations:
+          summary: The {{ $labels.kind }} {{ $labels.name }} of {{ $labels.cluster }} needs attention; bramble status shows why
+          runbook: docs/operations/runbook.md#brambleservicedegraded
       - alert: BrambleBackupTooOld
         expr: time() - max by (cluster, location) (bramble_backup_last_success_timestamp_seconds{}) > on (cluster) group_left () min by (cluster) (bramble_backup_max_age_seconds{})
         for: 900s

@@ -1,0 +1,63 @@
+/**
+ * The rows of rows.ts without their texts, which anyone may read in an agent's metrics and its console. No process has
+ * all the facts: only the gateway may read keys, and only the agent knows the units. No IO.
+ */
+
+import type { LifeCycleFacts, LockFacts, RecipeFacts } from './facts.ts';
+import { type Facts, type ServiceRow, serviceRows } from './rows.ts';
+
+/** Bounds the series that an agent exports. Whatever needs attention comes first. */
+export const VERDICTS_MAX = 100;
+
+export interface Verdict extends Pick<ServiceRow, 'kind' | 'name' | 'level' | 'state'> {
+  /** For an address or an election, the member that holds it, `other` or `nobody`. */
+  readonly holder?: string;
+}
+
+/** What the gateway passes to its node's agent. It has no value, path or error message. */
+export interface PublicFacts {
+  /** Those that depend on no unit. */
+  readonly verdicts: readonly Verdict[];
+  readonly elections: readonly { readonly name: string; readonly hasConflict: boolean }[];
+  readonly unsavedFolders: readonly string[];
+  readonly lifeCycles: readonly LifeCycleFacts[];
+}
+
+const NO_RECIPES: RecipeFacts = { elections: [], instances: [], jobs: [], consumers: [] };
+const verdictOf = ({ kind, name, level, state }: ServiceRow): Verdict => ({ kind, name, level, state });
+const isContest = ({ kind }: ServiceRow): boolean => kind === 'address' || kind === 'election';
+
+export function publicFacts(recipes: RecipeFacts, locks: readonly LockFacts[]): PublicFacts {
+  const { elections, folders = [], lifeCycles = [] } = recipes;
+  const rows = serviceRows({ nodes: [], locks, recipes, formatSpan: String });
+  return {
+    verdicts: rows.flatMap((row) => (isContest(row) ? [] : verdictOf(row))).slice(0, VERDICTS_MAX),
+    elections: elections.map(({ name, conflict }) => ({ name, hasConflict: conflict !== undefined })),
+    unsavedFolders: folders.flatMap(({ name, problem }) => (problem === null ? [] : name)),
+    lifeCycles: lifeCycles.map(({ candidates, newerFiles, ...rest }) => ({
+      ...rest,
+      candidates: candidates.map((each) => ({ ...each, reason: null, warning: each.warning && '' })),
+      newerFiles: newerFiles.map(({ node }) => ({ node, path: '', key: null })),
+    })),
+  };
+}
+
+/** `known` is null without a gateway of this release. */
+export function verdicts(facts: Pick<Facts, 'nodes' | 'locks'>, known: PublicFacts | null): Verdict[] {
+  // The gateway's facts are some seconds older than the locks, and an election ends with its holder.
+  const held = new Set(facts.locks?.flatMap(({ name, holder }) => (holder === null ? [] : name)));
+  const recipes = known && {
+    ...NO_RECIPES,
+    elections: known.elections
+      .filter(({ name }) => held.has(name))
+      .map(({ name, hasConflict }) => ({ name, value: null, ...(hasConflict && { conflict: '' }) })),
+    folders: known.unsavedFolders.map((name) => ({ name, savedMsAgo: null, problem: '' })),
+    lifeCycles: known.lifeCycles,
+  };
+  const contests = serviceRows({ ...facts, recipes, formatSpan: String }).map((row): Verdict => {
+    const holder =
+      facts.nodes.find(({ id }) => id === row.on[0])?.id ?? (row.on.length > 0 ? 'other' : 'nobody');
+    return { ...verdictOf(row), holder };
+  });
+  return [...contests.slice(0, VERDICTS_MAX), ...(known?.verdicts ?? [])];
+}

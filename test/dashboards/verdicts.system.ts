@@ -1,0 +1,188 @@
+// Walks through every bad state of every kind of row of `bramble status`. None may stay green in `doctor`, on the
+// console's first page, in the metric or in the Health tile, and each must fire exactly one alert.
+
+import { execFile } from 'node:child_process';
+import { readFileSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { promisify } from 'node:util';
+import test from 'ava';
+import { assessServices } from '#cli/doctor/services.ts';
+import type { RecipeFacts } from '#cli/services/facts.ts';
+import { type Facts, serviceRows } from '#cli/services/rows.ts';
+import { publicFacts, verdicts } from '#cli/services/verdicts.ts';
+import { Pi } from '../../agent/collectors/pi.ts';
+import { buildSample, type SampleInput } from '../../agent/metrics/sample.ts';
+import { ruleGroups } from '../../dashboards/alerts.ts';
+import { ALERT_SCOPE } from '../../dashboards/expressions.ts';
+import { problems } from '../../dashboards/problems.ts';
+import { problemsWithRemedies } from '../../web/console/pages/services/cluster-problems.ts';
+import { clusterView } from '../support/cluster-view.ts';
+import { temporaryFolder } from '../support/processes.ts';
+
+type Situation = Facts & { recipes: RecipeFacts };
+const SECRET = 'private text';
+
+const withRecipes = (recipes: object, more: object = {}): Situation => ({
+  nodes: [],
+  locks: [],
+  recipes: { elections: [], instances: [], jobs: [], consumers: [], ...recipes },
+  formatSpan: String,
+  ...more,
+});
+
+/** Three nodes with units. The first of `queue` holds the lock. */
+function contest(
+  kind: string,
+  { queue = ['n1', 'n2', 'n3'], units = [] as object[], life = {}, problem = null as string | null },
+) {
+  const [name, lock] = kind === 'address' ? ['10.0.0.53', 'vip-10.0.0.53'] : ['web', 'web'];
+  const [holder, ...waiters] = queue.map((client) => ({ client, token: 1 }));
+  const nodes = ['n1', 'n2', 'n3'].map((id, at) => {
+    const unit = {
+      kind,
+      name,
+      state: 'running',
+      reason: null,
+      hasAddress: kind === 'address' && id === queue[0],
+    };
+    return { id, address: id, isDown: false, units: [{ ...unit, ...units[at] }] };
+  });
+  const recipes = {
+    elections: holder ? [{ name: lock, value: SECRET }] : [],
+    folders: [{ name: lock, savedMsAgo: 1, problem }],
+    lifeCycles: [{ name: lock, candidates: [], failures: [], newerFiles: [], ...life }],
+  };
+  return withRecipes(recipes, { nodes, locks: [{ name: lock, holder: holder ?? null, waiters }] });
+}
+
+const says = (state: string) => ({
+  candidates: [{ node: 'n3', token: 9, state, reason: SECRET, warning: null }],
+});
+const unhealthy = { state: 'unhealthy' };
+const job = (more: object) =>
+  withRecipes({
+    jobs: [{ name: 'j', node: 'n1', status: 'succeeded', overdue: false, lastSuccessAt: 1, ...more }],
+  });
+const consumer = (more: object) =>
+  withRecipes({ consumers: [{ log: 'l', name: 'c', lock: 'c', lag: 1, state: 'ok', ...more }] });
+const queue = (more: object) =>
+  withRecipes({
+    queues: [
+      {
+        log: 'l',
+        name: 'q',
+        state: 'ok',
+        waiting: 1,
+        running: 0,
+        parked: 0,
+        workers: [{ name: 'w', jobs: [] }],
+        ...more,
+      },
+    ],
+  });
+
+const SITUATIONS: readonly (readonly [string, Situation])[] = [
+  ...['address', 'election'].flatMap((kind): [string, Situation][] => [
+    [kind === 'address' ? 'no holder' : 'no leader', contest(kind, { queue: [] })],
+    ['no standby', contest(kind, { queue: ['n1'] })],
+    ['degraded', contest(kind, { units: [{}, { state: 'failed' }] })],
+    ['degraded', contest(kind, { queue: ['n1', 'n2'], life: says('not-ready') })],
+    ['not saved', contest(kind, { problem: SECRET })],
+    ['newer files', contest(kind, { life: { newerFiles: [{ node: 'n2', path: SECRET, key: null }] } })],
+    ['failing', contest(kind, { life: { failures: [{ node: 'n1', count: 3, exitCode: 1 }] } })],
+    ['waiting', contest(kind, { queue: [], life: says('deferring') })],
+  ]),
+  ['last resort', contest('address', { queue: ['n1'], units: [unhealthy, unhealthy, unhealthy] })],
+  ['pinned', contest('address', { units: [{ isPermanent: true }] })],
+  ['conflict', contest('address', { units: [{ conflict: '02:00:00:00:00:0a' }] })],
+  ['failed', job({ status: 'failed' })],
+  ['lost', job({ status: 'lost' })],
+  ['overdue', job({ overdue: true })],
+  ['not running', consumer({})],
+  ['trimmed away', consumer({ state: 'trimmed-away' })],
+  ['no workers', queue({ workers: [] })],
+  ['stalled', queue({ problem: 'stalled' })],
+  ['too many delayed', queue({ problem: 'too-many-delayed' })],
+  ['parked jobs', queue({ parked: 1 })],
+  ['trimmed away', queue({ state: 'trimmed-away' })],
+];
+
+const verdictsOf = (facts: Situation) => verdicts(facts, publicFacts(facts.recipes, facts.locks ?? []));
+
+test('the situations have every state that the manual lists', (t) => {
+  const page = readFileSync(new URL('../../docs/operations/console.md', import.meta.url), 'utf8');
+  const listed = /^\| kind \| warning \| failure \|.*?\n\n/ms.exec(page)![0].match(/(?<= `)[^`]+/g)!;
+  t.deepEqual(
+    listed.filter((state) => !SITUATIONS.some(([name]) => name === state)),
+    [],
+  );
+});
+
+test('doctor, the agent and the console repeat each row, and the agent learns no private text', (t) => {
+  for (const [state, facts] of SITUATIONS) {
+    const rows = serviceRows(facts);
+    const { kind, name, level } = rows[0]!;
+    t.like(rows, { length: 1, 0: { state } });
+    t.like(assessServices(rows), { length: 1, 0: { state: 'warning' } }, state);
+    t.like(verdictsOf(facts), { length: 1, 0: { kind, name, level, state } });
+    const shown = problemsWithRemedies(
+      clusterView(),
+      serviceRows({ ...facts, recipes: null }),
+      verdictsOf(facts),
+    );
+    t.like(shown, { length: 1, 0: { level } }, state);
+    t.false(JSON.stringify(publicFacts(facts.recipes, [])).includes(SECRET));
+  }
+});
+
+/** What the agents of one cluster export. */
+function seriesOf(facts: Situation, cluster: string) {
+  const folders = facts.recipes.folders?.map((folder) => ({ ...folder, isUnsaved: folder.problem !== null }));
+  const recipes = { jobs: facts.recipes.jobs, consumers: [], folders, omitted: { consumers: 0, jobs: 0 } };
+  return ['n1', 'n2', 'n3'].flatMap((node, at) => {
+    const input = {
+      isResponsive: true,
+      status: null,
+      faults: [],
+      scenario: null,
+      pi: new Pi('/').health,
+      recipes,
+      units: facts.nodes[at]?.units,
+      verdicts: verdictsOf(facts),
+    };
+    const sample = buildSample(input as unknown as SampleInput);
+    sample.put('bramble_has_leader', 1);
+    return [...sample.values].flatMap(([name, values]) =>
+      values.map(({ labels, value }) => {
+        const pairs = Object.entries({ cluster, node, ...labels }).map(([key, text]) => `${key}="${text}"`);
+        return { series: `${name}{${pairs}}`, values: `${value}x20` };
+      }),
+    );
+  });
+}
+
+test('the Health tile has the level of each row, and one alert fires', async (t) => {
+  const folder = temporaryFolder(t);
+  const clusters = SITUATIONS.map(([state, facts], at) => ({ name: `${at} ${state}`, facts }));
+  const expect = (expr: string, of: (facts: Situation) => number) => ({
+    expr,
+    eval_time: '8m',
+    exp_samples: clusters.map(({ name, facts }) => ({ labels: `{cluster="${name}"}`, value: of(facts) })),
+  });
+  const walk = {
+    interval: '30s',
+    input_series: clusters.flatMap(({ name, facts }) => seriesOf(facts, name)),
+    promql_expr_test: [
+      expect(`max by (cluster) (${problems(ALERT_SCOPE)})`, (facts) =>
+        serviceRows(facts)[0]!.level === 'failure' ? 2 : 1,
+      ),
+      expect('count by (cluster) (max_over_time(ALERTS{alertstate="firing"}[8m]))', () => 1),
+    ],
+  };
+  writeFileSync(join(folder, 'rules.yml'), JSON.stringify(ruleGroups()));
+  writeFileSync(
+    join(folder, 'walk.yml'),
+    JSON.stringify({ rule_files: ['rules.yml'], evaluation_interval: '30s', tests: [walk] }),
+  );
+  await t.notThrowsAsync(promisify(execFile)('promtool', ['test', 'rules', join(folder, 'walk.yml')]));
+});
