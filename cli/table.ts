@@ -26,6 +26,7 @@ import { LEASE_ACQUIRE, LEASE_RELEASE, LEASE_RENEW } from './commands/lease.ts';
 import { LOCK, LOCK_LIST, LOCK_RELEASE } from './commands/lock.ts';
 import { LOG_CREATE, LOG_DELETE, LOG_KEEP, LOG_LIST, LOG_TRIM } from './commands/log.ts';
 import { MEMBERS_ADD, MEMBERS_LIST, MEMBERS_REMOVE, TRANSFER_LEADER } from './commands/members.ts';
+import { MOVE } from './commands/move.ts';
 import { ONCE, ONCE_DELETE, ONCE_LIST } from './commands/once.ts';
 import { APPEND, READ, TAIL } from './commands/records.ts';
 import { SERVER } from './commands/server.ts';
@@ -63,6 +64,7 @@ export const COMMANDS: readonly Command[] = [
   VIP,
   VIP_ENABLE,
   FAILOVER_ENABLE,
+  MOVE,
   FOLDER_INIT,
   FOLDER_HISTORY,
   FOLDER_EXPORT,

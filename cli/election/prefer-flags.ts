@@ -2,7 +2,7 @@
 
 import { isIP } from 'node:net';
 import { hostname, networkInterfaces } from 'node:os';
-import type { PreferredNode } from '../life-cycle/preference.ts';
+import { type PreferredNode, shortName } from '../life-cycle/preference.ts';
 import { commandName } from '../parsing/arguments.ts';
 import type { Context, Flag } from '../parsing/command.ts';
 import { wrongUsage } from '../process/exit.ts';
@@ -49,6 +49,3 @@ export function readPreferredNode({ command, settings }: Context): PreferredNode
     },
   };
 }
-
-/** `Pi1.local` and `pi1` are one machine. An IP address stays whole. */
-export const shortName = (host: string): string => host.toLowerCase().replace(/\.[a-z].*/, '');

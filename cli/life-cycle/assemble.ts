@@ -6,6 +6,7 @@ import { Claim } from './claim.ts';
 import { Failures } from './failures.ts';
 import { FolderResource, type FolderResourceOptions } from './folder-resource.ts';
 import { MAINTENANCE } from './maintenance.ts';
+import { MoveRequests } from './move-request.ts';
 import { Preference, type PreferenceOptions, type PreferredNode } from './preference.ts';
 import { type Program, type ProgramOptions, ProgramResource } from './program-resource.ts';
 import type { Participant, Resource, Site } from './resource.ts';
@@ -34,7 +35,7 @@ const present = <T>(...items: (T | null)[]): T[] => items.filter((item) => item 
 export function assemble(site: Site, role: Role, parts: Parts): Candidate {
   const { health, preferredNode: node, unit, graceMs, stopTimeoutMs, settingsId } = parts;
   const { address } = role;
-  const report = new StateReport(site);
+  const report = new StateReport(site, node);
   const folder = parts.folder && new FolderResource(site, { ...parts.folder, report, unit });
   const program =
     parts.program && new ProgramResource(site, parts.program, { graceMs, stopTimeoutMs, folder, unit });
@@ -45,7 +46,7 @@ export function assemble(site: Site, role: Role, parts: Parts): Candidate {
     health,
     traits: { hasProgram: program !== null, outlastsLoss: address !== null },
     resources: present<Resource>(...role.beforeFolder, folder, ...role.afterFolder, program),
-    observers: present<Participant>(report, failures, ...role.observers),
+    observers: present<Participant>(report, failures, new MoveRequests(site), ...role.observers),
     claims: present(
       node && new Preference(site, { node, health, address, folder }),
       folder && new Claim(site, MAINTENANCE),

@@ -149,6 +149,8 @@ export class FolderResource implements Resource {
     [this.#saves, this.#previousSave] = [null, saves.idle];
     this.#options.report.update({ warning: null });
     const saver = saves.held?.saver;
+    // A node that only passes the lock on still has the files that it had.
+    if (saver === undefined && stop.reason === 'deferred') return;
     let isSaved = saver !== undefined && this.#finalSave === 'committed';
     if (saver !== undefined && !isSaved) {
       if (stop.hasRun) await saver.markAhead().catch(() => {});

@@ -5,7 +5,7 @@
  * Invariants:
  * - Every path from `starting` to `released` passes through `stopping`, so the lock outlasts the resources.
  * - After a signal that stops the service, only the final save, another signal or the lease's end releases the lock.
- * - The preferred node gets the lock only after a final save.
+ * - A hand-over, to the preferred node or for `bramble move`, releases the lock only after a final save.
  *
  * The timers that kill a service before its lease ends (job/job-guard.ts, container/fuse.ts) do not depend on it.
  */
@@ -26,6 +26,7 @@ export const REASONS = {
   unhealthy: { isFinal: false, text: 'the health check fails' },
   disconnected: { isFinal: false, text: 'the network interface is disconnected' },
   preferred: { isFinal: false, text: 'the preferred node is ready' },
+  moved: { isFinal: false, text: 'bramble move has requested that' },
   maintenance: { isFinal: false, text: 'a command needs the service stopped' },
   deferred: { isFinal: false, text: 'another node goes first' },
 } as const;
@@ -123,6 +124,8 @@ function whileCampaigning(state: Campaigning, event: Event, traits: Traits): Sta
   return stop === null ? state : { name: 'ended', stop };
 }
 
+const isHandOver = ({ reason }: Stop): boolean => reason === 'preferred' || reason === 'moved';
+
 const endsProcess = (signal: NodeJS.Signals, hasRun: boolean, { hasProgram }: Traits): boolean =>
   !(hasProgram && hasRun) || STOP_SIGNALS.includes(signal);
 
@@ -145,7 +148,7 @@ function amend(state: Ending, event: Event, traits: Traits): State {
   if (event.type !== 'stop' || event.cause.reason === 'lease') return state;
   const { cause } = event;
   const { isFinal } = REASONS[cause.reason];
-  if (cause.reason === 'orphaned' || stop.reason === 'preferred')
+  if (cause.reason === 'orphaned' || isHandOver(stop))
     return withStop({ ...cause, isFinal: stop.isFinal || isFinal });
   if (cause.reason === 'exited') return stop.isFinal ? state : withStop({ isFinal });
   return stop.reason === 'signal' && !stop.isUrged ? withStop({ isUrged: true }) : state;
@@ -161,8 +164,7 @@ function whileSaving(state: Ending, event: Event, traits: Traits): State {
   if (!stop.hasRun) return abandoned;
   if (stop.signal !== null && stop.reason !== 'orphaned')
     return name === 'unsaved' ? state : { name: 'unsaved', stop };
-  if (stop.reason === 'preferred')
-    return event.type === 'save-failed' ? { name: 'starting', hasRun: true } : state;
+  if (isHandOver(stop)) return event.type === 'save-failed' ? { name: 'starting', hasRun: true } : state;
   // Nobody has planned a move, so the service must not stay down for its save.
   return event.type === 'save-overdue' || stop.reason === 'maintenance' ? abandoned : state;
 }

@@ -21,6 +21,9 @@ export interface PreferredNode {
   readonly afterMs: number;
 }
 
+/** `Pi1.local` and `pi1` are one machine. An IP address stays whole. */
+export const shortName = (host: string): string => host.toLowerCase().replace(/\.[a-z].*/, '');
+
 export interface PreferenceOptions {
   readonly node: PreferredNode;
   readonly health: Health;

@@ -8,7 +8,8 @@ import type { LockHandle } from '../../core/index.ts';
 import { type StateRecord, stateKey } from '../services/life-cycles.ts';
 import { companionLock } from './claim.ts';
 import { explain, type State } from './machine.ts';
-import { onAbort, pause } from './pause.ts';
+import { onAbort, pause, scoped } from './pause.ts';
+import type { PreferredNode } from './preference.ts';
 import type { Participant, Site, Term } from './resource.ts';
 
 /** A shorter state is not worth a write to the servers' SD cards. */
@@ -20,16 +21,19 @@ const REPORTED_BY_STANDBY: readonly string[] = ['waiting', 'not-ready', 'backing
 
 export class StateReport implements Participant {
   readonly #site: Site;
+  readonly #preferred: PreferredNode | null;
   readonly #ended = new AbortController();
   #record: StateRecord;
   #serviceLock: LockHandle | null = null;
   #standbyLock: LockHandle | null = null;
   #published = '';
   #isDue = false;
+  #endPause = (): void => {};
   #isPublishing = false;
   #retry: Promise<void> | null = null;
 
-  constructor(site: Site) {
+  constructor(site: Site, preferred: PreferredNode | null) {
+    this.#preferred = preferred;
     this.#site = site;
     this.#record = { node: site.node, state: 'joining', reason: null, warning: null, newer: [] };
   }
@@ -41,7 +45,9 @@ export class StateReport implements Participant {
   onChange(state: State): void {
     if (state.name === 'released') this.#serviceLock = null;
     if (state.name === 'ended') this.#ended.abort();
-    this.update({ state: state.name, reason: explain(state) });
+    this.update({ state: state.name, reason: explain(state), isPreferred: this.#preferred?.isThisNode });
+    // `status` must not say `starting` of a service that runs.
+    if (state.name === 'holding') this.#endPause();
   }
 
   /** Returns whether that has changed anything. */
@@ -59,7 +65,10 @@ export class StateReport implements Participant {
     if (this.#isPublishing) return;
     this.#isPublishing = true;
     while (this.#isDue) {
-      await pause(this.#site.client.clock, SETTLE_MS, signal);
+      await scoped(signal, (settling, cancel) => {
+        this.#endPause = cancel;
+        return pause(this.#site.client.clock, SETTLE_MS, settling);
+      });
       if (signal.aborted) return;
       this.#isDue = false;
       await this.#publish().catch((error: unknown) => {

@@ -13,6 +13,7 @@ const GROUPS: Readonly<Record<string, readonly string[]>> = {
     'service',
     'vip',
     'failover',
+    'move',
     'folder',
     'check-health',
   ],

@@ -23,6 +23,8 @@ export const stateKey = (lock: string, token: number): string => `${ELECTIONS_PR
 export interface StateRecord extends Omit<CandidateFacts, 'token'> {
   /** As `paths` in a NewerRecord. */
   readonly newer: readonly string[];
+  /** Whether --prefer names this node. */
+  readonly isPreferred?: boolean | undefined;
 }
 
 export interface NewerRecord {

@@ -64,7 +64,7 @@ export function listed(items: readonly string[]): string {
 const hostOf = (address = ''): string => address.replace(/:\d+$/, '');
 
 /** The member on whose machine a client runs, if that is unambiguous. */
-function nodeOf({ client, address }: Party, nodes: readonly NodeFacts[]): NodeFacts | undefined {
+export function nodeOf({ client, address }: Party, nodes: readonly NodeFacts[]): NodeFacts | undefined {
   return [
     nodes.filter(({ id }) => id === client),
     nodes.filter((node) => hostOf(node.address) === hostOf(address)),
@@ -72,7 +72,7 @@ function nodeOf({ client, address }: Party, nodes: readonly NodeFacts[]): NodeFa
   ].find(({ length }) => length === 1)?.[0];
 }
 
-function placeOf(party: Party, nodes: readonly NodeFacts[]): string {
+export function placeOf(party: Party, nodes: readonly NodeFacts[]): string {
   const { client, address } = party;
   const host = hostOf(address);
   return nodeOf(party, nodes)?.id ?? (client && host ? `${client} (${host})` : client || host || 'unknown');

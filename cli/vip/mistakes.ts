@@ -3,10 +3,9 @@
  * would start without an error, and the mistake would show only at a takeover.
  */
 
-import { shortName } from '../election/prefer-flags.ts';
 import { hostOf } from '../installation/addresses.ts';
 import type { AgentView } from '../installation/agent-view.ts';
-import type { PreferredNode } from '../life-cycle/preference.ts';
+import { type PreferredNode, shortName } from '../life-cycle/preference.ts';
 
 /** What the unit's `ProtectHome=` hides. */
 const HIDDEN = /^\/(home|root)(?=\/|$)/;

@@ -61,6 +61,20 @@ export const EPISODES = {
       await requireSuccessor(stage, holder, 'was stopped', TTL_MS);
     },
   },
+  'requested-move': {
+    mayLose: false,
+    async play(stage, holder) {
+      const [target, other] = othersOf(stage, holder) as [ServiceNode, ServiceNode];
+      const { starts } = other;
+      holder.disk.failsSaves = stage.prng.chance(0.3);
+      const expected = holder.disk.failsSaves || stage.setup.preferred !== null ? holder : target;
+      const outcome = await stage.move(target).then(() => null, String);
+      // The holder may have been stopped for its failed save.
+      await stage.until(() => stage.holder !== undefined);
+      if (stage.holder !== expected || (outcome === null) !== (expected === target) || other.starts > starts)
+        throw new Error(`a move to ${target.name} has ended on ${stage.holder?.name}, with ${outcome}`);
+    },
+  },
   outage: { mayLose: false, play: outage },
   'unhealthy-return': {
     mayLose: false,

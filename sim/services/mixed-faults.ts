@@ -2,6 +2,7 @@
 
 import { CommandError } from '../../cli/process/exit.ts';
 import { BrambleError } from '../../core/base/errors.ts';
+import type { Client } from '../../core/client/client.ts';
 import { type ServiceNode, TTL_MS } from './node.ts';
 import type { ServiceStage } from './stage.ts';
 
@@ -23,6 +24,18 @@ function raise<Flag extends string>(flags: Record<NoInfer<Flag>, boolean>, flag:
   };
 }
 
+/** An owner's command, which is killed if it takes longer than the fault. */
+const interrupted =
+  (command: (stage: ServiceStage, node: ServiceNode, client: Client) => Promise<unknown>): Fault =>
+  async (stage, node, forMs) => {
+    const { client, life } = stage.connect();
+    const ended = command(stage, node, client).catch((error: unknown) => {
+      if (!(error instanceof BrambleError || error instanceof CommandError)) throw error;
+    });
+    await Promise.race([ended, stage.pause(forMs)]);
+    life.dead = true;
+  };
+
 const FAULTS: Readonly<Record<string, Fault>> = {
   signal: ({ prng }, node) => node.signal(prng.pick(['SIGTERM', 'SIGTERM', 'SIGINT', 'SIGHUP'] as const)),
   crash: (_stage, node) => node.crashUnit(),
@@ -42,14 +55,8 @@ const FAULTS: Readonly<Record<string, Fault>> = {
     await stage.pause(forMs);
     node.boot();
   },
-  async 'interrupted-restore'(stage, _node, forMs) {
-    const { client, life } = stage.connect();
-    const restored = stage.restore(client).catch((error: unknown) => {
-      if (!(error instanceof BrambleError || error instanceof CommandError)) throw error;
-    });
-    await Promise.race([restored, stage.pause(forMs)]);
-    life.dead = true;
-  },
+  'interrupted-restore': interrupted((stage, _node, client) => stage.restore(client)),
+  'interrupted-move': interrupted((stage, node, client) => stage.move(node, client)),
 };
 
 export async function mixFaults(stage: ServiceStage): Promise<void> {

@@ -3,6 +3,7 @@
 import { BACKOFF_MS_MAX } from '../../cli/life-cycle/failures.ts';
 import type { State } from '../../cli/life-cycle/machine.ts';
 import { whileStopped } from '../../cli/life-cycle/maintenance.ts';
+import { Move } from '../../cli/life-cycle/move.ts';
 import { readLifeCycles } from '../../cli/services/life-cycles.ts';
 import { lockFacts } from '../../cli/services/read.ts';
 import { type ServiceRow, serviceRows } from '../../cli/services/rows.ts';
@@ -163,6 +164,10 @@ export class ServiceStage extends Stage {
       disk.newerCopies.clear();
     }
     await this.requireStatus('the copies are gone', ({ problems }) => !problems.join().includes(PATH));
+  }
+
+  move(to: ServiceNode, client = this.#owner): Promise<unknown> {
+    return new Move(client, { name: NAME, label: NAME, to: to.name, nodes: [], report: () => {} }).run();
   }
 
   /** Like `folder restore`, which keeps the save that it replaces. Its files count as a write once they are committed. */
