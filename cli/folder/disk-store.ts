@@ -18,8 +18,7 @@ import type { Context } from '../parsing/command.ts';
 import { shellWord } from '../parsing/paths.ts';
 import { badConfiguration, CommandError, EXIT } from '../process/exit.ts';
 import { type Head, headKey, parseHead } from '../services/folders.ts';
-import { markIfUnwatched, setAsideIfOutdated, UNWATCHED_FILE } from './ahead.ts';
-import { decide, type Held } from './decision.ts';
+import { continuesSave, decide, type Held, isOutdated } from './decision.ts';
 import { STATE_FOLDER } from './exclusions.ts';
 import type { FolderOptions } from './folder-flags.ts';
 import { DamageError, FOLDER_BYTES_MAX, ROOT } from './format.ts';
@@ -30,7 +29,8 @@ import { findLackOfRoom } from './restore.ts';
 import { SaveLogs } from './save-logs.ts';
 import { Saver } from './saver.ts';
 import { listNewerCopies } from './set-aside.ts';
-import { describeOtherOwner, describeOverruledFirst, inspect, takeOver } from './takeover.ts';
+import { catchUp, describeOtherOwner, describeOverruledFirst, inspect, takeOver } from './takeover.ts';
+import { markIfUnwatched, UNWATCHED_FILE } from './unwatched.ts';
 
 /** The part of its time for which a standby lists its whole folder, and the longest pause between two listings. */
 const LISTING_FRACTION = 1 / 1_000;
@@ -38,6 +38,8 @@ const LISTING_FRACTION_WITH_OBSTACLE = 1 / 20;
 const LISTING_PAUSE_MS_MAX = 600_000;
 /** With this much room, any save fits, so a standby need not read the head, which would keep the cluster from idling. */
 const AMPLE_BYTES = 2 * FOLDER_BYTES_MAX;
+/** Each attempt writes the whole save to the SD card. */
+const CATCH_UP_RETRY_MS = 3_600_000;
 
 export class DiskStore implements FolderStore {
   readonly path: string;
@@ -54,6 +56,7 @@ export class DiskStore implements FolderStore {
   #isWaiting = false;
   #obstacle: string | null = null;
   #listAfterMs = 0;
+  #catchUpAfterMs = 0;
 
   constructor(context: Context, site: Site, options: FolderOptions, job: SupervisedJob) {
     this.path = options.path;
@@ -82,10 +85,16 @@ export class DiskStore implements FolderStore {
       onOutage: outageReporter(context),
     };
     await outlastOutage(this.#site.client.clock, () => this.#readHead(), outage);
-    const listing = this.#isSaved && process.geteuid?.() !== 0 && (await folder.list().catch(() => null));
-    const obstacle = listing && (await folder.findObstacle(listing));
-    if (obstacle) refuse(new Error(obstacle));
     this.#listAfterMs = 0;
+    // A unit stands by as not ready instead, and a node with the newest files needs no restore.
+    if (!this.#isSaved || context.environment.BRAMBLE_UNIT !== undefined || process.geteuid?.() === 0) return;
+    const term = await this.lastTerm();
+    if (term !== null && this.#head !== null && continuesSave(term, this.#head)) return;
+    const obstacle = await folder.list().then(
+      (listing) => folder.findObstacle(listing),
+      () => null,
+    );
+    if (obstacle !== null) refuse(new Error(obstacle));
   }
 
   check(): Promise<Impediment | null> {
@@ -126,9 +135,16 @@ export class DiskStore implements FolderStore {
     return marker?.phase === 'held' && marker.name === this.#site.name ? marker : null;
   }
 
-  async setAsideIfOutdated(): Promise<void> {
+  async catchUpIfOutdated(signal: AbortSignal): Promise<void> {
+    const { client, notice } = this.#site;
+    if (client.clock.now() < this.#catchUpAfterMs) return;
     await this.#readHead();
-    if (this.#head !== null) await setAsideIfOutdated(this.#folder, this.#head);
+    const [folder, head] = [this.#folder, this.#head];
+    if (head === null || !isOutdated(await readMarker(folder), head) || (await findLackOfRoom(folder, head)))
+      return;
+    await catchUp({ client, folder, signal, report: notice }, head).catch(() => {
+      if (!signal.aborted) this.#catchUpAfterMs = client.clock.now() + CATCH_UP_RETRY_MS;
+    });
   }
 
   async listNewerCopies(): Promise<string[]> {

@@ -7,7 +7,7 @@ import { compactDuration } from '../parsing/durations.ts';
 import { shellWord } from '../parsing/paths.ts';
 import type { Head } from '../services/folders.ts';
 import { equalsSave } from './compare.ts';
-import { type Decision, decide, type Situation } from './decision.ts';
+import { type Decision, decide, isOutdated, type Situation } from './decision.ts';
 import { STATE_FOLDER } from './exclusions.ts';
 import { DamageError } from './format.ts';
 import {
@@ -25,7 +25,7 @@ import type { SaverOptions } from './saver.ts';
 
 export interface TakeoverRequest {
   readonly client: Client;
-  readonly lock: LockHandle;
+  readonly lock: Pick<LockHandle, 'name' | 'token'>;
   readonly folder: LocalFolder;
   readonly signal: AbortSignal;
   report(text: string): void;
@@ -70,6 +70,18 @@ export function describeOverruledFirst(folder: LocalFolder, name: string): strin
 
 export function takeOver(request: TakeoverRequest): Promise<Takeover> {
   return whileExclusive(request.folder, () => takeOverAlone(request));
+}
+
+/**
+ * Restores the save on a standby whose files were ahead and can no longer win. They become a copy now, so that the report
+ * can name something that the owner may move or delete. The marker keeps the token of this node's last term.
+ */
+export function catchUp(request: Omit<TakeoverRequest, 'lock'>, head: Head): Promise<void> {
+  return whileExclusive(request.folder, async () => {
+    const marker = await readMarker(request.folder);
+    if (marker?.phase === 'held' && isOutdated(marker, head))
+      await takeOverAlone({ ...request, lock: marker });
+  });
 }
 
 /** Throws if another process is moving the folder's files. */

@@ -39,7 +39,13 @@ export function assemble(site: Site, role: Role, parts: Parts): Candidate {
   const folder = parts.folder && new FolderResource(site, { ...parts.folder, report, unit });
   const program =
     parts.program && new ProgramResource(site, parts.program, { graceMs, stopTimeoutMs, folder, unit });
-  const failures = program && new Failures(site, { settingsId, backsOff: unit !== null });
+  const failures =
+    program &&
+    new Failures(site, {
+      settingsId,
+      backsOff: unit !== null,
+      mustKeepRunning: unit !== null && folder !== null,
+    });
   return new Candidate({
     ...role,
     site,

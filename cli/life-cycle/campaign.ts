@@ -53,11 +53,12 @@ export class Campaign {
   readonly #health: Health;
   readonly #startedAtMs: number;
 
-  constructor(options: CampaignOptions, report: (state: Campaigning) => void) {
+  /** --wait counts from `startedAtMs`. */
+  constructor(options: CampaignOptions, startedAtMs: number, report: (state: Campaigning) => void) {
     this.#options = options;
     this.#report = report;
     this.#health = options.isLastResort ? options.health.strict : options.health;
-    this.#startedAtMs = options.site.client.clock.now();
+    this.#startedAtMs = startedAtMs;
   }
 
   async run(signal: AbortSignal): Promise<Grant> {

@@ -36,10 +36,12 @@ export class Candidate {
   #phase = new AbortController();
   /** The resources that have started, in order. */
   #started: Resource[] = [];
+  #waitingSinceMs: number;
   #nextSignal = Promise.withResolvers<NodeJS.Signals>();
 
   constructor(options: CandidateOptions) {
     this.#options = options;
+    this.#waitingSinceMs = options.site.client.clock.now();
     this.#participants = [...options.resources, ...options.observers];
   }
 
@@ -56,9 +58,13 @@ export class Candidate {
   async run(): Promise<Stop> {
     while (!('stop' in this.#state)) {
       const { signal } = this.#phase;
-      const campaign = new Campaign({ ...this.#options, participants: this.#participants }, (state) => {
-        if (!signal.aborted) this.#send({ type: 'campaigning', state });
-      });
+      const campaign = new Campaign(
+        { ...this.#options, participants: this.#participants },
+        this.#waitingSinceMs,
+        (state) => {
+          if (!signal.aborted) this.#send({ type: 'campaigning', state });
+        },
+      );
       const grant = await unlessAborted(campaign.run(signal), signal).catch((error: unknown) =>
         this.#send({ type: 'stop', cause: { reason: 'error', error } }),
       );
@@ -169,6 +175,7 @@ export class Candidate {
       if (resource.savesOnStop !== true) await resource.stop(this.#stop, this.#phase.signal);
     for (const participant of this.#participants.toReversed()) await participant.finish?.(term, this.#stop);
     await this.#options.release(term.lock, this.#stop, this.#nextSignal.promise);
+    if (this.#stop.reason !== 'deferred') this.#waitingSinceMs = this.#options.site.client.clock.now();
     this.#send({ type: 'released' });
   }
 }

@@ -29,6 +29,8 @@ export interface FailureOptions {
   /** Identifies the command line, so that a corrected one starts at once. */
   readonly settingsId: string;
   readonly backsOff: boolean;
+  /** Whether an immediate exit with 0 is a failure too, as that of a daemon which goes into the background. */
+  readonly mustKeepRunning: boolean;
 }
 
 export class Failures implements Participant {
@@ -91,7 +93,9 @@ export class Failures implements Participant {
 
   async finish({ lock }: Term, stop: Stop): Promise<void> {
     if (!lock.held || stop.signal !== null || stop.exitCode === undefined) return;
-    const isFailedStart = hasFailed(stop) && this.#ranMs <= START_MS_MAX;
+    const isFailedStart = hasFailed(stop)
+      ? this.#ranMs <= START_MS_MAX
+      : this.#options.mustKeepRunning && this.#ranMs < RECOVERY_MS_MIN;
     await briefly(
       this.#site.client.clock,
       isFailedStart ? this.#record(lock, stop.exitCode) : this.#forget(),

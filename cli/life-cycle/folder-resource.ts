@@ -10,7 +10,7 @@ import { CommandError } from '../process/exit.ts';
 import { hasFailed } from './failures.ts';
 import type { FolderStore, HeldFolder } from './folder-store.ts';
 import type { State, Stop } from './machine.ts';
-import { NewerFiles } from './newer-files.ts';
+import { NewerFiles, reportAbsentFiles } from './newer-files.ts';
 import { briefly, pause, unlessAborted } from './pause.ts';
 import { Precedence } from './precedence.ts';
 import type { Impediment, Resource, Site, Term } from './resource.ts';
@@ -95,8 +95,8 @@ export class FolderResource implements Resource {
     saves.held = held;
     this.#finalSave = 'due';
     const steps = [
-      this.#precedence.markRunning(lock, held.term),
-      this.#newerFiles.update('holder'),
+      this.#precedence.markRunning(lock, held.term, this.#options.store.path),
+      this.#newerFiles.update('holder', signal),
       // The service also starts if this fails.
       held.keepsFiles && this.#save(saves, signal, () => held.saver.saveStopped()),
     ];
@@ -117,6 +117,7 @@ export class FolderResource implements Resource {
     )
       void this.#precedence.markStopped(saves.lock);
     if (state.name === before) return;
+    saves.isStopping = state.name === 'stopping';
     if (state.name === 'holding') void this.#saveRegularly(saves);
     if (state.name === 'saving') this.#running.abort();
     if (state.name === 'unsaved')
@@ -133,12 +134,20 @@ export class FolderResource implements Resource {
   async stop({ hasRun }: Stop, signal: AbortSignal): Promise<void> {
     const saves = this.#saves as Saves;
     const { saver } = saves.held as HeldFolder;
-    if (this.#finalSave === 'failed') await pause(this.#site.client.clock, saves.backoffMs, signal);
+    const isFirst = this.#finalSave === 'due';
+    if (!isFirst) await pause(this.#site.client.clock, saves.backoffMs, signal);
     else if (hasRun) await saver.markAhead().catch(() => {});
     signal.throwIfAborted();
     const isSaved = await saves.attempt(() => saver.saveStopped().then(() => saver.markSaved()));
     signal.throwIfAborted();
     this.#finalSave = isSaved ? 'committed' : 'failed';
+    // A disabled unit does not return to report its files, and systemd may kill it at any moment.
+    if (this.#options.unit?.isDisabled && isSaved !== isFirst) {
+      const reported = isSaved
+        ? this.#newerFiles.update('holder', signal, true)
+        : reportAbsentFiles(this.#site, this.#site.node, this.#options.store.path);
+      await briefly(this.#site.client.clock, reported);
+    }
     if (!isSaved) throw new Error('the final save has failed');
     this.#reportSkipped(saves);
   }
@@ -176,7 +185,8 @@ export class FolderResource implements Resource {
       await pause(this.#site.client.clock, Math.max(this.#options.intervalMs, saves.backoffMs), signal);
       if (signal.aborted) return;
       const isSaved = await this.#save(saves, signal, () => held.saveRunning());
-      if (isSaved && !signal.aborted) void this.#precedence.markRunning(saves.lock, held.term);
+      if (isSaved && !signal.aborted)
+        void this.#precedence.markRunning(saves.lock, held.term, this.#options.store.path);
     }
   }
 

@@ -1,8 +1,13 @@
 /** What the life cycle needs of a folder's files. folder/disk-store.ts has them on a disk, and the simulator in memory. */
 
 import type { LockHandle } from '../../core/index.ts';
-import type { TermId } from './precedence.ts';
 import type { Impediment } from './resource.ts';
+
+/** A term, as a node's marker and the key `holder` record it. */
+export interface TermId {
+  readonly clusterId: string;
+  readonly token: number;
+}
 
 export interface FolderStore {
   readonly path: string;
@@ -12,8 +17,8 @@ export interface FolderStore {
   check(): Promise<Impediment | null>;
   /** The term from which the files are. `isAhead`: they have more unsaved changes than a crash may lose. */
   lastTerm(): Promise<(TermId & { readonly isAhead?: boolean | undefined }) | null>;
-  /** Moves files that are ahead into a copy, if a later holder has saved, so that they can no longer win. */
-  setAsideIfOutdated(): Promise<void>;
+  /** If a later holder has saved, moves files that are ahead into a copy, and restores that save. */
+  catchUpIfOutdated(signal: AbortSignal): Promise<void>;
   /** The absolute paths of such copies. */
   listNewerCopies(): Promise<string[]>;
   /** Puts the right files into the folder. `onOutage` is called when a later save waits for the cluster. */

@@ -19,7 +19,9 @@ import type { LockHandle } from '../../core/index.ts';
 import { formatDuration } from '../parsing/durations.ts';
 import { headKey, parseHead, reportKey } from '../services/folders.ts';
 import { recordKey } from '../services/life-cycles.ts';
-import { poll, scoped, unlessAborted } from './pause.ts';
+import type { TermId } from './folder-store.ts';
+import { reportAbsentFiles } from './newer-files.ts';
+import { briefly, poll, scoped, unlessAborted } from './pause.ts';
 import type { Impediment, Site } from './resource.ts';
 import { Witness } from './witness.ts';
 
@@ -27,14 +29,10 @@ const POLL_MS = 1_000;
 /** A poll that takes longer has met another outage, during which the holder could not return. */
 const POLL_COUNTED_MS_MAX = 3 * POLL_MS;
 
-/** A term, as a node's marker and the key `holder` record it. */
-export interface TermId {
-  readonly clusterId: string;
-  readonly token: number;
-}
-
 interface Mark extends TermId {
   readonly node: string;
+  /** Its folder. */
+  readonly path: string;
 }
 
 type Known = { holder?: boolean; running?: boolean };
@@ -87,25 +85,26 @@ export class Precedence {
       outlastOutage(client.clock, request, { signal });
     const hasDied =
       this.#witness?.sawEndOf(mark.token) && (await read(() => client.kv.get(recordKey(name, 'running'))));
-    const mayReturn = !hasDied && waitedFor !== mark.token && this.#waitMs > 0;
     // A mark from a backup names a node whose files would lose anyway.
-    if (mayReturn && (await read(() => client.status())).clusterId === mark.clusterId) {
-      this.#wait = { mark, leftMs: this.#waitMs };
-      // The other standbys may not have shared the outage.
-      await this.#delete('running', lock);
-      return true;
-    }
-    if (waitedFor === mark.token)
+    if (!hasDied && (await read(() => client.status())).clusterId === mark.clusterId) {
+      if (waitedFor !== mark.token && this.#waitMs > 0) {
+        this.#wait = { mark, leftMs: this.#waitMs };
+        // The other standbys may not have shared the outage.
+        await this.#delete('running', lock);
+        return true;
+      }
       this.#site.warn(`Warning: ${mark.node} has not returned, so the service continues from the last save.`);
+      await briefly(client.clock, reportAbsentFiles(this.#site, mark.node, mark.path));
+    }
     void this.#delete('holder', lock);
     return false;
   }
 
   /** Records that the service runs here. After a refusal, as on full disks, a later call is the retry. */
-  markRunning(lock: LockHandle, { clusterId, token }: TermId): Promise<void> {
+  markRunning(lock: LockHandle, { clusterId, token }: TermId, path: string): Promise<void> {
     const { client, name, node } = this.#site;
     const writes = [
-      { put: recordKey(name, 'holder'), value: JSON.stringify({ node, clusterId, token }) },
+      { put: recordKey(name, 'holder'), value: JSON.stringify({ node, path, clusterId, token }) },
       { put: recordKey(name, 'running'), value: '' },
     ];
     this.isAwaited = true;
@@ -148,7 +147,9 @@ export class Precedence {
     const read = () =>
       Promise.all([recordKey(name, 'holder'), headKey(name)].map((key) => client.kv.get(key)));
     const [entry, headEntry] = await outlastOutage(client.clock, read, { signal });
-    const mark = entry && parseValue<Mark>(entry, { node: 'string', clusterId: 'string', token: 'number' });
+    const mark =
+      entry &&
+      parseValue<Mark>(entry, { node: 'string', path: 'string', clusterId: 'string', token: 'number' });
     const head = headEntry && parseHead(headEntry);
     return mark && head && head.token <= mark.token ? { ...mark, node: escapeControls(mark.node) } : null;
   }

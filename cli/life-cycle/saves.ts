@@ -24,6 +24,8 @@ export class Saves {
   backoffMs = 0;
   /** Resolves when no save is in flight, to whether the last one has succeeded. */
   idle: Promise<boolean> = Promise.resolve(true);
+  /** A service that is being terminated cannot be paused. That is no problem, because the final save follows. */
+  isStopping = false;
   readonly lock: LockHandle;
   readonly #site: Site;
   readonly #store: FolderStore;
@@ -71,6 +73,10 @@ export class Saves {
       this.report(null);
       return true;
     } catch (error) {
+      if (this.isStopping && held.isTransient(error)) {
+        await held.saver.markAhead().catch(() => {});
+        return false;
+      }
       // A backoff widens what a crash loses, so it begins only with the report.
       if (++this.#failures < TRANSIENT_FAILURES_MAX && held.isTransient(error)) return false;
       this.backoffMs = Math.min(BACKOFF_MS_MAX, BACKOFF_FACTOR * (clock.now() - startedAtMs));

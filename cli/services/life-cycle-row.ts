@@ -48,8 +48,10 @@ export function withLifeCycle(
         ? `it fails at its start on ${nameOf(node)}, with exit code ${exitCode}`
         : `it has failed at ${countStarts(failures)} starts, last on ${nameOf(node)} with exit code ${exitCode}`,
     ),
-    ...newerFiles.map(
-      ({ node, path }) => `the service continued without the newer files in ${path} on ${nameOf(node)}`,
+    ...newerFiles.map(({ node, path, key }) =>
+      key === null || /\/newer-\d+$/.test(path)
+        ? `the service continued without the newer files in ${path} on ${nameOf(node)}`
+        : `the service continued without the files in ${path} on ${nameOf(node)}, which is away and may have newer ones`,
     ),
     ...candidates.flatMap(({ node, state, reason, warning }) => [
       ...(TROUBLES.has(state) ? [`${nameOf(node)} ${TROUBLES.get(state)}: ${reason}`] : []),

@@ -88,7 +88,7 @@ export function remedyForNewerFiles({ node, path, key }: NewerFilesFacts, name: 
   const copy = /\/(newer-\d+)$/.exec(path)?.[1];
   const advice = copy
     ? `to return to that copy, run sudo bramble folder restore ${word(name, 'NAME')} ${copy} on ${place}. Otherwise take what you need from it, and then delete it or move it out of the folder`
-    : `move the service back to ${place}. Its files win if no other node has saved by then; otherwise they become a copy, which this report then names`;
+    : `to return to those files, run sudo bramble folder restore ${word(name, 'NAME')} this-node on ${place}. After the service’s next save, they become a copy there, which this report then names`;
   if (key === null || !/^[\w./:@-]+$/.test(key)) return advice;
   return `${advice}. If ${place} will not run the service again, end this report with:\n  bramble kv delete ${key}`;
 }

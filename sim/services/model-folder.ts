@@ -32,7 +32,6 @@ export class Disk {
 
   setAsideAsNewer(): void {
     if (this.content !== null) this.newerCopies.set(`${PATH}/.bramble/newer-${this.content}`, this.content);
-    [this.content, this.marker] = [null, null];
   }
 }
 
@@ -76,9 +75,18 @@ export class ModelFolder implements FolderStore {
     return this.#disk.marker;
   }
 
-  async setAsideIfOutdated(): Promise<void> {
+  async catchUpIfOutdated(): Promise<void> {
     const head = await readHead(this.#client);
-    if (head !== null && isOutdated(this.#disk.marker, head)) this.#disk.setAsideAsNewer();
+    const [disk, { marker }] = [this.#disk, this.#disk];
+    if (head === null || marker === null || !isOutdated(marker, head)) return;
+    disk.setAsideAsNewer();
+    disk.content = head.content;
+    disk.marker = {
+      ...marker,
+      number: 0,
+      base: { token: head.token, number: head.number },
+      isAhead: undefined,
+    };
   }
 
   async listNewerCopies(): Promise<string[]> {

@@ -4,9 +4,15 @@ import { mkdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import test from 'ava';
 import { childrenOf } from '../../support/process-table.ts';
-import { sharedServer, startServer, type Teardown, temporaryFolder } from '../../support/processes.ts';
+import {
+  eventually,
+  sharedServer,
+  startServer,
+  type Teardown,
+  temporaryFolder,
+} from '../../support/processes.ts';
 import { elect, firstFolder, NOTES, queued, rowOf, shows } from '../folder/commands.ts';
-import { readCopies } from '../folder/support.ts';
+import { readCopies, readFiles } from '../folder/support.ts';
 
 const shared = sharedServer(test);
 const as = (node: string): string[] => ['--client-name', node, '--ttl', '6s', '--grace', '2s'];
@@ -36,15 +42,17 @@ test('after a shared outage, the standby waits for the holder that could not sav
 test('newer files that lose are reported, also while their node is off, until the owner removes them', async (t) => {
   const { server, one, two, standby } = await afterOutage(t, ['--holder-wait', '1s']);
   await standby.line(/^has first$/);
+  await shows(server, 'a', /"newer files".*on pi1, which is away/);
   const late = elect(server, 'a', one, as('pi1'));
-  await shows(server, 'a', new RegExp(`"newer files".*${one} on pi1`));
+  await shows(server, 'a', new RegExp(`"newer files".*newer files in ${one} on pi1`));
   writeFileSync(join(two, 'other'), '');
   await shows(server, 'a', /\.bramble\/newer-1 on pi1/);
   late.kill('SIGTERM');
   await late.ended;
   await shows(server, 'a', /newer-1 on pi1.*bramble kv delete/);
   t.deepEqual(readCopies(one), { 'newer-1': { note: 'first\n-stopped\n' } });
-  rmSync(join(one, '.bramble/newer-1'), { recursive: true });
+  t.deepEqual(readFiles(one), { note: 'first\n', other: '' }, 'a health check may need the folder');
+  rmSync(join(one, '.bramble'), { recursive: true });
   const resolved = elect(server, 'a', one, as('pi1'));
   await shows(server, 'a', /"level":"ok"/);
   standby.kill('SIGTERM');
@@ -84,7 +92,10 @@ test.serial(
   'the service’s own signal and timeout apply when bramble moves it, and when it is stopped',
   async (t) => {
     const server = shared();
-    const script = NOTES.replace('echo -stopped', 'sleep 0.5; echo -stopped').replace('TERM', 'USR2');
+    const script = NOTES.replace('echo -stopped', 'date >busy; sleep 1; echo -stopped').replace(
+      'TERM',
+      'USR2',
+    );
     const flags = (node: string) =>
       `--stop-signal usr2 --stop-timeout 1m --grace 50ms --prefer pi2 --prefer-after 0s --client-name ${node}`.split(
         ' ',
@@ -96,6 +107,7 @@ test.serial(
     second.kill('SIGTERM');
     await first.line(/^has first -stopped -stopped$/);
     t.is((await second.ended).code, 0);
+    t.notRegex(first.stderr, /Warning/);
   },
 );
 
@@ -141,3 +153,12 @@ test.serial(
     t.is(readFileSync(join(runtime, 'state'), 'utf8'), 'holding\n');
   },
 );
+
+test('in a unit with a folder, a daemon that goes into the background counts as failing', async (t) => {
+  const server = shared();
+  const args = ['elect', 'g', '--folder', await firstFolder(t, server, 'g'), '--', 'true'];
+  await eventually(async () => {
+    t.is((await server.run(args, { environment: { BRAMBLE_UNIT: 'bramble-failover@g.service' } })).code, 0);
+    return /fails at its start.*exit code 0|"failing"/.test(JSON.stringify(await rowOf(server, 'g')));
+  }, 'status reports it');
+});
