@@ -48,8 +48,8 @@ export function findVitalPath({ settings, folder: base }: Context, folder: Local
   return paths.find((path) => `${path}/`.startsWith(folder.path.replace(/\/?$/, '/'))) ?? null;
 }
 
-/** Prints the warnings about a folder that `enable` was given, and returns its notes. Refuses first files that no save could hold. */
-export async function reviewFolder({ output, settings }: Context, place: Place): Promise<readonly string[]> {
+/** Prints the warnings about a folder that `enable` was given, and returns its notes. */
+export async function reviewFolder({ output }: Context, place: Place): Promise<readonly string[]> {
   if (!existsSync(place.path)) return [];
   const { excess, notes, warnings } = await surveyFolder(place).catch((error: Error) => ({
     excess: null,
@@ -59,10 +59,7 @@ export async function reviewFolder({ output, settings }: Context, place: Place):
   for (const warning of warnings) output.message(`Warning: ${warning}`);
   if (excess === null) return notes;
   const problem = `${excess}, so it would never be saved. Move files out of it, or leave them on this node with --exclude.`;
-  if (settings.switch('first'))
-    throw badConfiguration(
-      [`Cannot declare the files in ${place.path} the first: ${problem}`, ...notes].join('\n'),
-    );
+  // Release 0.12.0 starts such a service, whose saves begin once its folder has shrunk.
   output.message(`Warning: ${place.path} is too large: ${problem}`);
   return notes;
 }
