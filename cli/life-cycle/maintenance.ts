@@ -6,6 +6,7 @@ import type { Client, LockHandle, LockInfo } from '../../core/index.ts';
 import { CommandError, EXIT } from '../process/exit.ts';
 import { reportKey } from '../services/folders.ts';
 import { recordKey, stateKey } from '../services/life-cycles.ts';
+import { placeOf } from '../services/rows.ts';
 import { type ClaimKind, companionLock, findClaim } from './claim.ts';
 import { pause, scoped } from './pause.ts';
 
@@ -54,13 +55,15 @@ export async function whileStopped<T>(
   }
 }
 
-function cannotStop(
+async function cannotStop(
+  client: Client,
   name: string,
   role: string,
   party: LockInfo['waiters'][number] | undefined,
-): CommandError {
-  const host = party?.address?.replace(/:\d+$/, '') ?? 'an unknown address';
-  const who = `${escapeControls(party?.client ?? 'a client')} at ${host}`;
+): Promise<CommandError> {
+  const nodes = (await client.status()).members.map((member) => ({ ...member, isDown: false, units: [] }));
+  const names = new Set([placeOf(party ?? {}, nodes), placeOf(party ?? {}, [])]);
+  const who = escapeControls([...names].join(' as '));
   return new CommandError(
     `Cannot stop "${name}": its ${role}, ${who}, runs an earlier release or lacks --folder. Upgrade bramble there and restart its unit, or stop that unit. Nothing was changed`,
     EXIT.no,
@@ -91,7 +94,8 @@ async function requireProgress(
     const position = (await findClaim(client, name, MAINTENANCE))?.position ?? 0;
     // Its keys also end with its term.
     if ((await client.locks.find(name))?.grants[0]?.token !== holder.token) continue;
-    if (keys.includes(null)) throw cannotStop(name, 'holder', holder);
-    if (position > 0 && elapsedMs > STANDBY_REACTION_MS) throw cannotStop(name, 'standby', waiters[0]);
+    if (keys.includes(null)) throw await cannotStop(client, name, 'holder', holder);
+    if (position > 0 && elapsedMs > STANDBY_REACTION_MS)
+      throw await cannotStop(client, name, 'standby', waiters[0]);
   }
 }
