@@ -9,10 +9,11 @@ import { type Source, untilUnchanged } from './sources.ts';
 import { Staging } from './staging.ts';
 import { Totals } from './walk.ts';
 
-/** `path` must be missing or empty. */
+/** `path` must be missing or empty. With `keepsJournals`, it also gets the journals whose database is missing. */
 export async function exportFolder(
   source: Source,
   path: string,
+  { keepsJournals = false } = {},
 ): Promise<{ savedAt: number; files: number }> {
   const isNew = (await mkdir(path, { recursive: true, mode: 0o700 })) !== undefined;
   if ((await readdir(path)).some((entry) => entry !== 'lost+found')) throw new Error('it is not empty');
@@ -21,7 +22,7 @@ export async function exportFolder(
   let isComplete = false;
   try {
     const { entries, savedAt } = await untilUnchanged(() => staging.receive(source));
-    const { included } = await select(entries, folder);
+    const { included } = await select(entries, folder, { keepsJournals });
     await staging.place(included, new Set([ROOT]));
     isComplete = true;
     return { savedAt, files: new Totals(included.values()).files };

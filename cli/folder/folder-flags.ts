@@ -55,6 +55,11 @@ export interface FolderOptions {
   readonly intervalMs: number;
 }
 
+/** A pattern may begin with the folder's own path. */
+export function relativePatterns(path: string, patterns: readonly string[]): string[] {
+  return patterns.map((pattern) => (pattern.startsWith(`${path}/`) ? pattern.slice(path.length) : pattern));
+}
+
 /** Returns null without --folder. */
 export function readFolder(context: Context): FolderOptions | null {
   const { command, settings, folder } = context;
@@ -69,9 +74,7 @@ export function readFolder(context: Context): FolderOptions | null {
   const intervalMs = settings.number('save-interval') as number;
   if (intervalMs < INTERVAL_MS_MIN) throw invalid(`--save-interval must be at least ${INTERVAL_MS_MIN}ms`);
   const path = fromFolder(folder, given);
-  const patterns = (settings.list('exclude') ?? []).map((pattern) =>
-    pattern.startsWith(`${path}/`) ? pattern.slice(path.length) : pattern,
-  );
+  const patterns = relativePatterns(path, settings.list('exclude') ?? []);
   const unsupported = patterns.find((pattern) => /^!|[{}]|(^|\/)\.\.(\/|$)|^[./]*$/.test(pattern));
   if (unsupported !== undefined)
     throw invalid(

@@ -129,11 +129,13 @@ export async function restore({
 
 /**
  * In `included`, a folder precedes its content. An excluded path is restored only if the node has nothing there, since
- * the next save drops it, and this may be the last copy. A journal of SQLite is restored exactly if its database is.
+ * the next save drops it, and this may be the last copy. A journal of SQLite is restored exactly if its database is,
+ * unless `keepsJournals` makes it count as an ordinary file.
  */
 export async function select(
   entries: Entries,
   folder: LocalFolder,
+  { keepsJournals = false } = {},
 ): Promise<{ included: Map<string, Saved>; skipped: string[] }> {
   const included = new Map<string, Saved>();
   const skipped: string[] = [];
@@ -144,7 +146,7 @@ export async function select(
   };
   for (const path of [...entries.keys()].sort()) {
     if (NEVER_SAVED.test(path) || (path !== ROOT && !included.has(parentOf(path)))) continue;
-    const database = await databaseOf(path, find);
+    const database = keepsJournals ? null : await databaseOf(path, find);
     if (database !== null && !included.has(database)) continue;
     const isExcluded = folder.isExcluded(database ?? path);
     if (isExcluded) skipped.push(path);

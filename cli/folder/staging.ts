@@ -17,7 +17,7 @@ import { makeStateFolder } from './markers.ts';
 import type { Saved, Sink } from './replay.ts';
 import { byDepth, walk } from './walk.ts';
 
-const STAGING = `${STATE_FOLDER}/incoming`;
+export const STAGING = `${STATE_FOLDER}/incoming`;
 /** What a user who may not give files away, or a file system without owners, responds with. */
 const NOT_PERMITTED = ['EPERM', 'EINVAL', 'ENOTSUP'];
 

@@ -90,7 +90,9 @@ async function keepLastSave({ client, lock, home }: Replacement, save: Entries):
   try {
     await makeStateFolder(home);
     await removeTree(home, UNFINISHED_COPY);
-    await exportFolder(lastSave(client, lock.name), join(home.path, UNFINISHED_COPY));
+    await exportFolder(lastSave(client, lock.name), join(home.path, UNFINISHED_COPY), {
+      keepsJournals: true,
+    });
     return await nameCopy(home, UNFINISHED_COPY, 'replaced');
   } catch (error) {
     if ((error as NodeJS.ErrnoException).syscall === undefined) throw error;

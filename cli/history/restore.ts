@@ -18,7 +18,15 @@ import { whileStopped } from '../life-cycle/maintenance.ts';
 import type { Context } from '../parsing/command.ts';
 import { nameCopy, replaceSave } from './replace-save.ts';
 import { takeSnapshot } from './snapshot.ts';
-import { type Choice, choose, describeError, failing, findPlace, openPlace } from './versions.ts';
+import {
+  type Choice,
+  choose,
+  describeError,
+  failing,
+  findPlace,
+  openPlace,
+  warnOfNamesake,
+} from './versions.ts';
 
 export function restoreVersion(context: Context, name: string, version: string): Promise<number> {
   const fail = failing(`Cannot restore "${name}" from ${version}`);
@@ -29,6 +37,7 @@ export function restoreVersion(context: Context, name: string, version: string):
 
 async function restore(context: Context, client: Client, name: string, version: string): Promise<void> {
   const { settings, output, environment } = context;
+  warnOfNamesake(context, version);
   const choice = await choose(context, name, version);
   const place = findPlace(context, name);
   const home = place === null && choice.type === 'copy' ? choice.home : await openPlace(place, name);

@@ -5,10 +5,12 @@ import { basename, dirname, join } from 'node:path';
 import { saveInBackup } from '../backup/backup-saves.ts';
 import { STATE_FOLDER } from '../folder/exclusions.ts';
 import { codeOf } from '../folder/file-calls.ts';
+import { relativePatterns } from '../folder/folder-flags.ts';
 import { LocalFolder, type Place } from '../folder/local-folder.ts';
 import { ASIDE_NAME, readMarker } from '../folder/markers.ts';
 import { findVitalPath } from '../folder/open-folder.ts';
 import { filesIn, type Source } from '../folder/sources.ts';
+import { STAGING } from '../folder/staging.ts';
 import { thisNode } from '../installation/node-config.ts';
 import type { Context } from '../parsing/command.ts';
 import { fromFolder, shellWord } from '../parsing/paths.ts';
@@ -41,7 +43,8 @@ export function failing(action: string): (error: unknown) => never {
 export function findPlace({ settings, folder: base }: Context, name: string): Place | null {
   const [given, unit] = [settings.text('folder'), findUnitFolder(name)];
   const path = given === null ? unit?.path : fromFolder(base, given);
-  return path === undefined ? null : { path, patterns: settings.list('exclude') ?? unit?.patterns ?? [] };
+  if (path === undefined) return null;
+  return { path, patterns: relativePatterns(path, settings.list('exclude') ?? unit?.patterns ?? []) };
 }
 
 export async function openPlace(place: Place | null, name: string): Promise<LocalFolder> {
@@ -70,6 +73,15 @@ async function pathOf(context: Context, name: string, version: string, place: Pl
   return /^[^/]+\.backup$/.test(version) && !existsSync(path)
     ? join(thisNode.backupSettings().folder, version)
     : path;
+}
+
+/** An owner may have exported a version under its own name, and corrected the files there. */
+export function warnOfNamesake({ folder, output }: Context, version: string): void {
+  const isName = version === LAST_SAVE || version === THIS_NODE || ASIDE_NAME.test(version);
+  if (isName && basename(folder) !== STATE_FOLDER && existsSync(fromFolder(folder, version)))
+    output.message(
+      `Warning: ${version} means the version of that name. For the folder here, write ./${version}.`,
+    );
 }
 
 /** With `isWhole`, a copy includes the files that the service now excludes, which may be why it was kept. */
@@ -104,5 +116,7 @@ export async function choose(
     return { type: 'copy', source: isWhole ? filesIn(new LocalFolder(path, [])) : source, home, name: copy };
   }
   const isOwn = place !== null && existsSync(place.path) && realpathSync(place.path) === folder.path;
+  if (!isOwn && (await folder.stat(STAGING)) !== null && (await readMarker(folder)) === null)
+    throw new Error(`${path} is incomplete, because its export has not finished. Export it again`);
   return { type: isOwn ? 'own' : 'other', source };
 }

@@ -72,6 +72,15 @@ test.serial('if the last save is damaged, each node keeps its files for good', a
   t.deepEqual([readFiles(path), readCopies(path)], [{ a: 'new' }, { 'original-1': { a: 'old' } }]);
 });
 
+test.serial('the replaced files include a journal whose database was renamed', async (t) => {
+  const service = await newService(t);
+  const old = { 'app.db.bak': 'pages', 'app.db-wal': 'latest' };
+  const { path, stop } = await service.first(old);
+  await stop();
+  await replace(service, path, from(service.node({ 'app.db': 'new' })));
+  t.deepEqual(readCopies(path), { 'replaced-1': old });
+});
+
 test.serial('a folder that keeps changing is no version', async (t) => {
   const path = (await newService(t)).node({ a: '' });
   const folder = new LocalFolder(path, []);
