@@ -1,5 +1,7 @@
 /** Results that name their jobs: each record is `LOG/QUEUE/OFFSET`, a tab, and the job's output. */
 
+import { queueOf, readView } from '../../core/client/recipes/queue/layout.ts';
+import { parkedJobs, parkedRange } from '../../core/client/recipes/queue/parked-log.ts';
 import type { BatchProgress, Client } from '../../core/index.ts';
 import { recordJson } from '../io/record-text.ts';
 import type { Context } from '../parsing/command.ts';
@@ -41,6 +43,17 @@ async function findResults(
   return found;
 }
 
+/** Omits the jobs of an earlier log of this name, whose offsets now belong to other jobs. */
+async function* parkedOffsets(
+  client: Client,
+  { log, name }: QueueName,
+): AsyncGenerator<number, void, undefined> {
+  const queue = queueOf(client, log, name, 'list the parked jobs of');
+  const { position } = await readView(queue);
+  for await (const { job } of parkedJobs(queue, (await parkedRange(queue))?.high ?? 0))
+    if (job.generation === position?.generation) yield job.offset;
+}
+
 /** Prints the results of an ended batch in the order of its jobs. Returns the offsets of the jobs that have none. */
 export async function printResults(
   { output, settings }: Context,
@@ -52,9 +65,7 @@ export async function printResults(
   if (batch.total === 0) return [];
   const found = await findResults(client, queue, results, batch);
   // A parked job has no result, so any that names it is left from an earlier queue of this name.
-  if (batch.parked > 0)
-    for await (const { offset, cause } of client.queues.parked(queue.log, queue.name))
-      if (cause !== 'log-replaced') found.delete(offset);
+  if (batch.parked > 0) for await (const offset of parkedOffsets(client, queue)) found.delete(offset);
   const missing: number[] = [];
   for (let offset = batch.from; offset < batch.to; offset++) {
     let data = found.get(offset);
