@@ -48,6 +48,8 @@ export class CommandSlot {
   /** True once the watcher has failed to renew the lease or kill the job in time, so the wrapper kills it. */
   #isWatcherStalled = false;
   #child: ChildProcess | null = null;
+  /** True from CMD's exit until its captured output is reported. */
+  #awaitsOutput = false;
   #fallbackTimer: NodeJS.Timeout | null = null;
 
   /** Moves this process into the slot's new cgroup. */
@@ -138,7 +140,8 @@ export class CommandSlot {
   /** Reports a signal that the wrapper has received. Call the result once it is known whether CMD's group got it too. */
   onSignal(signal: NodeJS.Signals): (wasForGroup: boolean) => void {
     const hadCommand = this.#child !== null;
-    if (hadCommand) this.#options.send({ type: 'signalled', signal });
+    // The signal may also kill a filter. The watcher must learn of it first, or it would commit the incomplete output.
+    if (hadCommand || this.#awaitsOutput) this.#options.send({ type: 'signalled', signal });
     return (wasForGroup) => {
       if (!hadCommand || (this.#relaysSignals && !wasForGroup))
         this.#options.send({ type: 'signal', signal });
@@ -174,8 +177,12 @@ export class CommandSlot {
       const end = { type: 'ended', exit, signal } as const;
       // With `input`, CMD runs once per record, so this run's exit status is not that of the whole command.
       if (input === undefined) this.commandEnd = end;
-      if (capture === undefined) this.#options.send(end);
-      else void capture.finish().then((captured) => this.#options.send({ ...end, captured }));
+      if (capture === undefined) return this.#options.send(end);
+      this.#awaitsOutput = true;
+      void capture.finish().then((captured) => {
+        this.#awaitsOutput = false;
+        this.#options.send({ ...end, captured });
+      });
     });
     this.#watchLease();
   }

@@ -30,7 +30,8 @@ function happensWithin(event: Promise<unknown> | undefined, waitMs: number): Pro
     const timer = setTimeout(() => setImmediate(resolve, false), waitMs);
     void Promise.resolve(event).then(() => {
       clearTimeout(timer);
-      resolve(true);
+      // A signal that has closed the pipe, by killing its writer, is handled only in the next turn of the event loop.
+      setImmediate(resolve, true);
     });
   });
 }

@@ -62,6 +62,17 @@ test.serial('late output is part of a result, and a background process causes on
   t.regex((await run('work wait a --name q --print a')).stderr, /4 jobs are without a tagged result in "a"/);
 });
 
+test.serial(
+  'a stop that also ends a filter returns the job, and commits no part of its output',
+  async (t) => {
+    await submit('d', 'one');
+    const script = 'echo heading; (while kill -0 $$; do sleep 0.1; done; kill $PPID) 2>/dev/null &';
+    const { stderr } = await work('d --name q --results d.out', script).ended;
+    t.regex(stderr, /job 0 of "d" will run again/);
+    t.like(await run('read d.out'), { code: 0, stdout: '' });
+  },
+);
+
 test.serial('a mistyped queue, skipped jobs and a queue that feeds itself are reported', async (t) => {
   await submit('b', 'one');
   const { stderr } = await work('b --name q --results b --from end --no-follow', 'cat').ended;
