@@ -71,3 +71,29 @@ export function sqlite(name: string): Service {
     list: async (holder) => (await request(holder, '')).split(' '),
   };
 }
+
+export function redis(bed: Bed, address: string): Service {
+  const request = (node: TestNode, line: string) =>
+    bed.on(node, `timeout 5 redis-cli -e -h ${address} ${line}`);
+  return {
+    program: 'redis-server',
+    ...onAddress(address),
+    itemsMax: Number.POSITIVE_INFINITY,
+    store: (item, holder) => request(holder, `sadd items ${item}`),
+    list: async (holder) => (await request(holder, 'smembers items')).split('\n'),
+  };
+}
+
+export function postgres(bed: Bed, name: string): Service {
+  const request = (node: TestNode, sql: string) =>
+    bed.on(node, `timeout 10 psql -h ${node.address} -U postgres -Atc "${sql}"`);
+  return {
+    program: 'postgres',
+    lock: name,
+    unit: `bramble-failover@${name}`,
+    itemsMax: Number.POSITIVE_INFINITY,
+    store: (item, holder) =>
+      request(holder, `create table if not exists items (item text); insert into items values ('${item}')`),
+    list: async (holder) => (await request(holder, 'select item from items')).split('\n'),
+  };
+}

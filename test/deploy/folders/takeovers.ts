@@ -1,22 +1,31 @@
-// Debian's Mosquitto, dnsmasq as a DHCP server, and a busy SQLite writer keep their files through takeovers, on three
-// nodes with systemd. Mosquitto is set up with the recipe's commands. A fault hits a whole node, so the services
-// usually move together.
-
-import { execFileSync } from 'node:child_process';
-import { existsSync, readFileSync, writeFileSync } from 'node:fs';
+import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
-import test, { type ExecutionContext } from 'ava';
+import type { ExecutionContext } from 'ava';
 import { ROOT } from '../../../deploy/build/places.ts';
-import { packageFor } from '../../support/build.ts';
-import { Bed, type TestNode } from '../../support/nodes/bed.ts';
+import type { TestNode } from '../../support/nodes/bed.ts';
 import { installDocker } from '../../support/nodes/docker.ts';
-import { offerPackages } from '../../support/nodes/repository.ts';
-import { eventually, Scope, temporaryFolder } from '../../support/processes.ts';
-import { Census } from './census.ts';
+import {
+  bed,
+  census,
+  copyTo,
+  freeze,
+  holderOf,
+  nodes,
+  onAll,
+  otherThan,
+  STEP_TIMEOUT_MS,
+  services,
+  settled,
+  step,
+  units,
+  until,
+  use,
+  useCluster,
+  watch,
+} from './cluster.ts';
 import { dnsmasq, mosquitto, type Service, sqlite } from './services.ts';
 
-const STEP_TIMEOUT_MS = 20 * 60_000;
 const PACKAGES = ['mosquitto', 'mosquitto-clients', 'dnsmasq-base', 'iputils-arping'];
 /** The test shortens the intervals, Mosquitto's own among them, to a second each. */
 const FAST = '--save-interval 1s';
@@ -26,16 +35,7 @@ const PROMISE_MS = 5_000;
 /** What the SQLite writer lists first: for each database, the result of `integrity_check` and the sum of all balances. */
 const INTACT = 'ok:0,ok:0';
 
-const suite = new Scope();
-let bed: Bed;
-let nodes: TestNode[];
-let census: Census;
-let services: Service[];
 let broker: string;
-
-const onAll = (line: string): Promise<string[]> => Promise.all(nodes.map((node) => bed.on(node, line)));
-const otherThan = (node: TestNode): TestNode => nodes.find((each) => each !== node)!;
-const units = (): string => services.map(({ unit }) => unit).join(' ');
 
 /** The recipe's blocks for the first node and for the others. */
 function recipe(): string[] {
@@ -48,50 +48,6 @@ function recipe(): string[] {
 /** The recipe's command for a standby, with more flags. */
 const enableBroker = (flags: string): string =>
   /bramble vip enable.*/.exec(recipe()[1]!)![0].replace(' -- ', ` ${flags} -- `);
-
-async function until<T>(description: string, attempt: () => Promise<T>): Promise<T> {
-  let result: PromiseSettledResult<T> | undefined;
-  await eventually(async () => {
-    [result] = await Promise.allSettled([attempt()]);
-    return result.status === 'fulfilled' || sleep(200, false);
-  }, description).catch((error: Error) => {
-    throw new Error(`${error.message}: ${(result as PromiseRejectedResult).reason}`);
-  });
-  return (result as PromiseFulfilledResult<T>).value;
-}
-
-async function holderOf({ program }: Service, former?: TestNode): Promise<TestNode> {
-  return until(`${program} runs`, async () => {
-    const names = census.nodesOf(program).filter((name) => name !== former?.name);
-    return nodes.find(({ name }) => names.join() === name) ?? Promise.reject(new Error(`on ${names}`));
-  });
-}
-
-async function use<T>(service: Service, call: (holder: TestNode, other: TestNode) => Promise<T>): Promise<T> {
-  const holder = await holderOf(service);
-  return until(`${service.program} responds`, () => call(holder, otherThan(holder)));
-}
-
-/** Waits until each service runs once, has two standbys, and is being saved. */
-async function settled(): Promise<void> {
-  await until('all services are well', async () => {
-    const rows = JSON.parse(await bed.on(nodes[0]!, 'bramble status --json')).services as Record<
-      string,
-      string[]
-    >[];
-    const well = rows.filter(({ problems, standbys }) => problems?.length === 0 && standbys?.length === 2);
-    const isSingle = services.every(({ program }) => census.nodesOf(program).length === 1);
-    if (well.length !== services.length || !isSingle) throw new Error(JSON.stringify(rows));
-  });
-  census.excused = null;
-}
-
-function freeze(node: TestNode, isFrozen: boolean): void {
-  const paths = ['', '/unified'].map(
-    (part) => `/sys/fs/cgroup${part}/${bed.name}-${node.name}/cgroup.freeze`,
-  );
-  writeFileSync(paths.find((path) => existsSync(path))!, isFrozen ? '1' : '0');
-}
 
 const routes = (node: TestNode, verb: string): Promise<string> =>
   bed.on(
@@ -135,58 +91,23 @@ async function savedTwice({ lock }: Service, node: TestNode): Promise<void> {
   await bed.on(node, `bramble kv watch _bramble/folders/${lock} | grep -m1 savedAt`);
 }
 
-function step(title: string, run: (t: ExecutionContext) => Promise<void>): void {
-  test.serial(title, async (t) => {
-    t.timeout(STEP_TIMEOUT_MS);
-    await run(t).catch(async (error: unknown) => {
-      for (const node of nodes) freeze(node, false);
-      const journal = `journalctl --unit='bramble-*@*' --lines=200 | grep -v 'Saving in-memory' | tail -40`;
-      for (const node of nodes) t.log((await bed.ssh(node, journal, 10_000)).stdout);
-      throw error;
-    });
-    t.deepEqual([...census.overlaps], []);
-  });
-}
-
-async function startCluster(): Promise<void> {
-  bed = await Bed.open(suite);
-  nodes = [1, 2, 3].map((index) => bed.node(index));
-  broker = bed.node(73).address;
-  const deb = await packageFor(temporaryFolder(suite));
+async function installClients(node: TestNode): Promise<void> {
   const scripts = ['sqlite-writer', 'dhcp-client'];
-  const prepare = async (node: TestNode): Promise<void> => {
-    await bed.start(node);
-    await offerPackages(bed, node, PACKAGES);
-    const files = [deb, ...scripts.map((name) => join(import.meta.dirname, `${name}.py`))];
-    execFileSync('scp', ['-q', ...bed.sshOptions, ...files, `pi@${node.address}:`]);
-    await bed.on(
-      node,
-      `set -e; dpkg --install ~pi/bramble_*.deb
-      echo 'APT::Get::Assume-Yes "true";' >/etc/apt/apt.conf.d/yes
-      apt-get install mosquitto-clients dnsmasq-base iputils-arping
-      for name in ${scripts.join(' ')}; do
-        sed '1i#!/usr/bin/python3' ~pi/$name.py | install /dev/stdin /usr/local/bin/$name
-      done`,
-    );
-  };
-  await Promise.all(nodes.map(prepare));
-  await bed.on(nodes[0]!, 'bramble init');
-  const invitation = (await bed.on(nodes[0]!, 'bramble invite')).trim();
-  for (const node of nodes.slice(1)) await bed.on(node, `echo '${invitation}' | bramble join`);
-  census = new Census(bed.name, []);
-  suite.teardown(() => census.stop());
-}
-
-function watch(running: Service[]): void {
-  services = running;
-  census.stop();
-  census = new Census(
-    bed.name,
-    services.map(({ program }) => program),
+  copyTo(
+    node,
+    scripts.map((name) => join(import.meta.dirname, `${name}.py`)),
+  );
+  await bed.on(
+    node,
+    `set -e; apt-get install mosquitto-clients dnsmasq-base iputils-arping
+    for name in ${scripts.join(' ')}; do
+      sed '1i#!/usr/bin/python3' ~pi/$name.py | install /dev/stdin /usr/local/bin/$name
+    done`,
   );
 }
 
 async function followRecipe(t: ExecutionContext): Promise<void> {
+  broker = bed.node(73).address;
   const [pi1, ...others] = nodes as [TestNode, ...TestNode[]];
   await bed.on(
     pi1,
@@ -336,16 +257,8 @@ async function takeOverEach(t: ExecutionContext, takeovers: number): Promise<voi
   }
 }
 
-function useCluster(): void {
-  test.before(async (t) => {
-    t.timeout(STEP_TIMEOUT_MS);
-    await startCluster();
-  });
-  test.after.always(suite.close);
-}
-
 export function defineFolderTests(takeovers: number): void {
-  useCluster();
+  useCluster(PACKAGES, installClients);
 
   step('the recipe takes a running Mosquitto to one that moves with its retained messages', followRecipe);
 
@@ -358,7 +271,7 @@ export function defineFolderTests(takeovers: number): void {
 }
 
 export function defineContainerTest(takeovers: number): void {
-  useCluster();
+  useCluster(PACKAGES, installClients);
 
   step(`a container keeps its files through ${takeovers} takeovers, and never runs twice`, async (t) => {
     await addContainer();

@@ -153,6 +153,19 @@ export class Bed {
     this.#running.delete(node.name);
   }
 
+  /** Shuts the node down in order, and waits until it is off. */
+  async powerOff(node: TestNode): Promise<void> {
+    // The shutdown may end the connection before the command has returned.
+    await this.ssh(node, 'systemctl poweroff', WAIT_TIMEOUT_MS);
+    await this.#running.get(node.name)?.ended;
+    this.#running.delete(node.name);
+  }
+
+  /** Switches the node's port on the switch on or off. */
+  setLink(node: TestNode, state: 'up' | 'down'): void {
+    execFileSync('nsenter', [...this.#inside('-n'), 'ip', 'link', 'set', node.name, state]);
+  }
+
   /** Cuts the power of all these nodes at once, and starts them again as another kind. */
   async restartAs(nodes: readonly TestNode[], kind: NodeKind): Promise<void> {
     await Promise.all(nodes.map((node) => this.cutPower(node)));
