@@ -35,6 +35,12 @@
         name: bramble
         tasks_from: ready
 
+    - name: Guard the services
+      ansible.builtin.include_role:
+        name: bramble
+        tasks_from: guard
+      when: reboot_named | length == 0 or inventory_hostname in reboot_named
+
     - name: Order the nodes
       ansible.builtin.group_by:
         key: "bramble_reboot_{{ 'last' if (bramble_quorum.stdout | from_json).leader == bramble_id else 'first' }}"

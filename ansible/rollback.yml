@@ -30,6 +30,14 @@
         fail_msg: "{{ inventory_hostname }} has {{ bramble_found.version }} and no previous package to return to."
         quiet: true
 
+    - name: Guard the services
+      ansible.builtin.include_role:
+        name: bramble
+        tasks_from: guard
+      vars:
+        bramble_target: "{{ bramble_found.current if bramble_found.next != '' else bramble_found.previous }}"
+      when: bramble_found.build == bramble_from or bramble_found.next != ''
+
 - name: Roll back one node at a time
   hosts: bramble
   become: true

@@ -28,6 +28,12 @@
         tasks_from: preflight
       when: inventory_hostname in groups['bramble']
 
+    - name: Guard the services
+      ansible.builtin.include_role:
+        name: bramble
+        tasks_from: guard-site
+      when: bramble_found.unsaved | default(false)
+
     - name: Check the monitoring
       ansible.builtin.include_role:
         name: monitoring

@@ -22,6 +22,14 @@
         tasks_from: ready
       run_once: true
 
+    - name: Guard the services
+      ansible.builtin.include_role:
+        name: bramble
+        tasks_from: guard
+      vars:
+        bramble_target: "{{ bramble_package_version }}"
+      when: bramble_found.build != bramble_build
+
 - name: Upgrade one node at a time
   hosts: bramble
   become: true

@@ -16,6 +16,7 @@ import {
   FOLDER_EXPORT,
   FOLDER_HISTORY,
   FOLDER_INIT,
+  FOLDER_RENAME,
   FOLDER_RESTORE,
 } from './commands/folder.ts';
 import { KEY_DERIVE, KEY_NEW } from './commands/key.ts';
@@ -32,6 +33,7 @@ import { APPEND, READ, TAIL } from './commands/records.ts';
 import { SERVER } from './commands/server.ts';
 import { SERVICE_LIST, SERVICE_REGISTER, SERVICE_WATCH } from './commands/service.ts';
 import { FINISH_MOVE, FOLLOW_MEMBERS, INIT, INVENTORY, INVITE, JOIN } from './commands/setup.ts';
+import { UNIT_COMMANDS } from './commands/units.ts';
 import { VERSION } from './commands/version.ts';
 import { VIP, VIP_ENABLE } from './commands/vip.ts';
 import { WORK_COMMANDS } from './commands/work.ts';
@@ -64,11 +66,13 @@ export const COMMANDS: readonly Command[] = [
   VIP,
   VIP_ENABLE,
   FAILOVER_ENABLE,
+  ...UNIT_COMMANDS,
   MOVE,
   FOLDER_INIT,
   FOLDER_HISTORY,
   FOLDER_EXPORT,
   FOLDER_RESTORE,
+  FOLDER_RENAME,
   FOLDER_DELETE,
   CHECK_HEALTH,
   RUN_CHECK,

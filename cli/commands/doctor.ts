@@ -114,7 +114,8 @@ async function* checkInstallation(config: ServerConfig): AsyncGenerator<Finding>
     import('../services/units.ts'),
   ]);
   const hasVirtualAddress = (await readUnits()).some(({ kind }) => kind === 'address');
-  const advice = await adviseOnUfw(config.listen, { hasVirtualAddress });
+  const servicePorts = await (await import('../doctor/service-ports.ts')).findServicePorts();
+  const advice = await adviseOnUfw(config.listen, { hasVirtualAddress, servicePorts });
   if (advice !== null) yield warning('firewall', advice.text, advice.remedy);
 }
 

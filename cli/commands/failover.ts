@@ -2,26 +2,37 @@
 
 import { NAME_PATTERN } from '../../core/base/limits.ts';
 import { CONTAINER_FLAG, runsJob, UNIT_CONTAINER_HELP } from '../container/container-flags.ts';
+import { PREFER_FLAGS, readPreferredNode } from '../election/prefer-flags.ts';
 import { readStopOptions, STOP_FLAGS } from '../election/service-flags.ts';
 import { FIRST_FLAG, FOLDER_FLAGS, readFolder, UNIT_FOLDER_HELP } from '../folder/folder-flags.ts';
+import { CHECK_FLAGS, readCheck } from '../health/check-flags.ts';
+import { GRACE_FLAG, readTtl, TTL_FLAG } from '../lock/hold-flags.ts';
 import type { Command } from '../parsing/command.ts';
 import { CLIENT_FLAGS } from '../parsing/flags.ts';
 import { EXIT, wrongUsage } from '../process/exit.ts';
+
+const SAVED_FLAGS = [
+  ...CHECK_FLAGS,
+  ...PREFER_FLAGS,
+  { ...TTL_FLAG, default: '30s' },
+  GRACE_FLAG,
+  ...STOP_FLAGS,
+];
 
 export const FAILOVER_ENABLE: Command = {
   words: ['failover', 'enable'],
   family: 'local',
   summary: 'Run CMD on one node at a time, as a systemd unit',
   details: [
-    'Run it as root on every node that can run CMD. It needs the Debian package. It saves CMD in /etc/bramble/failover/NAME.env, keeps that file’s other lines, and enables and starts bramble-failover@NAME, which runs bramble elect NAME. A repeated command replaces the flags and CMD, and restarts the unit if they changed. With --json, it prints {"name","unit","file","messages"}.',
+    'Run it as root on every node that can run CMD. It needs the Debian package. It saves CMD in /etc/bramble/failover/NAME.env, keeps that file’s other lines, and enables and starts bramble-failover@NAME, which runs bramble elect NAME. A repeated command replaces the flags and CMD, and restarts the unit if they changed. The check, the preference, --ttl and --grace stay unless you give them; to remove one, delete its line in the file. With --json, it prints {"name","unit","file","messages"}.',
     UNIT_CONTAINER_HELP,
     UNIT_FOLDER_HELP,
-    'To undo it, run systemctl disable --now bramble-failover@NAME.',
+    'To undo it, run bramble failover disable NAME.',
   ],
   positionals: [{ name: 'NAME' }],
   child: 'optional',
   flags: [
-    ...STOP_FLAGS.map((flag) => ({ ...flag, isFlagOnly: true })),
+    ...SAVED_FLAGS.map((flag) => ({ ...flag, isFlagOnly: true })),
     CONTAINER_FLAG,
     ...FOLDER_FLAGS,
     FIRST_FLAG,
@@ -40,7 +51,8 @@ export const FAILOVER_ENABLE: Command = {
       );
     if (!runsJob(context))
       throw wrongUsage('bramble failover enable: the command to run is missing; pass -- CMD or --container');
+    for (const validate of [readCheck, readPreferredNode, readTtl]) validate(context);
     const options = { folder: readFolder(context), ...readStopOptions(context) };
-    return (await import('../units/enable-failover.ts')).enableFailover(context, name, options);
+    return (await import('../units/enable-failover.ts')).enableFailover(context, name, SAVED_FLAGS, options);
   },
 };

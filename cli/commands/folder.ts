@@ -29,8 +29,8 @@ const PLACE_FLAGS: readonly Flag[] = [
   },
 ];
 
-function readName({ positionals }: Context): string {
-  const name = (positionals[0] as string).trim();
+function readName({ positionals }: Context, at = 0): string {
+  const name = (positionals[at] as string).trim();
   return lockName(isIPv4(name) ? `vip-${name}` : name, `Cannot use the name ${JSON.stringify(name)}`);
 }
 
@@ -124,6 +124,27 @@ export const FOLDER_EXPORT: Command = {
   async run(context) {
     const path = fromFolder(context.folder, context.positionals[1] as string);
     return (await import('../history/export.ts')).exportVersion(context, readName(context), path);
+  },
+};
+
+export const FOLDER_RENAME: Command = {
+  ...CLIENT_COMMAND,
+  words: ['folder', 'rename'],
+  summary: 'Let a folder and its saves follow a new name or address',
+  details: [
+    'Disable the service on every node, run this command on each, and enable the service as NEW. The first run moves the saves, and each run assigns its node’s folder to NEW. No file changes, and earlier backups keep the old name. With --json, it prints {"name","folder"}.',
+  ],
+  positionals: [{ name: 'OLD' }, { name: 'NEW' }],
+  flags: [...PLACE_FLAGS.filter(({ name }) => name === 'folder'), ...CLIENT_FLAGS],
+  exits: [EXIT.no, ...CONNECTION_EXITS],
+  exitNotes: ['1 nothing is saved, NEW has another save, or the service still has a holder after 40 s.'],
+  examples: ['sudo bramble folder rename 192.168.1.83 192.168.178.83'],
+  async run(context) {
+    return (await import('../history/rename.ts')).renameFolder(
+      context,
+      readName(context),
+      readName(context, 1),
+    );
   },
 };
 

@@ -108,7 +108,7 @@ export const INVENTORY: Command = {
   words: ['inventory'],
   summary: 'Print this node’s cluster as an Ansible inventory',
   details: [
-    'Run it on any node; it needs no root. With this inventory, site.yml adopts the cluster, and installs Prometheus and Grafana on that node. The inventory has no secrets. With --json, it is printed as JSON, which Ansible also reads.',
+    'Run it on any node; it needs no root. With this inventory, site.yml adopts the cluster, and installs Prometheus and Grafana on that node. Run as root, it also has this node’s addresses, services and workers, with any password in their settings; otherwise it has no secrets. With --json, it is printed as JSON, which Ansible also reads.',
   ],
   flags: [JSON_FLAG, QUIET_FLAG],
   exits: [EXIT.no],
@@ -135,5 +135,5 @@ export const FOLLOW_MEMBERS: Command = {
   details: ['bramble-members.service runs this command when the agent has recorded new members.'],
   flags: [],
   examples: ['bramble follow-members'],
-  run: async () => (await import('../setup/follow-members.ts')).followMembers(),
+  run: async (context) => (await import('../setup/follow-members.ts')).followMembers(context),
 };

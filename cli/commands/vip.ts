@@ -54,7 +54,7 @@ export const VIP_ENABLE: Command = {
     'It saves them in /etc/bramble/vip/ADDRESS.env, enables and starts bramble-vip@ADDRESS, and prints the unit’s first messages. A repeated command replaces the saved flags and CMD, and restarts the unit if they changed. Without flags and CMD, it keeps them. With --json, it prints {"address","unit","file","messages"}.',
     UNIT_CONTAINER_HELP,
     UNIT_FOLDER_HELP,
-    'To undo it, run systemctl disable --now bramble-vip@ADDRESS.',
+    'To undo it, run bramble vip disable ADDRESS.',
   ],
   positionals: [{ name: 'ADDRESS' }],
   child: 'optional',

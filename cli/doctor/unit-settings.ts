@@ -12,7 +12,7 @@ import type { NodeConfig } from '../installation/node-config.ts';
 import { closestMatch } from '../parsing/arguments.ts';
 import type { Command } from '../parsing/command.ts';
 import { variableName } from '../parsing/read-settings.ts';
-import { runsContainer } from '../units/drop-in.ts';
+import { readDescription } from '../units/installed.ts';
 import { type Finding, ok, warning } from './finding.ts';
 
 const ABOUT = 'unit settings';
@@ -78,7 +78,10 @@ function checkFile(
   const entries = parseEnvironmentFile(text);
   const values = new Map(entries.map(({ name, value }) => [name, value]));
   // A container takes the place of the command, so a grace period has an effect.
-  if (template?.name === 'vip' && runsContainer({ template: 'vip', name: basename(path, '.env') }))
+  if (
+    template?.name === 'vip' &&
+    readDescription({ template: 'vip', name: basename(path, '.env') }).container !== null
+  )
     values.set(template.commandVariable, 'container');
   const findings = entries.flatMap((entry) => {
     const problem =

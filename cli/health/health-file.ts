@@ -27,8 +27,8 @@ export function writeHealthFile(context: Context, problem: string | null): void 
 export const hasUnitSettled = (address: string): boolean =>
   ['state', 'unhealthy'].some((name) => existsSync(`/run/bramble-vip/${address}/${name}`));
 
-/** Whether a `bramble-vip@` unit of this machine holds its address. */
-export function holdsAddress(folder = '/run/bramble-vip'): boolean {
+/** Whether a unit of this machine holds its address or runs its service. */
+export function holdsService(folder = '/run/bramble-{vip,failover}'): boolean {
   return globSync(`${folder}/*/state`).some((path) => {
     try {
       return /^(holding|last-resort|stopping)$/m.test(readFileSync(path, 'utf8'));

@@ -15,7 +15,7 @@ import { thisNode } from '../installation/node-config.ts';
 import type { Context } from '../parsing/command.ts';
 import { fromFolder, shellWord } from '../parsing/paths.ts';
 import { CommandError, EXIT, exitForError } from '../process/exit.ts';
-import { findUnitFolder } from '../units/unit-folder.ts';
+import { findUnitFolder } from '../units/installed.ts';
 
 export const LAST_SAVE = 'last-save';
 export const THIS_NODE = 'this-node';

@@ -47,6 +47,14 @@ export function formatCommandLine(words: readonly string[]): string {
     .join(' ');
 }
 
+/** The reverse of `formatCommandLine`. Unlike in a shell, a backslash also escapes inside single quotes. */
+export function splitCommandLine(line: string): string[] {
+  const parts = /'((?:\\.|[^'\\])*)'?|"((?:\\.|[^"\\])*)"?|(\\.|[^\s'"\\])/gs;
+  return (line.match(new RegExp(`(?:${parts.source})+`, 'gs')) ?? []).map((word) =>
+    word.replace(parts, '$1$2$3').replace(/\\(.)/gs, '$1'),
+  );
+}
+
 /** Like `parseEnvironmentFile`, but ends a value with an unclosed quote at its line, as its author has meant it. */
 function intendedEntries(text: string): Entry[] {
   const entries = parseEnvironmentFile(text);

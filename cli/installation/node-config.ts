@@ -36,6 +36,9 @@ import {
   type ServerFile,
 } from './schema.ts';
 
+/** These read the client key and the servers' addresses only at their start. */
+export const INSTANCE_UNITS = ['bramble-vip@*', 'bramble-failover@*', 'bramble-work@*'];
+
 const KEY_ROLES = ['cluster', 'client', 'observer', 'gateway'] as const;
 
 /** The files with a secret, each with the only user who may read it. */
@@ -54,6 +57,7 @@ type FileName =
   | Secret
   | 'agent.env'
   | 'client.env'
+  | 'tokens.limits.json'
   | 'moving'
   | 'former-cluster.json'
   | UnitFile;
@@ -141,7 +145,8 @@ export class NodeConfig {
       string,
     ][]) {
       if (this.has(name)) continue;
-      const reader: string | undefined = SECRET_READERS[name as Secret];
+      const reader: string | undefined =
+        SECRET_READERS[name === 'tokens.limits.json' ? 'tokens.json' : (name as Secret)];
       writeFile(
         this.path(name),
         text,
@@ -163,13 +168,13 @@ export class NodeConfig {
     // A server that listed only itself would start a second cluster after losing its data, instead of recovering it.
     if (others.length > 0) this.#update('server', { peers: undefined, join: others });
     if (this.read('backup')?.servers !== undefined) this.#update('backup', { servers: servers.join(',') });
-    // A restart moves a virtual address. A client that knows three servers finds further ones by itself.
+    // A restart moves a service, or interrupts a job. A client that knows three servers finds further ones by itself.
     const known = this.read('client')?.servers ?? [];
     const knewFew = servers.filter((server) => known.includes(server)).length < Math.min(3, servers.length);
     const agentPort = portOf(this.read('agent')?.listen ?? '') || AGENT_PORT;
     const agents = servers.map((server) => `${hostOf(server)}:${agentPort}`);
     return [
-      ...(this.#update('client', { servers }) && knewFew ? ['bramble-vip@*'] : []),
+      ...(this.#update('client', { servers }) && knewFew ? INSTANCE_UNITS : []),
       ...(this.#update('gateway', { servers }) ? ['bramble-gateway'] : []),
       ...(this.#update('agent', { agents }) ? ['bramble-agent'] : []),
     ];
@@ -279,6 +284,7 @@ export function initialFiles(server: ServerFile, servers: readonly string[], sec
     'observer.key': derived('observer'),
     'gateway.key': derived('gateway'),
     'agent.token': secrets.agentToken,
+    ...(secrets.tokenLimits !== undefined && { 'tokens.limits.json': secrets.tokenLimits }),
     'tokens.json': secrets.apiTokens,
     'agent.env': `BRAMBLE_GATEWAY=http://${GATEWAY_ADDRESS}\nBRAMBLE_MEMBERS_FILE=${MEMBERS_FILE}\n`,
     'agent.json': json<'agent'>({

@@ -105,4 +105,5 @@ export interface NodeSecrets {
   readonly key: string;
   readonly agentToken: string;
   readonly apiTokens: string;
+  readonly tokenLimits?: string;
 }

@@ -23,7 +23,7 @@ export interface Port {
 /** `listen` is the server's address. Null unless ufw is active and blocks a port, and this user may read its rules. */
 export async function adviseOnUfw(
   listen: string,
-  { hasVirtualAddress = false } = {},
+  { hasVirtualAddress = false, servicePorts = [] as readonly Port[] } = {},
 ): Promise<{ text: string; remedy: string } | null> {
   const own = Object.entries(networkInterfaces())
     .flatMap(([device, entries = []]) => entries.map((entry) => ({ ...entry, device })))
@@ -36,6 +36,7 @@ export async function adviseOnUfw(
     { number: portOf(listen), protocol: 'udp', service: 'the server' },
     { number: portOf(thisNode.agentAddress(listen)), protocol: 'tcp', service: 'the agent' },
     ...(servesDns ? [{ number: 53, protocol: 'udp', service: 'DNS' } as const] : []),
+    ...servicePorts.filter(({ number }) => !servesDns || number !== 53),
   ];
   const mask = own.netmask.split('.').map(Number);
   const network = own.address.split('.').map((part, at) => Number(part) & (mask[at] as number));

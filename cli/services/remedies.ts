@@ -98,7 +98,7 @@ export const remedyForMissingWorkers = (queue: string): string =>
 
 export function remedyForLoneHolder(address: string, holder: string): string {
   const name = word(address, 'ADDRESS');
-  return `set up the service on a second node, such as one that you have replaced. Give it the settings file of ${word(holder, 'the holder')} at the same path, and run sudo bramble vip enable ${name} there. This prints the file:\n  sudo cat /etc/bramble/vip/${name}.env`;
+  return `set up the service on a second node, such as one that you have replaced. To print the commands for that node, run on ${word(holder, 'the holder')}:\n  sudo bramble vip show ${name}`;
 }
 
 /** For a server that has not responded to this machine. */

@@ -5,42 +5,42 @@
 
 import { existsSync } from 'node:fs';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { holdsAddress } from '../health/health-file.ts';
+import { holdsService } from '../health/health-file.ts';
 import { readText } from '../installation/files.ts';
-import { thisNode } from '../installation/node-config.ts';
+import { INSTANCE_UNITS, thisNode } from '../installation/node-config.ts';
 import { MEMBERS_FILE } from '../installation/paths.ts';
+import type { Context } from '../parsing/command.ts';
 import { EXIT } from '../process/exit.ts';
-import { runTool } from '../process/system-tool.ts';
+import { restartWithWarning } from '../units/restart.ts';
 
-const ADDRESS_UNITS = 'bramble-vip@*';
 /** Long enough for a slow board to learn of the change, restart its unit and pass its check. */
 const STANDBY_RESTART_MS = 10_000;
 
 export interface Restarter {
-  holdsAddress(): boolean;
+  holdsService(): boolean;
   pause(): Promise<unknown>;
   restart(units: readonly string[]): Promise<unknown>;
 }
 
-/** All nodes learn of a change at once. The holder of a virtual address restarts last, so that a standby can take over. */
+/** All nodes learn of a change at once. The holder of an address or a service restarts last, so that a standby can take over. */
 export async function restartUnits(units: readonly string[], node: Restarter): Promise<void> {
-  const waits = units.includes(ADDRESS_UNITS) && node.holdsAddress();
-  const first = units.filter((unit) => !waits || unit !== ADDRESS_UNITS);
+  const last = node.holdsService() ? units.filter((unit) => INSTANCE_UNITS.includes(unit)) : [];
+  const first = units.filter((unit) => !last.includes(unit));
   try {
     if (first.length > 0) await node.restart(first);
   } finally {
-    if (waits) await node.pause().then(() => node.restart([ADDRESS_UNITS]));
+    if (last.length > 0) await node.pause().then(() => node.restart(last));
   }
 }
 
-export async function followMembers(): Promise<number> {
+export async function followMembers(context: Context): Promise<number> {
   // systemd does not report a change that occurs while this command runs.
   for (let applied = ''; existsSync(MEMBERS_FILE) && readText(MEMBERS_FILE) !== applied; ) {
     applied = readText(MEMBERS_FILE);
     await restartUnits(thisNode.setMembers(applied.trim().split('\n')), {
-      holdsAddress,
+      holdsService,
       pause: () => sleep(STANDBY_RESTART_MS),
-      restart: (units) => runTool('systemctl', 'try-restart', ...units),
+      restart: (units) => restartWithWarning(context, units),
     });
   }
   return EXIT.fine;

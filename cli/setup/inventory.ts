@@ -1,5 +1,5 @@
 /**
- * Prints this node's cluster as an Ansible inventory. It reads only the agent and files without secrets, so it needs no
+ * Prints this node's cluster as an Ansible inventory. Only the entries of its units need
  * sudo, whose password prompt would end up in the redirected output.
  */
 
@@ -11,6 +11,7 @@ import { thisNode } from '../installation/node-config.ts';
 import { notice, print } from '../io/report.ts';
 import type { Context } from '../parsing/command.ts';
 import { CommandError, EXIT } from '../process/exit.ts';
+import { describeUnits } from './inventory-units.ts';
 
 const AGENT_TIMEOUT_MS = 10_000;
 const SERVER_PORT = 7_700;
@@ -30,14 +31,15 @@ export async function inventory(context: Context): Promise<number> {
     throw refuse('this node has no leader, so it may not know all members. Run sudo bramble doctor');
   const gateway = thisNode.gatewayAddress();
   const user = context.environment.SUDO_USER || userInfo().username;
-  const result = describeCluster(view.nodes, server.node, {
+  const vars = {
     ansible_user: user,
     ...(server.cluster === 'bramble' ? {} : { bramble_cluster: server.cluster }),
     ...(portOf(agent) === AGENT_PORT ? {} : { bramble_agent_port: portOf(agent) }),
     ...(gateway === GATEWAY_ADDRESS ? {} : { bramble_gateway_listen: gateway }),
     ...(server.allowFaultInjection === true ? { bramble_fault_injection: true } : {}),
     ...backupVariables(),
-  });
+  };
+  const result = describeCluster(view.nodes, server.node, vars, await describeUnits(context, server.node));
   const header = '# Prometheus and Grafana run on the hosts of the group monitoring.';
   await print(context, result, [header, ...yamlLines(result)].join('\n'));
   notice(
@@ -52,10 +54,11 @@ export function describeCluster(
   nodes: readonly { readonly id: string; readonly address: string }[],
   monitor: string,
   vars: Mapping,
+  units: ReadonlyMap<string, Mapping> = new Map(),
 ): Mapping {
   const hosts = nodes.map(({ id, address }) => {
     const port = portOf(address) === SERVER_PORT ? {} : { bramble_port: portOf(address) };
-    return [id, { ansible_host: hostOf(address), ...port }];
+    return [id, { ansible_host: hostOf(address), ...port, ...units.get(id) }];
   });
   const children = {
     bramble: { hosts: Object.fromEntries(hosts) },
@@ -69,6 +72,11 @@ export function yamlLines(mapping: Mapping): string[] {
   return Object.entries(mapping).flatMap(([key, value]) => {
     const isPlain = /^[a-z][\w-]*$/.test(key) && !/^(y|n|yes|no|on|off|true|false|null)$/.test(key);
     const name = isPlain ? key : JSON.stringify(key);
+    if (Array.isArray(value) && typeof value[0] === 'object')
+      return [
+        `${name}:`,
+        ...value.flatMap((item) => yamlLines(item).map((line, at) => `  ${at === 0 ? '-' : ' '} ${line}`)),
+      ];
     if (typeof value !== 'object' || value === null || Array.isArray(value))
       return [`${name}: ${JSON.stringify(value)}`];
     return [`${name}:`, ...yamlLines(value as Mapping).map((line) => `  ${line}`)];

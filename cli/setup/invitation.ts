@@ -1,6 +1,9 @@
 /**
  * An invitation is `bramble-invitation-1.DATA.`, where DATA is JSON in zlib format and base64url. The final dot reveals
  * truncation, and zlib's checksum reveals other damage. Error messages never quote an invitation.
+ *
+ * The API tokens' limits follow in DATA as a second zlib stream. Releases up to 0.12.0 ignore that, whereas they refuse
+ * an unknown field.
  */
 
 import { deflateSync, inflateSync } from 'node:zlib';
@@ -18,7 +21,15 @@ export type Invitation = { readonly servers: readonly string[] } & (
 );
 
 export function encodeInvitation(invitation: Invitation): string {
-  return `${INVITATION_PREFIX}1.${deflateSync(JSON.stringify(invitation)).toString('base64url')}.`;
+  const { tokenLimits, ...fields }: Invitation & Partial<NodeSecrets> = invitation;
+  const texts = [JSON.stringify(fields), ...(tokenLimits === undefined ? [] : [tokenLimits])];
+  return `${INVITATION_PREFIX}1.${Buffer.concat(texts.map((text) => deflateSync(text))).toString('base64url')}.`;
+}
+
+function inflateFirst(bytes: Buffer): { text: string; rest: Buffer } {
+  const result: unknown = inflateSync(bytes, { maxOutputLength: INVITATION_BYTES_MAX, info: true });
+  const { buffer, engine } = result as { buffer: Buffer; engine: { bytesWritten: number } };
+  return { text: buffer.toString(), rest: bytes.subarray(engine.bytesWritten) };
 }
 
 /** Ignores white space and surrounding text, such as a login banner. */
@@ -41,9 +52,10 @@ export function decodeInvitation(text: string): Invitation {
       'Cannot join: the invitation is from a later version of bramble. Install that version here',
     );
   try {
-    const json = inflateSync(Buffer.from(data, 'base64url'), { maxOutputLength: INVITATION_BYTES_MAX });
-    const invitation = JSON.parse(json.toString()) as Invitation;
-    if (end !== undefined && isValid(invitation)) return invitation;
+    const { text: json, rest } = inflateFirst(Buffer.from(data, 'base64url'));
+    const invitation = JSON.parse(json) as Invitation;
+    if (end !== undefined && isValid(invitation))
+      return { ...invitation, ...(rest.length > 0 && { tokenLimits: inflateFirst(rest).text }) };
   } catch {
     // The remedy is the same for all kinds of damage.
   }

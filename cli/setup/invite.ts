@@ -32,6 +32,9 @@ export async function invite(context: Context): Promise<number> {
           key,
           agentToken: thisNode.secret('agent.token'),
           apiTokens: thisNode.secret('tokens.json'),
+          ...(thisNode.has('tokens.limits.json') && {
+            tokenLimits: readText(thisNode.path('tokens.limits.json')),
+          }),
         },
   );
   const contents =

@@ -19,8 +19,8 @@ import { confirm, notice } from '../io/report.ts';
 import type { Context } from '../parsing/command.ts';
 import { isRootOnNode, userConfigPath } from '../parsing/default-config.ts';
 import { badConfiguration, CommandError, EXIT, wrongUsage } from '../process/exit.ts';
-import { runTool } from '../process/system-tool.ts';
 import { SUPPORTED_VERSION_MAX } from '../server/data-directory.ts';
+import { restartWithWarning } from '../units/restart.ts';
 import {
   addressesOf,
   connectTo,
@@ -111,7 +111,7 @@ async function joinAsNode(context: Context, invitation: Invitation & NodeSecrets
   const server = { ...identity, cluster: status.cluster, join: addressesOf(others) };
   const servers = addressesOf([...others, { id: node, address: listen }]);
   await thisNode.create(server, servers, invitation);
-  await forgetFormerMembers(status, servers, identity, invitation.key);
+  await forgetFormerMembers(context, status, servers, identity, invitation.key);
   await startUnits();
   await refuseOtherData(status, identity, invitation.key);
   await enableBackups(context);
@@ -139,6 +139,7 @@ async function refuseOtherData({ clusterId }: ClusterStatus, identity: Identity,
 
 /** A server without data joins the first cluster that responds, which could be the old one on a former member. */
 async function forgetFormerMembers(
+  context: Context,
   { clusterId }: ClusterStatus,
   servers: readonly string[],
   identity: Identity,
@@ -146,7 +147,7 @@ async function forgetFormerMembers(
 ): Promise<void> {
   if (thisNode.otherServers().every((address) => servers.includes(address))) return;
   if ((await isRunning('bramble')) && (await ownStatus(identity, key))?.clusterId === clusterId) return;
-  await runTool('systemctl', 'try-restart', 'bramble', ...thisNode.setMembers(servers));
+  await restartWithWarning(context, ['bramble', ...thisNode.setMembers(servers)]);
 }
 
 async function checkFirewalls(

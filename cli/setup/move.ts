@@ -5,22 +5,24 @@
  * appear long after the command has ended, so bramble-move.service continues the move while the file exists.
  */
 
-import { globSync } from 'node:fs';
-import { basename } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { nodeClock } from '../../core/node/clock.ts';
 import { lockFile } from '../../core/storage/fs/flock.ts';
 import { hostOf, portOf } from '../installation/addresses.ts';
 import { CLONE_ADVICE, clientSteps } from '../installation/advice.ts';
 import { readAgentView } from '../installation/agent-view.ts';
-import { thisNode } from '../installation/node-config.ts';
+import { INSTANCE_UNITS, thisNode } from '../installation/node-config.ts';
 import type { Identity, ServerFile } from '../installation/schema.ts';
 import { SETUP_LOCK } from '../installation/units.ts';
 import { confirm, notice } from '../io/report.ts';
 import { parseServerAddress } from '../parsing/addresses.ts';
 import type { Context } from '../parsing/command.ts';
 import { CommandError, EXIT, wrongUsage } from '../process/exit.ts';
-import { runTool, tryTool } from '../process/system-tool.ts';
+import { runTool } from '../process/system-tool.ts';
+import { unitName } from '../units/description.ts';
+import { enabledUnits, isFromInventory } from '../units/installed.ts';
+import { restartWithWarning } from '../units/restart.ts';
+import { newAddressCommands } from '../units/show.ts';
 import { connectTo, isVoting, loginOf, readStatus, summaryOf, warnOfUfw } from './cluster.ts';
 import { isInSubnet, thisMachine } from './identity.ts';
 import { type Progress, QUERY_TIMEOUT_MS, Relocation } from './relocation.ts';
@@ -103,7 +105,11 @@ function cloneError(node: string, evidence: string): CommandError {
 }
 
 /** Continues the move until it is complete or `mayPause`. Throws if it has become impossible. */
-async function pursueMove(key: string, mayPause: (missing: readonly string[]) => boolean): Promise<Progress> {
+async function pursueMove(
+  context: Context,
+  key: string,
+  mayPause: (missing: readonly string[]) => boolean,
+): Promise<Progress> {
   const identity = readServer();
   const { node, listen } = identity;
   const contacts = thisNode.otherServers();
@@ -114,7 +120,9 @@ async function pursueMove(key: string, mayPause: (missing: readonly string[]) =>
     candidates: () => candidatesFor(listen, contacts),
     async introduce(addresses) {
       thisNode.setMembers([...new Set([listen, ...addresses, ...thisNode.otherServers()])]);
-      await runTool('systemctl', 'try-restart', ...NODE_UNITS, 'bramble-vip@*');
+      await runTool('systemctl', 'try-restart', ...NODE_UNITS);
+      // A holder's final save needs the majority that this move is about to restore.
+      await restartWithWarning(context, INSTANCE_UNITS, ['try-restart', '--no-block']);
     },
   });
   let progress = await relocation.advance();
@@ -139,12 +147,14 @@ async function pursueMove(key: string, mayPause: (missing: readonly string[]) =>
 /** Ends `bramble init` on a moving node, whose units run. */
 export async function completeMove(context: Context, identity: Identity, key: string): Promise<number> {
   const { node, listen } = identity;
-  const recipes = enabledRecipes();
-  if (recipes.length > 0) await tryTool('systemctl', ['restart', '--no-block', ...recipes]);
+  await restartWithWarning(context, enabledUnits().map(unitName), ['restart', '--no-block']).catch(
+    ({ message }: Error) => context.output.message(`Warning: ${message}`),
+  );
   await warnOfUfw(context, listen);
   notice(context, 'Searching for the other nodes.');
   const startedAt = nodeClock.now();
   const progress = await pursueMove(
+    context,
     key,
     (missing) => nodeClock.now() - startedAt >= (missing.length > 0 ? SEARCH_WAIT_MS : ELECTION_WAIT_MS),
   );
@@ -165,33 +175,21 @@ export async function completeMove(context: Context, identity: Identity, key: st
     `A computer that joined as a client still has the old addresses. To update them, ${clientSteps(loginOf(context, listen))}`,
   );
   await confirm(context, { ...summaryOf(identity, status), pending: missing !== null }, lines.join('\n'));
-  for (const warning of moveWarnings(recipes)) context.output.message(`Warning: ${warning}`);
+  for (const warning of moveWarnings()) context.output.message(`Warning: ${warning}`);
   return EXIT.fine;
 }
 
-/** The enabled instances of the templates that read the servers' addresses at their start. */
-function enabledRecipes(): string[] {
-  return globSync('/etc/systemd/system/*.wants/bramble-{vip,failover,work}@*.service').map((path) =>
-    basename(path, '.service'),
-  );
-}
-
-function moveWarnings(recipes: readonly string[]): string[] {
+function moveWarnings(): string[] {
   const { addresses } = thisMachine();
-  const stranded = recipes
-    .flatMap((unit) => /^bramble-vip@([\d.]+)$/.exec(unit)?.[1] ?? [])
-    .filter((vip) => !addresses.some((own) => isInSubnet(vip, own)));
-  const warnings = stranded.map((vip) => {
-    const settings = `vip/${vip}.env` as const;
-    // Chained, so that a node without the settings does not become a standby without a health check.
-    const commands = [
-      `sudo systemctl disable --now bramble-vip@${vip}`,
-      ...(thisNode.has(settings)
-        ? [`sudo mv ${thisNode.path(settings)} ${thisNode.path('vip/NEW.env')}`]
-        : []),
-      'sudo systemctl enable --now bramble-vip@NEW',
-    ];
-    return `the virtual address ${vip} is outside this node’s new subnet. Choose an unused address NEW in it, and give that to the service’s clients. Then run this here, and only on the other nodes that print this warning:\n  ${commands.join(' &&\n  ')}`;
+  const stranded = enabledUnits().filter(
+    ({ template, name }) => template === 'vip' && !addresses.some((own) => isInSubnet(name, own)),
+  );
+  const warnings = stranded.map((unit) => {
+    // Chained, so that a node without the settings or the saves does not become a standby.
+    const step = isFromInventory(unit)
+      ? 'Then change it in bramble_vips.'
+      : `Once all nodes have moved, run this here, and only on the other nodes that print this warning:\n  ${newAddressCommands(unit).join(' &&\n  ')}`;
+    return `the virtual address ${unit.name} is outside this node’s new subnet. Choose an unused address NEW in it, and give that to the service’s clients. ${step}`;
   });
   if (thisNode.followsMembers()) return warnings;
   return [
@@ -209,7 +207,7 @@ export async function finishMove(context: Context): Promise<number> {
   if (!thisNode.isMoving()) return EXIT.fine;
   const { node, listen } = readServer();
   notice(context, `Waiting for a majority of the nodes, to record that ${node} is at ${listen}.`);
-  await pursueMove(thisNode.secret('client.key'), () => false);
+  await pursueMove(context, thisNode.secret('client.key'), () => false);
   notice(context, `${node} has moved to ${listen}.`);
   return EXIT.fine;
 }

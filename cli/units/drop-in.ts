@@ -11,6 +11,7 @@ import { writeFile } from '../installation/files.ts';
 import { formatDuration } from '../parsing/durations.ts';
 import { wrongUsage } from '../process/exit.ts';
 import { runTool } from '../process/system-tool.ts';
+import { type UnitId, unitName } from './description.ts';
 
 /** The templates' command lines, before and after the flags. */
 export const COMMAND_LINES = {
@@ -46,10 +47,8 @@ const STOP_SECONDS = { vip: 15, failover: 90 } as const;
 const FINAL_SAVE_SECONDS = 60;
 const RELEASE_SECONDS = 10;
 
-export const unitName = ({ template, name }: Instance): string => `bramble-${template}@${name}.service`;
-
 /** Whether the path is in the state directory that systemd creates for this instance. */
-export function isInStateDirectory({ template, name }: Instance, path: string): boolean {
+export function isInStateDirectory({ template, name }: UnitId, path: string): boolean {
   return (
     template === 'failover' &&
     `${path}/`.replace('/lib/private/', '/lib/').startsWith(`/var/lib/bramble-failover/${name}/`)
@@ -157,13 +156,8 @@ export function formatDropIn({ template }: Instance, { flags, unit, service }: G
   ].join('\n')}\n`;
 }
 
-export const dropInPath = (instance: Instance): string =>
+export const dropInPath = (instance: UnitId): string =>
   `/etc/systemd/system/${unitName(instance)}.d/50-bramble.conf`;
-
-export function runsContainer(instance: Instance): boolean {
-  const path = dropInPath(instance);
-  return existsSync(path) && readFileSync(path, 'utf8').includes(' --container ');
-}
 
 /** Writes the drop-in, or removes it if it would be empty. `dropped` has the flags that it no longer has. */
 export async function setDropIn(

@@ -1,30 +1,40 @@
 /** `bramble failover enable`: saves a service's command and flags, and enables and starts its unit. */
 
-import { STOP_FLAGS } from '../election/service-flags.ts';
-import { formatAssignment, formatCommandLine, replaceAssignments } from '../installation/environment-file.ts';
 import { thisNode } from '../installation/node-config.ts';
 import { requireRoot } from '../installation/units.ts';
 import { print } from '../io/report.ts';
-import type { Context } from '../parsing/command.ts';
-import { variableName } from '../parsing/read-settings.ts';
+import { readGrace } from '../lock/hold-flags.ts';
+import type { Context, Flag } from '../parsing/command.ts';
+import { parseDuration } from '../parsing/durations.ts';
 import { badConfiguration, EXIT } from '../process/exit.ts';
-import { setDropIn, unitName } from './drop-in.ts';
+import { unitName, variableOf } from './description.ts';
+import { setDropIn } from './drop-in.ts';
 import {
   describeDropped,
-  formatGivenFlags,
+  givenSettings,
   prepareGrants,
+  refuseUnsaved,
   requireProgram,
   startInstance,
   type UnitOptions,
   unitHasExited,
 } from './enable.ts';
+import { readDescription, saveSettings, settingsFile } from './installed.ts';
+import { TEMPLATE_TIMES, withFittingGrace } from './times.ts';
 
-const COMMAND_VARIABLE = 'FAILOVER_COMMAND';
+/** The other settings stay unless they are given, because owners also type them into the file. */
+const REPLACED_FLAGS = ['stop-signal', 'stop-timeout', 'holder-wait'] as const;
 /** A standby prints nothing, so this is only the time in which a unit with invalid settings exits. */
 const START_MS_MAX = 3_000;
 const SETTLED = /^(Restored|Keeping|The files|Waiting for the first)/;
 
-export async function enableFailover(context: Context, name: string, options: UnitOptions): Promise<number> {
+/** `flags` are those that the .env file takes. */
+export async function enableFailover(
+  context: Context,
+  name: string,
+  flags: readonly Flag[],
+  options: UnitOptions,
+): Promise<number> {
   const command = context.child ?? [];
   if (command[0] !== undefined) requireProgram(command[0], 'bramble failover enable');
   requireRoot(context);
@@ -34,27 +44,26 @@ export async function enableFailover(context: Context, name: string, options: Un
     );
   const instance = { template: 'failover', name } as const;
   const unit = unitName(instance);
-  const grants = await prepareGrants(context, instance, options);
-  const settings = `failover/${name}.env` as const;
-  const previous = thisNode.unitSettings(settings);
-  const line = formatAssignment(COMMAND_VARIABLE, formatCommandLine(command));
-  const lines = [...formatGivenFlags(context, STOP_FLAGS), ...(command.length === 0 ? [] : [line])];
-  const replaced = [...STOP_FLAGS.map(variableName), COMMAND_VARIABLE];
-  const { text, removed } = replaceAssignments(previous ?? '', replaced, lines);
-  const unset = STOP_FLAGS.filter(
-    (flag) =>
-      context.settings.source(flag.name) !== 'flag' &&
-      removed.some((entry) => entry.name === variableName(flag)),
-  ).map((flag) => `--${flag.name}`);
-  if (text !== previous) thisNode.setUnitSettings(settings, text);
+  refuseUnsaved(instance);
+  const { ttl, grace } = { ...TEMPLATE_TIMES, ...readDescription(instance).settings };
+  const given = withFittingGrace(givenSettings(context, flags), grace);
+  readGrace(context, parseDuration(given.ttl ?? ttl) ?? 0);
+  const grants = await prepareGrants(context, instance, {
+    ...options,
+    graceMs: parseDuration(given.grace ?? grace),
+  });
+  const saved = saveSettings(instance, given, [...REPLACED_FLAGS, 'command']);
+  const unset = REPLACED_FLAGS.filter((flag) =>
+    saved.dropped.some(({ name }) => name === variableOf('failover', flag)),
+  ).map((flag) => `--${flag}`);
   const { isChanged, dropped } = await setDropIn(instance, grants);
   const { messages, hasExited } = await startInstance(unit, {
-    isChanged: isChanged || text !== previous,
+    isChanged: isChanged || saved.isChanged,
     hasSettled: () => false,
     settledMessage: SETTLED,
     waitMs: START_MS_MAX,
   });
-  const file = thisNode.path(settings);
+  const file = thisNode.path(settingsFile(instance));
   const report = [`Enabled ${unit}, with its settings in ${file}.`, ...grants.notes, ...messages];
   await print(context, { name, unit, file, messages }, report.join('\n'));
   for (const warning of describeDropped(unit, [...dropped, ...unset]))

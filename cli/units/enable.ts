@@ -10,25 +10,24 @@ import type { ServiceOptions, StopOptions } from '../election/service-flags.ts';
 import { STATE_PREFIX } from '../election/state-log.ts';
 import type { FolderOptions } from '../folder/folder-flags.ts';
 import { declareFirst, openFolder, reviewFolder } from '../folder/open-folder.ts';
-import { formatAssignment, parseEnvironmentFile } from '../installation/environment-file.ts';
-import { thisNode } from '../installation/node-config.ts';
+import { formatCommandLine } from '../installation/environment-file.ts';
 import { notice } from '../io/report.ts';
 import type { Context, Flag } from '../parsing/command.ts';
 import { formatDuration } from '../parsing/durations.ts';
-import { variableName } from '../parsing/read-settings.ts';
 import { CommandError, EXIT, wrongUsage } from '../process/exit.ts';
 import { runTool, tryTool } from '../process/system-tool.ts';
-import { lockOf } from '../services/facts.ts';
+import { lockOfUnit, type UnitSettings, unitName } from './description.ts';
 import {
   formatDropIn,
   type Grants,
   type Instance,
   instanceGrants,
   isInStateDirectory,
-  unitName,
   withContainer,
   withStop,
 } from './drop-in.ts';
+import { findUnitUser } from './folder-owner.ts';
+import { hasUnsavedFiles, readDescription } from './installed.ts';
 
 /** systemd's PATH for services. */
 const UNIT_PATH = '/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin';
@@ -70,16 +69,12 @@ export async function prepareGrants(
 
 /** Resolves to the container's own stop timeout. */
 async function verifyContainer(instance: Instance, name: string): Promise<number> {
-  const settings = parseEnvironmentFile(
-    thisNode.unitSettings(`${instance.template}/${instance.name}.env`) ?? '',
-  );
-  const dockerHost = settings.findLast((setting) => setting.name === 'DOCKER_HOST')?.value ?? undefined;
-  const container = new Container(name, dockerHost);
+  const container = new Container(name, readDescription(instance).environment.DOCKER_HOST);
   return (await container.verify().catch((error: unknown) => container.refuse(error))).stopTimeoutMs;
 }
 
-/** The lines of a unit's settings file for those of `flags` that the command line has. */
-export function formatGivenFlags({ settings }: Context, flags: readonly Flag[]): string[] {
+/** CMD, and those of `flags` that the command line has. */
+export function givenSettings({ settings, child }: Context, flags: readonly Flag[]): UnitSettings {
   const format = ({ name, type }: Flag): string => {
     if (type === 'text') return settings.text(name) as string;
     if (type === 'switch') return String(Number(settings.switch(name)));
@@ -87,7 +82,18 @@ export function formatGivenFlags({ settings }: Context, flags: readonly Flag[]):
     return type === 'duration' ? formatDuration(value) : String(value);
   };
   const given = flags.filter(({ name }) => settings.source(name) === 'flag');
-  return given.map((flag) => formatAssignment(variableName(flag), format(flag)));
+  return {
+    ...Object.fromEntries(given.map((flag) => [flag.name, format(flag)])),
+    ...(child !== null && { command: formatCommandLine(child) }),
+  };
+}
+
+export function refuseUnsaved(instance: Instance): void {
+  if (hasUnsavedFiles(instance))
+    throw new CommandError(
+      `Cannot change ${unitName(instance)}: its saves fail, so a restart would return the service to its last save. Stop the unit on the standbys and then here, and run this command here first`,
+      EXIT.no,
+    );
 }
 
 async function prepareFolder(
@@ -95,20 +101,16 @@ async function prepareFolder(
   instance: Instance,
   folder: FolderOptions | null,
 ): Promise<Grants> {
-  if (existsSync(`/run/bramble-${instance.template}/${instance.name}/unsaved`))
-    throw new CommandError(
-      `Cannot change ${unitName(instance)}: its saves fail, so a restart would return the service to its last save. Stop the unit on the standbys and then here, and run this command here first`,
-      EXIT.no,
-    );
   if (folder === null) return instanceGrants(instance, null);
   // systemd creates the state directory when the unit first starts.
   if (existsSync(folder.path) || !isInStateDirectory(instance, folder.path)) openFolder(context, folder);
-  const grants = instanceGrants(instance, folder);
+  const runsAsOwner = readContainer(context) === null && !isInStateDirectory(instance, folder.path);
+  const user = runsAsOwner ? await findUnitUser(folder.path) : undefined;
+  const grants = instanceGrants(instance, folder, user && (() => user));
   // This refuses a path that a unit cannot express, before anything is changed.
   formatDropIn(instance, grants);
-  const lock = lockOf({ kind: instance.template === 'vip' ? 'address' : 'election', name: instance.name });
   for (const note of await reviewFolder(context, folder)) notice(context, note);
-  if (context.settings.switch('first')) await declareFirst(context, lock, folder, false);
+  if (context.settings.switch('first')) await declareFirst(context, lockOfUnit(instance), folder, false);
   return grants;
 }
 

@@ -4,33 +4,29 @@ import process from 'node:process';
 import { findProgram } from '../../core/node/programs.ts';
 import { hasUnitSettled } from '../health/health-file.ts';
 import { type AgentView, readAgentView } from '../installation/agent-view.ts';
-import {
-  formatAssignment,
-  formatCommandLine,
-  parseEnvironmentFile,
-  replaceAssignments,
-} from '../installation/environment-file.ts';
+import { parseEnvironmentFile } from '../installation/environment-file.ts';
 import { thisNode } from '../installation/node-config.ts';
 import { requireRoot } from '../installation/units.ts';
 import { print } from '../io/report.ts';
 import type { Context } from '../parsing/command.ts';
-import { variableName } from '../parsing/read-settings.ts';
 import { badConfiguration, CommandError, EXIT } from '../process/exit.ts';
 import { tryTool } from '../process/system-tool.ts';
+import { SETTINGS } from '../units/description.ts';
 import { setDropIn } from '../units/drop-in.ts';
 import {
   describeDropped,
-  formatGivenFlags,
+  givenSettings,
   prepareGrants,
+  refuseUnsaved,
   requireProgram,
   startInstance,
   unitHasExited,
 } from '../units/enable.ts';
+import { saveSettings, settingsFile } from '../units/installed.ts';
 import { hiddenPaths, unknownPreference } from './mistakes.ts';
 import { checkRequirements, listLinks, requireInterface } from './network.ts';
 import { VIP_FLAGS, type VipOptions } from './vip-flags.ts';
 
-const COMMAND_VARIABLE = 'VIP_COMMAND';
 /** Longer than a refusal takes with the default TTL, and than the client's timeout. */
 const START_MS_MAX = 20_000;
 /** An upgrade restarts no unit, and one of release 0.11.0 reports that it has settled only in these words. */
@@ -59,11 +55,17 @@ export async function enableVip(context: Context, options: VipOptions): Promise<
   );
   requireInterface(isOnlyAddress ? links : others, address, device);
   const instance = { template: 'vip', name: address } as const;
+  refuseUnsaved(instance);
   const grants = await prepareGrants(context, instance, options);
   await installArping(context);
   const file = thisNode.path(`vip/${address}.env`);
   const unit = `bramble-vip@${address}.service`;
-  const { isGiven, isChanged, dropped } = saveSettings(context, address, grants.flags.length > 0);
+  const given = givenSettings(context, VIP_FLAGS);
+  const isGiven = Object.keys(given).length + grants.flags.length > 0;
+  const keepsFile = !isGiven && thisNode.has(settingsFile(instance));
+  const { isChanged, dropped } = keepsFile
+    ? { isChanged: false, dropped: [] }
+    : saveSettings(instance, given, SETTINGS.vip);
   const dropIn = isGiven ? await setDropIn(instance, grants) : { isChanged: false, dropped: [] };
   const { messages, hasExited } = await startInstance(unit, {
     isChanged: isChanged || dropIn.isChanged,
@@ -75,7 +77,8 @@ export async function enableVip(context: Context, options: VipOptions): Promise<
   await print(context, { address, unit, file, messages }, text);
   const warnings = [
     ...dropped.map(
-      (line) => `${file} no longer has ${line}, because this command replaces all saved flags and CMD.`,
+      ({ text }) =>
+        `${file} no longer has ${text.trim()}, because this command replaces all saved flags and CMD.`,
     ),
     ...describeDropped(unit, dropIn.dropped),
     ...parseEnvironmentFile(thisNode.unitSettings(`vip/${address}.env`) ?? '')
@@ -110,29 +113,4 @@ async function installArping({ output }: Context): Promise<void> {
       throw new CommandError(`Cannot install iputils-arping; try sudo apt update. ${problem}`, EXIT.no);
   }
   await checkRequirements();
-}
-
-/** Replaces the variables that this command can set, and keeps all other lines. `dropped` has those that are now unset. */
-function saveSettings(
-  context: Context,
-  address: string,
-  hasDropInFlags: boolean,
-): { isGiven: boolean; isChanged: boolean; dropped: string[] } {
-  const name = `vip/${address}.env` as const;
-  const file = thisNode.path(name);
-  const { child } = context;
-  const lines = formatGivenFlags(context, VIP_FLAGS);
-  if (child !== null) lines.push(formatAssignment(COMMAND_VARIABLE, formatCommandLine(child)));
-  const previous = thisNode.unitSettings(name);
-  const isGiven = lines.length > 0 || hasDropInFlags;
-  if (previous !== null && !isGiven) return { isGiven, isChanged: false, dropped: [] };
-  if (previous?.startsWith('# Written by Ansible'))
-    throw badConfiguration(`Cannot change ${file}: site.yml would overwrite it. Change bramble_vips instead`);
-  const replaced = [...VIP_FLAGS.map(variableName), COMMAND_VARIABLE];
-  const { text, removed } = replaceAssignments(previous ?? '', replaced, lines);
-  if (text !== previous) thisNode.setUnitSettings(name, text);
-  const dropped = removed.filter(
-    ({ name }) => replaced.includes(name) && !lines.some((line) => line.startsWith(`${name}=`)),
-  );
-  return { isGiven, isChanged: text !== previous, dropped: dropped.map((entry) => entry.text.trim()) };
 }

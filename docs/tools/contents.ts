@@ -23,7 +23,7 @@ const CHAPTERS = [
     title: 'Operations',
     files: 'operations/*.md',
     leadingPages:
-      'raspberry-pi flashing docker kubernetes cluster security firewall gateway replace-node new-addresses backup-restore automatic-backups upgrade',
+      'raspberry-pi services flashing docker kubernetes cluster security firewall gateway replace-node new-addresses backup-restore automatic-backups upgrade',
   },
   {
     title: 'Reference',

@@ -127,7 +127,7 @@ const REMEDIES: Readonly<Record<string, readonly [Partial<Facts>, string, string
   'a standby that a new SD card has replaced': [
     { nodes: [...nodesWith(HELD), { ...nodesWith({}, {})[1]!, units: [] }], locks: [lock(`vip-${VIP}`, 1)] },
     'no standby',
-    `sudo cat /etc/bramble/vip/${VIP}.env`,
+    `sudo bramble vip show ${VIP}`,
   ],
   'only a former holder': [{ formerAddresses: [VIP] }, 'no holder', `journalctl -u bramble-vip@${VIP}`],
 };

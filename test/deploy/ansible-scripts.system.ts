@@ -263,3 +263,45 @@ test("the collection installs from a git URL, has bramble's version, and leaves 
     'ANSIBLE_COLLECTIONS_PATH=collections ansible-playbook -i node, --list-tasks bramble.cluster.site';
   t.regex(run(check), /monitoring : Set up Grafana/);
 });
+
+/** Evaluates a Python expression with the definitions of units.py, once for each list of `args`. */
+function inUnitsScript(expression: string, cases: readonly unknown[][]): unknown {
+  const script = readFileSync(scriptOf('bramble', 'units.py'), 'utf8');
+  const call = `import sys\nprint(json.dumps([${expression} for args in json.loads(sys.argv[1])]))`;
+  return JSON.parse(python('-', [JSON.stringify(cases)], `${script}\n${call}`));
+}
+
+test('units.py: names what an earlier release lacks for a unit', (t) => {
+  const cases = [
+    ['vip', 'bramble vip a --folder /a -- app', '0.11.0', '--folder'],
+    ['failover', 'bramble elect a --container a', '0.9.0', '--container'],
+    ['failover', 'bramble elect a -- app --folder /a', '0.9.0', null],
+    ['vip', 'bramble vip a --folder /a -- app', '1.0.0', null],
+    ['vip', '', '0.9.0', 'bramble-vip@'],
+    ['work', '', '0.11.0', 'bramble-work@'],
+  ];
+  t.deepEqual(
+    inUnitsScript('missing_feature(Unit(args[0], "a", {"ExecStart": args[1]}), args[2])', cases),
+    cases.map((each) => each[3]),
+  );
+});
+
+test('units.py: a service must be as well after a restart as before it', (t) => {
+  const well = { kind: 'election', level: 'ok', state: 'ok', on: ['a'], standbys: ['b'], problems: [] };
+  const degraded = { ...well, level: 'warning', state: 'degraded', problems: ['c is down'] };
+  const dead = { ...well, level: 'failure', state: 'failing' };
+  const cases = [
+    [well, { ...well, on: ['b'], standbys: ['a'] }, false, null],
+    [well, { ...well, on: ['c'] }, false, 'a has not rejoined it, and its state is ok'],
+    [well, degraded, false, 'its state is degraded; c is down'],
+    [well, degraded, true, null],
+    [well, null, false, 'bramble status no longer lists it'],
+    [degraded, degraded, false, null],
+    [degraded, dead, true, 'its state is failing'],
+    [dead, dead, false, null],
+  ];
+  t.deepEqual(
+    inUnitsScript('regression(args[0], args[1], "a", args[2])', cases),
+    cases.map((each) => each[3]),
+  );
+});

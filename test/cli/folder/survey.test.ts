@@ -4,8 +4,6 @@ import { symlinkSync, truncateSync } from 'node:fs';
 import { join } from 'node:path';
 import test, { type ExecutionContext } from 'ava';
 import { surveyFolder } from '#cli/folder/survey.ts';
-import { formatDropIn, instanceGrants } from '#cli/units/drop-in.ts';
-import { parseUnitFolder } from '#cli/units/unit-folder.ts';
 import { temporaryFolder } from '../../support/processes.ts';
 import { writeFiles } from './support.ts';
 
@@ -57,12 +55,4 @@ test('it names a large folder of program files', async (t) => {
   ]);
   const { notes } = await surveyFolder({ path, patterns: [] });
   t.regex(notes.slice(1).join('\n'), /^"app\/node_modules" has 1,002 .* --exclude node_modules\.$/);
-});
-
-test('a drop-in gives its folder and patterns back', (t) => {
-  const place = { path: '/srv/my "$HOME" 100%% \\ é', patterns: ['cache', 'a b/*.tmp'] };
-  const instance = { template: 'failover', name: 'web' } as const;
-  const grants = instanceGrants(instance, { ...place, intervalMs: 5_000 }, () => ({ uid: 0, gid: 0 }));
-  t.deepEqual(parseUnitFolder(formatDropIn(instance, grants)), place);
-  t.is(parseUnitFolder(formatDropIn(instance, instanceGrants(instance, null))), null);
 });

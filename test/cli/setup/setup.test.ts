@@ -1,13 +1,14 @@
 // The decisions of `init`, `invite` and `join`, and the settings that they save.
 
 import { join } from 'node:path';
+import { inflateSync } from 'node:zlib';
 import test from 'ava';
 import { parse } from 'yaml';
 import { JOIN } from '#cli/commands/setup.ts';
-import { holdsAddress } from '#cli/health/health-file.ts';
+import { holdsService } from '#cli/health/health-file.ts';
 import { ClientSettings } from '#cli/installation/client-settings.ts';
 import { readJson, readText, updateJson, writeFile } from '#cli/installation/files.ts';
-import { NodeConfig } from '#cli/installation/node-config.ts';
+import { INSTANCE_UNITS, NodeConfig } from '#cli/installation/node-config.ts';
 import { CLIENT_FLAGS } from '#cli/parsing/flags.ts';
 import { Settings } from '#cli/parsing/settings.ts';
 import { lostAddress } from '#cli/server/lost-address.ts';
@@ -37,6 +38,14 @@ test('an invitation survives line breaks, spaces and surrounding text', (t) => {
     decodeInvitation(`\ufeffWelcome.\r\n${LINE.replace(/.{7}/g, '$& \r\n')}\nConnection closed.`),
     INVITATION,
   );
+});
+
+test('an invitation carries the tokens’ limits where earlier releases ignore them', (t) => {
+  const limited = { ...INVITATION, tokenLimits: '{"sensor":{"keys":271}}' };
+  const line = encodeInvitation(limited);
+  t.deepEqual(decodeInvitation(line), limited);
+  t.deepEqual(JSON.parse(inflateSync(Buffer.from(line.split('.')[1]!, 'base64url')).toString()), INVITATION);
+  t.throws(() => decodeInvitation(`${line.slice(0, -5)}.`), { message: /damaged/ });
 });
 
 test('a truncated, damaged, later or unexpected invitation is refused', (t) => {
@@ -121,14 +130,14 @@ test('only a cluster of one lists no other server after a move', (t) => {
   t.like(moved(['10.0.0.2:7700']), { peers: undefined, join: ['10.0.0.1:7700'] });
 });
 
-test('virtual addresses restart when a member moves, but not when a large cluster grows or shrinks', (t) => {
+test('addresses, services and workers restart when a member moves, but not when a large cluster grows or shrinks', (t) => {
   const folder = temporaryFolder(t);
   const apply = (...hosts: number[]) =>
     new NodeConfig(folder).setMembers(hosts.map((host) => `10.0.0.${host}:7700`));
   updateJson(join(folder, 'client.json'), { servers: ['10.0.0.1:7700'] });
   t.deepEqual(
     [apply(1, 2, 3), apply(1, 2, 3, 4), apply(1, 2, 3), apply(1, 2, 9)],
-    [['bramble-vip@*'], [], [], ['bramble-vip@*']],
+    [INSTANCE_UNITS, [], [], INSTANCE_UNITS],
   );
 });
 
@@ -264,7 +273,7 @@ test('after a membership change, the holder of a virtual address restarts it lat
     writeFile(join(folder, '10.0.0.53/state'), `${state}\n`);
     const done: string[] = [];
     await restartUnits(units, {
-      holdsAddress: () => holdsAddress(folder),
+      holdsService: () => holdsService(folder),
       pause: async () => done.push('pause'),
       restart: async (some) => done.push(some.join(' ')),
     });

@@ -16,6 +16,9 @@ bramble_version: "{{ bramble_own_version }}"
 bramble_packages: "{{ bramble_checkout or inventory_dir }}/dist"
 bramble_patience: 120
 bramble_vips: []
+bramble_services: []
+bramble_workers: []
+bramble_force_restart: false
 
 bramble_backup: true
 bramble_backup_schedule: "03:00"

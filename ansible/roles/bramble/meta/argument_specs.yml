@@ -62,7 +62,8 @@ argument_specs:
         description: >-
           The virtual IP addresses that this node can hold. Each entry has an `address`, and may have `check`, `check_interval`,
           `check_timeout`, `check_failures`, `prefer`, `prefer_after`, `last_resort`, `ttl`, `grace` and `interface`,
-          which are the flags of `bramble vip`, and a `command` that runs on the holder.
+          which are the flags of `bramble vip`, and a `command` that runs on the holder. It also takes `client_name`, and the other
+          fields of bramble_services.
         type: list
         elements: dict
         options:
@@ -78,6 +79,64 @@ argument_specs:
           grace: { type: str, description: The time between SIGTERM and SIGKILL for the command. }
           ttl: { type: str, description: How long a dead node blocks the address. }
           interface: { type: str, description: The network interface. }
+          client_name: { type: str, description: The holder's name. }
+          container: { type: str, description: The name of an existing Docker container that runs instead of a command. }
+          folder: { type: str, description: The absolute path of a folder that follows the service. }
+          owner: { type: str, description: "The USER or USER:GROUP for whom a missing folder is created." }
+          first: { type: str, description: The inventory name of the node whose files are the first while nothing is saved. }
+          exclude: { type: list, elements: str, description: Paths in the folder that stay on each node. }
+          save_interval: { type: str, description: How often the folder's changes are saved. }
+          holder_wait: { type: str, description: How long to wait for a holder that could not save its folder. }
+          stop_signal: { type: str, description: The signal that stops the service. }
+          stop_timeout: { type: str, description: The time after which a service that has not stopped is killed. }
+          environment: { type: dict, description: Further variables for the unit. }
+      bramble_services:
+        description: >-
+          The services without an address that this node can run. Each entry has a `name`, and a `command` or a `container`. It may
+          have the flags of `bramble failover enable` with underscores, such as `folder` and `stop_signal`, an `owner` for a missing
+          folder, and an `environment`. `first` names a node.
+        type: list
+        elements: dict
+        options:
+          name: { type: str, required: true, description: The name of the service and its election. }
+          check: { type: str, description: A shell command line that succeeds while the node is healthy. }
+          check_interval: { type: str, description: The pause between two checks. }
+          check_timeout: { type: str, description: The time after which a check has failed. }
+          check_failures: { type: int, description: How many failures in a row make the node unhealthy. }
+          prefer: { type: str, description: The host name or IP address of the node to which the service returns. }
+          prefer_after: { type: str, description: How long the preferred node must have been healthy. }
+          command: { type: str, description: A command that runs while the node holds the service. It is split as by systemd. }
+          grace: { type: str, description: The time between SIGTERM and SIGKILL for the command. }
+          ttl: { type: str, description: How long a dead node blocks the service. }
+          container: { type: str, description: The name of an existing Docker container that runs instead of a command. }
+          folder: { type: str, description: The absolute path of a folder that follows the service. }
+          owner: { type: str, description: "The USER or USER:GROUP for whom a missing folder is created." }
+          first: { type: str, description: The inventory name of the node whose files are the first while nothing is saved. }
+          exclude: { type: list, elements: str, description: Paths in the folder that stay on each node. }
+          save_interval: { type: str, description: How often the folder's changes are saved. }
+          holder_wait: { type: str, description: How long to wait for a holder that could not save its folder. }
+          stop_signal: { type: str, description: The signal that stops the service. }
+          stop_timeout: { type: str, description: The time after which a service that has not stopped is killed. }
+          environment: { type: dict, description: Further variables for the unit. }
+      bramble_workers:
+        description: >-
+          The workers that this node runs. Each entry has the queue's `name`, its `log` and a `command`, and may have `ttl`, `grace`,
+          further `flags` of `bramble work`, and an `environment`.
+        type: list
+        elements: dict
+        options:
+          name: { type: str, required: true, description: The queue's name. }
+          log: { type: str, required: true, description: The log with the jobs. }
+          command: { type: str, required: true, description: The command that runs for each job. It is split as by systemd. }
+          flags: { type: str, description: Further flags of bramble work. }
+          ttl: { type: str, description: How long a dead node blocks its jobs. }
+          grace: { type: str, description: The time between SIGTERM and SIGKILL for the command. }
+          environment: { type: dict, description: Further variables for the unit. }
+      bramble_force_restart:
+        description: >-
+          Only warn if a playbook stops a service whose saves fail, installs a release that cannot run a unit, or leaves a service
+          less healthy than it was.
+        type: bool
       bramble_backup:
         description: Back up the cluster on this node with a systemd timer.
         type: bool

@@ -2,11 +2,18 @@
 # Copies the secrets of a cluster that `bramble init` has set up to the controller, so that its clients keep working.
 # Changes nothing on the nodes, and so also runs in check mode, whose later tasks need these files.
 
+- name: Look for the limits of API tokens
+  ansible.builtin.stat:
+    path: /etc/bramble/tokens.limits.json
+  register: bramble_limits
+
 - name: Read the cluster's secrets
   ansible.builtin.slurp:
     src: "/etc/bramble/{{ item }}"
   # The cluster key comes last, so that an interrupted adoption is repeated.
-  loop: [tokens.json, agent.token, client.key, observer.key, gateway.key, cluster.key]
+  loop: >-
+    {{ (['tokens.limits.json'] if bramble_limits.stat.exists else [])
+       + ['tokens.json', 'agent.token', 'client.key', 'observer.key', 'gateway.key', 'cluster.key'] }}
   register: bramble_adopted
   no_log: true
 

@@ -41,11 +41,15 @@
   loop:
     - { name: server.json, content: "{{ bramble_server_config }}" }
     - { name: agent.json, content: "{{ bramble_agent_config }}" }
-    - { name: client.json, content: { servers: "{{ bramble_servers | split(',') }}", keyFile: /etc/bramble/client.key } }
+    - { name: client.json, content: { servers: "{{ bramble_client_servers }}", keyFile: /etc/bramble/client.key } }
   loop_control:
     label: "{{ item.name }}"
   register: bramble_new_config
   vars:
+    # Another order of the same servers must not restart the services.
+    bramble_client_servers: >-
+      {{ bramble_found.client.servers if bramble_found.client.servers | default([]) | sort == bramble_servers.split(',') | sort
+         else bramble_servers.split(',') }}
     bramble_server_config: >-
       {{ {'node': bramble_id, 'listen': bramble_at, 'cluster': bramble_cluster,
           'keyFile': '/etc/bramble/cluster.key', 'allowFaultInjection': bramble_fault_injection | bool}

@@ -4,6 +4,9 @@
 - name: Inspect the node
   ansible.builtin.include_tasks: survey.yml
 
+- name: Guard the services
+  ansible.builtin.include_tasks: guard.yml
+
 # A cloned SD card has the configuration of the original node, which must stay a member. Without a configuration, as after an
 # interrupted reset, nothing happens here, and site.yml removes the member once it has left the inventory.
 - name: Leave the cluster unless the member ID is another node's

@@ -3,6 +3,10 @@
   ansible.builtin.include_tasks: preflight.yml
   when: not bramble_checked | default(false)
 
+- name: Guard the services
+  ansible.builtin.include_tasks: guard-site.yml
+  when: bramble_found.unsaved | default(false)
+
 - name: Create the keys
   ansible.builtin.include_tasks: keys.yml
 
@@ -101,12 +105,11 @@
     - name: Wait until all nodes are ready
       ansible.builtin.include_tasks: ready.yml
 
-    - name: Set up or remove virtual addresses
-      ansible.builtin.include_tasks: vip.yml
-      when: bramble_vips | length > 0 or bramble_found.vips != ''
-
     - name: Set up or remove the backup timer
       ansible.builtin.include_tasks: "{{ 'backup.yml' if bramble_backup | bool else 'backup-remove.yml' }}"
+
+    - name: Set up or remove addresses, services and workers
+      ansible.builtin.include_tasks: services.yml
 
 - name: Make the changes durable
   ansible.builtin.include_role:

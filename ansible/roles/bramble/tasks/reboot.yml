@@ -6,6 +6,19 @@
   vars:
     bramble_advice: "{{ inventory_hostname }} was not rebooted. Fix the cluster, then run the playbook again."
 
+# Saves may have begun to fail while the other nodes rebooted.
+- name: Check that the node's units may stop
+  ansible.builtin.include_tasks: units.yml
+  vars:
+    bramble_request: { action: check, all: true }
+  when: bramble_found.units
+
+- name: Record the state of the services
+  ansible.builtin.include_tasks: units.yml
+  vars:
+    bramble_request: { action: record }
+  when: bramble_found.units and not ansible_check_mode
+
 # An upgrade can stall the disk and restart services, so the leadership moves before it as well as before the reboot.
 - name: Upgrade the operating system
   when: reboot_upgrade | bool
@@ -45,3 +58,9 @@
   ansible.builtin.include_tasks: ready.yml
   vars:
     bramble_advice: The remaining nodes were not rebooted. Fix this one, then continue with -e reboot_nodes=NAME,NAME.
+
+- name: Wait for the services
+  ansible.builtin.include_tasks: units.yml
+  vars:
+    bramble_request: { action: restart, start: [], rows: "{{ (bramble_units.stdout | from_json).rows | default([]) }}" }
+  when: bramble_found.units and not ansible_check_mode

@@ -1,6 +1,12 @@
 ---
 # Restarts `bramble_node` and waits for it. A leader transfers its leadership when it is stopped.
 
+- name: Record the state of the services
+  ansible.builtin.include_tasks: units.yml
+  vars:
+    bramble_request: { action: record }
+  when: hostvars[bramble_node | default(inventory_hostname)].bramble_found.units | default(false)
+
 # Waits for the stop, because the old agent could still report the node as ready. Does not wait for the start, because a
 # server that cannot start would block systemctl. One command does both, so that an interruption cannot leave the node down.
 - name: Restart the server and the agent # noqa: command-instead-of-module
@@ -9,10 +15,9 @@
   changed_when: true
 
 # An older version may have no gateway.
-- name: Restart the virtual addresses and the gateway # noqa: command-instead-of-module
+- name: Restart the gateway # noqa: command-instead-of-module
   ansible.builtin.shell:
     cmd: |
-      systemctl try-restart --no-block 'bramble-vip@*'
       systemctl --quiet is-active bramble-gateway || exit 0
       systemctl stop bramble-gateway
       systemctl start --no-block bramble-gateway || true
@@ -20,3 +25,9 @@
 
 - name: Wait until the node is ready and the cluster is healthy
   ansible.builtin.include_tasks: ready.yml
+
+- name: Restart the outdated units, and wait for the services
+  ansible.builtin.include_tasks: units.yml
+  vars:
+    bramble_request: { action: restart, start: [], rows: "{{ (bramble_units.stdout | from_json).rows | default([]) }}" }
+  when: hostvars[bramble_node | default(inventory_hostname)].bramble_found.units | default(false)

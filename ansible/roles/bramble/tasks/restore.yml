@@ -2,6 +2,13 @@
 # Replaces the cluster's data with a backup. One node, the seed, starts as a cluster of one, and the others get empty
 # data directories. The role's main tasks then add them as members. No data moves until a trial restore has succeeded.
 
+- name: Let no service hold up the recovery
+  ansible.builtin.set_fact:
+    bramble_recovers: true
+
+- name: Warn of unsaved files
+  ansible.builtin.include_tasks: guard.yml
+
 - name: Create the keys
   ansible.builtin.include_tasks: keys.yml
 

@@ -47,3 +47,9 @@
 - name: Restart the node and wait for it
   ansible.builtin.include_tasks: restart.yml
   when: (bramble_back != '' or bramble_found.outdated.server) and not ansible_check_mode
+
+- name: Restart the units that an interrupted run has left on the other program
+  ansible.builtin.include_tasks: units.yml
+  vars:
+    bramble_request: { action: restart, start: [] }
+  when: bramble_back == '' and bramble_found.units | default(false)

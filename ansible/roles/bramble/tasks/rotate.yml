@@ -12,6 +12,11 @@
     fail_msg: "{{ inventory_hostname }} lacks the keys of the previous step, or has not restarted since. Run site.yml first."
     quiet: true
 
+# Only the second step changes the key that the units use.
+- name: Guard the services
+  ansible.builtin.include_tasks: guard.yml
+  when: bramble_second is search('/next[.]key$')
+
 - name: Take the next step
   ansible.builtin.command:
     argv: ["{{ ansible_playbook_python }}", "{{ role_path }}/files/keys.py", rotate, "{{ bramble_keys_path }}"]

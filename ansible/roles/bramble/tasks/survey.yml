@@ -58,14 +58,18 @@
         && systemd-analyze timespan {{ bramble_backup_jitter | quote }} >/dev/null 2>&1 && echo true || echo false)
       # `bramble init` and `bramble join` set this variable. gateway.yml removes it, so the inventory then defines the members.
       adoptable=$(grep -qs ^BRAMBLE_MEMBERS_FILE= /etc/bramble/agent.env && echo true || echo false)
-      vips=$(grep -ls '^# Written by Ansible' /etc/bramble/vip/*.env | xargs -r basename -s .env | xargs)
+      managed=$(grep -ls '^# Written by Ansible' /etc/bramble/*/*.env | sed -E 's|.*/(.*)/(.*)env$|bramble-\1@\2service|' | xargs)
+      units=$({ ls /etc/systemd/system/*.wants; systemctl list-units --plain 'bramble-*@*'; } 2>/dev/null \
+        | grep -Eq 'bramble-(vip|failover|work)@' && test -n "$version" && echo true || echo false)
+      unsaved=$(ls /run/bramble-*/*/unsaved >/dev/null 2>&1 && echo true || echo false)
       root=$(test "$(id -u)" = 0 && echo true || echo false)
       printf '{"architecture":"%s","version":"%s","build":"%s","previous":"%s","since":"%s","key":"%s","running":%s,' \
         "$(dpkg --print-architecture)" "$version" "${build%% *}" "$previous" "$since" "${key%% *}" "$running"
       printf '"begun":%s,"current":"%s","next":"%s","second":"%s",' "$begun" "$current" "${next%% *}" "${second%% *}"
       printf '"addresses":"%s","active":"%s","missing":"%s",' "$(hostname -I)" "$active" "$missing"
       printf '"firewall":"%s","schedule":%s,"root":%s,' "$firewall" "$schedule" "$root"
-      printf '"adoptable":%s,"vips":"%s","backup":%s,' "$adoptable" "$vips" "$backup_config"
+      printf '"adoptable":%s,"managed":"%s","backup":%s,' "$adoptable" "$managed" "$backup_config"
+      printf '"units":%s,"unsaved":%s,"client":%s,' "$units" "$unsaved" "$(settings /etc/bramble/client.json 2>/dev/null)"
       printf '"outdated":{"server":%s,"agent":%s},"config":%s,"agent":%s}' "$server" "$agent" "$config" "$agent_config"
   register: bramble_survey
   changed_when: false

@@ -42,3 +42,9 @@
 - name: Complete an interrupted upgrade
   ansible.builtin.include_tasks: restart.yml
   when: bramble_found.build == bramble_build and bramble_found.outdated.server and not ansible_check_mode
+
+- name: Restart the units that an interrupted run has left on the other program
+  ansible.builtin.include_tasks: units.yml
+  vars:
+    bramble_request: { action: restart, start: [] }
+  when: bramble_found.build == bramble_build and bramble_found.units | default(false)

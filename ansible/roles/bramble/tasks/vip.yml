@@ -1,11 +1,14 @@
 ---
-# Makes the node's virtual addresses match `bramble_vips`. An address that the owner has set up by hand stays.
+# Configures `bramble_vips` on a node with a release up to 0.12.0, which cannot do that itself.
 
-- name: Remove virtual addresses that have left the inventory # noqa: command-instead-of-module
-  ansible.builtin.shell:
-    cmd: systemctl disable --now bramble-vip@{{ item | quote }}; rm /etc/bramble/vip/{{ item | quote }}.env
-  loop: "{{ bramble_found.vips.split() | difference(bramble_vips | map(attribute='address')) }}"
-  changed_when: true
+- name: Refuse entries that the installed version cannot set up
+  ansible.builtin.fail:
+    msg: The installed version of bramble cannot set up {{ bramble_too_new | join(', ') }} from the inventory. Run upgrade.yml first.
+  when: bramble_too_new | length > 0
+  vars:
+    bramble_too_new: >-
+      {{ (bramble_services + bramble_workers) | map(attribute='name') | list + bramble_vips | map('list') | flatten | unique
+         | reject('match', 'address|check|prefer|last_resort|command|grace|ttl|interface|client_name') | list }}
 
 - name: Set up the virtual addresses
   when: bramble_vips | length > 0
@@ -46,33 +49,9 @@
       loop: "{{ bramble_vips }}"
       loop_control:
         label: "{{ item.address }}"
-      register: bramble_vip_settings
 
-    - name: Start the virtual addresses
+    - name: Enable the virtual addresses
       ansible.builtin.systemd:
-        name: "bramble-vip@{{ item.item.address }}.service"
-        state: "{{ 'restarted' if item.changed or bramble_new_config.results[2] is changed else 'started' }}"
+        name: "bramble-vip@{{ item }}.service"
         enabled: true
-      loop: "{{ bramble_vip_settings.results }}"
-      loop_control:
-        label: "{{ item.item.address }}"
-      throttle: 1
-
-    # A failing check is no error here, because the service may be installed later. Releases up to 0.11.0 report their state
-    # only in messages.
-    - name: Wait until each unit has accepted its settings # noqa: command-instead-of-module risky-shell-pipe
-      ansible.builtin.shell:
-        cmd: |
-          unit=bramble-vip@{{ item.item.address }}.service
-          run=$(systemctl show --property=InvocationID --value $unit)
-          for attempt in $(seq {{ bramble_patience | int }}); do
-            ls /run/bramble-vip/{{ item.item.address }} | grep -Ex 'state|unhealthy' && exit
-            journalctl _SYSTEMD_INVOCATION_ID="$run" --output=cat | grep -E '^(Holding|Standing by|This node is)' && exit
-            systemctl --quiet is-active $unit || break
-            sleep 1
-          done
-          systemctl --quiet is-active $unit || ! journalctl _SYSTEMD_UNIT=$unit --lines=3 --output=cat
-      loop: "{{ bramble_vip_settings.results | select('changed') | list }}"
-      loop_control:
-        label: "{{ item.item.address }}"
-      changed_when: false
+      loop: "{{ bramble_vips | map(attribute='address') | list }}"

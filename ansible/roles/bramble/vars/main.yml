@@ -74,3 +74,15 @@ bramble_gateway_port: "{{ bramble_gateway_at.rsplit(':', 1)[1] }}"
 
 bramble_backup_target: "{{ bramble_backup_copy_to | default('', true) | trim }}"
 bramble_backup_state: /var/lib/bramble-backup
+
+bramble_declaration:
+  host: "{{ inventory_hostname }}"
+  vip: "{{ bramble_vips }}"
+  failover: "{{ bramble_services }}"
+  work: "{{ bramble_workers }}"
+# The names of those entries' units.
+bramble_declared: >-
+  {% set units = [] %}{% for template in ['vip', 'failover', 'work'] %}{% for entry in bramble_declaration[template] %}{%
+  set _ = units.append('bramble-' ~ template ~ '@' ~ entry['address' if template == 'vip' else 'name'] ~ '.service')
+  %}{% endfor %}{% endfor %}{{ units }}
+bramble_only_warns: "{{ bramble_force_restart | bool or bramble_recovers | default(false) }}"

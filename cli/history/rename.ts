@@ -1,0 +1,24 @@
+/** `bramble folder rename`: lets a folder and its saves follow a service's new name or address. */
+
+import { withClient } from '../client.ts';
+import { openFolder } from '../folder/open-folder.ts';
+import { renameMarkers, renameSaves } from '../folder/rename.ts';
+import { readHead } from '../folder/replay.ts';
+import { confirm } from '../io/report.ts';
+import type { Context } from '../parsing/command.ts';
+import { CommandError, EXIT } from '../process/exit.ts';
+import { findPlace } from './versions.ts';
+
+export function renameFolder(context: Context, from: string, to: string): Promise<number> {
+  const place = findPlace(context, from) ?? findPlace(context, to);
+  const folder = place && openFolder(context, place);
+  return withClient(context, async (client) => {
+    await renameSaves(client, from, to);
+    const isSaved = (await readHead(client, to)).head !== null;
+    if (folder === null && !isSaved) throw new CommandError(`No folder is saved for "${from}"`, EXIT.no);
+    const hasMoved = folder !== null && (await renameMarkers(folder, from, to));
+    const saves = isSaved ? `The saves are now those of "${to}".` : `No folder is saved for "${from}".`;
+    const files = hasMoved ? `${folder.path} now follows "${to}".` : 'No folder of this node was changed.';
+    await confirm(context, { name: to, folder: hasMoved ? folder.path : null }, `${saves} ${files}`);
+  });
+}

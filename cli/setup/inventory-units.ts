@@ -1,0 +1,75 @@
+/** Describes this node's addresses, services and workers as the variables of each node that runs them. */
+
+import process from 'node:process';
+import { readClusterAgent } from '../installation/agent-view.ts';
+import { thisNode } from '../installation/node-config.ts';
+import { notice } from '../io/report.ts';
+import type { Context } from '../parsing/command.ts';
+import { lockOf, type NodeFacts } from '../services/facts.ts';
+import { readServices } from '../services/summary.ts';
+import { lockOfUnit, unitName } from '../units/description.ts';
+import { INVENTORY_LISTS, type InventoryEntry, toEntry } from '../units/entry.ts';
+import { describeOwner } from '../units/folder-owner.ts';
+import { enabledUnits, ownersDropIns, readDescription } from '../units/installed.ts';
+import { connectTo } from './cluster.ts';
+
+type Lists = Record<string, InventoryEntry[]>;
+
+/** Ansible would evaluate the braces in a check such as `docker inspect -f {{.State.Running}}`. */
+const withoutTemplates = (entry: InventoryEntry): InventoryEntry =>
+  JSON.parse(JSON.stringify(entry), (_, value: unknown) =>
+    typeof value === 'string' && /\{[{%#]/.test(value) ? `{% raw %}${value}{% endraw %}` : value,
+  );
+
+/** By member ID. `self` is this node's. */
+export async function describeUnits(context: Context, self: string): Promise<Map<string, Lists>> {
+  const hosts = new Map<string, Lists>();
+  const units = enabledUnits();
+  if (units.length === 0) return hosts;
+  if (process.getuid?.() !== 0) {
+    notice(
+      context,
+      `This inventory lacks ${units.map(unitName).join(', ')}, which site.yml will leave as they are. To include them, run this command with sudo.`,
+    );
+    return hosts;
+  }
+  const client = await connectTo(
+    context,
+    thisNode.read('client')?.servers ?? [],
+    thisNode.secret('client.key'),
+  );
+  const status = await client.status({ everyMember: true });
+  const [rows, agent] = await Promise.all([
+    readServices(client, status),
+    readClusterAgent(status, '/api/services'),
+  ]);
+  const nodes: readonly (Partial<NodeFacts> & { id: string })[] = agent?.nodes ?? [];
+  const candidates = nodes.flatMap(({ id, units = [] }) =>
+    units.map((unit) => ({ ...unit, id, lock: lockOf(unit) })),
+  );
+  for (const unit of units.map(readDescription)) {
+    const others =
+      unit.template === 'work'
+        ? (rows.find(({ kind, name }) => kind === 'queue' && name === `${unit.name} of ${unit.settings.log}`)
+            ?.on ?? [])
+        : candidates.filter(({ lock }) => lock === lockOfUnit(unit)).map(({ id }) => id);
+    const owner = unit.folder && (await describeOwner(unit.folder.path));
+    const entry = withoutTemplates({ ...toEntry(unit), ...(owner !== null && { owner }) });
+    const { client_name: _, ...shared } = entry;
+    const list = INVENTORY_LISTS[unit.template];
+    for (const id of new Set([self, ...others]))
+      hosts.set(id, {
+        ...hosts.get(id),
+        [list]: [...(hosts.get(id)?.[list] ?? []), id === self ? entry : shared],
+      });
+    for (const path of ownersDropIns(unit)) notice(context, `A new node also needs a copy of ${path}.`);
+  }
+  for (const { id, name, lock } of candidates)
+    if (!units.map(lockOfUnit).includes(lock))
+      notice(context, `To get the entry of ${name}, run this command on ${id}.`);
+  notice(
+    context,
+    `Each node’s entries have the settings of ${self}, including any password among them. Correct those that differ.`,
+  );
+  return hosts;
+}

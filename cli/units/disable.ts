@@ -1,0 +1,54 @@
+/** `bramble vip disable` and `bramble failover disable`. They keep the unit's settings and its folder. */
+
+import { existsSync } from 'node:fs';
+import { LocalFolder, type Place } from '../folder/local-folder.ts';
+import { readFirstMark, readMarker } from '../folder/markers.ts';
+import { print } from '../io/report.ts';
+import type { Context } from '../parsing/command.ts';
+import { CommandError, EXIT } from '../process/exit.ts';
+import { runTool, tryTool } from '../process/system-tool.ts';
+import { type UnitId, unitName } from './description.ts';
+import { INVENTORY_LISTS } from './entry.ts';
+import { hasUnsavedFiles, isFromInventory } from './installed.ts';
+import { requireDescription } from './show.ts';
+
+export async function disableUnit(context: Context, id: UnitId): Promise<number> {
+  const { name, template, folder } = requireDescription(context, id);
+  const unit = unitName(id);
+  const wasUnsaved = hasUnsavedFiles(id);
+  if (wasUnsaved && !context.settings.switch('force'))
+    throw new CommandError(
+      `Cannot disable ${unit}: its saves fail, so another node would continue from the last save. bramble status shows the cause. To stop it anyway, disable the standbys first, and add --force; the newer files stay on this node`,
+      EXIT.no,
+    );
+  await runTool('systemctl', 'disable', '--now', unit);
+  await tryTool('systemctl', ['reset-failed', unit]);
+  await runTool('sync', '/etc/systemd/system/multi-user.target.wants');
+  const hasNewestFiles = folder !== null && (wasUnsaved || (await isAhead(folder)));
+  const lines = [
+    `Disabled ${unit}. Its settings stay; to start it again, run: sudo systemctl enable --now ${unit}`,
+  ];
+  if (folder !== null)
+    lines.push(
+      hasNewestFiles
+        ? `The newest files are in ${folder.path} on this node, and the cluster has not saved them.`
+        : `The files in ${folder.path} stay. The newest files are in the cluster’s last save, unless bramble status reports a problem. To copy them, run: sudo bramble folder export ${name} DIR`,
+    );
+  await print(
+    context,
+    { name, unit, folder: folder?.path ?? null, hasUnsavedFiles: hasNewestFiles },
+    lines.join('\n'),
+  );
+  if (isFromInventory(id))
+    context.output.message(
+      `Warning: site.yml enables it again, unless you remove it from ${INVENTORY_LISTS[template]}.`,
+    );
+  return EXIT.fine;
+}
+
+async function isAhead({ path, patterns }: Place): Promise<boolean> {
+  if (!existsSync(path)) return false;
+  const folder = new LocalFolder(path, patterns);
+  const marker = await readMarker(folder);
+  return (marker?.phase === 'held' && marker.isAhead === true) || (await readFirstMark(folder)) !== null;
+}
