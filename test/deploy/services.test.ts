@@ -1,0 +1,27 @@
+// Keeps services.system-soak.ts and the playbooks complete when a unit template or a setting is added.
+
+import { readdirSync, readFileSync } from 'node:fs';
+import { join } from 'node:path';
+import test from 'ava';
+import { parse } from 'yaml';
+import { INSTANCE_UNITS } from '#cli/installation/node-config.ts';
+import { SETTINGS, TEMPLATES } from '#cli/units/description.ts';
+import { INVENTORY_LISTS } from '#cli/units/entry.ts';
+import { ROOT } from '../../deploy/build/places.ts';
+import { entries } from './services/cluster.ts';
+
+test('the long test, the description and the restarts know every unit template', (t) => {
+  const templatesIn = (names: string[]): string[] =>
+    names.flatMap((name) => /^(?:bramble-)?(.*)@/.exec(name)?.[1] ?? []);
+  const templates = templatesIn(readdirSync(join(ROOT, 'deploy/systemd'))).sort();
+  for (const known of [Object.keys(entries('', '')), TEMPLATES, templatesIn(INSTANCE_UNITS)])
+    t.deepEqual(known.toSorted(), templates);
+});
+
+test('an inventory can declare every setting', (t) => {
+  const specs = parse(readFileSync(join(ROOT, 'ansible/roles/bramble/meta/argument_specs.yml'), 'utf8'));
+  for (const template of TEMPLATES) {
+    const { options } = specs.argument_specs.main.options[INVENTORY_LISTS[template]];
+    for (const setting of SETTINGS[template]) t.truthy(options[setting.replaceAll('-', '_')], setting);
+  }
+});
