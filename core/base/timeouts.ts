@@ -53,12 +53,22 @@ export const PROBE_EVERY_MS = 250;
 export const RESPONSIVE_MS = 500;
 /** A peer that was not heard for this long is down. */
 export const DOWN_AFTER_MS = 1_000;
+/** The replies that a peer's outage has delayed arrive within this time after it. */
+export const DELAYED_REPLIES_MS = 1_000;
+/** A saturated leader waits this long for a majority, whose replies may be queued behind requests. */
+export const SATURATED_QUORUM_MS = 1_000;
+/** A leader keeps the entries that an unresponsive member lacks in memory for this long. */
+export const ENTRIES_AWAIT_MEMBER_MS = 1_000;
 /** If nothing arrives from a member's configured address for this long, the member may have moved. */
 export const MOVED_AFTER_MS = 2_000;
-/** A follower reports its distances, and a server outside the cluster requests to join, at this interval. */
+/** A follower reports its distances at this interval. */
 export const REPORT_EVERY_MS = 1_000;
-/** Such a report or request is outdated after this time. */
+/** Such a report is outdated after this time. */
 export const REPORT_TTL_MS = 3 * REPORT_EVERY_MS + ROUND_TRIP_MS_MAX;
+/** A server outside the cluster requests to join at this interval. */
+export const JOIN_EVERY_MS = 1_000;
+/** Such a request is outdated after this time. */
+export const JOIN_REQUEST_TTL_MS = 3 * JOIN_EVERY_MS + ROUND_TRIP_MS_MAX;
 /** A member without a leader for this long may have been removed, so it requests to join. */
 export const LEADERLESS_MS_MAX = 3_000;
 /** The bounds of the time between two periodic checks. They enclose two heartbeat intervals of a busy cluster. */
@@ -89,6 +99,10 @@ export const SNAPSHOT_RETRY_MS = 1_000;
 export const SNAPSHOT_IDLE_MS = 10_000;
 /** A follower with a full disk that has accepted no committed entry for this long is offered a snapshot. */
 export const FOLLOWER_STUCK_MS = 3_000;
+/** A leader trusts a follower's report of low disk space for this long. */
+export const SPACE_REPORT_TTL_MS = 1_000;
+/** If an entry that a full follower lacks stays uncommitted for this long, the majority needs that follower. */
+export const COMMIT_BLOCKED_MS = 1_000;
 
 // --- timeouts of leadership transfers --------------------------------------------------------------------------------
 
@@ -98,7 +112,7 @@ export const HAND_OVER_RETRY_MS = 5_000;
 export const SHUTDOWN_HAND_OVER_MS = 2_000;
 /** Each hand-over for a stalled disk doubles the stall that this server needs for another one, for this long. */
 export const STALL_BACKOFF_MS = 300_000;
-/** The least difference between two commit times that is worth a hand-over. Repeated outages cost a voter as much. */
+/** The least difference between two commit times that is worth a hand-over. */
 export const SLOWER_MS = 50;
 /** A leader hands over after it has been too slow for this time. */
 export const SLOW_FOR_MS = 10_000;
@@ -150,8 +164,12 @@ export const TIME_ENTRY_INTERVAL_MS = 3_600_000;
 export const TIME_ENTRY_INTERVAL_MS_MIN = 5_000;
 /** A leader change records the time only if a restart would lose more than this. */
 export const UNRECORDED_MS_MIN = 250;
-/** How often the leader looks for expired sessions, logs to trim and history to compact. */
+/** How often the leader looks for expired sessions. */
 export const SWEEP_EVERY_MS = 1_000;
+/** How often it looks for logs to trim. */
+export const TRIM_EVERY_MS = 1_000;
+/** How often it looks for history to compact. */
+export const COMPACT_EVERY_MS = 1_000;
 /** How soon the leader repeats background work that was refused or left unfinished. */
 export const RECHECK_MS = 100;
 /** If a check for expiry is this late, renewals may be unread, so the leader waits twice as long again. */
@@ -160,10 +178,14 @@ export const TIMER_LATE_MS = 25;
 export const LONG_PAUSE_MS_MIN = 1_000;
 /** A session's requests are replicated at most this often, and a new leader allows it that much more time. */
 export const CONTACT_RESOLUTION_MS = 1_000;
-/** How long a server keeps the view of a listing or backup without a request. */
+/** How long a server keeps the view of a listing without a request. */
 export const VIEW_IDLE_MS = 30_000;
-/** How long it keeps a finished listing, or a backup that pins much memory, in case a response is lost. */
+/** How long it keeps a finished listing, in case a response is lost. */
 export const VIEW_RETRY_MS = 2_000;
+/** How long a server keeps the snapshot of a backup without a request. */
+export const BACKUP_IDLE_MS = 30_000;
+/** A backup that pins much memory is kept only if a client has read it within this time. */
+export const BACKUP_ACTIVE_MS = 2_000;
 /** A leader writes a deferred release with the next entry, and after this time at the latest. */
 export const DEFERRED_RELEASE_DELAY_MS_MAX = 5_000;
 /**
@@ -200,6 +222,10 @@ export const RESEND_MAX_MS = 1.5 * ROUND_TRIP_MS_MAX;
 export const QUEUE_DELAY_MS = 20;
 /** The whole window may have gone to receivers that do not respond, so one fragment per interval may exceed it. */
 export const TRICKLE_MS = 2 * QUEUE_DELAY_MS;
+/** After this time without a fragment, what the host's link carried before may no longer fit. */
+export const UPLINK_IDLE_MS = 200;
+/** A link that has delayed fragments gets no large datagrams for this long. */
+export const SLOW_LINK_REMEMBERED_MS = 1_000;
 /** How much later than another a fragment may arrive, where no measurement applies. */
 export const REORDERING_DEFAULT_MS = RESEND_MIN_MS / 4;
 /** A sender retransmits a lost fragment within this time, unless it has abandoned the message. */

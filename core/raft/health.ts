@@ -7,6 +7,7 @@
 
 import { smooth } from '../base/smoothing.ts';
 import {
+  DELAYED_REPLIES_MS,
   DOWN_AFTER_MS,
   ELECTION_TIMEOUT_FLOOR_MS,
   OUTAGES_REMEMBERED_MS,
@@ -22,10 +23,24 @@ import type { DiskReport } from './messages.ts';
 const SAMPLES_KEPT = 8;
 /** The packet loss is that of about this many probes: those of half a minute. */
 const LOSS_PROBES = 100;
+/** More probes than this that are missing in a row are an outage, and no loss. */
+const LOST_IN_A_ROW_MAX = 2;
+/** After more unanswered probes than this, a link counts as broken. */
+const UNANSWERED_PROBES_MAX = 8;
+const PERIODS_KEPT = 256;
+/** A pause of this server counts as a stall if it is longer than this. */
+const STALL_MS_MIN = ELECTION_TIMEOUT_FLOOR_MS / 2;
+/** This many stalls raise the election timeout to a multiple of the shortest of them. */
+const REPEATED_STALLS = 3;
+const STALL_TIMEOUT_FACTOR = 2;
+/** A server is saturated if backlogs take more than this fraction of its time. */
+const SATURATED_FRACTION = 1 / 2;
+/** A server is loaded if more than this fraction of its probes wait behind its own work. */
+const LOADED_FRACTION = 1 / 2;
 
 export type Liveness = 'responsive' | 'late' | 'down';
 
-/** The periods that ended within a window of time, oldest first, and at most 256 of them. */
+/** The periods that ended within a window of time, oldest first, and at most PERIODS_KEPT of them. */
 export class History {
   readonly #windowMs: number;
   readonly #periods: { readonly from: number; readonly until: number }[] = [];
@@ -43,7 +58,7 @@ export class History {
     const periods = this.#periods;
     if (this.last?.from === from) periods.pop();
     periods.push({ from, until });
-    while (periods.length > 256 || until - periods[0]!.until >= this.#windowMs) periods.shift();
+    while (periods.length > PERIODS_KEPT || until - periods[0]!.until >= this.#windowMs) periods.shift();
   }
 
   lengthsMs(now: number): number[] {
@@ -94,7 +109,7 @@ export class PeerHealth {
 
   /** Whether no recent probe has a reply. If the peer is still heard, the link works in only one direction. */
   get ignoresProbes(): boolean {
-    return this.#unansweredProbes > SAMPLES_KEPT;
+    return this.#unansweredProbes > UNANSWERED_PROBES_MAX;
   }
 
   /** One silence is one outage, in however many ways it is noticed. */
@@ -108,9 +123,10 @@ export class PeerHealth {
 
   recordProbeReply(number: number, sentAt: number, now: number): void {
     const missed = number - (this.#repliedProbe ?? number - 1) - 1;
-    // A reply that another one has overtaken was counted as lost. Three missing in a row are an outage, and no loss.
+    // A reply that another one has overtaken was counted as lost.
     if (missed < 0) this.loss = Math.max(0, this.loss - 1 / LOSS_PROBES);
-    else if (missed < 3) this.loss = smooth(this.loss, missed / (missed + 1), (missed + 1) / LOSS_PROBES);
+    else if (missed <= LOST_IN_A_ROW_MAX)
+      this.loss = smooth(this.loss, missed / (missed + 1), (missed + 1) / LOSS_PROBES);
     this.#repliedProbe = Math.max(number, this.#repliedProbe ?? 0);
     this.#unansweredProbes = 0;
     this.#probesMs = withSample(this.#probesMs, now - sentAt);
@@ -125,7 +141,7 @@ export class PeerHealth {
 
   /** The replies that an outage has delayed arrive together. Those on a slow link keep arriving late. */
   #isDelayed(sentAt: number, now: number): boolean {
-    return sentAt < this.resumedAt && now < this.resumedAt + DOWN_AFTER_MS;
+    return sentAt < this.resumedAt && now < this.resumedAt + DELAYED_REPLIES_MS;
   }
 }
 
@@ -224,17 +240,18 @@ export class Health {
    * single stall, but if stalls keep coming, as on a machine that swaps, elections only add to them.
    */
   stallTimeoutMs(now: number): number {
-    return 2 * (this.#stalls.lengthsMs(now).sort((a, b) => b - a)[2] ?? 0);
+    const longestFirstMs = this.#stalls.lengthsMs(now).sort((a, b) => b - a);
+    return STALL_TIMEOUT_FACTOR * (longestFirstMs[REPEATED_STALLS - 1] ?? 0);
   }
 
   /** Whether backlogs took most of the time since `time`, so that replies from peers may wait behind them. */
   isSaturated(time: number, now: number): boolean {
-    return this.#backlogs.coveredMs(time) > this.since(time, now) / 2;
+    return this.#backlogs.coveredMs(time) > SATURATED_FRACTION * this.since(time, now);
   }
 
   /** Whether this server's own requests or bulk data delay so many probes that its distances mean nothing. */
   get isLoaded(): boolean {
-    return this.#load > 1 / 2;
+    return this.#load > LOADED_FRACTION;
   }
 
   /** The slowest recent sync, which may include a pause. A percentile would take an idle server hours to follow. */
@@ -265,7 +282,7 @@ export class Health {
     const { last } = this.#pauses;
     const from = last !== undefined && dueAt <= last.until ? last.from : dueAt;
     this.#pauses.record(from, now);
-    if (now - from > ELECTION_TIMEOUT_FLOOR_MS / 2 && now - from < stallMsMax) this.recordStall(from, now);
+    if (now - from > STALL_MS_MIN && now - from < stallMsMax) this.recordStall(from, now);
   }
 
   recordStall(from: number, until: number): void {

@@ -9,7 +9,7 @@
  */
 
 import { assert } from '../base/assert.ts';
-import { DOWN_AFTER_MS, ELECTION_TIMEOUT_FLOOR_MS } from '../base/timeouts.ts';
+import { ELECTION_TIMEOUT_FLOOR_MS, SATURATED_QUORUM_MS } from '../base/timeouts.ts';
 import {
   type Configuration,
   changedMembers,
@@ -245,7 +245,7 @@ export class Leadership {
    * For how long no majority has replied, and the limit for that: the election timeout T (CheckQuorum). If no other voter
    * could win without the leader's vote, the limit is 2T: a brief network delay would otherwise cost an election, and
    * no other server could lead any sooner. While replies may wait in a saturated server, the limit is at least
-   * DOWN_AFTER_MS, since that load would follow the leadership.
+   * SATURATED_QUORUM_MS, since that load would follow the leadership.
    *
    * This is safe. Election timeouts are up to 2T, and Raft only requires a leader to step down within one (dissertation
    * §6.2). No read, lease or commit depends on this check.
@@ -263,7 +263,7 @@ export class Leadership {
     const [silenceMs = 0, nextSilenceMs = Infinity] = silencesMs.slice(majority(silencesMs.length) - 1);
     const limitMs = nextSilenceMs > DOWN_AFTER_TIMEOUTS * timeoutMs ? 2 * timeoutMs : timeoutMs;
     const isSaturated = health.isSaturated(now - timeoutMs, now);
-    return { silenceMs, limitMs: Math.max(limitMs, isSaturated ? DOWN_AFTER_MS : 0) };
+    return { silenceMs, limitMs: Math.max(limitMs, isSaturated ? SATURATED_QUORUM_MS : 0) };
   }
 
   /** The majority's silence has ended. A failed quorum check counts too, so repeated failures double the timeout. */

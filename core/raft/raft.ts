@@ -16,7 +16,7 @@
 
 import { assert, unreachable } from '../base/assert.ts';
 import { SNAPSHOT_AFTER_BYTES } from '../base/limits.ts';
-import { STALL_LIMIT_MS } from '../base/timeouts.ts';
+import { ENTRIES_AWAIT_MEMBER_MS } from '../base/timeouts.ts';
 import { type Configuration, isVoter, votersOf } from './configuration.ts';
 import { ElectionTimer } from './election-timer.ts';
 import { Health, type Liveness } from './health.ts';
@@ -620,13 +620,13 @@ export class Raft {
   /**
    * Drops applied entries up to `index` from memory without a snapshot; the write-ahead log still has them. A member
    * that lacks them gets a snapshot of the applied state. Keeps the newest `retainedBytes` of entries and, like
-   * `compact`, those that a member still lacks, unless it has been unresponsive for longer than a stall.
+   * `compact`, those that a member still lacks, unless it has been unresponsive for ENTRIES_AWAIT_MEMBER_MS.
    */
   forget(index: number, retainedBytes: number, now: number): void {
     const last = Math.min(index, this.durableIndex);
     if (last <= this.log.snapshotIndex) return;
     const unneededUpTo = Math.min(
-      this.#leadership.neededFrom(last, now - STALL_LIMIT_MS),
+      this.#leadership.neededFrom(last, now - ENTRIES_AWAIT_MEMBER_MS),
       this.log.fittingFrom(last, retainedBytes),
     );
     this.#local.compact(Math.max(unneededUpTo, this.log.fittingFrom(last, RETAINED_BYTES_MAX)));

@@ -5,9 +5,9 @@
  */
 
 import { INBOX_BYTES_MAX, INBOX_MESSAGES_MAX } from '../base/limits.ts';
-import type { Clock } from '../base/ports.ts';
 import type { Remote } from '../transport/interface.ts';
 import { MESSAGE_FAMILIES, peekLeaderRequest } from '../wire/client-codec.ts';
+import type { RealTime } from './pause-aware-clock.ts';
 
 /**
  * One turn of the event loop processes client requests for this long, but at least TURN_REQUESTS_MIN and at most
@@ -51,13 +51,13 @@ class Queue {
 }
 
 export class Inbox {
-  readonly #clock: Clock;
+  readonly #clock: RealTime;
   readonly #peers = new Queue();
   readonly #clients = new Queue();
   readonly #renewals = new Queue();
   #filledAt = 0;
 
-  constructor(clock: Clock) {
+  constructor(clock: RealTime) {
     this.#clock = clock;
   }
 

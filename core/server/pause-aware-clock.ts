@@ -11,8 +11,18 @@
 import type { Clock, Timer } from '../base/ports.ts';
 import { LONG_PAUSE_MS_MIN, SAMPLE_GAP_MS_MAX, SLEEP_MS_MAX } from '../base/timeouts.ts';
 
-export class PauseAwareClock implements Clock {
-  readonly #clock: Clock;
+/** Readings of the two clocks cannot be compared, so each component names its own, and the compiler refuses the other. */
+export interface RealTime extends Clock {
+  readonly skipsPauses?: false;
+}
+
+export interface PauseAwareTime extends Clock {
+  readonly skipsPauses?: true;
+}
+
+export class PauseAwareClock implements PauseAwareTime {
+  readonly skipsPauses = true;
+  readonly #clock: RealTime;
   #sampledAt: number;
   #pausedMs = 0;
   #resumedAt = Number.NEGATIVE_INFINITY;
@@ -20,7 +30,7 @@ export class PauseAwareClock implements Clock {
   #timer: Timer | null = null;
   #timerSetAt = 0;
 
-  constructor(clock: Clock) {
+  constructor(clock: RealTime) {
     this.#clock = clock;
     this.#sampledAt = clock.now();
     this.#setTimer();

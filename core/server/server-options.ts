@@ -1,12 +1,13 @@
 /** What a server is started with: its name and cluster, its disk, network and clock, and settings for experiments. */
 
-import type { Clock, Entropy, Logger } from '../base/ports.ts';
+import type { Entropy, Logger } from '../base/ports.ts';
 import type { Configuration } from '../raft/configuration.ts';
 import type { LogEntry } from '../raft/types.ts';
 import type { Machine } from '../state-machine/machine.ts';
 import type { Storage } from '../storage/interface.ts';
 import type { Endpoint } from '../transport/interface.ts';
 import type { Crypto } from '../wire/seal.ts';
+import type { RealTime } from './pause-aware-clock.ts';
 import type { FaultInjectors } from './service/admin/faults.ts';
 import type { MetricSample } from './telemetry.ts';
 
@@ -39,7 +40,7 @@ export interface ServerOptions {
   /** The result of `replayBacklog`, if the storage has a backlog. */
   readonly replayed?: Replayed | null;
   readonly endpoint: Endpoint;
-  readonly clock: Clock;
+  readonly clock: RealTime;
   readonly entropy: Entropy;
   readonly crypto: Pick<Crypto, 'digest'>;
   readonly logger: Logger;

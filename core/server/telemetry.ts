@@ -3,7 +3,7 @@
  * buckets, so the agent can export them unchanged.
  */
 
-import type { Clock } from '../base/ports.ts';
+import type { RealTime } from './pause-aware-clock.ts';
 
 export type MetricSample = readonly [name: string, value: number];
 
@@ -51,7 +51,7 @@ class Histogram {
 }
 
 export class Telemetry {
-  readonly #clock: Clock;
+  readonly #clock: RealTime;
   readonly #requests = new Histogram(REQUEST_BOUNDS_MS);
   readonly #elections = new Histogram(ELECTION_BOUNDS_MS);
   #leaderlessSince: number | null;
@@ -61,7 +61,7 @@ export class Telemetry {
   #refused = 0;
   #lost = 0;
 
-  constructor(clock: Clock) {
+  constructor(clock: RealTime) {
     this.#clock = clock;
     this.#leaderlessSince = clock.now();
   }

@@ -12,7 +12,7 @@
 import { FRAGMENT_WINDOW_MAX, FRAGMENT_WINDOW_START } from '../base/limits.ts';
 import type { Clock, Timer } from '../base/ports.ts';
 import type { SmoothedTime } from '../base/smoothing.ts';
-import { MTU_PROBE_TIMEOUT_MS, QUEUE_DELAY_MS, RESEND_START_MS, TRICKLE_MS } from '../base/timeouts.ts';
+import { QUEUE_DELAY_MS, SLOW_LINK_REMEMBERED_MS, TRICKLE_MS, UPLINK_IDLE_MS } from '../base/timeouts.ts';
 
 export interface Flushable {
   flush(): void;
@@ -78,7 +78,7 @@ export class Uplink {
 
   /** True if the link was recently too slow for this many fragments at once. */
   isSlowFor(count: number): boolean {
-    return this.#window.size < count && this.#clock.now() < this.#shrunkAt + MTU_PROBE_TIMEOUT_MS;
+    return this.#window.size < count && this.#clock.now() < this.#shrunkAt + SLOW_LINK_REMEMBERED_MS;
   }
 
   get queuedCount(): number {
@@ -95,7 +95,7 @@ export class Uplink {
     // What the link carried before a pause may no longer fit.
     const restartSize =
       this.queuedCount + Math.max(2 * window - FRAGMENT_WINDOW_START, FRAGMENT_WINDOW_START);
-    if (nowMs > this.#sentAt + RESEND_START_MS) this.#window.size = Math.min(this.#window.size, restartSize);
+    if (nowMs > this.#sentAt + UPLINK_IDLE_MS) this.#window.size = Math.min(this.#window.size, restartSize);
     this.#settled.delete(channel);
     const isLive = channel.usedAt >= this.#queuedSince;
     // The acknowledgement or its timeout flushes the channel again.

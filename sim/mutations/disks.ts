@@ -140,7 +140,7 @@ export const DISKS: readonly Mutation[] = [
     also: [
       {
         file: 'core/server/replica/succession-rules.ts',
-        from: 'stalledMs > 2 * Math.max(',
+        from: 'stalledMs > FASTER_DISK_FACTOR * Math.max(',
         to: 'stalledMs > 0 * Math.max(',
       },
     ],

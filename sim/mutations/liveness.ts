@@ -55,14 +55,14 @@ export const LIVENESS: readonly Mutation[] = [
   {
     title: 'repeated stalls do not raise the election timeout',
     file: 'core/raft/health.ts',
-    from: 'return 2 * (this.#stalls',
-    to: 'return 0 * (this.#stalls',
+    from: 'return STALL_TIMEOUT_FACTOR * (',
+    to: 'return 0 * (',
     ...STALLS,
   },
   {
     title: 'leadership keeps moving between equally slow disks',
     file: 'core/server/replica/succession-rules.ts',
-    from: 'stalledMs > 2 * Math.max(',
+    from: 'stalledMs > FASTER_DISK_FACTOR * Math.max(',
     to: 'stalledMs > 0 * Math.max(',
     also: [{ file: 'core/server/replica/succession-rules.ts', from: '2 ** leader.stallHandOvers', to: '1' }],
     ...script('equally-slow-disks'),

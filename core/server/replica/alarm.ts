@@ -3,7 +3,8 @@
  * fires early, it is rearmed. So a busy loop does not create a timer per turn, and an idle loop has none.
  */
 
-import type { Clock, Timer } from '../../base/ports.ts';
+import type { Timer } from '../../base/ports.ts';
+import type { RealTime } from '../pause-aware-clock.ts';
 
 export interface AlarmOptions {
   /** The current deadline; Infinity if there is none. */
@@ -12,12 +13,12 @@ export interface AlarmOptions {
 }
 
 export class Alarm {
-  readonly #clock: Clock;
+  readonly #clock: RealTime;
   readonly #options: AlarmOptions;
   #timer: Timer | null = null;
   #timerAt = Number.POSITIVE_INFINITY;
 
-  constructor(clock: Clock, options: AlarmOptions) {
+  constructor(clock: RealTime, options: AlarmOptions) {
     this.#clock = clock;
     this.#options = options;
   }

@@ -9,8 +9,7 @@
  */
 
 import { MESSAGE_BYTES_MAX } from '../../base/limits.ts';
-import type { Clock } from '../../base/ports.ts';
-import { DOWN_AFTER_MS, STALL_LIMIT_MS } from '../../base/timeouts.ts';
+import { COMMIT_BLOCKED_MS, SPACE_REPORT_TTL_MS } from '../../base/timeouts.ts';
 import type { RaftBody } from '../../raft/messages.ts';
 import { hasMajority } from '../../raft/quorum.ts';
 import type { Raft } from '../../raft/raft.ts';
@@ -20,6 +19,7 @@ import { decodeCommand } from '../../wire/command-codec.ts';
 import { encodePeerMessage } from '../../wire/peer-codec.ts';
 import type { PeerMessage } from '../../wire/peer-messages.ts';
 import { commandGrowth } from '../../wire/traits.ts';
+import type { RealTime } from '../pause-aware-clock.ts';
 import type { ReplicatedState } from './interface.ts';
 import type { Peers } from './peers/peers.ts';
 
@@ -36,7 +36,7 @@ export interface DiskAdmissionOptions {
   readonly self: ServerId;
   readonly raft: Raft;
   readonly storage: Pick<Storage, 'room' | 'requestSpace' | 'space'>;
-  readonly clock: Clock;
+  readonly clock: RealTime;
   readonly replica: Pick<ReplicatedState, 'appliedIndex'>;
   readonly peers: Pick<Peers, 'send'>;
 }
@@ -139,7 +139,9 @@ export class DiskAdmission {
 
   #freshReport(node: string) {
     const report = this.#reports.get(node);
-    return report !== undefined && this.#options.clock.now() - report.at < DOWN_AFTER_MS ? report : null;
+    return report !== undefined && this.#options.clock.now() - report.at < SPACE_REPORT_TTL_MS
+      ? report
+      : null;
   }
 
   /** The process of this member has ended. */
@@ -214,14 +216,15 @@ export class DiskAdmission {
   }
 
   /**
-   * Records that this follower has no room for an entry. Returns true once it has stayed uncommitted for as long as a
-   * stall: it then cannot commit without this follower and blocks every later deletion, so it may use the reserve.
+   * Records that this follower has no room for an entry. Returns true once it has stayed uncommitted for
+   * COMMIT_BLOCKED_MS: it then cannot commit without this follower and blocks every later deletion, so it may use the
+   * reserve.
    */
   #recordRefusal(index: number, commitIndex: number): boolean {
     if (index <= commitIndex) return false;
     const now = this.#options.clock.now();
     if (this.#refused?.index !== index) this.#refused = { index, since: now };
-    if (now - this.#refused.since >= STALL_LIMIT_MS) this.#mayUseReserveUntil = now + STALL_LIMIT_MS;
+    if (now - this.#refused.since >= COMMIT_BLOCKED_MS) this.#mayUseReserveUntil = now + COMMIT_BLOCKED_MS;
     return now < this.#mayUseReserveUntil;
   }
 }

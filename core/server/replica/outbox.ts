@@ -4,12 +4,12 @@
  * others are sent at once. Held messages are sent in their original order.
  */
 
-import type { Clock } from '../../base/ports.ts';
 import type { Ready } from '../../raft/interface.ts';
 import type { RaftMessage } from '../../raft/messages.ts';
 import type { Raft } from '../../raft/raft.ts';
 import type { Storage, WriteNumber } from '../../storage/interface.ts';
 import type { OnSettled } from '../../transport/interface.ts';
+import type { RealTime } from '../pause-aware-clock.ts';
 import type { Peers } from './peers/peers.ts';
 import type { TraceBuffer } from './trace-buffer.ts';
 
@@ -23,7 +23,7 @@ export interface OutboxOptions {
   readonly storage: Pick<Storage, 'write'>;
   readonly peers: Pick<Peers, 'sendRaft'>;
   readonly trace: Pick<TraceBuffer, 'record'>;
-  readonly clock: Pick<Clock, 'now'>;
+  readonly clock: Pick<RealTime, 'now' | 'skipsPauses'>;
 }
 
 export class Outbox {

@@ -3,12 +3,12 @@
  * wiped.
  */
 
-import type { Clock, Logger } from '../../base/ports.ts';
+import type { Logger } from '../../base/ports.ts';
 import {
   ELECTION_TIMEOUT_CEILING_MS,
   HAND_OVER_RETRY_MS,
+  JOIN_REQUEST_TTL_MS,
   REPORT_EVERY_MS,
-  REPORT_TTL_MS,
   SLOW_BACKOFF_MS,
   STALL_BACKOFF_MS,
   STALL_LIMIT_MS,
@@ -19,6 +19,7 @@ import type { TransferRefusal } from '../../raft/interface.ts';
 import type { Raft } from '../../raft/raft.ts';
 import type { ServerId } from '../../raft/types.ts';
 import type { Storage } from '../../storage/interface.ts';
+import type { RealTime } from '../pause-aware-clock.ts';
 import type { Succession } from './succession.ts';
 import { type Decision, decide, type HandOver, type HandOverRequest } from './succession-rules.ts';
 
@@ -31,7 +32,7 @@ export interface PolicyOptions {
   readonly raft: Raft;
   readonly succession: Pick<Succession, 'voters' | 'commitMs'>;
   readonly storage: Storage;
-  readonly clock: Clock;
+  readonly clock: RealTime;
   readonly logger: Logger;
   /** Called before a leadership transfer, unless this leader cannot commit. */
   readonly onLeaving?: () => void;
@@ -170,7 +171,7 @@ export class Policy {
   joiner(node: string): Joiner | null {
     const { raft, clock } = this.#options;
     const joiner = this.#joiners.get(node);
-    return joiner !== undefined && raft.health.since(joiner.heardAt, clock.now()) <= REPORT_TTL_MS
+    return joiner !== undefined && raft.health.since(joiner.heardAt, clock.now()) <= JOIN_REQUEST_TTL_MS
       ? joiner
       : null;
   }

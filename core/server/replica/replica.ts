@@ -91,8 +91,8 @@ export class Replica implements ReplicatedState, SnapshotHost, ActivityHost {
 
   constructor(options: ReplicaOptions) {
     this.#options = options;
-    const { server, pauseAwareClock } = options;
-    const { storage, clock, replayed = null } = server;
+    const { server, counters, telemetry, pauseAwareClock, loop } = options;
+    const { storage, endpoint, clock, logger, replayed = null } = server;
     const { recovered } = storage;
     assert((replayed === null) === (recovered.backlog === undefined), 'a backlog must be replayed first');
     this.#machine = replayed?.takeMachine() ?? snapshotMachine(recovered);
@@ -100,30 +100,32 @@ export class Replica implements ReplicatedState, SnapshotHost, ActivityHost {
     const raft = recoveredRaft(server);
     this.raft = raft;
     this.trace = new TraceBuffer(raft, clock.now());
-    // Each component's options name the parts that it uses.
-    const base = { ...server, ...options, self: raft.self, raft, replica: this, trace: this.trace };
-    this.peers = new Peers({
-      ...base,
+    const { self } = raft;
+    const peers = new Peers({
+      self,
+      endpoint,
+      clock,
+      pauseAwareClock,
+      counters,
       health: raft.health,
       configuration: () => raft.configuration,
       resolveHost: server.resolveHost ?? (() => null),
       onRestart: (peer) => this.#forgetProcess(peer),
     });
-    const linked = { ...base, peers: this.peers };
-    const succession = new Succession(linked);
+    this.peers = peers;
+    const succession = new Succession({ raft, peers, clock });
     this.#succession = succession;
-    this.policy = new Policy({ ...linked, succession, onLeaving: () => this.#listener?.onLeaving() });
-    raft.onQuorumLoss = () => this.policy.handOver({ type: 'quorum-loss' });
+    const onLeaving = (): void => this.#listener?.onLeaving();
+    const policy = new Policy({ raft, succession, storage, clock, logger, onLeaving });
+    this.policy = policy;
+    raft.onQuorumLoss = () => policy.handOver({ type: 'quorum-loss' });
     this.servingClock = new ServingClock(pauseAwareClock);
-    this.activity = new Activity({ ...linked, servingClock: this.servingClock });
-    this.diskAdmission = new DiskAdmission(linked);
-    const { policy, activity, diskAdmission } = this;
-    const parts = { ...linked, succession, policy, activity, diskAdmission };
-    this.membership = new Membership({ ...parts, self: server.node });
-    const afterEntries = server.snapshotAfterEntries ?? SNAPSHOT_AFTER_ENTRIES;
-    this.snapshots = new Snapshots({ ...parts, afterEntries });
-    const { membership, snapshots } = this;
-    this.#peerService = new PeerService({ ...parts, snapshots });
+    this.activity = new Activity({ raft, replica: this, peers, clock, servingClock: this.servingClock });
+    this.diskAdmission = new DiskAdmission({ self, raft, storage, clock, replica: this, peers });
+    this.membership = new Membership({ self: server.node, raft, policy, clock, logger });
+    this.snapshots = this.#createSnapshots();
+    this.#peerService = this.#createPeerService();
+    const { activity, diskAdmission, membership, snapshots, trace } = this;
     const disk = { tick: () => policy.reportDisk(!snapshots.installing) };
     const tasks = [
       disk,
@@ -135,9 +137,9 @@ export class Replica implements ReplicatedState, SnapshotHost, ActivityHost {
       activity,
       this.#peerService,
     ];
-    this.#housekeeping = new Housekeeping({ ...parts, tasks }, clock.now());
-    this.#outbox = new Outbox(parts);
-    this.proposals = new Proposals(parts);
+    this.#housekeeping = new Housekeeping({ raft, storage, peers, tasks }, clock.now());
+    this.#outbox = new Outbox({ raft, storage, peers, trace, clock });
+    this.proposals = new Proposals({ raft, policy, diskAdmission, storage, telemetry, replica: this, loop });
     this.#confirmations = new Confirmations(raft);
     this.#ticker = new Ticker(clock, raft, () => this.#tick());
     this.#retransmitAlarm = new Alarm(clock, {
@@ -149,6 +151,51 @@ export class Replica implements ReplicatedState, SnapshotHost, ActivityHost {
       keep: (log) => this.#machine.keeps.get(log),
     });
     storage.onDurable((durable) => this.#onDurable(durable));
+  }
+
+  #createSnapshots(): Snapshots {
+    const { server, pauseAwareClock } = this.#options;
+    const { storage, clock, logger, onFatal, snapshotAfterEntries = SNAPSHOT_AFTER_ENTRIES } = server;
+    const { raft, peers, policy, diskAdmission } = this;
+    return new Snapshots({
+      self: raft.self,
+      raft,
+      policy,
+      diskAdmission,
+      storage,
+      clock,
+      pauseAwareClock,
+      logger,
+      afterEntries: snapshotAfterEntries,
+      peers,
+      replica: this,
+      onFatal,
+    });
+  }
+
+  #createPeerService(): PeerService {
+    const { server, counters } = this.#options;
+    const { address, clusterName, clusterId, contacts, endpoint, clock, logger } = server;
+    const { raft, peers, policy, diskAdmission, snapshots, activity, trace } = this;
+    return new PeerService({
+      self: raft.self,
+      address,
+      clusterName,
+      clusterId,
+      contacts,
+      raft,
+      peers,
+      policy,
+      diskAdmission,
+      snapshots,
+      activity,
+      succession: this.#succession,
+      trace,
+      endpoint,
+      clock,
+      logger,
+      counters,
+    });
   }
 
   /** What a peer has reported or subscribed to ends with its process. */

@@ -16,6 +16,21 @@ import {
 import type { DiskReport } from '../../raft/messages.ts';
 import type { SpaceState } from '../../storage/interface.ts';
 
+/** Costs within this factor plus this time count as equal, so that noise changes no order. */
+const EQUAL_FACTOR = 1.5;
+const EQUAL_MS = 10;
+/** From this many outages on, a voter's cost rises by this time. A single one may have been an upgrade. */
+const REPEATED_OUTAGES = 2;
+const REPEATED_OUTAGES_COST_MS = 50;
+/** A leader is too slow if its commit time exceeds this multiple of a voter's cost, plus SLOWER_MS. */
+const SLOWER_FACTOR = 4;
+/** A stalled leader hands over only to a disk that is this many times faster than its stall. */
+const FASTER_DISK_FACTOR = 2;
+/** Where the backoff of hand-overs for a stall ends. */
+const REQUIRED_STALL_MS_MAX = 2 * SYNC_MS_MAX;
+/** A voter with a lower cost than this reaches a majority. */
+const REACHABLE_COST_MS_MAX = UNREACHABLE_MS / 2;
+
 /** What the leader believes about another voter. */
 export interface Voter {
   readonly node: string;
@@ -64,18 +79,20 @@ export type Decision = HandOver | { readonly type: 'stay' | 'wait'; readonly bec
 
 /** The commit time, plus an election timeout for the share of messages that are lost, plus more for repeated outages. */
 function costMs({ commitMs, loss, outages }: Voter): number {
-  return commitMs + loss * ELECTION_TIMEOUT_FLOOR_MS + (outages > 1 ? SLOWER_MS : 0);
+  return (
+    commitMs + loss * ELECTION_TIMEOUT_FLOOR_MS + (outages >= REPEATED_OUTAGES ? REPEATED_OUTAGES_COST_MS : 0)
+  );
 }
 
 /**
- * The voters, best first. Costs within a factor of 1.5 plus 10 ms count as equal, so that noise changes no order. Of
- * equals, the one with fewer outages comes first, and then `compare` and the name decide.
+ * The voters, best first. Of those with equal costs, the one with fewer outages comes first, and then
+ * `compare` and the name decide.
  */
 export function rank(voters: readonly Voter[], compare = (_a: Voter, _b: Voter) => 0): Voter[] {
   const limitsMs = new Map<Voter, number>();
   let limitMs = Number.NEGATIVE_INFINITY;
   for (const voter of voters.toSorted((a, b) => costMs(a) - costMs(b))) {
-    if (costMs(voter) > limitMs) limitMs = 1.5 * costMs(voter) + 10;
+    if (costMs(voter) > limitMs) limitMs = EQUAL_FACTOR * costMs(voter) + EQUAL_MS;
     limitsMs.set(voter, limitMs);
   }
   return voters.toSorted(
@@ -108,8 +125,10 @@ export function decide(leader: Leader, voters: readonly Voter[]): Decision {
 
   // If all disks are slow, each leader would otherwise hand over before its first commit. A report is a round trip old,
   // so the voter's disk may have stalled that much longer.
-  const faster = able.find((it) => stalledMs > 2 * Math.max(it.syncMs, it.disk.stalledMs + it.roundTripMs));
-  const isStalled = stalledMs >= Math.min(STALL_LIMIT_MS * 2 ** leader.stallHandOvers, 2 * SYNC_MS_MAX);
+  const faster = able.find(
+    (it) => stalledMs > FASTER_DISK_FACTOR * Math.max(it.syncMs, it.disk.stalledMs + it.roundTripMs),
+  );
+  const isStalled = stalledMs >= Math.min(STALL_LIMIT_MS * 2 ** leader.stallHandOvers, REQUIRED_STALL_MS_MAX);
   if (isStalled && faster)
     return handOver(faster.node, 'stalled', `disk stalled for ${Math.round(stalledMs)} ms`);
   if (space !== 'ok' && roomy)
@@ -117,7 +136,7 @@ export function decide(leader: Leader, voters: readonly Voter[]): Decision {
 
   // A follower with a stalled disk passes the quorum check, so a leader can keep its role although it cannot commit.
   const isBlocked = commitMs >= UNREACHABLE_MS;
-  const limitMs = isBlocked ? UNREACHABLE_MS / 2 : (commitMs - SLOWER_MS) / 4;
+  const limitMs = isBlocked ? REACHABLE_COST_MS_MAX : (commitMs - SLOWER_MS) / SLOWER_FACTOR;
   if (roomy === undefined || costMs(roomy) >= limitMs) {
     const hasProblem = isBlocked || isStalled || space !== 'ok';
     return { type: 'stay', because: hasProblem ? 'no other voter is better off' : null };

@@ -6,13 +6,13 @@
  * campaigns, never a vote, so a wrong or outdated one costs time but no safety.
  */
 
-import type { Clock } from '../../base/ports.ts';
 import { REPORT_EVERY_MS, REPORT_TTL_MS, UNREACHABLE_MS } from '../../base/timeouts.ts';
 import { votersOf } from '../../raft/configuration.ts';
 import { quorumMs } from '../../raft/quorum.ts';
 import type { Raft } from '../../raft/raft.ts';
 import { encodePeerMessage } from '../../wire/peer-codec.ts';
 import type { PeerMessage } from '../../wire/peer-messages.ts';
+import type { RealTime } from '../pause-aware-clock.ts';
 import type { Peers } from './peers/peers.ts';
 import { rank, type Voter } from './succession-rules.ts';
 
@@ -26,7 +26,7 @@ interface Lag {
 export interface SuccessionOptions {
   readonly raft: Raft;
   readonly peers: Pick<Peers, 'send'>;
-  readonly clock: Pick<Clock, 'now'>;
+  readonly clock: Pick<RealTime, 'now' | 'skipsPauses'>;
 }
 
 export class Succession {

@@ -1,17 +1,18 @@
 /** The timer for Raft's and the housekeeping's next deadline. Any time by which the server misses it is a pause. */
 
-import type { Clock, Timer } from '../../base/ports.ts';
+import type { Timer } from '../../base/ports.ts';
 import type { Raft } from '../../raft/raft.ts';
+import type { RealTime } from '../pause-aware-clock.ts';
 
 export class Ticker {
-  readonly #clock: Clock;
+  readonly #clock: RealTime;
   readonly #raft: Pick<Raft, 'recordPause'>;
   readonly #tick: () => void;
   #timer: Timer | null = null;
   #timerAt = Number.POSITIVE_INFINITY;
   #expectedAt = Number.POSITIVE_INFINITY;
 
-  constructor(clock: Clock, raft: Pick<Raft, 'recordPause'>, tick: () => void) {
+  constructor(clock: RealTime, raft: Pick<Raft, 'recordPause'>, tick: () => void) {
     this.#clock = clock;
     this.#raft = raft;
     this.#tick = tick;

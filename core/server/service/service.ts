@@ -75,71 +75,115 @@ export class Service implements ReplicaListener {
 
   constructor(options: ServiceOptions) {
     this.#options = options;
-    const { server, replica, counters, pauseAwareClock: clock } = options;
+    const { server, replica, counters, telemetry, pauseAwareClock: clock } = options;
+    const { node: self, storage, logger, clusterId, clock: realClock } = server;
+    const { raft, peers, policy, proposals, diskAdmission } = replica;
+    const names = this.#names;
     const memory = new SessionMemory(replica.activity);
     const time = new ClusterTime(replica.servingClock);
     time.begin(replica.machine.timeMs);
     const sender = new ResponseSender(server.endpoint, counters);
-    // Each component's options name the parts that it uses. Most timeouts here must not count this server's pauses.
-    const base = {
-      ...server,
-      ...options,
-      ...replica,
-      self: server.node,
-      clock,
+    const deferredReleases = new DeferredReleases({ replica, proposals, clock });
+    const proposer = new ServiceProposer(proposals, deferredReleases);
+    const leaseKeeper = new LeaseKeeper({ replica, memory, pauseAwareClock: clock, proposer });
+    const serving = new Serving({
+      self,
+      raft,
+      peers,
+      leaseKeeper,
       memory,
-      time,
-      sender,
-      names: this.#names,
-      audit: new AuditLog(server.logger, server.clock),
-    };
-    const deferredReleases = new DeferredReleases(base);
-    const proposer = new ServiceProposer(replica.proposals, deferredReleases);
-    const leaseKeeper = new LeaseKeeper({ ...base, proposer });
-    const serving = new Serving({ ...base, leaseKeeper });
-    const guard = new RequestGuard({ ...base, clock: server.clock });
-    const parts = { ...base, deferredReleases, proposer, leaseKeeper, serving, guard };
-    const realTime = { ...parts, clock: server.clock };
+      telemetry,
+      clock,
+      logger,
+      replica,
+    });
+    const guard = new RequestGuard({ sender, counters, logger, clock: realClock });
     this.#time = time;
     this.#responseSender = sender;
     this.#guard = guard;
     this.deferredReleases = deferredReleases;
     this.leaseKeeper = leaseKeeper;
     this.serving = serving;
-    this.#notServing = new NotServingResponder(realTime);
-    this.#incidents = new Incidents(parts);
-    const injectors = server.faultInjectors ?? null;
-    this.#faults = new Faults({ ...realTime, injectors, configuration: () => replica.raft.configuration });
-    this.reads = new Reads({ ...parts, leases: leaseKeeper.leases });
-    this.#trimmer = new Trimmer(parts);
-    this.#timekeeper = new Timekeeper(parts);
-    this.#compactor = new Compactor(parts);
-    const responder = new Responder(parts);
-    const handling = { ...parts, responder, sessions: new SessionActivity(parts) };
-    const administration = new Administration(handling);
+    this.#notServing = new NotServingResponder({ serving, replica, sender, counters, clock: realClock });
+    this.#incidents = new Incidents({ replica, names, clock });
+    this.#faults = new Faults({
+      self,
+      peers,
+      logger,
+      clock: realClock,
+      injectors: server.faultInjectors ?? null,
+      configuration: () => raft.configuration,
+    });
+    this.reads = new Reads({
+      replica,
+      storage,
+      guard,
+      clusterId,
+      policy,
+      leases: leaseKeeper.leases,
+      deferredReleases,
+      memory,
+      names,
+      clock,
+      time,
+      counters,
+      logger,
+    });
+    this.#trimmer = new Trimmer({ replica, proposer, storage, clock, time });
+    this.#timekeeper = new Timekeeper({ replica, proposer, clock, time });
+    this.#compactor = new Compactor({ replica, proposer, clock, diskAdmission });
+    this.#requests = this.#createRouter(memory, proposer);
+    const tasks = [this.#trimmer, this.#timekeeper, this.#compactor, replica.membership, replica.snapshots];
+    serving.register([deferredReleases, this.reads, this.#requests, ...tasks, replica.activity]);
+  }
+
+  #createRouter(memory: SessionMemory, proposer: ServiceProposer): ClientService {
+    const { server, replica, counters, telemetry, statusSource, pauseAwareClock: clock } = this.#options;
+    const { node, storage, crypto, logger, clock: realClock } = server;
+    const { trace, membership, snapshots } = replica;
+    const { serving, leaseKeeper, deferredReleases, reads } = this;
+    const [names, guard, usedLeases] = [this.#names, this.#guard, this.#usedLeases];
+    const audit = new AuditLog(logger, realClock);
+    const responder = new Responder({ replica, serving, sender: this.#responseSender, guard, counters });
+    const sessions = new SessionActivity({ replica, memory, names, clock, counters });
+    const administration = new Administration({ membership, deferredReleases, responder, audit });
     const handlers: RequestHandlers = {
       diagnostics: new Diagnostics({
-        ...realTime,
+        node,
+        statusSource,
+        trace,
         responder,
         incidents: this.#incidents,
         faults: this.#faults,
+        clock: realClock,
       }),
-      sessionOpens: new SessionOpens(handling),
+      sessionOpens: new SessionOpens({ replica, proposer, leaseKeeper, responder, sessions }),
       operations: new Operations({
-        ...handling,
+        replica,
+        proposer,
+        deferredReleases,
+        responder,
+        sessions,
+        memory,
+        names,
+        audit,
+        leaseKeeper,
         administration,
         quotas: new Quotas(replica, clock),
         trimmer: this.#trimmer,
+        time: this.#time,
+        clock,
+        crypto,
+        counters,
+        telemetry,
       }),
-      renewals: new Renewals(handling),
-      namedLeases: new NamedLeases({ ...handling, usedLeases: this.#usedLeases }),
+      renewals: new Renewals({ replica, leaseKeeper, responder, clock }),
+      namedLeases: new NamedLeases({ replica, memory, leaseKeeper, usedLeases, clock, responder }),
       administration,
-      backups: new Backups(parts),
-      reads: this.reads,
+      backups: new Backups({ replica, clock, storage, snapshots }),
+      reads,
     };
-    this.#requests = new ClientService({ ...handling, handlers });
-    const tasks = [this.#trimmer, this.#timekeeper, this.#compactor, replica.membership, replica.snapshots];
-    serving.register([deferredReleases, this.reads, this.#requests, ...tasks, replica.activity]);
+    return new ClientService({ handlers, serving, responder, sessions, deferredReleases, guard, counters });
   }
 
   receive(remote: Remote, message: Uint8Array): void {

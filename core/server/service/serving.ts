@@ -3,8 +3,9 @@
  * leadership. At all other times it redirects clients to the leader.
  */
 
-import type { Clock, Logger } from '../../base/ports.ts';
+import type { Logger } from '../../base/ports.ts';
 import type { Raft } from '../../raft/raft.ts';
+import type { PauseAwareTime } from '../pause-aware-clock.ts';
 import type { ReplicatedState } from '../replica/interface.ts';
 import type { Peers } from '../replica/peers/peers.ts';
 import type { Telemetry } from '../telemetry.ts';
@@ -25,7 +26,7 @@ export interface ServingOptions {
   readonly memory: SessionMemory;
 
   readonly telemetry: Telemetry;
-  readonly clock: Clock;
+  readonly clock: PauseAwareTime;
   readonly logger: Logger;
   readonly replica: Pick<ReplicatedState, 'isStopping'>;
 }

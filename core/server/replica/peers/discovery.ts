@@ -11,13 +11,14 @@
  */
 
 import { CODES } from '../../../base/codes.ts';
-import type { Clock, Logger, Timer } from '../../../base/ports.ts';
+import type { Logger, Timer } from '../../../base/ports.ts';
 import { PROBE_EVERY_MS } from '../../../base/timeouts.ts';
 import type { ServerId } from '../../../raft/types.ts';
 import type { Endpoint, Remote } from '../../../transport/interface.ts';
 import { encodeResponse, requestHead } from '../../../wire/client-codec.ts';
 import { decodePeerMessage, encodePeerMessage } from '../../../wire/peer-codec.ts';
 import type { PeerMessage } from '../../../wire/peer-messages.ts';
+import type { RealTime } from '../../pause-aware-clock.ts';
 
 const WARN_EVERY_MS = 10_000;
 
@@ -34,7 +35,7 @@ export interface DiscoveryOptions {
   readonly join: readonly string[];
   readonly clusterName: string;
   readonly endpoint: Endpoint;
-  readonly clock: Clock;
+  readonly clock: RealTime;
   readonly logger: Logger;
 }
 

@@ -7,12 +7,13 @@
 
 import { canonicalAddress } from '../../../base/addresses.ts';
 import type { Reason } from '../../../base/codes.ts';
-import type { Clock, Logger } from '../../../base/ports.ts';
+import type { Logger } from '../../../base/ports.ts';
 import { RESPONSIVE_MS } from '../../../base/timeouts.ts';
 import { type Configuration, findMember, votersOf, withMember } from '../../../raft/configuration.ts';
 import { hasMajority } from '../../../raft/quorum.ts';
 import type { Raft } from '../../../raft/raft.ts';
 import type { ClusterChange } from '../../../state-machine/commands.ts';
+import type { RealTime } from '../../pause-aware-clock.ts';
 import type { Policy } from '../policy.ts';
 
 type ChangeCallback = (refused: Reason | null) => void;
@@ -21,7 +22,7 @@ export interface MembershipOptions {
   readonly self: string;
   readonly raft: Raft;
   readonly policy: Policy;
-  readonly clock: Clock;
+  readonly clock: RealTime;
   readonly logger: Logger;
 }
 

@@ -7,8 +7,8 @@
  */
 
 import { canonicalAddress } from '../../../base/addresses.ts';
-import type { Clock, Logger } from '../../../base/ports.ts';
-import { LEADERLESS_MS_MAX, REPORT_EVERY_MS } from '../../../base/timeouts.ts';
+import type { Logger } from '../../../base/ports.ts';
+import { JOIN_EVERY_MS, LEADERLESS_MS_MAX } from '../../../base/timeouts.ts';
 import { findMember, withMember } from '../../../raft/configuration.ts';
 import type { Raft } from '../../../raft/raft.ts';
 import type { ServerId } from '../../../raft/types.ts';
@@ -18,6 +18,7 @@ import { decodePeerMessage, encodePeerMessage } from '../../../wire/peer-codec.t
 import type { PeerMessage } from '../../../wire/peer-messages.ts';
 import { decodeRaftMessage } from '../../../wire/raft-codec.ts';
 import type { Counters } from '../../counters.ts';
+import type { RealTime } from '../../pause-aware-clock.ts';
 import type { DiskAdmission } from '../disk-admission.ts';
 import type { Policy } from '../policy.ts';
 import type { Snapshots } from '../snapshots/snapshots.ts';
@@ -43,7 +44,7 @@ export interface PeerServiceOptions {
   readonly succession: Succession;
   readonly trace: TraceBuffer;
   readonly endpoint: Endpoint;
-  readonly clock: Clock;
+  readonly clock: RealTime;
   readonly logger: Logger;
   readonly counters: Counters;
 }
@@ -229,7 +230,7 @@ export class PeerService {
     }
     const isMember = findMember(raft.configuration, self.node)?.storageId === self.storageId;
     if ((isMember && !this.#isLeaderless) || now < this.#nextJoinAt) return;
-    this.#nextJoinAt = now + REPORT_EVERY_MS;
+    this.#nextJoinAt = now + JOIN_EVERY_MS;
     const join = encodePeerMessage({ type: 'join', from: self, address });
     const members = raft.configuration.members.map((member) => member.address);
     for (const contact of new Set([...contacts, ...members])) {

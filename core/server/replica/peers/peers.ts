@@ -12,7 +12,6 @@
 import { canonicalAddress } from '../../../base/addresses.ts';
 import { discard } from '../../../base/bytes.ts';
 import { DATAGRAM_BYTES_ACCEPTED, DATAGRAM_BYTES_MAX, PEERS_KNOWN_MAX } from '../../../base/limits.ts';
-import type { Clock } from '../../../base/ports.ts';
 import { MOVED_AFTER_MS, PROBE_EVERY_MS } from '../../../base/timeouts.ts';
 import { type Configuration, findMember, type Member } from '../../../raft/configuration.ts';
 import type { Health } from '../../../raft/health.ts';
@@ -23,6 +22,7 @@ import type { Endpoint, OnSettled, Remote } from '../../../transport/interface.t
 import { encodePeerMessage } from '../../../wire/peer-codec.ts';
 import { encodeRaftMessage } from '../../../wire/raft-codec.ts';
 import type { Counters } from '../../counters.ts';
+import type { PauseAwareTime, RealTime } from '../../pause-aware-clock.ts';
 import type { MetricSample } from '../../telemetry.ts';
 
 /** Only replies to this many recent probes count: those of two to three minutes. */
@@ -33,9 +33,9 @@ const BULK_QUEUED_BYTES = 65_536;
 export interface PeersOptions {
   readonly self: ServerId;
   readonly endpoint: Endpoint;
-  readonly clock: Clock;
+  readonly clock: RealTime;
   /** The clock for deciding whether a member has moved. */
-  readonly pauseAwareClock: Clock;
+  readonly pauseAwareClock: PauseAwareTime;
   readonly health: Health;
   readonly counters: Counters;
   readonly configuration: () => Configuration;

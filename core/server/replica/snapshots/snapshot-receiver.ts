@@ -16,7 +16,7 @@
 
 import type { StreamReader } from '../../../base/byte-streams.ts';
 import { UNPERSISTED_BYTES_MAX } from '../../../base/limits.ts';
-import type { Clock, Logger } from '../../../base/ports.ts';
+import type { Logger } from '../../../base/ports.ts';
 import type { Steps } from '../../../base/steps.ts';
 import { SNAPSHOT_RETRY_MS } from '../../../base/timeouts.ts';
 import type { ServerId } from '../../../raft/types.ts';
@@ -24,6 +24,7 @@ import type { LogInfo } from '../../../state-machine/commands.ts';
 import type { Storage } from '../../../storage/interface.ts';
 import { encodePeerMessage, readSnapshotHead, type SnapshotHead } from '../../../wire/peer-codec.ts';
 import type { PeerMessage } from '../../../wire/peer-messages.ts';
+import type { PauseAwareTime } from '../../pause-aware-clock.ts';
 import type { Peers } from '../peers/peers.ts';
 import { bytesFrom } from './snapshot-files.ts';
 import { StateDownload, type Wait } from './state-download.ts';
@@ -58,7 +59,7 @@ export interface SnapshotTarget<State> {
 export interface SnapshotReceiverOptions<State> {
   readonly self: ServerId;
   readonly storage: Storage;
-  readonly clock: Clock;
+  readonly clock: PauseAwareTime;
   readonly logger: Logger;
   readonly peers: Pick<Peers, 'send'>;
   readonly target: SnapshotTarget<State>;

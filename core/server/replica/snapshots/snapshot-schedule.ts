@@ -5,10 +5,10 @@
  */
 
 import { MESSAGE_BYTES_MAX, SNAPSHOT_AFTER_BYTES, SNAPSHOT_FREES_BYTES_MIN } from '../../../base/limits.ts';
-import type { Clock } from '../../../base/ports.ts';
 import { FULL_DISK_SNAPSHOT_MS, NO_SPACE_RETRY_MS } from '../../../base/timeouts.ts';
 import type { Machine } from '../../../state-machine/machine.ts';
 import type { DiskSpace, Storage } from '../../../storage/interface.ts';
+import type { RealTime } from '../../pause-aware-clock.ts';
 import { diskCostBytes } from '../disk-admission.ts';
 
 /** The limit on the work of a replay (state-machine/replay-cost.ts). docs/internals/benchmarks.md has its duration. */
@@ -45,7 +45,7 @@ export function stateSizeOf({ index, counts, kv }: Machine): StateSize {
 
 export interface SnapshotScheduleOptions {
   readonly storage: Pick<Storage, 'logBytes' | 'replacedBytes' | 'counters' | 'room'>;
-  readonly clock: Clock;
+  readonly clock: RealTime;
   /** With this many entries after the last snapshot, the Raft log is long enough for a new one. */
   readonly afterEntries: number;
   readonly stateSize: () => StateSize;

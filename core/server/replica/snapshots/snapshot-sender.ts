@@ -13,12 +13,13 @@ import {
   SNAPSHOT_IDLE_MS,
   SNAPSHOT_PART_BYTES,
 } from '../../../base/limits.ts';
-import type { Clock, Logger } from '../../../base/ports.ts';
+import type { Logger } from '../../../base/ports.ts';
 import { SNAPSHOT_BACKOFF_MS_MAX, SNAPSHOT_OFFER_EVERY_MS } from '../../../base/timeouts.ts';
 import type { ServerId } from '../../../raft/types.ts';
 import type { Storage } from '../../../storage/interface.ts';
 import { encodePeerMessage, SnapshotBytes } from '../../../wire/peer-codec.ts';
 import type { PeerMessage } from '../../../wire/peer-messages.ts';
+import type { PauseAwareTime } from '../../pause-aware-clock.ts';
 import type { Peers } from '../peers/peers.ts';
 import type { Capture } from './capture.ts';
 
@@ -67,7 +68,7 @@ export interface SnapshotSource {
 export interface SnapshotSenderOptions {
   readonly self: ServerId;
   readonly storage: Storage;
-  readonly clock: Clock;
+  readonly clock: PauseAwareTime;
   readonly logger: Logger;
   readonly peers: Pick<Peers, 'send'>;
   readonly source: SnapshotSource;

@@ -9,7 +9,7 @@
 import { assert } from '../../../base/assert.ts';
 import type { ByteSource, StreamReader } from '../../../base/byte-streams.ts';
 import { LOGS_MAX } from '../../../base/limits.ts';
-import type { Clock, Logger } from '../../../base/ports.ts';
+import type { Logger } from '../../../base/ports.ts';
 import type { Steps } from '../../../base/steps.ts';
 import { FOLLOWER_STUCK_MS, TRIM_SETTLE_MS } from '../../../base/timeouts.ts';
 import { decodeConfiguration, encodeConfiguration } from '../../../raft/configuration.ts';
@@ -20,7 +20,7 @@ import type { Storage } from '../../../storage/interface.ts';
 import type { SnapshotHead } from '../../../wire/peer-codec.ts';
 import type { PeerMessage } from '../../../wire/peer-messages.ts';
 import { readMachine } from '../../../wire/snapshot-codec.ts';
-import type { PauseAwareClock } from '../../pause-aware-clock.ts';
+import type { PauseAwareClock, RealTime } from '../../pause-aware-clock.ts';
 import type { DiskAdmission } from '../disk-admission.ts';
 import type { SnapshotHost } from '../interface.ts';
 import type { Peers } from '../peers/peers.ts';
@@ -41,7 +41,7 @@ export interface SnapshotsOptions {
   readonly policy: Policy;
   readonly diskAdmission: DiskAdmission;
   readonly storage: Storage;
-  readonly clock: Clock;
+  readonly clock: RealTime;
   /** The clock for transfer timeouts. */
   readonly pauseAwareClock: PauseAwareClock;
   readonly logger: Logger;

@@ -5,9 +5,9 @@
 
 import { StreamReader } from '../../../base/byte-streams.ts';
 import { SNAPSHOT_PART_BYTES } from '../../../base/limits.ts';
-import type { Clock } from '../../../base/ports.ts';
 import { runTurn, type Steps } from '../../../base/steps.ts';
 import { SNAPSHOT_RETRY_MS } from '../../../base/timeouts.ts';
+import type { PauseAwareTime } from '../../pause-aware-clock.ts';
 
 /** The maximum number of parts that are in flight or waiting for the decoder. */
 const PARTS_IN_FLIGHT_MAX = 4;
@@ -17,7 +17,7 @@ export type Wait = (promise: Promise<void>) => void;
 
 export interface StateDownloadOptions<T> {
   readonly sizeBytes: number;
-  readonly clock: Clock;
+  readonly clock: PauseAwareTime;
   readonly request: (offset: number) => void;
   readonly decode: (input: StreamReader, wait: Wait) => Steps<T>;
   readonly done: (decoded: T) => void;

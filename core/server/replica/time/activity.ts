@@ -20,6 +20,7 @@ import type { Raft } from '../../../raft/raft.ts';
 import type { Command, Effects } from '../../../state-machine/commands.ts';
 import { encodePeerMessage } from '../../../wire/peer-codec.ts';
 import type { PeerMessage } from '../../../wire/peer-messages.ts';
+import type { RealTime } from '../../pause-aware-clock.ts';
 import type { ActivityHost, ActivityRecorder } from '../interface.ts';
 import type { Peers } from '../peers/peers.ts';
 import { type ActivityMessage, ActivityTable } from './activity-table.ts';
@@ -29,7 +30,7 @@ export interface ActivityOptions {
   readonly raft: Raft;
   readonly replica: ActivityHost;
   readonly peers: Pick<Peers, 'send'>;
-  readonly clock: Pick<Clock, 'now'>;
+  readonly clock: Pick<RealTime, 'now' | 'skipsPauses'>;
   readonly servingClock: Pick<Clock, 'now'>;
 }
 

@@ -5,14 +5,14 @@
  * Invariant: it never runs faster than the clock that it follows.
  */
 
-import type { Clock } from '../../../base/ports.ts';
+import type { PauseAwareTime } from '../../pause-aware-clock.ts';
 
 export class ServingClock {
-  readonly #clock: Pick<Clock, 'now'>;
+  readonly #clock: Pick<PauseAwareTime, 'now' | 'skipsPauses'>;
   #countedMs = 0;
   #runningSince: number | null = null;
 
-  constructor(clock: Pick<Clock, 'now'>) {
+  constructor(clock: Pick<PauseAwareTime, 'now' | 'skipsPauses'>) {
     this.#clock = clock;
   }
 

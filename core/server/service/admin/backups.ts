@@ -1,17 +1,17 @@
 /**
  * Serves point-in-time snapshots for `bramble backup`. The server captures one when a client requests the first part,
- * and retains it until it has been idle for VIEW_IDLE_MS. A snapshot does not contain log records, but they stay
+ * and retains it until it has been idle for BACKUP_IDLE_MS. A snapshot does not contain log records, but they stay
  * readable while it is retained, even if they are trimmed or deleted.
  */
 
 import type { Reason } from '../../../base/codes.ts';
 import { PAGE_BYTES_MAX, PAGE_RECORDS_MAX, SNAPSHOT_PART_BYTES } from '../../../base/limits.ts';
-import type { Clock } from '../../../base/ports.ts';
-import { VIEW_IDLE_MS, VIEW_RETRY_MS } from '../../../base/timeouts.ts';
+import { BACKUP_ACTIVE_MS, BACKUP_IDLE_MS } from '../../../base/timeouts.ts';
 import type { LogInfo } from '../../../state-machine/commands.ts';
 import type { Storage } from '../../../storage/interface.ts';
 import type { RequestBody, ResponseBody } from '../../../wire/client-messages.ts';
 import { SnapshotBytes } from '../../../wire/peer-codec.ts';
+import type { PauseAwareTime } from '../../pause-aware-clock.ts';
 import type { ReplicatedState } from '../../replica/interface.ts';
 import type { Snapshots } from '../../replica/snapshots/snapshots.ts';
 
@@ -19,7 +19,7 @@ import type { Snapshots } from '../../replica/snapshots/snapshots.ts';
 const SNAPSHOTS_MAX = 4;
 /**
  * A snapshot shares values with the state machine, so it keeps overwritten ones in memory. After this many bytes of
- * writes, the server retains only the oldest snapshot that a client has read within VIEW_RETRY_MS.
+ * writes, the server retains only the oldest snapshot that a client has read within BACKUP_ACTIVE_MS.
  */
 const OVERWRITTEN_BYTES_MAX = 16 * 1_048_576;
 const CHECK_INTERVAL_MS = 500;
@@ -32,7 +32,7 @@ const FILE_READS_MAX = 16;
 
 export interface BackupsOptions {
   readonly replica: Pick<ReplicatedState, 'confirm'>;
-  readonly clock: Clock;
+  readonly clock: PauseAwareTime;
   readonly storage: Pick<Storage, 'holdRecords' | 'readRecords'>;
   readonly snapshots: Pick<Snapshots, 'take'>;
 }
@@ -200,7 +200,7 @@ export class Backups {
     clock.after(CHECK_INTERVAL_MS, () => {
       if (!this.#retained.includes(retained)) return;
       if (this.#pinsTooMuchMemory(retained)) retained.bytes = null;
-      if (clock.now() - retained.requestedAt < VIEW_IDLE_MS) this.#scheduleExpiry(retained);
+      if (clock.now() - retained.requestedAt < BACKUP_IDLE_MS) this.#scheduleExpiry(retained);
       else this.#forget(retained);
     });
   }
@@ -211,7 +211,7 @@ export class Backups {
       retained.overwrittenBytes() < OVERWRITTEN_BYTES_MAX
     )
       return false;
-    const since = this.#options.clock.now() - VIEW_RETRY_MS;
+    const since = this.#options.clock.now() - BACKUP_ACTIVE_MS;
     return retained !== this.#retained.find(({ bytes, readAt }) => bytes !== null && readAt > since);
   }
 

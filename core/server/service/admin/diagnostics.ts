@@ -1,8 +1,8 @@
 /** Serves the requests that any server handles, leader or not: ping, status, the Raft trace, incidents and faults. */
 
 import { CODES } from '../../../base/codes.ts';
-import type { Clock } from '../../../base/ports.ts';
 import type { RequestBody, ServerStatus } from '../../../wire/client-messages.ts';
+import type { RealTime } from '../../pause-aware-clock.ts';
 import type { TraceBuffer } from '../../replica/trace-buffer.ts';
 import type { Incidents } from '../leases/incidents.ts';
 import type { Responder } from '../responses/responder.ts';
@@ -27,7 +27,7 @@ export interface DiagnosticsOptions {
   readonly faults: Faults;
   readonly responder: Responder;
   /** The real clock, which timestamps the trace. */
-  readonly clock: Clock;
+  readonly clock: RealTime;
 }
 
 export class Diagnostics {

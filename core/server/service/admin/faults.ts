@@ -15,10 +15,11 @@ import {
   type ServerFault,
   type StandingFault,
 } from '../../../base/faults.ts';
-import type { Clock, Logger, Timer } from '../../../base/ports.ts';
+import type { Logger, Timer } from '../../../base/ports.ts';
 import type { Configuration } from '../../../raft/configuration.ts';
 import type { FaultyDisk } from '../../../storage/fs/faulty-disk.ts';
 import type { Shaper, ShaperRule } from '../../../transport/shaper.ts';
+import type { RealTime } from '../../pause-aware-clock.ts';
 import type { Peers } from '../../replica/peers/peers.ts';
 
 /** The components that faults act on. */
@@ -41,7 +42,7 @@ interface ActiveFault extends ShaperRule {
 
 export class Faults {
   readonly #injectors: FaultInjectors | null;
-  readonly #clock: Clock;
+  readonly #clock: RealTime;
   readonly #logger: Logger;
   readonly #self: string;
   readonly #configuration: () => Configuration;
@@ -51,7 +52,7 @@ export class Faults {
 
   constructor(options: {
     readonly injectors: FaultInjectors | null;
-    readonly clock: Clock;
+    readonly clock: RealTime;
     readonly logger: Logger;
     readonly self: string;
     readonly configuration: () => Configuration;

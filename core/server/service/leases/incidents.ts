@@ -3,9 +3,9 @@
  * token. Each names both clients, for operators. Only the most recent incidents are kept, in memory.
  */
 
-import type { Clock } from '../../../base/ports.ts';
 import type { Command, Effects, Fence, Grant, Holder, Operation } from '../../../state-machine/commands.ts';
 import type { LockIncident } from '../../../wire/client-messages.ts';
+import type { PauseAwareTime } from '../../pause-aware-clock.ts';
 import type { ReplicatedState } from '../../replica/interface.ts';
 import type { ClientNames } from '../sessions/client-names.ts';
 
@@ -29,7 +29,7 @@ interface Incident extends Pick<LockIncident, 'number' | 'type' | 'lock'> {
 export interface IncidentsOptions {
   readonly replica: Pick<ReplicatedState, 'machine'>;
   readonly names: ClientNames;
-  readonly clock: Clock;
+  readonly clock: PauseAwareTime;
 }
 
 /** The fence of a write, or null if it has none. */

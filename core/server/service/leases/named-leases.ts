@@ -7,9 +7,9 @@
 
 import { CODES } from '../../../base/codes.ts';
 import { LEASES_MAX } from '../../../base/limits.ts';
-import type { Clock } from '../../../base/ports.ts';
 import { toSharingMode } from '../../../state-machine/lock-records.ts';
 import type { RequestBody } from '../../../wire/client-messages.ts';
+import type { PauseAwareTime } from '../../pause-aware-clock.ts';
 import type { ReplicatedState } from '../../replica/interface.ts';
 import type { Responder } from '../responses/responder.ts';
 import type { Caller } from '../responses/response-sender.ts';
@@ -47,7 +47,7 @@ export interface NamedLeasesOptions {
   readonly memory: SessionMemory;
   readonly leaseKeeper: LeaseKeeper;
   readonly usedLeases: UsedLeases;
-  readonly clock: Clock;
+  readonly clock: PauseAwareTime;
   readonly responder: Responder;
 }
 

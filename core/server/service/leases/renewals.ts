@@ -6,8 +6,8 @@
  */
 
 import { CODES } from '../../../base/codes.ts';
-import type { Clock } from '../../../base/ports.ts';
 import type { RequestBody } from '../../../wire/client-messages.ts';
+import type { PauseAwareTime } from '../../pause-aware-clock.ts';
 import type { ReplicatedState } from '../../replica/interface.ts';
 import type { Responder } from '../responses/responder.ts';
 import type { Caller } from '../responses/response-sender.ts';
@@ -19,7 +19,7 @@ export interface RenewalsOptions {
   readonly replica: Pick<ReplicatedState, 'machine' | 'version' | 'term'>;
   readonly leaseKeeper: LeaseKeeper;
   readonly responder: Responder;
-  readonly clock: Clock;
+  readonly clock: PauseAwareTime;
 }
 
 export class Renewals {

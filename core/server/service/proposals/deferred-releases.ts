@@ -11,10 +11,11 @@
 import { ChurnMap, ChurnSet } from '../../../base/churn.ts';
 import type { Reason } from '../../../base/codes.ts';
 import { DEFERRED_RELEASE_DELAY_MS_MAX, DEFERRED_RELEASES_MAX, HOLDERS_MAX } from '../../../base/limits.ts';
-import type { Clock, Timer } from '../../../base/ports.ts';
+import type { Timer } from '../../../base/ports.ts';
 import { RECHECK_MS } from '../../../base/timeouts.ts';
 import type { Command, Operation } from '../../../state-machine/commands.ts';
 import { lockOf } from '../../../wire/traits.ts';
+import type { PauseAwareTime } from '../../pause-aware-clock.ts';
 import type { ReplicatedState } from '../../replica/interface.ts';
 import type { Proposals } from '../../replica/proposals.ts';
 
@@ -24,7 +25,7 @@ type Request = Extract<Command, { type: 'request' }>;
 export interface DeferredReleasesOptions {
   readonly replica: ReplicatedState;
   readonly proposals: Proposals;
-  readonly clock: Clock;
+  readonly clock: PauseAwareTime;
 }
 
 export class DeferredReleases {

@@ -8,12 +8,13 @@
 
 import { CODES } from '../../../base/codes.ts';
 import { LOGS_MAX } from '../../../base/limits.ts';
-import type { Clock, Timer } from '../../../base/ports.ts';
+import type { Timer } from '../../../base/ports.ts';
 import { VIEW_IDLE_MS, VIEW_RETRY_MS } from '../../../base/timeouts.ts';
 import type { KvPage, KvView, LifetimeOf } from '../../../state-machine/kv-view.ts';
 import type { Machine } from '../../../state-machine/machine.ts';
 import type { ListBody, ResponseBody } from '../../../wire/client-messages.ts';
 import type { Counters } from '../../counters.ts';
+import type { PauseAwareTime } from '../../pause-aware-clock.ts';
 import { refusal } from '../responses/response-sender.ts';
 
 /** How many listings of each type are kept. One client gets at most half of them. */
@@ -47,12 +48,12 @@ interface Lifetimes {
 }
 
 export class Listings {
-  readonly #clock: Clock;
+  readonly #clock: PauseAwareTime;
   readonly #counters: Counters;
   /** The open listings by id, the oldest first. */
   readonly #open = new Map<string, Listing>();
 
-  constructor(clock: Clock, counters: Counters) {
+  constructor(clock: PauseAwareTime, counters: Counters) {
     this.#clock = clock;
     this.#counters = counters;
   }

@@ -1,10 +1,10 @@
 /** Builds one page of the lock listing: holders and waiters, with the addresses and names known to the leader. */
 
 import { LISTED_WAITERS_MAX, PAGE_BYTES_MAX } from '../../../base/limits.ts';
-import type { Clock } from '../../../base/ports.ts';
 import type { Grant, Holder, Waiter } from '../../../state-machine/commands.ts';
 import type { Machine } from '../../../state-machine/machine.ts';
 import type { ClientName, LockInfo, RequestBody, ResponseBody } from '../../../wire/client-messages.ts';
+import type { PauseAwareTime } from '../../pause-aware-clock.ts';
 import type { LeaseTable } from '../leases/lease-table.ts';
 import type { DeferredReleases } from '../proposals/deferred-releases.ts';
 import type { ClientNames } from '../sessions/client-names.ts';
@@ -30,7 +30,7 @@ export interface LockListOptions {
   readonly deferredReleases: Pick<DeferredReleases, 'isAcknowledged'>;
   readonly memory: SessionMemory;
   readonly names: ClientNames;
-  readonly clock: Clock;
+  readonly clock: PauseAwareTime;
 }
 
 export function listLocks(options: LockListOptions, request: LockListRequest): Page {

@@ -6,9 +6,10 @@
 
 import { ChurnMap } from '../../../base/churn.ts';
 import { LONG_POLL_MS_MAX } from '../../../base/limits.ts';
-import type { Clock, Timer } from '../../../base/ports.ts';
+import type { Timer } from '../../../base/ports.ts';
 import type { Effects } from '../../../state-machine/commands.ts';
 import type { RequestBody, ResponseBody } from '../../../wire/client-messages.ts';
+import type { PauseAwareTime } from '../../pause-aware-clock.ts';
 import type { Caller } from '../responses/response-sender.ts';
 
 /** One turn of the event loop resumes reads for this long, and at most this many. */
@@ -37,7 +38,7 @@ export interface LongPollReader {
 const idOf = ({ remote, request }: Caller): string => `${remote.boot} ${request}`;
 
 export class LongPolls {
-  readonly #clock: Clock;
+  readonly #clock: PauseAwareTime;
   readonly #reader: LongPollReader;
   readonly #byId = new ChurnMap<string, Parked>();
   readonly #byLog = new ChurnMap<string, Set<Parked>>();
@@ -47,7 +48,7 @@ export class LongPolls {
   /** The reads that have left the indexes and wait for their turn. */
   readonly #woken = new Set<Parked>();
 
-  constructor(clock: Clock, reader: LongPollReader) {
+  constructor(clock: PauseAwareTime, reader: LongPollReader) {
     this.#clock = clock;
     this.#reader = reader;
   }

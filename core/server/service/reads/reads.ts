@@ -15,12 +15,13 @@ import {
   PAGE_RECORDS_MAX,
   SEND_QUEUE_BYTES_PER_REMOTE,
 } from '../../../base/limits.ts';
-import type { Clock, Logger } from '../../../base/ports.ts';
+import type { Logger } from '../../../base/ports.ts';
 import type { Effects } from '../../../state-machine/commands.ts';
 import type { Machine } from '../../../state-machine/machine.ts';
 import type { Storage } from '../../../storage/interface.ts';
 import type { RequestBody, ResponseBody } from '../../../wire/client-messages.ts';
 import type { Counters } from '../../counters.ts';
+import type { PauseAwareTime } from '../../pause-aware-clock.ts';
 import type { ReplicatedState } from '../../replica/interface.ts';
 import type { Policy } from '../../replica/policy.ts';
 import type { LeaseTable } from '../leases/lease-table.ts';
@@ -62,7 +63,7 @@ export interface ReadsOptions {
   readonly deferredReleases: Pick<DeferredReleases, 'isAcknowledged'>;
   readonly memory: SessionMemory;
   readonly names: ClientNames;
-  readonly clock: Clock;
+  readonly clock: PauseAwareTime;
   readonly time: Pick<ClusterTime, 'now'>;
   readonly counters: Counters;
   readonly logger: Logger;

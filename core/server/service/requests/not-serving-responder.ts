@@ -8,10 +8,10 @@
 
 import { CODES } from '../../../base/codes.ts';
 import { NO_LEADER_PAUSE_MS, RESEND_CEILING_MS } from '../../../base/limits.ts';
-import type { Clock } from '../../../base/ports.ts';
 import type { Remote } from '../../../transport/interface.ts';
 import { encodeResponse, peekLeaderRequest } from '../../../wire/client-codec.ts';
 import type { Counters } from '../../counters.ts';
+import type { RealTime } from '../../pause-aware-clock.ts';
 import type { ReplicatedState } from '../../replica/interface.ts';
 import type { ResponseSender } from '../responses/response-sender.ts';
 import { type ServingSource, servesRequest } from '../responses/serving-state.ts';
@@ -24,7 +24,7 @@ export interface NotServingResponderOptions {
   readonly serving: ServingSource;
   readonly replica: Pick<ReplicatedState, 'lagMs'>;
   readonly sender: Pick<ResponseSender, 'reply'>;
-  readonly clock: Clock;
+  readonly clock: RealTime;
   readonly counters: Counters;
 }
 

@@ -7,9 +7,10 @@
 
 import { CriticalError } from '../../../base/assert.ts';
 import { CODES } from '../../../base/codes.ts';
-import type { Clock, Logger } from '../../../base/ports.ts';
+import type { Logger } from '../../../base/ports.ts';
 import { encodeResponse } from '../../../wire/client-codec.ts';
 import type { Counters } from '../../counters.ts';
+import type { RealTime } from '../../pause-aware-clock.ts';
 import { type Caller, type ResponseSender, refusal } from './response-sender.ts';
 
 /** Rate limit for logging, so that a looping client cannot flood the journal. The counter includes every error. */
@@ -19,7 +20,7 @@ export interface RequestGuardOptions {
   readonly sender: Pick<ResponseSender, 'reply'>;
   readonly counters: Counters;
   readonly logger: Logger;
-  readonly clock: Clock;
+  readonly clock: RealTime;
 }
 
 export class RequestGuard {

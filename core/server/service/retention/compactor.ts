@@ -5,8 +5,9 @@
  * The leader waits until the keys have not changed for a second, so a connected watcher misses nothing.
  */
 
-import type { Clock, Timer } from '../../../base/ports.ts';
-import { SWEEP_EVERY_MS } from '../../../base/timeouts.ts';
+import type { Timer } from '../../../base/ports.ts';
+import { COMPACT_EVERY_MS } from '../../../base/timeouts.ts';
+import type { PauseAwareTime } from '../../pause-aware-clock.ts';
 import type { DiskAdmission } from '../../replica/disk-admission.ts';
 import type { Proposer, ReplicatedState } from '../../replica/interface.ts';
 
@@ -16,7 +17,7 @@ const HISTORY_BYTES_MIN = 32_768;
 export interface CompactorOptions {
   readonly replica: ReplicatedState;
   readonly proposer: Proposer;
-  readonly clock: Clock;
+  readonly clock: PauseAwareTime;
   readonly diskAdmission: Pick<DiskAdmission, 'isAnyLowOnSpace'>;
 }
 
@@ -31,7 +32,7 @@ export class Compactor {
   startServing(): void {
     const { replica, proposer, clock, diskAdmission } = this.#options;
     const { revision } = replica.machine.kv;
-    this.#timer = clock.after(SWEEP_EVERY_MS, () => {
+    this.#timer = clock.after(COMPACT_EVERY_MS, () => {
       const { kv } = replica.machine;
       const isDue = kv.revision === revision && kv.changesBytes >= HISTORY_BYTES_MIN;
       if (isDue && replica.version >= 5 && diskAdmission.isAnyLowOnSpace)

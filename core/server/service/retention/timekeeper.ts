@@ -7,8 +7,9 @@
  */
 
 import { CLIENT_IDS_MAX, IDEMPOTENCY_TABLE_BYTES_MAX, TIME_ENTRY_INTERVAL_MS } from '../../../base/limits.ts';
-import type { Clock, Timer } from '../../../base/ports.ts';
+import type { Timer } from '../../../base/ports.ts';
 import { RECHECK_MS, TIME_ENTRY_INTERVAL_MS_MIN, UNRECORDED_MS_MIN } from '../../../base/timeouts.ts';
+import type { PauseAwareTime } from '../../pause-aware-clock.ts';
 import type { Proposer, ReplicatedState } from '../../replica/interface.ts';
 import type { ClusterTime } from './cluster-time.ts';
 
@@ -17,7 +18,7 @@ const NEVER = Number.POSITIVE_INFINITY;
 export interface TimekeeperOptions {
   readonly replica: ReplicatedState;
   readonly proposer: Proposer;
-  readonly clock: Clock;
+  readonly clock: PauseAwareTime;
   readonly time: ClusterTime;
 }
 

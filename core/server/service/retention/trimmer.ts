@@ -12,10 +12,11 @@
 
 import { Deadlines } from '../../../base/deadlines.ts';
 import { LOG_MARKS_PER_AGE, TIME_ENTRY_INTERVAL_MS } from '../../../base/limits.ts';
-import type { Clock, Timer } from '../../../base/ports.ts';
-import { RECHECK_MS, SWEEP_EVERY_MS } from '../../../base/timeouts.ts';
+import type { Timer } from '../../../base/ports.ts';
+import { RECHECK_MS, TRIM_EVERY_MS } from '../../../base/timeouts.ts';
 import type { Command, Effects, LogInfo, Retention } from '../../../state-machine/commands.ts';
 import type { Storage } from '../../../storage/interface.ts';
+import type { PauseAwareTime } from '../../pause-aware-clock.ts';
 import type { Proposer, ReplicatedState } from '../../replica/interface.ts';
 import type { ClusterTime } from './cluster-time.ts';
 
@@ -33,7 +34,7 @@ export interface TrimmerOptions {
   readonly replica: Pick<ReplicatedState, 'machine' | 'appliedIndex'>;
   readonly proposer: Proposer;
   readonly storage: Pick<Storage, 'recordsBefore'>;
-  readonly clock: Clock;
+  readonly clock: PauseAwareTime;
   readonly time: ClusterTime;
 }
 
@@ -99,7 +100,7 @@ export class Trimmer {
     const epoch = this.#epoch;
     this.#timer = this.#options.clock.after(delayMs, () => {
       void this.#check(epoch).then((hasMore) => {
-        if (epoch === this.#epoch) this.#scheduleCheck(hasMore ? RECHECK_MS : SWEEP_EVERY_MS);
+        if (epoch === this.#epoch) this.#scheduleCheck(hasMore ? RECHECK_MS : TRIM_EVERY_MS);
       });
     });
   }

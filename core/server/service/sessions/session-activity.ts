@@ -1,8 +1,8 @@
 /** Records what clients report about their sessions: that they are alive, and their display names. */
 
-import type { Clock } from '../../../base/ports.ts';
 import type { ClientName } from '../../../wire/client-messages.ts';
 import type { Counters } from '../../counters.ts';
+import type { PauseAwareTime } from '../../pause-aware-clock.ts';
 import type { ReplicatedState } from '../../replica/interface.ts';
 import type { Caller } from '../responses/response-sender.ts';
 import type { ClientNames } from './client-names.ts';
@@ -12,7 +12,7 @@ export interface SessionActivityOptions {
   readonly replica: Pick<ReplicatedState, 'machine'>;
   readonly memory: SessionMemory;
   readonly names: ClientNames;
-  readonly clock: Clock;
+  readonly clock: PauseAwareTime;
   readonly counters: Counters;
 }
 

@@ -12,7 +12,6 @@ import { assert, critical } from '../../../base/assert.ts';
 import type { AuditLog } from '../../../base/audit.ts';
 import { CODES, type Code, type Reason } from '../../../base/codes.ts';
 import { HOLDERS_MAX } from '../../../base/limits.ts';
-import type { Clock } from '../../../base/ports.ts';
 import type { Command, Effects, Operation, OperationResult } from '../../../state-machine/commands.ts';
 import type { Machine } from '../../../state-machine/machine.ts';
 import { auditedAction } from '../../../wire/audited.ts';
@@ -20,6 +19,7 @@ import type { ClientRequest, RequestBody } from '../../../wire/client-messages.t
 import type { Crypto } from '../../../wire/seal.ts';
 import { locksFreedBy, needsTime } from '../../../wire/traits.ts';
 import type { Counters } from '../../counters.ts';
+import type { PauseAwareTime } from '../../pause-aware-clock.ts';
 import type { Proposer, ReplicatedState } from '../../replica/interface.ts';
 import type { Telemetry } from '../../telemetry.ts';
 import type { Administration } from '../admin/administration.ts';
@@ -53,7 +53,7 @@ export interface OperationsOptions {
   readonly quotas: Quotas;
   readonly trimmer: Pick<Trimmer, 'proposed'>;
   readonly time: ClusterTime;
-  readonly clock: Clock;
+  readonly clock: PauseAwareTime;
   readonly crypto: Pick<Crypto, 'digest'>;
   readonly counters: Counters;
   readonly telemetry: Telemetry;

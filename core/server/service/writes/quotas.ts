@@ -8,9 +8,9 @@ import {
   CLIENT_IDS_MAX,
   IDEMPOTENCY_TABLE_BYTES_MAX,
 } from '../../../base/limits.ts';
-import type { Clock } from '../../../base/ports.ts';
 import type { Operation } from '../../../state-machine/commands.ts';
 import { estimateResultBytes } from '../../../state-machine/idempotency-table.ts';
+import type { PauseAwareTime } from '../../pause-aware-clock.ts';
 import type { ReplicatedState } from '../../replica/interface.ts';
 import { FairShares } from './fair-shares.ts';
 
@@ -18,9 +18,9 @@ export class Quotas {
   readonly #idempotencyKeyShares = new FairShares(IDEMPOTENCY_TABLE_BYTES_MAX, CACHED_RESULT_TTL_MS);
   readonly #clientIdShares = new FairShares(CLIENT_IDS_MAX, CLIENT_ID_KEPT_MS);
   readonly #replica: Pick<ReplicatedState, 'machine'>;
-  readonly #clock: Clock;
+  readonly #clock: PauseAwareTime;
 
-  constructor(replica: Pick<ReplicatedState, 'machine'>, clock: Clock) {
+  constructor(replica: Pick<ReplicatedState, 'machine'>, clock: PauseAwareTime) {
     this.#replica = replica;
     this.#clock = clock;
   }
