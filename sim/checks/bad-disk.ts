@@ -1,6 +1,6 @@
 /**
  * Checks how a server behaves when its disk is stalled or full:
- * - A leader transfers leadership to a reachable voter with a healthy disk.
+ * - A leader transfers leadership to a reachable voter with a healthy disk, if the others can elect it.
  * - A leader with a full disk rejects requests that add data, such as appends.
  * - A server does not campaign while its disk is stalled.
  * - A server does not queue one response per heartbeat while its disk is stalled.
@@ -9,7 +9,7 @@
  */
 
 import { ELECTION_TIMEOUT_CEILING_MS, STALL_LIMIT_MS } from '../../core/base/limits.ts';
-import { votersOf } from '../../core/raft/configuration.ts';
+import { hasMajority } from '../../core/raft/quorum.ts';
 import type { Raft } from '../../core/raft/raft.ts';
 import type { Operation } from '../../core/state-machine/commands.ts';
 import { decodeCommand } from '../../core/wire/command-codec.ts';
@@ -18,6 +18,8 @@ import { decodeCommand } from '../../core/wire/command-codec.ts';
 const DETECTION_MS = 800;
 /** A leader retries a failed leadership transfer after five seconds. */
 const TRANSFER_RETRY_MS = 5_000 + DETECTION_MS;
+/** The leader learns within this time that a link between two followers works again. */
+const LINK_REPORT_MS = 2_000;
 /** A longer gap between two `ready` calls means that the process was paused. */
 const SAMPLE_GAP_MS_MAX = ELECTION_TIMEOUT_CEILING_MS / 2;
 
@@ -36,10 +38,15 @@ export interface BadDiskOptions {
   readonly isFull: () => boolean;
   /** Whether fsync is currently blocked. A series of slow fsyncs is not a stall, whatever their total duration. */
   readonly isSyncBlocked: () => boolean;
+  /** Whether a link between two other servers is cut. */
+  readonly areOthersCut: () => boolean;
   readonly fail: (problem: string) => void;
 }
 
-export function watchBadDisk(raft: Raft, { node, isFull, isSyncBlocked, fail }: BadDiskOptions): void {
+export function watchBadDisk(
+  raft: Raft,
+  { node, isFull, isSyncBlocked, areOthersCut, fail }: BadDiskOptions,
+): void {
   const ready = raft.ready.bind(raft);
   const transferTo = raft.transferTo.bind(raft);
   const propose = raft.propose.bind(raft);
@@ -55,6 +62,7 @@ export function watchBadDisk(raft: Raft, { node, isFull, isSyncBlocked, fail }: 
   /** Each doubles the stall that the leader tolerates. */
   let immediateTransfers = 0;
   let transferredAt = Number.NEGATIVE_INFINITY;
+  let cutAt = Number.NEGATIVE_INFINITY;
   let isIsolated = false;
   const { onQuorumLoss } = raft;
   raft.onQuorumLoss = () => {
@@ -107,7 +115,9 @@ export function watchBadDisk(raft: Raft, { node, isFull, isSyncBlocked, fail }: 
     wasCampaigning = isCampaigning;
     if (!isStillLeader || !isFull()) fullSince = now;
     const isStalled = now - writePendingSince > STALL_LIMIT_MS * 2 ** immediateTransfers;
-    if (!isStillLeader || !(isStalled || fullSince < now) || !hasSuccessor(raft, now)) transferDueSince = now;
+    if (areOthersCut()) cutAt = now;
+    const isDue = isStillLeader && (isStalled || fullSince < now) && now - cutAt > LINK_REPORT_MS;
+    if (!isDue || !hasSuccessor(raft, now)) transferDueSince = now;
     if (now - transferDueSince > DETECTION_MS && now - transferredAt > TRANSFER_RETRY_MS)
       fail(`${node} does not transfer leadership although its disk is ${isStalled ? 'stalled' : 'full'}`);
     return result;
@@ -121,9 +131,9 @@ function addsData(data: Uint8Array): boolean {
   );
 }
 
-/** Whether the leader is in contact with a voter whose disk is known to be healthy. */
+/** Whether the leader is in contact with a majority of other voters whose disks are known to be healthy. */
 function hasSuccessor(raft: Raft, now: number): boolean {
-  return votersOf(raft.configuration).some(({ node }) => {
+  return hasMajority(raft.configuration, ({ node }) => {
     const progress = raft.progress(node);
     if (progress === null || now - progress.heardAt > SAMPLE_GAP_MS_MAX) return false;
     return (

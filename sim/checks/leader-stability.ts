@@ -33,7 +33,7 @@ export class LeaderStability {
   }
 
   /** `disk` reports the current faults of the server's disk. */
-  watch(node: string, raft: Raft, disk: Pick<BadDiskOptions, 'isFull' | 'isSyncBlocked'>): void {
+  watch(node: string, raft: Raft, disk: Omit<BadDiskOptions, 'node' | 'fail'>): void {
     this.watchMessages(node, raft);
     this.#watchLeader(node, raft);
     watchBadDisk(raft, { node, ...disk, fail: this.#fail });

@@ -174,7 +174,14 @@ export class Simulation {
     this.#guarantees.watchReads(server.node, raft);
     if (server.runningRelease !== null) return this.#leaderStability.watchMessages(server.node, raft);
     const isSyncBlocked = (): boolean => server.disk.stalledUntil > this.cluster.events.now;
-    this.#leaderStability.watch(server.node, raft, { isFull: () => server.isDiskFull, isSyncBlocked });
+    const others = this.cluster.servers.filter((each) => each !== server);
+    const areOthersCut = (): boolean =>
+      others.some((a) => others.some((b) => this.cluster.network.isCut(a.host, b.host)));
+    this.#leaderStability.watch(server.node, raft, {
+      isFull: () => server.isDiskFull,
+      isSyncBlocked,
+      areOthersCut,
+    });
     this.#extras.watch(server.node, raft);
   }
 

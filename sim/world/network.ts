@@ -134,6 +134,10 @@ export class Network {
     else this.#cuts.set(route, count);
   }
 
+  isCut(from: string, to: string): boolean {
+    return this.#cuts.size > 0 && this.#cuts.has(`${from}>${to}`);
+  }
+
   /** Cuts the links from each of some hosts to each of others. Returns the function that restores them. */
   block(from: readonly Host[], to: readonly Host[]): () => void {
     const cut = (change: 1 | -1): void => {
@@ -200,7 +204,7 @@ export class Network {
   #shouldDrop({ host, to }: Route & { readonly host: string }): boolean {
     const target = this.#listener(to);
     if (target === undefined) return true;
-    if (this.#cuts.size > 0 && this.#cuts.has(`${host}>${target.host}`)) return true;
+    if (this.isCut(host, target.host)) return true;
     const { loss } = this.conditions;
     return loss > 0 && this.#prng.chance(loss);
   }

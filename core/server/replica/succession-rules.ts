@@ -14,6 +14,7 @@ import {
   UNREACHABLE_MS,
 } from '../../base/timeouts.ts';
 import type { DiskReport } from '../../raft/messages.ts';
+import { majority } from '../../raft/quorum.ts';
 import type { SpaceState } from '../../storage/interface.ts';
 
 /** Costs within this factor plus this time count as equal, so that noise changes no order. */
@@ -28,6 +29,8 @@ const SLOWER_FACTOR = 4;
 const FASTER_DISK_FACTOR = 2;
 /** Where the backoff of hand-overs for a stall ends. */
 const REQUIRED_STALL_MS_MAX = 2 * SYNC_MS_MAX;
+/** A disk that has stalled together with the leader's reports a shorter stall, because its report is older. */
+const VOTER_STALL_MS_MAX = STALL_LIMIT_MS / 2;
 /** A voter with a lower cost than this reaches a majority. */
 const REACHABLE_COST_MS_MAX = UNREACHABLE_MS / 2;
 
@@ -36,6 +39,8 @@ export interface Voter {
   readonly node: string;
   /** How long it would take to commit an entry as the leader, including the time for which it has been catching up. */
   readonly commitMs: number;
+  /** Whether its links reach a majority that does not include this leader. */
+  readonly reachesOthers: boolean;
   readonly isResponsive: boolean;
   readonly outages: number;
   readonly loss: number;
@@ -104,6 +109,18 @@ export function rank(voters: readonly Voter[], compare = (_a: Voter, _b: Voter) 
   );
 }
 
+/** A vote counts only once it is on disk. */
+function canVote({ stalledMs, space }: Leader): boolean {
+  return stalledMs < STALL_LIMIT_MS && space !== 'full';
+}
+
+/** A leader that cannot write still renews leases, so a hand-over to a voter that cannot win would cost every lock. */
+function canWin(voter: Voter, leader: Leader, voters: readonly Voter[]): boolean {
+  if (canVote(leader)) return voter.commitMs < UNREACHABLE_MS;
+  const voting = voters.filter((it) => it.isResponsive && it.disk.stalledMs < VOTER_STALL_MS_MAX + it.syncMs);
+  return voter.reachesOthers && voting.length >= majority(voters.length + 1);
+}
+
 /** The first rule that applies decides. */
 export function decide(leader: Leader, voters: readonly Voter[]): Decision {
   const { request, space, stalledMs, commitMs } = leader;
@@ -116,16 +133,20 @@ export function decide(leader: Leader, voters: readonly Voter[]): Decision {
   const able = rank(voters, (a, b) => b.matchIndex - a.matchIndex).filter(
     ({ isResponsive, disk, syncMs }) => isResponsive && disk.stalledMs < STALL_LIMIT_MS + syncMs,
   );
-  const roomy = able.find(({ disk }) => disk.roomy);
+  const electable = able.filter((voter) => canWin(voter, leader, voters));
+  const roomy = electable.find(({ disk }) => disk.roomy);
+  // Distances may be unknown just after a start, so only a blocked disk limits a request to the electable voters.
+  const [first] = canVote(leader) ? able : electable;
 
   if (request?.type === 'operator')
-    return handOver(request.to ?? able[0]?.node, 'request', 'an operator requested it');
-  if (request?.type === 'shutdown') return handOver(able[0]?.node, 'request', 'this server is stopping');
+    return handOver(request.to ?? first?.node, 'request', 'an operator requested it');
+  if (request?.type === 'shutdown')
+    return handOver((first ?? able[0])?.node, 'request', 'this server is stopping');
   if (request?.type === 'corruption') return handOver(roomy?.node, 'request', 'records are unreadable here');
 
   // If all disks are slow, each leader would otherwise hand over before its first commit. A report is a round trip old,
   // so the voter's disk may have stalled that much longer.
-  const faster = able.find(
+  const faster = electable.find(
     (it) => stalledMs > FASTER_DISK_FACTOR * Math.max(it.syncMs, it.disk.stalledMs + it.roundTripMs),
   );
   const isStalled = stalledMs >= Math.min(STALL_LIMIT_MS * 2 ** leader.stallHandOvers, REQUIRED_STALL_MS_MAX);

@@ -60,10 +60,12 @@ export class Succession {
       return {
         node,
         commitMs,
+        reachesOthers: this.commitMs(node, now, raft.self.node) < UNREACHABLE_MS,
         isResponsive,
         outages,
         loss: peer.loss,
-        disk,
+        // A new leader must not take its dead predecessor for a voter with free space.
+        disk: Number.isFinite(progress.reportedAt) ? disk : { ...disk, roomy: false },
         syncMs,
         roundTripMs,
         matchIndex,
@@ -77,8 +79,8 @@ export class Succession {
     return progress === null ? raft.health.syncMs : Math.max(progress.syncMs, progress.disk.stalledMs);
   }
 
-  /** The time until a majority would have acknowledged an entry that `leader` sends. */
-  commitMs(leader: string, now: number): number {
+  /** The time until a majority without `excluded` would have acknowledged an entry that `leader` sends. */
+  commitMs(leader: string, now: number, excluded?: string): number {
     const { self, health, configuration } = this.#options.raft;
     const ownMs = (node: string) =>
       node === self.node ? 0 : Math.min(health.distanceMs(node, now), UNREACHABLE_MS);
@@ -86,6 +88,7 @@ export class Succession {
     const isReported =
       report !== undefined && now - report.at < REPORT_TTL_MS && ownMs(leader) < UNREACHABLE_MS;
     return quorumMs(configuration, (node) => {
+      if (node === excluded) return UNREACHABLE_MS;
       // Without a report, as from an earlier release, two servers count as no nearer to each other than to this one.
       const linkMs = isReported
         ? (report.linksMs.get(node) ?? UNREACHABLE_MS)

@@ -60,7 +60,18 @@ function leader(own: { readonly space: SpaceState; readonly stalledMs: number },
     nodes.slice(1).map((node) => {
       const isResponsive = raft.liveness(node, now) === 'responsive';
       const { matchIndex, disk, roundTripMs, syncMs } = raft.progress(node)!;
-      return { node, commitMs: 1, isResponsive, outages: 0, loss: 0, matchIndex, disk, roundTripMs, syncMs };
+      return {
+        node,
+        commitMs: 1,
+        reachesOthers: true,
+        isResponsive,
+        outages: 0,
+        loss: 0,
+        matchIndex,
+        disk,
+        roundTripMs,
+        syncMs,
+      };
     });
   const succession = { voters, commitMs: () => 1 };
   const policy = new Policy({ raft, succession, storage: own as Storage, ...portsOn(clock) });
@@ -130,6 +141,8 @@ test('Policy: a leader whose disk stalls transfers leadership to a voter whose d
   const { policy, transfers } = leader({ space: 'ok', stalledMs: 1_500 }, [
     { ...HEALTHY, stalledMs: 1_200, matchIndex: 9 },
     { ...HEALTHY, roomy: false, matchIndex: 3 },
+    { ...HEALTHY, matchIndex: 2 },
+    { ...HEALTHY, matchIndex: 2 },
   ]);
   policy.tick();
   t.deepEqual(transfers, ['n3']);
@@ -137,6 +150,7 @@ test('Policy: a leader whose disk stalls transfers leadership to a voter whose d
 
 test('Policy: a leader whose disk stalls steps down if no server takes over', (t) => {
   const { policy, steppedDownAt, clock } = leader({ space: 'ok', stalledMs: 1_500 }, [
+    { ...HEALTHY, matchIndex: 3 },
     { ...HEALTHY, matchIndex: 3 },
   ]);
   policy.tick();
