@@ -5,11 +5,14 @@
  * entries in flight. A follower with less space than that majority stops accepting these commands. It catches up with a
  * snapshot once a deletion has made the data small enough.
  *
- * The commands of a takeover may use half of the reserve. Each snapshot returns what they have left in the log.
+ * The commands of a takeover may use half of the reserve. Each snapshot returns what they have left in the log, but
+ * another program may take some of it. The rest is for recovery: a follower uses a little more to keep up, and all that
+ * its votes and deletions leave once the majority may need it.
  */
 
 import { MESSAGE_BYTES_MAX } from '../../base/limits.ts';
 import { COMMIT_BLOCKED_MS, SPACE_REPORT_TTL_MS } from '../../base/timeouts.ts';
+import { votersOf } from '../../raft/configuration.ts';
 import type { RaftBody } from '../../raft/messages.ts';
 import { hasMajority } from '../../raft/quorum.ts';
 import type { Raft } from '../../raft/raft.ts';
@@ -29,6 +32,13 @@ import type { Peers } from './peers/peers.ts';
 const AMPLE_SPACE_BYTES = 256 * 1_048_576;
 /** The overhead of an entry: its headers in the write-ahead log, or a record's index entry. */
 const ENTRY_OVERHEAD_BYTES = 48;
+
+/** The share of the reserve up to which the leader admits takeovers, and a follower accepts any entry. */
+const ORDINARY_SHARE = 1 / 2;
+/** A follower whose disk is a little fuller than the majority's must not fall behind because of takeovers. */
+const KEEP_UP_SHARE = 5 / 8;
+/** The rest is for the votes and the deletions that follow a recovery. */
+const RECOVERY_SHARE = 15 / 16;
 
 type Append = Extract<RaftBody, { type: 'append' }>;
 
@@ -69,11 +79,6 @@ class TailCost {
   }
 }
 
-function isGrowingEntry({ type, data }: LogEntry): boolean {
-  const decoded = type === 'command' ? decodeCommand(data) : null;
-  return decoded?.ok === true && commandGrowth(decoded.value) !== false;
-}
-
 export class DiskAdmission {
   readonly #options: DiskAdmissionOptions;
   #ownTail = new TailCost(0);
@@ -101,13 +106,36 @@ export class DiskAdmission {
 
   /** The bytes that a follower may write to keep up, including half of its reserve. */
   get followerFreeBytes(): number {
-    return this.#ownFreeBytes() + this.#options.storage.room.reserveBytes / 2;
+    return this.#ownFreeBytes() + this.#options.storage.room.reserveBytes * ORDINARY_SHARE;
   }
 
   /** The bytes available for the leader's snapshot. It replaces the unapplied entries, so they are not counted. */
-  get snapshotFreeBytes(): number {
+  snapshotFreeBytes(stateBytes: number): number {
     const { bytes, reserveBytes } = this.#options.storage.room;
-    return bytes + reserveBytes / 2;
+    if (!this.#mayBeNeeded) return bytes + reserveBytes * ORDINARY_SHARE;
+    // The reserve grows only by the part of a snapshot that exceeds a quarter of it (storage/space.ts).
+    return bytes + reserveBytes * RECOVERY_SHARE - Math.min(stateBytes, reserveBytes / 4);
+  }
+
+  /** Whether another voter is missing. A follower cannot know which of the remaining ones are full too. */
+  get #mayBeNeeded(): boolean {
+    const { raft, self, clock } = this.#options;
+    const { health } = raft;
+    return votersOf(raft.configuration).some(
+      ({ node }) =>
+        node !== self.node && health.liveness(health.peer(node).contactAt, clock.now()) !== 'responsive',
+    );
+  }
+
+  /** How far this follower may exceed `followerFreeBytes` for an entry. */
+  #allowanceBytes({ type, data }: LogEntry): number {
+    const decoded = type === 'command' ? decodeCommand(data) : null;
+    const growth = decoded?.ok === true && commandGrowth(decoded.value);
+    if (growth === false) return Number.POSITIVE_INFINITY;
+    // Any amount of data may follow this entry. Only a snapshot shows beforehand whether all of it fits.
+    if (growth === true) return 0;
+    const share = this.#mayBeNeeded ? RECOVERY_SHARE : KEEP_UP_SHARE;
+    return this.#options.storage.room.reserveBytes * (share - ORDINARY_SHARE);
   }
 
   /** Whether the leader and a majority have room for a command of this size. If the leader lacks it, it tries to free some. */
@@ -206,7 +234,7 @@ export class DiskAdmission {
     const refused = append.entries.findIndex((entry) => {
       if (entry.index <= lastIndex) return false;
       bytes -= diskCostBytes(entry.data.length);
-      if (bytes >= 0 || !isGrowingEntry(entry)) return false;
+      if (bytes >= 0 || bytes + this.#allowanceBytes(entry) >= 0) return false;
       return append.previousIndex > lastIndex || !this.#recordRefusal(entry.index, append.commitIndex);
     });
     // Raft buffers appends that arrive out of order, and adds them right after this one. They must fit into the

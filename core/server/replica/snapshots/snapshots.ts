@@ -333,7 +333,8 @@ export class Snapshots implements SnapshotSource, SnapshotTarget<IncomingState> 
 
   hasRoom(bytes: number): boolean {
     const { diskAdmission, logger } = this.#options;
-    const availableBytes = Math.floor(diskAdmission.snapshotFreeBytes + this.#stateShrinkBytes);
+    const freeBytes = diskAdmission.snapshotFreeBytes(this.#schedule.stateBytes);
+    const availableBytes = Math.floor(freeBytes + this.#stateShrinkBytes);
     if (bytes <= availableBytes) return true;
     logger.log('warn', 'the disk has no room for the leader’s snapshot', {
       missingBytes: bytes - availableBytes,
