@@ -27,22 +27,40 @@ export interface DelaySample {
   readonly ahead: number;
 }
 
+/** If this many fragments change a long round trip by less than this, the path is clear, and the window grows faster. */
+const CLEAR_PATH_FRAGMENTS = FRAGMENT_WINDOW_START / 2;
+const CLEAR_PATH_MS = QUEUE_DELAY_MS / 10;
+const CLEAR_PATH_GAIN = 7;
+
 type SenderState = Readonly<Record<'window' | 'inFlight' | 'timeouts', number>>;
 
 export class DelayWindow {
   size = FRAGMENT_WINDOW_START;
   readonly #sizeMin: number;
+  /** The latest long round trip that had few fragments ahead. */
+  #distanceMs = 0;
 
   constructor(sizeMin: number) {
     this.#sizeMin = sizeMin;
   }
 
-  /** In one round trip, the window at most doubles or halves. */
-  update({ baseline, roundTripMs, ahead }: DelaySample, arrivedCount: number, inFlightCount: number): void {
-    // A delay that remains at the smallest window has another cause, so it becomes part of the baseline.
-    const isUnqueued = ahead < this.#sizeMin + roundTripMs / TRICKLE_MS;
-    if (isUnqueued || roundTripMs < (baseline.meanMs ?? 0) / 2) baseline.sample(roundTripMs);
-    const baseMs = baseline.meanMs ?? 0;
+  /** A delay that remains at the smallest window has another cause, so it becomes part of the baseline. */
+  #isUnqueued({ ahead, roundTripMs }: DelaySample): boolean {
+    return ahead < this.#sizeMin + roundTripMs / TRICKLE_MS;
+  }
+
+  recordDistance(sample: DelaySample): void {
+    if (sample.roundTripMs > QUEUE_DELAY_MS && this.#isUnqueued(sample))
+      this.#distanceMs = sample.roundTripMs;
+  }
+
+  /** In one round trip, the window at most halves or, unless the path is clear, doubles. */
+  update(sample: DelaySample, arrivedCount: number, inFlightCount: number): void {
+    const { baseline, roundTripMs, ahead } = sample;
+    if (this.#isUnqueued(sample) || roundTripMs < (baseline.meanMs ?? 0) / 2) baseline.sample(roundTripMs);
+    // Of many receivers, few are ever first in the queue. The others are taken to be as distant, if their time fits.
+    const isAsDistant = Math.abs(roundTripMs - this.#distanceMs) < this.#distanceMs / 4;
+    const baseMs = baseline.meanMs ?? (isAsDistant ? this.#distanceMs : 0);
     const targetMs = QUEUE_DELAY_MS + Math.min(2 * baseline.variationMs, baseMs) + baseMs / 4;
     const spareMs = baseMs + targetMs - roundTripMs;
     // On a long path, a window that is not in use yet saves round trips, and pacing prevents a burst.
@@ -50,7 +68,11 @@ export class DelayWindow {
     if (spareMs > 0 && this.size > usefulSize) return;
     const gain =
       spareMs > 0 ? Math.min(1, (2 * spareMs) / targetMs) : Math.max(-1 / 2, spareMs / roundTripMs);
-    this.size = Math.max(this.#sizeMin, this.size + gain * arrivedCount);
+    const isClear =
+      baseMs > QUEUE_DELAY_MS &&
+      ahead >= CLEAR_PATH_FRAGMENTS &&
+      Math.abs(roundTripMs - baseMs) < CLEAR_PATH_MS;
+    this.size = Math.max(this.#sizeMin, this.size + (isClear ? CLEAR_PATH_GAIN : gain) * arrivedCount);
   }
 }
 
@@ -85,6 +107,12 @@ export class Uplink {
     return this.#lastOrder - this.#leftOrder;
   }
 
+  /** True if channels wait, and one fragment for each would leave little of the window. */
+  get #isContended(): boolean {
+    const { size } = this.#waiting;
+    return size > 0 && this.queuedCount + size + FRAGMENT_WINDOW_START > this.#window.size;
+  }
+
   #hasRoom(nowMs: number): boolean {
     return this.queuedCount + 1 <= this.#window.size || nowMs >= this.#sentAt + TRICKLE_MS;
   }
@@ -99,7 +127,7 @@ export class Uplink {
     this.#settled.delete(channel);
     const isLive = channel.usedAt >= this.#queuedSince;
     // The acknowledgement or its timeout flushes the channel again.
-    if (!isLive && inFlight > 0 && this.#waiting.size > 0) return false;
+    if (!isLive && inFlight > 0 && this.#isContended) return false;
     if ((this.#waiting.size === 0 || this.#served === channel) && this.#hasRoom(nowMs)) return true;
     if (isLive && inFlight + timeouts === 0 && this.#spareOrder <= this.#leftOrder) {
       this.#spareOrder = this.#lastOrder + 1;
@@ -118,8 +146,9 @@ export class Uplink {
     return ++this.#lastOrder;
   }
 
-  /** An acknowledgement that a later one has overtaken was delayed somewhere else, and changes nothing. */
+  /** An acknowledgement that a later one has overtaken was delayed somewhere else, and changes no size. */
   acknowledged(order: number, sample?: DelaySample): void {
+    if (sample !== undefined) this.#window.recordDistance(sample);
     if (order <= this.#leftOrder) return;
     const { size } = this.#window;
     if (sample !== undefined) this.#window.update(sample, order - this.#leftOrder, this.queuedCount);
