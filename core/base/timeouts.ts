@@ -277,6 +277,16 @@ export const BUSY_CONSTANT_RETRIES = 12;
 export const SEARCH_AFTER_MS = 100;
 /** After this time without a response, a client's slow responses no longer delay its search for a leader. */
 export const RESPONSE_TIME_REMEMBERED_MS = 5_000;
+/** How often a client polls an unresponsive leader at most. */
+export const OUTAGE_POLL_MS = 50;
+/** After a lost datagram, a client takes silence for further losses for this long. */
+export const LOSS_REMEMBERED_MS = 5_000;
+/** The delay that a client's requests may meet in queues before it sends fewer at once. Renewals wait as long. */
+export const REQUEST_QUEUE_DELAY_MS = 100;
+/** A late response keeps a client's window small for this long. */
+export const LATENESS_REMEMBERED_MS = 1_000;
+/** A delay that the smallest window has not ended after this time counts as distance. */
+export const LASTING_DELAY_MS = 3_000;
 /** The longest that a client spares a server which refused a request late. */
 export const OVERLOAD_DELAY_MS_MAX = 500;
 /** If no fragment of a response arrives for this time, the server may have abandoned it, and the client retries. */
@@ -354,3 +364,4 @@ assert(4 * QUEUE_DELAY_MS < ELECTION_TIMEOUT_FLOOR_MS, 'bulk data must not cause
 assert(SEARCH_AFTER_MS < ELECTION_TIMEOUT_FLOOR_MS, 'a client must be searching when an election ends');
 assert(RESEND_AFTER_IDLE_MS <= RESEND_INITIAL_MS, 'an idle client must retry no later than a new one');
 assert(TRANSFER_STALL_MS > 2 * RESEND_MAX_MS, 'a transfer must survive two lost retransmissions');
+assert(2 * REQUEST_QUEUE_DELAY_MS < TTL_MIN_MS * RENEW_FRACTION, 'queued requests must not cost a renewal');

@@ -4,6 +4,7 @@ import test from 'ava';
 import { type BrambleError, RefusedError, UnknownOutcomeError, UnreachableError } from '#core/base/errors.ts';
 import { NO_LEADER_CONSTANT_RETRIES, RECORD_BYTES_MAX, SENT_TIMES_KEPT } from '#core/base/limits.ts';
 import { Prng } from '#core/base/prng.ts';
+import { Channel } from '#core/client/request/channel.ts';
 import { Exchange, type ExchangeOptions } from '#core/client/request/exchange.ts';
 import { LeaderTracker } from '#core/client/request/leader-tracker.ts';
 import type { Operation } from '#core/state-machine/commands.ts';
@@ -246,7 +247,7 @@ test('Exchange: the outcome stays unknown when a refusal arrives for an attempt 
 test('Exchange: remembers the send times of its newest attempts only', (t) => {
   const clock = new ManualClock();
   const endpoint = new FakeServers(clock);
-  const ports = { clock, endpoint, entropy: new Prng(1), tracker: new LeaderTracker([A]), lastSuccessAt: 0 };
+  const ports = new Channel({ clock, endpoint, entropy: new Prng(1), tracker: new LeaderTracker([A]) });
   const options: ExchangeOptions = {
     body: { type: 'ping' },
     timeoutMs: Number.POSITIVE_INFINITY,
@@ -496,7 +497,7 @@ test('Exchange: the backoff of a pinned request grows, even after all servers ha
     pinned: A,
     timeoutMs: 1_000,
   } as const;
-  new Exchange(1, { clock, endpoint, entropy: new Prng(1), tracker, lastSuccessAt: 0 }, options, () => {});
+  new Exchange(1, new Channel({ clock, endpoint, entropy: new Prng(1), tracker }), options, () => {});
   await pass(clock, 1_000);
   t.is(endpoint.sent.length, 7);
 });
@@ -506,13 +507,7 @@ test('Exchange: a pause of the client is not a round trip, but a slow response i
     const clock = new ManualClock();
     const tracker = new LeaderTracker([A]);
     tracker.estimate(A).sample(1);
-    const ports = {
-      clock,
-      endpoint: new FakeServers(clock),
-      entropy: new Prng(1),
-      tracker,
-      lastSuccessAt: 0,
-    };
+    const ports = new Channel({ clock, endpoint: new FakeServers(clock), entropy: new Prng(1), tracker });
     const exchange = new Exchange(1, ports, { body: { type: 'ping' }, timeoutMs: 60_000 }, () => {});
     wait(clock);
     exchange.onResponse({ request: 1, attempt: 1, body: { type: 'ack' } });

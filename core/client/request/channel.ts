@@ -5,13 +5,16 @@
  */
 
 import { ChurnMap } from '../../base/churn.ts';
+import type { Reason } from '../../base/codes.ts';
 import { type Clock, type Entropy, type Logger, SILENT_LOGGER } from '../../base/ports.ts';
+import { RESEND_CEILING_MS } from '../../base/timeouts.ts';
 import type { Address, Endpoint, Remote } from '../../transport/interface.ts';
 import { decodeResponse, responseHead } from '../../wire/client-codec.ts';
 import { guardLogger } from '../callbacks.ts';
 import { Exchange, type ExchangeOptions } from './exchange.ts';
 import { LeaderSearch, PROBE_REQUEST, type SearchHost } from './leader-search.ts';
 import type { LeaderTracker } from './leader-tracker.ts';
+import { RequestWindow, type WindowHost } from './request-window.ts';
 import { NO_LEADER_REASONS } from './retry-policy.ts';
 
 /** The minimum interval between member list requests, and their timeout in addition to two round trips. */
@@ -34,12 +37,15 @@ export interface ChannelCounters {
   unmatched: number;
 }
 
-export class Channel implements SearchHost {
+export class Channel implements SearchHost, WindowHost {
   readonly endpoint: Endpoint;
   readonly clock: Clock;
   readonly entropy: Entropy;
   readonly tracker: LeaderTracker;
   readonly search = new LeaderSearch(this);
+  readonly window: RequestWindow = new RequestWindow(this);
+  /** Stale reads must not wait behind requests that find no leader. */
+  readonly staleWindow: RequestWindow = new RequestWindow(this);
   readonly logger: Logger;
   readonly counters: ChannelCounters = { malformed: 0, unmatched: 0 };
   /**
@@ -49,6 +55,8 @@ export class Channel implements SearchHost {
   clusterEpoch = 1;
   /** When the client last received a response other than a refusal. */
   lastSuccessAt = Number.NEGATIVE_INFINITY;
+  /** Why the latest request for the leader found none; null if it found one. */
+  lastRefusal: Reason | null = null;
   /** When the client last received the result of a sequenced request. */
   lastResultAt = Number.NEGATIVE_INFINITY;
   /** Called with the server's address when a different cluster responds. */
@@ -98,9 +106,13 @@ export class Channel implements SearchHost {
     return [...this.#pending.values()].filter(({ awaitsLeader }) => awaitsLeader);
   }
 
-  moveTo(leader: Address): void {
+  moveTo(leader: Address, lostBefore = Number.NEGATIVE_INFINITY): void {
     this.tracker.follow(leader);
-    for (const exchange of [...this.#pending.values()]) exchange.onLeaderFound(leader);
+    for (const exchange of [...this.#pending.values()]) exchange.onLeaderFound(leader, lostBefore);
+  }
+
+  ping(pinned: Address): Promise<unknown> {
+    return this.start({ body: { type: 'ping' }, pinned, timeoutMs: RESEND_CEILING_MS }).outcome;
   }
 
   start(options: ExchangeOptions): Exchange {
@@ -172,6 +184,7 @@ export class Channel implements SearchHost {
     const exchange = this.#pending.get(decoded.value.request);
     if (type !== 'refused' && exchange?.isForLeader === true) this.tracker.onLeaderResponse(address);
     if (exchange?.isForLeader === true) {
+      this.lastRefusal = type === 'refused' && NO_LEADER_REASONS.includes(body.reason) ? body.reason : null;
       if (type === 'refused' && NO_LEADER_REASONS.includes(body.reason))
         this.search.onRefused(
           this.clock.now() - (exchange.sentAt(decoded.value.attempt) ?? this.clock.now()),

@@ -19,12 +19,18 @@ import {
 import type { Clock, Timer } from '../../base/ports.ts';
 import type { Address, Endpoint } from '../../transport/interface.ts';
 import { encodeRequest } from '../../wire/client-codec.ts';
-import type { ClientResponse, RequestHints } from '../../wire/client-messages.ts';
+import type { ClientResponse, RequestHints, ResponseBody } from '../../wire/client-messages.ts';
 import type { Backoff } from './backoff.ts';
 import type { Outcome } from './outcome.ts';
 import { needsLeader, RESPONSE_TYPES, respondsImmediately } from './response-types.ts';
 import { waiterIntervalMs } from './retry-budget.ts';
-import { type Decision, type RetryOptions, RetryPolicy, type RetryPorts } from './retry-policy.ts';
+import {
+  type Decision,
+  NO_LEADER_REASONS,
+  type RetryOptions,
+  RetryPolicy,
+  type RetryPorts,
+} from './retry-policy.ts';
 import { type Transmission, Transmissions } from './transmissions.ts';
 
 export type { Outcome } from './outcome.ts';
@@ -109,7 +115,14 @@ export class Exchange {
     this.#resolve = resolve;
     this.#onDone = onDone;
     this.#startedAt = ports.clock.now();
-    this.#transmit();
+    const kind = this.#policy.windowedKind;
+    if (kind === null || this.#policy.window.enter(this, kind)) this.#transmit();
+    else if (Number.isFinite(options.timeoutMs)) this.#startTimer(options.timeoutMs);
+  }
+
+  /** The client's window has room for the first attempt. */
+  admit(): void {
+    if (this.#policy.remainingMs > 0) this.#transmit();
   }
 
   /** The reason of the last refusal; null if no server has refused. */
@@ -133,7 +146,7 @@ export class Exchange {
   }
 
   get timeoutMs(): number {
-    return this.#options.timeoutMs;
+    return this.#policy.budgetMs;
   }
 
   get awaitedUntil(): number {
@@ -174,6 +187,7 @@ export class Exchange {
 
   /** Restores the deadline of a blocking request that the caller is cancelling. */
   expedite(backoff: Backoff): void {
+    this.#policy.window.leave(this);
     if (!this.#settled) this.#execute(this.#policy.expedite(backoff));
   }
 
@@ -199,8 +213,8 @@ export class Exchange {
     if (!this.#settled) this.#execute(this.#policy.onHandshake(address, hasRestarted));
   }
 
-  onLeaderFound(leader: Address): void {
-    if (!this.#settled) this.#execute(this.#policy.onLeaderFound(leader));
+  onLeaderFound(leader: Address, lostBefore: number): void {
+    if (!this.#settled) this.#execute(this.#policy.onLeaderFound(leader, lostBefore));
   }
 
   /** The first fragment of a large response has arrived. Returns false to decline the rest of it. */
@@ -208,7 +222,9 @@ export class Exchange {
     const transmission = this.#attempts.get(attempt);
     if (this.#settled || transmission === undefined) return false;
     if (!this.#partialResponse.begin(messageId, transmission.to)) return false;
-    this.#sampleRoundTrip(attempt);
+    // The fragment may be a retransmission. Every client fetches one status, which must not slow its renewals' retries.
+    this.#sampleRoundTrip(attempt, this.#options.body.type === 'status');
+    this.#policy.window.leave(this);
     this.#execute(this.#policy.onFirstFragment(transmission.to));
     return true;
   }
@@ -219,6 +235,7 @@ export class Exchange {
     const isDeferred = body.type === 'release-deferred' && this.#options.onDeferred !== undefined;
     const isControl = body.type === 'ack' || body.type === 'refused' || isDeferred;
     if (!isControl && body.type !== RESPONSE_TYPES[this.#options.body.type]) return false;
+    this.#updateWindow(attempt, body);
     if (isControl || respondsImmediately(this.#options.body))
       this.#sampleRoundTrip(attempt, body.type === 'answer');
     if (body.type !== 'refused') this.#sampleResponseTime(attempt, body.type === 'ack');
@@ -276,6 +293,7 @@ export class Exchange {
 
   #transmit(to = this.#policy.nextServer): void {
     const { clock, endpoint, tracker } = this.#ports;
+    const { window } = this.#policy;
     const { body, session = 0, sequence = 0, hints } = this.#options;
     const backoffStep = this.#policy.beforeSend(to);
     const attempt = this.#attempts.count + 1;
@@ -291,6 +309,8 @@ export class Exchange {
     const transmission: Transmission = {
       sentAt: clock.now(),
       to,
+      order: window.nextOrder(),
+      load: attempt === 1 ? window.load : 0,
       isSmall,
       isFirstContact: tracker.estimate(to).smoothedMs === null,
       isImmediate: isSmall && endpoint.pathInfo(to) !== null,
@@ -300,6 +320,7 @@ export class Exchange {
       isRefused: false,
     };
     this.#attempts.add(transmission);
+    if (message.length > DATAGRAM_BYTES_MAX) window.leave(this);
     if (this.#policy.awaitsLeader) this.#ports.search?.onSent(this.overdueMs);
     const isSent = endpoint.send(to, message, (isDelivered) => {
       if (transmission.isDelivered) return;
@@ -336,10 +357,28 @@ export class Exchange {
   #onTimeout(): void {
     this.#discardSamplesAfterPause();
     this.#timerDueAt = Number.POSITIVE_INFINITY;
-    if (!this.#settled) this.#execute(this.#policy.onTimeout(this.#partialResponse.nextFragmentBy));
+    if (!this.#settled) this.#execute(this.#policy.onTimeout(this, this.#partialResponse.nextFragmentBy));
   }
 
-  #sampleRoundTrip(attempt: number, isWrite = false): void {
+  #updateWindow(attempt: number, body: ResponseBody): void {
+    const { window } = this.#policy;
+    const kind = body.type === 'pong' ? 'echo' : this.#policy.windowedKind;
+    if (kind === null || (body.type === 'refused' && NO_LEADER_REASONS.includes(body.reason))) return;
+    const transmission = this.#attempts.get(attempt);
+    this.#discardSamplesAfterPause();
+    const isFresh = transmission?.isMeasured === false && attempt > this.#lastPausedAttempt;
+    // After an ACK, the time until the result includes a wait for the disks or for a lock.
+    if (
+      isFresh &&
+      !this.acknowledged &&
+      body.type !== 'refused' &&
+      (transmission.isImmediate || body.type === 'answer')
+    )
+      window.record(body.type === 'ack' ? 'echo' : kind, transmission);
+    window.leave(this);
+  }
+
+  #sampleRoundTrip(attempt: number, isRough = false): void {
     const { clock, tracker } = this.#ports;
     const transmission = this.#attempts.get(attempt);
     this.#discardSamplesAfterPause();
@@ -348,7 +387,7 @@ export class Exchange {
     if (attempt <= this.#lastPausedAttempt) return;
     transmission.isMeasured = true;
     const now = clock.now();
-    tracker.sample(transmission.to, now - transmission.sentAt, isWrite || transmission.isFirstContact, now);
+    tracker.sample(transmission.to, now - transmission.sentAt, isRough || transmission.isFirstContact, now);
   }
 
   /**
@@ -380,6 +419,7 @@ export class Exchange {
     assert(!this.#settled, () => `request ${this.request} settled twice`);
     this.#settled = true;
     this.#timer?.cancel();
+    this.#policy.window.leave(this);
     this.#onDone();
     this.#resolve(outcome);
     this.#options.onSettled?.(outcome, this.#options.sequence ?? 0);

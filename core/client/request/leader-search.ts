@@ -46,8 +46,8 @@ export interface SearchHost {
   readonly tracker: LeaderTracker;
   /** The requests that wait for a response that a serving leader would send soon. */
   readonly waiting: readonly Waiting[];
-  /** Sends the waiting requests to this server. */
-  moveTo(leader: Address): void;
+  /** Sends the waiting requests to this server, and repeats those that it has not answered since before `lostBefore`. */
+  moveTo(leader: Address, lostBefore?: number): void;
 }
 
 interface Probe {
@@ -100,7 +100,7 @@ export class LeaderSearch {
   onServed(): void {
     this.#waitingSince = null;
     this.#refusalMs = 0;
-    if (this.#lastProbed === null) return;
+    if (this.#lastProbed === null && this.#probes.size === 0) return;
     this.#lastProbed = null;
     for (const table of [this.#probes, this.#tried]) table.clear();
   }
@@ -155,8 +155,13 @@ export class LeaderSearch {
     for (let to = this.#nextServer(isDue); to !== undefined; to = this.#nextServer(isDue)) {
       const isSilent = tracker.budget.isProbed(to) || tracker.isUnresponsive(to);
       this.#probe(to, now);
-      if (!isSilent) return;
+      if (!isSilent) break;
     }
+    const { presumedLeader } = tracker;
+    if (presumedLeader === null || isPending || !tracker.budget.mayPoll(presumedLeader, now, timeoutMs))
+      return;
+    tracker.budget.onPoll(presumedLeader, now);
+    this.#send(presumedLeader, now);
   }
 
   #nextServer(isDue: (address: Address) => boolean): Address | undefined {
@@ -174,6 +179,11 @@ export class LeaderSearch {
     if (tracker.onProbe(to, now)) endpoint.suspect(to);
     if (this.#lastProbed === null) this.#tried.add(tracker.current);
     this.#lastProbed = to;
+    this.#send(to, now);
+  }
+
+  #send(to: Address, now: number): void {
+    const { endpoint } = this.#host;
     const attempt = ++this.#attempts;
     this.#probes.set(attempt, { to, sentAt: now, isImmediate: endpoint.pathInfo(to) !== null });
     this.#probes.delete(attempt - SENT_TIMES_KEPT);
@@ -194,7 +204,9 @@ export class LeaderSearch {
     if (body.type !== 'refused' || body.reason === 'session-unknown') {
       tracker.onResponse(probe.to, now);
       this.onServed();
-      return this.#host.moveTo(probe.to);
+      tracker.endOutage();
+      // A slow server may have left earlier attempts pending for as long as this probe.
+      return this.#host.moveTo(probe.to, probe.sentAt - (now - probe.sentAt));
     }
     // Any other refusal, such as that of an observer's key, reveals nothing. The server's probes back off.
     if (!NO_LEADER_REASONS.includes(body.reason)) return;

@@ -116,6 +116,16 @@ export class LeaderTracker {
     return this.#lastLeader;
   }
 
+  /** The server that the others name, or else the last leader. */
+  get presumedLeader(): Address | null {
+    return this.#lastHint || this.#lastLeader;
+  }
+
+  /** True if several servers have timed out, and none has responded since this time. */
+  isCutOff(since: number): boolean {
+    return this.#timedOutAt.size > 1 && [...this.#respondedAt.values()].every((at) => at < since);
+  }
+
   get current(): Address {
     return this.#current;
   }
@@ -194,6 +204,11 @@ export class LeaderTracker {
     this.#retryAfter.clear();
     this.#memberRefresh.clear();
     this.budget.reset();
+    this.endOutage();
+  }
+
+  /** A leader has responded, so the backoff of requests starts again. */
+  endOutage(): void {
     this.#timeouts = 0;
   }
 

@@ -213,7 +213,10 @@ export function failure(
     }
     case 'timed-out': {
       const within = Number.isFinite(timeoutMs) ? ` within ${timeoutMs} ms` : '';
-      const attempts = `${outcome.sent} attempt${outcome.sent === 1 ? '' : 's'}, the last to ${outcome.to}`;
+      const attempts =
+        outcome.sent === 0
+          ? 'it waited behind this client’s earlier requests'
+          : `${outcome.sent} attempt${outcome.sent === 1 ? '' : 's'}, the last to ${outcome.to}`;
       const lastRefusal =
         outcome.refusal === null ? '' : `; last refusal: ${describeReason(outcome.refusal, errorContext)}`;
       const message = `${errorContext.action}: no response${within} (${attempts}${lastRefusal})`;

@@ -1,6 +1,8 @@
 /** Classifies requests: their response type, whether they need the leader, and whether the response is immediate. */
 
+import type { Operation } from '../../state-machine/commands.ts';
 import type { RequestBody, ResponseBody } from '../../wire/client-messages.ts';
+import type { WindowedKind } from './request-window.ts';
 
 export const RESPONSE_TYPES = {
   ping: 'pong',
@@ -48,4 +50,28 @@ export function respondsImmediately(body: RequestBody): boolean {
   if (body.type === 'operation') return body.operation.type !== 'acquire';
   if (RESPONSE_TYPES[body.type] === 'changed') return false;
   return !('waitMs' in body) || body.waitMs === 0;
+}
+
+/** True if the request's timeout is the rest of a lease. */
+export function isRenewal({ type }: RequestBody): boolean {
+  return type === 'renew' || type === 'renew-group';
+}
+
+const ENDINGS: readonly Operation['type'][] = ['release', 'cancel', 'cancel-acquire', 'close-session'];
+const READS: readonly RequestBody['type'][] = [
+  'kv-get',
+  'kv-list',
+  'kv-changes',
+  'read-log',
+  'lock-list',
+  'log-list',
+];
+
+/**
+ * How a request counts in the client's window. It is null for long polls, for an operator's requests, and for those that
+ * keep or end a lock or a session.
+ */
+export function windowedKind(body: RequestBody): WindowedKind | null {
+  if (body.type === 'operation') return ENDINGS.includes(body.operation.type) ? null : 'write';
+  return READS.includes(body.type) && respondsImmediately(body) ? 'read' : null;
 }

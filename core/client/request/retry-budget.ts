@@ -4,6 +4,7 @@
  * A client cannot tell a lost datagram from one that waits in a saturated server's socket buffer, where each further
  * datagram delays all others. So it sends nothing more until a response is later than its recent ones were. A server
  * that is still unresponsive after the retransmissions gets one probe per interval, however many requests wait for it.
+ * That interval doubles, but the leader is also polled at a steady one, because the link may only have dropped out.
  *
  * Renewals go first: no wait exceeds a third of a request's timeout, which for a renewal is the rest of its lease.
  */
@@ -12,6 +13,8 @@ import { SERVERS_MAX } from '../../base/limits.ts';
 import { RoundTripEstimate } from '../../base/round-trip.ts';
 import {
   HELLO_RESEND_MAX_MS,
+  LOSS_REMEMBERED_MS,
+  OUTAGE_POLL_MS,
   RESEND_AFTER_IDLE_MS,
   RESEND_CEILING_MS,
   RESEND_INITIAL_MS,
@@ -29,6 +32,12 @@ const RETRANSMIT_FACTOR = 1.5;
 const OVERDUE_FACTOR = 2;
 /** A response time is recent for this multiple of itself. */
 const RECENT_FACTOR = 3;
+/** A server whose retransmission timeout is no longer than this has no backlog. */
+const UNQUEUED_TIMEOUT_MS_MAX = 50;
+/** While no server responds, the interval of probes grows only to this fraction of the silence. */
+const CUT_OFF_PROBE_FRACTION = 1 / 4;
+/** Polls prolong a silence by about this fraction, and a renewal waits no more than this fraction of its time. */
+const POLL_FRACTION = 1 / 16;
 
 /**
  * A queue grows faster than an average follows, so the latest sample counts in full while it is recent. Later, a time is
@@ -63,20 +72,32 @@ interface Request {
   readonly needsAck: boolean;
 }
 
+/** What a server was sent since its last response. */
+interface Unanswered {
+  /** The number of probes, and the times of the first and the latest. */
+  readonly count: number;
+  readonly since: number;
+  readonly sentAt: number;
+  /** The time of the latest probe or poll, and whether all other servers were unresponsive too until then. */
+  polledAt: number;
+  wasCutOff: boolean;
+}
+
 interface RoundTrips {
   estimate(address: Address): ResponseTime;
   timeoutMs(address: Address): number;
   isIdle(address: Address, now: number): boolean;
+  isCutOff(since: number): boolean;
 }
 
 export class RetryBudget {
   readonly #roundTrips: RoundTrips;
   /** An operation also waits for the disks, and an acquire for its lock, so each type has its own response time. */
   readonly #responseTimes = new Map<string, ResponseTime>();
-  /** By server: the number of probes since its last response, and the time of the latest. */
-  readonly #unanswered = new Map<Address, { readonly count: number; readonly sentAt: number }>();
+  readonly #unanswered = new Map<Address, Unanswered>();
   /** The server that the others have newly named as the leader, until a leader serves. */
   #elected: Address | null = null;
+  #lostAt = Number.NEGATIVE_INFINITY;
 
   constructor(roundTrips: RoundTrips) {
     this.#roundTrips = roundTrips;
@@ -86,6 +107,11 @@ export class RetryBudget {
   record(type: string, ms: number, now: number): void {
     if (!this.#responseTimes.has(type)) this.#responseTimes.set(type, new ResponseTime());
     this.#responseTimes.get(type)?.record(ms, now);
+  }
+
+  /** A server has answered a retransmission, but not the attempt before it. A backlog would have kept their order. */
+  recordLoss(now: number): void {
+    this.#lostAt = now;
   }
 
   forget(type: string): void {
@@ -104,6 +130,10 @@ export class RetryBudget {
   /** The retransmission timeout of a request. */
   timeoutMs(request: Request, to: Address, now: number): number {
     const { body, timeoutMs } = request;
+    // On a fast link that loses datagrams, an early retransmission costs an ACK, and a late one a whole response time.
+    const isLossLikely =
+      now - this.#lostAt < LOSS_REMEMBERED_MS && this.#roundTrips.timeoutMs(to) <= UNQUEUED_TIMEOUT_MS_MAX;
+    if (isLossLikely) return this.#roundTrips.timeoutMs(to);
     const responseMs = Math.max(
       this.#responseTime(request)?.timeoutMs ?? 0,
       this.#roundTrips.isIdle(to, now) ? RESEND_AFTER_IDLE_MS : 0,
@@ -138,14 +168,46 @@ export class RetryBudget {
     if (last === undefined) return true;
     // A new leader has just been heard by a majority, so its first probes were more likely lost than queued.
     const doublings = Math.max(0, last.count - (to === this.#elected ? 2 : 1));
-    const backoffMs = Math.min(RESEND_INITIAL_MS * 2 ** doublings, HELLO_RESEND_MAX_MS);
+    const cutOffMs = Math.max(RESEND_INITIAL_MS, (now - last.since) * CUT_OFF_PROBE_FRACTION);
+    const backoffMs = Math.min(
+      last.wasCutOff ? cutOffMs : RESEND_INITIAL_MS * 2 ** doublings,
+      HELLO_RESEND_MAX_MS,
+    );
     const intervalMs = Math.max(backoffMs, this.#roundTrips.timeoutMs(to));
     return now >= last.sentAt + Math.min(intervalMs, longestWaitMs(timeoutMs));
   }
 
+  /**
+   * Whether a leader that has not answered its probe may get a poll, which is one datagram without a handshake. Silence
+   * is no evidence of overload, so the interval stays short. Late responses are, and so are responses from the others,
+   * unless the link is known to lose datagrams.
+   */
+  mayPoll(to: Address, now: number, timeoutMs: number): boolean {
+    const last = this.#unanswered.get(to);
+    if (last === undefined) return false;
+    const intervalMs = Math.max(
+      last.wasCutOff || last.since - this.#lostAt < LOSS_REMEMBERED_MS
+        ? 0
+        : Math.min(RESEND_INITIAL_MS, timeoutMs * POLL_FRACTION),
+      Math.min(now - last.since, timeoutMs) * POLL_FRACTION,
+      OVERDUE_FACTOR * this.#roundTrips.timeoutMs(to),
+      OUTAGE_POLL_MS,
+    );
+    return now >= last.polledAt + intervalMs;
+  }
+
+  onPoll(to: Address, now: number): void {
+    const last = this.#unanswered.get(to);
+    if (last === undefined) return;
+    last.polledAt = now;
+    last.wasCutOff = this.#roundTrips.isCutOff(last.since);
+  }
+
   onProbe(to: Address, now: number): void {
     if (this.#unanswered.size > 2 * SERVERS_MAX) this.#unanswered.clear();
-    this.#unanswered.set(to, { count: (this.#unanswered.get(to)?.count ?? 0) + 1, sentAt: now });
+    const { count = 0, since = now } = this.#unanswered.get(to) ?? {};
+    const wasCutOff = this.#roundTrips.isCutOff(since);
+    this.#unanswered.set(to, { count: count + 1, since, sentAt: now, polledAt: now, wasCutOff });
   }
 
   onElected(address: Address): void {

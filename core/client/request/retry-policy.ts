@@ -3,6 +3,7 @@
  *
  * | Event                                | Retry | When                                  | Where                      |
  * | ------------------------------------ | ----- | ------------------------------------- | -------------------------- |
+ * | timeout behind an older request      | yes   | once overtaken (request-window.ts)    | as after a timeout         |
  * | first timeout                        | yes   | at once                               | same server (a)            |
  * | further timeouts                     | yes   | exponential backoff, serialized (b)   | next server from the third |
  * | large request not delivered in time  | yes   | as after a timeout                    | next server                |
@@ -67,7 +68,15 @@ import type { RequestBody, ResponseBody } from '../../wire/client-messages.ts';
 import { adaptiveBackoff, type Backoff } from './backoff.ts';
 import type { LeaderTracker } from './leader-tracker.ts';
 import { connectivityHint, type Outcome } from './outcome.ts';
-import { needsLeader, RESPONSE_TYPES, respondsImmediately } from './response-types.ts';
+import type { Entrant, RequestWindow, WindowedKind } from './request-window.ts';
+import {
+  isRenewal,
+  needsLeader,
+  RESPONSE_TYPES,
+  respondsImmediately,
+  windowedKind,
+} from './response-types.ts';
+import { waiterIntervalMs } from './retry-budget.ts';
 import type { Turn } from './retry-queue.ts';
 import type { Transmission, Transmissions } from './transmissions.ts';
 
@@ -132,6 +141,10 @@ export interface RetryPorts {
   readonly entropy: Entropy;
   readonly endpoint: Endpoint;
   readonly tracker: LeaderTracker;
+  readonly window: RequestWindow;
+  readonly staleWindow: RequestWindow;
+  /** Why the client's latest request for the leader found none. */
+  readonly lastRefusal: Reason | null;
   /** When the client last received a response other than a refusal. */
   readonly lastSuccessAt: number;
   readonly search?: { onSent(overdueMs: number): void };
@@ -139,6 +152,9 @@ export interface RetryPorts {
 
 /** The retry state of one request. */
 export class RetryPolicy {
+  readonly window: RequestWindow;
+  /** Null if the request bypasses the window. */
+  readonly windowedKind: WindowedKind | null;
   readonly #ports: RetryPorts;
   readonly #options: RetryOptions;
   readonly #attempts: Transmissions;
@@ -153,14 +169,17 @@ export class RetryPolicy {
   #lastRefusal: Reason | null = null;
   #isAcknowledged = false;
   #isExpedited = false;
-  /** True from a response until the next attempt, unless it was an ACK that a result follows soon. */
-  #isParked = false;
+  /** True before the first attempt, and from a response until the next, unless it was an ACK that a result follows soon. */
+  #isParked = true;
 
   constructor(ports: RetryPorts, options: RetryOptions, attempts: Transmissions) {
     this.#ports = ports;
     this.#options = options;
     this.#attempts = attempts;
     this.#backoff = options.backoff ?? adaptiveBackoff(ports.entropy);
+    const isAdaptive = options.pinned === undefined && this.#backoff.triesMax === null;
+    this.window = isAdaptive && !needsLeader(options.body) ? ports.staleWindow : ports.window;
+    this.windowedKind = isAdaptive ? windowedKind(options.body) : null;
     this.#server = this.nextServer;
     this.#deadline = ports.clock.now() + options.timeoutMs;
   }
@@ -177,6 +196,11 @@ export class RetryPolicy {
   /** The time until the deadline; zero or negative once it has passed. */
   get remainingMs(): number {
     return this.#deadline - this.#ports.clock.now();
+  }
+
+  /** The time that the budget divides among attempts. A renewal thus retries sooner as its lease runs out. */
+  get budgetMs(): number {
+    return isRenewal(this.#options.body) ? Math.max(0, this.remainingMs) : this.#options.timeoutMs;
   }
 
   get lastRefusal(): Reason | null {
@@ -205,9 +229,13 @@ export class RetryPolicy {
     return needsLeader(body) && (this.#attempts.count > 1 || !('waitMs' in body) || body.waitMs === 0);
   }
 
-  /** Another request or a probe has found the leader. */
-  onLeaderFound(leader: Address): Decision {
-    return this.awaitsLeader && leader !== this.#server ? { type: 'send', to: leader } : IGNORE;
+  /** Another request or a probe has found the leader. It has not received the attempts before `lostBefore`. */
+  onLeaderFound(leader: Address, lostBefore: number): Decision {
+    if (!this.awaitsLeader) return IGNORE;
+    const { sentAt, isSmall } = this.#attempts.latest;
+    const isLost = this.#unanswered > 1 && isSmall && sentAt < lostBefore;
+    if (isLost) this.#unansweredAtServer = 0;
+    return isLost || leader !== this.#server ? { type: 'send', to: leader } : IGNORE;
   }
 
   /** Records that an attempt is about to be sent. Returns its backoff step. */
@@ -233,14 +261,18 @@ export class RetryPolicy {
   /** Repeats the handshake with a server that may have restarted, if the budget allows it. */
   #suspect(address: Address): void {
     const { clock, endpoint, tracker } = this.#ports;
-    if (!tracker.budget.mayProbe(address, clock.now(), this.#options.timeoutMs)) return;
+    if (!tracker.budget.mayProbe(address, clock.now(), this.budgetMs)) return;
     // The fixed delays of the 'coursework' profile leave no time for a later handshake.
     if (tracker.onProbe(address, clock.now()) || this.#backoff.triesMax !== null) endpoint.suspect(address);
   }
 
   get #budgeted() {
-    const { body, timeoutMs, blocking = false, reportsQueueing = false } = this.#options;
-    return { body, timeoutMs, needsAck: blocking && (reportsQueueing || this.#isAcknowledged) };
+    const { body, blocking = false, reportsQueueing = false } = this.#options;
+    return {
+      body,
+      timeoutMs: this.budgetMs,
+      needsAck: blocking && (reportsQueueing || this.#isAcknowledged),
+    };
   }
 
   get #timeoutMs(): number {
@@ -283,7 +315,7 @@ export class RetryPolicy {
   }
 
   /** The timer has fired. `nextFragmentBy` is set while a large response is arriving. */
-  onTimeout(nextFragmentBy: number | null): Decision {
+  onTimeout(request: Entrant, nextFragmentBy: number | null): Decision {
     const { clock, tracker } = this.#ports;
     const { triesMax } = this.#backoff;
     if (nextFragmentBy !== null) {
@@ -293,9 +325,15 @@ export class RetryPolicy {
     if (this.remainingMs <= 0) return { type: 'expire' };
     if (triesMax !== null && (this.#unanswered >= triesMax || this.#refusals >= triesMax))
       return this.giveUp();
+    if (this.#attempts.count === 0) return wait(Math.max(1, this.remainingMs));
+    const { latest } = this.#attempts;
+    // A waiter that stays silent loses its place in the lock's queue.
+    const silentMsMax = latest.sentAt + waiterIntervalMs(this.#options.body) - clock.now();
+    const queuedMs = Math.min(this.window.patienceMs(request, latest, this.#timeoutMs), silentMsMax);
+    if (this.#unanswered > 0 && queuedMs > 1) return wait(queuedMs);
     this.#rotateIfUnresponsive();
     // No server has any budget left. The search for the leader probes each when it has.
-    const isSpent = tracker.isSpent(this.nextServer, clock.now(), this.#options.timeoutMs);
+    const isSpent = tracker.isSpent(this.nextServer, clock.now(), this.budgetMs);
     if (isSpent && this.awaitsLeader && tracker.candidates.length > 1) return wait(NO_LEADER_PAUSE_MS);
     // One timeout may be a single lost datagram. After more, the client's unanswered requests take turns.
     if (triesMax !== null || this.#unanswered < SUSPECT_AFTER_TIMEOUTS || this.#options.pinned !== undefined)
@@ -324,7 +362,7 @@ export class RetryPolicy {
     const mustRotate =
       isDoubtful || tracker.failedRounds > 0 || this.#unansweredAtServer >= ROTATE_AFTER_TIMEOUTS;
     if (this.#unansweredAtServer > 0 && this.#options.pinned === undefined && mustRotate) {
-      tracker.onTimeout(this.#server, clock.now(), this.#options.timeoutMs);
+      tracker.onTimeout(this.#server, clock.now(), this.budgetMs);
       this.#unansweredAtServer = 0;
     }
   }
@@ -335,7 +373,10 @@ export class RetryPolicy {
     const { pinned } = this.#options;
     // A short timeout may allow only one attempt. Without a handshake the client would never detect a server's restart.
     if (this.#unansweredAtServer > 0) endpoint.suspect(this.#server);
-    const { isIndefinite, lastRefusal: refusal, server: to } = this;
+    const { isIndefinite, server: to } = this;
+    // A request that was never retransmitted has waited for the same reason as those ahead of it.
+    const wasBehind = this.windowedKind !== null && this.#attempts.count <= 1;
+    const refusal = this.#lastRefusal ?? (wasBehind ? this.#ports.lastRefusal : null);
     const isForming = refusal === 'no-cluster' && pinned !== undefined;
     if (!isIndefinite && refusal !== null && (isForming || BUSY_REASONS.includes(refusal)))
       return fail({ type: 'refused', code: CODES.unavailable, reason: refusal, isIndefinite });
@@ -368,6 +409,9 @@ export class RetryPolicy {
     const { clock, tracker } = this.#ports;
     const from = this.#attempts.get(attempt)?.to;
     if (from !== undefined) tracker.onResponse(from, clock.now());
+    const isRepeat = this.#unanswered > 1 && this.#attempts.get(attempt - 1)?.to === from;
+    if (isRepeat && attempt === this.#attempts.count && body.type !== 'ack')
+      tracker.budget.recordLoss(clock.now());
     // The request stays with a slow leader that has accepted an earlier attempt.
     if (body.type !== 'refused' && from === this.nextServer) this.#server = from;
     if (attempt === this.#attempts.count || body.type !== 'refused')
@@ -452,7 +496,7 @@ export class RetryPolicy {
   ): Decision {
     const { clock, tracker } = this.#ports;
     const hasHint = reason === 'not-leader' && leader !== '';
-    const mayProbe = tracker.budget.mayProbe(leader, clock.now(), this.#options.timeoutMs);
+    const mayProbe = tracker.budget.mayProbe(leader, clock.now(), this.budgetMs);
     const isHintStale =
       hasHint && (tracker.hasTimedOut(leader, clock.now()) || (tracker.isUnresponsive(leader) && !mayProbe));
     if (hasHint && leader !== this.#server && !isHintStale && this.#redirects < IMMEDIATE_REDIRECTS_MAX) {
@@ -476,7 +520,9 @@ export class RetryPolicy {
         tracker.retryAfterMs(clock.now()),
         this.#backoff.afterRefusal(probes, NO_LEADER_CONSTANT_RETRIES),
       );
-    const isProbeDue = isHintStale && mayProbe && this.#attempts.latest.isSmall;
+    const mayPoll = tracker.budget.mayPoll(leader, clock.now(), this.budgetMs);
+    const isProbeDue = isHintStale && (mayProbe || mayPoll) && this.#attempts.latest.isSmall;
+    if (isProbeDue) tracker.budget.onPoll(leader, clock.now());
     const turn = { delayMs, withinMs: this.remainingMs };
     return { type: 'await-leader', turn, probe: isProbeDue ? leader : null };
   }

@@ -9,6 +9,10 @@ import type { Address } from '../../transport/interface.ts';
 export interface Transmission {
   readonly sentAt: number;
   readonly to: Address;
+  /** Its number among the attempts of all the client's requests. */
+  readonly order: number;
+  /** The load of the client's window then; 0 for a retransmission, since those ahead of it may be lost too. */
+  readonly load: number;
   readonly isSmall: boolean;
   /** True if this server had never responded. The round trip may then include the handshake or the server's startup. */
   readonly isFirstContact: boolean;

@@ -1,0 +1,187 @@
+/**
+ * Limits how many of a client's requests are in flight, so that a backlog forms here. In a server's socket buffer or a
+ * link's queue, renewals and heartbeats could not overtake it.
+ *
+ * The window halves when responses are late, and grows while they are prompt and requests wait. Silence changes
+ * nothing, because it may be an outage. A late write may only have waited for the disks, so a ping decides.
+ *
+ * Invariant: requests are first sent in the order in which they have entered.
+ */
+
+import { ChurnMap } from '../../base/churn.ts';
+import { REQUESTS_IN_FLIGHT_MAX } from '../../base/limits.ts';
+import type { Clock } from '../../base/ports.ts';
+import {
+  LASTING_DELAY_MS,
+  LATENESS_REMEMBERED_MS,
+  REQUEST_QUEUE_DELAY_MS,
+  RESEND_FLOOR_MS,
+} from '../../base/timeouts.ts';
+import type { Address } from '../../transport/interface.ts';
+import type { Transmission } from './transmissions.ts';
+
+/** The window's sizes, in reads. */
+const SIZE_START = 64;
+const SIZE_MIN = 1;
+/** Halving a load of at least this size would shorten a queue measurably. */
+const MEASURABLE_LOAD = 8;
+/** A write has a small response and mostly waits for the disks, so all that a session allows fit the first window. */
+const WEIGHTS = { read: 1, write: SIZE_START / REQUESTS_IN_FLIGHT_MAX } as const;
+/** The window grows until it causes this delay, and at most by this factor in one round trip. */
+const TARGET_DELAY_MS = REQUEST_QUEUE_DELAY_MS / 2;
+const GROWTH_MAX = 4;
+/** A response with less delay than this has met no queue. */
+const UNQUEUED_MS = TARGET_DELAY_MS / 10;
+/** A request behind the oldest one checks again after this fraction of the time that it has waited. */
+const RECHECK_FRACTION = 1 / 16;
+
+export type WindowedKind = keyof typeof WEIGHTS;
+/** An echo is an ACK or a pong. Unlike a read, it does not wait for the other servers. */
+type SampleKind = WindowedKind | 'echo';
+
+export interface Entrant {
+  /** Sends the first attempt. */
+  admit(): void;
+}
+
+export interface WindowHost {
+  readonly clock: Clock;
+  ping(server: Address): Promise<unknown>;
+}
+
+export class RequestWindow {
+  readonly #host: WindowHost;
+  /** The requests with their weights. */
+  readonly #inFlight = new ChurnMap<Entrant, number>();
+  readonly #held = new Map<Entrant, number>();
+  #load = 0;
+  #size = SIZE_START;
+  #isDrainScheduled = false;
+  #isPinging = false;
+  /** The server that was measured last, and its shortest response times. */
+  #server: Address | null = null;
+  #baseMs = { echo: Infinity, read: Infinity };
+  #lateAt = Number.NEGATIVE_INFINITY;
+  #promptAt = Number.NEGATIVE_INFINITY;
+  /** The last decrease, with the response time and the load that caused it. */
+  #shrunk = { at: Number.NEGATIVE_INFINITY, ms: 0, load: 0 };
+  #lastOrder = 0;
+  /** The latest attempt that has a response, and when that arrived. */
+  #answeredOrder = 0;
+  #answeredAt = Number.NEGATIVE_INFINITY;
+
+  constructor(host: WindowHost) {
+    this.#host = host;
+  }
+
+  /** Returns true if the request may be sent now. Otherwise it is admitted later. */
+  enter(request: Entrant, kind: WindowedKind): boolean {
+    const now = this.#host.clock.now();
+    // The path may have changed during a pause, so the next response measures it again.
+    if (this.#load === 0 && now - this.#answeredAt > LATENESS_REMEMBERED_MS) this.#server = null;
+    if (this.#held.size === 0 && now - this.#lateAt > LATENESS_REMEMBERED_MS)
+      this.#size = Math.max(this.#size, SIZE_START);
+    const hasRoom = this.#held.size === 0 && this.#load < this.#size;
+    (hasRoom ? this.#inFlight : this.#held).set(request, WEIGHTS[kind]);
+    if (hasRoom) this.#load += WEIGHTS[kind];
+    return hasRoom;
+  }
+
+  /** The request has ended or waits at the server, or the transport's own windows now limit it. */
+  leave(request: Entrant): void {
+    this.#load -= this.#inFlight.get(request) ?? 0;
+    this.#inFlight.delete(request);
+    this.#held.delete(request);
+    if (this.#held.size === 0 || this.#isDrainScheduled) return;
+    // Requests that end together, as when the client closes, must not admit each other.
+    this.#isDrainScheduled = true;
+    this.#host.clock.soon(() => this.#drain());
+  }
+
+  #drain(): void {
+    for (const [request, weight] of this.#held) {
+      if (this.#load >= this.#size) break;
+      this.#held.delete(request);
+      this.#inFlight.set(request, weight);
+      this.#load += weight;
+      request.admit();
+    }
+    this.#isDrainScheduled = false;
+  }
+
+  /** The weight of the requests in flight. */
+  get load(): number {
+    return this.#load;
+  }
+
+  /** Numbers the attempts of all requests. */
+  nextOrder(): number {
+    return ++this.#lastOrder;
+  }
+
+  /**
+   * How much longer a request should wait, although its attempt has timed out. Unless a later attempt has overtaken it,
+   * it may be in a queue. As in TCP, each response then restarts the timeout, and only the oldest request is
+   * retransmitted (RFC 6298, section 5).
+   */
+  patienceMs(request: Entrant, { order, sentAt }: Transmission, timeoutMs: number): number {
+    if (order <= this.#answeredOrder || !this.#inFlight.has(request)) return 0;
+    const now = this.#host.clock.now();
+    const [oldest] = this.#inFlight.keys();
+    if (request === oldest) return this.#answeredAt + timeoutMs - now;
+    return Math.max(RESEND_FLOOR_MS, (now - sentAt) * RECHECK_FRACTION);
+  }
+
+  /** Records the first response to an attempt. */
+  record(kind: SampleKind, { to, sentAt, order, load }: Transmission): void {
+    const now = this.#host.clock.now();
+    const ms = now - sentAt;
+    const isOvertaken = order < this.#answeredOrder;
+    this.#answeredOrder = Math.max(this.#answeredOrder, order);
+    this.#answeredAt = now;
+    if (to !== this.#server) this.#baseMs = { echo: Infinity, read: Infinity };
+    this.#server = to;
+    const base = this.#baseMs;
+    base.echo = Math.min(base.echo, ms);
+    if (kind !== 'echo') base.read = Math.min(base.read, ms);
+    const baseMs = kind === 'echo' ? base.echo : base.read;
+    // A read may arrive just after the leader has begun a round of heartbeats, and then takes two.
+    const expectedMs = 2 * baseMs;
+    if (ms > expectedMs + REQUEST_QUEUE_DELAY_MS) {
+      // Unlike jitter, a queue keeps the order and delays every response.
+      if (isOvertaken || now - this.#promptAt < REQUEST_QUEUE_DELAY_MS) return;
+      return kind === 'write' ? this.#ping(to) : this.#shrink(kind, sentAt);
+    }
+    this.#promptAt = now;
+    // By Little's law, the response time is proportional to the load once a queue has formed.
+    const growth = ms < baseMs + UNQUEUED_MS ? GROWTH_MAX : (expectedMs + TARGET_DELAY_MS) / ms;
+    if (this.#held.size > 0) this.#size = Math.max(this.#size, load * Math.min(growth, GROWTH_MAX));
+  }
+
+  #shrink(kind: 'read' | 'echo', sentAt: number): void {
+    const now = this.#host.clock.now();
+    const [ms, before] = [now - sentAt, this.#shrunk];
+    this.#lateAt = now;
+    // The attempts that were in flight at the last decrease say nothing about its effect.
+    if (sentAt < before.at) return;
+    this.#shrunk = { at: now, ms, load: this.#load };
+    // A delay that does not depend on the load has another cause, such as a longer path.
+    const isUnchanged =
+      before.at > this.#promptAt && before.load >= MEASURABLE_LOAD && Math.abs(ms - before.ms) < UNQUEUED_MS;
+    if (isUnchanged) this.#raiseBase(kind, ms);
+    else if (this.#size === SIZE_MIN && now - this.#promptAt > LASTING_DELAY_MS)
+      this.#raiseBase(kind, ms / 2);
+    else this.#size = Math.max(SIZE_MIN, Math.min(this.#size, this.#load) / 2);
+  }
+
+  #raiseBase(kind: 'read' | 'echo', ms: number): void {
+    this.#baseMs[kind] = ms;
+    this.#baseMs.read = Math.max(this.#baseMs.read, ms);
+  }
+
+  #ping(server: Address): void {
+    if (this.#isPinging || this.#load < SIZE_MIN) return;
+    this.#isPinging = true;
+    void this.#host.ping(server).then(() => (this.#isPinging = false));
+  }
+}

@@ -1,0 +1,81 @@
+// A client with more requests than its servers or its link can take at once. All times are simulated.
+
+import test from 'ava';
+import { UnreachableError } from '#core/base/errors.ts';
+import type { Client } from '#core/client/client.ts';
+import { inCluster } from '../support/simulated.ts';
+
+const times = <T>(length: number, call: (at: number) => T): T[] =>
+  Array.from({ length }, (_, at) => call(at));
+
+const CALLS: Record<string, (client: Client, number: number) => Promise<unknown>> = {
+  reads: (client) => client.kv.get('key'),
+  'stale reads': (client) => client.kv.get('key', { stale: true }),
+  writes: (client) => client.kv.put('key', 'value'),
+  'lock cycles': async (client, number) => (await client.lock(`lock-${number}`)).release(),
+};
+
+for (const [name, call] of Object.entries(CALLS))
+  test.serial(
+    `${name} that start faster than the leader reads datagrams all succeed, and cost no lock`,
+    (t) =>
+      inCluster(async ({ cluster, a, b, pause }) => {
+        const locks = [await a.lock('own'), await b.lock('other')];
+        for (const { life } of cluster.servers) life!.datagramMs = 2;
+        const calls: Promise<unknown>[] = [];
+        for (; calls.length < 1_500; await pause(1.5)) calls.push(call(a, calls.length));
+        await Promise.all(calls);
+        t.true(locks.every(({ held }) => held));
+      }),
+  );
+
+test.serial('a path that becomes longer is not taken for a queue', (t) =>
+  inCluster(async ({ cluster, a }) => {
+    await a.kv.put('key', 'value');
+    await a.kv.get('key');
+    for (const { host } of cluster.servers)
+      cluster.network.links.set(`${host}>client-1`, { delayMs: 200, loss: 0, bytesPerMs: Infinity });
+    const startedAt = cluster.events.now;
+    await Promise.all(times(1_000, () => a.kv.get('key')));
+    const roundTrips = (cluster.events.now - startedAt) / 200;
+    t.true(roundTrips < 10, `${roundTrips} round trips`);
+  }),
+);
+
+test.serial('a read passes writes that wait for stalled disks', (t) =>
+  inCluster(async ({ cluster, a, pause }) => {
+    await a.kv.put('key', 'old');
+    for (const { disk } of cluster.servers) disk.stalledUntil = cluster.events.now + 900;
+    const writes = times(300, () => a.kv.put('key', 'new'));
+    await pause(1);
+    t.like(await a.kv.get('key'), { value: 'old' });
+    await Promise.all(writes);
+  }),
+);
+
+test.serial(
+  'without a leader, a stale read passes a full window, and a write behind it fails definitely',
+  (t) =>
+    inCluster(async ({ cluster, a, pause }) => {
+      await a.kv.put('key', 'value');
+      for (const server of cluster.servers.filter((each) => each !== cluster.leader)) server.kill();
+      await pause(2_000);
+      let failedReads = 0;
+      const reads = times(200, () => a.kv.get('key').catch(() => failedReads++));
+      const write = a.kv.put('key', 'other').catch((error: unknown) => error);
+      t.like(await a.kv.get('key', { stale: true }), { value: 'value' });
+      t.is(failedReads, 0);
+      t.true((await write) instanceof UnreachableError);
+      t.regex(String(await write), /waited behind.*no leader/);
+      await Promise.all(reads);
+    }),
+);
+
+test.serial('requests behind a full window survive a failover, and each write takes effect once', (t) =>
+  inCluster(async ({ cluster, a }) => {
+    await a.logs.create('log');
+    cluster.leader!.kill();
+    await Promise.all([...times(200, () => a.kv.get('key')), ...times(100, () => a.append('log', 'x'))]);
+    t.is((await a.read('log')).records.length, 100);
+  }),
+);
