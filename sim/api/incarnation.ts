@@ -12,7 +12,7 @@ import type { Plan } from './plan.ts';
 export type ClusterPlan = Pick<
   Plan,
   'servers' | 'version' | 'upgrade' | 'features' | 'disks' | 'syncMs' | 'snapshotAfterEntries'
->;
+> & { readonly reserveBytes?: number };
 
 export class Incarnation extends SimulatedCluster {
   /** The clock of the simulation itself, which no fault affects. */
@@ -34,7 +34,7 @@ export class Incarnation extends SimulatedCluster {
       streams: true,
       bootsMax: CLIENT_BOOTS_MAX,
       allowsFaults: plan.features.includes('injected-faults'),
-      ...(plan.disks === 'ample' ? {} : { reserveBytes: RESERVE_BYTES_MAX }),
+      ...(plan.disks === 'ample' ? {} : { reserveBytes: plan.reserveBytes ?? RESERVE_BYTES_MAX }),
       afterEvent: ({ raft }) => {
         if (raft?.role === 'leader') this.terms.add(raft.term);
       },

@@ -22,7 +22,7 @@ const ROOT = fileURLToPath(new URL('../..', import.meta.url));
 const CACHE = join(ROOT, '.artifacts', 'releases');
 
 /** The releases that share today's cluster version, so that a server may move between any of them. */
-const SIMULATED = RELEASES.filter(({ clusterVersion }) => clusterVersion === CLUSTER_VERSION);
+export const SIMULATED = RELEASES.filter(({ clusterVersion }) => clusterVersion === CLUSTER_VERSION);
 
 export function loadReleases(): Promise<Release[]> {
   return Promise.all(SIMULATED.map(loadRelease));

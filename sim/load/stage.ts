@@ -3,6 +3,7 @@
 import { SNAPSHOT_AFTER_ENTRIES } from '../../core/base/limits.ts';
 import type { Client } from '../../core/client/client.ts';
 import type { LockHandle } from '../../core/client/lock/lock-handle.ts';
+import type { ClusterPlan } from '../api/incarnation.ts';
 import { FAST_SYNC_MS, Stage } from '../liveness/stage.ts';
 import type { Runner } from '../runner.ts';
 import { CURRENT_LIBRARY } from '../world/client-library.ts';
@@ -27,9 +28,9 @@ export class LoadStage extends Stage {
   readonly missed: string[] = [];
   #clients = 0;
 
-  constructor(runner: Runner, cast: Cast, servers: number) {
+  constructor(runner: Runner, cast: Cast, servers: number, plan: Partial<ClusterPlan> = {}) {
     const syncMs = [FAST_SYNC_MS[0], 2] as const;
-    super(runner, cast.releases, { servers, syncMs, snapshotAfterEntries: SNAPSHOT_AFTER_ENTRIES });
+    super(runner, cast.releases, { servers, syncMs, snapshotAfterEntries: SNAPSHOT_AFTER_ENTRIES, ...plan });
     this.cluster.network.latencyMs = [0.1, 0.5];
     this.cast = cast;
   }
@@ -52,12 +53,12 @@ export class LoadStage extends Stage {
     await client.close();
   }
 
-  /** Connects a client on a host of its own. */
-  newClient(): Client {
+  /** Connects a client, by default on a host of its own. */
+  newClient(host = `client-${++this.#clients}`): Client {
     const { cluster, cast, prng } = this;
     const isReleased = cast.isMixed && prng.chance(RELEASED_CLIENTS_FRACTION);
     const library = (isReleased ? prng.pick(cast.releases) : cast.clients)?.library ?? CURRENT_LIBRARY;
-    const ports = cluster.ports(cluster.newLife(`client-${++this.#clients}`), { library });
+    const ports = cluster.ports(cluster.newLife(host), { library });
     return new library.Client({ ...ports, timeoutMs: CALL_TIMEOUT_MS });
   }
 
@@ -79,7 +80,7 @@ export class LoadStage extends Stage {
   /** Sets the CPU time that each server spends on a datagram. */
   slowServers(datagramMs: number): void {
     this.recordFault('slow-servers', `${datagramMs} ms per datagram`);
-    for (const { life } of this.cluster.servers) life!.datagramMs = datagramMs;
+    for (const { life } of this.cluster.servers) if (life !== null) life.datagramMs = datagramMs;
   }
 
   /** Lets clients hold locks with the default TTL. The returned function requires that they and the leader remain. */

@@ -31,6 +31,7 @@ const LONGEST = [
   'test/deploy/ansible-owner.system.ts',
   'test/deploy/playbooks.system-weekly.ts',
   'test/cluster/chaos.soak.ts',
+  'test/sim/grid.soak.ts',
   'test/sim/fresh.soak.ts',
   'test/server/flood.weekly.ts',
   'test/deploy/package.system.ts',

@@ -1,0 +1,80 @@
+/** `npm run sim:grid` prints the situations in which this checkout is worse than one of the last two releases. */
+
+import process from 'node:process';
+import { parseArgs } from 'node:util';
+import { CELLS, exceptionFor } from '../grid/cells.ts';
+import { compare, MEASURES, RULES, SEEDS_MIN, summarize } from '../grid/comparison.ts';
+import type { Cell } from '../grid/simulation.ts';
+import { samplerOf, TODAY } from './grid-results.ts';
+import { SIMULATED } from './releases.ts';
+
+const HELP = `Usage: npm run sim:grid -- [--cells REGEX] [--version X.Y.Z] [--all]
+
+Runs combinations of links, loads and faults on this checkout and on the two releases before it, and prints what is
+worse than in either. A cell is named SERVER-LINKS,CLIENT-LINKS,LOAD,FAULT. Results are kept in .artifacts/grid.
+
+  --cells REGEX    run only the cells whose name matches
+  --version X.Y.Z  compare this release, instead of the checkout, with the two before it
+  --all            also print each cell's means over its first ${SEEDS_MIN} seeds
+
+Exit code: 1 if a line begins with WORSE, otherwise 0. A line with "noted" concerns a measure that fails nothing, and
+one with "listed" an exception in sim/grid/cells.ts.
+`;
+
+const print = (line: string): void => void process.stdout.write(`${line}\n`);
+const round = (value: number): number => Number(value.toFixed(value < 100 ? 1 : 0));
+
+/** Returns false if the cell fails. */
+async function judge(cell: Cell, version: string, releases: readonly string[]): Promise<boolean> {
+  let passes = true;
+  for (const release of releases)
+    for (const finding of await compare(samplerOf(cell), version, release)) {
+      const { measure, mean, releaseMean } = finding;
+      const exception = exceptionFor(cell, finding);
+      const verdict = exception !== undefined ? 'listed' : RULES[measure].fails ? 'WORSE' : 'noted';
+      print(`${verdict} ${cell}: ${measure} is ${round(mean)}, and ${round(releaseMean)} in ${release}`);
+      if (exception !== undefined) print(`  ${exception.reason}`);
+      passes &&= verdict !== 'WORSE';
+    }
+  return passes;
+}
+
+async function printMeans(cell: Cell, version: string): Promise<void> {
+  const runs = await samplerOf(cell)(version, SEEDS_MIN);
+  const means = MEASURES.map((measure) => `${measure} ${round(summarize(runs, measure).mean)}`);
+  print(`${cell} in ${version}: ${means.join(', ')}`);
+}
+
+async function main(): Promise<number> {
+  const { values } = parseArgs({
+    options: {
+      cells: { type: 'string', default: '' },
+      version: { type: 'string', default: TODAY },
+      all: { type: 'boolean' },
+      help: { type: 'boolean', short: 'h' },
+    },
+  });
+  if (values.help === true) {
+    process.stdout.write(HELP);
+    return 0;
+  }
+  const versions = [...SIMULATED.map(({ version }) => version), TODAY];
+  const at = versions.indexOf(values.version);
+  if (at < 1) throw new Error(`--version is ${values.version}, not one of ${versions.slice(1).join(', ')}`);
+  const releases = versions.slice(0, at).slice(-2);
+  const cells = CELLS.filter((cell) => new RegExp(values.cells).test(cell.join()));
+  if (cells.length === 0) throw new Error(`--cells matches none of these cells:\n${CELLS.join('\n')}`);
+  let failed = 0;
+  for (const cell of cells) {
+    if (values.all === true)
+      for (const version of [...releases, values.version]) await printMeans(cell, version);
+    if (!(await judge(cell, values.version, releases))) failed += 1;
+  }
+  print(`${failed} of ${cells.length} cells are worse than in ${releases.join(' or ')}`);
+  return failed === 0 ? 0 : 1;
+}
+
+process.exitCode = await main().catch((error: Error) => {
+  process.stderr.write(`${error.message}\n`);
+  return 2;
+});
