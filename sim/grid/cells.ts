@@ -44,7 +44,35 @@ export interface Exception {
   readonly reason: string;
 }
 
-export const EXCEPTIONS: readonly Exception[] = [];
+export const EXCEPTIONS: readonly Exception[] = [
+  {
+    cell: ['distance', 'distance', 'parallel-reads', 'none'],
+    releases: ['0.11.0', '0.12.0'],
+    limits: { loadWaitMs: 320 },
+    reason:
+      'The first burst needs a second round trip, because the client cannot yet know that its link carries 300 responses at once.',
+  },
+  {
+    cell: ['low-rate', 'lan', 'parallel-reads', 'dead-leader'],
+    releases: ['0.12.0'],
+    limits: { loadWaitMs: 450 },
+    reason:
+      'The reads wait in the client. In 0.12.0 they fill the leader’s send queue, which costs about three more elections.',
+  },
+  {
+    cell: ['lan', 'distance', 'fixed-rate', 'stalling-disks'],
+    releases: ['0.12.0'],
+    limits: { elections: 1.2 },
+    reason: 'The stalled leader hands over, as it should. In 0.12.0 it stays, and every lock is lost.',
+  },
+  {
+    cell: ['low-rate', 'low-rate', 'watchers', 'none'],
+    releases: ['0.11.0'],
+    limits: { lostLocks: 10, loadWaitMs: 8_000, writeWaitMs: 2_500, callsPerSecond: 12 },
+    reason:
+      'Unsolved since 0.12.0: the uplink’s window protects the leader’s send queue, but not a slower link that its receivers share. 0.11.0 delivers sooner, with three elections, and stops every job too.',
+  },
+];
 
 export function exceptionFor(cell: Cell, { measure, mean, release }: Finding): Exception | undefined {
   return EXCEPTIONS.find((each) => {
