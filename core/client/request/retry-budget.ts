@@ -32,8 +32,6 @@ const RETRANSMIT_FACTOR = 1.5;
 const OVERDUE_FACTOR = 2;
 /** A response time is recent for this multiple of itself. */
 const RECENT_FACTOR = 3;
-/** A server whose retransmission timeout is no longer than this has no backlog. */
-const UNQUEUED_TIMEOUT_MS_MAX = 50;
 /** While no server responds, the interval of probes grows only to this fraction of the silence. */
 const CUT_OFF_PROBE_FRACTION = 1 / 4;
 /** Polls prolong a silence by about this fraction, and a renewal waits no more than this fraction of its time. */
@@ -130,10 +128,6 @@ export class RetryBudget {
   /** The retransmission timeout of a request. */
   timeoutMs(request: Request, to: Address, now: number): number {
     const { body, timeoutMs } = request;
-    // On a fast link that loses datagrams, an early retransmission costs an ACK, and a late one a whole response time.
-    const isLossLikely =
-      now - this.#lostAt < LOSS_REMEMBERED_MS && this.#roundTrips.timeoutMs(to) <= UNQUEUED_TIMEOUT_MS_MAX;
-    if (isLossLikely) return this.#roundTrips.timeoutMs(to);
     const responseMs = Math.max(
       this.#responseTime(request)?.timeoutMs ?? 0,
       this.#roundTrips.isIdle(to, now) ? RESEND_AFTER_IDLE_MS : 0,
