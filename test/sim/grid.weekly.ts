@@ -10,7 +10,7 @@ const REGRESSIONS: readonly [version: string, before: string, Cell, keyof Measur
   ['0.12.0', '0.11.0', ['lan', 'dropout', 'holders', 'none'], 'stoppedJobs'],
   ['0.12.0', '0.11.0', ['lan', 'lan', 'holders', 'runaway-writer'], 'lostLocks'],
   ['0.12.0', '0.11.0', ['lan', 'distance', 'watchers', 'none'], 'loadWaitMs'],
-  ['0.11.0', '0.10.0', ['lan', 'lan', 'many-lock-cycles', 'none'], 'callsPerSecond'],
+  ['0.11.0', '0.9.0', ['lan', 'lan', 'many-lock-cycles', 'none'], 'callsPerSecond'],
 ];
 
 for (const [version, before, cell, measure] of REGRESSIONS)
