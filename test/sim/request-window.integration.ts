@@ -79,3 +79,40 @@ test.serial('requests behind a full window survive a failover, and each write ta
     t.is((await a.read('log')).records.length, 100);
   }),
 );
+
+/** More than the largest datagram. */
+const LARGE = 'x'.repeat(20_000);
+
+test.serial('reads with large responses that a dropout has lost are repeated together', (t) =>
+  inCluster(async ({ cluster, a, pause }) => {
+    await a.kv.put('key', LARGE);
+    await a.kv.get('key');
+    const [heal, startedAt] = [cluster.isolate('client-1'), cluster.events.now];
+    const reads = times(60, () => a.kv.get('key'));
+    await pause(10);
+    heal();
+    await Promise.all(reads);
+    t.true(cluster.events.now - startedAt < 500, `${cluster.events.now - startedAt} ms`);
+  }),
+);
+
+test.serial('large responses reopen a window that one late read has closed', (t) =>
+  inCluster(async ({ cluster, a, pause }) => {
+    const delayBy = (delayMs: number) => {
+      for (const { host } of cluster.servers)
+        cluster.network.links.set(`${host}>client-1`, { delayMs, loss: 0, bytesPerMs: Infinity });
+    };
+    delayBy(50);
+    await a.kv.put('key', LARGE);
+    await pause(2_000);
+    for (const delayMs of [50, 50, 300]) {
+      delayBy(delayMs);
+      await a.kv.get('small');
+    }
+    delayBy(50);
+    const startedAt = cluster.events.now;
+    await Promise.all(times(300, () => a.kv.get('key')));
+    const roundTrips = (cluster.events.now - startedAt) / 50;
+    t.true(roundTrips < 20, `${roundTrips} round trips`);
+  }),
+);

@@ -222,9 +222,15 @@ export class Exchange {
     const transmission = this.#attempts.get(attempt);
     if (this.#settled || transmission === undefined) return false;
     if (!this.#partialResponse.begin(messageId, transmission.to)) return false;
+    const { window, windowedKind } = this.#policy;
+    if (windowedKind !== null) {
+      if (transmission.isImmediate && !transmission.isMeasured)
+        window.record(windowedKind, transmission, true);
+      else window.markAnswered(transmission);
+    }
     // The fragment may be a retransmission. Every client fetches one status, which must not slow its renewals' retries.
     this.#sampleRoundTrip(attempt, this.#options.body.type === 'status');
-    this.#policy.window.leave(this);
+    window.leave(this);
     this.#execute(this.#policy.onFirstFragment(transmission.to));
     return true;
   }
@@ -375,6 +381,7 @@ export class Exchange {
       (transmission.isImmediate || body.type === 'answer')
     )
       window.record(body.type === 'ack' ? 'echo' : kind, transmission);
+    else if (transmission !== undefined && body.type === 'refused') window.markAnswered(transmission);
     window.leave(this);
   }
 

@@ -40,6 +40,8 @@ export type WindowedKind = keyof typeof WEIGHTS;
 type SampleKind = WindowedKind | 'echo';
 
 export interface Entrant {
+  /** True if it may wait in a lock's queue, where its silence says nothing about the requests behind it. */
+  readonly isBlocking: boolean;
   /** Sends the first attempt. */
   admit(): void;
 }
@@ -127,18 +129,29 @@ export class RequestWindow {
   patienceMs(request: Entrant, { order, sentAt }: Transmission, timeoutMs: number): number {
     if (order <= this.#answeredOrder || !this.#inFlight.has(request)) return 0;
     const now = this.#host.clock.now();
-    const [oldest] = this.#inFlight.keys();
-    if (request === oldest) return this.#answeredAt + timeoutMs - now;
+    if (this.#isOldest(request)) return this.#answeredAt + timeoutMs - now;
     return Math.max(RESEND_FLOOR_MS, (now - sentAt) * RECHECK_FRACTION);
   }
 
-  /** Records the first response to an attempt. */
-  record(kind: SampleKind, { to, sentAt, order, load }: Transmission): void {
+  #isOldest(request: Entrant): boolean {
+    for (const other of this.#inFlight.keys())
+      if (request.isBlocking || !other.isBlocking) return other === request;
+    return false;
+  }
+
+  /** Records that an attempt has a response, even if its time is no sample. It has overtaken the earlier attempts. */
+  markAnswered({ order }: Transmission): void {
+    this.#answeredOrder = Math.max(this.#answeredOrder, order);
+    this.#answeredAt = this.#host.clock.now();
+  }
+
+  /** Records the first response to an attempt. A fragment may be a retransmission, so its lateness proves no queue. */
+  record(kind: SampleKind, transmission: Transmission, isFragment = false): void {
+    const { to, sentAt, order, load } = transmission;
     const now = this.#host.clock.now();
     const ms = now - sentAt;
     const isOvertaken = order < this.#answeredOrder;
-    this.#answeredOrder = Math.max(this.#answeredOrder, order);
-    this.#answeredAt = now;
+    this.markAnswered(transmission);
     if (to !== this.#server) this.#baseMs = { echo: Infinity, read: Infinity };
     this.#server = to;
     const base = this.#baseMs;
@@ -149,7 +162,7 @@ export class RequestWindow {
     const expectedMs = 2 * baseMs;
     if (ms > expectedMs + REQUEST_QUEUE_DELAY_MS) {
       // Unlike jitter, a queue keeps the order and delays every response.
-      if (isOvertaken || now - this.#promptAt < REQUEST_QUEUE_DELAY_MS) return;
+      if (isFragment || isOvertaken || now - this.#promptAt < REQUEST_QUEUE_DELAY_MS) return;
       return kind === 'write' ? this.#ping(to) : this.#shrink(kind, sentAt);
     }
     this.#promptAt = now;
