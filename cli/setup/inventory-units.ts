@@ -10,13 +10,13 @@ import { readServices } from '../services/summary.ts';
 import { lockOfUnit, unitName } from '../units/description.ts';
 import { INVENTORY_LISTS, type InventoryEntry, toEntry } from '../units/entry.ts';
 import { describeOwner } from '../units/folder-owner.ts';
-import { enabledUnits, ownersDropIns, readDescription } from '../units/installed.ts';
+import { enabledUnits, ownersDropIns, readManagedDescription } from '../units/installed.ts';
 import { connectTo } from './cluster.ts';
 
 type Lists = Record<string, InventoryEntry[]>;
 
 /** Ansible would evaluate the braces in a check such as `docker inspect -f {{.State.Running}}`. */
-const withoutTemplates = (entry: InventoryEntry): InventoryEntry =>
+export const withoutTemplates = (entry: InventoryEntry): InventoryEntry =>
   JSON.parse(JSON.stringify(entry), (_, value: unknown) =>
     typeof value === 'string' && /\{[{%#]/.test(value) ? `{% raw %}${value}{% endraw %}` : value,
   );
@@ -47,7 +47,9 @@ export async function describeUnits(context: Context, self: string): Promise<Map
   const candidates = nodes.flatMap(({ id, units = [] }) =>
     units.map((unit) => ({ ...unit, id, lock: lockOf(unit) })),
   );
-  for (const unit of units.map(readDescription)) {
+  const versionOf = (node: string) =>
+    status.servers.find((server) => server.status?.node === node)?.status?.version;
+  for (const unit of units.map(readManagedDescription)) {
     const others =
       unit.template === 'work'
         ? (rows.find(({ kind, name }) => kind === 'queue' && name === `${unit.name} of ${unit.settings.log}`)
@@ -55,9 +57,16 @@ export async function describeUnits(context: Context, self: string): Promise<Map
         : candidates.filter(({ lock }) => lock === lockOfUnit(unit)).map(({ id }) => id);
     const owner = unit.folder && (await describeOwner(unit.folder.path));
     const entry = withoutTemplates({ ...toEntry(unit), ...(owner !== null && { owner }) });
-    const { client_name: _, ...shared } = entry;
+    const { client_name: _, interface: _interface, ...shared } = entry;
     const list = INVENTORY_LISTS[unit.template];
-    for (const id of new Set([self, ...others]))
+    // An earlier release may refuse the entry.
+    const skipped = others.filter((id) => versionOf(id) !== versionOf(self));
+    for (const id of new Set(skipped))
+      notice(
+        context,
+        `${id} gets no entry for ${unit.name}, because it does not report the same release as ${self}.`,
+      );
+    for (const id of new Set([self, ...others.filter((other) => !skipped.includes(other))]))
       hosts.set(id, {
         ...hosts.get(id),
         [list]: [...(hosts.get(id)?.[list] ?? []), id === self ? entry : shared],

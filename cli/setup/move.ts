@@ -20,11 +20,13 @@ import type { Context } from '../parsing/command.ts';
 import { CommandError, EXIT, wrongUsage } from '../process/exit.ts';
 import { runTool } from '../process/system-tool.ts';
 import { unitName } from '../units/description.ts';
-import { enabledUnits, isFromInventory } from '../units/installed.ts';
+import { toEntry } from '../units/entry.ts';
+import { enabledUnits, isFromInventory, readManagedDescription } from '../units/installed.ts';
 import { restartWithWarning } from '../units/restart.ts';
 import { newAddressCommands } from '../units/show.ts';
 import { connectTo, isVoting, loginOf, readStatus, summaryOf, warnOfUfw } from './cluster.ts';
 import { isInSubnet, thisMachine } from './identity.ts';
+import { withoutTemplates } from './inventory-units.ts';
 import { type Progress, QUERY_TIMEOUT_MS, Relocation } from './relocation.ts';
 import { findServers, SEARCH_TIMEOUT_MS, subnetHosts } from './search.ts';
 
@@ -185,9 +187,10 @@ function moveWarnings(): string[] {
     ({ template, name }) => template === 'vip' && !addresses.some((own) => isInSubnet(name, own)),
   );
   const warnings = stranded.map((unit) => {
+    const entry = withoutTemplates(toEntry({ ...readManagedDescription(unit), name: 'NEW' }));
     // Chained, so that a node without the settings or the saves does not become a standby.
     const step = isFromInventory(unit)
-      ? 'Then change it in bramble_vips.'
+      ? `Then change it in bramble_vips. Settings made by hand do not follow it, so its entry needs all of these fields:\n  - ${JSON.stringify(entry)}`
       : `Once all nodes have moved, run this here, and only on the other nodes that print this warning:\n  ${newAddressCommands(unit).join(' &&\n  ')}`;
     return `the virtual address ${unit.name} is outside this node’s new subnet. Choose an unused address NEW in it, and give that to the service’s clients. ${step}`;
   });

@@ -13,10 +13,12 @@ import { declareFirst } from '../folder/open-folder.ts';
 import { renameMarkers, renameSaves } from '../folder/rename.ts';
 import { readHead } from '../folder/replay.ts';
 import { splitCommandLine } from '../installation/environment-file.ts';
+import { writeFile } from '../installation/files.ts';
 import { thisNode } from '../installation/node-config.ts';
 import { findCommand } from '../parsing/arguments.ts';
 import type { Command, Context } from '../parsing/command.ts';
 import { formatDuration } from '../parsing/durations.ts';
+import { shellWord } from '../parsing/paths.ts';
 import { readSettings } from '../parsing/read-settings.ts';
 import { badConfiguration } from '../process/exit.ts';
 import { runTool } from '../process/system-tool.ts';
@@ -38,11 +40,18 @@ import {
   fromEntry,
   INVENTORY_LISTS,
   type InventoryEntry,
+  isDeclaredFile,
   textOf,
   toEntry,
   unitOf,
 } from './entry.ts';
-import { isEnabled, readDescription, settingsFile } from './installed.ts';
+import {
+  enabledUnits,
+  hasOwnersCommandLine,
+  isEnabled,
+  readManagedDescription,
+  settingsFile,
+} from './installed.ts';
 import { TEMPLATE_TIMES, withFittingGrace } from './times.ts';
 
 export interface Declaration extends Readonly<Record<Template, readonly InventoryEntry[]>> {
@@ -77,7 +86,7 @@ async function applyEntry(
   { host, isDryRun }: Declaration,
 ): Promise<Outcome> {
   const file = thisNode.unitSettings(settingsFile(unit)) ?? '';
-  const present = readDescription(unit);
+  const present = readManagedDescription(unit);
   const declared = fromEntry(entry, present, file);
   const wanted =
     unit.template === 'vip' ? declared : { ...declared, settings: withFittingGrace(declared.settings) };
@@ -92,13 +101,14 @@ async function applyEntry(
     needsRestart,
     isChanged: needsRestart || text !== file || !isEnabled(unit),
   };
+  if (needsRestart) await prepare(context, wanted, textOf(entry.owner), { hasNewDropIn, isDryRun });
   if (isDryRun) return outcome;
-  if (needsRestart) await prepare(context, wanted, textOf(entry.owner), hasNewDropIn);
   const hasNewMark =
     wanted.folder !== null && (await markFolder(context, unit, wanted.folder, textOf(entry.first) === host));
   if (text !== file) {
     const path = thisNode.path(settingsFile(unit));
     const writtenAt = statSync(path, { throwIfNoEntry: false })?.mtime ?? 0;
+    if (file !== '' && !isDeclaredFile(unit.template, file)) writeFile(`${path}.bak`, file, { mode: 0o600 });
     thisNode.setUnitSettings(settingsFile(unit), text);
     // Another spelling of the same settings must not restart the unit.
     if (!needsRestart) utimesSync(path, writtenAt, writtenAt);
@@ -122,17 +132,17 @@ function asUnit(context: Context, { template, settings, container, folder }: Des
   return { ...context, command, child, settings: readSettings({ ...context, command, flags, environment }) };
 }
 
-/** Checks the settings, and writes the drop-in. */
+/** Checks the settings, and writes the drop-in unless this is a dry run. */
 async function prepare(
   context: Context,
   wanted: Description,
   owner: string,
-  hasNewDropIn: boolean,
+  { hasNewDropIn, isDryRun }: { hasNewDropIn: boolean; isDryRun: boolean },
 ): Promise<void> {
   const { template, name, folder, container } = wanted;
   const own = asUnit(context, wanted);
   // Inventories may declare an address before its program is installed.
-  if (template !== 'vip' && container === null) {
+  if (template !== 'vip' && container === null && !hasOwnersCommandLine(wanted)) {
     if (own.child?.[0] === undefined) throw new Error('the entry has neither a command nor a container');
     requireProgram(own.child[0], 'command');
   }
@@ -144,6 +154,10 @@ async function prepare(
       throw new Error(
         `${folder.path} does not exist. Mount its disk, or give the entry an owner, for whom it is then created`,
       );
+    if (isDryRun) {
+      await prepareGrants(own, instance, { ...options, folder: null });
+      return;
+    }
     const [user = '', group] = owner.split(':');
     await runTool(
       'install',
@@ -153,10 +167,11 @@ async function prepare(
       folder.path,
     );
   }
-  await setDropIn(instance, await prepareGrants(own, instance, options));
+  const grants = await prepareGrants(own, instance, options);
+  if (!isDryRun) await setDropIn(instance, grants);
 }
 
-/** Lets the saves follow a new address, and declares the first files. Resolves to true if it has done either. */
+/** Lets the saves follow a new address or name, and declares the first files. Resolves to true if it has done either. */
 async function markFolder(context: Context, unit: UnitId, place: Place, isFirst: boolean): Promise<boolean> {
   // systemd creates a state directory only when the unit starts.
   if (!existsSync(place.path)) {
@@ -165,12 +180,11 @@ async function markFolder(context: Context, unit: UnitId, place: Place, isFirst:
     return false;
   }
   const [folder, lock] = [new LocalFolder(place.path, place.patterns), lockOfUnit(unit)];
-  const former = ((await readMarker(folder)) ?? (await readFirstMark(folder)))?.name ?? lock;
+  const marker = await readMarker(folder);
+  const former = (marker ?? (await readFirstMark(folder)))?.name ?? lock;
   const hasMoved =
     former !== lock &&
-    unit.template === 'vip' &&
-    former.startsWith('vip-') &&
-    !isEnabled({ template: 'vip', name: former.slice('vip-'.length) });
+    !enabledUnits().some((each) => each.template !== 'work' && lockOfUnit(each) === former);
   if (!hasMoved && !isFirst) return false;
   const client: Client = await connect({
     servers: [...(thisNode.read('client')?.servers ?? [])],
@@ -183,6 +197,12 @@ async function markFolder(context: Context, unit: UnitId, place: Place, isFirst:
     }
     if (!isFirst || (await readFirstMark(folder)) !== null || (await readHead(client, lock)).head !== null)
       return hasMoved;
+    if (marker !== null) {
+      context.output.message(
+        `Warning: the cluster has no save of ${unit.name}, but ${place.path} has been in use, so "first" is ignored. On the node with the newest files, run: sudo bramble folder init ${shellWord(lock)} ${shellWord(place.path)}`,
+      );
+      return hasMoved;
+    }
     await declareFirst(context, lock, place, true);
     return true;
   } finally {

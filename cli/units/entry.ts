@@ -20,8 +20,14 @@ export const INVENTORY_LISTS = {
 } as const satisfies Record<Template, string>;
 
 /** The playbooks and the package of every release recognize their files by this beginning. */
-export const ANSIBLE_HEADER = '# Written by Ansible';
+const ANSIBLE_HEADER = '# Written by Ansible';
 const DECLARED = '# The entry has:';
+
+const headerOf = (template: Template): string => `${ANSIBLE_HEADER} from ${INVENTORY_LISTS[template]}.`;
+
+/** Owners' own playbooks also write files for services and workers, so those need the whole header. */
+export const isDeclaredFile = (template: Template, file: string): boolean =>
+  file.startsWith(template === 'vip' ? ANSIBLE_HEADER : headerOf(template));
 
 export const DROP_IN_FIELDS = [
   'container',
@@ -117,7 +123,7 @@ export function formatDeclared(
 ): string {
   const fields = KEPT_FIELDS.filter((field) => entry[field] != null);
   return [
-    `${ANSIBLE_HEADER} from ${INVENTORY_LISTS[template]}.`,
+    headerOf(template),
     ...(fields.length === 0 ? [] : [`${DECLARED} ${fields.join(' ')}`]),
     ...formatVariables({ ...environment, ...variablesOf(template, settings) }),
     '',

@@ -18,7 +18,7 @@ import {
   variablesOf,
 } from './description.ts';
 import { dropInPath } from './drop-in.ts';
-import { ANSIBLE_HEADER, INVENTORY_LISTS } from './entry.ts';
+import { INVENTORY_LISTS, isDeclaredFile } from './entry.ts';
 
 export const settingsFile = ({ template, name }: UnitId) => `${template}/${name}.env` as const;
 
@@ -59,6 +59,13 @@ export const readDescription = (unit: UnitId): Description =>
     dropInsOf(unit).map(readIfAllowed),
   );
 
+/** Ignores the owner's drop-ins, which an inventory neither describes nor changes. */
+export const readManagedDescription = (unit: UnitId): Description =>
+  parseDescription(unit, readIfAllowed(thisNode.path(settingsFile(unit))), [readIfAllowed(dropInPath(unit))]);
+
+export const hasOwnersCommandLine = (unit: UnitId): boolean =>
+  ownersDropIns(unit).some((path) => /^\s*ExecStart\s*=/m.test(readIfAllowed(path)));
+
 export function findUnitFolder(lock: string): Place | null {
   const address = lock.startsWith('vip-')
     ? readDescription({ template: 'vip', name: lock.slice('vip-'.length) })
@@ -71,7 +78,7 @@ export const hasUnsavedFiles = ({ template, name }: UnitId): boolean =>
   existsSync(`/run/bramble-${template}/${name}/unsaved`);
 
 export const isFromInventory = (unit: UnitId): boolean =>
-  readIfAllowed(thisNode.path(settingsFile(unit))).startsWith(ANSIBLE_HEADER);
+  isDeclaredFile(unit.template, readIfAllowed(thisNode.path(settingsFile(unit))));
 
 /** Replaces the variables of `replaced` and of `settings`, and keeps all other lines. `dropped` has those that are now unset. */
 export function saveSettings(

@@ -305,3 +305,35 @@ test('units.py: a service must be as well after a restart as before it', (t) => 
     cases.map((each) => each[3]),
   );
 });
+
+test('units.py: removes only what the inventory has written', (t) => {
+  const files = [
+    ['vip', ''],
+    ['failover', ''],
+    ['work', ''],
+    ['failover', ' from bramble_services.'],
+    ['work', ' from bramble_workers.'],
+  ];
+  const count =
+    'setattr(Unit, "text", lambda _: "# Written by Ansible" + args[1]) or len(undeclared([Unit(args[0], "a", {})], []))';
+  t.deepEqual(inUnitsScript(count, files), [1, 0, 0, 1, 1]);
+  const dropIns = [
+    ['stop_signal', ''],
+    ['stop_signal', 'a --folder /a'],
+    ['folder', 'a --folder /a'],
+  ];
+  t.deepEqual(inUnitsScript('is_declared_drop_in("# The entry has: " + args[0], args[1])', dropIns), [
+    true,
+    false,
+    true,
+  ]);
+});
+
+test('units.py: asks again for the rows if status fails', (t) => {
+  const stubs = 'globals().update(read_rows=iter(args[1:]).__next__, installed_version=lambda: args[0])';
+  const cases = ['0.12.0', '0.10.0'].map((version) => [version, [], ['row']]);
+  t.deepEqual(
+    inUnitsScript(`${stubs} or read_baseline([Unit("vip", "a", {"ActiveState": "active"})])`, cases),
+    [['row'], []],
+  );
+});

@@ -7,7 +7,7 @@ import { formatCommandLine, splitCommandLine } from '#cli/installation/environme
 import { yamlLines } from '#cli/setup/inventory.ts';
 import { formatEnableCommand, parseDescription, SETTINGS } from '#cli/units/description.ts';
 import { formatDropIn, instanceGrants, withContainer } from '#cli/units/drop-in.ts';
-import { formatDeclared, fromEntry, toEntry } from '#cli/units/entry.ts';
+import { formatDeclared, fromEntry, isDeclaredFile, toEntry } from '#cli/units/entry.ts';
 import { withFittingGrace } from '#cli/units/times.ts';
 import { VIP_FLAGS } from '#cli/vip/vip-flags.ts';
 
@@ -92,6 +92,11 @@ test('the file that a released playbook wrote for an entry has the same descript
     fromEntry({ check: "it's\n", check_failures: 2, last_resort: true, ttl: null }, present, file),
     present,
   );
+});
+
+test('a service’s file from the owner’s own playbook is not the inventory’s', (t) => {
+  t.false(isDeclaredFile('failover', '# Written by Ansible\n'));
+  t.true(isDeclaredFile('failover', formatDeclared(HAND_MADE, {})));
 });
 
 test('an invalid field of an entry is named', (t) => {

@@ -24,6 +24,13 @@ TEMPLATES = {"vip": ("address", (0, 10)), "failover": ("election", (0, 9)), "wor
 PROPERTIES = "Id,ActiveState,UnitFileState,InvocationID,ExecMainStatus,ExecMainStartTimestampMonotonic,ExecStart"
 # A service that fails at its start looks well for a moment.
 GOOD_POLLS = 3
+BASELINE_SECONDS = 20
+# Owners' own playbooks also write files for services and workers.
+HEADERS = {
+    "vip": "# Written by Ansible",
+    "failover": "# Written by Ansible from bramble_services.",
+    "work": "# Written by Ansible from bramble_workers.",
+}
 
 
 def run(*command: str) -> str:
@@ -109,6 +116,19 @@ def release_of(version: str) -> tuple[int, ...]:
     return tuple(int(part) for part in re.findall(r"\d+", version)[:2])
 
 
+def installed_version() -> str:
+    return run("dpkg-query", "--show", "--showformat=${Version}", "bramble")
+
+
+def read_baseline(units: list[Unit]) -> list[Json]:
+    """Retries, because a restart is unguarded without rows. Then it gives up, because that restart may be the repair."""
+    expects_rows = any(unit.is_running() for unit in units) and release_of(installed_version()) >= (0, 11)
+    deadline = time.monotonic() + BASELINE_SECONDS
+    while not (rows := read_rows()) and expects_rows and time.monotonic() < deadline:
+        time.sleep(1)
+    return rows
+
+
 def missing_feature(unit: Unit, version: str) -> str | None:
     """What the unit needs and this release lacks."""
     release = release_of(version)
@@ -122,7 +142,23 @@ def missing_feature(unit: Unit, version: str) -> str | None:
 
 
 def undeclared(units: list[Unit], declared: list[str]) -> list[Unit]:
-    return [unit for unit in units if unit.id not in declared and unit.text().startswith("# Written by Ansible")]
+    return [unit for unit in units if unit.id not in declared and unit.text().startswith(HEADERS[unit.template])]
+
+
+def is_declared_drop_in(settings: str, drop_in: str) -> bool:
+    """False if the drop-in has a folder or a container that the owner has set by hand."""
+    fields = "".join(re.findall(r"(?m)^# The entry has:(.*)", settings))
+    declared = set(re.findall(r" (container|folder|stop_)", fields))
+    return bool(declared) and declared.issuperset(re.findall(r" --(container|folder) ", drop_in))
+
+
+def plan(declaration: Json) -> tuple[list[str], list[str]]:
+    """The units that the entries would restart, and why they are refused. Releases up to 0.12.0 cannot tell, and exit with 2."""
+    text = json.dumps({**declaration, "isDryRun": True})
+    result = subprocess.run(["bramble", "apply-units"], input=text, capture_output=True, encoding="utf-8", check=False)
+    if result.returncode != 0:
+        return [], [] if result.returncode == 2 else [result.stderr.strip()]
+    return [outcome["unit"] for outcome in json.loads(result.stdout) if outcome["needsRestart"]], []
 
 
 def describe_unsaved(units: list[Unit]) -> list[str]:
@@ -137,13 +173,12 @@ def check(request: Json) -> Json:
     """Finds what forbids a change. It stops `all` units, or those that `declaration` changes, and may install `version`."""
     units = list_units()
     stopped = units
+    refusals: list[str] = []
     if not request["all"]:
-        text = json.dumps({**request["declaration"], "isDryRun": True})
-        plan = subprocess.run(["bramble", "apply-units"], input=text, capture_output=True, text=True, check=False).stdout
-        changed = [outcome["unit"] for outcome in json.loads(plan or "[]") if outcome["needsRestart"]]
+        changed, refusals = plan(request["declaration"])
         leaving = undeclared(units, request["declared"])
         stopped = [unit for unit in units if unit.id in changed or unit in leaving or unit.is_outdated()]
-    problems = describe_unsaved(stopped)
+    problems = refusals + describe_unsaved(stopped)
     for unit in units if request.get("version") else []:
         feature = missing_feature(unit, request["version"])
         if feature and unit.is_in_use():
@@ -153,16 +188,18 @@ def check(request: Json) -> Json:
 
 def record(_: Json) -> Json:
     """The rows with which a later restart compares its result."""
-    return {"problems": [], "rows": read_rows()}
+    return {"problems": [], "rows": read_baseline(list_units())}
 
 
 def remove(request: Json) -> Json:
     """Disables the units that have left the inventory. Their folders, their saves and the owner's drop-ins stay."""
     units = undeclared(list_units(), request["declared"])
+    if units and (refusals := plan(request["declaration"])[1]):
+        return {"problems": refusals}
     for unit in units:
         run("systemctl", "disable", "--now", unit.id)
         run("systemctl", "reset-failed", unit.id)
-        if re.search(r"(?m)^# The entry has:.* (container|folder|stop_)", unit.text()):
+        if unit.drop_in.exists() and is_declared_drop_in(unit.text(), unit.drop_in.read_text(errors="replace")):
             unit.drop_in.unlink(missing_ok=True)
             run("rmdir", str(unit.drop_in.parent))
             run("systemctl", "daemon-reload")
@@ -193,7 +230,7 @@ def regression(before: Json | None, after: Json | None, node: str, has_new_setti
 
 def await_services(request: Json, before: list[Json], units: list[Unit], reconfigured: list[str]) -> list[str]:
     """Waits until each unit's service is as well as `before`. Returns the problems that remain."""
-    version = run("dpkg-query", "--show", "--showformat=${Version}", "bramble")
+    version = installed_version()
     names = [unit.id for unit in units if missing_feature(unit, version) is None]
     has_rows = release_of(version) >= (0, 11)
     deadline = time.monotonic() + int(request["patience"])
@@ -232,7 +269,7 @@ def restart(request: Json) -> Json:
         return {"problems": unsaved}
     reconfigured = [unit.id for unit in due if unit.has_new_settings()] + [unit.id for unit in started]
     changed = [unit.id for unit in due + started]
-    before = request.get("rows") or (read_rows() if due else [])
+    before = request.get("rows") or (read_baseline(due) if due else [])
     if changed:
         run("systemctl", "restart", "--", *changed)
     watched = [unit for unit in units if unit.id in changed or (request.get("rows") and unit.is_in_use())]

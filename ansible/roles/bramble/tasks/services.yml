@@ -5,7 +5,7 @@
 - name: Disable the units that have left the inventory
   ansible.builtin.include_tasks: units.yml
   vars:
-    bramble_request: { action: remove, declared: "{{ bramble_declared }}" }
+    bramble_request: { action: remove, declared: "{{ bramble_declared }}", declaration: "{{ bramble_declaration }}" }
   when: bramble_found.managed.split() | difference(bramble_declared) | length > 0
 
 # Releases up to 0.12.0 lack this command, and exit with 2.
