@@ -10,7 +10,7 @@
  */
 
 import { NAME_BYTES_MAX } from '../../core/base/limits.ts';
-import type { Client } from '../../core/index.ts';
+import type { Client, LockInfo } from '../../core/index.ts';
 import { poll } from './pause.ts';
 import type { Site, Term } from './resource.ts';
 
@@ -26,14 +26,23 @@ export interface ClaimKind {
   readonly notice: string;
 }
 
+/** The claim of a dead client stays listed until its session expires, and does not count. */
+export async function readClaims(
+  client: Client,
+  name: string,
+  reason: ClaimKind['reason'],
+): Promise<LockInfo['grants']> {
+  const grants = (await client.locks.find(companionLock(name, reason)))?.grants ?? [];
+  return grants.filter(({ remainingMs }) => remainingMs > 0);
+}
+
 /** The unexpired claim of the first waiter that has one, with that waiter's position in the queue. */
 export async function findClaim(
   client: Client,
   name: string,
   { reason }: ClaimKind,
 ): Promise<{ token: number; position: number } | null> {
-  const grants = (await client.locks.find(companionLock(name, reason)))?.grants ?? [];
-  const claims = grants.filter(({ remainingMs }) => remainingMs > 0);
+  const claims = await readClaims(client, name, reason);
   if (claims.length === 0) return null;
   const waiters = (await client.locks.find(name))?.waiters ?? [];
   for (const [position, { session }] of waiters.entries()) {

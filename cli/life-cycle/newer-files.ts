@@ -8,7 +8,7 @@ import { crc32c } from '../../core/base/crc32c.ts';
 import { parseValue } from '../../core/client/recipes/layout.ts';
 import { reportKey } from '../services/folders.ts';
 import { NEWER_COPIES_MAX, type NewerRecord, recordKey } from '../services/life-cycles.ts';
-import { companionLock } from './claim.ts';
+import { readClaims } from './claim.ts';
 import type { FolderStore } from './folder-store.ts';
 import { poll } from './pause.ts';
 import type { Site } from './resource.ts';
@@ -74,7 +74,7 @@ export class NewerFiles {
     // `folder restore` may be about to read the folder, from the time of its claim until the service runs again.
     const runsElsewhere =
       (await isAhead()) &&
-      (await client.locks.find(companionLock(name, 'maintenance'))) === null &&
+      (await readClaims(client, name, 'maintenance')).length === 0 &&
       (await client.kv.get(reportKey(name))) !== null;
     if (runsElsewhere) await store.catchUpIfOutdated(signal).catch(() => {});
     const isPassedOver = (await isAhead()) && (this.#isPassedOver || runsElsewhere);
