@@ -79,10 +79,12 @@ export class Precedence {
     const waitedFor = this.#wait?.mark.token;
     [this.#wait, this.#known] = [null, {}];
     const mark = await this.#readMark(signal);
+    signal.throwIfAborted();
     this.isAwaited = mark !== null && isOwn(mark, own);
     if (mark === null || this.isAwaited) return false;
+    // A wait that began after the end of this term would have no countdown.
     const read = <T>(request: () => Promise<T>): Promise<T> =>
-      outlastOutage(client.clock, request, { signal });
+      outlastOutage(client.clock, request, { signal }).finally(() => signal.throwIfAborted());
     const hasDied =
       this.#witness?.sawEndOf(mark.token) && (await read(() => client.kv.get(recordKey(name, 'running'))));
     // A mark from a backup names a node whose files would lose anyway.
