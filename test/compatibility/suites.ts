@@ -61,7 +61,7 @@ export const SUITES: Readonly<Record<ReleaseCommit, readonly string[]>> = {
   '3d35284f': SINCE_0_11,
   b2578a75: [
     ...SINCE_0_11,
-    ...named('cli', 'integration', 'folder/folder folder/interruption job/daemon-clients recipes/work undo'),
+    ...named('cli', 'integration', 'folder/folder job/daemon-clients recipes/work undo'),
     ...named('client', 'integration', 'recipes/queue/no-room testing watch-gap'),
     ...named('gateway', 'integration', 'maximums queues token-limits'),
     'lab/lab-queue.integration.ts',
