@@ -62,7 +62,15 @@ export function withLifeCycle(
   const change = isChanging
     ? [holder.state + (holder.reason === null ? '' : `, because ${holder.reason}`)]
     : [];
-  const known = { ...row, problems: [...problems, ...row.problems], details: [...change, ...row.details] };
+  // After a reboot, a node's former process stays in the queue until its session expires.
+  const unready = candidates.flatMap(({ node, state }) => (state === 'not-ready' ? nameOf(node) : []));
+  const standbys = row.standbys.filter((node) => !unready.includes(node));
+  const known = {
+    ...row,
+    standbys,
+    problems: [...problems, ...row.problems],
+    details: [...change, ...row.details],
+  };
   if (last !== undefined) {
     const unit = row.kind === 'address' ? 'bramble-vip' : 'bramble-failover';
     const remedy = remedyForFailingService(unit, row.name, nameOf(last.node));
