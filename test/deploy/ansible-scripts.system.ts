@@ -329,7 +329,7 @@ test('units.py: removes only what the inventory has written', (t) => {
   ]);
 });
 
-test('units.py: asks again for the rows if status fails', (t) => {
+test('units.py: retries for the rows if status fails', (t) => {
   const stubs = 'globals().update(read_rows=iter(args[1:]).__next__, installed_version=lambda: args[0])';
   const cases = ['0.12.0', '0.10.0'].map((version) => [version, [], ['row']]);
   t.deepEqual(
