@@ -67,7 +67,7 @@ async function killAndStop(unit: string): Promise<string> {
 
 test.serial('failover: the recipe’s commands run the container, and it ends with the unit', async (t) => {
   t.timeout(10 * 60_000);
-  const page = readFileSync(join(ROOT, 'docs/recipes/failover-service.md'), 'utf8');
+  const page = readFileSync(join(ROOT, 'docs/recipes/container-service.md'), 'utf8');
   await run(/```sh\n(sudo docker [^`]+)```/.exec(page)![1]!);
   await run(
     'echo FAILOVER_TTL=10s >>/etc/bramble/failover/notes.env; systemctl restart bramble-failover@notes',
