@@ -202,9 +202,11 @@ onLinux('when CMD exits, its background jobs end, and a daemon that it started k
 });
 
 test.serial('each SIGINT reaches CMD once, whether it goes to the group or to the wrapper', async (t) => {
-  const script = 'trap "echo told" INT; echo ready; while [ ! -e "$0" ]; do sleep 0.02; done';
+  // CMD is no shell loop, because bash skips its trap if SIGINT arrives just as a child exits.
+  const script = `process.on('SIGINT', () => console.log('told')); console.log('ready');
+    setInterval(() => fs.existsSync(process.argv[1]) && process.exit(), 20)`;
   const end = join(temporaryFolder(t), 'end');
-  const args = [process.execPath, ENTRY, 'lock', 'once', '--', 'bash', '-c', script, end];
+  const args = [process.execPath, ENTRY, 'lock', 'once', '--', process.execPath, '-e', script, end];
   const wrapper = startProgram(t, 'setsid', args, { environment: server().environment });
   await wrapper.line(/^ready$/);
   const told = (): number => wrapper.stdout.split('told').length - 1;
