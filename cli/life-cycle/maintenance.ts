@@ -16,8 +16,8 @@ export const MAINTENANCE: ClaimKind = {
   notice: 'Stopping the service, because a command needs its folder.',
 };
 
-/** The service stays down for this long if the command is killed. */
-const TTL_MS = 10_000;
+/** If the command is killed, the service stays down for this long, or for its own TTL if that is shorter. */
+const TTL_MS_MAX = 10_000;
 const POLL_MS = 500;
 /** A holder of this release has reported its state or honoured the claim within this time. */
 const HOLDER_REACTION_MS = 3 * MAINTENANCE.pollMs;
@@ -36,11 +36,13 @@ export async function whileStopped<T>(
   options: MaintenanceOptions,
   work: (lock: LockHandle) => Promise<T>,
 ): Promise<T> {
-  const claimOptions = { shared: true, ttlMs: TTL_MS, signal: options.signal };
+  const holder = (await client.locks.list()).find(({ lock }) => lock === name)?.grants[0];
+  const ttlMs = Math.min(TTL_MS_MAX, holder?.ttlMs ?? TTL_MS_MAX);
+  const claimOptions = { shared: true, ttlMs, signal: options.signal };
   const claim = await client.lock(companionLock(name, MAINTENANCE.reason), claimOptions);
   const lock = await scoped(options.signal, (signal) => {
     const onQueued = (): void => options.report(`Waiting for the holder of "${name}" to stop the service.`);
-    const acquired = client.lock(name, { ttlMs: TTL_MS, signal, onQueued });
+    const acquired = client.lock(name, { ttlMs, signal, onQueued });
     return Promise.race([acquired, requireProgress(client, name, claim, signal).then(() => acquired)]);
   })
     .catch((error: unknown) => Promise.reject(options.signal.aborted ? options.signal.reason : error))
