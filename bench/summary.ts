@@ -10,9 +10,13 @@ interface Line {
   readonly title: string;
   readonly id: string;
   readonly metric: Metric;
+  /** The system without whose figure the line says nothing. */
+  readonly rival: SystemName;
 }
 
-const line = (title: string, id: string, metric: Metric): Line => ({ title, id, metric });
+function line(title: string, id: string, metric: Metric, rival: SystemName = 'etcd'): Line {
+  return { title, id, metric, rival };
+}
 
 const LINES: readonly Line[] = [
   line('lock cycles per second', 'lock-64', 'perSecond'),
@@ -20,11 +24,12 @@ const LINES: readonly Line[] = [
   line('small reads per second', 'read-64', 'perSecond'),
   line('large appends in MB/s', 'append-64k', 'megabytesPerSecond'),
   line('large reads in MB/s', 'scan-64k', 'megabytesPerSecond'),
+  line('empty jobs per second in a work queue with 16 workers', 'work-16', 'perSecond', 'NATS'),
   line('failover of an idle cluster, in ms', 'failover-idle', 'outageMs'),
   line("idle leader's CPU, in % of a core", 'idle', 'leaderPercent'),
-  line('the same with ten lock holders', 'idle-holders', 'leaderPercent'),
-  line("a server's private memory after load, in MiB", 'memory-rested', 'privateMebibytes'),
-  line('its resident memory, in MiB', 'memory-rested', 'residentMebibytes'),
+  line("leader's CPU while ten clients hold a lock, in % of a core", 'idle-holders', 'leaderPercent'),
+  line("a server's private memory after load, in MiB", 'memory-loaded', 'privateMebibytes'),
+  line("a server's resident memory after load, in MiB", 'memory-loaded', 'residentMebibytes'),
 ];
 
 /** NaN if the run did not measure it. */
@@ -47,13 +52,16 @@ function nodeNeeds(results: Results): string[] {
   ];
 }
 
-/** Returns null if the results lack one of bramble's or etcd's figures. */
+/** Returns null if the results lack a figure of bramble or of a line's rival. */
 export function summaryOf(results: Results): string | null {
   const { machine, network, versions } = results;
   const others: SystemName[] = hasNats(results) ? ['etcd', 'NATS'] : ['etcd'];
   const cells = (line: Line): number[] =>
     ['bramble' as const, ...others].map((name) => figure(results, name, line));
-  if (!LINES.every((line) => cells(line).slice(0, 2).every(Number.isFinite))) return null;
+  const lines = LINES.filter(({ rival }) => others.includes(rival));
+  const isMeasured = (line: Line): boolean =>
+    Number.isFinite(figure(results, 'bramble', line) + figure(results, line.rival, line));
+  if (!lines.every(isMeasured)) return null;
   const cell = (value: number): string => (Number.isFinite(value) ? formatNumber(value) : '–');
   const heads = others.map((name) => `${name} ${name === 'NATS' ? versions.nats : versions.etcd}`);
   const path = network === 'bridge' ? 'with Ethernet-sized packets' : 'over loopback';
@@ -63,9 +71,9 @@ export function summaryOf(results: Results): string | null {
     [
       `| measurement | bramble | ${heads.join(' | ')} |`,
       `|---|--:|${'--:|'.repeat(others.length)}`,
-      ...LINES.map((line) => `| ${line.title} | ${cells(line).map(cell).join(' | ')} |`),
+      ...lines.map((line) => `| ${line.title} | ${cells(line).map(cell).join(' | ')} |`),
     ].join('\n'),
-    `The first three rows have 64 clients.${caveat}`,
+    `A lock cycle is one acquire and its release. The first three rows were measured with 64 clients at once.${caveat}`,
     ...nodeNeeds(results),
   ].join('\n\n');
 }

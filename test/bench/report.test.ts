@@ -95,7 +95,8 @@ const SUMMARY_ROWS = Object.entries({
   'failover-idle': 'outageMs',
   idle: 'leaderPercent',
   'idle-holders': 'leaderPercent',
-  'memory-rested': 'privateMebibytes',
+  'work-16': 'perSecond',
+  'memory-loaded': 'privateMebibytes',
 }).map(([id, metric]) => {
   const samples = (value: number): Sample[] => [{ [metric]: value, residentMebibytes: 3 * value }];
   return row(id, { bramble: samples(20), etcd: samples(10), NATS: samples(21) });
@@ -169,7 +170,7 @@ test('the README’s verdict follows from the stored results', (t) => {
   claim('and replaces a dead leader sooner.', 'lower', 'failover-idle', 'outageMs');
   claim('It writes', 'lower', 'append-64k', 'megabytesPerSecond');
   claim('and reads large records more slowly,', 'lower', 'scan-64k', 'megabytesPerSecond');
-  claim('and needs more memory.', 'higher', 'memory-rested', 'privateMebibytes', 'residentMebibytes');
+  claim('and needs more memory.', 'higher', 'memory-loaded', 'privateMebibytes', 'residentMebibytes');
   t.is(verdict, clauses.join(' '));
 });
 
