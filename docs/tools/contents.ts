@@ -17,7 +17,8 @@ const CHAPTERS = [
   {
     title: 'Recipes',
     files: 'recipes/*.md',
-    leadingPages: 'leader-election cron-once service-discovery semaphore',
+    leadingPages:
+      'virtual-ip dns-filter failover-service stateful-service container-service earlier-files health-checks work-queue cron-once config-reload leader-election service-discovery semaphore log-consumer running testing',
   },
   {
     title: 'Operations',

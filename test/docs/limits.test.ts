@@ -1,8 +1,11 @@
 // The Limits page is written by hand, so its figures are compared with the constants that the servers enforce.
 
 import test from 'ava';
-import { FOLDER_BYTES_MAX } from '../../cli/folder/format.ts';
+import { FOLDER_BYTES_MAX, PATH_BYTES_MAX } from '../../cli/folder/format.ts';
 import * as limits from '../../core/base/limits.ts';
+import { DELAYED_JOBS_MAX } from '../../core/client/recipes/queue/admission.ts';
+import { WORKERS_MAX } from '../../core/client/recipes/queue/layout.ts';
+import { CONCURRENCY_MAX } from '../../core/client/recipes/queue/steps.ts';
 import { readText } from '../../docs/tools/files.ts';
 
 const FIGURES = {
@@ -16,6 +19,10 @@ const FIGURES = {
   'Logs in a cluster': limits.LOGS_MAX,
   'Locks that are held or awaited': limits.GRANTS_PER_SESSION_MAX,
   'A folder that follows a service': FOLDER_BYTES_MAX / 2 ** 20,
+  'A path inside such a folder': PATH_BYTES_MAX,
+  'Workers of one queue': WORKERS_MAX,
+  'Jobs that one worker runs at once': CONCURRENCY_MAX,
+  'Jobs of one queue that wait for a retry': DELAYED_JOBS_MAX,
   'Waiters for one lock': limits.WAITERS_PER_LOCK_MAX,
   'Holders of a semaphore': limits.SLOTS_MAX,
   'Client sessions': limits.SESSIONS_MAX,
