@@ -10,6 +10,7 @@ import { readServiceOptions, STOP_FLAGS, STOP_HELP } from '../election/service-f
 import { FOLDER_FLAGS, FOLDER_HELP } from '../folder/folder-flags.ts';
 import { CHECK_FLAGS, describeCheck } from '../health/check-flags.ts';
 import { notice } from '../io/report.ts';
+import { UNIT_FLAG, UNIT_HELP } from '../job/unit-flag.ts';
 import { GRACE_FLAG, TTL_FLAG, WAIT_FLAG } from '../lock/hold-flags.ts';
 import { CLIENT_NAME_FLAG } from '../lock/holder-name.ts';
 import type { Command, Context } from '../parsing/command.ts';
@@ -23,6 +24,7 @@ const CANDIDATE_FLAGS: readonly string[] = [
   'grace',
   'wait',
   'client-name',
+  'unit',
   'container',
   ...[...CHECK_FLAGS, ...PREFER_FLAGS, ...STOP_FLAGS, ...FOLDER_FLAGS].map(({ name }) => name),
 ];
@@ -37,6 +39,7 @@ export const ELECT: Command = {
     'With --check, only a healthy node campaigns. A leader that becomes unhealthy terminates CMD, resigns, and campaigns again when it has recovered. The check also runs on standbys, so it must not depend on CMD.',
     'With --prefer on every candidate, the leader resigns in the same way once the preferred node has stood by for --prefer-after.',
     STOP_HELP,
+    UNIT_HELP,
     CONTAINER_HELP,
     FOLDER_HELP,
     '--leader prints the leader’s value, or an empty line if it published none. If there is no leader, it exits with 1. A dead leader is reported for at most its TTL, or twice that across a failover.',
@@ -61,6 +64,7 @@ export const ELECT: Command = {
     ...CHECK_FLAGS,
     ...PREFER_FLAGS,
     ...STOP_FLAGS,
+    UNIT_FLAG,
     CONTAINER_FLAG,
     ...FOLDER_FLAGS,
     CLIENT_NAME_FLAG,

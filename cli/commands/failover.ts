@@ -6,6 +6,7 @@ import { PREFER_FLAGS, readPreferredNode } from '../election/prefer-flags.ts';
 import { readStopOptions, STOP_FLAGS } from '../election/service-flags.ts';
 import { FIRST_FLAG, FOLDER_FLAGS, readFolder, UNIT_FOLDER_HELP } from '../folder/folder-flags.ts';
 import { CHECK_FLAGS, readCheck } from '../health/check-flags.ts';
+import { UNIT_FLAG, UNIT_HELP } from '../job/unit-flag.ts';
 import { GRACE_FLAG, readTtl, TTL_FLAG } from '../lock/hold-flags.ts';
 import type { Command } from '../parsing/command.ts';
 import { CLIENT_FLAGS } from '../parsing/flags.ts';
@@ -25,6 +26,7 @@ export const FAILOVER_ENABLE: Command = {
   summary: 'Run CMD on one node at a time, as a systemd unit',
   details: [
     'Run it as root on every node that can run CMD. It needs the Debian package. It saves CMD in /etc/bramble/failover/NAME.env, keeps that file’s other lines, and enables and starts bramble-failover@NAME, which runs bramble elect NAME. A repeated command replaces the flags and CMD, and restarts the unit if they changed. The check, the preference, --ttl and --grace stay unless you give them; to remove one, delete its line in the file. With --json, it prints {"name","unit","file","messages"}.',
+    UNIT_HELP,
     UNIT_CONTAINER_HELP,
     UNIT_FOLDER_HELP,
     'To undo it, run bramble failover disable NAME.',
@@ -33,6 +35,7 @@ export const FAILOVER_ENABLE: Command = {
   child: 'optional',
   flags: [
     ...SAVED_FLAGS.map((flag) => ({ ...flag, isFlagOnly: true })),
+    UNIT_FLAG,
     CONTAINER_FLAG,
     ...FOLDER_FLAGS,
     FIRST_FLAG,
@@ -50,7 +53,9 @@ export const FAILOVER_ENABLE: Command = {
         `bramble failover enable: NAME must be up to 64 letters, digits, dots, dashes and underscores, not ${JSON.stringify(name)}`,
       );
     if (!runsJob(context))
-      throw wrongUsage('bramble failover enable: the command to run is missing; pass -- CMD or --container');
+      throw wrongUsage(
+        'bramble failover enable: the command to run is missing; pass -- CMD or --container or --unit',
+      );
     for (const validate of [readCheck, readPreferredNode, readTtl]) validate(context);
     const options = { folder: readFolder(context), ...readStopOptions(context) };
     return (await import('../units/enable-failover.ts')).enableFailover(context, name, SAVED_FLAGS, options);

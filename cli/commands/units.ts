@@ -16,7 +16,7 @@ function commandsOf(template: 'vip' | 'failover', positional: string, example: s
       words: [template, 'disable'],
       summary: `Undo bramble ${template} enable on this node`,
       details: [
-        'Run it as root. It stops and disables the unit, so a standby takes over. It deletes neither settings nor files, and says where a folder’s newest files are. With --json, it prints {"name","unit","folder","hasUnsavedFiles"}.',
+        'Run it as root. It stops and disables the unit, so a standby takes over. It deletes neither settings nor files, and says where a folder’s newest files are. A service that --unit has adopted loses its guard, but stays stopped and off at boot. With --json, it prints {"name","unit","folder","hasUnsavedFiles"}.',
       ],
       flags: [
         { name: 'force', type: 'switch', help: 'stop a holder even if its saves fail', isFlagOnly: true },
@@ -60,8 +60,29 @@ const APPLY_UNITS: Command = {
   },
 };
 
+const RELEASE_UNITS: Command = {
+  words: ['release-units'],
+  family: 'local',
+  hidden: true,
+  summary: 'Remove the guards of adopted units that bramble no longer runs',
+  details: [
+    'site.yml runs this command for the lock of each unit that it has changed, and the package’s removal for all locks.',
+  ],
+  positionals: [{ name: 'LOCK', optional: true }],
+  flags: [],
+  examples: ['bramble release-units'],
+  async run(context) {
+    (await import('../installation/units.ts')).requireRoot(context);
+    const { releaseUnits } = await import('../units/unit-adoption.ts');
+    const notes = await releaseUnits(context, context.positionals[0] ?? null);
+    for (const note of notes) context.output.message(note);
+    return EXIT.fine;
+  },
+};
+
 export const UNIT_COMMANDS = [
   ...commandsOf('vip', 'ADDRESS', '192.168.1.53'),
   ...commandsOf('failover', 'NAME', 'notes'),
   APPLY_UNITS,
+  RELEASE_UNITS,
 ];

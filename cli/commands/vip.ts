@@ -4,6 +4,7 @@ import { CONNECTION_EXITS } from '../client.ts';
 import { CONTAINER_FLAG, CONTAINER_HELP, UNIT_CONTAINER_HELP } from '../container/container-flags.ts';
 import { STOP_HELP } from '../election/service-flags.ts';
 import { FIRST_FLAG, FOLDER_FLAGS, FOLDER_HELP, UNIT_FOLDER_HELP } from '../folder/folder-flags.ts';
+import { UNIT_FLAG, UNIT_HELP } from '../job/unit-flag.ts';
 import type { Command } from '../parsing/command.ts';
 import { CLIENT_FLAGS } from '../parsing/flags.ts';
 import { EXIT } from '../process/exit.ts';
@@ -21,6 +22,7 @@ export const VIP: Command = {
     'The kernel removes the address before the lease expires, even if bramble is killed or frozen. Without a majority of the servers, no node holds the address.',
     'CMD runs as under bramble elect. It starts when this node has the address, and is terminated before the node gives it up. If CMD exits, the address moves and bramble exits. CMD also receives BRAMBLE_VIP and BRAMBLE_VIP_INTERFACE. The check runs on standbys too, so it must not depend on CMD.',
     STOP_HELP,
+    UNIT_HELP,
     CONTAINER_HELP,
     FOLDER_HELP,
     'With --json, each change is {"address","state"}; state is "standby", "holding", "last-resort" or "released".',
@@ -28,7 +30,7 @@ export const VIP: Command = {
   positionals: [{ name: 'ADDRESS' }],
   child: 'optional',
   allowsBareTerminator: true,
-  flags: [...VIP_FLAGS, CONTAINER_FLAG, ...FOLDER_FLAGS, ...CLIENT_FLAGS],
+  flags: [...VIP_FLAGS, UNIT_FLAG, CONTAINER_FLAG, ...FOLDER_FLAGS, ...CLIENT_FLAGS],
   exits: [EXIT.no, ...CONNECTION_EXITS, EXIT.lockLost],
   exitNotes: [
     '1 another machine has the address, or no interface is in its subnet.',
@@ -52,6 +54,7 @@ export const VIP_ENABLE: Command = {
   details: [
     'Run it as root on every node that can serve the address. It needs the Debian package, and installs iputils-arping if that is missing. The flags and CMD are those of bramble vip.',
     'It saves them in /etc/bramble/vip/ADDRESS.env, enables and starts bramble-vip@ADDRESS, and prints the unit’s first messages. A repeated command replaces the saved flags and CMD, and restarts the unit if they changed. Without flags and CMD, it keeps them. With --json, it prints {"address","unit","file","messages"}.',
+    UNIT_HELP,
     UNIT_CONTAINER_HELP,
     UNIT_FOLDER_HELP,
     'To undo it, run bramble vip disable ADDRESS.',
@@ -60,6 +63,7 @@ export const VIP_ENABLE: Command = {
   child: 'optional',
   flags: [
     ...VIP_FLAGS.map((flag) => ({ ...flag, isFlagOnly: true })),
+    UNIT_FLAG,
     CONTAINER_FLAG,
     ...FOLDER_FLAGS,
     FIRST_FLAG,

@@ -1,5 +1,6 @@
 /** The flag with which a Docker container takes the place of CMD, and its validation. */
 
+import { readUnit } from '../job/unit-flag.ts';
 import { commandName } from '../parsing/arguments.ts';
 import type { Context, Flag } from '../parsing/command.ts';
 import { wrongUsage } from '../process/exit.ts';
@@ -31,6 +32,6 @@ export function readContainer({ command, settings, child }: Context): string | n
   );
 }
 
-/** Whether the command line has a job to run: CMD or a container. */
+/** Whether the command line has a job to run: CMD, a unit or a container. */
 export const runsJob = (context: Context): boolean =>
-  readContainer(context) !== null || context.child !== null;
+  readUnit(context) !== null || readContainer(context) !== null || context.child !== null;

@@ -3,7 +3,8 @@
 import { readFileSync } from 'node:fs';
 import type { Port } from '../installation/ufw.ts';
 import { tryTool } from '../process/system-tool.ts';
-import { unitName } from '../units/description.ts';
+import { listGuards } from '../systemd/guard.ts';
+import { lockOfUnit, unitName } from '../units/description.ts';
 import { enabledUnits, readDescription } from '../units/installed.ts';
 
 const TOOL_TIMEOUT_MS = 3_000;
@@ -44,7 +45,8 @@ export async function findServicePorts(): Promise<Port[]> {
     const id =
       container &&
       (await tryTool('docker', ['inspect', '--format={{.Id}}', container], TOOL_TIMEOUT_MS)).stdout.trim();
-    services.push({ name: unit.name, cgroup: id || unitName(unit) });
+    const adopted = listGuards().find(({ lock }) => lock === lockOfUnit(unit));
+    services.push({ name: unit.name, cgroup: id || adopted?.id || unitName(unit) });
   }
   if (services.length === 0) return [];
   const { stdout } = await tryTool('ss', ['-Hlntup'], TOOL_TIMEOUT_MS);

@@ -77,12 +77,11 @@ function checkFile(
   if (/[\0\uFFFD]/.test(text)) return [warning(ABOUT, `${path} is not UTF-8 text`, 'save it as UTF-8')];
   const entries = parseEnvironmentFile(text);
   const values = new Map(entries.map(({ name, value }) => [name, value]));
-  // A container takes the place of the command, so a grace period has an effect.
-  if (
-    template?.name === 'vip' &&
-    readDescription({ template: 'vip', name: basename(path, '.env') }).container !== null
-  )
-    values.set(template.commandVariable, 'container');
+  if (template?.name === 'vip') {
+    const { unit, container } = readDescription({ template: 'vip', name: basename(path, '.env') });
+    // Either takes the place of the command, so a grace period has an effect.
+    if ((unit ?? container) !== null) values.set(template.commandVariable, 'service');
+  }
   const findings = entries.flatMap((entry) => {
     const problem =
       syntaxProblem(entry, entries) ??

@@ -66,7 +66,7 @@ export async function runElect(
     },
   });
   if (runsJob(context))
-    return supervise(context, { waitMs: startWaitMs(options) }, async (client, supervisor) => {
+    return supervise(context, { waitMs: startWaitMs(options), lock: name }, async (client, supervisor) => {
       const stop = await service.createCandidate(client, supervisor, roleFor(client, supervisor)).run();
       return service.exitCode(stop, supervisor);
     });

@@ -40,7 +40,7 @@ export const STOP_FLAGS: readonly Flag[] = [
 ];
 
 export const STOP_HELP =
-  'To stop the service, bramble sends --stop-signal, and kills it after --stop-timeout, or earlier if the lease ends. Without that timeout, a container gets the longer of --grace and its own stop timeout. CMD then gets --grace, unless you have signalled bramble: in that case it is killed only in a unit with --folder, in time for the final save.';
+  'To stop the service, bramble sends --stop-signal, and kills it after --stop-timeout, or earlier if the lease ends. Without that timeout, a unit or a container gets the longer of --grace and its own stop timeout. CMD then gets --grace, unless you have signalled bramble: in that case it is killed only in a unit with --folder, in time for the final save.';
 
 export interface StopOptions {
   readonly stopSignal: NodeJS.Signals | undefined;
@@ -72,7 +72,7 @@ export function readStopOptions(context: Context): StopOptions {
     wrongUsage(`${commandName(command)}: --${flag} ${problem}${settings.origins(flag)}`);
   for (const flag of ['stop-signal', 'stop-timeout'])
     if (settings.source(flag) === 'flag' && !runsJob(context))
-      throw invalid(flag, 'requires -- CMD or --container');
+      throw invalid(flag, 'requires -- CMD or --container or --unit');
   if (settings.source('holder-wait') === 'flag' && settings.text('folder') === null)
     throw invalid('holder-wait', 'requires --folder');
   const text = settings.text('stop-signal');

@@ -11,6 +11,7 @@ import { readContainer } from '../container/container-flags.ts';
 import { writeUnitFile } from '../health/health-file.ts';
 import type { SupervisedJob } from '../job/job.ts';
 import { PauseError } from '../job/job-pause.ts';
+import { readUnit } from '../job/unit-flag.ts';
 import type { FolderStore, HeldFolder } from '../life-cycle/folder-store.ts';
 import { briefly } from '../life-cycle/pause.ts';
 import { type Impediment, notReady, type Site } from '../life-cycle/resource.ts';
@@ -170,7 +171,7 @@ export class DiskStore implements FolderStore {
       ...takeover,
       logs: new SaveLogs(client, lock, onOutage),
       clock: client.clock,
-      hasOtherUser: readContainer(this.#context) !== null,
+      hasOtherUser: (readUnit(this.#context) ?? readContainer(this.#context)) !== null,
     });
     return {
       saver,

@@ -70,7 +70,7 @@ export function readFolder(context: Context): FolderOptions | null {
     if (other !== undefined) throw invalid(`--${other.name} requires --folder`);
     return null;
   }
-  if (!runsJob(context)) throw invalid('--folder requires -- CMD or --container');
+  if (!runsJob(context)) throw invalid('--folder requires -- CMD or --container or --unit');
   const intervalMs = settings.number('save-interval') as number;
   if (intervalMs < INTERVAL_MS_MIN) throw invalid(`--save-interval must be at least ${INTERVAL_MS_MIN}ms`);
   const path = fromFolder(folder, given);

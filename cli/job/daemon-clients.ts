@@ -35,7 +35,7 @@ export function warnsInAdvance({ command, environment, output }: Context): boole
 export function daemonClientWarning(client: string, takesContainer: boolean): string {
   const advice =
     client === 'systemctl'
-      ? 'Run the service’s own program as CMD instead'
+      ? `Run the service’s own program as CMD instead${takesContainer ? ', or use --unit UNIT' : ''}`
       : takesContainer
         ? 'For a Docker container, use --container NAME instead of CMD'
         : 'A container may then run on two nodes';

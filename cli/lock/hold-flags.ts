@@ -57,11 +57,11 @@ export function readTimeLimit({ command, settings }: Context): number | null {
   );
 }
 
-/** A move of a folder or a container is costly, so a short outage must not cause one, and CMD gets time to write its files. */
+/** A move of a folder, a container or a unit is costly, so a short outage must not cause one, and CMD gets time to write its files. */
 const SLOW_MOVE = { ttlMs: 30_000, graceMs: 5_000 };
 
 const movesSlowly = (settings: Context['settings']): boolean =>
-  ['folder', 'container'].some((flag) => settings.source(flag) !== null);
+  ['folder', 'container', 'unit'].some((flag) => settings.source(flag) !== null);
 
 export function readTtl({ command, settings }: Context): number {
   if (movesSlowly(settings) && settings.source('ttl') === 'default') return SLOW_MOVE.ttlMs;

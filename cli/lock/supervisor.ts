@@ -1,6 +1,6 @@
 /**
  * Runs CMD for every command that takes one. This code runs in the watcher process, which holds the lock and tells the
- * wrapper process (job/wrapper.ts) to start CMD. A container takes the place of both CMD and the wrapper.
+ * wrapper process (job/wrapper.ts) to start CMD. A container or a unit takes the place of both CMD and the wrapper.
  *
  * Invariant: under a lock, CMD runs only between the grant and the end of the lease.
  */
@@ -26,6 +26,7 @@ import { Job, type JobEnd, type JobListeners, type SupervisedJob } from '../job/
 import { connectionVariables, jobVariables } from '../job/job-environment.ts';
 import { JobReporter } from '../job/job-report.ts';
 import { warnIfProcessOne } from '../job/process-one.ts';
+import { readUnit } from '../job/unit-flag.ts';
 import type { CaptureRequest } from '../job/watch-protocol.ts';
 import { WrapperConnection } from '../job/wrapper-connection.ts';
 import type { Context } from '../parsing/command.ts';
@@ -70,10 +71,19 @@ export interface RunResult {
   exitCode(isLost?: boolean): number;
 }
 
-/** Calls `use` with a client and a supervisor for the command line's CMD. `waitMs` limits the wait to connect. */
+interface SuperviseOptions {
+  /** Limits the wait to connect. */
+  readonly waitMs?: number | undefined;
+  /** The client's name. */
+  readonly name?: string;
+  /** The lock that the guard of a --unit names. */
+  readonly lock?: string;
+}
+
+/** Calls `use` with a client and a supervisor for the command line's CMD. */
 export async function supervise(
   context: Context,
-  { waitMs, name = holderName(context) }: { readonly waitMs?: number | undefined; readonly name?: string },
+  { waitMs, name = holderName(context), lock = '' }: SuperviseOptions,
   use: (client: Client, supervisor: Supervisor) => Promise<number>,
 ): Promise<number> {
   const command = `bramble ${context.command.words.join(' ')}`;
@@ -85,7 +95,7 @@ export async function supervise(
     );
   }
   context.outliveStdout();
-  const prepared = await prepareJob(context);
+  const prepared = await prepareJob(context, lock);
   // Ignore signals in this process. A service manager signals every process, so the wrapper also receives and handles
   // them.
   const stopListening = new Signals().listen();
@@ -109,7 +119,12 @@ interface PreparedJob {
   create(listeners: JobListeners, slot: number): SupervisedJob;
 }
 
-async function prepareJob(context: Context): Promise<PreparedJob> {
+async function prepareJob(context: Context, lock: string): Promise<PreparedJob> {
+  const unit = readUnit(context);
+  if (unit !== null) {
+    const { prepareUnitJob } = await import('../systemd/unit-job.ts');
+    return { program: `unit ${unit}`, create: await prepareUnitJob(context, unit, lock) };
+  }
   const container = readContainer(context);
   if (container !== null) {
     const { prepareContainerJob } = await import('../container/container-job.ts');

@@ -93,7 +93,7 @@ async function applyEntry(
   const text = formatDeclared(wanted, entry);
   const hasNewVariables = !isDeepStrictEqual(parseDescription(unit, file), parseDescription(unit, text));
   const [before, after] = [toEntry(present), toEntry(wanted)];
-  const fields = [...DROP_IN_FIELDS, ...(wanted.container === null ? [] : ['grace'])];
+  const fields = [...DROP_IN_FIELDS, ...((wanted.unit ?? wanted.container) === null ? [] : ['grace'])];
   const hasNewDropIn = fields.some((field) => !isDeepStrictEqual(before[field], after[field]));
   const needsRestart = hasNewVariables || hasNewDropIn;
   const outcome = {
@@ -118,10 +118,11 @@ async function applyEntry(
 }
 
 /** The settings that the unit's own process would read, so that the same code validates them. */
-function asUnit(context: Context, { template, settings, container, folder }: Description): Context {
+function asUnit(context: Context, { template, settings, unit, container, folder }: Description): Context {
   const command = findCommand(context.commands, [template === 'vip' ? 'vip' : 'elect']) as Command;
   const flags = new Map(
     Object.entries({
+      ...(unit !== null && { unit }),
       ...(container !== null && { container }),
       ...(folder !== null && { folder: folder.path, 'save-interval': formatDuration(folder.intervalMs) }),
       ...(folder !== null && folder.patterns.length > 0 && { exclude: folder.patterns.join() }),
@@ -139,11 +140,12 @@ async function prepare(
   owner: string,
   { hasNewDropIn, isDryRun }: { hasNewDropIn: boolean; isDryRun: boolean },
 ): Promise<void> {
-  const { template, name, folder, container } = wanted;
+  const { template, name, folder, unit, container } = wanted;
   const own = asUnit(context, wanted);
   // Inventories may declare an address before its program is installed.
-  if (template !== 'vip' && container === null && !hasOwnersCommandLine(wanted)) {
-    if (own.child?.[0] === undefined) throw new Error('the entry has neither a command nor a container');
+  if (template !== 'vip' && (unit ?? container) === null && !hasOwnersCommandLine(wanted)) {
+    if (own.child?.[0] === undefined)
+      throw new Error('the entry has neither a command nor a container nor a unit');
     requireProgram(own.child[0], 'command');
   }
   const options = readServiceOptions(own);

@@ -41,6 +41,8 @@ export interface Description extends UnitId {
   readonly settings: UnitSettings;
   /** The other variables of the .env file, such as those for the command. */
   readonly environment: Readonly<Record<string, string>>;
+  /** The installed systemd service that runs instead of a command. */
+  readonly unit: string | null;
   readonly container: string | null;
   readonly folder: FolderOptions | null;
 }
@@ -134,15 +136,23 @@ export function parseDescription(
     environment: Object.fromEntries(
       Object.entries(variables).filter(([variable]) => !own.includes(variable)),
     ),
+    unit: values('unit').at(-1) ?? null,
     container: values('container').at(-1) ?? null,
     folder: path === undefined ? null : { path, patterns, intervalMs },
   };
 }
 
 /** The command that sets this address or service up. It lacks only `environment`. */
-export function formatEnableCommand({ template, name, settings, container, folder }: Description): string {
+export function formatEnableCommand({
+  template,
+  name,
+  settings,
+  unit,
+  container,
+  folder,
+}: Description): string {
   const { command, ...flags } = settings;
-  const hasJob = command !== undefined || container !== null;
+  const hasJob = command !== undefined || unit !== null || container !== null;
   // A unit ignores these variables, but `enable` refuses their flags.
   const isIdle = (flag: string): boolean =>
     (/^(check-|last-resort)/.test(flag) && flags.check === undefined) ||
@@ -154,6 +164,7 @@ export function formatEnableCommand({ template, name, settings, container, folde
     ...Object.entries(flags)
       .filter(([flag]) => !isIdle(flag))
       .flatMap(([flag, value]) => (flag === 'last-resort' ? [`--${flag}`] : [`--${flag}`, value])),
+    ...(unit === null ? [] : ['--unit', unit]),
     ...(container === null ? [] : ['--container', container]),
     ...(folder === null
       ? []

@@ -3,16 +3,32 @@
 import { existsSync } from 'node:fs';
 import { LocalFolder, type Place } from '../folder/local-folder.ts';
 import { readFirstMark, readMarker } from '../folder/markers.ts';
+import { thisNode } from '../installation/node-config.ts';
+import { requireRoot } from '../installation/units.ts';
 import { print } from '../io/report.ts';
 import type { Context } from '../parsing/command.ts';
 import { CommandError, EXIT } from '../process/exit.ts';
 import { runTool, tryTool } from '../process/system-tool.ts';
-import { type UnitId, unitName } from './description.ts';
+import { listGuards } from '../systemd/guard.ts';
+import { lockOfUnit, type UnitId, unitName } from './description.ts';
 import { INVENTORY_LISTS } from './entry.ts';
-import { hasUnsavedFiles, isFromInventory } from './installed.ts';
+import { hasUnsavedFiles, isEnabled, isFromInventory, settingsFile } from './installed.ts';
 import { requireDescription } from './show.ts';
+import { releaseUnits } from './unit-adoption.ts';
 
 export async function disableUnit(context: Context, id: UnitId): Promise<number> {
+  const lock = lockOfUnit(id);
+  requireRoot(context);
+  // `elect --unit` and `vip --unit` in a terminal leave only a guard.
+  if (
+    !isEnabled(id) &&
+    !thisNode.has(settingsFile(id)) &&
+    listGuards().some((guard) => guard.lock === lock)
+  ) {
+    const result = { name: id.name, unit: null, folder: null, hasUnsavedFiles: false };
+    await print(context, result, (await releaseUnits(context, lock)).join('\n'));
+    return EXIT.fine;
+  }
   const { name, template, folder } = requireDescription(context, id);
   const unit = unitName(id);
   const wasUnsaved = hasUnsavedFiles(id);
@@ -27,6 +43,7 @@ export async function disableUnit(context: Context, id: UnitId): Promise<number>
   const hasNewestFiles = folder !== null && (wasUnsaved || (await isAhead(folder)));
   const lines = [
     `Disabled ${unit}. Its settings stay; to start it again, run: sudo systemctl enable --now ${unit}`,
+    ...(await releaseUnits(context, lock)),
   ];
   if (folder !== null)
     lines.push(

@@ -96,11 +96,8 @@ export function instanceGrants(
   return { flags, unit: [`RequiresMountsFor=${quote(path)}`], service, notes: uid === 0 ? [asRoot] : [] };
 }
 
-/**
- * Adds a container to a folder's grants, or to none. Access to the engine equals root’s rights, and the container's
- * files may belong to any user, so the unit runs as root in its sandbox.
- */
-export function withContainer(instance: Instance, grants: Grants, container: string): Grants {
+/** The settings of a folder's grants, or of none, for a unit that runs as root in its sandbox. */
+function settingsAsRoot(instance: Instance, grants: Grants): string[] {
   const asRoot = [
     ...['DynamicUser=no', 'User=0', 'Group=0', ...SANDBOX],
     ...(instance.template === 'failover' ? ['ProtectHome=read-only'] : []),
@@ -108,12 +105,34 @@ export function withContainer(instance: Instance, grants: Grants, container: str
   ];
   const nameOf = (setting: string): string => setting.slice(0, setting.indexOf('='));
   const ofFolder = grants.service.filter((setting) => !['User', 'Group'].includes(nameOf(setting)));
+  return [...asRoot.filter((setting) => !ofFolder.map(nameOf).includes(nameOf(setting))), ...ofFolder];
+}
+
+/** Adds an installed unit. Neither is ordered after the other: in a shutdown, each stop would wait for the other. */
+export function withUnit(instance: Instance, grants: Grants, unit: string): Grants {
+  return {
+    flags: ['--unit', unit, ...grants.flags],
+    unit: grants.unit,
+    // These paths have the guard and the lease. SIGTERM must not reach the `systemctl` that stops the service.
+    service: [
+      ...settingsAsRoot(instance, grants),
+      'ReadWritePaths=/etc/systemd/system /run',
+      'KillMode=mixed',
+    ],
+    notes: [],
+  };
+}
+
+/**
+ * Adds a container to a folder's grants, or to none. Access to the engine equals root’s rights, and the container's
+ * files may belong to any user, so the unit runs as root in its sandbox.
+ */
+export function withContainer(instance: Instance, grants: Grants, container: string): Grants {
   return {
     flags: ['--container', container, ...grants.flags],
     unit: ['After=docker.service', ...grants.unit],
     service: [
-      ...asRoot.filter((setting) => !ofFolder.map(nameOf).includes(nameOf(setting))),
-      ...ofFolder,
+      ...settingsAsRoot(instance, grants),
       // The shell that kills the container if bramble dies must survive bramble.
       'KillMode=process',
       // `systemctl kill` kills that shell too.
@@ -151,7 +170,7 @@ export function formatDropIn({ template }: Instance, { flags, unit, service }: G
     ...(unit.length === 0 ? [] : ['[Unit]', ...unit, '']),
     '[Service]',
     'ExecStart=',
-    `ExecStart=${[start, ...words, ...(flags[0] === '--container' ? [] : [end])].join(' ')}`,
+    `ExecStart=${[start, ...words, ...(flags[0] === '--container' || flags[0] === '--unit' ? [] : [end])].join(' ')}`,
     ...service,
   ].join('\n')}\n`;
 }

@@ -3,6 +3,7 @@
 import { thisNode } from '../installation/node-config.ts';
 import { requireRoot } from '../installation/units.ts';
 import { print } from '../io/report.ts';
+import { readUnit } from '../job/unit-flag.ts';
 import { readGrace } from '../lock/hold-flags.ts';
 import type { Context, Flag } from '../parsing/command.ts';
 import { parseDuration } from '../parsing/durations.ts';
@@ -21,6 +22,7 @@ import {
 } from './enable.ts';
 import { readDescription, saveSettings, settingsFile } from './installed.ts';
 import { TEMPLATE_TIMES, withFittingGrace } from './times.ts';
+import { adoptUnit, releaseUnits, requireUnadopted } from './unit-adoption.ts';
 
 /** The other settings stay unless they are given, because owners also type them into the file. */
 const REPLACED_FLAGS = ['stop-signal', 'stop-timeout', 'holder-wait'] as const;
@@ -45,6 +47,7 @@ export async function enableFailover(
   const instance = { template: 'failover', name } as const;
   const unit = unitName(instance);
   refuseUnsaved(instance);
+  await requireUnadopted(instance, readUnit(context));
   const { ttl, grace } = { ...TEMPLATE_TIMES, ...readDescription(instance).settings };
   const given = withFittingGrace(givenSettings(context, flags), grace);
   readGrace(context, parseDuration(given.ttl ?? ttl) ?? 0);
@@ -57,14 +60,16 @@ export async function enableFailover(
     saved.dropped.some(({ name }) => name === variableOf('failover', flag)),
   ).map((flag) => `--${flag}`);
   const { isChanged, dropped } = await setDropIn(instance, grants);
+  const notes = [...grants.notes, ...(await adoptUnit(context, instance))];
   const { messages, hasExited } = await startInstance(unit, {
     isChanged: isChanged || saved.isChanged,
     hasSettled: () => false,
     settledMessage: SETTLED,
     waitMs: START_MS_MAX,
   });
+  notes.push(...(await releaseUnits(context, name)));
   const file = thisNode.path(settingsFile(instance));
-  const report = [`Enabled ${unit}, with its settings in ${file}.`, ...grants.notes, ...messages];
+  const report = [`Enabled ${unit}, with its settings in ${file}.`, ...notes, ...messages];
   await print(context, { name, unit, file, messages }, report.join('\n'));
   for (const warning of describeDropped(unit, [...dropped, ...unset]))
     context.output.message(`Warning: ${warning}`);

@@ -12,6 +12,7 @@ import type { FolderOptions } from '../folder/folder-flags.ts';
 import { declareFirst, openFolder, reviewFolder } from '../folder/open-folder.ts';
 import { formatCommandLine } from '../installation/environment-file.ts';
 import { notice } from '../io/report.ts';
+import { readUnit } from '../job/unit-flag.ts';
 import type { Context, Flag } from '../parsing/command.ts';
 import { formatDuration } from '../parsing/durations.ts';
 import { CommandError, EXIT, wrongUsage } from '../process/exit.ts';
@@ -25,9 +26,11 @@ import {
   isInStateDirectory,
   withContainer,
   withStop,
+  withUnit,
 } from './drop-in.ts';
 import { findUnitUser } from './folder-owner.ts';
 import { hasUnsavedFiles, readDescription } from './installed.ts';
+import { verifyUnit } from './unit-adoption.ts';
 
 /** systemd's PATH for services. */
 const UNIT_PATH = '/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin';
@@ -53,13 +56,24 @@ export type UnitOptions = StopOptions &
   Pick<ServiceOptions, 'folder'> &
   Partial<Pick<ServiceOptions, 'graceMs'>>;
 
-/** Checks the container and the folder, and applies --first. */
+/** Checks the unit or the container and the folder, and applies --first. */
 export async function prepareGrants(
   context: Context,
   instance: Instance,
   options: UnitOptions,
 ): Promise<Grants> {
   const { folder, stopTimeoutMs, stopSignal, graceMs } = options;
+  const unit = readUnit(context);
+  if (unit !== null) {
+    const adopted = await verifyUnit(unit);
+    // A running service may write its first file only when it stops.
+    const grants = withUnit(
+      instance,
+      await prepareFolder(context, instance, folder, adopted.isRunning),
+      unit,
+    );
+    return withStop(instance, grants, stopTimeoutMs ?? Math.max(adopted.stopTimeoutMs, graceMs ?? 0), false);
+  }
   const name = readContainer(context);
   const ownTimeoutMs = name === null ? 0 : Math.max(await verifyContainer(instance, name), graceMs ?? 0);
   const ofFolder = await prepareFolder(context, instance, folder);
@@ -100,17 +114,19 @@ async function prepareFolder(
   context: Context,
   instance: Instance,
   folder: FolderOptions | null,
+  mayBeEmpty = false,
 ): Promise<Grants> {
   if (folder === null) return instanceGrants(instance, null);
   // systemd creates the state directory when the unit first starts.
   if (existsSync(folder.path) || !isInStateDirectory(instance, folder.path)) openFolder(context, folder);
-  const runsAsOwner = readContainer(context) === null && !isInStateDirectory(instance, folder.path);
+  const runsAsOwner =
+    (readUnit(context) ?? readContainer(context)) === null && !isInStateDirectory(instance, folder.path);
   const user = runsAsOwner ? await findUnitUser(folder.path) : undefined;
   const grants = instanceGrants(instance, folder, user && (() => user));
   // This refuses a path that a unit cannot express, before anything is changed.
   formatDropIn(instance, grants);
   for (const note of await reviewFolder(context, folder)) notice(context, note);
-  if (context.settings.switch('first')) await declareFirst(context, lockOfUnit(instance), folder, false);
+  if (context.settings.switch('first')) await declareFirst(context, lockOfUnit(instance), folder, mayBeEmpty);
   return grants;
 }
 

@@ -30,6 +30,7 @@ export const isDeclaredFile = (template: Template, file: string): boolean =>
   file.startsWith(template === 'vip' ? ANSIBLE_HEADER : headerOf(template));
 
 export const DROP_IN_FIELDS = [
+  'unit',
   'container',
   'folder',
   'exclude',
@@ -55,6 +56,7 @@ export function toEntry({
   name,
   settings,
   environment,
+  unit,
   container,
   folder,
 }: Description): InventoryEntry {
@@ -66,6 +68,7 @@ export function toEntry({
         setting === 'last-resort' || value,
       ]),
     ),
+    ...(unit !== null && { unit }),
     ...(container !== null && { container }),
     ...(folder !== null && { folder: folder.path }),
     ...(folder !== null && folder.patterns.length > 0 && { exclude: folder.patterns }),
@@ -111,6 +114,7 @@ export function fromEntry(declared: InventoryEntry, present: Description, file: 
     name,
     settings: collectSettings(template, (setting) => textOf(entry[fieldOf(setting)])),
     environment: Object.fromEntries(variables),
+    unit: textOf(entry.unit) || null,
     container: textOf(entry.container) || null,
     folder: hasFolder ? { path, patterns, intervalMs } : null,
   };

@@ -8,6 +8,7 @@ import { parseEnvironmentFile } from '../installation/environment-file.ts';
 import { thisNode } from '../installation/node-config.ts';
 import { requireRoot } from '../installation/units.ts';
 import { print } from '../io/report.ts';
+import { readUnit } from '../job/unit-flag.ts';
 import type { Context } from '../parsing/command.ts';
 import { badConfiguration, CommandError, EXIT } from '../process/exit.ts';
 import { tryTool } from '../process/system-tool.ts';
@@ -23,6 +24,7 @@ import {
   unitHasExited,
 } from '../units/enable.ts';
 import { saveSettings, settingsFile } from '../units/installed.ts';
+import { adoptUnit, releaseUnits, requireUnadopted } from '../units/unit-adoption.ts';
 import { hiddenPaths, unknownPreference } from './mistakes.ts';
 import { checkRequirements, listLinks, requireInterface } from './network.ts';
 import { VIP_FLAGS, type VipOptions } from './vip-flags.ts';
@@ -56,6 +58,7 @@ export async function enableVip(context: Context, options: VipOptions): Promise<
   requireInterface(isOnlyAddress ? links : others, address, device);
   const instance = { template: 'vip', name: address } as const;
   refuseUnsaved(instance);
+  await requireUnadopted(instance, readUnit(context));
   const grants = await prepareGrants(context, instance, options);
   await installArping(context);
   const file = thisNode.path(`vip/${address}.env`);
@@ -67,13 +70,15 @@ export async function enableVip(context: Context, options: VipOptions): Promise<
     ? { isChanged: false, dropped: [] }
     : saveSettings(instance, given, SETTINGS.vip);
   const dropIn = isGiven ? await setDropIn(instance, grants) : { isChanged: false, dropped: [] };
+  const notes = [...grants.notes, ...(await adoptUnit(context, instance))];
   const { messages, hasExited } = await startInstance(unit, {
     isChanged: isChanged || dropIn.isChanged,
     hasSettled: () => hasUnitSettled(address),
     settledMessage: SETTLED_IN_0_11,
     waitMs: START_MS_MAX,
   });
-  const text = [`Enabled ${unit}, with its settings in ${file}.`, ...grants.notes, ...messages].join('\n');
+  notes.push(...(await releaseUnits(context, `vip-${address}`)));
+  const text = [`Enabled ${unit}, with its settings in ${file}.`, ...notes, ...messages].join('\n');
   await print(context, { address, unit, file, messages }, text);
   const warnings = [
     ...dropped.map(

@@ -33,7 +33,7 @@ export async function runVip(context: Context, options: VipOptions): Promise<num
     return service.createCandidate(client, supervisor, role, () => address.variables);
   };
   if (runsJob(context))
-    return supervise(context, { name }, async (client, supervisor) =>
+    return supervise(context, { name, lock: `vip-${options.address}` }, async (client, supervisor) =>
       service.exitCode(await createCandidate(client, supervisor).run(), supervisor),
     );
   context.outliveStdout();

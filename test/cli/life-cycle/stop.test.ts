@@ -1,11 +1,11 @@
 // The stop procedure's timeouts, its flags, and how they reach a unit.
 
 import test from 'ava';
-import { parseTimeSpan } from '#cli/election/own-unit.ts';
 import { stopTimes, withStopTimeout } from '#cli/job/watch-protocol.ts';
 import { step } from '#cli/life-cycle/machine.ts';
 import { type ProgramOptions, ProgramResource, type StopRequest } from '#cli/life-cycle/program-resource.ts';
 import type { Site, Term } from '#cli/life-cycle/resource.ts';
+import { parseTimeSpan } from '#cli/systemd/time-span.ts';
 import { COMMANDS as commands } from '#cli/table.ts';
 import { instanceGrants, withStop } from '#cli/units/drop-in.ts';
 import { runCli } from '../support.ts';

@@ -30,6 +30,7 @@ test('a typed file and a drop-in give the whole description', (t) => {
     ...WEB,
     settings: { ttl: '10s', check: 'test -e "a b"' },
     environment: { SECRET: 'x' },
+    unit: null,
     container: 'box',
     folder,
   });

@@ -51,13 +51,20 @@ export async function use<T>(
   return until(`${service.program} responds`, () => call(holder, otherThan(holder)));
 }
 
+/** Does what `status` advises an owner who does not want the files that a holder wrote after its last save. */
+async function discardNewerFiles(problems: string): Promise<void> {
+  for (const [, path, name] of problems.matchAll(/newer files in (\S+\/newer-\d+) on (pi\d)/g))
+    await bed.on(nodes.find((node) => node.name === name)!, `rm -rf ${path}`);
+}
+
 /** Waits until each service runs once, has two standbys, and is being saved. */
-export async function settled(): Promise<void> {
+export async function settled({ discardsNewerFiles = false } = {}): Promise<void> {
   await until('all services are well', async () => {
     const rows = JSON.parse(await bed.on(nodes[0]!, 'bramble status --json')).services as Record<
       string,
       string[]
     >[];
+    if (discardsNewerFiles) await discardNewerFiles(JSON.stringify(rows));
     const well = rows.filter(({ problems, standbys }) => problems?.length === 0 && standbys?.length === 2);
     const isSingle = services.every(({ program }) => census.nodesOf(program).length === 1);
     if (well.length !== services.length || !isSingle) throw new Error(JSON.stringify(rows));

@@ -1,4 +1,4 @@
-import { readFileSync } from 'node:fs';
+import { execFileSync } from 'node:child_process';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { ExecutionContext } from 'ava';
@@ -36,11 +36,12 @@ const PROMISE_MS = 5_000;
 const INTACT = 'ok:0,ok:0';
 
 let broker: string;
+let rounds = 0;
 
-/** The recipe's blocks for the first node and for the others. */
+/** The blocks for the first node and for the others in the recipe of release 0.12.0, which runs Mosquitto as a command. */
 function recipe(): string[] {
-  const page = readFileSync(join(ROOT, 'docs/recipes/stateful-service.md'), 'utf8');
-  return [...page.matchAll(/^```sh\n(.*?)^```/gms)].map(([, code]) =>
+  const page = execFileSync('git', ['show', 'b2578a75:docs/recipes/stateful-service.md'], { cwd: ROOT });
+  return [...String(page).matchAll(/^```sh\n(.*?)^```/gms)].map(([, code]) =>
     code!.replaceAll('192.168.1.83', broker),
   );
 }
@@ -56,7 +57,9 @@ const routes = (node: TestNode, verb: string): Promise<string> =>
   );
 
 /** Each fault resolves to the function that ends it. */
-const FAULTS: Record<string, (node: TestNode) => Promise<() => unknown>> = {
+export type Faults = Record<string, (node: TestNode) => Promise<() => unknown>>;
+
+export const FAULTS: Faults = {
   async 'planned move'(node) {
     await bed.on(node, `systemctl stop ${units()}`);
     return () => bed.on(node, `systemctl start ${units()}`);
@@ -91,7 +94,7 @@ async function savedTwice({ lock }: Service, node: TestNode): Promise<void> {
   await bed.on(node, `bramble kv watch _bramble/folders/${lock} | grep -m1 savedAt`);
 }
 
-async function installClients(node: TestNode): Promise<void> {
+export async function installClients(node: TestNode): Promise<void> {
   const scripts = ['sqlite-writer', 'dhcp-client'];
   copyTo(
     node,
@@ -193,11 +196,13 @@ async function addServices(): Promise<void> {
 /** Injects one fault, and checks the services that it moves. `required` has the items that each must have. */
 async function takeOver(
   t: ExecutionContext,
-  round: number,
+  faults: Faults,
   victim: TestNode,
   required: ReadonlyMap<Service, string[]>,
 ): Promise<Service[]> {
-  const [fault, inject] = Object.entries(FAULTS)[round % Object.keys(FAULTS).length]!;
+  const round = rounds++;
+  const [fault, inject] = Object.entries(faults)[round % Object.keys(faults).length]!;
+  const isPlanned = fault === 'planned move' || fault === 'reboot';
   const store = (item: string) =>
     Promise.all(
       services.map((service) => use(service, (holder, other) => service.store(item, holder, other))),
@@ -212,7 +217,9 @@ async function takeOver(
   const saves = () => Promise.all(moved.map((service) => savedBy(service, otherThan(victim))));
   const before = await saves();
   await heal();
-  await settled();
+  // The victim's newer files become a copy once the new holder has saved.
+  await store(`healed${round}`);
+  await settled({ discardsNewerFiles: !isPlanned });
   t.true(
     (await saves()).every((token, at) => token >= before[at]!),
     'the former holder has not saved again',
@@ -222,7 +229,8 @@ async function takeOver(
     const items = required.get(service)!;
     items.push(
       `early${round}`,
-      ...(fault === 'planned move' || !moved.includes(service) ? [`late${round}`] : []),
+      `healed${round}`,
+      ...(isPlanned || !moved.includes(service) ? [`late${round}`] : []),
     );
     const missing = items.slice(-service.itemsMax).filter((item) => !lists[at]!.includes(item));
     t.deepEqual(missing, [], `${service.program} after ${fault} ${round} of ${victim.name}`);
@@ -244,7 +252,7 @@ async function addContainer(): Promise<void> {
   watch([sqlite('sqlite')]);
 }
 
-async function takeOverEach(t: ExecutionContext, takeovers: number): Promise<void> {
+export async function takeOverEach(t: ExecutionContext, takeovers: number, faults = FAULTS): Promise<void> {
   await settled();
   const counts = new Map(services.map((service) => [service, 0]));
   const required = new Map(services.map((service) => [service, []]));
@@ -252,7 +260,7 @@ async function takeOverEach(t: ExecutionContext, takeovers: number): Promise<voi
     t.timeout(STEP_TIMEOUT_MS);
     const [service, count] = [...counts].sort((a, b) => a[1] - b[1])[0]!;
     if (count >= takeovers) return t.log(`${round} faults, ${census.samples} samples`);
-    for (const moved of await takeOver(t, round, await holderOf(service), required))
+    for (const moved of await takeOver(t, faults, await holderOf(service), required))
       counts.set(moved, counts.get(moved)! + 1);
   }
 }

@@ -134,7 +134,10 @@ def missing_feature(unit: Unit, version: str) -> str | None:
     release = release_of(version)
     if release < TEMPLATES[unit.template][1]:
         return f"bramble-{unit.template}@"
-    flag = re.search(r" (--folder|--container)[ =]", unit.properties.get("ExecStart", "").split(" -- ")[0])
+    flags = unit.properties.get("ExecStart", "").split(" -- ")[0]
+    if re.search(" --unit[ =]", flags) and release < (0, 13) and release != release_of(installed_version()):
+        return "--unit"
+    flag = re.search(r" (--folder|--container)[ =]", flags)
     if flag and release < (0, 12):
         return flag[1]
     has_command = re.search(r"""(?m)^\s*VIP_COMMAND=["' ]*[^"'\s]""", unit.text())
@@ -146,10 +149,10 @@ def undeclared(units: list[Unit], declared: list[str]) -> list[Unit]:
 
 
 def is_declared_drop_in(settings: str, drop_in: str) -> bool:
-    """False if the drop-in has a folder or a container that the owner has set by hand."""
+    """False if the drop-in has a folder, a unit or a container that the owner has set by hand."""
     fields = "".join(re.findall(r"(?m)^# The entry has:(.*)", settings))
-    declared = set(re.findall(r" (container|folder|stop_)", fields))
-    return bool(declared) and declared.issuperset(re.findall(r" --(container|folder) ", drop_in))
+    declared = set(re.findall(r" (unit|container|folder|stop_)", fields))
+    return bool(declared) and declared.issuperset(re.findall(r" --(unit|container|folder) ", drop_in))
 
 
 def plan(declaration: Json) -> tuple[list[str], list[str]]:
@@ -191,6 +194,15 @@ def record(_: Json) -> Json:
     return {"problems": [], "rows": read_baseline(list_units())}
 
 
+def release_adopted(units: list[Unit]) -> list[str]:
+    """Removes the guards of the installed services that these units no longer run. Returns what the owner must know."""
+    if not any(SYSTEM.glob("*.service.d/zz-bramble-guard.conf")):
+        return []
+    locks = [f"vip-{unit.name}" if unit.template == "vip" else unit.name for unit in units if unit.template != "work"]
+    results = [subprocess.run(["bramble", "release-units", lock], capture_output=True, encoding="utf-8", check=False) for lock in locks]
+    return [line for result in results for line in result.stderr.splitlines()]
+
+
 def remove(request: Json) -> Json:
     """Disables the units that have left the inventory. Their folders, their saves and the owner's drop-ins stay."""
     units = undeclared(list_units(), request["declared"])
@@ -204,7 +216,7 @@ def remove(request: Json) -> Json:
             run("rmdir", str(unit.drop_in.parent))
             run("systemctl", "daemon-reload")
         unit.file.unlink()
-    return {"problems": [], "changed": [unit.id for unit in units]}
+    return {"problems": [], "changed": [unit.id for unit in units], "notes": release_adopted(units)}
 
 
 def is_served(row: Json | None) -> bool:
@@ -272,8 +284,9 @@ def restart(request: Json) -> Json:
     before = request.get("rows") or (read_baseline(due) if due else [])
     if changed:
         run("systemctl", "restart", "--", *changed)
+    notes = release_adopted([unit for unit in units if unit.id in reconfigured])
     watched = [unit for unit in units if unit.id in changed or (request.get("rows") and unit.is_in_use())]
-    return {"problems": unsaved + await_services(request, before, watched, reconfigured), "changed": changed}
+    return {"problems": unsaved + await_services(request, before, watched, reconfigured), "changed": changed, "notes": notes}
 
 
 ACTIONS = {"check": check, "record": record, "remove": remove, "restart": restart}
@@ -281,4 +294,4 @@ ACTIONS = {"check": check, "record": record, "remove": remove, "restart": restar
 
 def main(encoded: str) -> None:
     request = json.loads(base64.b64decode(encoded))
-    print(json.dumps({"changed": [], **ACTIONS[request["action"]](request)}))
+    print(json.dumps({"changed": [], "notes": [], **ACTIONS[request["action"]](request)}))

@@ -80,6 +80,7 @@ argument_specs:
           ttl: { type: str, description: How long a dead node blocks the address. }
           interface: { type: str, description: The network interface. }
           client_name: { type: str, description: The holder's name. }
+          unit: { type: str, description: The name of an installed systemd service that runs instead of a command. }
           container: { type: str, description: The name of an existing Docker container that runs instead of a command. }
           folder: { type: str, description: The absolute path of a folder that follows the service. }
           owner: { type: str, description: "The USER or USER:GROUP for whom a missing folder is created." }
@@ -92,7 +93,7 @@ argument_specs:
           environment: { type: dict, description: Further variables for the unit. }
       bramble_services:
         description: >-
-          The services without an address that this node can run. Each entry has a `name`, and a `command` or a `container`. It may
+          The services without an address that this node can run. Each entry has a `name`, and a `unit`, `command` or `container`. It may
           have the flags of `bramble failover enable` with underscores, such as `folder` and `stop_signal`, an `owner` for a missing
           folder, and an `environment`. `first` names a node.
         type: list
@@ -108,6 +109,7 @@ argument_specs:
           command: { type: str, description: A command that runs while the node holds the service. It is split as by systemd. }
           grace: { type: str, description: The time between SIGTERM and SIGKILL for the command. }
           ttl: { type: str, description: How long a dead node blocks the service. }
+          unit: { type: str, description: The name of an installed systemd service that runs instead of a command. }
           container: { type: str, description: The name of an existing Docker container that runs instead of a command. }
           folder: { type: str, description: The absolute path of a folder that follows the service. }
           owner: { type: str, description: "The USER or USER:GROUP for whom a missing folder is created." }

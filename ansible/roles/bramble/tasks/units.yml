@@ -19,6 +19,11 @@
       patience: "{{ bramble_patience }}"
       force: "{{ bramble_only_warns }}"
 
+- name: Report the adopted units that bramble no longer runs
+  ansible.builtin.debug:
+    msg: "{{ (bramble_units.stdout | from_json).notes }}"
+  when: bramble_units is not skipped and (bramble_units.stdout | from_json).notes | length > 0
+
 - name: Report the services that are at risk
   ansible.builtin.debug:
     msg: >-

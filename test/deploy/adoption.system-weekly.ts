@@ -1,0 +1,3 @@
+import { defineAdoptionTests } from './folders/adoption.ts';
+
+defineAdoptionTests(10);

@@ -1,0 +1,170 @@
+// `--unit` with a service that does its best to outlive its lease.
+
+import type { TestNode } from '../support/nodes/bed.ts';
+import {
+  bed,
+  census,
+  holderOf,
+  nodes,
+  onAll,
+  otherThan,
+  settled,
+  step,
+  until,
+  useCluster,
+  watch,
+} from './folders/cluster.ts';
+import type { Service } from './folders/services.ts';
+
+const SERVICE = { program: 'stubborn', lock: 'app', unit: 'bramble-failover@app' } as Service;
+const ENABLE = 'bramble failover enable app --unit app --ttl 10s --stop-timeout 3s';
+
+/** systemd restarts it for ever, and leaves its child behind. Its stop command hangs while /run/hangs exists. */
+const FILES = {
+  'app.service': `[Unit]\nStartLimitIntervalSec=0\n[Service]\nUser=pi\nRestart=always\nRestartSec=1s\nKillMode=process
+TimeoutStopSec=infinity\nExecStart=/bin/sh -c "[ ! -e /run/fails ] || exit 7; setsid stubborn 1d & exec stubborn 1d"
+ExecStop=/bin/sh -c "[ ! -e /run/hangs ] || sleep 1d"\n[Install]\nWantedBy=multi-user.target`,
+  'app.socket': '[Socket]\nListenStream=7950\n[Install]\nWantedBy=sockets.target',
+  'app.timer': '[Timer]\nOnActiveSec=0\nAccuracySec=1us',
+  'dependent.service':
+    '[Unit]\nRequires=app.service\nAfter=app.service\n[Service]\nType=oneshot\nExecStart=true',
+};
+
+const installApp = (node: TestNode): Promise<string> =>
+  bed.on(
+    node,
+    `set -e; cp /usr/bin/sleep /usr/local/bin/stubborn; cd /etc/systemd/system
+    ${Object.entries(FILES)
+      .map(([name, text]) => `echo '${text}' >${name}`)
+      .join('\n')}
+    systemctl enable --now app.socket app.service`,
+  );
+
+const shows = (node: TestNode, line: string, text: string): Promise<string> =>
+  until(`${line} shows "${text}"`, () => bed.on(node, `${line} | grep '${text}'`));
+
+useCluster(['iputils-arping'], installApp);
+
+step('enable takes a running unit over, and a repeated command leaves it running', async (t) => {
+  for (const node of nodes) await bed.on(node, ENABLE);
+  watch([SERVICE]);
+  await settled();
+  const holder = await holderOf(SERVICE);
+  const before = await bed.on(holder, 'systemctl show --property=InvocationID app');
+  await bed.on(holder, ENABLE);
+  t.regex(
+    (await bed.ssh(holder, 'bramble failover enable other --unit app')).stderr,
+    /already runs under "app"/,
+  );
+  t.regex((await bed.ssh(holder, 'bramble elect other --unit app')).stderr, /another bramble process/);
+  t.is(await bed.on(holder, 'systemctl show --property=InvocationID app'), before);
+  t.regex(await bed.on(holder, 'bramble failover show app'), / --unit app$/m);
+  t.regex(await bed.on(holder, 'bramble inventory'), /unit"?: "?app/);
+});
+
+step('nothing starts the unit on a standby, which can still take over', async (t) => {
+  const holder = await holderOf(SERVICE);
+  const standby = otherThan(holder);
+  await bed.on(
+    standby,
+    `set -e; systemctl start app dependent app.timer; bash -c ': </dev/tcp/127.0.0.1/7950'`,
+  );
+  await shows(standby, 'journalctl --unit=app', 'held-by-this-node');
+  await bed.on(holder, `bramble move app ${standby.name}`);
+  t.is(await holderOf(SERVICE, holder), standby);
+  await settled();
+});
+
+step('the holder keeps the unit through a restart and a crash, and passes it on after a stop', async (t) => {
+  const holder = await holderOf(SERVICE);
+  await bed.on(
+    holder,
+    'systemctl stop app.socket app.timer; systemctl restart app && systemctl kill --signal=KILL app',
+  );
+  await shows(holder, 'systemctl show --property=NRestarts app', '=1');
+  await settled();
+  t.is(await holderOf(SERVICE), holder);
+  await bed.on(holder, 'systemctl stop app');
+  await holderOf(SERVICE, holder);
+  await settled();
+});
+
+for (const [fault, heal] of [
+  ['stop', 'start'],
+  ['freeze', 'thaw'],
+  ['kill --signal=KILL', 'start'],
+])
+  step(
+    `after systemctl ${fault} of bramble, the unit is gone in time although its stop command hangs`,
+    async (t) => {
+      const holder = await holderOf(SERVICE);
+      await bed.ssh(holder, `touch /run/hangs; systemctl ${fault} ${SERVICE.unit}`);
+      const next = await holderOf(SERVICE, holder);
+      await bed.on(holder, 'rm /run/hangs; systemctl start app');
+      t.deepEqual(census.nodesOf('stubborn'), [next.name]);
+      await bed.on(holder, `systemctl ${heal} ${SERVICE.unit}`);
+      await settled();
+    },
+  );
+
+step('a standby restores a removed guard, and is not ready without its unit', async () => {
+  const standby = otherThan(await holderOf(SERVICE));
+  await bed.on(standby, 'systemctl stop app.socket app.timer; systemctl revert app');
+  await shows(standby, 'systemctl show --property=ExecCondition app', 'bramble-leases');
+  await bed.on(standby, 'mv /etc/systemd/system/app.service /srv; systemctl daemon-reload');
+  await shows(
+    standby,
+    'bramble status',
+    `${standby.name} is not ready: unit app cannot run: systemd has no such unit`,
+  );
+  await bed.on(standby, 'mv /srv/app.service /etc/systemd/system; systemctl daemon-reload');
+  await settled();
+});
+
+step('a unit that systemd restarts for ever is reported as failing, with its exit code', async () => {
+  await onAll('touch /run/fails');
+  await bed.ssh(await holderOf(SERVICE), 'systemctl restart app');
+  await shows(nodes[0]!, 'bramble status', 'has failed at .* with exit code 7');
+  await onAll('rm /run/fails');
+  await settled();
+});
+
+step('disable leaves the unit and its socket off, and prints the command that restores them', async (t) => {
+  const outputs = await onAll('bramble failover disable app');
+  t.deepEqual(census.nodesOf('stubborn'), []);
+  const states = 'systemctl is-enabled app app.socket | xargs';
+  t.is(await bed.on(nodes[0]!, states), 'disabled disabled\n');
+  await bed.on(nodes[0]!, /off at boot.* run: (.*)/.exec(outputs[0]!)![1]!);
+  t.is(await bed.on(nodes[0]!, states), 'enabled enabled\n');
+  t.is(await holderOf(SERVICE), nodes[0]!);
+});
+
+step('elect in a terminal leaves its guard, which disable removes', async (t) => {
+  const node = nodes[0]!;
+  await bed.on(
+    node,
+    'systemctl stop app.socket app; pkill stubborn; bramble elect trial --unit app >trial.log 2>&1 & echo $! >pid',
+  );
+  await shows(node, 'systemctl is-active app', '^active');
+  await bed.on(node, 'kill $(cat pid); tail --pid=$(cat pid) -f /dev/null; systemctl start app');
+  t.deepEqual(census.nodesOf('stubborn'), []);
+  await bed.on(node, 'bramble failover disable trial && systemctl start app');
+  t.is(await holderOf(SERVICE), node);
+});
+
+step('an inventory’s entry adopts the unit, and a second run changes nothing', async (t) => {
+  const declaration = {
+    host: 'pi1',
+    isDryRun: false,
+    vip: [],
+    work: [],
+    failover: [{ name: 'declared', unit: 'app' }],
+  };
+  const apply = `echo '${JSON.stringify(declaration)}' | bramble apply-units`;
+  for (const node of nodes) {
+    await bed.on(node, `${apply} && systemctl start bramble-failover@declared`);
+    await shows(node, 'cat /run/bramble-failover/declared/state', 'holding\\|standby');
+  }
+  await settled();
+  t.like(JSON.parse(await bed.on(nodes[0]!, apply)), [{ isChanged: false }]);
+});
