@@ -1,7 +1,7 @@
 /** `bramble failover enable`: `bramble elect` as a systemd unit. */
 
 import { NAME_PATTERN } from '../../core/base/limits.ts';
-import { CONTAINER_FLAG, runsJob, UNIT_CONTAINER_HELP } from '../container/container-flags.ts';
+import { ADOPT_FLAG, CONTAINER_FLAG, runsJob, UNIT_CONTAINER_HELP } from '../container/container-flags.ts';
 import { PREFER_FLAGS, readPreferredNode } from '../election/prefer-flags.ts';
 import { readStopOptions, STOP_FLAGS } from '../election/service-flags.ts';
 import { FIRST_FLAG, FOLDER_FLAGS, readFolder, UNIT_FOLDER_HELP } from '../folder/folder-flags.ts';
@@ -37,6 +37,7 @@ export const FAILOVER_ENABLE: Command = {
     ...SAVED_FLAGS.map((flag) => ({ ...flag, isFlagOnly: true })),
     UNIT_FLAG,
     CONTAINER_FLAG,
+    ADOPT_FLAG,
     ...FOLDER_FLAGS,
     FIRST_FLAG,
     ...CLIENT_FLAGS.filter(({ name }) => name === 'json'),

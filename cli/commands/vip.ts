@@ -1,7 +1,12 @@
 /** `bramble vip`: a virtual IP address. */
 
 import { CONNECTION_EXITS } from '../client.ts';
-import { CONTAINER_FLAG, CONTAINER_HELP, UNIT_CONTAINER_HELP } from '../container/container-flags.ts';
+import {
+  ADOPT_FLAG,
+  CONTAINER_FLAG,
+  CONTAINER_HELP,
+  UNIT_CONTAINER_HELP,
+} from '../container/container-flags.ts';
 import { STOP_HELP } from '../election/service-flags.ts';
 import { FIRST_FLAG, FOLDER_FLAGS, FOLDER_HELP, UNIT_FOLDER_HELP } from '../folder/folder-flags.ts';
 import { UNIT_FLAG, UNIT_HELP } from '../job/unit-flag.ts';
@@ -65,6 +70,7 @@ export const VIP_ENABLE: Command = {
     ...VIP_FLAGS.map((flag) => ({ ...flag, isFlagOnly: true })),
     UNIT_FLAG,
     CONTAINER_FLAG,
+    ADOPT_FLAG,
     ...FOLDER_FLAGS,
     FIRST_FLAG,
     ...CLIENT_FLAGS.filter(({ name }) => name === 'json'),

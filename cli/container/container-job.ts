@@ -8,11 +8,12 @@
 import process from 'node:process';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { nodeClock } from '../../core/node/clock.ts';
-import type { JobEnd, JobListeners, SupervisedJob } from '../job/job.ts';
+import type { JobEnd, JobListeners, RunAs, SupervisedJob } from '../job/job.ts';
 import { signalProcess } from '../job/job-guard.ts';
 import { JobPauser, notRunningError } from '../job/job-pause.ts';
 import { trimHeapPeriodically } from '../job/trim-heap.ts';
 import type { JobLease } from '../job/watch-protocol.ts';
+import { briefly } from '../life-cycle/pause.ts';
 import type { StopRequest } from '../life-cycle/program-resource.ts';
 import type { Context } from '../parsing/command.ts';
 import { EXIT } from '../process/exit.ts';
@@ -22,10 +23,14 @@ import { untilAborted } from '../process/stop-signal.ts';
 import { Container } from './container.ts';
 import { ContainerRun, type RunOutcome } from './container-run.ts';
 import type { ContainerState } from './engine.ts';
+import { reviewMounts } from './mounts.ts';
 
 const INSPECT_INTERVAL_MS = 5_000;
-/** The grace period of a container that runs without the lock. */
-const STRAY_GRACE_MS = 5_000;
+const RESUBSCRIBE_MS = 1_000;
+/** The grace period of a container that someone starts on a standby. It is a second copy, whose files do not count. */
+const STRAY_GRACE_MS = 1_000;
+/** What `docker stop` gives a container without a stop timeout. */
+const DOCKER_STOP_MS = 10_000;
 
 /** Checks the container, and stops it if it runs. Resolves to a function that creates its job. */
 export async function prepareContainerJob(
@@ -33,31 +38,52 @@ export async function prepareContainerJob(
   name: string,
 ): Promise<(listeners: JobListeners) => SupervisedJob> {
   const container = new Container(name, context.environment.DOCKER_HOST);
-  // A unit stands by as not ready instead of exiting, so that `status` can say why.
-  const problem = await container.reserve().then(
-    () => null,
-    (error: Error) =>
-      context.environment.BRAMBLE_UNIT === undefined ? container.refuse(error) : error.message,
-  );
-  if (problem === null) await stopIfRunning(context, container, await container.inspect().catch(() => null));
+  const isUnit = context.environment.BRAMBLE_UNIT !== undefined;
+  let problem: string | null = null;
+  try {
+    await container.reserve();
+    const state = await container.inspect();
+    // A command leaves alone what it refuses. On a unit's node, a restart policy may have started a second copy at boot.
+    if (!isUnit) container.requireSuitable(state);
+    await stopCleanly(context, container, state);
+    container.requireSuitable(state);
+  } catch (error) {
+    // A unit stands by as not ready instead of exiting, so that `status` can say why.
+    if (!isUnit) container.refuse(error);
+    problem = (error as Error).message;
+  }
   return (listeners) => new ContainerJob(context, container, listeners, problem);
 }
 
+/** A container that ran before this process may have the service's only files, as when it is adopted. */
+async function stopCleanly(context: Context, container: Container, state: ContainerState): Promise<void> {
+  const { settings, output } = context;
+  const ownMs = Math.max(state.stopTimeoutMs || DOCKER_STOP_MS, settings.number('grace') ?? 0);
+  // After another signal than the container's own, the engine would apply a restart policy.
+  const signal = state.restartPolicy === null ? settings.text('stop-signal')?.trim() : undefined;
+  if (await stopIfRunning(context, container, state, settings.number('stop-timeout') ?? ownMs, signal))
+    output.message(`Warning: container ${container.name} did not stop in time, so it was killed`);
+}
+
+/** Resolves to whether it had to be killed. */
 async function stopIfRunning(
   { output }: Context,
   container: Container,
-  state: ContainerState | null,
-): Promise<void> {
-  if (state === null || state.pid === null) return;
+  { id, pid }: ContainerState,
+  timeoutMs: number,
+  signal?: string,
+): Promise<boolean> {
+  if (pid === null) return false;
   output.message(`Stopping container ${container.name}, because this node does not hold the lock`);
-  const killAtMs = nodeClock.now() + STRAY_GRACE_MS;
+  const killAtMs = nodeClock.now() + timeoutMs;
   const onStuck = (): void =>
     output.message(`Container ${container.name} is still running and cannot be killed`);
-  await container.stop({
-    id: state.id,
+  return container.stop({
+    id,
     started: Promise.resolve(),
     timeoutAtMs: killAtMs,
     killAtMs: () => killAtMs,
+    signal,
     onStuck,
   });
 }
@@ -79,6 +105,9 @@ class ContainerJob implements SupervisedJob {
   #stopSignal: NodeJS.Signals | null = null;
   /** The result of the last inspection. */
   #problem: string | null;
+  /** Aborted when the next inspection must not wait for its interval. */
+  #inspectionDue = new AbortController();
+  #onInspected: (state: ContainerState) => void = () => {};
 
   constructor(context: Context, container: Container, listeners: JobListeners, problem: string | null) {
     this.#problem = problem;
@@ -94,14 +123,33 @@ class ContainerJob implements SupervisedJob {
     this.#stopListening = received.listen();
     trimHeapPeriodically(() => this.#run?.terminateAtMs ?? null);
     void this.#inspectPeriodically();
+    void this.#watchStarts();
   }
 
   get ownStopTimeoutMs(): number {
-    return this.#container.stopTimeoutMs;
+    return this.#container.lastState?.stopTimeoutMs ?? 0;
   }
 
   findProblem(): string | null {
     return this.#problem && `container ${this.#container.name} cannot run: ${this.#problem}`;
+  }
+
+  async readRunAs(): Promise<RunAs | null> {
+    await briefly(nodeClock, this.#container.inspect());
+    return this.#container.lastState?.runAs ?? null;
+  }
+
+  /** Nothing waits for a review, because a mount's network file system may hang. */
+  watchMounts(folder: string, listener: (problem: string | null) => void): void {
+    let [isReviewing, soundId] = [false, ''];
+    this.#onInspected = async ({ id, mounts }) => {
+      if (isReviewing || id === soundId) return;
+      isReviewing = true;
+      const review = await reviewMounts(this.#container, mounts, folder).catch(() => null);
+      [isReviewing, soundId] = [false, review?.problem === null ? id : ''];
+      if (review !== null) listener(review.problem);
+    };
+    if (this.#container.lastState !== null) this.#onInspected(this.#container.lastState);
   }
 
   async run({ ttlMs, graceMs = null, deadlineMs, stopSignal }: JobLease): Promise<JobEnd> {
@@ -189,16 +237,28 @@ class ContainerJob implements SupervisedJob {
     return { ...end, exit: EXIT.no };
   }
 
+  async #watchStarts(): Promise<void> {
+    const [{ engine, name }, { signal }] = [this.#container, this.#closed];
+    do await engine.watchStarts(name, signal, () => this.#inspectionDue.abort()).catch(() => {});
+    while (await sleep(RESUBSCRIBE_MS, true, { signal, ref: false }).catch(() => false));
+  }
+
   /** Notices what the owner or an updater has done meanwhile, such as `docker compose up` on a standby. */
   async #inspectPeriodically(): Promise<void> {
-    const { signal } = this.#closed;
-    while (await sleep(INSPECT_INTERVAL_MS, true, { signal, ref: false }).catch(() => false)) {
+    for (;;) {
+      const { signal } = this.#inspectionDue;
+      await sleep(INSPECT_INTERVAL_MS, undefined, { signal, ref: false }).catch(() => {});
+      if (this.#closed.signal.aborted) return;
+      this.#inspectionDue = new AbortController();
       const runCount = this.#run === null ? this.#runCount : null;
       try {
         await this.#container.reserve();
         const state = await this.#container.inspect();
+        this.#onInspected(state);
         if (runCount === this.#runCount) {
-          this.#idle = this.#idle.then(() => stopIfRunning(this.#context, this.#container, state));
+          this.#idle = this.#idle.then(async () => {
+            await stopIfRunning(this.#context, this.#container, state, STRAY_GRACE_MS);
+          });
           await this.#idle;
         }
         this.#container.requireSuitable(state);

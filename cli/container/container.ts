@@ -28,15 +28,15 @@ export interface StopOptions {
   readonly timeoutAtMs: number;
   readonly killAtMs: () => number;
   /** Replaces the container's own stop signal. */
-  readonly signal?: NodeJS.Signals | undefined;
+  readonly signal?: string | undefined;
   readonly onStuck: (processes: readonly ListedProcess[]) => void;
 }
 
 export class Container {
   readonly name: string;
   readonly engine: Engine;
-  /** Its stop timeout at the last inspection. */
-  stopTimeoutMs = 0;
+  /** The result of the last inspection that succeeded. */
+  lastState: ContainerState | null = null;
   #isReserved = false;
 
   /** Throws a configuration error if this process could not stop any container. */
@@ -58,16 +58,14 @@ export class Container {
     throw badConfiguration(`Cannot run container ${this.name}: ${error.message}`);
   }
 
-  /** Throws a ContainerError unless the engine is on this machine, and the container is suitable. */
+  /** Throws a ContainerError unless the engine is on this machine, and has the container. */
   async verify(): Promise<ContainerState> {
     const machine = await this.engine.machine();
     if (machine.hostname !== hostname() || machine.kernel !== release())
       throw new ContainerError(
         `the engine runs on another machine (${machine.hostname}), where bramble could not stop a container`,
       );
-    const state = await this.inspect();
-    this.requireSuitable(state);
-    return state;
+    return this.inspect();
   }
 
   /**
@@ -86,14 +84,14 @@ export class Container {
 
   async inspect(): Promise<ContainerState> {
     const state = await this.engine.inspect(this.name);
-    this.stopTimeoutMs = state.stopTimeoutMs;
+    this.lastState = state;
     return state;
   }
 
   requireSuitable({ restartPolicy, isRemovedOnExit }: ContainerState): void {
     if (restartPolicy !== null)
       throw new ContainerError(
-        `its restart policy "${restartPolicy}" lets Docker start it on a standby. Remove that with: docker update --restart no ${this.name}`,
+        `its restart policy "${restartPolicy}" lets Docker start it on a standby. Pass --adopt to the enable command, or remove it with: docker update --restart no ${this.name}`,
       );
     if (isRemovedOnExit)
       throw new ContainerError('Docker would delete it when it stops. Create it again without --rm');

@@ -57,6 +57,11 @@ export class SupervisedProgram implements Program, Participant {
     return findStartProblem(this.name, context, folder);
   }
 
+  watchWarning(listener: (warning: string | null) => void): void {
+    const { supervisor, folder } = this.#options;
+    if (folder !== null) supervisor.job.watchMounts?.(folder, listener);
+  }
+
   /** A wrapper that was suspended reports the end of the previous run late. */
   async standBy(): Promise<void> {
     await this.#options.supervisor.job.whenIdle();

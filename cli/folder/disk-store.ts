@@ -26,6 +26,7 @@ import { DamageError, FOLDER_BYTES_MAX, ROOT } from './format.ts';
 import { ChangedError, LimitError, type LocalFolder } from './local-folder.ts';
 import { overruleFirstMark, readFirstMark, readMarker } from './markers.ts';
 import { openFolder } from './open-folder.ts';
+import { type Owners, readContainerOwners } from './owners.ts';
 import { findLackOfRoom } from './restore.ts';
 import { SaveLogs } from './save-logs.ts';
 import { Saver } from './saver.ts';
@@ -143,9 +144,11 @@ export class DiskStore implements FolderStore {
     const [folder, head] = [this.#folder, this.#head];
     if (head === null || !isOutdated(await readMarker(folder), head) || (await findLackOfRoom(folder, head)))
       return;
-    await catchUp({ client, folder, signal, report: notice }, head).catch(() => {
-      if (!signal.aborted) this.#catchUpAfterMs = client.clock.now() + CATCH_UP_RETRY_MS;
-    });
+    await catchUp({ client, folder: await this.#reopenToRestore(), signal, report: notice }, head).catch(
+      () => {
+        if (!signal.aborted) this.#catchUpAfterMs = client.clock.now() + CATCH_UP_RETRY_MS;
+      },
+    );
   }
 
   async listNewerCopies(): Promise<string[]> {
@@ -160,7 +163,7 @@ export class DiskStore implements FolderStore {
 
   async takeOver(lock: LockHandle, signal: AbortSignal, onOutage: () => void): Promise<HeldFolder> {
     const { client, notice } = this.#site;
-    const folder = this.#reopen();
+    const folder = await this.#reopenToRestore();
     const takeover = await takeOver({ client, lock, folder, signal, report: notice }).catch(
       (error: unknown) => {
         signal.throwIfAborted();
@@ -184,8 +187,13 @@ export class DiskStore implements FolderStore {
     };
   }
 
-  #reopen(): LocalFolder {
-    this.#folder = openFolder(this.#context, this.#options);
+  async #reopenToRestore(): Promise<LocalFolder> {
+    const job = this.#job;
+    return this.#reopen(job.readRunAs && readContainerOwners(await job.readRunAs()));
+  }
+
+  #reopen(owners?: Owners): LocalFolder {
+    this.#folder = openFolder(this.#context, this.#options, owners);
     return this.#folder;
   }
 

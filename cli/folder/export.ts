@@ -4,6 +4,7 @@ import { mkdir, readdir, rmdir } from 'node:fs/promises';
 import { STATE_FOLDER } from './exclusions.ts';
 import { ROOT } from './format.ts';
 import { LocalFolder } from './local-folder.ts';
+import { readOwners } from './owners.ts';
 import { select } from './restore.ts';
 import { type Source, untilUnchanged } from './sources.ts';
 import { Staging } from './staging.ts';
@@ -13,11 +14,11 @@ import { Totals } from './walk.ts';
 export async function exportFolder(
   source: Source,
   path: string,
-  { keepsJournals = false } = {},
+  { keepsJournals = false, owners = readOwners() } = {},
 ): Promise<{ savedAt: number; files: number }> {
   const isNew = (await mkdir(path, { recursive: true, mode: 0o700 })) !== undefined;
   if ((await readdir(path)).some((entry) => entry !== 'lost+found')) throw new Error('it is not empty');
-  const folder = new LocalFolder(path, []);
+  const folder = new LocalFolder(path, [], owners);
   const staging = new Staging(folder);
   let isComplete = false;
   try {

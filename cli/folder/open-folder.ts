@@ -9,17 +9,18 @@ import { badConfiguration } from '../process/exit.ts';
 import { codeOf } from './file-calls.ts';
 import { LimitError, LocalFolder, type Place } from './local-folder.ts';
 import { readFirstMark, writeFirstMark } from './markers.ts';
+import type { Owners } from './owners.ts';
 import { surveyFolder } from './survey.ts';
 import { describeOtherOwner, inspect } from './takeover.ts';
 
 /** A missing folder is not created, because it may be on a disk that is not mounted. */
-export function openFolder(context: Context, { path, patterns }: Place): LocalFolder {
+export function openFolder(context: Context, { path, patterns }: Place, owners?: Owners): LocalFolder {
   const refuse = (reason: string): Error => badConfiguration(`Cannot use the folder ${path}: ${reason}`);
   let folder: LocalFolder;
   try {
     if (!statSync(path).isDirectory()) throw new Error('it is not a folder');
     accessSync(path, constants.R_OK | constants.W_OK | constants.X_OK);
-    folder = new LocalFolder(path, patterns);
+    folder = new LocalFolder(path, patterns, owners);
   } catch (error) {
     const reasons: Readonly<Record<string, string>> = {
       ENOENT: 'it does not exist; create it, or mount its disk',

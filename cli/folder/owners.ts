@@ -1,6 +1,7 @@
 /** Translates between the numbers and the names of this machine's users and groups, as tar does. */
 
 import { readFileSync } from 'node:fs';
+import type { RunAs } from '../job/job.ts';
 
 export class Accounts {
   readonly #names = new Map<number, string>();
@@ -24,9 +25,11 @@ export class Accounts {
   }
 }
 
+type Translation = Pick<Accounts, 'nameOf' | 'idOf'>;
+
 export interface Owners {
-  readonly users: Accounts;
-  readonly groups: Accounts;
+  readonly users: Translation;
+  readonly groups: Translation;
 }
 
 export function readOwners(): Owners {
@@ -38,4 +41,24 @@ export function readOwners(): Owners {
     }
   };
   return { users: read('/etc/passwd'), groups: read('/etc/group') };
+}
+
+/**
+ * A container's numbers come from its image, so the hosts' names for them mean nothing. An owner is translated only if
+ * this node's container runs as the result, as with `--user $(id -u pi)`. Saves have the names in either case.
+ *
+ * If `runAs` is unknown, a restore that depends on it fails, because the node would later keep the wrong owners.
+ */
+export function readContainerOwners(runAs: RunAs | null, { users, groups } = readOwners()): Owners {
+  const restrict = (accounts: Translation, ids: readonly number[] | undefined): Translation => ({
+    nameOf: (id) => accounts.nameOf(id),
+    idOf(name, savedId) {
+      const id = accounts.idOf(name, savedId);
+      if (id === savedId) return id;
+      if (ids === undefined)
+        throw new Error('the files’ owners depend on the container, which cannot be inspected');
+      return ids.includes(id) && !ids.includes(savedId) ? id : savedId;
+    },
+  });
+  return { users: restrict(users, runAs?.uids), groups: restrict(groups, runAs?.gids) };
 }

@@ -10,6 +10,7 @@ import type { Context } from '../parsing/command.ts';
 import { compactDuration } from '../parsing/durations.ts';
 import { fromFolder } from '../parsing/paths.ts';
 import { EXIT, wrongUsage } from '../process/exit.ts';
+import { findUnitOwners } from '../units/unit-container.ts';
 import { choose, failing, LAST_SAVE } from './versions.ts';
 
 export async function exportVersion(context: Context, name: string, path: string): Promise<number> {
@@ -18,7 +19,8 @@ export async function exportVersion(context: Context, name: string, path: string
     throw wrongUsage('bramble folder export: --from and --backup are mutually exclusive');
   const fail = failing(`Cannot export "${name}" to ${path}`);
   const copy = async (source: Source): Promise<number> => {
-    const { savedAt, files } = await exportFolder(source, path).catch(fail);
+    const owners = await findUnitOwners(name);
+    const { savedAt, files } = await exportFolder(source, path, { owners }).catch(fail);
     const text = `Copied ${countFiles(files)}, saved ${compactDuration(Math.max(0, Date.now() - savedAt))} ago, to ${path}.`;
     await confirm(context, { name, folder: path, files, savedAt }, text);
     return EXIT.fine;

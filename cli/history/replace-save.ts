@@ -24,6 +24,7 @@ import { type Copy, listCopies, nextAsideName } from '../folder/set-aside.ts';
 import { lastSave } from '../folder/sources.ts';
 import { removeTree } from '../folder/staging.ts';
 import { CommandError, EXIT } from '../process/exit.ts';
+import { findUnitOwners } from '../units/unit-container.ts';
 import { type Snapshot, withOwnersOf } from './snapshot.ts';
 
 const UNFINISHED_COPY = `${STATE_FOLDER}/replacing`;
@@ -92,6 +93,7 @@ async function keepLastSave({ client, lock, home }: Replacement, save: Entries):
     await removeTree(home, UNFINISHED_COPY);
     await exportFolder(lastSave(client, lock.name), join(home.path, UNFINISHED_COPY), {
       keepsJournals: true,
+      owners: await findUnitOwners(lock.name),
     });
     return await nameCopy(home, UNFINISHED_COPY, 'replaced');
   } catch (error) {

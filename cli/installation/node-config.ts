@@ -27,6 +27,7 @@ import {
 } from './files.ts';
 import { CONFIG_FOLDER, MEMBERS_FILE } from './paths.ts';
 import {
+  type Adoption,
   BACKUP_DEFAULTS,
   type BackupSettings,
   FIELDS,
@@ -60,6 +61,7 @@ type FileName =
   | 'tokens.limits.json'
   | 'moving'
   | 'former-cluster.json'
+  | `containers/${string}.json`
   | UnitFile;
 /** The settings of an instance of `bramble-vip@` or `bramble-failover@`. */
 type UnitFile = `${string}/${string}.env`;
@@ -230,6 +232,15 @@ export class NodeConfig {
   /** The agent then looks for these members. */
   setFormerCluster(former: FormerCluster): void {
     writeFile(this.path('former-cluster.json'), `${JSON.stringify(former, null, 4)}\n`);
+  }
+
+  /** Null unless --adopt has cleared this container's restart policy. */
+  adoption(container: string): Partial<Adoption> | null {
+    return readJson<Adoption>(this.path(`containers/${container}.json`));
+  }
+
+  setAdoption(container: string, adoption: Adoption): void {
+    writeFile(this.path(`containers/${container}.json`), formatJson(adoption));
   }
 
   backupSettings(): BackupSettings {

@@ -107,3 +107,9 @@ export interface NodeSecrets {
   readonly apiTokens: string;
   readonly tokenLimits?: string;
 }
+
+/** containers/NAME.json: what a container had before --adopt, which `disable` prints. */
+export interface Adoption {
+  readonly restartPolicy: string;
+  readonly composeFiles: string | null;
+}

@@ -76,6 +76,16 @@ export interface SupervisedJob extends Omit<Job, 'close'> {
   close(): Promise<void> | void;
   /** Why it could not start now, unless it is a command. */
   findProblem?(): string | null;
+  /** Only a container has these two. This one resolves to null if its engine has never described it. */
+  readRunAs?(): Promise<RunAs | null>;
+  /** Reports, now and after a change, why it cannot use the folder. */
+  watchMounts?(folder: string, listener: (problem: string | null) => void): void;
+}
+
+/** The users and groups as which a container is told to run. */
+export interface RunAs {
+  readonly uids: readonly number[];
+  readonly gids: readonly number[];
 }
 
 export class Job {

@@ -36,6 +36,7 @@ export function assemble(site: Site, role: Role, parts: Parts): Candidate {
   const { health, preferredNode: node, unit, graceMs, stopTimeoutMs, settingsId } = parts;
   const { address } = role;
   const report = new StateReport(site, node);
+  parts.program?.watchWarning?.((warning) => report.setProgramWarning(warning));
   const folder = parts.folder && new FolderResource(site, { ...parts.folder, report, unit });
   const program =
     parts.program && new ProgramResource(site, parts.program, { graceMs, stopTimeoutMs, folder, unit });

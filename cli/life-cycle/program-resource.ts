@@ -29,6 +29,8 @@ export interface Program {
   readonly ownStopTimeoutMs: number | null;
   /** Why it could not start now. */
   findProblem(): Promise<string | null>;
+  /** Reports a problem that does not keep it from running, or null once that is gone. */
+  watchWarning?(listener: (warning: string | null) => void): void;
   /** Resolves when none of its processes is left. */
   run(lock: LockHandle): Promise<{ readonly cause: Cause; readonly wasKilled: boolean }>;
   stop(request: StopRequest): void;

@@ -59,6 +59,12 @@ export class StateReport implements Participant {
     return true;
   }
 
+  setProgramWarning(warning: string | null): void {
+    const { node, warn } = this.#site;
+    const programWarning = warning === null ? undefined : `on ${node}, ${warning}`;
+    if (this.update({ programWarning }) && warning !== null) warn(`Warning: ${warning}`);
+  }
+
   async #publishSoon(): Promise<void> {
     const { signal } = this.#ended;
     this.#isDue = true;
@@ -86,8 +92,9 @@ export class StateReport implements Participant {
   async #publish(): Promise<void> {
     const { client, name } = this.#site;
     const { signal } = this.#ended;
-    const { state, newer } = this.#record;
-    if (this.#serviceLock !== null || !(REPORTED_BY_STANDBY.includes(state) || newer.length > 0)) {
+    const { state, newer, programWarning } = this.#record;
+    const isWrong = REPORTED_BY_STANDBY.includes(state) || newer.length > 0 || programWarning !== undefined;
+    if (this.#serviceLock !== null || !isWrong) {
       this.#standbyLock?.release({ durable: true }).catch(() => {});
       this.#standbyLock = null;
     } else if (!this.#standbyLock?.held) {

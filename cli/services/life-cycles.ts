@@ -23,6 +23,8 @@ export const stateKey = (lock: string, token: number): string => `${ELECTIONS_PR
 export interface StateRecord extends Omit<CandidateFacts, 'token'> {
   /** As `paths` in a NewerRecord. */
   readonly newer: readonly string[];
+  /** Unlike `warning`, which is about the holder's saves, a standby may have it too. */
+  readonly programWarning?: string | undefined;
   /** Whether --prefer names this node. */
   readonly isPreferred?: boolean | undefined;
 }
@@ -73,7 +75,7 @@ function factsOf(name: string, entries: readonly KvEntry[]): LifeCycleFacts {
       token: Number.parseInt(token ?? '', 10) || 0,
       state: textOrNull(record.state) ?? 'unknown',
       reason: textOrNull(record.reason),
-      warning: textOrNull(record.warning),
+      warning: textOrNull(record.programWarning) ?? textOrNull(record.warning),
     });
   }
   const distinct = new Map(newer.map((files) => [`${files.node}\0${files.path}`, files]));

@@ -11,6 +11,7 @@ import { lockOfUnit, unitName } from '../units/description.ts';
 import { INVENTORY_LISTS, type InventoryEntry, toEntry } from '../units/entry.ts';
 import { describeOwner } from '../units/folder-owner.ts';
 import { enabledUnits, ownersDropIns, readManagedDescription } from '../units/installed.ts';
+import { isAdopted } from '../units/unit-container.ts';
 import { connectTo } from './cluster.ts';
 
 type Lists = Record<string, InventoryEntry[]>;
@@ -56,7 +57,11 @@ export async function describeUnits(context: Context, self: string): Promise<Map
             ?.on ?? [])
         : candidates.filter(({ lock }) => lock === lockOfUnit(unit)).map(({ id }) => id);
     const owner = unit.folder && (await describeOwner(unit.folder.path));
-    const entry = withoutTemplates({ ...toEntry(unit), ...(owner !== null && { owner }) });
+    const entry = withoutTemplates({
+      ...toEntry(unit),
+      ...(owner !== null && { owner }),
+      ...(isAdopted(unit) && { adopt: true }),
+    });
     const { client_name: _, interface: _interface, ...shared } = entry;
     const list = INVENTORY_LISTS[unit.template];
     // An earlier release may refuse the entry.

@@ -53,6 +53,7 @@ import {
   settingsFile,
 } from './installed.ts';
 import { TEMPLATE_TIMES, withFittingGrace } from './times.ts';
+import { adoptContainer, declaresAdoption } from './unit-container.ts';
 
 export interface Declaration extends Readonly<Record<Template, readonly InventoryEntry[]>> {
   /** This node's name in the inventory, which an entry's `first` may have. */
@@ -101,7 +102,9 @@ async function applyEntry(
     needsRestart,
     isChanged: needsRestart || text !== file || !isEnabled(unit),
   };
-  if (needsRestart) await prepare(context, wanted, textOf(entry.owner), { hasNewDropIn, isDryRun });
+  const adopts = declaresAdoption(entry, wanted);
+  if (needsRestart) await prepare(context, wanted, textOf(entry.owner), { hasNewDropIn, isDryRun, adopts });
+  if (adopts && (await adoptContainer(context, wanted, isDryRun))) outcome.isChanged = true;
   if (isDryRun) return outcome;
   const hasNewMark =
     wanted.folder !== null && (await markFolder(context, unit, wanted.folder, textOf(entry.first) === host));
@@ -138,7 +141,7 @@ async function prepare(
   context: Context,
   wanted: Description,
   owner: string,
-  { hasNewDropIn, isDryRun }: { hasNewDropIn: boolean; isDryRun: boolean },
+  { hasNewDropIn, isDryRun, adopts }: { hasNewDropIn: boolean; isDryRun: boolean; adopts: boolean },
 ): Promise<void> {
   const { template, name, folder, unit, container } = wanted;
   const own = asUnit(context, wanted);
@@ -148,7 +151,7 @@ async function prepare(
       throw new Error('the entry has neither a command nor a container nor a unit');
     requireProgram(own.child[0], 'command');
   }
-  const options = readServiceOptions(own);
+  const options = { ...readServiceOptions(own), adopts };
   if (template === 'work' || !hasNewDropIn) return;
   const instance = { template, name };
   if (folder !== null && !existsSync(folder.path) && !isInStateDirectory(instance, folder.path)) {

@@ -15,6 +15,7 @@ import { INVENTORY_LISTS } from './entry.ts';
 import { hasUnsavedFiles, isEnabled, isFromInventory, settingsFile } from './installed.ts';
 import { requireDescription } from './show.ts';
 import { releaseUnits } from './unit-adoption.ts';
+import { describeRestartPolicy } from './unit-container.ts';
 
 export async function disableUnit(context: Context, id: UnitId): Promise<number> {
   const lock = lockOfUnit(id);
@@ -51,6 +52,7 @@ export async function disableUnit(context: Context, id: UnitId): Promise<number>
         ? `The newest files are in ${folder.path} on this node, and the cluster has not saved them.`
         : `The files in ${folder.path} stay. The newest files are in the cluster’s last save, unless bramble status reports a problem. To copy them, run: sudo bramble folder export ${name} DIR`,
     );
+  lines.push(...describeRestartPolicy(id));
   await print(
     context,
     { name, unit, folder: folder?.path ?? null, hasUnsavedFiles: hasNewestFiles },

@@ -23,6 +23,7 @@ import {
 import { readDescription, saveSettings, settingsFile } from './installed.ts';
 import { TEMPLATE_TIMES, withFittingGrace } from './times.ts';
 import { adoptUnit, releaseUnits, requireUnadopted } from './unit-adoption.ts';
+import { adoptIfRequested } from './unit-container.ts';
 
 /** The other settings stay unless they are given, because owners also type them into the file. */
 const REPLACED_FLAGS = ['stop-signal', 'stop-timeout', 'holder-wait'] as const;
@@ -61,6 +62,7 @@ export async function enableFailover(
   ).map((flag) => `--${flag}`);
   const { isChanged, dropped } = await setDropIn(instance, grants);
   const notes = [...grants.notes, ...(await adoptUnit(context, instance))];
+  await adoptIfRequested(context, instance);
   const { messages, hasExited } = await startInstance(unit, {
     isChanged: isChanged || saved.isChanged,
     hasSettled: () => false,

@@ -4,7 +4,6 @@ import { existsSync } from 'node:fs';
 import { basename, dirname, isAbsolute, normalize } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { findProgram } from '../../core/node/programs.ts';
-import { Container } from '../container/container.ts';
 import { readContainer } from '../container/container-flags.ts';
 import type { ServiceOptions, StopOptions } from '../election/service-flags.ts';
 import { STATE_PREFIX } from '../election/state-log.ts';
@@ -29,8 +28,9 @@ import {
   withUnit,
 } from './drop-in.ts';
 import { findUnitUser } from './folder-owner.ts';
-import { hasUnsavedFiles, readDescription } from './installed.ts';
+import { hasUnsavedFiles } from './installed.ts';
 import { verifyUnit } from './unit-adoption.ts';
+import { verifyContainer } from './unit-container.ts';
 
 /** systemd's PATH for services. */
 const UNIT_PATH = '/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin';
@@ -54,7 +54,7 @@ export function requireProgram(program: string, command = 'bramble vip enable'):
 
 export type UnitOptions = StopOptions &
   Pick<ServiceOptions, 'folder'> &
-  Partial<Pick<ServiceOptions, 'graceMs'>>;
+  Partial<Pick<ServiceOptions, 'graceMs'>> & { readonly adopts?: boolean };
 
 /** Checks the unit or the container and the folder, and applies --first. */
 export async function prepareGrants(
@@ -75,16 +75,11 @@ export async function prepareGrants(
     return withStop(instance, grants, stopTimeoutMs ?? Math.max(adopted.stopTimeoutMs, graceMs ?? 0), false);
   }
   const name = readContainer(context);
-  const ownTimeoutMs = name === null ? 0 : Math.max(await verifyContainer(instance, name), graceMs ?? 0);
+  const ownTimeoutMs =
+    name === null ? 0 : Math.max(await verifyContainer(context, instance, name, options), graceMs ?? 0);
   const ofFolder = await prepareFolder(context, instance, folder);
   const grants = name === null ? ofFolder : withContainer(instance, ofFolder, name);
   return withStop(instance, grants, stopTimeoutMs ?? ownTimeoutMs, stopSignal !== undefined);
-}
-
-/** Resolves to the container's own stop timeout. */
-async function verifyContainer(instance: Instance, name: string): Promise<number> {
-  const container = new Container(name, readDescription(instance).environment.DOCKER_HOST);
-  return (await container.verify().catch((error: unknown) => container.refuse(error))).stopTimeoutMs;
 }
 
 /** CMD, and those of `flags` that the command line has. */

@@ -66,11 +66,14 @@ export const readManagedDescription = (unit: UnitId): Description =>
 export const hasOwnersCommandLine = (unit: UnitId): boolean =>
   ownersDropIns(unit).some((path) => /^\s*ExecStart\s*=/m.test(readIfAllowed(path)));
 
-export function findUnitFolder(lock: string): Place | null {
+export const findUnitFolder = (lock: string): Place | null => findFolderUnit(lock).folder;
+
+/** The description is empty if this node has no unit for the lock. */
+export function findFolderUnit(lock: string): Description {
   const address = lock.startsWith('vip-')
     ? readDescription({ template: 'vip', name: lock.slice('vip-'.length) })
     : null;
-  return address?.folder ?? readDescription({ template: 'failover', name: lock }).folder;
+  return address?.folder ? address : readDescription({ template: 'failover', name: lock });
 }
 
 /** Whether the unit holds its service, and cannot save the folder. */

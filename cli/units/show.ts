@@ -18,6 +18,7 @@ import {
 import { dropInPath, isInStateDirectory } from './drop-in.ts';
 import { describeOwner } from './folder-owner.ts';
 import { enabledUnits, isEnabled, ownersDropIns, readDescription, settingsFile } from './installed.ts';
+import { isAdopted } from './unit-container.ts';
 
 export function requireDescription(context: Context, unit: UnitId): Description {
   requireRoot(context);
@@ -41,7 +42,7 @@ export async function showUnit(context: Context, unit: UnitId): Promise<number> 
     ...(owner === null ? [] : [`sudo test -d ${path} || sudo install -d -o ${user} -g ${group} ${path}`]),
     ...(variables.length === 0 ? [] : [writeCommand(thisNode.path(settingsFile(unit)), '600', variables)]),
     ...ownersDropIns(unit).map((file) => writeCommand(file, '644', readText(file).trimEnd().split('\n'))),
-    formatEnableCommand(description),
+    formatEnableCommand(description) + (isAdopted(description) ? ' --adopt' : ''),
   ];
   await print(context, { name: unit.name, unit: unitName(unit), commands }, commands.join('\n'));
   return EXIT.fine;

@@ -25,6 +25,7 @@ import {
 } from '../units/enable.ts';
 import { saveSettings, settingsFile } from '../units/installed.ts';
 import { adoptUnit, releaseUnits, requireUnadopted } from '../units/unit-adoption.ts';
+import { adoptIfRequested } from '../units/unit-container.ts';
 import { hiddenPaths, unknownPreference } from './mistakes.ts';
 import { checkRequirements, listLinks, requireInterface } from './network.ts';
 import { VIP_FLAGS, type VipOptions } from './vip-flags.ts';
@@ -71,6 +72,7 @@ export async function enableVip(context: Context, options: VipOptions): Promise<
     : saveSettings(instance, given, SETTINGS.vip);
   const dropIn = isGiven ? await setDropIn(instance, grants) : { isChanged: false, dropped: [] };
   const notes = [...grants.notes, ...(await adoptUnit(context, instance))];
+  await adoptIfRequested(context, instance);
   const { messages, hasExited } = await startInstance(unit, {
     isChanged: isChanged || dropIn.isChanged,
     hasSettled: () => hasUnitSettled(address),

@@ -26,6 +26,8 @@ test('mistakes are refused before connecting', async (t) => {
     ['elect a --leader --container dns', /mutually exclusive/],
     ['elect a --container pihole/pihole:latest', /takes a container’s name/],
     ['elect a --container dns --grace 1m', /does not fit in a lease of 30s/],
+    ['failover enable a --adopt -- true', /--adopt requires --container/],
+    ['vip enable 10.0.0.1 --adopt', /--adopt requires --container/],
     ['failover enable a', /pass -- CMD or --container/],
   ] as const) {
     const result = await runCli(line.split(' '), { commands });

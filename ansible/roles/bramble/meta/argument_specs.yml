@@ -82,6 +82,7 @@ argument_specs:
           client_name: { type: str, description: The holder's name. }
           unit: { type: str, description: The name of an installed systemd service that runs instead of a command. }
           container: { type: str, description: The name of an existing Docker container that runs instead of a command. }
+          adopt: { type: bool, description: Clear the container's restart policy instead of refusing it. }
           folder: { type: str, description: The absolute path of a folder that follows the service. }
           owner: { type: str, description: "The USER or USER:GROUP for whom a missing folder is created." }
           first: { type: str, description: The inventory name of the node whose files are the first while nothing is saved. }
@@ -111,6 +112,7 @@ argument_specs:
           ttl: { type: str, description: How long a dead node blocks the service. }
           unit: { type: str, description: The name of an installed systemd service that runs instead of a command. }
           container: { type: str, description: The name of an existing Docker container that runs instead of a command. }
+          adopt: { type: bool, description: Clear the container's restart policy instead of refusing it. }
           folder: { type: str, description: The absolute path of a folder that follows the service. }
           owner: { type: str, description: "The USER or USER:GROUP for whom a missing folder is created." }
           first: { type: str, description: The inventory name of the node whose files are the first while nothing is saved. }
