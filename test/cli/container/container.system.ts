@@ -310,3 +310,59 @@ test.serial('a standby without its container is not ready until it has one again
   await runsOn('pi2');
   t.deepEqual(history(), ['pi1', 'pi1 stops', 'pi2']);
 });
+
+test.serial('status reports a standby whose container lacks the folder, until it is recreated', async (t) => {
+  const { name, folder, elect, runsOn, hasStandby } = await createService(t, POLITE, '-v notes:/data');
+  const bramble = async (...args: string[]) =>
+    `${(await start(t, 'pi2', [...BRAMBLE, ...args]).ended).stdout}`;
+  await bramble('folder', 'init', name, folder);
+  elect('pi1', ['--folder', folder, '--client-name', 'pi1']);
+  await runsOn('pi1');
+  const other = temporaryFolder(t);
+  const standby = elect('pi2', ['--folder', other, '--client-name', 'pi2']);
+  await standby.errorLine(
+    /^Warning: .* does not mount .*; it writes to \S+ at \/shared, volume notes at \/data$/,
+  );
+  await hasStandby();
+  const problems = async (): Promise<string> =>
+    JSON.parse(await bramble('status', '--json'))
+      .services.find((row: { name: string }) => row.name === name)
+      .problems.join();
+  await eventually(async () => /^on pi2, container \S+ does not mount/.test(await problems()), 'a report');
+  await machine().shell(`docker rm ${name}-pi2; docker volume create -o type=none -o o=bind -o device=${other} bound
+    docker run --detach --name ${name}-pi2 --network none -v bound:/data service sleep 600`);
+  await standby.errorLine(/^Stopping container/);
+  await eventually(async () => (await problems()) === '', 'the report ends');
+  t.false(standby.hasEnded);
+});
+
+test.serial('a restore translates only the owner as which this node’s container runs', async (t) => {
+  const [first, second] = [temporaryFolder(t), temporaryFolder(t)];
+  await machine().shell(
+    `cp /etc/passwd /run/passwd; cd ${first}; touch image host; chown 4101 image; chown 4201 host`,
+  );
+  t.teardown(async () => void (await machine().shell('cp /run/passwd /etc/passwd')));
+  await start(t, 'pi1', [...BRAMBLE, 'folder', 'init', 'owners', first]).ended;
+  for (const [n, folder] of [
+    [1, first],
+    [2, second],
+  ] as const) {
+    await machine().shell(`printf 'printer:x:410${n}:1::/:\\nkeeper:x:420${n}:1::/:\\n' | cat /run/passwd - >/etc/passwd
+      docker create --name owners${n} --network none --user 420${n} -v ${folder}:/data service sleep 0`);
+    const flags = ['--container', `owners${n}`, '--folder', folder];
+    t.like(await start(t, 'pi1', [...BRAMBLE, 'elect', 'owners', ...flags]).ended, { code: 0 });
+  }
+  t.deepEqual(
+    ['image', 'host'].map((file) => statSync(join(second, file)).uid),
+    [4101, 4202],
+  );
+});
+
+test.serial('a unit that starts stops a container that its restart policy has started', async (t) => {
+  const { name, elect, runsOn, history, isRunning } = await createService(t, POLITE, '--restart always');
+  await machine().shell(`docker start ${name}-pi1`);
+  await runsOn('pi1');
+  elect('pi1', [], { BRAMBLE_UNIT: `bramble-failover@${name}.service` });
+  await eventually(async () => !(await isRunning('pi1')), 'the container has ended');
+  t.deepEqual(history(), ['pi1', 'pi1 stops']);
+});

@@ -16,10 +16,11 @@ const SETTINGS = {
   'ip-forward': false,
 };
 
-export async function installDocker(bed: Bed, node: TestNode): Promise<void> {
+export async function installDocker(bed: Bed, node: TestNode, more: readonly string[] = []): Promise<void> {
+  const packages = [...PACKAGES, ...more];
   const image = await nodeImage();
   const script = join(import.meta.dirname, 'packages.sh');
-  const folder = await cachedImage([basename(image), ...PACKAGES].join('+'), script, image, ...PACKAGES);
+  const folder = await cachedImage([basename(image), ...packages].join('+'), script, image, ...packages);
   await bed.on(node, 'install -d -o pi ~pi/docker');
   execFileSync('scp', ['-q', ...bed.sshOptions, ...globSync(`${folder}/*.deb`), `pi@${node.address}:docker`]);
   await bed.on(
