@@ -120,7 +120,7 @@ export function meetsGoal({ lostMax = 0 }: Row, failovers: readonly Failover[]):
   return failed === 0 || failed < lostMax * HOLDERS * failovers.length;
 }
 
-export const TABLE_HEAD = `| idle cluster, default TTL | failovers | locks lost | kept too late for a job | least time left |
+export const TABLE_HEAD = `| idle cluster, default TTL | failovers | locks lost | kept too late for a command | least time left |
 |---|--:|--:|--:|--:|`;
 
 export function formatRow({ title }: Row, failovers: readonly Failover[]): string {
