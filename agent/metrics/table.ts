@@ -196,7 +196,10 @@ export const METRICS = {
     'state',
   ),
   bramble_queue_workers: gauge('Workers of a work queue.', 'log', 'queue'),
-  bramble_recipes_omitted: gauge('Consumers, jobs or queues beyond the 100 that have metrics.', 'recipe'),
+  bramble_recipes_omitted: gauge(
+    'Consumers, periodic jobs or queues beyond the 100 that have metrics.',
+    'recipe',
+  ),
 
   // --- a scenario of bramble chaos or bramble lab --------------------------------------------------------------------
   bramble_scenario_running: gauge('1 while a scenario runs against the cluster and reports to this agent.'),

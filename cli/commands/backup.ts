@@ -55,7 +55,7 @@ export const RESTORE: Command = {
   summary: 'Create a single-server cluster from a backup',
   details: [
     'Restores into an empty data directory. Then start bramble server with the same flags. Restore on one machine only: the other servers join with empty directories.',
-    'On a node with the Debian package, use bramble init --restore instead, which also sets up and starts the services.',
+    'On a node with the Debian package, use bramble init --restore instead, which also sets up and starts its units.',
     'The result is a new cluster. Locks, leases and ephemeral (bound) keys are not restored. Fencing tokens, revisions, session ids and log ids continue above a lower bound (the floor), so they cannot collide with any that a client still holds. Record offsets and idempotency keys are preserved.',
     'The floor is the current time in microseconds since 1970, so check the clock first. If you cannot set the clock, pass --floor a number above every token and revision that a client may hold, such as the output of `date +%s000000` on another machine. Never reuse a floor.',
     '--json prints {"data","logs","floor","former":{"clusterId","members":[{"id","address"}]}}. The members are the other servers of the backup’s cluster.',

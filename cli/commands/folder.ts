@@ -37,10 +37,10 @@ function readName({ positionals }: Context, at = 0): string {
 export const FOLDER_INIT: Command = {
   words: ['folder', 'init'],
   family: 'local',
-  summary: 'Declare the files in DIR the first of a folder',
+  summary: 'Choose the files in DIR as those that a service starts with',
   details: [
-    `Run it once, on the node that has the service’s files. ${NAME_HELP} Until then, every node that runs with --folder waits, so that an empty node cannot win.`,
-    'It only leaves a mark in DIR/.bramble. If the cluster already has a save of NAME, that wins, and these files are kept as an original copy; bramble folder restore makes them win. With --json, it prints {"name","folder"}.',
+    `Run it once, on the node that has the service’s files. ${NAME_HELP} Until then, every node that runs with --folder waits, so that the service cannot start with another node’s empty folder.`,
+    'It only leaves a mark in DIR/.bramble. If the cluster already has a save of NAME, the service uses that save, and these files are kept in a copy named original-N. To use them instead, run bramble folder restore. With --json, it prints {"name","folder"}.',
   ],
   positionals: [{ name: 'NAME' }, { name: 'DIR' }],
   flags: [

@@ -174,8 +174,10 @@ function jobRow({ name, everyMs, everyMonths, lastRun, overdue }: JobInfo): stri
 export const ONCE_DELETE: Command = {
   ...CLIENT_COMMAND,
   words: ['once', 'delete'],
-  summary: 'Delete a job’s run history, so that its current period can run again',
-  details: ['The job is no longer listed or reported as overdue. A running job cannot be deleted.'],
+  summary: 'Delete a periodic job’s history, so that it can run again',
+  details: [
+    'The job can then run again in the current period, and is no longer listed or reported as overdue. A running job cannot be deleted.',
+  ],
   positionals: [{ name: 'NAME' }],
   examples: ['bramble once delete backup'],
   async run(context) {

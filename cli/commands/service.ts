@@ -43,7 +43,7 @@ export const SERVICE_REGISTER: Command = {
 export const SERVICE_LIST: Command = {
   ...CLIENT_COMMAND,
   words: ['service', 'list'],
-  summary: 'List the instances of all services, or the addresses of NAME',
+  summary: 'List all registered services, or the addresses of NAME',
   details: [
     'With NAME, each line is one address, oldest first. With --json, each line is {"service","address","token"}.',
   ],
@@ -70,7 +70,7 @@ export const SERVICE_LIST: Command = {
 export const SERVICE_WATCH: Command = {
   ...CLIENT_COMMAND,
   words: ['service', 'watch'],
-  summary: 'Print the addresses of a service, now and after each change',
+  summary: 'Print a registered service’s addresses, and each change',
   details: [
     'Runs until Ctrl-C. Each line is "instances" and the addresses, separated by tabs, or "none". After 2 s without a response from the cluster, it is "unknown".',
     'With --json, each line is {"service","type","instances":[{"address","token"}]}. type is "instances", or "unknown" without the list.',

@@ -38,7 +38,7 @@ export const FOLDER_FLAGS: readonly Flag[] = [
 export const FIRST_FLAG: Flag = {
   name: 'first',
   type: 'switch',
-  help: 'declare this node’s files the first, as bramble folder init does',
+  help: 'start with this node’s files if the cluster has no save yet; see bramble folder init',
   isFlagOnly: true,
 };
 

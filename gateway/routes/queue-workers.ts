@@ -70,7 +70,7 @@ const options = <Shape extends z.ZodRawShape>(id: string, shape: Shape) =>
 
 const ClaimOptions = options('ClaimOptions', {
   slot: NonNegativeInteger.max(255, 'at most 255').describe(
-    'A worker that runs N jobs at once uses the slots 0 to N − 1. The default is 0.',
+    'A worker that runs N jobs at once uses the worker slots 0 to N − 1. The default is 0.',
   ),
   waitMs: NonNegativeInteger.describe(
     'How long to wait for a job: at most, and by default, 10 s or half the TTL.',
@@ -254,7 +254,7 @@ export const WORKER_ROUTES: readonly Route[] = [
     path: `${WORKER_PATH}/claim`,
     summary: 'Wait for a job, and claim it',
     details:
-      'It renews the lease, and needs the right `read` too. Until its attempt ends, a slot gets the same job again, so repeat the request at any gateway if the response is lost. 409: the lease has ended. 404 or 410: the log has a gap.',
+      'It renews the lease, and needs the right `read` too. Until its attempt ends, a worker slot gets the same job again, so repeat the request at any gateway if the response is lost. 409: the lease has ended. 404 or 410: the log has a gap.',
     right: 'write',
     parameters: [LOG, QUEUE, LEASE, CLIENT],
     isIdempotent: true,

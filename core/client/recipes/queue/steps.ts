@@ -73,7 +73,7 @@ export interface ClaimOptions {
    * that has frozen during the wait then costs that job no attempt.
    */
   readonly confirm?: boolean | undefined;
-  /** If false, no further jobs are reserved for a slot whose jobs are quick. That is slower, but needs fewer keys. */
+  /** If false, no further jobs are reserved for a worker slot whose jobs are quick. That is slower, but needs fewer keys. */
   readonly reserve?: boolean | undefined;
   /** Ends the wait. The call rejects with the signal's reason, unless its claim is already in flight. */
   readonly signal?: AbortSignal | undefined;
@@ -101,7 +101,7 @@ export interface FailResult {
   readonly parked: boolean;
   /** The worker's consecutive failures. Only first attempts count, since a later one says more about the job. */
   readonly failures: number;
-  /** How long the worker should back off before it claims for this slot again, in milliseconds. */
+  /** How long the worker should back off before it claims for this worker slot again, in milliseconds. */
   readonly pauseMs: number;
 }
 
@@ -190,7 +190,7 @@ export class QueueSteps {
   }
 
   /**
-   * Waits for a job. While the slot has a job, the call returns that job again, so it is safe to retry.
+   * Waits for a job. While the worker slot has a job, the call returns that job again, so it is safe to retry.
    *
    * @throws RefusedError with reason token-not-current if the worker has lost its lock or has not joined
    */
