@@ -31,6 +31,8 @@ import {
 const CGROUPS = '/sys/fs/cgroup';
 const POLL_MS = 20;
 const STOP_RETRY_MS = 200;
+/** How long a stop waits for the units that are ordered after this one. In a shutdown, they may include bramble's own. */
+const ORDER_WAIT_MS = 1_000;
 /** After a kill, systemd runs the unit's `ExecStopPost=`, which gets this long. */
 const CLEAN_UP_MS_MAX = 1_000;
 
@@ -94,6 +96,16 @@ export class AdoptedUnit {
     return this.hasProcesses ? listCgroupProcesses(`0::${cgroupOf(this.state)}`) : [];
   }
 
+  /** Whether this process runs outside the unit's cgroup. */
+  hasEscaped(pid: number): boolean {
+    try {
+      return pid > 0 && !readFileSync(`/proc/${pid}/cgroup`, 'latin1').includes(`0::${cgroupOf(this.state)}`);
+    } catch {
+      // It has exited.
+      return false;
+    }
+  }
+
   /**
    * Reserves the unit until this process ends, since a standby would stop it under a holder on the same machine.
    * Resolves to false if another process has done that.
@@ -127,6 +139,9 @@ export class AdoptedUnit {
       hasStopped = true;
     });
     while (!hasStopped && nodeClock.now() < killAtMs()) await sleep(POLL_MS);
+    // The stop command of an init script may only send a signal, and `KillMode=` may spare some processes.
+    if (hasStopped) for (const { pid } of this.processes()) signalProcess(pid, 'SIGTERM');
+    while (this.hasProcesses && nodeClock.now() < killAtMs()) await sleep(POLL_MS);
     const isOverdue = nodeClock.now() >= killAtMs();
     let stuckAtMs = nodeClock.now() + CLEAN_UP_MS_MAX + EXIT_AFTER_KILL_MS_MAX;
     // Until systemd has handled the stop, it may continue with a start that has passed the guard.
@@ -144,7 +159,10 @@ export class AdoptedUnit {
 
   /** Retries, because `systemctl start` cancels the request. */
   async #requestStop(): Promise<void> {
-    while ((await tryTool('systemctl', ['stop', '--', this.id])).problem !== null && this.hasProcesses)
-      await sleep(STOP_RETRY_MS);
+    const stop = async (...flags: string[]): Promise<boolean> =>
+      (await tryTool('systemctl', ['stop', ...flags, '--', this.id])).problem === null;
+    const timer = setTimeout(() => void stop('--no-block', '--job-mode=ignore-dependencies'), ORDER_WAIT_MS);
+    while (!(await stop()) && this.hasProcesses) await sleep(STOP_RETRY_MS);
+    clearTimeout(timer);
   }
 }

@@ -35,16 +35,21 @@ echo "Not starting, because this node does not hold bramble's lease."
 exit 1
 `;
 
-/** A save may have paused the service, which would make its stop command hang. */
+/** It follows `AdoptedUnit.stop`. A save may have paused the service, which would make its stop command hang. */
 const FUSE = `${CLOCK}
 while [ -d /proc/$HOLDER ] && left_until stop_at; do timeout $left tail --pid=$HOLDER -f /dev/null; done
 rm -f ${HELD}
 echo "Stopping $UNIT, because bramble has not renewed its lease."
 [ -z "$UNWATCHED" ] || dd if=/dev/null of="$UNWATCHED" conv=excl 2>/dev/null &
-kill -CONT $(find "$CGROUP" -name cgroup.procs -exec cat {} + 2>/dev/null) 2>/dev/null
-while left_until kill_at && ! timeout $left systemctl stop --quiet "$UNIT"; do sleep 0.02; done
+processes() { find "$CGROUP" -name cgroup.procs -exec cat {} + 2>/dev/null; }
+stop_within() { timeout $1 systemctl stop --quiet --job-mode=ignore-dependencies "$UNIT"; }
+kill -CONT $(processes) 2>/dev/null
+systemctl stop --quiet --no-block "$UNIT" &
+while left_until kill_at && ! stop_within $left; do sleep 0.02; done
+left_until kill_at && kill $(processes) 2>/dev/null
+while left_until kill_at && [ -n "$(processes)" ]; do sleep 0.02; done
 kill_all() { [ ! -d "$CGROUP" ] || echo 1 >"$CGROUP/cgroup.kill" || systemctl kill --signal=KILL "$UNIT"; }
-until kill_all; timeout 1 systemctl stop --quiet "$UNIT" || [ ! -d "$CGROUP" ]; do sleep 0.02; done
+until kill_all; stop_within 1 || [ ! -d "$CGROUP" ]; do sleep 0.02; done
 kill_all
 wait
 `;

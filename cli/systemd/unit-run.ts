@@ -131,6 +131,10 @@ export class UnitRun implements ManagedRun {
       if (state === null) continue;
       if (state.ControlGroup !== '' && state.ControlGroup !== cgroupOf(unit.state))
         throw new UnitError(`its processes are in the unexpected cgroup ${state.ControlGroup}`);
+      if (unit.hasEscaped(Number(state.MainPID)))
+        throw new UnitError(
+          'its main process has left the unit’s cgroup, as su does. Give the unit User= instead',
+        );
       failure = exitCodeOf(state) || failure;
       forgivenRestarts = Math.min(forgivenRestarts, Number(state.NRestarts));
       if (Number(state.NRestarts) - forgivenRestarts >= RESTARTS_MAX) return failure;

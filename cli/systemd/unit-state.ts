@@ -9,7 +9,15 @@ export const SYSTEMCTL_TIMEOUT_MS = 30_000;
 
 const PROPERTIES = [
   ...(['Id', 'LoadState', 'Type', 'Slice', 'ExecStart', 'ExecCondition', 'TimeoutStopUSec'] as const),
-  ...(['PAMName', 'RootDirectory', 'RootImage', 'Transient', 'UnitFileState'] as const),
+  ...([
+    'PAMName',
+    'RootDirectory',
+    'RootImage',
+    'Transient',
+    'UnitFileState',
+    'FragmentPath',
+    'SourcePath',
+  ] as const),
   ...(['ConsistsOf', 'Wants', 'WantedBy', 'RequiredBy', 'BoundBy', 'UpheldBy', 'TriggeredBy'] as const),
   ...(['ActiveState', 'Job', 'MainPID', 'ControlGroup', 'NRestarts', 'Result', 'ConditionResult'] as const),
   ...(['ExecMainCode', 'ExecMainStatus'] as const),
@@ -75,6 +83,8 @@ export function findUnitProblem(state: UnitState): string | null {
   if (state.Type === 'oneshot' || client !== undefined) return describeStarter(state);
   if (state.PAMName !== '')
     return 'PAMName= moves its processes into a session, where bramble cannot stop them';
+  if (/^(su|runuser)$/.test(basename(programOf(state))) && !/ -u /.test(state.ExecStart))
+    return 'it starts a login session, where bramble cannot stop its processes. Give the unit User= instead';
   if (state.Transient === 'yes') return 'it is transient, so systemd would forget it when it stops';
   return null;
 }

@@ -54,6 +54,7 @@ import {
 } from './installed.ts';
 import { TEMPLATE_TIMES, withFittingGrace } from './times.ts';
 import { adoptContainer, declaresAdoption } from './unit-container.ts';
+import { isAlias, requireUnadopted, verifyUnit } from './unit-adoption.ts';
 
 export interface Declaration extends Readonly<Record<Template, readonly InventoryEntry[]>> {
   /** This node's name in the inventory, which an entry's `first` may have. */
@@ -154,6 +155,12 @@ async function prepare(
   const options = { ...readServiceOptions(own), adopts };
   if (template === 'work' || !hasNewDropIn) return;
   const instance = { template, name };
+  if (unit !== null) {
+    const adopted = await verifyUnit(unit);
+    if (isAlias(unit, adopted)) throw new Error(`${unit} is an alias. Name its unit, ${adopted.id}`);
+    // In a dry run, the entry's former address or name may still have the unit.
+    if (!isDryRun) await requireUnadopted(instance, unit);
+  }
   if (folder !== null && !existsSync(folder.path) && !isInStateDirectory(instance, folder.path)) {
     if (owner === '')
       throw new Error(

@@ -96,27 +96,26 @@ export function instanceGrants(
   return { flags, unit: [`RequiresMountsFor=${quote(path)}`], service, notes: uid === 0 ? [asRoot] : [] };
 }
 
-/** The settings of a folder's grants, or of none, for a unit that runs as root in its sandbox. */
-function settingsAsRoot(instance: Instance, grants: Grants): string[] {
-  const asRoot = [
-    ...['DynamicUser=no', 'User=0', 'Group=0', ...SANDBOX],
-    ...(instance.template === 'failover' ? ['ProtectHome=read-only'] : []),
-    `CapabilityBoundingSet=${ROOT_CAPABILITIES}`,
-  ];
-  const nameOf = (setting: string): string => setting.slice(0, setting.indexOf('='));
-  const ofFolder = grants.service.filter((setting) => !['User', 'Group'].includes(nameOf(setting)));
-  return [...asRoot.filter((setting) => !ofFolder.map(nameOf).includes(nameOf(setting))), ...ofFolder];
-}
-
-/** Adds an installed unit. Neither is ordered after the other: in a shutdown, each stop would wait for the other. */
-export function withUnit(instance: Instance, grants: Grants, unit: string): Grants {
+/**
+ * Adds an installed unit. Neither is ordered after the other: in a shutdown, each stop would wait for the other.
+ *
+ * Control of systemd equals root's rights, so a sandbox for files would protect nothing. It would also keep showing
+ * bramble a folder that the owner has replaced, while the service uses the new one.
+ */
+export function withUnit(grants: Grants, unit: string): Grants {
   return {
     flags: ['--unit', unit, ...grants.flags],
     unit: grants.unit,
-    // These paths have the guard and the lease. SIGTERM must not reach the `systemctl` that stops the service.
     service: [
-      ...settingsAsRoot(instance, grants),
-      'ReadWritePaths=/etc/systemd/system /run',
+      ...[
+        'DynamicUser=no',
+        'User=0',
+        'Group=0',
+        'ProtectHome=no',
+        `CapabilityBoundingSet=${ROOT_CAPABILITIES}`,
+      ],
+      ...grants.service.filter((setting) => setting.startsWith('TimeoutStopSec=')),
+      // SIGTERM must not reach the `systemctl` that stops the service.
       'KillMode=mixed',
     ],
     notes: [],
@@ -128,11 +127,19 @@ export function withUnit(instance: Instance, grants: Grants, unit: string): Gran
  * files may belong to any user, so the unit runs as root in its sandbox.
  */
 export function withContainer(instance: Instance, grants: Grants, container: string): Grants {
+  const asRoot = [
+    ...['DynamicUser=no', 'User=0', 'Group=0', ...SANDBOX],
+    ...(instance.template === 'failover' ? ['ProtectHome=read-only'] : []),
+    `CapabilityBoundingSet=${ROOT_CAPABILITIES}`,
+  ];
+  const nameOf = (setting: string): string => setting.slice(0, setting.indexOf('='));
+  const ofFolder = grants.service.filter((setting) => !['User', 'Group'].includes(nameOf(setting)));
   return {
     flags: ['--container', container, ...grants.flags],
     unit: ['After=docker.service', ...grants.unit],
     service: [
-      ...settingsAsRoot(instance, grants),
+      ...asRoot.filter((setting) => !ofFolder.map(nameOf).includes(nameOf(setting))),
+      ...ofFolder,
       // The shell that kills the container if bramble dies must survive bramble.
       'KillMode=process',
       // `systemctl kill` kills that shell too.

@@ -29,8 +29,8 @@ import {
 } from './drop-in.ts';
 import { findUnitUser } from './folder-owner.ts';
 import { hasUnsavedFiles } from './installed.ts';
-import { verifyUnit } from './unit-adoption.ts';
 import { verifyContainer } from './unit-container.ts';
+import { isAlias, verifyUnit } from './unit-adoption.ts';
 
 /** systemd's PATH for services. */
 const UNIT_PATH = '/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin';
@@ -68,9 +68,8 @@ export async function prepareGrants(
     const adopted = await verifyUnit(unit);
     // A running service may write its first file only when it stops.
     const grants = withUnit(
-      instance,
       await prepareFolder(context, instance, folder, adopted.isRunning),
-      unit,
+      isAlias(unit, adopted) ? adopted.id : unit,
     );
     return withStop(instance, grants, stopTimeoutMs ?? Math.max(adopted.stopTimeoutMs, graceMs ?? 0), false);
   }

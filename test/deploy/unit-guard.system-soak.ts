@@ -17,23 +17,24 @@ import {
 import type { Service } from './folders/services.ts';
 
 const SERVICE = { program: 'stubborn', lock: 'app', unit: 'bramble-failover@app' } as Service;
-const ENABLE = 'bramble failover enable app --unit app --ttl 10s --stop-timeout 3s';
+const ENABLE = 'bramble failover enable app --unit nickname --ttl 15s --grace 4s --stop-timeout 5s';
 
-/** systemd restarts it for ever, and leaves its child behind. Its stop command hangs while /run/hangs exists. */
+/** systemd restarts it for ever, and leaves a child behind, which writes a file after SIGTERM. Its stop command hangs while /run/hangs exists. */
 const FILES = {
   'app.service': `[Unit]\nStartLimitIntervalSec=0\n[Service]\nUser=pi\nRestart=always\nRestartSec=1s\nKillMode=process
-TimeoutStopSec=infinity\nExecStart=/bin/sh -c "[ ! -e /run/fails ] || exit 7; setsid stubborn 1d & exec stubborn 1d"
-ExecStop=/bin/sh -c "[ ! -e /run/hangs ] || sleep 1d"\n[Install]\nWantedBy=multi-user.target`,
+TimeoutStopSec=infinity\nExecStart=/bin/sh -c "[ ! -e /run/fails ] || exit 7; setsid lingering & exec stubborn 1d"
+ExecStop=/bin/sh -c "[ ! -e /run/hangs ] || sleep 1d"\n[Install]\nWantedBy=multi-user.target\nAlias=nickname.service`,
   'app.socket': '[Socket]\nListenStream=7950\n[Install]\nWantedBy=sockets.target',
   'app.timer': '[Timer]\nOnActiveSec=0\nAccuracySec=1us',
   'dependent.service':
-    '[Unit]\nRequires=app.service\nAfter=app.service\n[Service]\nType=oneshot\nExecStart=true',
+    '[Unit]\nRequires=app.service\nAfter=app.service\n[Service]\nType=oneshot\nRemainAfterExit=yes\nExecStart=true\nExecStop=/bin/sh -c "while [ -e /run/waits ]; do sleep 0.2; done"',
 };
 
 const installApp = (node: TestNode): Promise<string> =>
   bed.on(
     node,
     `set -e; cp /usr/bin/sleep /usr/local/bin/stubborn; cd /etc/systemd/system
+    printf '%s\\n' '#!/bin/sh' 'trap "sleep 0.3; touch /tmp/flushed; exit" TERM; stubborn 1d & wait' | install /dev/stdin /usr/local/bin/lingering
     ${Object.entries(FILES)
       .map(([name, text]) => `echo '${text}' >${name}`)
       .join('\n')}
@@ -58,7 +59,7 @@ step('enable takes a running unit over, and a repeated command leaves it running
   );
   t.regex((await bed.ssh(holder, 'bramble elect other --unit app')).stderr, /another bramble process/);
   t.is(await bed.on(holder, 'systemctl show --property=InvocationID app'), before);
-  t.regex(await bed.on(holder, 'bramble failover show app'), / --unit app$/m);
+  t.regex(await bed.on(holder, 'bramble failover show app'), / --unit app\.service$/m);
   t.regex(await bed.on(holder, 'bramble inventory'), /unit"?: "?app/);
 });
 
@@ -103,6 +104,21 @@ for (const [fault, heal] of [
       await bed.on(holder, 'rm /run/hangs; systemctl start app');
       t.deepEqual(census.nodesOf('stubborn'), [next.name]);
       await bed.on(holder, `systemctl ${heal} ${SERVICE.unit}`);
+      await settled();
+    },
+  );
+
+for (const fault of ['restart', 'kill --signal=KILL'])
+  step(
+    `after systemctl ${fault} of bramble, all processes stop cleanly although a dependent unit hangs`,
+    async (t) => {
+      const holder = await holderOf(SERVICE);
+      await bed.ssh(
+        holder,
+        `rm /tmp/flushed; touch /run/waits; systemctl start dependent; systemctl ${fault} ${SERVICE.unit}`,
+      );
+      await holderOf(SERVICE, holder);
+      t.like(await bed.ssh(holder, 'rm /run/waits /tmp/flushed'), { code: 0 });
       await settled();
     },
   );
@@ -167,4 +183,9 @@ step('an inventory’s entry adopts the unit, and a second run changes nothing',
   }
   await settled();
   t.like(JSON.parse(await bed.on(nodes[0]!, apply)), [{ isChanged: false }]);
+  t.is(await bed.on(nodes[1]!, 'systemctl is-enabled app app.socket'), 'enabled\nenabled\n');
+  t.regex(
+    (await bed.ssh(nodes[0]!, apply.replace('declared', 'second'))).stderr,
+    /already runs under "declared"/,
+  );
 });

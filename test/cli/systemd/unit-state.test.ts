@@ -42,6 +42,7 @@ test('a unit that bramble could not stop is refused with what to use instead', (
     [{ Type: 'oneshot', ...runs('/usr/bin/docker compose up -d') }, /--container NAME/],
     [runs('/bin/sh -c cd /srv ; docker run app'), /--container NAME/],
     [runs('/usr/bin/podman run app'), /Podman/],
+    [runs('/bin/su pi -c app'), /User= instead/],
     [{ PAMName: 'login' }, /PAMName=/],
     [{ Id: 'app.socket' }, /Name the service/],
     [{ Id: 'bramble.service' }, /every node needs it/],
@@ -58,10 +59,7 @@ test('the cgroup of an instance is in the slice of its template', (t) => {
 
 test('the drop-in, the command and the inventory’s entry all keep the unit', (t) => {
   const instance = { template: 'failover', name: 'db' } as const;
-  const dropIn = formatDropIn(
-    instance,
-    withUnit(instance, instanceGrants(instance, null), 'postgresql@17-main'),
-  );
+  const dropIn = formatDropIn(instance, withUnit(instanceGrants(instance, null), 'postgresql@17-main'));
   const description = parseDescription(instance, '', [dropIn]);
   t.is(formatEnableCommand(description), 'sudo bramble failover enable db --unit postgresql@17-main');
   t.deepEqual(fromEntry(toEntry(description), parseDescription(instance, ''), ''), description);

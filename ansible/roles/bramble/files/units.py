@@ -19,6 +19,7 @@ Json = dict[str, Any]
 
 CONFIG = Path("/etc/bramble")
 SYSTEM = Path("/etc/systemd/system")
+GUARDS = "*.service.d/zz-bramble-guard.conf"
 # For each template, the kind of its row and the first release that has it.
 TEMPLATES = {"vip": ("address", (0, 10)), "failover": ("election", (0, 9)), "work": ("queue", (0, 12))}
 PROPERTIES = "Id,ActiveState,UnitFileState,InvocationID,ExecMainStatus,ExecMainStartTimestampMonotonic,ExecStart"
@@ -129,13 +130,18 @@ def read_baseline(units: list[Unit]) -> list[Json]:
     return rows
 
 
+def lacks_guards(version: str) -> bool:
+    """A build from a checkout has --unit, although it has the version of the release before it."""
+    return release_of(version) < (0, 13) and version != installed_version()
+
+
 def missing_feature(unit: Unit, version: str) -> str | None:
     """What the unit needs and this release lacks."""
     release = release_of(version)
     if release < TEMPLATES[unit.template][1]:
         return f"bramble-{unit.template}@"
     flags = unit.properties.get("ExecStart", "").split(" -- ")[0]
-    if re.search(" --unit[ =]", flags) and release < (0, 13) and release != release_of(installed_version()):
+    if re.search(" --unit[ =]", flags) and lacks_guards(version):
         return "--unit"
     flag = re.search(r" (--folder|--container)[ =]", flags)
     if flag and release < (0, 12):
@@ -186,6 +192,8 @@ def check(request: Json) -> Json:
         feature = missing_feature(unit, request["version"])
         if feature and unit.is_in_use():
             problems.append(f"Release {request['version']} cannot run {unit.id}, because it lacks {feature}. Disable that unit first.")
+    for guard in SYSTEM.glob(GUARDS) if request.get("version") and lacks_guards(request["version"]) else []:
+        problems.append(f"Release {request['version']} could not remove the guard {guard}. First run the command that this file names.")
     return {"problems": problems}
 
 
@@ -196,7 +204,7 @@ def record(_: Json) -> Json:
 
 def release_adopted(units: list[Unit]) -> list[str]:
     """Removes the guards of the installed services that these units no longer run. Returns what the owner must know."""
-    if not any(SYSTEM.glob("*.service.d/zz-bramble-guard.conf")):
+    if not any(SYSTEM.glob(GUARDS)):
         return []
     locks = [f"vip-{unit.name}" if unit.template == "vip" else unit.name for unit in units if unit.template != "work"]
     results = [subprocess.run(["bramble", "release-units", lock], capture_output=True, encoding="utf-8", check=False) for lock in locks]
