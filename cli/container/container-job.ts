@@ -1,31 +1,17 @@
-/**
- * Runs a Docker container in the place of CMD. There is no wrapper process: the engine is the container's parent, and
- * the fuse acts if this process dies or stalls.
- *
- * Invariant: the container is stopped whenever this process does not run it, even if someone else has started it.
- */
+/** Runs a Docker container in the place of CMD, and stops it if someone else starts it. */
 
-import process from 'node:process';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { nodeClock } from '../../core/node/clock.ts';
-import type { JobEnd, JobListeners, RunAs, SupervisedJob } from '../job/job.ts';
-import { signalProcess } from '../job/job-guard.ts';
-import { JobPauser, notRunningError } from '../job/job-pause.ts';
-import { trimHeapPeriodically } from '../job/trim-heap.ts';
-import type { JobLease } from '../job/watch-protocol.ts';
+import type { JobListeners, RunAs, SupervisedJob } from '../job/job.ts';
+import { ManagedJob, type ManagedRun, type ManagedService } from '../job/managed-job.ts';
+import type { StopTimer } from '../job/stop-timer.ts';
 import { briefly } from '../life-cycle/pause.ts';
-import type { StopRequest } from '../life-cycle/program-resource.ts';
 import type { Context } from '../parsing/command.ts';
-import { EXIT } from '../process/exit.ts';
-import { isUnderNohup } from '../process/nohup.ts';
-import { Signals, STOP_SIGNALS } from '../process/signals.ts';
-import { untilAborted } from '../process/stop-signal.ts';
 import { Container } from './container.ts';
-import { ContainerRun, type RunOutcome } from './container-run.ts';
+import { ContainerRun } from './container-run.ts';
 import type { ContainerState } from './engine.ts';
 import { reviewMounts } from './mounts.ts';
 
-const INSPECT_INTERVAL_MS = 5_000;
 const RESUBSCRIBE_MS = 1_000;
 /** The grace period of a container that someone starts on a standby. It is a second copy, whose files do not count. */
 const STRAY_GRACE_MS = 1_000;
@@ -52,7 +38,12 @@ export async function prepareContainerJob(
     if (!isUnit) container.refuse(error);
     problem = (error as Error).message;
   }
-  return (listeners) => new ContainerJob(context, container, listeners, problem);
+  const service = new ContainerService(context, container);
+  return (listeners) =>
+    Object.assign(new ManagedJob(context, service, listeners, problem), {
+      readRunAs: service.readRunAs.bind(service),
+      watchMounts: service.watchMounts.bind(service),
+    });
 }
 
 /** A container that ran before this process may have the service's only files, as when it is adopted. */
@@ -88,50 +79,41 @@ async function stopIfRunning(
   });
 }
 
-class ContainerJob implements SupervisedJob {
-  /** Ctrl-Z stops this process itself, which is a stall. */
-  readonly isSuspended = false;
+class ContainerService implements ManagedService {
+  readonly label: string;
+  readonly inspectIntervalMs = 5_000;
   readonly #context: Context;
   readonly #container: Container;
-  readonly #listeners: JobListeners;
-  readonly #pauser = new JobPauser();
-  readonly #stopListening: () => void;
-  readonly #closed = new AbortController();
-  /** Aborted by a stop signal between runs. The fuse then takes over from a run that has not finished. */
-  readonly #abandoned = new AbortController();
-  #run: ContainerRun | null = null;
-  #runCount = 0;
-  #idle: Promise<void> = Promise.resolve();
-  #stopSignal: NodeJS.Signals | null = null;
-  /** The result of the last inspection. */
-  #problem: string | null;
-  /** Aborted when the next inspection must not wait for its interval. */
-  #inspectionDue = new AbortController();
   #onInspected: (state: ContainerState) => void = () => {};
 
-  constructor(context: Context, container: Container, listeners: JobListeners, problem: string | null) {
-    this.#problem = problem;
+  constructor(context: Context, container: Container) {
+    this.label = `container ${container.name}`;
     this.#context = context;
     this.#container = container;
-    this.#listeners = listeners;
-    const received = new Signals();
-    received.setHandler((signal) => {
-      if (this.#run === null && STOP_SIGNALS.includes(signal)) this.#abandoned.abort();
-      listeners.onSignal(signal);
-      listeners.signals.dispatch(signal);
-    });
-    this.#stopListening = received.listen();
-    trimHeapPeriodically(() => this.#run?.terminateAtMs ?? null);
-    void this.#inspectPeriodically();
-    void this.#watchStarts();
   }
 
-  get ownStopTimeoutMs(): number {
+  get stopTimeoutMs(): number {
     return this.#container.lastState?.stopTimeoutMs ?? 0;
   }
 
-  findProblem(): string | null {
-    return this.#problem && `container ${this.#container.name} cannot run: ${this.#problem}`;
+  async inspect(unlessRun: (stopStray: () => Promise<void>) => Promise<void>): Promise<void> {
+    await this.#container.reserve();
+    const state = await this.#container.inspect();
+    this.#onInspected(state);
+    await unlessRun(async () => {
+      await stopIfRunning(this.#context, this.#container, state, STRAY_GRACE_MS);
+    });
+    this.#container.requireSuitable(state);
+  }
+
+  async watchStarts(signal: AbortSignal, onStart: () => void): Promise<void> {
+    const { engine, name } = this.#container;
+    do await engine.watchStarts(name, signal, onStart).catch(() => {});
+    while (await sleep(RESUBSCRIBE_MS, true, { signal, ref: false }).catch(() => false));
+  }
+
+  createRun(timer: StopTimer): ManagedRun {
+    return new ContainerRun(this.#container, timer, this.#context.output.message);
   }
 
   async readRunAs(): Promise<RunAs | null> {
@@ -150,127 +132,5 @@ class ContainerJob implements SupervisedJob {
       if (review !== null) listener(review.problem);
     };
     if (this.#container.lastState !== null) this.#onInspected(this.#container.lastState);
-  }
-
-  async run({ ttlMs, graceMs = null, deadlineMs, stopSignal }: JobLease): Promise<JobEnd> {
-    const run = new ContainerRun(this.#container, { ttlMs, graceMs, deadlineMs, stopSignal });
-    this.#run = run;
-    this.#runCount++;
-    run.due.addEventListener('abort', () => this.#pauser.interrupt());
-    if (this.#stopSignal !== null) run.requestStop(null);
-    const previous = this.#idle;
-    const outcome = await run.serve(previous);
-    const signal = this.#stopSignal;
-    const isOverdue = await run.stop(this.#listeners.onStuck);
-    this.#run = null;
-    if (run.isStarting)
-      this.#context.output.message(
-        `The Docker engine is still starting container ${this.#container.name}. bramble waits for it, and then kills the container`,
-      );
-    this.#idle = Promise.all([previous, run.finish()]).then(() => {});
-    const end = this.#describeEnd(outcome, run.isStarted, signal);
-    const wasKilled = isOverdue && run.isStarted && outcome.type === 'stop-due';
-    return end.type === 'ended' ? { ...end, wasKilled } : end;
-  }
-
-  whenIdle(): Promise<void> {
-    return Promise.race([this.#idle, untilAborted(this.#abandoned.signal)]);
-  }
-
-  async whenResumed(): Promise<void> {}
-
-  setDeadline(deadlineMs: number): void {
-    this.#run?.setDeadline(deadlineMs);
-  }
-
-  terminate(): void {
-    this.#run?.requestStop(null);
-  }
-
-  stop({ timeoutMs }: StopRequest): void {
-    this.#run?.requestStop(timeoutMs);
-  }
-
-  /** A stop signal is not forwarded: an image names its own, and a first process ignores one that it does not handle. */
-  signal(signal: NodeJS.Signals): void {
-    if (STOP_SIGNALS.includes(signal)) {
-      this.#stopSignal ??= signal;
-      // The life cycle calls `stop`.
-      return;
-    }
-    if (signal === 'SIGHUP' && isUnderNohup(process.env)) return;
-    const first = this.#run?.processes().find(({ pid }) => pid === this.#run?.pid);
-    if (first !== undefined) signalProcess(first.pid, signal);
-  }
-
-  whilePaused<T>(work: (resumed: AbortSignal) => Promise<T>): Promise<T> {
-    const run = this.#run;
-    if (run === null) return work(new AbortController().signal);
-    if (run.pid === null || run.due.aborted) return Promise.reject(notRunningError());
-    return this.#pauser.whilePaused(() => run.processes(), work);
-  }
-
-  async close(): Promise<void> {
-    this.#closed.abort();
-    await this.whenIdle();
-    this.#stopListening();
-  }
-
-  #describeEnd(outcome: RunOutcome, isStarted: boolean, signal: NodeJS.Signals | null): JobEnd {
-    const end = {
-      type: 'ended',
-      exit: null,
-      signal: null,
-      stopped: false,
-      hasWrapperDied: false,
-      daemonClient: null,
-    } as const;
-    if (outcome.type === 'exited') return { ...end, exit: outcome.exitCode };
-    if (outcome.type === 'stop-due') {
-      if (signal !== null) return { ...end, signal };
-      return isStarted ? { ...end, stopped: true } : { type: 'too-late' };
-    }
-    if (!isStarted) return { type: 'failed', code: 'container', message: outcome.message };
-    this.#context.output.message(
-      `Cannot run container ${this.#container.name} any longer: ${outcome.message}`,
-    );
-    return { ...end, exit: EXIT.no };
-  }
-
-  async #watchStarts(): Promise<void> {
-    const [{ engine, name }, { signal }] = [this.#container, this.#closed];
-    do await engine.watchStarts(name, signal, () => this.#inspectionDue.abort()).catch(() => {});
-    while (await sleep(RESUBSCRIBE_MS, true, { signal, ref: false }).catch(() => false));
-  }
-
-  /** Notices what the owner or an updater has done meanwhile, such as `docker compose up` on a standby. */
-  async #inspectPeriodically(): Promise<void> {
-    for (;;) {
-      const { signal } = this.#inspectionDue;
-      await sleep(INSPECT_INTERVAL_MS, undefined, { signal, ref: false }).catch(() => {});
-      if (this.#closed.signal.aborted) return;
-      this.#inspectionDue = new AbortController();
-      const runCount = this.#run === null ? this.#runCount : null;
-      try {
-        await this.#container.reserve();
-        const state = await this.#container.inspect();
-        this.#onInspected(state);
-        if (runCount === this.#runCount) {
-          this.#idle = this.#idle.then(async () => {
-            await stopIfRunning(this.#context, this.#container, state, STRAY_GRACE_MS);
-          });
-          await this.#idle;
-        }
-        this.#container.requireSuitable(state);
-        this.#problem = null;
-      } catch (error) {
-        const { message } = error as Error;
-        if (message !== this.#problem)
-          this.#context.output.message(
-            `Warning: container ${this.#container.name} cannot fail over safely: ${message}`,
-          );
-        this.#problem = message;
-      }
-    }
   }
 }

@@ -7,17 +7,11 @@
  */
 
 import { setTimeout as sleep } from 'node:timers/promises';
-import { nodeClock } from '../../core/node/clock.ts';
 import { type ListedProcess, listCgroupProcesses, runState } from '../job/job-processes.ts';
-import {
-  type JobLease,
-  requestedKillTime,
-  type StopState,
-  stopTimes,
-  withStopTimeout,
-} from '../job/watch-protocol.ts';
+import type { ManagedRun } from '../job/managed-job.ts';
+import type { StopTimer } from '../job/stop-timer.ts';
+import { requestedKillTime } from '../job/watch-protocol.ts';
 import { formatDuration } from '../parsing/durations.ts';
-import { untilAborted } from '../process/stop-signal.ts';
 import { type Container, killProcesses } from './container.ts';
 import { ContainerError } from './engine.ts';
 import { Fuse } from './fuse.ts';
@@ -28,12 +22,7 @@ const LATE_START_POLL_MS = 50;
 /** `docker restart` starts the container again within this time. If the lock had been released, it would run twice. */
 const RESTART_MS_MAX = 2_000;
 
-export type RunOutcome =
-  | { readonly type: 'exited'; readonly exitCode: number }
-  | { readonly type: 'error'; readonly message: string }
-  | { readonly type: 'stop-due' };
-
-export class ContainerRun {
+export class ContainerRun implements ManagedRun {
   /** Whether the engine has confirmed the start. */
   isStarted = false;
   /** Whether the engine has yet to respond to the start request. */
@@ -42,75 +31,49 @@ export class ContainerRun {
   pid: number | null = null;
   readonly #container: Container;
   readonly #fuse: Fuse;
-  readonly #due = new AbortController();
-  #state: StopState;
+  readonly #timer: StopTimer;
+  readonly #report: (text: string) => void;
   #id: string | null = null;
   #started: Promise<void> = Promise.resolve();
-  #timer: NodeJS.Timeout | undefined;
 
-  constructor(container: Container, lease: JobLease) {
+  constructor(container: Container, timer: StopTimer, report: (text: string) => void) {
     this.#container = container;
     this.#fuse = new Fuse(container.engine.host);
-    this.#state = { ...lease, stopRequestedAtMs: null };
-    this.#check();
-  }
-
-  /** Aborted when the container must be stopped. */
-  get due(): AbortSignal {
-    return this.#due.signal;
-  }
-
-  get terminateAtMs(): number {
-    return stopTimes(this.#state).terminateAtMs;
+    this.#timer = timer;
+    this.#report = report;
   }
 
   processes(): ListedProcess[] {
     return this.#id === null ? [] : listCgroupProcesses(this.#id);
   }
 
-  setDeadline(deadlineMs: number): void {
-    this.#state = { ...this.#state, deadlineMs };
+  onRenewed(): void {
     this.#armFuse();
-    this.#check();
   }
 
-  /** Null stands for the grace period. */
-  requestStop(timeoutMs: number | null): void {
-    const nowMs = nodeClock.now();
-    const state = withStopTimeout(this.#state, nowMs, timeoutMs);
-    this.#state = { ...state, stopRequestedAtMs: state.stopRequestedAtMs ?? nowMs };
-    this.#check();
+  async serve(): Promise<number> {
+    await this.#start();
+    return this.#follow();
   }
 
-  /** Starts the container once `ready` has resolved. Whatever the outcome, call `stop` next. */
-  serve(ready: Promise<void>): Promise<RunOutcome> {
-    const served = ready.then(() => this.#start()).then(() => this.#follow());
-    return Promise.race<RunOutcome>([
-      untilAborted(this.due).then(() => ({ type: 'stop-due' })),
-      served.then(
-        (exitCode) => ({ type: 'exited', exitCode }),
-        (error: Error) =>
-          this.due.aborted ? { type: 'stop-due' } : { type: 'error', message: error.message },
-      ),
-    ]);
-  }
-
-  /** Resolves when the container has no process, to whether it had to be killed. Call `finish` next. */
   async stop(onStuck: (processes: readonly ListedProcess[]) => void): Promise<boolean> {
-    if (this.#state.stopRequestedAtMs === null) this.requestStop(null);
     if (this.#id === null) return false;
     return this.#container.stop({
       id: this.#id,
       started: this.#started,
-      timeoutAtMs: requestedKillTime(this.#state),
-      killAtMs: () => stopTimes(this.#state).killAtMs,
-      signal: this.#state.stopSignal,
+      timeoutAtMs: requestedKillTime(this.#timer.state),
+      killAtMs: () => this.#timer.killAtMs,
+      signal: this.#timer.state.stopSignal,
       onStuck,
     });
   }
 
   /** A slow engine may still start the container, so this kills its processes until the engine has responded. */
   async finish(): Promise<void> {
+    if (this.isStarting)
+      this.#report(
+        `The Docker engine is still starting container ${this.#container.name}. bramble waits for it, and then kills the container`,
+      );
     while (this.isStarting) {
       await sleep(LATE_START_POLL_MS);
       killProcesses(this.#id as string);
@@ -123,9 +86,8 @@ export class ContainerRun {
     const container = this.#container;
     await container.reserve();
     const state = await container.inspect();
-    // After a stall, the timer may not have fired yet.
-    this.#check();
-    this.due.throwIfAborted();
+    this.#timer.check();
+    this.#timer.due.throwIfAborted();
     this.#id = state.id;
     container.requireSuitable(state);
     // Its folder may just have been restored under it, so it cannot simply continue.
@@ -147,7 +109,7 @@ export class ContainerRun {
 
   /** Resolves to the container's exit code. It watches the process itself, since the engine may hang or restart. */
   async #follow(): Promise<number> {
-    const signal = this.due;
+    const signal = this.#timer.due;
     for (;;) {
       const { id, pid, exitCode } = await this.#container.inspect();
       signal.throwIfAborted();
@@ -164,19 +126,7 @@ export class ContainerRun {
   }
 
   #armFuse(): boolean {
-    const { killAtMs } = stopTimes(this.#state);
+    const { killAtMs } = this.#timer;
     return this.#id !== null && this.#fuse.arm({ id: this.#id, killAtMs, isStarting: this.isStarting });
-  }
-
-  #check(): void {
-    clearTimeout(this.#timer);
-    if (this.due.aborted) return;
-    const remainingMs = this.terminateAtMs - nodeClock.now();
-    if (remainingMs <= 0) return this.#due.abort();
-    // After a stall, a lease renewal may be queued, so that is handled first.
-    this.#timer = setTimeout(
-      () => setImmediate(() => this.#check()),
-      Math.min(0x7fff_ffff, Math.ceil(remainingMs)),
-    );
   }
 }

@@ -71,7 +71,7 @@ export interface JobListeners {
   readonly onOtherUser: (name: string) => void;
 }
 
-/** What a supervisor needs of a job, which is CMD or a container. */
+/** What a supervisor needs of a job, which is CMD, a unit or a container. */
 export interface SupervisedJob extends Omit<Job, 'close'> {
   close(): Promise<void> | void;
   /** Why it could not start now, unless it is a command. */

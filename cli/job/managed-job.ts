@@ -43,6 +43,8 @@ export interface ManagedService {
   readonly inspectIntervalMs: number;
   /** Rejects if it cannot fail over safely. `unlessRun` calls its argument if no run has overlapped the inspection. */
   inspect(unlessRun: (stopStray: () => Promise<void>) => Promise<void>): Promise<void>;
+  /** Reports each start of the service, so that the next inspection need not wait for its interval. */
+  watchStarts?(signal: AbortSignal, onStart: () => void): Promise<void>;
   createRun(timer: StopTimer, unwatchedFile: string | undefined): ManagedRun;
 }
 
@@ -185,8 +187,13 @@ export class ManagedJob implements SupervisedJob {
 
   /** Notices what the owner or an updater has done meanwhile, such as `docker compose up` on a standby. */
   async #inspectPeriodically(): Promise<void> {
-    const [service, { signal }] = [this.#service, this.#closed];
-    while (await sleep(service.inspectIntervalMs, true, { signal, ref: false }).catch(() => false)) {
+    const service = this.#service;
+    let due = new AbortController();
+    void service.watchStarts?.(this.#closed.signal, () => due.abort());
+    for (;;) {
+      await sleep(service.inspectIntervalMs, undefined, { signal: due.signal, ref: false }).catch(() => {});
+      if (this.#closed.signal.aborted) return;
+      due = new AbortController();
       const runCount = this.#current === null ? this.#runCount : null;
       try {
         await service.inspect(async (stopStray) => {

@@ -53,8 +53,8 @@ import {
   settingsFile,
 } from './installed.ts';
 import { TEMPLATE_TIMES, withFittingGrace } from './times.ts';
-import { adoptContainer, declaresAdoption } from './unit-container.ts';
 import { isAlias, requireUnadopted, verifyUnit } from './unit-adoption.ts';
+import { adoptContainer, declaresAdoption } from './unit-container.ts';
 
 export interface Declaration extends Readonly<Record<Template, readonly InventoryEntry[]>> {
   /** This node's name in the inventory, which an entry's `first` may have. */

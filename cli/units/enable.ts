@@ -29,8 +29,8 @@ import {
 } from './drop-in.ts';
 import { findUnitUser } from './folder-owner.ts';
 import { hasUnsavedFiles } from './installed.ts';
-import { verifyContainer } from './unit-container.ts';
 import { isAlias, verifyUnit } from './unit-adoption.ts';
+import { verifyContainer } from './unit-container.ts';
 
 /** systemd's PATH for services. */
 const UNIT_PATH = '/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin';
