@@ -36,6 +36,7 @@
         tasks_from: guard
       vars:
         bramble_target: "{{ bramble_found.current if bramble_found.next != '' else bramble_found.previous }}"
+        bramble_target_file: "{{ 'current' if bramble_found.next != '' else 'previous' }}.deb"
       when: bramble_found.build == bramble_from or bramble_found.next != ''
 
 - name: Roll back one node at a time

@@ -130,9 +130,11 @@ def read_baseline(units: list[Unit]) -> list[Json]:
     return rows
 
 
-def lacks_guards(version: str) -> bool:
-    """A build from a checkout has --unit, although it has the version of the release before it."""
-    return release_of(version) < (0, 13) and version != installed_version()
+def lacks_guards(version: str, package: str = "") -> bool:
+    """A build from a checkout has --unit and the version of the release before it, so only its package can tell."""
+    if package:
+        return "release-units" not in run("dpkg-deb", "--info", package, "prerm")
+    return release_of(version) < min((0, 13), release_of(installed_version()))
 
 
 def missing_feature(unit: Unit, version: str) -> str | None:
@@ -140,10 +142,7 @@ def missing_feature(unit: Unit, version: str) -> str | None:
     release = release_of(version)
     if release < TEMPLATES[unit.template][1]:
         return f"bramble-{unit.template}@"
-    flags = unit.properties.get("ExecStart", "").split(" -- ")[0]
-    if re.search(" --unit[ =]", flags) and lacks_guards(version):
-        return "--unit"
-    flag = re.search(r" (--folder|--container)[ =]", flags)
+    flag = re.search(r" (--folder|--container|--unit)[ =]", unit.properties.get("ExecStart", "").split(" -- ")[0])
     if flag and release < (0, 12):
         return flag[1]
     has_command = re.search(r"""(?m)^\s*VIP_COMMAND=["' ]*[^"'\s]""", unit.text())
@@ -192,8 +191,8 @@ def check(request: Json) -> Json:
         feature = missing_feature(unit, request["version"])
         if feature and unit.is_in_use():
             problems.append(f"Release {request['version']} cannot run {unit.id}, because it lacks {feature}. Disable that unit first.")
-    for guard in SYSTEM.glob(GUARDS) if request.get("version") and lacks_guards(request["version"]) else []:
-        problems.append(f"Release {request['version']} could not remove the guard {guard}. First run the command that this file names.")
+    for guard in SYSTEM.glob(GUARDS) if request.get("version") and lacks_guards(request["version"], request.get("package", "")) else []:
+        problems.append(f"Release {request['version']} lacks --unit. First run the disable command that is in {guard}.")
     return {"problems": problems}
 
 
