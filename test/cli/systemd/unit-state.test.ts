@@ -10,7 +10,7 @@ const runs = (line: string) => ({
   ExecStart: `{ path=${line.split(' ')[0]} ; argv[]=${line} ; ignore_errors=no ; start_time=[n/a] ; pid=0 }`,
 });
 
-function stateOf(changes: Record<string, string>) {
+function stateOf(changes: object) {
   const usual = {
     Id: 'app.service',
     LoadState: 'loaded',

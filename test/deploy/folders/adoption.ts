@@ -1,10 +1,16 @@
-// Debian's Mosquitto, Redis, PostgreSQL and dnsmasq with their unchanged units, each adopted with one command per node.
+// Debian's Mosquitto, Redis, PostgreSQL and dnsmasq with their unchanged units, and a Compose service, each
+// adopted with one command per node.
 
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import type { ExecutionContext } from 'ava';
 import { ROOT } from '../../../deploy/build/places.ts';
 import type { TestNode } from '../../support/nodes/bed.ts';
+import {
+  adoptComposeService,
+  composeService,
+  installComposeService,
+} from '../../support/nodes/compose-service.ts';
 import {
   bed,
   census,
@@ -97,6 +103,14 @@ export async function adoptOthers(t: ExecutionContext): Promise<void> {
   await settled();
 }
 
+export async function adoptContainer(): Promise<void> {
+  await Promise.all(nodes.map((node) => installComposeService(bed, node)));
+  for (const node of nodes)
+    await bed.on(node, `${adoptComposeService(addressOf(3))} ${FAST} ${node === nodes[0] ? '--first' : ''}`);
+  watch([...services, composeService(addressOf(3))]);
+  await settled();
+}
+
 export async function reinstall(t: ExecutionContext): Promise<void> {
   const holder = await holderOf(services[3]!);
   await gatherOn(holder);
@@ -156,6 +170,7 @@ export function defineAdoptionTests(takeovers: number): void {
   useCluster(PACKAGES, installServers);
   step('the recipe adopts a running Mosquitto with its retained messages', followRecipe);
   step('each other service takes one command per node', adoptOthers);
+  step('so does a Compose service', adoptContainer);
   step(`each service keeps its files through ${takeovers} takeovers`, (t) =>
     takeOverEach(t, takeovers, ADOPTION_FAULTS),
   );

@@ -13,6 +13,8 @@ export class Census {
   readonly #cgroup: RegExp;
   readonly #programs: readonly string[];
   readonly #timer: NodeJS.Timeout;
+  /** The node of each process, or '' for the host's own. A node's processes start in its cgroup. */
+  #nodes = new Map<string, string>();
 
   /** `bed` is the prefix of the nodes' cgroups. */
   constructor(bed: string, programs: readonly string[]) {
@@ -41,15 +43,25 @@ export class Census {
   }
 
   #find() {
-    return readdirSync('/proc').flatMap((pid) => (/^\d+$/.test(pid) ? this.#describe(pid) : []));
+    const pids = readdirSync('/proc').filter((name) => /^\d+$/.test(name));
+    this.#nodes = new Map(pids.map((pid) => [pid, this.#nodes.get(pid) ?? this.#nodeOf(pid)]));
+    return pids.flatMap((pid) => this.#describe(pid));
+  }
+
+  #nodeOf(pid: string): string {
+    try {
+      return this.#cgroup.exec(readFileSync(`/proc/${pid}/cgroup`, 'utf8'))?.[1] ?? '';
+    } catch {
+      return '';
+    }
   }
 
   #describe(pid: string): { pid: string; program: string; node: string }[] {
+    const node = this.#nodes.get(pid);
+    if (!node) return [];
     try {
       const [, program = '', state] = /\((.*)\) (\w)/s.exec(readFileSync(`/proc/${pid}/stat`, 'utf8')) ?? [];
-      if (state === 'Z' || !this.#programs.includes(program)) return [];
-      const [, node] = this.#cgroup.exec(readFileSync(`/proc/${pid}/cgroup`, 'utf8')) ?? [];
-      return node === undefined ? [] : [{ pid, program, node }];
+      return state === 'Z' || !this.#programs.includes(program) ? [] : [{ pid, program, node }];
     } catch {
       return [];
     }
