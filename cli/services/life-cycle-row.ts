@@ -20,9 +20,9 @@ const TROUBLES: ReadonlyMap<string, string> = new Map([
 const countStarts = (failures: readonly FailureFacts[]): number =>
   failures.reduce((sum, { count }) => sum + count, 0);
 
-/** Whether the service needs a row even if it has no holder and no known unit. */
-export const isInUse = ({ candidates, failures, newerFiles }: LifeCycleFacts): boolean =>
-  candidates.length + newerFiles.length > 0 || countStarts(failures) >= FAILED_STARTS_MIN;
+/** Whether the service is meant to run, even if it has no holder and no known unit. */
+export const isInUse = ({ candidates, failures }: LifeCycleFacts): boolean =>
+  candidates.length > 0 || countStarts(failures) >= FAILED_STARTS_MIN;
 
 export const holderOf = (
   facts: LifeCycleFacts | undefined,
@@ -41,7 +41,9 @@ export function withLifeCycle(
   const holder = holderOf(facts, lock);
   const runsElsewhere = holder?.state === 'holding' && !failures.some(({ node }) => node === holder.node);
   const last = countStarts(failures) >= FAILED_STARTS_MIN && !runsElsewhere ? failures.at(-1) : undefined;
-  const failed = failures.filter(({ count }) => count >= FAILED_STARTS_OF_NODE_MIN);
+  const failed = failures.filter(
+    ({ count }) => row.state !== 'stopped' && count >= FAILED_STARTS_OF_NODE_MIN,
+  );
   const problems = [
     ...(last === undefined ? failed : [last]).map(({ node, exitCode }) =>
       last === undefined

@@ -201,11 +201,11 @@ function withFolder({ formatSpan }: Facts, row: ServiceRow, folder: FolderFacts 
   return { ...row, ...(row.level !== 'failure' && warning('not saved')), details, problems };
 }
 
-/** A folder whose service has no holder, and no known unit. */
-function idleFolderRow(facts: Facts, folder: FolderFacts): ServiceRow {
-  const [, address] = ADDRESS_LOCK.exec(folder.name) ?? [];
+/** A service that has left files behind, but has no holder and no known unit. */
+function stoppedRow(lock: string): ServiceRow {
+  const [, address] = ADDRESS_LOCK.exec(lock) ?? [];
   const kind = address === undefined ? 'election' : 'address';
-  return withFolder(facts, { ...BLANK, kind, name: address ?? folder.name, ...ok('stopped') }, folder);
+  return { ...BLANK, kind, name: address ?? lock, ...ok('stopped') };
 }
 
 function describeOverdue({ formatSpan }: Facts, { status, dueMsAgo }: JobFacts): string {
@@ -303,10 +303,13 @@ export function serviceRows(facts: Facts): ServiceRow[] {
   const services = new Map<string, string[]>();
   for (const { name, address } of instances)
     (services.get(name) ?? services.set(name, []).get(name))?.push(address);
+  const kept = [...lifeCycles.values()].filter(({ newerFiles }) => newerFiles.length > 0);
+  const stopped = new Set([...folders.keys(), ...kept.map(({ name }) => name)]);
   const rows = [
     ...[...contests]
       .map(([lock, contest]) => contestRow(facts, contest, locks.get(lock)))
       .map((row) => (row.kind === 'address' ? addressRow(facts, row) : row))
+      .concat([...stopped].filter((lock) => !contests.has(lock)).map(stoppedRow))
       .map((row) => {
         const lock = lockOf(row as Pick<Unit, 'kind' | 'name'>);
         const nameOf = (node: string): string => nodeOf({ client: node }, facts.nodes)?.id ?? node;
@@ -317,9 +320,6 @@ export function serviceRows(facts: Facts): ServiceRow[] {
           nameOf,
         );
       }),
-    ...[...folders.values()].flatMap((folder) =>
-      contests.has(folder.name) ? [] : idleFolderRow(facts, folder),
-    ),
     ...[...services].map(([name, on]): ServiceRow => {
       const details = [`${on.length} ${on.length === 1 ? 'instance' : 'instances'}`];
       return { ...BLANK, kind: 'service', name, ...ok('ok'), on, details };
