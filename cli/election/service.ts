@@ -2,12 +2,15 @@
 
 import { hash } from 'node:crypto';
 import { hostname } from 'node:os';
+import { escapeControls } from '../../core/base/printable.ts';
 import type { Client } from '../../core/index.ts';
 import { type Health, monitorHealth } from '../health/health.ts';
 import { notice } from '../io/report.ts';
+import { readUnit } from '../job/unit-flag.ts';
 import { assemble, type Role } from '../life-cycle/assemble.ts';
 import type { Candidate } from '../life-cycle/candidate.ts';
 import type { Stop } from '../life-cycle/machine.ts';
+import { readHolderMark } from '../life-cycle/precedence.ts';
 import type { Site } from '../life-cycle/resource.ts';
 import { stoppedWaiting } from '../lock/acquire.ts';
 import type { Supervisor } from '../lock/supervisor.ts';
@@ -18,6 +21,15 @@ import { StateLog } from './state-log.ts';
 import { SupervisedProgram } from './supervised-program.ts';
 
 type Folders = typeof import('../folder/disk-store.ts');
+
+/** bramble cannot tell which folder a unit uses, but a package uses the same one on every node. */
+async function warnOfOtherFolder(site: Site, path: string): Promise<void> {
+  const mark = await readHolderMark(site).catch(() => null);
+  if (mark !== null && mark.node !== site.node && mark.path !== path)
+    site.warn(
+      `Warning: --folder is ${path} here, but ${escapeControls(`${mark.path} on ${mark.node}`)}. Unless the service uses that folder here, it will start without its files.`,
+    );
+}
 
 export class Service {
   /** This node's name. */
@@ -70,6 +82,7 @@ export class Service {
       warn: context.output.message,
       notice: (text) => notice(context, text),
     };
+    if (folder !== null && readUnit(context) !== null) void warnOfOtherFolder(site, folder.path);
     const store =
       folder &&
       supervisor &&

@@ -146,12 +146,8 @@ export class Precedence {
   /** Null also if a later holder has saved, as one of release 0.12.0 does without touching the keys. */
   async #readMark(signal: AbortSignal): Promise<Mark | null> {
     const { client, name } = this.#site;
-    const read = () =>
-      Promise.all([recordKey(name, 'holder'), headKey(name)].map((key) => client.kv.get(key)));
-    const [entry, headEntry] = await outlastOutage(client.clock, read, { signal });
-    const mark =
-      entry &&
-      parseValue<Mark>(entry, { node: 'string', path: 'string', clusterId: 'string', token: 'number' });
+    const read = () => Promise.all([readHolderMark(this.#site), client.kv.get(headKey(name))]);
+    const [mark, headEntry] = await outlastOutage(client.clock, read, { signal });
     const head = headEntry && parseHead(headEntry);
     return mark && head && head.token <= mark.token ? { ...mark, node: escapeControls(mark.node) } : null;
   }
@@ -173,4 +169,12 @@ export class Precedence {
       }),
     );
   }
+}
+
+/** The node that runs the service, or last ran it without a final save, and its folder. */
+export async function readHolderMark({ client, name }: Site): Promise<Mark | null> {
+  const entry = await client.kv.get(recordKey(name, 'holder'));
+  return (
+    entry && parseValue<Mark>(entry, { node: 'string', path: 'string', clusterId: 'string', token: 'number' })
+  );
 }

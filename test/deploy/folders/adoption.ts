@@ -22,6 +22,7 @@ import {
   settled,
   step,
   units,
+  until,
   use,
   useCluster,
   watch,
@@ -69,6 +70,9 @@ export async function followRecipe(t: ExecutionContext): Promise<void> {
   const [pi1, ...others] = nodes as [TestNode, ...TestNode[]];
   await bed.on(pi1, 'mosquitto_pub -q 1 -r -t items/before -m before');
   t.regex(await bed.on(pi1, first!), /now starts only while this node holds the lock/);
+  await until('pi1 runs it', () => bed.on(pi1, 'systemctl is-active mosquitto'));
+  const mistaken = other!.replace('/var/lib/', '/var/log/');
+  t.regex(await bed.on(others[0]!, mistaken), /here, but \/var\/lib\/mosquitto on pi1/);
   for (const node of others) await bed.on(node, other!);
   const service = mosquitto(bed, addressOf(0));
   watch([service]);
