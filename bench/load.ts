@@ -14,12 +14,14 @@ import type { RoundRequest, RoundResult, Target, Workload } from './workloads.ts
 
 /** Performs one operation as the client with this index. */
 type Operation = (index: number) => Promise<unknown>;
+/** Sends an HTTP request as that client. Resolves to the response's body, if the workload needs it. */
+type Send = (index: number, method: string, path: string, body?: string) => Promise<string>;
 
 const { servers, keyFile } = JSON.parse(process.argv.at(-1) ?? '') as Target;
 const connections: CountedClient[] = [];
 const agents: Agent[] = [];
 let hasWatches = false;
-let endRound = async (): Promise<unknown> => null;
+let endRound: (() => Promise<unknown>) | null = null;
 let onChange = (): void => {};
 
 /** Opens the watches for this and all later rounds. */
@@ -63,17 +65,22 @@ async function scanOperation(client: Client, { sizeBytes, records = 0 }: Workloa
   };
 }
 
-/** Each client is a worker until the round ends. An operation lasts from one of its commits to the next. */
-async function workOperation(
-  clients: readonly Client[],
-  { sizeBytes, records = 0, jobMs = 0 }: Workload,
-): Promise<Operation> {
-  const [first] = clients as [Client];
+/** Resolves to the name of a log in which the workload's jobs wait. */
+async function fillQueue({ sizeBytes, records = 0, jobMs = 0 }: Workload): Promise<string> {
+  connections[0] ??= await connectWithCounters(servers, keyFile);
+  const { client } = connections[0];
   const log = `work-${jobMs}`;
-  if (!(await first.logs.list()).some(({ name }) => name === log)) await first.logs.create(log);
-  const [{ waiting = 0 } = {}] = await first.queues.list(log);
+  if (!(await client.logs.list()).some(({ name }) => name === log)) await client.logs.create(log);
+  const [{ waiting = 0 } = {}] = await client.queues.list(log);
   const batch = Array.from({ length: 125 }, () => ({ append: log, data: 'x'.repeat(sizeBytes) }));
-  for (let count = waiting; count < records; count += batch.length) await first.write(batch);
+  for (let count = waiting; count < records; count += batch.length) await client.write(batch);
+  return log;
+}
+
+/** Each client is a worker until the round ends. An operation lasts from one of its commits to the next. */
+async function workOperation(clients: readonly Client[], workload: Workload): Promise<Operation> {
+  const { jobMs = 0 } = workload;
+  const log = await fillQueue(workload);
   const stop = new AbortController();
   const commits = clients.map(() => Promise.withResolvers<void>());
   const workers = clients.map((client, index) =>
@@ -132,22 +139,47 @@ async function libraryOperation(workload: Workload, clients: number): Promise<Op
   }
 }
 
-async function gatewayOperation({ type, sizeBytes }: Workload, gateway: string): Promise<Operation> {
+/** Each client is a worker until the round ends. An operation claims a job and completes it. */
+async function gatewayWorkOperation(workload: Workload, send: Send): Promise<Operation> {
+  const queue = `/v1/queues/${await fillQueue(workload)}/bench`;
+  const workers = Array.from(
+    { length: workload.clients },
+    () => `${queue}/workers/${randomBytes(16).toString('hex')}`,
+  );
+  const sendAll = (method: string) => Promise.all(workers.map((path, index) => send(index, method, path)));
+  await sendAll('PUT');
+  endRound = () => sendAll('DELETE');
+  return async (index) => {
+    let claim: string | undefined;
+    while (claim === undefined)
+      ({ claim } = JSON.parse(await send(index, 'POST', `${workers[index]}/claim`)));
+    await send(index, 'POST', `${queue}/claims/${claim}/complete`);
+  };
+}
+
+async function gatewayOperation(workload: Workload, gateway: string): Promise<Operation> {
+  const { type, sizeBytes } = workload;
   const [host, port] = gateway.split(':');
-  const send = (index: number, method: string, path: string, body?: string): Promise<void> =>
+  const send: Send = (index, method, path, body) =>
     new Promise((resolve, reject) => {
       agents[index] ??= new Agent({ keepAlive: true, maxSockets: 1 });
       request({ agent: agents[index], host, port, method, path }, (response) => {
         const { statusCode = 0 } = response;
         if (statusCode >= 300) reject(new Error(`${method} ${path} returned status ${statusCode}`));
-        response.on('end', resolve).on('error', reject).resume();
+        let text = '';
+        if (type === 'work') response.on('data', (chunk) => (text += chunk));
+        response
+          .on('end', () => resolve(text))
+          .on('error', reject)
+          .resume();
       })
         .on('error', reject)
         .end(body);
     });
+  if (type === 'work') return gatewayWorkOperation(workload, send);
   const value = 'x'.repeat(sizeBytes);
   const isEtcd = keyFile === null;
-  const put = (index: number, key: string): Promise<void> =>
+  const put = (index: number, key: string): Promise<string> =>
     isEtcd
       ? send(index, 'POST', '/v3/kv/put', JSON.stringify({ key: btoa(key), value: btoa(value) }))
       : send(index, 'PUT', `/v1/kv/${key}`, value);
@@ -191,7 +223,8 @@ async function runRound({ workload, seconds, warmUpSeconds, gateway }: RoundRequ
   const { user, system } = process.cpuUsage(before.cpu);
   const datagrams = datagramsSent() - before.datagrams;
   await loops;
-  await endRound();
+  await endRound?.();
+  endRound = null;
   latenciesMs.sort((a, b) => a - b);
   return {
     operations: latenciesMs.length,

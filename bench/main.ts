@@ -107,7 +107,8 @@ function isBuilt(name: string, baseline: Baseline, flag: string | null): boolean
 
 announce('Building the programs. The first builds of etcd and NATS take minutes.');
 const onlyBramble = values['no-etcd'] ? '--no-etcd' : null;
-const hasEtcd = isBuilt('etcd', ETCD, onlyBramble);
+const isOnlyQueue = only.split(',').every((part) => part.startsWith('work-'));
+const hasEtcd = isBuilt('etcd', ETCD, isOnlyQueue ? 'it has no work queue' : onlyBramble);
 const hasNats = isBuilt('NATS', NATS, values['no-nats'] ? '--no-nats' : onlyBramble);
 const systems: SystemName[] = ['bramble'];
 if (hasEtcd) systems.push('etcd', 'etcd with TLS');

@@ -22,6 +22,7 @@ import { slowSyncsUnavailableReason } from './slow-syncs.ts';
 import {
   BUSY_WORKERS,
   EMPTY_JOBS,
+  GATEWAY_JOBS,
   GATEWAY_WORKLOADS,
   HEADLINE_WORKLOADS,
   IDLE_WATCHES,
@@ -135,6 +136,7 @@ async function bulkRows(run: Run): Promise<void> {
 async function queueRows(run: Run): Promise<void> {
   await run.resetClusters();
   await compareWorkloads(run, EMPTY_JOBS, WITH_NATS);
+  await compareWorkloads(run, [GATEWAY_JOBS], BRAMBLE);
   const { rounds, seconds } = run.results;
   // Every worker must finish a job in each round.
   await run.compare({ ...BUSY_WORKERS, systems: WITH_NATS, rounds }, (cluster) =>

@@ -13,6 +13,7 @@ import {
 import {
   BUSY_WORKERS,
   EMPTY_JOBS,
+  GATEWAY_JOBS,
   GATEWAY_WORKLOADS,
   HEADLINE_WORKLOADS,
   IDLE_WATCHES,
@@ -46,7 +47,7 @@ const LINES: readonly Line[] = [
   [SMALL_SCAN.id, 'perSecond', RATE_UNITS.scan],
   [LARGE_SCAN.id, 'megabytesPerSecond', 'MB/s'],
   [BUSY_WORKERS.id, 'busyPercent', '% busy'],
-  ...EMPTY_JOBS.map(({ id }): Line => [id, 'perSecond', RATE_UNITS.work]),
+  ...[...EMPTY_JOBS, GATEWAY_JOBS].map(({ id }): Line => [id, 'perSecond', RATE_UNITS.work]),
   ['backup', 'durationMs', 'ms'],
   [IDLE_WATCHES.id, 'perSecond', 'writes/s'],
   [WATCHED_PUT.id, 'p50Ms', 'ms', ': median latency'],

@@ -94,6 +94,17 @@ export const EMPTY_JOBS: readonly NamedWorkload[] = [
   named('work-1-worker', 'work queue, 1 worker, empty jobs', 'work', 1, { records: 100_000 }),
 ];
 
+export const GATEWAY_JOBS = named(
+  'work-gateway',
+  'HTTP gateway: work queue, 16 workers, empty jobs',
+  'work',
+  16,
+  {
+    ...GATEWAY,
+    records: 100_000,
+  },
+);
+
 const WATCHES = { count: 1_000, connections: 50 };
 
 export const IDLE_WATCHES = named('watches-idle', 'put, 64 clients, 1,000 idle watches', 'put', 64, {
