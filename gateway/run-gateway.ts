@@ -43,6 +43,7 @@ import { Feeds } from './state/feed.ts';
 import { LeaseAcquires } from './state/lease-acquires.ts';
 import { LeaseStreams } from './state/lease-streams.ts';
 import { Listings } from './state/listings.ts';
+import { WorkerRenewals } from './state/worker-renewals.ts';
 
 /** How often the certificate files are checked for a renewal. */
 const CERTIFICATE_POLL_MS = 60_000;
@@ -80,6 +81,7 @@ export async function runGateway(context: Context): Promise<number> {
     listings: new Listings(),
     leaseAcquires: new LeaseAcquires(),
     leaseStreams,
+    workerRenewals: new WorkerRenewals(nodeClock),
     limiter: new Limiter(limits, client, nodeClock),
     isLegacy: config.isLegacy,
     fencesAcquires: config.fencesAcquires,

@@ -165,7 +165,10 @@ async function claim(call: Call): Promise<Reply> {
   checkRight(call.principal, 'read', ', so it cannot receive jobs');
   const { waitMs = WAIT_MS_MAX, skipGaps, ...rest } = readOptions(call, ClaimOptions);
   const steps = stepsOf(call);
-  const { token, ttlMs } = await renew(call, steps);
+  const worker = `${steps.lock} ${call.required(LEASE)} ${holderOptions(call).holder}`;
+  const { token, ttlMs, isDeferred } = await call.parts.workerRenewals.renewSoon(worker, () =>
+    renew(call, steps),
+  );
   if (token === null)
     throw refused(CODES.notHolder, 'token-not-current', 'The worker has not joined the queue');
   const { signal, halfClosed } = call.request;
@@ -183,8 +186,10 @@ async function claim(call: Call): Promise<Reply> {
       onParked: (job) => void parked.push(job),
       onGap: skipGaps ? (error) => void gaps.push(problemOf(error).body) : undefined,
     })
-    .catch((error: unknown) => {
+    .catch(async (error: unknown) => {
       if (halfClosed.aborted && error === halfClosed.reason) return { type: 'timeout' } as const;
+      // If the lease has ended, the renewal says so.
+      if (isDeferred && error instanceof RefusedError) await renew(call, steps);
       throw error;
     });
   const events = { ...(gaps.length > 0 && { gaps }), ...(parked.length > 0 && { parked }) };

@@ -18,6 +18,7 @@ import type { Feeds } from '../state/feed.ts';
 import type { LeaseAcquires } from '../state/lease-acquires.ts';
 import type { LeaseStreams } from '../state/lease-streams.ts';
 import type { Listings } from '../state/listings.ts';
+import type { WorkerRenewals } from '../state/worker-renewals.ts';
 import { checkFence, type Fence, fencesInBody, fencesInPayload, parseFence } from './fencing.ts';
 import { checkDigests, checkHeaders } from './headers.ts';
 import { negotiate } from './negotiation.ts';
@@ -31,6 +32,7 @@ export interface Components {
   readonly listings: Listings;
   readonly leaseAcquires: LeaseAcquires;
   readonly leaseStreams: LeaseStreams;
+  readonly workerRenewals: WorkerRenewals;
   readonly limiter: Limiter;
   /** Whether ambiguous requests mean what they did before release 0.9.0 (`--legacy-requests`). */
   readonly isLegacy: boolean;

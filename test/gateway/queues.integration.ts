@@ -99,6 +99,7 @@ test('a returned job and a graceful stop use no attempt; failures park it; retry
   t.like(await send(`DELETE /claims/${(await send(`POST ${first}/claim`)).claim}`), { status: 200 });
   t.like(await send(`POST ${first}/claim`), { attempt: 1 });
   t.like(await send(`DELETE ${first}`), { status: 200 });
+  t.like(await send(`POST ${first}/claim`), { status: 409, reason: 'lease-ended' });
   const own = await worker(t, send);
   const failAttempt = async (attempt: number): Promise<unknown> => {
     const job = await send(`POST ${own}/claim`, { attempts: 2 });
