@@ -2,7 +2,7 @@
 
 import type { Events } from '../world/events.ts';
 
-/** A worker may leave a slot empty for up to 10 s here, while it prepares to run a suspect. */
+/** A worker may leave a slot empty for up to 10 s here, while it prepares to run a suspect or begins to. */
 const WAIT_MS_MAX = { idleWorker: 5_000, freeSlot: 13_000 };
 /** A delay passes on a server's clock, which may be fast. */
 const DRIFT = 0.99;
@@ -97,13 +97,13 @@ export class QueueFairness {
     this.#recoveredAt = this.#now + this.#settings.ttlMs;
   }
 
-  /** A job that `wasLost` with its worker may need a worker to itself. */
-  checkProgress(wasLost: (offset: number) => boolean): void {
+  /** A job that `wasLost` with its worker may need an idle worker, and one that `wasSuspect` then keeps it to itself. */
+  checkProgress(wasLost: (offset: number) => boolean, wasSuspect: (offset: number) => boolean): void {
     const workers = [...this.#workers];
     const isRunning = (offset: number): boolean => workers.some(({ running }) => running.has(offset));
     const lost = [...this.#attempts.keys()].filter((offset) => wasLost(offset) && !isRunning(offset));
     for (const { running, concurrency, changedAt, failures, hasSucceeded } of workers) {
-      if (running.size >= concurrency || [...running].some(wasLost)) continue;
+      if (running.size >= concurrency || [...running].some(wasSuspect)) continue;
       if (!hasSucceeded && failures >= FAILURES_MAX) continue;
       const isIdle = running.size === 0;
       for (const offset of [...this.#dueAt.keys(), ...lost]) {

@@ -4,7 +4,7 @@
  */
 
 import { Prng } from '../../core/base/prng.ts';
-import { QUEUES_PREFIX } from '../../core/client/recipes/queue/layout.ts';
+import { type JobValue, QUEUES_PREFIX } from '../../core/client/recipes/queue/layout.ts';
 import type { WorkHandler } from '../../core/client/recipes/queue/worker.ts';
 import { QueueFairness } from '../checks/queue-fairness.ts';
 import type { Life } from '../world/events.ts';
@@ -61,13 +61,15 @@ class MixedJobs {
     });
     const stored = (key: string): string | undefined => leader()?.server?.inside.machine.kv.get(key)?.value;
     // A job may lose its worker before its handler has started, so only its key shows that.
-    const wasLost = (offset: number): boolean =>
-      JSON.parse(stored(`${QUEUES_PREFIX}${LOG}@${QUEUE}@job@0.${offset}`) ?? '{}').losses > 0;
+    const has =
+      (field: keyof JobValue) =>
+      (offset: number): boolean =>
+        Boolean(JSON.parse(stored(`${QUEUES_PREFIX}${LOG}@${QUEUE}@job@0.${offset}`) ?? '{}')[field]);
     const startedAt = events.now;
     for (let round = 0; !(yield* advance(CHECK_EVERY_MS, () => submitter.isDone)); round++) {
       if (round * CHECK_EVERY_MS > BATCH_MS_MAX)
         return fail(`a batch has not ended after ${events.now - startedAt} ms`);
-      this.#fairness.checkProgress(wasLost);
+      this.#fairness.checkProgress(has('losses'), has('wasSuspect'));
     }
     for (const life of [submitter, ...this.#lives]) life.dead = true;
     for (const [offset, kind] of this.#kinds.entries()) {

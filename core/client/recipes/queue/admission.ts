@@ -3,7 +3,7 @@
 import type { OpenJob, QueueView } from './layout.ts';
 import type { QueueMemory } from './memory.ts';
 import { RESERVATION_MS, reservationsOf } from './reservations.ts';
-import { isSuspect } from './suspects.ts';
+import { isolationMs, isSuspect } from './suspects.ts';
 
 /** No new job is started while this many wait for their retry. That bounds the queue's keys, which each turn reads. */
 export const DELAYED_JOBS_MAX = 1_000;
@@ -32,7 +32,8 @@ export class Admission {
     const reserved = new Set(slots.flat());
     const waiting = view.jobs.filter(({ isRunning }) => !isRunning);
     const timed = waiting.filter((job) => !job.isDelayed && !reserved.has(job));
-    memory.observe(view, [...timed, ...slots.map(([first]) => first)], nowMs);
+    const isolated = view.jobs.filter((job) => job.isRunning && isSuspect(job));
+    memory.observe(view, [...timed, ...isolated, ...slots.map(([first]) => first)], nowMs);
     this.due = timed.filter((job) => this.#hasPassed(this.#dueAtMs(job)));
     this.#delayedCount = waiting.length - reserved.size - this.due.length;
   }
@@ -71,7 +72,8 @@ export class Admission {
       worker.drain = { untilMs: this.#nowMs + lengthMs, lengthMs, revision: this.view.snapshot.revision };
     }
     const isHeld =
-      running.some(isSuspect) || (worker.drain !== null && !this.#hasPassed(worker.drain.untilMs));
+      running.some((job) => this.#isIsolated(job)) ||
+      (worker.drain !== null && !this.#hasPassed(worker.drain.untilMs));
     if (isHeld) worker.forgetReservations();
     return isHeld;
   }
@@ -90,6 +92,10 @@ export class Admission {
 
   onCommitted(): void {
     for (const token of this.#probing) this.#memory.worker(token).health.onProbe(this.#nowMs);
+  }
+
+  #isIsolated(job: OpenJob): boolean {
+    return isSuspect(job) && !this.#hasPassed(this.#memory.seenAtMs(job) + isolationMs(job));
   }
 
   #mayRetry(token: number, job: OpenJob): boolean {

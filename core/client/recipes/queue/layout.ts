@@ -87,6 +87,8 @@ export interface JobValue {
   readonly reservedFor?: number;
   /** How many consecutive attempts have lost their worker. */
   readonly losses?: number | undefined;
+  /** Whether one of them did so although the job was a suspect already. */
+  readonly wasSuspect?: true | undefined;
   /** How many of `attempts` lost their worker beside other jobs, and so may not be this job's fault. */
   readonly excused?: number | undefined;
   /** The retry delay, if the table had no room for its key. Each client counts it from when it first sees this value. */

@@ -318,6 +318,7 @@ export class ClaimPlan<C extends Claimant> {
       worker: this.#view.workers.get(token) ?? '',
       failedOn: job?.value.failedOn ?? [],
       losses: job?.value.losses,
+      wasSuspect: job?.value.wasSuspect,
       excused: job?.value.excused,
     };
     const write = this.#put({ generation, offset }, value, job);

@@ -16,6 +16,8 @@ export const RESERVED_RECORD_BYTES_MAX = 4_096;
 /** A slot that has claimed none of its reserved jobs for this time loses its precedence for them. */
 export const RESERVATION_MS = 500;
 const QUICK_JOB_MS = 250;
+/** Turns are serial, so many workers are slow until each has its full reservation. That takes them three turns each. */
+const RESERVED_PER_QUICK_JOB = 3;
 
 export interface ReservedJob extends JobId {
   readonly record: LogRecord;
@@ -46,29 +48,29 @@ export const cancelReservation = (queue: Queue, job: OpenJob): Write => ({
 /** What a client remembers of one slot between its claims. */
 export class SlotMemory {
   reserved: ReservedJob[] = [];
-  #quickJobs = 0;
+  #wanted = 0;
   #state:
     | { readonly type: 'unknown' }
     | { readonly type: 'running'; readonly claim: string; readonly sinceMs: number }
     | { readonly type: 'free'; readonly sinceMs: number } = { type: 'unknown' };
 
-  /** How many jobs its next turn should reserve. This doubles with each turn while the jobs are quick. */
+  /** How many jobs its next turn should reserve. This quadruples with each turn while the jobs are quick. */
   get wanted(): number {
-    return this.#quickJobs;
+    return this.#wanted;
   }
 
   /** Begins a claim. Returns a job only if the slot is known to have none, since it would have to receive that again. */
   takeReserved(nowMs: number): ReservedJob | undefined {
     const state = this.#state;
     this.#state = { type: 'unknown' };
-    if (state.type === 'running') this.#quickJobs >>= 1;
+    if (state.type === 'running') this.#wanted >>= 1;
     if (state.type !== 'free' || nowMs - state.sinceMs >= RESERVATION_MS) this.reserved = [];
     return this.reserved.shift();
   }
 
   onClaimed(claim: string, { data }: LogRecord, nowMs: number): void {
     this.#state = { type: 'running', claim, sinceMs: nowMs };
-    if (data.length > RESERVED_RECORD_BYTES_MAX) this.#quickJobs = 0;
+    if (data.length > RESERVED_RECORD_BYTES_MAX) this.#wanted = 0;
   }
 
   /** `finishedAtMs` excludes the commit, whose time says nothing about the job. */
@@ -76,7 +78,7 @@ export class SlotMemory {
     const state = this.#state;
     if (state.type !== 'running' || state.claim !== claim || finishedAtMs - state.sinceMs >= QUICK_JOB_MS)
       return;
-    this.#quickJobs = Math.min(RESERVED_PER_SLOT_MAX, this.#quickJobs + 1);
+    this.#wanted = Math.min(RESERVED_PER_SLOT_MAX, this.#wanted + RESERVED_PER_QUICK_JOB);
     this.#state = { type: 'free', sinceMs: nowMs };
   }
 }

@@ -298,7 +298,7 @@ export class QueueSteps {
     const parsed = this.#parse(claim);
     const job = await this.#read(parsed);
     const { attempts, worker } = job;
-    const next = forNextAttempt({ ...job, losses: undefined });
+    const next = forNextAttempt({ ...job, losses: undefined, wasSuspect: undefined });
     const parked = next === null;
     if (parked) {
       const { generation, offset } = parsed;

@@ -8,12 +8,20 @@ import type { JobValue, OpenJob, QueueView } from './layout.ts';
 
 /** A worker's first death is most likely that of its node, so its jobs may run together once more. */
 const LOSSES_BEFORE_ISOLATION = 2;
+const ISOLATION_MS = 10_000;
 
 /** Whether the job's running or next attempt needs a worker to itself. */
-export function isSuspect({ isRunning, value }: OpenJob): boolean {
+export function isSuspect({ isRunning, value }: Pick<OpenJob, 'isRunning' | 'value'>): boolean {
   const { losses = 0, attempts, attemptsMax } = value;
   return losses >= LOSSES_BEFORE_ISOLATION || (losses > 0 && attempts + (isRunning ? 0 : 1) >= attemptsMax);
 }
+
+/**
+ * How long a suspect keeps its worker to itself. Most suspects are innocent, so a slow one does not stop the other slots
+ * until it has lost one more worker.
+ */
+export const isolationMs = ({ value }: OpenJob): number =>
+  value.wasSuspect ? Number.POSITIVE_INFINITY : ISOLATION_MS;
 
 /** Up to `limit` jobs that one worker was running when it died or lost its lock. */
 export function lostTogether({ jobs }: QueueView, limit: number): OpenJob[] {
@@ -29,7 +37,8 @@ export function afterLoss(job: JobValue, wasAlone: boolean): JobValue | null {
   const isExcused = !wasAlone && job.attemptsMax > 1;
   const excused = (job.excused ?? 0) + (isExcused ? 1 : 0);
   if (!isExcused && job.attempts >= job.attemptsMax) return null;
-  return forNextAttempt({ ...job, losses: (job.losses ?? 0) + 1, excused });
+  const wasSuspect = isSuspect({ isRunning: true, value: job }) || undefined;
+  return forNextAttempt({ ...job, losses: (job.losses ?? 0) + 1, wasSuspect, excused });
 }
 
 /** Null if the job has no attempt left. It repeats its last attempt once for each that is excused. */

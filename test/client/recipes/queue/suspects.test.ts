@@ -92,6 +92,41 @@ test('a suspect that waits for a slow job to end does not stop the other slots',
   });
 });
 
+test('a slow suspect stops the other slots only briefly, until it has lost another worker', async (t) => {
+  await inCluster(async ({ a, b, pause }) => {
+    await createLogs(a, ['suspect']);
+    const neighbours: string[] = [];
+    for (let run = 0; run < 3; run++) {
+      const { steps, token, lock } = await joinSteps(b);
+      t.like(await steps.claim(token, { attempts: 2 }), { record: { offset: 0 } });
+      if (run === 1) await submit(a, ['quick']);
+      const next = steps.claim(token, { slot: 1, signal: lock.signal }).then(
+        ({ type }) => type,
+        () => 'none',
+      );
+      t.is(await Promise.race([next, pause(8_000)]), undefined);
+      await pause(8_000);
+      await lock.release();
+      neighbours.push(await next);
+    }
+    t.deepEqual(neighbours, ['none', 'job', 'none']);
+    await drain(a, copy);
+    t.like(await parked(a), [{ offset: 0, cause: 'lost' }, undefined]);
+    t.deepEqual(await results(a), ['quick']);
+  });
+});
+
+test('a claim times out while its worker runs a suspect, although other jobs wait', async (t) => {
+  await inCluster(async ({ a, b }) => {
+    await createLogs(a, ['suspect', 'quick']);
+    const [dead, { steps, token }] = [await joinSteps(a), await joinSteps(b)];
+    await dead.steps.claim(dead.token, { attempts: 2 });
+    await dead.lock.release();
+    await steps.claim(token, { attempts: 2 });
+    t.deepEqual(await steps.claim(token, { slot: 1, waitMs: 1_000 }), { type: 'timeout' });
+  });
+});
+
 for (const when of ['before', 'after'] as const) {
   test(`a worker that freezes just ${when} its claim uses no attempt, and continues with a new lock`, async (t) => {
     await inCluster(async ({ cluster, a, pause }) => {
