@@ -34,6 +34,13 @@ test('a series that the owner interrupts keeps them too', (t) => {
   );
 });
 
+test('a series that resumes after days keeps them, until the service has run calmly again', (t) => {
+  const resumed = Array.from({ length: 20 }, () => [WEEK, ...times(9, MINUTE)]).flat();
+  const gapsMs = [...times(4, WEEK), ...resumed];
+  t.deepEqual(remainingAfter('previous', gapsMs), [4, 5, 174, 175, 184, 185, 194, 195, 204]);
+  t.deepEqual(remainingAfter('previous', [...gapsMs, WEEK, WEEK]), [205, 206]);
+});
+
 test('a clock that stands or runs backwards keeps the oldest copy and the last ones', (t) => {
   for (const gapMs of [0, -WEEK]) t.deepEqual(remainingAfter('unsaved', times(9, gapMs)), [1, 7, 8, 9]);
 });
