@@ -63,12 +63,13 @@ export const FOLDER_HISTORY: Command = {
   words: ['folder', 'history'],
   summary: 'List the versions of a folder’s files',
   details: [
-    `It lists the last save, the saves in this node’s backups, and this node’s files and copies, newest first. Each node has other copies. ${NAME_HELP}`,
+    `It lists the last save, some earlier saves that the cluster still has, the saves in this node’s backups, and this node’s files and copies, newest first. Each node has other copies. ${NAME_HELP}`,
     'It warns of a place that it cannot read, including the cluster, and lists the rest. With --json, it prints {"version","path","savedAt","files","bytes"} for each.',
   ],
   positionals: [{ name: 'NAME' }],
   flags: [
     ...PLACE_FLAGS,
+    { name: 'all', type: 'switch', help: 'list every earlier save', isFlagOnly: true },
     {
       name: 'backup',
       type: 'text',
@@ -91,7 +92,7 @@ export const FOLDER_EXPORT: Command = {
   words: ['folder', 'export'],
   summary: 'Copy a version of a folder’s files into DIR',
   details: [
-    `${NAME_HELP} DIR must be empty or missing. The service keeps running. Only the last save needs the cluster.`,
+    `${NAME_HELP} DIR must be empty or missing. The service keeps running. A backup or a copy needs no cluster.`,
     'With --json, it prints {"name","folder","files","savedAt"}.',
   ],
   positionals: [{ name: 'NAME' }, { name: 'DIR' }],
@@ -114,7 +115,9 @@ export const FOLDER_EXPORT: Command = {
     ...CLIENT_FLAGS,
   ],
   usesSavedSettings: (settings, lacksKey) =>
-    lacksKey && settings.text('backup') === null && (settings.text('from') ?? 'last-save') === 'last-save',
+    lacksKey &&
+    settings.text('backup') === null &&
+    /^(last-save|save-\w+)$/.test(settings.text('from') ?? 'last-save'),
   exits: [EXIT.no, ...CONNECTION_EXITS],
   exitNotes: ['1 the version is missing or damaged, or DIR cannot be used.'],
   examples: [

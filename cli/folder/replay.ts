@@ -94,14 +94,31 @@ export async function readHead(
   return { head, revision: entry.revision };
 }
 
+/** What a folder had at one save of a chain. */
+export interface Summary {
+  /** A head with this digest names that save. */
+  readonly digest: string;
+  /** The latest modification so far, in milliseconds since 1970. A record does not have the time of its save. */
+  readonly changedAt: number;
+  readonly files: number;
+  readonly bytes: number;
+}
+
+interface ReplayOptions {
+  readonly sink: Sink | null;
+  readonly signal: AbortSignal;
+  /** Called for each save up to the head's. */
+  readonly onSave?: (summary: Summary) => void;
+}
+
 export async function replay(
   logs: Logs,
   name: string,
   head: Head,
-  { sink, signal }: { readonly sink: Sink | null; readonly signal: AbortSignal },
+  { sink, signal, onSave }: ReplayOptions,
 ): Promise<Chain> {
   const log = logName(name, head.side);
-  const tree = new Tree(sink);
+  const tree = new Tree(sink, head.savedAt);
   const batches = new Batches();
   let start: Buffer | null = null;
   let digest = '';
@@ -114,6 +131,7 @@ export async function replay(
       for (const accepted of batches.add(record)) {
         digest = extendDigest(digest, accepted);
         bytes += costOf(await tree.apply(accepted));
+        if (onSave && decodeHeader(accepted)?.kind === 'commit') onSave({ digest, ...tree.totals });
       }
       if (decodeHeader(record)?.kind !== 'commit') continue;
       baseBytes ??= bytes;
@@ -172,10 +190,18 @@ class Batches {
 class Tree {
   readonly #sink: Sink | null;
   readonly #entries = new Map<string, Saved>();
+  readonly #savedAt: number;
   #bytes = 0;
+  #files = 0;
+  #changedAt = 0;
 
-  constructor(sink: Sink | null) {
+  constructor(sink: Sink | null, savedAt: number) {
     this.#sink = sink;
+    this.#savedAt = savedAt;
+  }
+
+  get totals(): Omit<Summary, 'digest'> {
+    return { changedAt: this.#changedAt, files: this.#files, bytes: this.#bytes };
   }
 
   /** Resolves to the size of the record's payload. */
@@ -204,6 +230,7 @@ class Tree {
   async #remove(path: string): Promise<void> {
     const { entry } = this.#entries.get(path) ?? {};
     this.#entries.delete(path);
+    if (entry !== undefined && entry.type !== 'folder') this.#files--;
     if (entry?.type !== 'file') return;
     this.#bytes -= entry.size;
     await this.#sink?.remove(path);
@@ -212,6 +239,10 @@ class Tree {
   async #put(path: string, entry: Entry): Promise<void> {
     if (entry.type !== 'file') await this.#remove(path);
     const old = this.#entries.get(path);
+    if (entry.type !== 'folder' && (old?.entry.type ?? 'folder') === 'folder') this.#files++;
+    const modifiedAt = Math.floor(entry.mtimeUs / 1_000);
+    // A file that is dated in the future would hide the time of every later change.
+    if (modifiedAt <= this.#savedAt) this.#changedAt = Math.max(this.#changedAt, modifiedAt);
     const oldSize = old?.entry.type === 'file' ? old.entry.size : null;
     const size = entry.type === 'file' ? entry.size : 0;
     this.#bytes += size - (oldSize ?? 0);

@@ -1,11 +1,12 @@
-/** Reads one version of a service's files: the cluster's last save, or a folder on this node. */
+/** Reads one version of a service's files: a save in the cluster, or a folder on this node. */
 
 import type { Client } from '../../core/index.ts';
 import { CommandError, EXIT } from '../process/exit.ts';
+import type { Head } from '../services/folders.ts';
 import { DamageError, hashBlocks } from './format.ts';
 import { ChangedError, fingerprintOf, type LocalFolder, showPath } from './local-folder.ts';
 import { readMarker } from './markers.ts';
-import { type Entries, readHead, replay, type Saved, type Sink } from './replay.ts';
+import { type Entries, readHead, replay, type Saved, type Sink, type Summary } from './replay.ts';
 import { Totals } from './walk.ts';
 
 const ATTEMPTS_MAX = 5;
@@ -36,21 +37,53 @@ export class NoSaveError extends CommandError {
 }
 
 /** It needs no lock, and does not disturb the holder. */
+async function readChain<T>(client: Client, name: string, read: (head: Head) => Promise<T>): Promise<T> {
+  const { head } = await readHead(client, name);
+  if (head === null) throw new NoSaveError(name);
+  try {
+    return await read(head);
+  } catch (error) {
+    // The holder may have replaced the chain, and trimmed this one.
+    const now = error instanceof DamageError ? (await readHead(client, name)).head : head;
+    throw now?.side === head.side && now.from === head.from
+      ? error
+      : new ChangedError('the save keeps being replaced while it is read');
+  }
+}
+
+async function readSave(client: Client, name: string, head: Head, sink: Sink | null): Promise<Version> {
+  const { entries } = await replay(client, name, head, { sink, signal: new AbortController().signal });
+  return { entries, savedAt: head.savedAt };
+}
+
+async function summarize(client: Client, name: string, head: Head): Promise<Summary[]> {
+  const saves: Summary[] = [];
+  const onSave = (save: Summary) =>
+    saves.push(save.digest === head.digest ? { ...save, changedAt: head.savedAt } : save);
+  await replay(client, name, head, { sink: null, signal: new AbortController().signal, onSave });
+  return saves;
+}
+
 export function lastSave(client: Client, name: string): Source {
-  return async (sink) => {
-    const { head } = await readHead(client, name);
-    if (head === null) throw new NoSaveError(name);
-    try {
-      const { entries } = await replay(client, name, head, { sink, signal: new AbortController().signal });
-      return { entries, savedAt: head.savedAt };
-    } catch (error) {
-      // The holder may have replaced the chain, and trimmed this one.
-      const now = error instanceof DamageError ? (await readHead(client, name)).head : head;
-      throw now?.side === head.side && now.from === head.from
-        ? error
-        : new ChangedError('the save keeps being replaced while it is read');
-    }
-  };
+  return (sink) => readChain(client, name, (head) => readSave(client, name, head, sink));
+}
+
+/** The saves of the current chain, oldest first. */
+export function listSaves(client: Client, name: string): Promise<Summary[]> {
+  return untilUnchanged(() => readChain(client, name, (head) => summarize(client, name, head)));
+}
+
+/** A number could mean another save by the time the owner has typed it. */
+export const saveName = ({ digest }: Summary): string => `save-${digest.slice(0, 10)}`;
+export const SAVE_NAME = /^save-[\da-f]{10}$/;
+
+export function earlierSave(client: Client, name: string, version: string): Source {
+  return (sink) =>
+    readChain(client, name, async (head) => {
+      const save = (await summarize(client, name, head)).find((each) => saveName(each) === version);
+      if (save === undefined) throw new Error(`${version} is not among the saves that the cluster still has`);
+      return readSave(client, name, { ...head, digest: save.digest, savedAt: save.changedAt }, sink);
+    });
 }
 
 /** Nothing pauses a program that writes there, so the result counts only if no file has changed meanwhile. */

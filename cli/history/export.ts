@@ -3,7 +3,7 @@
 import { saveInBackup } from '../backup/backup-saves.ts';
 import { withClient } from '../client.ts';
 import { exportFolder } from '../folder/export.ts';
-import { lastSave, type Source } from '../folder/sources.ts';
+import type { Source } from '../folder/sources.ts';
 import { countFiles } from '../folder/survey.ts';
 import { confirm } from '../io/report.ts';
 import type { Context } from '../parsing/command.ts';
@@ -28,6 +28,6 @@ export async function exportVersion(context: Context, name: string, path: string
   if (backup !== null) return copy(saveInBackup(fromFolder(context.folder, backup), name));
   const choice = await choose(context, name, version ?? LAST_SAVE, { isWhole: true }).catch(fail);
   return choice.type === 'save'
-    ? withClient(context, (client) => copy(lastSave(client, name)))
+    ? withClient(context, (client) => copy(choice.sourceIn(client)))
     : copy(choice.source);
 }

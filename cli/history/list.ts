@@ -3,13 +3,14 @@
 import { readdir, stat } from 'node:fs/promises';
 import { join } from 'node:path';
 import { escapeControls } from '../../core/base/printable.ts';
+import type { Client } from '../../core/index.ts';
 import { saveInBackup } from '../backup/backup-saves.ts';
 import { withClient } from '../client.ts';
 import { ROOT } from '../folder/format.ts';
 import { type LocalFolder, unlessMissing } from '../folder/local-folder.ts';
 import { readMarker } from '../folder/markers.ts';
 import { listCopies } from '../folder/set-aside.ts';
-import { lastSave, NoSaveError, type Source, untilUnchanged } from '../folder/sources.ts';
+import { listSaves, NoSaveError, type Source, saveName, untilUnchanged } from '../folder/sources.ts';
 import { formatSize } from '../folder/survey.ts';
 import { measure, Totals } from '../folder/walk.ts';
 import { thisNode } from '../installation/node-config.ts';
@@ -18,11 +19,12 @@ import type { Context } from '../parsing/command.ts';
 import { compactDuration } from '../parsing/durations.ts';
 import { fromFolder } from '../parsing/paths.ts';
 import { CommandError, EXIT } from '../process/exit.ts';
+import { notableSaves } from './notable-saves.ts';
 import { describeError, findPlace, isIncomplete, LAST_SAVE, openPlace, THIS_NODE } from './versions.ts';
 
 interface Row {
   readonly version: string;
-  /** Null for the last save. */
+  /** Null for a save in the cluster. */
   readonly path: string | null;
   readonly savedAt: number;
   readonly files: number;
@@ -45,7 +47,24 @@ class History {
     });
   }
 
-  async addSave(version: string, path: string | null, source: Source): Promise<void> {
+  async addClusterSaves(client: Client, name: string): Promise<void> {
+    const saves = await listSaves(client, name);
+    const listed = this.#context.settings.switch('all')
+      ? saves
+      : [...notableSaves(saves), ...saves.slice(-1)];
+    for (const [index, save] of listed.toReversed().entries()) {
+      const { changedAt: savedAt, files, bytes } = save;
+      this.rows.push({
+        version: index === 0 ? LAST_SAVE : saveName(save),
+        path: null,
+        savedAt,
+        files,
+        bytes,
+      });
+    }
+  }
+
+  async addSave(version: string, path: string, source: Source): Promise<void> {
     const { entries, savedAt } = await untilUnchanged(() => source(null));
     const { files, bytes } = new Totals(entries.values());
     this.rows.push({ version, path, savedAt, files, bytes });
@@ -92,7 +111,7 @@ function localTime(timeMs: number): string {
 export async function listHistory(context: Context, name: string): Promise<number> {
   const history = new History(context);
   await history.attempt('the last save', () =>
-    withClient(context, (client) => history.addSave(LAST_SAVE, null, lastSave(client, name))),
+    withClient(context, (client) => history.addClusterSaves(client, name)),
   );
   await history.attempt('the backups', () => history.addBackups(name));
   await history.attempt('this node’s copies', async () =>

@@ -9,7 +9,6 @@ import { STATE_FOLDER } from '../folder/exclusions.ts';
 import { findExcess, type LocalFolder } from '../folder/local-folder.ts';
 import { readMarker, updateMarker } from '../folder/markers.ts';
 import type { Entries } from '../folder/replay.ts';
-import { lastSave } from '../folder/sources.ts';
 import { countFiles } from '../folder/survey.ts';
 import { whileExclusive } from '../folder/takeover.ts';
 import { Totals } from '../folder/walk.ts';
@@ -42,7 +41,7 @@ async function restore(context: Context, client: Client, name: string, version: 
   const place = findPlace(context, name);
   const home = place === null && choice.type === 'copy' ? choice.home : await openPlace(place, name);
   await access(home.path, constants.W_OK);
-  const snapshot = await takeSnapshot(choice.type === 'save' ? lastSave(client, name) : choice.source);
+  const snapshot = await takeSnapshot(choice.type === 'save' ? choice.sourceIn(client) : choice.source);
   const totals = new Totals(snapshot.entries.values());
   const excess = findExcess(totals);
   if (excess !== null) throw new Error(excess);

@@ -2,6 +2,7 @@
 
 import { existsSync, realpathSync, statSync } from 'node:fs';
 import { basename, dirname, join } from 'node:path';
+import type { Client } from '../../core/index.ts';
 import { saveInBackup } from '../backup/backup-saves.ts';
 import { STATE_FOLDER } from '../folder/exclusions.ts';
 import { codeOf } from '../folder/file-calls.ts';
@@ -9,7 +10,7 @@ import { relativePatterns } from '../folder/folder-flags.ts';
 import { LocalFolder, type Place } from '../folder/local-folder.ts';
 import { ASIDE_NAME, readMarker } from '../folder/markers.ts';
 import { findVitalPath } from '../folder/open-folder.ts';
-import { filesIn, type Source } from '../folder/sources.ts';
+import { earlierSave, filesIn, lastSave, SAVE_NAME, type Source } from '../folder/sources.ts';
 import { STAGING } from '../folder/staging.ts';
 import { thisNode } from '../installation/node-config.ts';
 import type { Context } from '../parsing/command.ts';
@@ -22,7 +23,7 @@ export const THIS_NODE = 'this-node';
 export const NO_FOLDER = 'no unit on this node names the service’s folder, so pass it with --folder';
 
 export type Choice =
-  | { readonly type: 'save' }
+  | { readonly type: 'save'; sourceIn(client: Client): Source }
   /** `own` is the service's folder on this node, and `other` a folder that the owner has prepared. */
   | { readonly type: 'backup' | 'own' | 'other'; readonly source: Source }
   | { readonly type: 'copy'; readonly source: Source; readonly home: LocalFolder; readonly name: string };
@@ -77,7 +78,8 @@ async function pathOf(context: Context, name: string, version: string, place: Pl
 
 /** An owner may have exported a version under its own name, and corrected the files there. */
 export function warnOfNamesake({ folder, output }: Context, version: string): void {
-  const isName = version === LAST_SAVE || version === THIS_NODE || ASIDE_NAME.test(version);
+  const isName =
+    version === LAST_SAVE || version === THIS_NODE || SAVE_NAME.test(version) || ASIDE_NAME.test(version);
   if (isName && basename(folder) !== STATE_FOLDER && existsSync(fromFolder(folder, version)))
     output.message(
       `Warning: ${version} means the version of that name. For the folder here, write ./${version}.`,
@@ -91,7 +93,9 @@ export async function choose(
   version: string,
   { isWhole = false } = {},
 ): Promise<Choice> {
-  if (version === LAST_SAVE) return { type: 'save' };
+  if (version === LAST_SAVE) return { type: 'save', sourceIn: (client) => lastSave(client, name) };
+  if (SAVE_NAME.test(version))
+    return { type: 'save', sourceIn: (client) => earlierSave(client, name, version) };
   const place = findPlace(context, name);
   const path = await pathOf(context, name, version, place);
   // An unset variable in a script must not mean the working directory.

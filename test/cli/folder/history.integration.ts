@@ -10,7 +10,7 @@ import { readCopies, readFiles, writeFiles } from './support.ts';
 const server = sharedServer(test);
 const folder = (...args: string[]) => server().run(['folder', ...args]);
 
-test.serial('every listed version can be exported, and only the last save needs the cluster', async (t) => {
+test.serial('every listed version can be exported, and only the saves need the cluster', async (t) => {
   const [home, backups] = [await firstFolder(t, server(), 'a'), temporaryFolder(t)];
   await elect(server(), 'a', home, [], 'true').ended;
   const backup = join(backups, 'monday.backup');
@@ -23,17 +23,33 @@ test.serial('every listed version can be exported, and only the last save needs 
   const notes: Record<string, string | undefined> = {};
   for (const line of stdout.toString().trim().split('\n')) {
     const [{ version, bytes }, path] = [JSON.parse(line), temporaryFolder(t)];
-    const offline = version === 'last-save' ? [] : ['--key-file', join(path, 'missing')];
+    const offline = /^(last-save|save-)/.test(version) ? [] : ['--key-file', join(path, 'missing')];
     await folder('export', 'a', path, '--from', version, '--folder', home, ...offline);
-    notes[version] = readFiles(path).note;
-    t.is(notes[version]?.length, bytes);
+    const { note } = readFiles(path);
+    notes[version.replace(/^save-.*/, 'save')] = note;
+    t.is(note?.length, bytes);
   }
   t.deepEqual(notes, {
     'last-save': 'second\n',
+    save: 'first\n',
     'this-node': 'edited',
     'unsaved-4': 'copy',
     [backup]: 'first\n',
   });
+});
+
+test.serial('a node without copies or backups recovers deleted files with two commands', async (t) => {
+  await elect(server(), 'd', await firstFolder(t, server(), 'd'), [], 'rm note; mkdir empty').ended;
+  const home = ['--folder', temporaryFolder(t)];
+  const { stdout } = await folder('history', 'd', ...home, '--backup', temporaryFolder(t), '--json');
+  const rows = `${stdout}`
+    .trim()
+    .split('\n')
+    .map((line) => JSON.parse(line));
+  t.deepEqual([rows[0].files, rows.at(-1).files], [0, 1]);
+  t.regex((await folder('restore', 'd', 'save-0123456789', ...home)).stderr, /is not among the saves/);
+  t.is((await folder('restore', 'd', rows.at(-1).version, ...home)).code, 0);
+  t.deepEqual(readFiles(await exported(t, server(), 'd')), { note: 'first\n' });
 });
 
 test.serial('a restore stops the holder, keeps its final save, and resolves a newer copy', async (t) => {

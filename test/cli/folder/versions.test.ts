@@ -2,11 +2,25 @@
 
 import { join } from 'node:path';
 import test from 'ava';
+import { notableSaves } from '#cli/history/notable-saves.ts';
 import { sharedServer, temporaryFolder } from '../../support/processes.ts';
 import { readFiles, writeFiles } from './support.ts';
 
 const server = sharedServer(test);
 const folder = (...args: string[]) => server().run(['folder', ...args]);
+
+test('of a thousand saves, the list has a few by age, and those just before files were deleted or cut', (t) => {
+  const saves = Array.from({ length: 1_001 }, (_, n) => ({
+    digest: `${n}`,
+    changedAt: n * 5_000,
+    files: (n > 400 ? 2 : 9) + (n % 2),
+    bytes: n > 600 ? 0 : n,
+  }));
+  t.deepEqual(
+    notableSaves(saves).map(({ digest }) => Number(digest)),
+    [0, 280, 400, 600, 820, 940, 988, 997, 998, 999],
+  );
+});
 
 test.serial('an interrupted export is no version', async (t) => {
   const path = temporaryFolder(t);
