@@ -1,6 +1,6 @@
 /** Compares a node's files with a save by their content. Times and owners do not count, since they are no data. */
 
-import { tryEach } from './file-calls.ts';
+import { readAhead, tryEach } from './file-calls.ts';
 import { BATCH_BYTES, CHUNK_BYTES, type Entry, hashBlocks } from './format.ts';
 import { type Listing, type LocalFolder, READ_FLAGS } from './local-folder.ts';
 import { costOf, type Entries, type Saved } from './replay.ts';
@@ -16,32 +16,33 @@ export async function findEqual(
   bytesMax = Number.POSITIVE_INFINITY,
 ): Promise<Set<string>> {
   const equal = new Set<string>();
-  const batch: string[] = [];
+  const batches: string[][] = [[]];
   let batchBytes = 0;
-  const compareBatch = async (): Promise<void> => {
-    const options = { flag: READ_FLAGS };
-    const contents = await tryEach<Uint8Array>(
-      'readFile',
-      batch.map((path) => [folder.at(path), options]),
-    );
-    for (const [index, path] of batch.splice(0).entries()) {
-      const data = contents[index];
-      if (data instanceof Uint8Array && hashBlocks(data).equals((save.get(path) as Saved).hashes))
-        equal.add(path);
-    }
-    batchBytes = 0;
-  };
   for (const [path, item] of listing) {
     const [{ entry }, saved] = [item, save.get(path)];
     if (saved === undefined || shapeOf(saved.entry) !== shapeOf(entry)) continue;
     if (entry.type !== 'file' || entry.size === 0) equal.add(path);
     else if (entry.size <= Math.min(bytesMax, CHUNK_BYTES)) {
-      batch.push(path);
+      batches.at(-1)?.push(path);
       batchBytes += costOf(entry.size);
-      if (batchBytes >= BATCH_BYTES) await compareBatch();
+      if (batchBytes < BATCH_BYTES) continue;
+      batches.push([]);
+      batchBytes = 0;
     } else if (entry.size <= bytesMax && (await folder.hasContent(path, item, saved.hashes))) equal.add(path);
   }
-  await compareBatch();
+  const read = (paths: readonly string[]) =>
+    tryEach<Uint8Array>(
+      'readFile',
+      paths.map((path) => folder.at(path)),
+      { flag: READ_FLAGS },
+    );
+  for await (const [paths, contents] of readAhead(batches, read)) {
+    for (const [index, path] of paths.entries()) {
+      const data = contents[index];
+      if (data instanceof Uint8Array && hashBlocks(data).equals((save.get(path) as Saved).hashes))
+        equal.add(path);
+    }
+  }
   return equal;
 }
 

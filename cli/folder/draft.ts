@@ -19,7 +19,7 @@ import {
   type Operation,
 } from './format.ts';
 import type { Item } from './local-folder.ts';
-import { type Chain, costOf, type Saved } from './replay.ts';
+import { type Chain, costOf, type Entries, type Saved } from './replay.ts';
 
 const NO_HASHES = Buffer.alloc(0);
 
@@ -34,8 +34,15 @@ export interface DraftOptions extends Pick<Header, 'token' | 'batch'> {
   append(record: Buffer): Promise<number>;
 }
 
-export const mustRead = (saved: Saved | undefined, { stamp }: Item): boolean =>
-  saved?.stamp !== stamp || !saved.isSettled;
+/** The items whose stamps do not prove that they are as `entries` has them. */
+export function findUnsettled(listing: ReadonlyMap<string, Item>, entries: Entries): [string, Item][] {
+  const unsettled: [string, Item][] = [];
+  listing.forEach((item, path) => {
+    const saved = entries.get(path);
+    if (saved?.stamp !== item.stamp || !saved.isSettled) unsettled.push([path, item]);
+  });
+  return unsettled;
+}
 
 export class Draft {
   readonly entries: Map<string, Saved>;

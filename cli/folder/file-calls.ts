@@ -15,10 +15,12 @@ const THREAD_IDLE_MS = 20_000;
 /** It is a string, because the single binary has no file to load. An Error would lose its code on the way back. */
 const THREAD_SOURCE = `const fs = require('node:fs');
 const { parentPort } = require('node:worker_threads');
-parentPort.on('message', ({ call, list, fields }) => parentPort.postMessage(list.map((args) => {
+const line = (s) =>
+  [Number(s.mode), Number(s.uid), Number(s.gid), s.dev, s.ino, Number(s.size), s.mtimeNs, s.ctimeNs].join(' ');
+parentPort.on('message', ({ method, list, options }) => parentPort.postMessage(list.map((args) => {
   try {
-    const result = fs[call + 'Sync'](...args);
-    return fields ? fields.map((field) => result[field]).join(' ') : result;
+    const result = Array.isArray(args) ? fs[method](...args) : fs[method](args, options);
+    return method === 'lstatSync' ? line(result) : result;
   } catch ({ message, code, syscall }) {
     return { failure: { message, code, syscall } };
   }
@@ -37,6 +39,9 @@ type Call =
   | 'unlink'
   | 'writeFile';
 type Arguments = readonly unknown[];
+
+const lineOf = ({ mode, uid, gid, dev, ino, size, mtimeNs, ctimeNs }: fs.BigIntStats): string =>
+  [mode, uid, gid, dev, ino, size, mtimeNs, ctimeNs].join(' ');
 
 export const codeOf = (error: unknown): string => (error as NodeJS.ErrnoException).code ?? '';
 export const isMissing = (error: unknown): boolean => ['ENOENT', 'ENOTDIR'].includes(codeOf(error));
@@ -100,15 +105,15 @@ function threadFor(calls: number): CallThread | null {
 }
 
 /**
- * Resolves to each call's result or error. The calls run in any order. With `fields`, a result is a string of these
- * fields with spaces between them, which passes between threads far more cheaply than an object.
+ * Resolves to each call's result or error. The calls run in any order. Strings pass between threads far more cheaply
+ * than objects, so a call may be just a path, which gets `options`, and the result of `lstat` is that of `lineOf`.
  */
 export async function tryEach<T>(
   call: Call,
-  list: readonly Arguments[],
-  fields?: readonly string[],
+  list: readonly (Arguments | Buffer | string)[],
+  options?: object,
 ): Promise<(T | Error)[]> {
-  const replies = await threadFor(list.length)?.run({ call, list, fields });
+  const replies = await threadFor(list.length)?.run({ method: `${call}Sync`, list, options });
   if (replies)
     return replies.map((reply) => {
       const failure = (reply as { failure?: object } | undefined)?.failure;
@@ -118,8 +123,10 @@ export async function tryEach<T>(
   const start = fs[call] as (...args: Arguments) => void;
   await forEach([...list.entries()], async ([index, args]) => {
     results[index] = await new Promise<T | Error>((resolve) =>
-      start(...args, (error: Error | null, result: Record<string, unknown>) =>
-        resolve(error ?? ((fields?.map((field) => result[field]).join(' ') ?? result) as T)),
+      start(
+        ...(Array.isArray(args) ? args : [args, options]),
+        (error: Error | null, result: fs.BigIntStats) =>
+          resolve(error ?? ((call === 'lstat' ? lineOf(result) : result) as T)),
       ),
     );
   });
@@ -142,6 +149,22 @@ export async function callEach<T>(
     }
   }
   return failed;
+}
+
+/** Yields each batch with its results. It begins the next batch first, so that the thread and the caller work at once. */
+export async function* readAhead<B, R>(
+  batches: Iterable<B>,
+  read: (batch: B) => Promise<R>,
+): AsyncGenerator<[B, R]> {
+  let last: [B, Promise<R>] | null = null;
+  for (const batch of batches) {
+    const reading = read(batch);
+    // The caller may stop before it gets this batch.
+    reading.catch(() => {});
+    if (last !== null) yield [last[0], await last[1]];
+    last = [batch, reading];
+  }
+  if (last !== null) yield [last[0], await last[1]];
 }
 
 /** The array may grow meanwhile. */

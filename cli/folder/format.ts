@@ -117,10 +117,15 @@ export function decodeHeader(record: Buffer): Header | null {
 
 /** Throws a DamageError unless every operation is well formed. `bytes` is the payload's size. */
 export function decodePayload(record: Buffer): { operations: Operation[]; data: Buffer; bytes: number } {
+  // One buffer for the whole payload saves a copy, and many calls to the allocator.
+  const chunkSize = Math.min(2 * CHUNK_BYTES, 16 * record.length);
   let payload: Buffer;
   let operations: unknown;
   try {
-    payload = inflateRawSync(record.subarray(HEADER_BYTES), { maxOutputLength: PAYLOAD_BYTES_MAX });
+    payload = inflateRawSync(record.subarray(HEADER_BYTES), {
+      maxOutputLength: PAYLOAD_BYTES_MAX,
+      chunkSize,
+    });
     operations = JSON.parse(payload.toString('utf8', 4, 4 + payload.readUInt32BE(0)));
   } catch {
     throw new DamageError('a record cannot be decoded');

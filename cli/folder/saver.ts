@@ -15,7 +15,7 @@ import type { Clock } from '../../core/base/ports.ts';
 import type { Head } from '../services/folders.ts';
 import { equalsSave, findEqual } from './compare.ts';
 import type { Held, Setting } from './decision.ts';
-import { type Contents, Draft, mustRead } from './draft.ts';
+import { type Contents, Draft, findUnsettled } from './draft.ts';
 import { forEach } from './file-calls.ts';
 import { CHUNK_BYTES } from './format.ts';
 import {
@@ -174,7 +174,7 @@ export class Saver {
   async #hasChanged(listing: Listing): Promise<boolean> {
     const chain = this.#chain;
     if (chain?.entries.size !== listing.size) return true;
-    const doubtful = [...listing].filter(([path, item]) => mustRead(chain.entries.get(path), item));
+    const doubtful = findUnsettled(listing, chain.entries);
     if (doubtful.some(([path, { stamp }]) => chain.entries.get(path)?.stamp !== stamp)) return true;
     const entries = doubtful.length === 0 ? null : new Map(chain.entries);
     for (const [path, item] of doubtful) {
@@ -192,9 +192,7 @@ export class Saver {
     const { folder } = this.#options;
     const listing = await this.#list(resumed);
     const files = new Map<string, Buffer[]>();
-    const due = [...listing].filter(
-      ([path, item]) => item.entry.type === 'file' && mustRead(draft.entries.get(path), item),
-    );
+    const due = findUnsettled(listing, draft.entries).filter(([, { entry }]) => entry.type === 'file');
     await forEach(due, async ([path, item]) => {
       const chunks: Buffer[] = [];
       for await (const chunk of folder.read(path, item)) {

@@ -7,7 +7,7 @@
  * - It creates no device, and no setuid or setgid file.
  */
 
-import { chmod, type FileHandle, mkdir, open, symlink, unlink } from 'node:fs/promises';
+import { chmod, type FileHandle, mkdir, open, readFile, symlink, unlink } from 'node:fs/promises';
 import process from 'node:process';
 import { STATE_FOLDER } from './exclusions.ts';
 import { callEach, forEach } from './file-calls.ts';
@@ -21,8 +21,18 @@ export const STAGING = `${STATE_FOLDER}/incoming`;
 /** What a user who may not give files away, or a file system without owners, responds with. */
 const NOT_PERMITTED = ['EPERM', 'EINVAL', 'ENOTSUP'];
 
+/** Only this list shows a bind mount, which has the device of the files around it. It is empty outside Linux. */
+async function listMountPoints(): Promise<string[]> {
+  const mounts = await readFile('/proc/self/mountinfo', 'utf8').catch(() => '');
+  return [...mounts.matchAll(/^(?:[^ ]+ ){4}([^ ]+)/gm)].map(([, path = '']) =>
+    path.replace(/\\([0-7]{3})/g, (_, code: string) => String.fromCharCode(Number.parseInt(code, 8))),
+  );
+}
+
 /** Deletes one of bramble's own folders. Unlike `rm`, it also deletes the content of a read-only folder. */
 export async function removeTree(folder: LocalFolder, path: string): Promise<void> {
+  const mount = (await listMountPoints()).find((point) => `${point}/`.startsWith(`${folder.at(path)}/`));
+  if (mount !== undefined) throw new Error(`${JSON.stringify(mount)} is a mount point`);
   const [folders, others]: [string[], string[]] = [[], []];
   const device = (await folder.stat(STATE_FOLDER))?.dev;
   await walk(folder, path, (found) => {
@@ -68,6 +78,8 @@ export class Staging implements Sink {
   /** Small new files, which are written together. */
   readonly #batch = new Map<string, Buffer>();
   #batchBytes = 0;
+  /** The previous batch, which is written while the next one is received. */
+  #writing: Promise<unknown> = Promise.resolve();
   /** Most writes go to the same file as the one before. */
   #open: { readonly path: string; readonly file: FileHandle } | null = null;
 
@@ -76,6 +88,7 @@ export class Staging implements Sink {
   }
 
   async discard(): Promise<void> {
+    this.#writing = this.#writing.catch(() => {});
     await this.#close();
     this.#names.clear();
     this.#batch.clear();
@@ -114,6 +127,7 @@ export class Staging implements Sink {
     await mkdir(this.#folder.at(STAGING), 0o700);
     const result = await download(this);
     await this.#flush();
+    await this.#writing;
     return result;
   }
 
@@ -153,13 +167,16 @@ export class Staging implements Sink {
   }
 
   async #flush(): Promise<void> {
+    await this.#writing;
     const options = { flag: 'wx', mode: 0o600 };
     for (const path of this.#batch.keys()) this.#names.set(path, `${STAGING}/${this.#count++}`);
-    await callEach('writeFile', [...this.#batch], ([path, content]) => [
+    this.#writing = callEach('writeFile', [...this.#batch], ([path, content]) => [
       this.#folder.at(this.#names.get(path) as string),
       content,
       options,
     ]);
+    // The next step reports a failure.
+    this.#writing.catch(() => {});
     this.#batch.clear();
     this.#batchBytes = 0;
   }
@@ -175,7 +192,9 @@ export class Staging implements Sink {
     return file;
   }
 
+  /** Afterwards, every file that has a name exists, and none is open. */
   async #close(): Promise<void> {
+    await this.#writing;
     const file = this.#open?.file;
     this.#open = null;
     await file?.close();

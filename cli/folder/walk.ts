@@ -1,11 +1,9 @@
 /** Visits everything below a folder, each folder before its content. It follows no symbolic link. */
 
 import { constants } from 'node:fs';
-import { isMissing, slices, tryEach } from './file-calls.ts';
+import { isMissing, readAhead, slices, tryEach } from './file-calls.ts';
 import { blockCount, type Entry, ROOT } from './format.ts';
 
-const FIELDS = ['mode', 'uid', 'gid', 'dev', 'ino', 'size', 'mtimeNs', 'ctimeNs'];
-const EXACTLY = { bigint: true };
 const TYPES: Readonly<Record<number, Entry['type']>> = {
   [constants.S_IFREG]: 'file',
   [constants.S_IFDIR]: 'folder',
@@ -65,30 +63,27 @@ export async function walk(
     return !(result instanceof Error);
   };
   const folders: string[] = [];
-  const visitAll = async (paths: readonly string[]): Promise<void> => {
-    const lines = await tryEach<string>(
-      'lstat',
-      paths.map((path) => [tree.at(path), EXACTLY]),
-      FIELDS,
-    );
-    for (const [index, line] of lines.entries()) {
-      if (!isThere(line)) continue;
-      const found = parse(paths[index] as string, line);
-      const enters = visit(found);
-      if ((typeof enters === 'boolean' ? enters : await enters) && found.type === 'folder')
-        folders.push(found.path);
+  const at = (path: string): Buffer | string => tree.at(path);
+  const stat = (paths: readonly string[]) => tryEach<string>('lstat', paths.map(at), { bigint: true });
+  const visitAll = async (all: readonly string[]): Promise<void> => {
+    for await (const [paths, lines] of readAhead(slices(all), stat)) {
+      for (let index = 0; index < paths.length; index++) {
+        const line = lines[index] as string | Error;
+        if (!isThere(line)) continue;
+        const found = parse(paths[index] as string, line);
+        const enters = visit(found);
+        if ((typeof enters === 'boolean' ? enters : await enters) && found.type === 'folder')
+          folders.push(found.path);
+      }
     }
   };
   await visitAll([root]);
   for (const parents of slices(folders)) {
-    const lists = await tryEach<string[]>(
-      'readdir',
-      parents.map((path) => [tree.at(path), 'latin1']),
-    );
-    const children = lists.flatMap((names, index) =>
-      isThere(names) ? names.map((name) => childOf(parents[index] as string, name)) : [],
-    );
-    for (const paths of slices(children.filter((path) => !skips(path)))) await visitAll(paths);
+    const lists = await tryEach<string[]>('readdir', parents.map(at), { encoding: 'latin1' });
+    const children: string[] = [];
+    for (const [index, names] of lists.entries())
+      if (isThere(names)) for (const name of names) children.push(childOf(parents[index] as string, name));
+    await visitAll(children.filter((path) => !skips(path)));
   }
 }
 

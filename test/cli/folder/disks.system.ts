@@ -8,9 +8,11 @@ import test, { type ExecutionContext } from 'ava';
 import { LocalFolder } from '#cli/folder/local-folder.ts';
 import { readHead } from '#cli/folder/replay.ts';
 import { findLackOfRoom } from '#cli/folder/restore.ts';
+import { deleteCopy } from '#cli/folder/retention.ts';
+import { listCopies } from '#cli/folder/set-aside.ts';
 import { connectTo, eventually, startServer, temporaryFolder } from '../../support/processes.ts';
 import { elect, exported, firstFolder, shows } from './commands.ts';
-import { readCopies, readFiles, writeFiles } from './support.ts';
+import { readCopies, readFiles, Service, writeFiles } from './support.ts';
 
 function mount(t: ExecutionContext, size: string, folder = temporaryFolder(t)): string {
   execFileSync('mount', ['-t', 'tmpfs', '-o', `size=${size}`, 'bramble-test', folder]);
@@ -107,4 +109,19 @@ test.serial('a copy that is kept only for its age gives way to a restore', async
   });
   t.is((await elect(server, 'e', small, [], 'true').ended).code, 0);
   t.deepEqual(readCopies(small), { 'previous-2': { a: '' }, 'newer-1': { a: '' } });
+});
+
+test.serial('deleting a copy spares a folder that was bind-mounted into the service’s folder', async (t) => {
+  const service = new Service(t, await connectTo(t, await startServer(t)));
+  await (await service.first({ note: 'first' })).stop();
+  const disk = mount(t, '4m');
+  const [home, photos] = [join(disk, 'my home'), join(disk, 'photos')];
+  writeFiles(photos, { only: 'copy' });
+  mkdirSync(join(home, 'data/photos'), { recursive: true });
+  execFileSync('mount', ['--bind', photos, join(home, 'data/photos')]);
+  await service.hold(home);
+  const folder = new LocalFolder(home, []);
+  const [copy] = await listCopies(folder);
+  await t.throwsAsync(deleteCopy(folder, copy!), { message: /is a mount point/ });
+  t.deepEqual(readFiles(photos), { only: 'copy' });
 });
