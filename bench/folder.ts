@@ -17,6 +17,7 @@ import { randomFreePorts } from '../lab/local/ports.ts';
 import { localServers, serverArguments } from '../lab/local/servers.ts';
 import { readProcesses } from './process-tree.ts';
 import { nextLine, readUsage, start, stderrTail, stop, stopAll, withTimeout } from './processes.ts';
+import { median } from './results.ts';
 
 const ENTRY = join(import.meta.dirname, '../bin/main.js');
 const SAVES = 20;
@@ -188,8 +189,9 @@ async function manyFiles(): Promise<void> {
   report('16,000 entries in 85 MiB, idle', ((cpuSeconds() - before) / 30) * 100, '% of a core');
   const touch = (path: string) => saveAfter('many', () => overwrite(join(path, 'flows'), 0, randomBytes(8)));
   await longestPauseMs(holder);
-  await touch(folder);
-  report('the pause after one of them has changed', await longestPauseMs(holder), 'ms');
+  const pausesMs: number[] = [];
+  while (pausesMs.length < 3) pausesMs.push(await touch(folder).then(() => longestPauseMs(holder)));
+  report('the median pause after one of them has changed', median(pausesMs), 'ms');
   const other = await newFolder('many', null);
   const there = await move('many', holder, other, '5s');
   report('their move to an empty node', there.tookMs / 1_000, 's');
