@@ -123,10 +123,15 @@ export class Totals {
   }
 }
 
-export async function measure(tree: Tree, root: string, skips?: (path: string) => boolean): Promise<Totals> {
+export async function measure(
+  tree: Tree,
+  root: string,
+  skips?: (path: string) => boolean,
+  datesRoot = true,
+): Promise<Totals> {
   const totals = new Totals();
   const add = (found: Found): boolean => {
-    totals.add(found);
+    totals.add(datesRoot || found.path !== root ? found : { ...found, mtimeUs: 0 });
     return true;
   };
   await walk(tree, root, add, skips);

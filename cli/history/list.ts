@@ -86,17 +86,20 @@ class History {
   }
 
   async addCopies(folder: LocalFolder): Promise<void> {
+    const marker = await readMarker(folder);
     const add = (version: string, path: string): Promise<void> =>
       this.attempt(version, async () => {
         const { changedAt, files, bytes } = await measure(
           folder,
           path,
           path === ROOT ? folder.isExcluded : undefined,
+          // The root's time shows a deletion. For the files that a node had at first, it shows when .bramble was made.
+          path === ROOT ? marker !== null : !version.startsWith('original-'),
         );
         if (files > 0)
           this.rows.push({ version, path: join(folder.path, path), savedAt: changedAt, files, bytes });
       });
-    if (((await readMarker(folder))?.phase ?? 'held') === 'held') await add(THIS_NODE, ROOT);
+    if ((marker?.phase ?? 'held') === 'held') await add(THIS_NODE, ROOT);
     for (const { name, path } of await listCopies(folder))
       if (!(await isIncomplete(folder, name))) await add(name, path);
   }

@@ -38,6 +38,16 @@ test.serial('every listed version can be exported, and only the saves need the c
   });
 });
 
+test.serial('the files that a node had at first are not dated by its takeover', async (t) => {
+  await elect(server(), 'e', await firstFolder(t, server(), 'e'), [], 'true').ended;
+  const home = temporaryFolder(t);
+  writeFiles(home, { note: 'as installed' });
+  fs.utimesSync(join(home, 'note'), 1e9, 1e9);
+  await elect(server(), 'e', home, [], 'true').ended;
+  const { stdout } = await folder('history', 'e', '--folder', home, '--backup', temporaryFolder(t));
+  t.regex(`${stdout}`, /^original-1 +2001-09-0/m);
+});
+
 test.serial('a node without copies or backups recovers deleted files with two commands', async (t) => {
   await elect(server(), 'd', await firstFolder(t, server(), 'd'), [], 'rm note; mkdir empty').ended;
   const home = ['--folder', temporaryFolder(t)];
