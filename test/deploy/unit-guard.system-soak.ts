@@ -131,7 +131,7 @@ step('a standby restores a removed guard, and is not ready without its unit', as
   await shows(
     standby,
     'bramble status',
-    `${standby.name} is not ready: unit app cannot run: systemd has no such unit`,
+    `${standby.name} is not ready: unit app.service cannot run: systemd has no such unit`,
   );
   await bed.on(standby, 'mv /srv/app.service /etc/systemd/system; systemctl daemon-reload');
   await settled();
