@@ -103,6 +103,9 @@ function readArguments(
   );
 }
 
+export const hasCommandLine = ({ name }: UnitId, dropIns: readonly string[]): boolean =>
+  readArguments(name, dropIns, {}).length > 0;
+
 /** `dropIns` are in the order in which systemd applies them. */
 export function parseDescription(
   { template, name }: UnitId,

@@ -9,6 +9,7 @@ import { badConfiguration } from '../process/exit.ts';
 import {
   type Description,
   formatVariables,
+  hasCommandLine,
   parseDescription,
   type Setting,
   TEMPLATES,
@@ -64,7 +65,7 @@ export const readManagedDescription = (unit: UnitId): Description =>
   parseDescription(unit, readIfAllowed(thisNode.path(settingsFile(unit))), [readIfAllowed(dropInPath(unit))]);
 
 export const hasOwnersCommandLine = (unit: UnitId): boolean =>
-  ownersDropIns(unit).some((path) => /^\s*ExecStart\s*=/m.test(readIfAllowed(path)));
+  hasCommandLine(unit, ownersDropIns(unit).map(readIfAllowed));
 
 export const findUnitFolder = (lock: string): Place | null => findFolderUnit(lock).folder;
 

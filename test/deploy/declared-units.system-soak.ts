@@ -1,0 +1,152 @@
+// How an inventory's entries meet what a node already has. These tests call the two programs of the role's services.yml
+// on one node, because a whole playbook takes minutes. services.system-soak.ts runs the playbooks.
+
+import { execFileSync } from 'node:child_process';
+import { join } from 'node:path';
+import test from 'ava';
+import { parse } from 'yaml';
+import { shellWord } from '#cli/parsing/paths.ts';
+import type { Outcome } from '#cli/units/apply.ts';
+import { ROOT } from '../../deploy/build/places.ts';
+import { packageFor } from '../support/build.ts';
+import { Bed } from '../support/nodes/bed.ts';
+import { eventually, shared, temporaryFolder } from '../support/processes.ts';
+
+const setUp = shared(test, async (scope) => {
+  const bed = await Bed.open(scope);
+  const node = bed.node(1);
+  const files = [
+    await packageFor(temporaryFolder(scope)),
+    join(ROOT, 'ansible/roles/bramble/files/units.py'),
+  ];
+  await bed.start(node);
+  execFileSync('scp', ['-q', ...bed.sshOptions, ...files, `pi@${node.address}:`]);
+  await bed.on(node, 'dpkg --install ~pi/*.deb && bramble init');
+  return { bed, node };
+});
+
+type Entry = { readonly name: string; readonly [field: string]: unknown };
+
+const SETTINGS = '/etc/bramble/failover';
+const NOTES = { name: 'notes', command: 'sleep infinity', folder: '/srv/notes', owner: 'pi', first: 'pi1' };
+const DIARY = { ...NOTES, name: 'diary' };
+
+const run = (line: string): Promise<string> => setUp().bed.on(setUp().node, line);
+const unitOf = (name: string): string => `bramble-failover@${name}.service`;
+const dropInsOf = (name: string): string => `/etc/systemd/system/${unitOf(name)}.d`;
+const declare = (failover: Entry[]) => ({ host: 'pi1', vip: [], failover, work: [] });
+
+/** Its warnings go to the file `warnings`. */
+const apply = async (...entries: Entry[]): Promise<Outcome[]> =>
+  JSON.parse(
+    await run(
+      `printf %s ${shellWord(JSON.stringify(declare(entries)))} | bramble apply-units 2>warnings || ! cat warnings`,
+    ),
+  );
+
+async function guard(
+  action: string,
+  entries: Entry[],
+  more = {},
+): Promise<{ problems: string[]; changed: string[] }> {
+  const declared = entries.map(({ name }) => unitOf(name));
+  const defaults = { node: 'pi1', patience: 120, force: false, all: false };
+  const request = { ...defaults, action, declared, start: declared, declaration: declare(entries), ...more };
+  return JSON.parse(
+    await run(`cd ~pi && python3 -c 'import units; units.main("${btoa(JSON.stringify(request))}")'`),
+  );
+}
+
+const succeeds = (line: string) =>
+  eventually(async () => (await setUp().bed.ssh(setUp().node, `sleep 1; ${line}`)).code === 0, line);
+const hasSaved = (name: string) =>
+  succeeds(`cd $(mktemp -d) && bramble folder export ${name} copy && grep milk copy/list`);
+
+test.serial('a refused entry disables nothing and creates nothing', async (t) => {
+  await apply(NOTES);
+  await run('runuser -u pi -- sh -c "echo milk >/srv/notes/list"');
+  t.deepEqual(await guard('restart', [NOTES]), { problems: [], notes: [], changed: [unitOf('notes')] });
+  await hasSaved('notes');
+  const entries = [
+    { ...NOTES, name: 'other', folder: '/srv/other' },
+    { ...DIARY, command: 'missing' },
+  ];
+  for (const action of ['check', 'remove'])
+    t.regex((await guard(action, entries)).problems.join(), /diary of bramble_services.*"missing"/);
+  t.is(
+    await run(`systemctl is-active ${unitOf('notes')}; ls /srv; ls ${SETTINGS}`),
+    'active\nnotes\nnotes.env\n',
+  );
+});
+
+test.serial('a release that lacks folders is refused', async (t) => {
+  const problemsOf = async (version: string) => (await guard('check', [], { all: true, version })).problems;
+  t.regex((await problemsOf('0.11.0')).join(), /notes\.service, because it lacks --folder/);
+  t.deepEqual(await problemsOf('0.12.0'), []);
+});
+
+test.serial('the saves follow a new name', async (t) => {
+  t.deepEqual((await guard('remove', [DIARY])).changed, [unitOf('notes')]);
+  await apply(DIARY);
+  await hasSaved('diary');
+  t.deepEqual(await guard('restart', [DIARY]), { problems: [], notes: [], changed: [unitOf('diary')] });
+  await succeeds('pgrep -u pi -x sleep');
+});
+
+test.serial('the entries that bramble inventory prints restart nothing', async (t) => {
+  const entries = parse(await run('bramble inventory')).all.children.bramble.hosts.pi1.bramble_services;
+  t.like(await apply(...entries), [{ isChanged: false }]);
+  t.deepEqual((await guard('restart', entries)).changed, []);
+});
+
+test.serial('first does not declare a used folder the first after its saves are lost', async (t) => {
+  t.regex(await run('bramble failover disable diary'), /The files in \/srv\/notes stay/);
+  await run('bramble folder delete diary');
+  await apply(DIARY);
+  t.regex(await run('cat warnings'), /"first" is ignored.*folder init diary \/srv\/notes/);
+  await guard('remove', []);
+  t.is(await run('cat /srv/notes/list'), 'milk\n');
+});
+
+test.serial('an owner’s drop-in is not part of an entry, and may supply the command', async (t) => {
+  const lines =
+    '[Service] ExecStart= "ExecStart=/usr/bin/bramble elect %i --folder /srv/own -- sleep infinity"';
+  await run(`printf '%s\\n' ${lines} | install -D -m 644 /dev/stdin ${dropInsOf('own')}/override.conf`);
+  const entry = { name: 'own', ttl: '40s' };
+  await apply(entry);
+  t.like(await apply(entry), [{ isChanged: false }]);
+  t.notRegex(await run('bramble inventory'), /srv\/own/);
+  await guard('remove', []);
+  t.is(await run(`ls ${dropInsOf('own')}`), 'override.conf\n');
+});
+
+test.serial('an entry keeps a hand-made folder, and a copy of the hand-made settings', async (t) => {
+  await run(
+    'install -d -o pi /srv/mine && bramble failover enable mine --folder /srv/mine --ttl 45s -- sleep 1d',
+  );
+  const handMade = await run(`cat ${SETTINGS}/mine.env`);
+  for (const command of ['sleep 2d', 'sleep 3d']) await apply({ name: 'mine', command, stop_signal: 'INT' });
+  t.is(await run(`cat ${SETTINGS}/mine.env.bak`), handMade);
+  t.regex(await run('bramble failover show mine'), /--folder \/srv\/mine -- sleep 3d/);
+});
+
+test.serial('a service that cannot start stops the play, and is a failure in the metric', async (t) => {
+  const entry = { name: 'heating', command: 'sleep infinity' };
+  await apply(entry);
+  await guard('restart', [entry]);
+  await succeeds('bramble elect heating --leader');
+  await apply({ ...entry, command: 'false' });
+  t.regex((await guard('restart', [entry], { patience: 1 })).problems.join(), /heating\.service: .*journal/);
+  const metrics = async () => (await fetch(`http://${setUp().node.address}:7710/metrics`)).text();
+  await eventually(
+    async () => /^bramble_service_level.*"heating".* 2$/m.test(await metrics()),
+    'it is a failure',
+  );
+});
+
+test.serial('a purge removes only what the inventory has written', async (t) => {
+  await apply({ ...NOTES, name: 'other', folder: '/srv/other' });
+  await run(`echo '# Written by Ansible' >${SETTINGS}/theirs.env && dpkg --purge bramble`);
+  t.is(await run(`ls ${SETTINGS}`), 'mine.env.bak\ntheirs.env\n');
+  t.is(await run(`ls ${dropInsOf('*')}/50-bramble.conf`), `${dropInsOf('mine')}/50-bramble.conf\n`);
+});
