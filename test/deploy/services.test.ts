@@ -1,4 +1,4 @@
-// Keeps services.system-soak.ts and the playbooks complete when a unit template or a setting is added.
+// Keeps services.system-soak.ts and the playbooks complete when a playbook, a unit template or a setting is added.
 
 import { readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
@@ -9,8 +9,19 @@ import { SETTINGS, TEMPLATES } from '#cli/units/description.ts';
 import { INVENTORY_LISTS } from '#cli/units/entry.ts';
 import { ROOT } from '../../deploy/build/places.ts';
 import { entries } from './services/cluster.ts';
+import { STEPS } from './services/steps.ts';
 
-test('the long test, the description and the restarts know every unit template', (t) => {
+test('the test of services runs every playbook, and reset.yml last', (t) => {
+  const isPlaybook = (name: string): boolean =>
+    name.endsWith('.yml') &&
+    /^ {2}hosts:/m.test(readFileSync(join(ROOT, 'ansible', name), 'utf8')) &&
+    name !== 'inventory.yml';
+  const played = Object.keys(STEPS).map((title) => title.split(' ')[0]);
+  t.deepEqual([...new Set(played)].sort(), readdirSync(join(ROOT, 'ansible')).filter(isPlaybook).sort());
+  t.is(played.at(-1), 'reset.yml');
+});
+
+test('that test, the description and the restarts know every unit template', (t) => {
   const templatesIn = (names: string[]): string[] =>
     names.flatMap((name) => /^(?:bramble-)?(.*)@/.exec(name)?.[1] ?? []);
   const templates = templatesIn(readdirSync(join(ROOT, 'deploy/systemd'))).sort();

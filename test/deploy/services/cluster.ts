@@ -11,12 +11,21 @@ import { ROOT } from '../../../deploy/build/places.ts';
 import type { Bed, TestNode } from '../../support/nodes/bed.ts';
 import type { Deployment } from '../../support/nodes/deployment.ts';
 import { cachedImage, nodeImage } from '../../support/nodes/image.ts';
+import type { Receiver } from '../../support/nodes/receivers.ts';
 import { eventually } from '../../support/processes.ts';
 
 const WAIT_MS = 180_000;
 const CREATE_CONTAINER = `set -e; mkdir -p image/bin; cd image; cp /usr/bin/busybox bin; ln -sf busybox bin/sh; ln -sf busybox bin/sleep
 tar -c . | docker import - small
 docker create --name box --network host --volume /srv/box:/data small sh -c 'trap exit TERM; sleep 9999999 & wait'`;
+/** Prints the statuses of a write, and of a lease beyond the token's limit. The nodes have no curl. */
+const USE_TOKEN = `python3 -c '
+import http.client, json
+token = json.load(open("/etc/bramble/tokens.json"))["first"]["token"]
+for path in "kv/greeting", "leases/${'ab'.repeat(16)}?lock=door&ttl=2m":
+    gateway = http.client.HTTPConnection("127.0.0.1:7780")
+    gateway.request("PUT", "/v1/" + path, headers={"Authorization": "Bearer " + token})
+    print(gateway.getresponse().status)'`;
 
 /** The entries for each unit template. `address` has only a check, and `notes` is the address of a service. */
 export const entries = (address: string, notes: string) => ({
@@ -55,7 +64,7 @@ export class DeclaredCluster {
   /** The first has no Docker. */
   nodes: readonly [TestNode, TestNode, TestNode];
   notes: string;
-  webhook: string | null = null;
+  webhook: Receiver | null = null;
   /** What each folder's file and the worker's results must contain. */
   readonly marks: string[] = [];
 
@@ -84,7 +93,7 @@ export class DeclaredCluster {
       containers: failover,
       bramble_services: "{{ [] if inventory_hostname == 'pi1' else containers }}",
       bramble_workers: work,
-      ...(this.webhook !== null && { monitoring_alerts: { webhook: this.webhook } }),
+      ...(this.webhook !== null && { monitoring_alerts: { webhook: this.webhook.address } }),
     };
     this.deployment.describe(this.nodes, { prometheus: this.webhook !== null, variables });
   }
@@ -129,11 +138,9 @@ export class DeclaredCluster {
     const mark = `mark-${marks.length}`;
     marks.push(mark);
     await this.run(`bramble append jobs ${mark}`);
-    for (const { template, name, file } of services)
-      await bed.on(
-        before(name),
-        `echo ${mark} >>${file ?? '/dev/null'} && systemctl restart bramble-${template}@${name}`,
-      );
+    // A restart would repair a unit that a playbook has left with an old key or program.
+    for (const { name, file } of services)
+      await bed.on(before(name), `echo ${mark} >>${file ?? '/dev/null'} && bramble move ${name}`);
     const after = await this.settle();
     for (const { template, name, file } of services) {
       assert.notEqual(after(name), before(name), name);
@@ -143,8 +150,7 @@ export class DeclaredCluster {
     }
     const results = await this.run('bramble work wait jobs --name echo && bramble read results');
     assert.deepEqual(results.match(/(?<=done )mark-\d+/g), marks);
-    for (const limits of await this.onAll('cat /etc/bramble/tokens.limits.json'))
-      assert.deepEqual(JSON.parse(limits), { first: { keys: 271 } });
+    for (const statuses of await this.onAll(USE_TOKEN)) assert.match(statuses, /^20\d\n403\n$/);
     const programs =
       "for pid in $(systemctl show --property=MainPID --value 'bramble-*@*'); do readlink /proc/$pid/exe; done";
     assert.doesNotMatch((await this.onAll(programs)).join(), /deleted/);
