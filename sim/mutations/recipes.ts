@@ -76,6 +76,7 @@ export const RECIPES: readonly Mutation[] = [
     file: `${FOLDER}/queue/suspects.ts`,
     from: '!wasAlone && job.attemptsMax > 1;',
     to: 'false;',
+    also: [{ file: `${FOLDER}/queue/suspects.ts`, from: 'losses: (job.losses ?? 0) + 1, ', to: '' }],
   },
   {
     ...SEEDS,
