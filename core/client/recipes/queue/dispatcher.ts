@@ -204,7 +204,9 @@ export class Dispatcher {
 
   /** The holder may keep its turn for as long as the queue is idle, so this answers the requests that need no turn. */
   async #reviewUntil(signal: AbortSignal): Promise<void> {
-    for (let workers = 0; ; ) {
+    // A slot with quick jobs expects its turn soon, and an early read would only delay the turns before it.
+    const isBusy = [...this.#requests].every(({ wanted, waitMs }) => wanted > 0 && waitMs !== 0);
+    for (let workers = isBusy ? (this.memory.workerCount ?? 0) : 0; ; ) {
       await pause(this.#queue.client.clock, REVIEW_PAUSE_MS + workers * REVIEW_PAUSE_MS_PER_WORKER, signal);
       if (signal.aborted) return;
       const { view, admission, requests } = await this.#read();

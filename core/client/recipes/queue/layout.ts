@@ -155,13 +155,16 @@ export function viewOf({ prefix, action }: Queue, snapshot: KvSnapshot): QueueVi
   };
   const workers = new Map<number, string>();
   const jobs: OpenJob[] = [];
+  // Most keys of a busy queue are reservations, and those of one slot have the same value.
+  const values = new Map<string, JobValue>();
   for (const [key, { revision, value: text }] of entries) {
     const [, token, generation, offset] = /^(?:worker@(\d+)|job@(\d+)\.(\d+))$/.exec(key) ?? [];
     if (token !== undefined) workers.set(Number(token), text);
     if (offset === undefined) continue;
-    const value = read(key, parseJob) as JobValue;
+    const value = values.get(text) ?? (read(key, parseJob) as JobValue);
+    values.set(text, value);
     // An imported job may have the token of a worker that joined later, since tokens are unique only in one cluster.
-    const joinedAt = revisionOf(`worker@${value.token}`);
+    const joinedAt = value.token === null ? 0 : revisionOf(`worker@${value.token}`);
     const isRunning = joinedAt > 0 && joinedAt < revision;
     const isDelayed = entries.has(`delay@${generation}.${offset}`);
     jobs.push({
