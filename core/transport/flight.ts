@@ -142,7 +142,11 @@ export class Flight {
       if (arrival.order > this.#newestSentOnce.order) this.#newestSentOnce = arrival;
       else if (behindMs > REORDERING_DEFAULT_MS / 4) lateMs = Math.max(lateMs ?? 0, behindMs);
     } else if (newest !== null)
-      this.#uplink?.acknowledgedCopy((newest.original ?? newest).uplinkOrder, newest.uplinkOrder);
+      this.#uplink?.acknowledgedCopy(
+        (newest.original ?? newest).uplinkOrder,
+        newest.uplinkOrder,
+        nowMs - newest.sentAt,
+      );
     const windowMs = this.#reorderingMs;
     if (lateMs !== null) this.#reorderingMs = Math.max(windowMs ?? 0, REORDERING_MARGIN * lateMs + 1);
     const lateness = lateMs === null ? 0 : windowMs === null ? Number.POSITIVE_INFINITY : lateMs / windowMs;

@@ -85,6 +85,8 @@ export class Uplink {
   #leftOrder = 0;
   #sentAt = Number.NEGATIVE_INFINITY;
   #queuedSince = 0;
+  /** How long the fragment that was measured last has waited in queues. */
+  #delayMs = 0;
   #shrunkAt = Number.NEGATIVE_INFINITY;
   readonly #waiting = new Set<Flushable>();
   /** The waiting channels whose remote owes no acknowledgement. */
@@ -148,7 +150,10 @@ export class Uplink {
 
   /** An acknowledgement that a later one has overtaken was delayed somewhere else, and changes no size. */
   acknowledged(order: number, sample?: DelaySample): void {
-    if (sample !== undefined) this.#window.recordDistance(sample);
+    if (sample !== undefined) {
+      this.#window.recordDistance(sample);
+      this.#delayMs = sample.roundTripMs - (sample.baseline.meanMs ?? 0);
+    }
     if (order <= this.#leftOrder) return;
     const { size } = this.#window;
     if (sample !== undefined) this.#window.update(sample, order - this.#leftOrder, this.queuedCount);
@@ -157,9 +162,14 @@ export class Uplink {
     if (this.#waiting.size > 0) this.#flushSoon(this);
   }
 
-  /** Either copy of a fragment may have arrived. It was the later one only if the original had been overtaken. */
-  acknowledgedCopy(originalOrder: number, order: number): void {
-    this.acknowledged(originalOrder <= this.#leftOrder ? order : originalOrder);
+  /**
+   * Either copy of a fragment may have arrived. It was the later one only if the original had been overtaken, and the
+   * copy is old enough to have passed the queues. On a slow link behind this host's own, an overtaken original still
+   * arrives, and taking it for the copy would hide that link's whole backlog from the window.
+   */
+  acknowledgedCopy(originalOrder: number, order: number, ageMs: number): void {
+    const isCopy = originalOrder <= this.#leftOrder && ageMs >= this.#delayMs - QUEUE_DELAY_MS;
+    this.acknowledged(isCopy ? order : originalOrder);
   }
 
   flush(): void {

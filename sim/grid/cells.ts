@@ -72,13 +72,6 @@ export const EXCEPTIONS: readonly Exception[] = [
     limits: { elections: 1.2 },
     reason: 'The stalled leader hands over, as it should. In 0.12.0 it stays, and every lock is lost.',
   },
-  {
-    cell: ['low-rate', 'low-rate', 'watchers', 'none'],
-    releases: ['0.11.0'],
-    limits: { lostLocks: 10, loadWaitMs: 8_000, writeWaitMs: 2_500, callsPerSecond: 12 },
-    reason:
-      'Unsolved since 0.12.0: the uplink’s window protects the leader’s send queue, but not a slower link that its receivers share. 0.11.0 delivers sooner, with three elections, and stops every job too.',
-  },
 ];
 
 export function exceptionFor(cell: Cell, { measure, mean, release }: Finding): Exception | undefined {

@@ -1,8 +1,11 @@
 // A server that sends bulk data through one slow port: the delay that it causes there, and the rate that it reaches.
 
 import test from 'ava';
+import { SmoothedTime } from '#core/base/smoothing.ts';
 import { QUEUE_DELAY_MS } from '#core/base/timeouts.ts';
+import { Uplink } from '#core/transport/uplink.ts';
 import { type Party, pair, SERVER_ADDRESS } from '../support/endpoints.ts';
+import { ManualClock } from '../support/manual-clock.ts';
 
 const PACKET_BYTES = 1_500;
 const PAGE_BYTES = 40_000;
@@ -104,4 +107,16 @@ test('Uplink: far more readers than the window has fragments do not fill the que
   for (const reader of addClients(150)) read(reader);
   const { delayMs } = measure(500, []);
   t.true(delayMs < 4 * QUEUE_DELAY_MS, `${delayMs} ms`);
+});
+
+test('Uplink: the late arrival of an overtaken fragment does not make the queue seem empty', (t) => {
+  const uplink = new Uplink(new ManualClock(), () => {});
+  while (uplink.queuedCount < 30) uplink.sent(0);
+  // A follower acknowledges fragment 10, while the others wait for 300 ms at the clients' link.
+  uplink.acknowledged(10);
+  uplink.acknowledged(1, { baseline: new SmoothedTime(), roundTripMs: 300, ahead: 0 });
+  uplink.acknowledgedCopy(2, 29, 100);
+  t.is(uplink.queuedCount, 20);
+  uplink.acknowledgedCopy(3, 30, 300);
+  t.is(uplink.queuedCount, 0);
 });
