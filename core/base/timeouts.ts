@@ -283,6 +283,8 @@ export const OUTAGE_POLL_MS = 50;
 export const LOSS_REMEMBERED_MS = 5_000;
 /** The delay that a client's requests may meet in queues before it sends fewer at once. Renewals wait as long. */
 export const REQUEST_QUEUE_DELAY_MS = 100;
+/** While a client's requests time out, it sends a waiting one only if that has this much time to spare. */
+export const DEADLINE_MARGIN_MS = 3 * REQUEST_QUEUE_DELAY_MS;
 /** A late response keeps a client's window small for this long. */
 export const LATENESS_REMEMBERED_MS = 1_000;
 /** A delay that the smallest window has not ended after this time counts as distance. */

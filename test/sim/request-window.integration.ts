@@ -3,7 +3,7 @@
 import test from 'ava';
 import { UnreachableError } from '#core/base/errors.ts';
 import type { Client } from '#core/client/client.ts';
-import { inCluster } from '../support/simulated.ts';
+import { inCluster, reasonOf } from '../support/simulated.ts';
 
 const times = <T>(length: number, call: (at: number) => T): T[] =>
   Array.from({ length }, (_, at) => call(at));
@@ -115,4 +115,29 @@ test.serial('large responses reopen a window that one late read has closed', (t)
     const roundTrips = (cluster.events.now - startedAt) / 50;
     t.true(roundTrips < 20, `${roundTrips} round trips`);
   }),
+);
+
+test.serial(
+  'reads that exceed a link’s rate for longer than their timeout still use it, and cost no lock',
+  (t) =>
+    inCluster(async ({ cluster, pause }) => {
+      const { client, life } = cluster.connect({ timeoutMs: 2_000 });
+      await client.kv.put('key', 'x'.repeat(1_000));
+      const lock = await client.lock('own');
+      for (const { host } of cluster.servers)
+        cluster.network.links.set(`${host}>${life.name}`, {
+          delayMs: 2,
+          loss: 0,
+          bytesPerMs: 100,
+          queueMs: 3_000,
+        });
+      const reads: Promise<string>[] = [];
+      for (; reads.length < 1_500; await pause(4)) reads.push(reasonOf(client.kv.get('key')));
+      // The link carries about 180 responses while the last 500 reads start.
+      const served = (await Promise.all(reads)).slice(-500).filter((reason) => reason === 'done');
+      t.true(
+        served.length > 140 && lock.held,
+        `${served.length} were served, and the lock is held: ${lock.held}`,
+      );
+    }),
 );

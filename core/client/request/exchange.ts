@@ -125,6 +125,10 @@ export class Exchange {
     if (this.#policy.remainingMs > 0) this.#transmit();
   }
 
+  get isNearDeadline(): boolean {
+    return this.#policy.isNearDeadline;
+  }
+
   /** The reason of the last refusal; null if no server has refused. */
   get refusal(): Reason | null {
     return this.#policy.lastRefusal;

@@ -5,6 +5,9 @@
  * The window halves when responses are late, and grows while they are prompt and requests wait. Silence changes
  * nothing, because it may be an outage. A late write may only have waited for the disks, so a ping decides.
  *
+ * If the backlog is as old as the timeout, each request would be sent just before it expires, and make room for the
+ * next one at once. So while requests time out, those that are near their deadline are not sent at all.
+ *
  * Invariant: requests are first sent in the order in which they have entered.
  */
 
@@ -42,6 +45,8 @@ type SampleKind = WindowedKind | 'echo';
 export interface Entrant {
   /** True if it may wait in a lock's queue, where its silence says nothing about the requests behind it. */
   readonly isBlocking: boolean;
+  /** True if a response would probably come too late. */
+  readonly isNearDeadline: boolean;
   /** Sends the first attempt. */
   admit(): void;
 }
@@ -65,6 +70,7 @@ export class RequestWindow {
   #baseMs = { echo: Infinity, read: Infinity };
   #lateAt = Number.NEGATIVE_INFINITY;
   #promptAt = Number.NEGATIVE_INFINITY;
+  #timedOutAt = Number.NEGATIVE_INFINITY;
   /** The last decrease, with the response time and the load that caused it. */
   #shrunk = { at: Number.NEGATIVE_INFINITY, ms: 0, load: 0 };
   #lastOrder = 0;
@@ -100,10 +106,16 @@ export class RequestWindow {
     this.#host.clock.soon(() => this.#drain());
   }
 
+  recordTimeout(): void {
+    this.#timedOutAt = this.#host.clock.now();
+  }
+
   #drain(): void {
+    const isShedding = this.#host.clock.now() - this.#timedOutAt < LATENESS_REMEMBERED_MS;
     for (const [request, weight] of this.#held) {
       if (this.#load >= this.#size) break;
       this.#held.delete(request);
+      if (isShedding && request.isNearDeadline) continue;
       this.#inFlight.set(request, weight);
       this.#load += weight;
       request.admit();

@@ -62,7 +62,7 @@ import {
   TRANSFER_BYTES_PER_MS_MIN,
 } from '../../base/limits.ts';
 import type { Clock, Entropy } from '../../base/ports.ts';
-import { OVERLOAD_DELAY_MS_MAX } from '../../base/timeouts.ts';
+import { DEADLINE_MARGIN_MS, OVERLOAD_DELAY_MS_MAX } from '../../base/timeouts.ts';
 import type { Address, Endpoint } from '../../transport/interface.ts';
 import type { RequestBody, ResponseBody } from '../../wire/client-messages.ts';
 import { adaptiveBackoff, type Backoff } from './backoff.ts';
@@ -196,6 +196,10 @@ export class RetryPolicy {
   /** The time until the deadline; zero or negative once it has passed. */
   get remainingMs(): number {
     return this.#deadline - this.#ports.clock.now();
+  }
+
+  get isNearDeadline(): boolean {
+    return this.remainingMs < Math.min(this.overdueMs + DEADLINE_MARGIN_MS, this.#options.timeoutMs / 2);
   }
 
   /** The time that the budget divides among attempts. A renewal thus retries sooner as its lease runs out. */
@@ -373,6 +377,7 @@ export class RetryPolicy {
     const { pinned } = this.#options;
     // A short timeout may allow only one attempt. Without a handshake the client would never detect a server's restart.
     if (this.#unansweredAtServer > 0) endpoint.suspect(this.#server);
+    if (this.windowedKind !== null) this.window.recordTimeout();
     const { isIndefinite, server: to } = this;
     // A request that was never retransmitted has waited for the same reason as those ahead of it.
     const wasBehind = this.windowedKind !== null && this.#attempts.count <= 1;
