@@ -10,6 +10,8 @@ const REGRESSIONS: readonly [version: string, before: string, Cell, keyof Measur
   ['0.12.0', '0.11.0', ['lan', 'dropout', 'holders', 'none'], 'stoppedJobs'],
   ['0.12.0', '0.11.0', ['lan', 'lan', 'holders', 'runaway-writer'], 'lostLocks'],
   ['0.12.0', '0.11.0', ['lan', 'distance', 'watchers', 'none'], 'loadWaitMs'],
+  ['0.11.0', '0.10.0', ['distance', 'lan', 'lock-cycles', 'dead-follower'], 'callsPerSecond'],
+  ['0.11.0', '0.10.0', ['low-rate', 'lan', 'log-readers', 'none'], 'leaseLeftMs'],
   ['0.11.0', '0.9.0', ['lan', 'lan', 'many-lock-cycles', 'none'], 'callsPerSecond'],
 ];
 
