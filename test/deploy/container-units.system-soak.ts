@@ -146,7 +146,7 @@ step('the recipe updates the image, and the files keep their numeric owner', asy
   await inProject(nodes[0]!, update);
   await settled();
   t.true((await use(wiki, wiki.list)).includes('before'));
-  const owners = `bramble folder export ${wikiAddress()} copy >/dev/null; stat -c %u data/items copy/items`;
+  const owners = `bramble folder export ${wikiAddress()} copy >/dev/null 2>&1; stat -c %u data/items copy/items`;
   t.is(await inProject(await holderOf(wiki, nodes[0]), owners), '1883\n1883\n');
 });
 
