@@ -315,6 +315,8 @@ export interface NodeReport {
   readonly otherServers?: readonly OtherServer[];
   /** Only on a node with the Debian package. */
   readonly backup?: BackupFacts;
+  /** Only while this node is steady: the nodes whose agents it will notify of a change, so that they may poll less. */
+  readonly notifies?: readonly string[];
 }
 
 /** A node's resources. The server's figures are from its last response. */

@@ -32,7 +32,7 @@ export interface ReportInput {
 
 export function nodeReport(input: ReportInput): NodeReport {
   const { status, isResponsive } = input;
-  const metrics = new StatusMetrics(status);
+  const metrics = StatusMetrics.of(status);
   return {
     node: nodeView(input, metrics),
     cluster: status?.cluster ?? '',

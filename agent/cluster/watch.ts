@@ -1,6 +1,10 @@
 /**
  * Polls the local server and the other agents, and notifies listeners of the resulting view and of timeline events. It
  * polls every second, and faster while a console is connected to any agent.
+ *
+ * While all nodes are steady and nobody reads the view, the agent rests: it skips most polls of the other agents. An
+ * agent whose node changes notifies the others, and the local server notices a node that dies. That server is still
+ * polled every second, because its trace dies with it.
  */
 
 import { hostname } from 'node:os';
@@ -24,6 +28,7 @@ import type { Recorder } from '../collectors/recorder.ts';
 import type { Units } from '../collectors/units.ts';
 import { eventsBetween, type Observation } from './events.ts';
 import { nodeReport, nodeVitals } from './report.ts';
+import { STEADY_AFTER_MS, Steadiness } from './steadiness.ts';
 import { Timeline } from './timeline.ts';
 import { Trend } from './trend.ts';
 import { ageFaults, clusterView, FRESH_MS, memberBackups } from './view.ts';
@@ -36,6 +41,10 @@ const LIVE_POLL_INTERVAL_MS = 300;
  * long.
  */
 const LIVE_DURATION_MS = 2_000;
+/** A resting agent skips this many polls in a row. After five seconds, Node would close the idle connections. */
+const SKIPPED_POLLS_MAX = 3;
+/** A reader waits this long for the reports of the other agents, one of which may hang. */
+const WAKE_MS_MAX = 200;
 const SENSORS_INTERVAL_MS = 5_000;
 /** How long the view shows a scenario that has ended. */
 const ENDED_SCENARIO_RETENTION_MS = 600_000;
@@ -71,6 +80,10 @@ export class Watch {
   readonly waiterAges = new WaiterAges();
   readonly #options: WatchOptions;
   readonly #listeners = new Set<Listener>();
+  readonly #steadiness = new Steadiness();
+  #awakeUntil = Number.NEGATIVE_INFINITY;
+  #skippedPolls = 0;
+  #waking: Promise<void> = Promise.resolve();
   #faults: readonly FaultView[] = [];
   #faultsObservedAt = 0;
   #observationCount = 0;
@@ -96,6 +109,25 @@ export class Watch {
 
   get #live(): boolean {
     return this.#listeners.size > 0 || this.#options.clock.now() < this.#liveUntil;
+  }
+
+  get #isResting(): boolean {
+    const { clock, otherAgents } = this.#options;
+    return (
+      this.#steadiness.isSteady && !this.#live && clock.now() >= this.#awakeUntil && otherAgents.willNotify
+    );
+  }
+
+  /** Ends the rest, because another node has changed or somebody reads the view. Resolves once the view is current. */
+  wake(): Promise<void> {
+    const wasResting = this.#isResting;
+    this.#awakeUntil = this.#options.clock.now() + STEADY_AFTER_MS;
+    if (wasResting)
+      this.#waking = new Promise((resolve) => {
+        this.#options.clock.after(WAKE_MS_MAX, resolve);
+        void this.#pollAgents().then(() => resolve(this.#notify()));
+      });
+    return this.#waking;
   }
 
   /** Called when another agent signals that it has a connected console. */
@@ -152,6 +184,7 @@ export class Watch {
     ];
     const report = {
       ...measured,
+      ...(this.#steadiness.isSteady ? { notifies: otherAgents.responsiveNodes } : {}),
       ...(units.length === 0 ? {} : { units, hostName: hostname() }),
       ...(otherServers.length === 0 ? {} : { otherServers }),
       ...(backups?.latest === undefined ? {} : { backup: backups.latest }),
@@ -160,8 +193,8 @@ export class Watch {
     return { ...report, vitals: nodeVitals(server.status, server.recent, pi.health, pi.celsius) };
   }
 
-  view(): TimedView {
-    const view = clusterView(this.report(), this.#options.otherAgents.latestReports);
+  view(own = this.report()): TimedView {
+    const view = clusterView(own, this.#options.otherAgents.latestReports);
     return { ...view, clockMs: Math.round(this.#options.clock.now()) };
   }
 
@@ -207,13 +240,21 @@ export class Watch {
       this.#pollSensors();
       // Do not wait for an unresponsive server: the others may elect a leader in the meantime.
       const isUnresponsive = server.status !== null && !server.isResponsive;
+      const skips = this.#isResting && this.#skippedPolls++ < SKIPPED_POLLS_MAX;
       await Promise.all([
         isUnresponsive ? null : serverPoll,
-        otherAgents.poll(this.#live),
+        skips ? null : this.#pollAgents(),
         this.#observeFaults(),
       ]);
+      if (skips) otherAgents.confirm((node) => server.recent.latest.get(`peer_silent_ms.${node}`));
       this.#notify();
     } while (this.#pollAgain && !this.#stopped);
+  }
+
+  #pollAgents(): Promise<void> {
+    this.#skippedPolls = 0;
+    // Only this agent's own consoles count. Otherwise the agents would keep each other live forever.
+    return this.#options.otherAgents.poll(this.#listeners.size > 0, !this.#steadiness.isSteady);
   }
 
   #pollSensors(): void {
@@ -239,7 +280,10 @@ export class Watch {
     const { server, otherAgents } = this.#options;
     const own = this.report();
     otherAgents.ownReport = server.isResponsive ? own : null;
-    const view = this.view();
+    const view = this.view(own);
+    const wasSteady = this.#steadiness.isSteady;
+    this.#steadiness.observe(own, view.clockMs);
+    if (wasSteady && !this.#steadiness.isSteady) void this.#pollAgents();
     const reports = [own, ...otherAgents.latestReports.map(({ report }) => report)];
     const observation = { view, reports };
     const events =

@@ -121,7 +121,7 @@ export class LocalServer {
 
   /** Fetches new incidents if the server's count has changed. */
   async #fetchIncidents(status: ServerStatus): Promise<void> {
-    const metrics = new StatusMetrics(status);
+    const metrics = StatusMetrics.of(status);
     const incidentCount = (metrics.get('grant.expired') ?? 0) + (metrics.get('append.refused') ?? 0);
     // A restarted server counts from 0 and has no incidents.
     if (incidentCount < this.#incidentCountAtFetch) this.incidents = [];

@@ -102,6 +102,7 @@ const report = z.object({
       }),
     ),
   ),
+  notifies: z.optional(list(text)),
   hostName: z.optional(text),
   origin: z.optional(z.object({ clusterId: text, tokensIssued: number })),
   otherServers: z.optional(list(z.object({ node: text, address: text, relation: text }))),

@@ -5,6 +5,7 @@
  * Invariant: if a node's reports arrive out of order, the most recently requested one wins.
  */
 
+import type { Clock } from 'bramble';
 import { nodeClock } from '../../core/node/clock.ts';
 import type { NodeReport } from '../api.ts';
 import { byAddress, MISDIRECTED } from '../http/by-address.ts';
@@ -14,7 +15,7 @@ import { acrossRestore } from './other-servers.ts';
 
 export interface AgedReport {
   readonly report: NodeReport;
-  /** Time since the report was received. */
+  /** Time since the report was received, or last known to be current. */
   readonly msAgo: number;
 }
 
@@ -31,6 +32,10 @@ export class OtherAgents {
   readonly #ownNode: string;
   #urls: readonly string[];
   readonly #reports = new Map<string, ReceivedReport>();
+  readonly #clock: Clock;
+  readonly #timeoutMs: number;
+  /** The URLs whose latest poll succeeded. */
+  readonly #responsive = new Set<string>();
   #lastSequence = 0;
   /** This agent's own URL, if the list contains it. */
   ownUrl: string | null = null;
@@ -38,41 +43,70 @@ export class OtherAgents {
   ownReport: NodeReport | null = null;
 
   /** `addresses` may contain this agent's own. */
-  constructor(ownNode: string, addresses: readonly string[]) {
+  constructor(
+    ownNode: string,
+    addresses: readonly string[],
+    { clock = nodeClock, timeoutMs = RESPONSE_TIMEOUT_MS } = {},
+  ) {
+    this.#timeoutMs = timeoutMs;
+    this.#clock = clock;
     this.#ownNode = ownNode;
     this.#urls = addresses.map((address) => `http://${address}`);
   }
 
-  /** `live` tells the other agents that a console is connected, so they poll faster too. */
-  async poll(live: boolean): Promise<void> {
-    await Promise.all(this.#urls.map((url) => this.#fetchReport(url, live)));
+  /** `live` tells the other agents that a console is connected, so they poll faster too. `changed` ends their rest. */
+  async poll(live: boolean, changed = false): Promise<void> {
+    const query = live ? '?live=1' : changed ? '?changed=1' : '';
+    await Promise.all(this.#urls.map((url) => this.#fetchReport(url, query)));
+  }
+
+  get responsiveNodes(): string[] {
+    return [...this.#responsive].flatMap((url) => this.#reports.get(url)?.report.node.id ?? []);
+  }
+
+  /** Whether every other agent has promised to notify this one of a change. Earlier releases never do. */
+  get willNotify(): boolean {
+    const hasPromised = (url: string) => this.#reports.get(url)?.report.notifies?.includes(this.#ownNode);
+    return this.#urls.every((url) => url === this.ownUrl || (this.#responsive.has(url) && hasPromised(url)));
+  }
+
+  /** Replaces a poll while `willNotify` holds. A report was current when the local server last heard from its node. */
+  confirm(silentMs: (node: string) => number | null): void {
+    for (const [url, received] of this.#reports) {
+      const heardAt = this.#clock.now() - (silentMs(received.report.node.id) ?? 0);
+      if (this.#responsive.has(url) && heardAt > received.at)
+        this.#reports.set(url, { ...received, at: heardAt });
+    }
   }
 
   /** Polls only agents that responded within `withinMs`, so the caller does not wait for an unresponsive one. */
   async pollResponsive(withinMs: number): Promise<void> {
-    const since = nodeClock.now() - withinMs;
+    const since = this.#clock.now() - withinMs;
     const latestReports = [...this.#reports].filter(([, { at }]) => at >= since);
-    await Promise.all(latestReports.map(([url]) => this.#fetchReport(url, false)));
+    await Promise.all(latestReports.map(([url]) => this.#fetchReport(url, '')));
   }
 
-  async #fetchReport(url: string, live: boolean): Promise<void> {
+  async #fetchReport(url: string, query: string): Promise<void> {
     if (url === this.ownUrl) return;
     const sequence = ++this.#lastSequence;
     try {
-      const response = await get(`${url}/api/node${live ? '?live=1' : ''}`, RESPONSE_TIMEOUT_MS);
+      const response = await get(`${url}/api/node${query}`, this.#timeoutMs);
       if (response.status === MISDIRECTED) return await this.#useAddress(url);
       const report = await readReport(response);
       if (report.node.id === this.#ownNode) this.ownUrl = url;
       else if (sequence > (this.#reports.get(url)?.sequence ?? 0)) {
-        this.#reports.set(url, { report: withAgentUrl(report, url), at: nodeClock.now(), sequence });
+        this.#reports.set(url, { report: withAgentUrl(report, url), at: this.#clock.now(), sequence });
+        this.#responsive.add(url);
       }
     } catch {
       // The age of the last report already shows that the agent is unresponsive. An invalid response counts as none.
+      this.#responsive.delete(url);
     }
   }
 
   /** If an agent refuses requests under its host name, later requests go to its numeric address. */
   async #useAddress(url: string): Promise<void> {
+    this.#responsive.delete(url);
     const numericUrl = await byAddress(url);
     if (numericUrl !== null)
       this.#urls = this.#urls.map((candidate) => (candidate === url ? numericUrl : candidate));
@@ -85,7 +119,7 @@ export class OtherAgents {
   }
 
   get allReports(): AgedReport[] {
-    const now = nodeClock.now();
+    const now = this.#clock.now();
     return [...this.#reports.values()].map(({ report, at }) => ({ report, msAgo: now - at }));
   }
 

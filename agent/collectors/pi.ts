@@ -3,7 +3,7 @@
  * board model, and the boot and data media. Other machines report at most a temperature.
  */
 
-import { existsSync } from 'node:fs';
+import { existsSync, readFileSync } from 'node:fs';
 import { readFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { readThrottled } from '../../cli/doctor/firmware.ts';
@@ -54,9 +54,9 @@ export class Pi {
   }
 
   async poll(): Promise<void> {
-    const model = (await this.#read(MODEL_PATH))?.replace(/\0/g, '').trim() ?? null;
+    const model = this.#readProc(MODEL_PATH)?.replace(/\0/g, '').trim() ?? null;
     const bits = await readThrottled(this.#root);
-    const mounts = parseMounts((await this.#read(MOUNTS_PATH)) ?? '');
+    const mounts = parseMounts(this.#readProc(MOUNTS_PATH) ?? '');
     const info = model?.startsWith('Raspberry Pi')
       ? {
           model,
@@ -65,12 +65,12 @@ export class Pi {
         }
       : null;
     this.isDataMountReadOnly =
-      isMountedReadOnly(DATA_PATH, (await this.#read(MOUNT_INFO_PATH)) ?? '') &&
+      isMountedReadOnly(DATA_PATH, this.#readProc(MOUNT_INFO_PATH) ?? '') &&
       existsSync(join(this.#root, DATA_PATH));
     const millidegrees = Number.parseInt((await this.#read(TEMPERATURE_PATH)) ?? '', 10);
     this.celsius = Number.isNaN(millidegrees) ? null : millidegrees / 1_000;
     const isFirstAgent =
-      Number.parseFloat((await this.#read(UPTIME_PATH)) ?? '0') < FIRST_AGENT_UPTIME_SECONDS_MAX;
+      Number.parseFloat(this.#readProc(UPTIME_PATH) ?? '0') < FIRST_AGENT_UPTIME_SECONDS_MAX;
     this.health = { info, throttled: bits === null ? [] : this.#count(bits, isFirstAgent) };
   }
 
@@ -93,6 +93,15 @@ export class Pi {
       this.#times.set(condition, { now, hasOccurred: hasOccurred || previous.hasOccurred, times });
       return { condition, now, times };
     });
+  }
+
+  /** These files wait for no device, and an asynchronous read would wake the process five times. */
+  #readProc(path: string): string | null {
+    try {
+      return readFileSync(join(this.#root, path), 'utf8');
+    } catch {
+      return null;
+    }
   }
 
   #read(path: string): Promise<string | null> {

@@ -6,10 +6,16 @@ import type { ServerStatus } from 'bramble';
  * A server of another release may report different metrics. A missing metric reads as null; unknown ones are ignored.
  */
 export class StatusMetrics {
-  readonly #values: ReadonlyMap<string, number>;
+  readonly #values = new Map<string, number>();
 
   constructor(status: Pick<ServerStatus, 'metrics'> | null) {
-    this.#values = new Map((status?.metrics ?? []).map(({ name, value }) => [name, value]));
+    for (const { name, value } of status?.metrics ?? []) this.#values.set(name, value);
+  }
+
+  /** Indexes each status only once, although every report reads it. */
+  static of(status: Pick<ServerStatus, 'metrics'> | null): StatusMetrics {
+    if (indexed?.status !== status) indexed = { status, metrics: new StatusMetrics(status) };
+    return indexed.metrics;
   }
 
   get(name: string): number | null {
@@ -18,11 +24,13 @@ export class StatusMetrics {
 
   /** Returns the metrics whose names start with `prefix`, keyed by the rest of the name. */
   withPrefix(prefix: string): [string, number][] {
-    return [...this.#values]
-      .filter(([name]) => name.startsWith(prefix))
-      .map(([name, value]) => [name.slice(prefix.length), value]);
+    return [...this.#values.keys()]
+      .filter((name) => name.startsWith(prefix))
+      .map((name) => [name.slice(prefix.length), this.#values.get(name) as number]);
   }
 }
+
+let indexed: { readonly status: object | null; readonly metrics: StatusMetrics } | undefined;
 
 interface Sample {
   readonly at: number;
@@ -45,7 +53,7 @@ export class MetricsWindow {
   add(status: Pick<ServerStatus, 'metrics' | 'uptimeMs'>, at: number): void {
     const { uptimeMs } = status;
     if ((this.#samples.at(-1)?.uptimeMs ?? 0) > uptimeMs) this.#samples = [];
-    this.#samples.push({ at, uptimeMs, metrics: new StatusMetrics(status) });
+    this.#samples.push({ at, uptimeMs, metrics: StatusMetrics.of(status) });
     while ((this.#samples[1]?.at ?? at) < at - WINDOWS_RETAINED * this.#windowMs) this.#samples.shift();
   }
 

@@ -19,13 +19,17 @@ export async function get(
   timeoutMs: number,
   headers: Readonly<Record<string, string>> = {},
 ): Promise<GetResponse> {
-  const signal = AbortSignal.timeout(timeoutMs);
+  const deadline = performance.now() + timeoutMs;
   let target = new URL(url);
   const { origin } = target;
   for (let redirects = 0; redirects <= REDIRECTS_MAX; redirects++) {
     const response = await new Promise<IncomingMessage>((resolve, reject) => {
-      const options = { signal, headers: target.origin === origin ? headers : {} };
-      (target.protocol === 'https:' ? getSecure : getPlain)(target, options, resolve).on('error', reject);
+      const options = { headers: target.origin === origin ? headers : {} };
+      const request = (target.protocol === 'https:' ? getSecure : getPlain)(target, options, resolve);
+      // An abort signal would fire after the response too, which wakes the process and closes the reusable connection.
+      const abort = () => request.destroy(new Error('The operation was aborted'));
+      const timer = setTimeout(abort, Math.max(1, Math.ceil(deadline - performance.now()))).unref();
+      request.on('error', reject).on('close', () => clearTimeout(timer));
     });
     const status = response.statusCode ?? 0;
     if (status < 300) return { status, body: response };

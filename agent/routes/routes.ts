@@ -71,6 +71,8 @@ export const AGENT_ROUTES: Readonly<Record<string, Readonly<Record<string, strin
 };
 /** These paths reveal no client names or data, so monitoring tools may use any host name. */
 const ANY_HOST_PATHS = ['/metrics', '/healthz', '/readyz'];
+/** These paths of the API do not read the other agents' reports. */
+const LOCAL_PATHS = ['/api/node', '/api/probe'];
 const SINGLE_FAULT_PATH = /^\/api\/faults\/([^/]+)$/;
 
 export function routes(options: RoutesOptions): Route {
@@ -89,6 +91,7 @@ export function routes(options: RoutesOptions): Route {
       const allow = methods.join(', ');
       throw new ApiProblem(405, 'not-allowed', `${path} does not take ${method}, only ${allow}`, { allow });
     }
+    if (path.startsWith('/api/') && !LOCAL_PATHS.includes(path)) await options.watch.wake();
     return READ_METHODS.includes(method) ? handleRead(options, request) : handleMutation(options, request);
   };
 }
@@ -129,6 +132,7 @@ async function handleRead(
       return json(200, watch.view());
     case '/api/node':
       if (query.get('live') === '1') watch.keepLive();
+      if (query.get('changed') === '1') void watch.wake();
       return json(200, watch.report());
     case '/api/probe':
       return sendProbe(remoteAddress, query);

@@ -3,7 +3,7 @@
 import { execFile } from 'node:child_process';
 import { readdir, readFile } from 'node:fs/promises';
 import { join } from 'node:path';
-import { programPath } from '../../core/node/programs.ts';
+import { findProgram } from '../../core/node/programs.ts';
 
 /**
  * The firmware's file is below this folder: in `soc` up to the Pi 4, and in `soc@107c000000` on later ones. Kernels
@@ -27,7 +27,10 @@ export async function readThrottled(root = '/'): Promise<number | null> {
 
 function runVcgencmd(): Promise<string | null> {
   return new Promise((resolve) => {
-    execFile(programPath('vcgencmd'), ['get_throttled'], { timeout: 5_000 }, (error, stdout) =>
+    const program = findProgram('vcgencmd');
+    // Node would fork before it noticed that the program is missing.
+    if (program === null) return resolve(null);
+    execFile(program, ['get_throttled'], { timeout: 5_000 }, (error, stdout) =>
       resolve(error === null && stdout.startsWith('throttled=') ? stdout : null),
     );
   });

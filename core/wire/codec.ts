@@ -44,17 +44,20 @@ export const SIGNED: Codec<number> = {
   },
 };
 
+/** A status has over a hundred floats, and a DataView for each would cost more than the rest of it. */
+const floatBytes = new Uint8Array(8);
+const floatView = new DataView(floatBytes.buffer);
+
 /** A measurement, as a finite 64-bit float. Replicated state never uses floats, only integers. */
 export const FLOAT: Codec<number> = {
   write(writer, value) {
     assert(Number.isFinite(value), () => `not a finite number: ${value}`);
-    const bytes = new Uint8Array(8);
-    new DataView(bytes.buffer).setFloat64(0, value, true);
-    writer.raw(bytes);
+    floatView.setFloat64(0, value, true);
+    writer.raw(floatBytes);
   },
   read(reader) {
-    const bytes = reader.raw(8);
-    const value = new DataView(bytes.buffer, bytes.byteOffset, 8).getFloat64(0, true);
+    for (let at = 0; at < 8; at++) floatBytes[at] = reader.u8();
+    const value = floatView.getFloat64(0, true);
     return Number.isFinite(value) ? value : reader.fail('not a finite number');
   },
 };

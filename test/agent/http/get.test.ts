@@ -20,3 +20,7 @@ test('get: times out if the body never ends', async (t) => {
   const address = await serve(t, (_, response) => response.write('['));
   await t.throwsAsync(async () => readJson(await get(`http://${address}`, 100), 100), { message: /aborted/ });
 });
+
+test('get: times out if the response never begins', async (t) => {
+  await t.throwsAsync(get(`http://${await serve(t, () => {})}`, 10), { message: /aborted/ });
+});
