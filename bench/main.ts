@@ -6,6 +6,7 @@ import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { identityOfCheckout } from '../deploy/build/identity.ts';
 import { readOptions } from '../deploy/options.ts';
+import { allocationTable, FASTEST_RELEASES } from './allocations.ts';
 import { type Baseline, build, ETCD, NATS } from './baselines.ts';
 import { describeMachine, softwareVersions } from './machine.ts';
 import { bridgeUnavailableReason, enterBridge, isInNamespaces, LOOPBACK } from './network.ts';
@@ -20,6 +21,8 @@ const USAGE = `Usage: npm run bench                      the headline workloads,
        npm run bench -- --comparison      the manual's whole table, in about forty minutes
        npm run bench -- --full            the same
        npm run bench -- --report [FILE]   write saved results into the manual and the README, without measuring
+       npm run bench -- --allocations [REVISION…]
+                                          only the bytes that an operation allocates, beside the fastest releases or REVISIONs
 
   --only TEXT,…   measure only the rows whose id contains a TEXT
   --seconds N     the duration of a round; default 2, or 1 for the headline workloads alone
@@ -41,6 +44,7 @@ const { values, positionals } = readOptions(USAGE, {
     comparison: { type: 'boolean', default: false },
     full: { type: 'boolean', default: false },
     report: { type: 'boolean', default: false },
+    allocations: { type: 'boolean', default: false },
     json: { type: 'string' },
     seconds: { type: 'string' },
     rounds: { type: 'string' },
@@ -74,6 +78,16 @@ async function buildBinary(): Promise<string> {
   return builtProgram(target, { ...identityOfCheckout(), commit: '' });
 }
 
+function printAllocations(revisions: readonly string[]): boolean {
+  try {
+    process.stdout.write(`${allocationTable(revisions)}\n`);
+    return true;
+  } catch (error) {
+    process.stderr.write(`Cannot compare the allocations: ${(error as Error).message}\n`);
+    return false;
+  }
+}
+
 if (values.help) {
   process.stdout.write(USAGE);
   process.exit(0);
@@ -84,6 +98,8 @@ if (values.report) {
   process.stdout.write(writeReport(file));
   process.exit(0);
 }
+if (values.allocations)
+  process.exit(printAllocations(positionals.length > 0 ? positionals : FASTEST_RELEASES) ? 0 : 2);
 const defaults = small
   ? { seconds: 0.25, rounds: 1 }
   : isComparison
@@ -165,4 +181,5 @@ if (results.rows.length === 0) fail(`No row's id contains ${only}`);
 process.stdout.write(
   `\n${comparisonTable(results)}\n\n${describeConditions(results)}\nCipher: ${results.ciphers.join(', ') || 'not recorded'}\nResults: ${resultsFile}\n`,
 );
+if (only === '') printAllocations(FASTEST_RELEASES);
 process.exit(0);

@@ -14,7 +14,7 @@ import {
 import { join } from 'node:path';
 import { fileURLToPath, pathToFileURL } from 'node:url';
 import { CLUSTER_VERSION } from '../../core/base/cluster-version.ts';
-import { type ListedRelease, RELEASES } from '../release-list.ts';
+import { RELEASES } from '../release-list.ts';
 import { earlierRelease } from '../world/earlier-release.ts';
 import type { Release } from '../world/server-process.ts';
 
@@ -28,7 +28,10 @@ export function loadReleases(): Promise<Release[]> {
   return Promise.all(SIMULATED.map(loadRelease));
 }
 
-export async function loadRelease({ version, commit }: ListedRelease): Promise<Release> {
+export async function loadRelease({
+  version,
+  commit,
+}: Record<'version' | 'commit', string>): Promise<Release> {
   const load = (file: string) => import(pathToFileURL(join(extractRelease(commit), file)).href);
   const [{ ServerProcess }, { Client }, { createEndpoint }, { clientKeyRing }, { simulatedCrypto }] =
     await Promise.all([

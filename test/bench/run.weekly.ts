@@ -4,6 +4,7 @@ import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import test from 'ava';
+import { measureAllocations } from '../../bench/allocations.ts';
 import type { Results } from '../../bench/results.ts';
 import { slowSyncsUnavailableReason } from '../../bench/slow-syncs.ts';
 import { comparisonTable } from '../../bench/table.ts';
@@ -11,14 +12,22 @@ import { startProgram, temporaryFolder } from '../support/processes.ts';
 
 const MAIN = fileURLToPath(new URL('../../bench/main.ts', import.meta.url));
 
+test('the bytes that an operation allocates repeat within 2 %', (t) => {
+  t.timeout(600_000);
+  const measure = () => Object.values(measureAllocations()).flatMap((roles) => Object.values(roles));
+  const [first, second] = [measure(), measure()];
+  t.is(first.filter((bytes, at) => Math.abs(bytes / second[at]! - 1) < 0.02).length, 9);
+});
+
 // The harness reads /proc, and delays syncs with strace.
 const withStrace = slowSyncsUnavailableReason() === null ? test : test.skip;
 
 withStrace('npm run bench -- --comparison --small: measures every row, and records the cipher', async (t) => {
   const file = join(temporaryFolder(t), 'results.json');
   const flags = ['--comparison', '--small', '--seconds', '0.5', '--no-etcd', '--json', file];
-  const { code, stderr } = await startProgram(t, process.execPath, [MAIN, ...flags]).ended;
+  const { code, stdout, stderr } = await startProgram(t, process.execPath, [MAIN, ...flags]).ended;
   t.is(code, 0, stderr);
+  t.regex(stdout, /^\| lock cycle: client( \| [\d,.]+){5} \|$/m);
   const results = JSON.parse(readFileSync(file, 'utf8')) as Results;
   const lines = comparisonTable(results).split('\n').slice(2);
   t.true(lines.length > 30);
