@@ -5,7 +5,7 @@ import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { Cluster } from './cluster.ts';
 import { VIRTUAL_ADDRESS } from './network.ts';
-import { readProcesses, totalCpuSeconds, treeOf } from './process-tree.ts';
+import { type ProcessTime, readProcesses, totalCpuSeconds, treeOf } from './process-tree.ts';
 import { readUsage, start, stderrTail, stop } from './processes.ts';
 import type { Sample } from './results.ts';
 
@@ -42,7 +42,6 @@ function startDaemons(cluster: Cluster, index: number, folder: string): ChildPro
   ].map((program) => start(network.on(index, program)));
 }
 
-/** Each round gives the mean CPU use of the nodes, and the memory of the largest. */
 export async function measureNodeCost(
   cluster: Cluster,
   folder: string,
@@ -58,22 +57,30 @@ export async function measureNodeCost(
   };
   try {
     await sleep(settleSeconds * 1_000);
-    const samples: Sample[] = [];
-    while (samples.length < rounds) {
-      const [before, startedAt] = [readNodes(), performance.now()];
-      await sleep(seconds * 1_000);
-      const after = readNodes();
-      const cpuSeconds = totalCpuSeconds(after.flat()) - totalCpuSeconds(before.flat());
-      const privateBytes = after.map((node) => node.reduce((sum, each) => sum + privateBytesOf(each), 0));
-      samples.push({
-        nodePercent: (100_000 * cpuSeconds) / (performance.now() - startedAt) / after.length,
-        privateMebibytes: Math.max(...privateBytes) / 1_048_576,
-      });
-    }
-    return samples;
+    return await sampleNodes(readNodes, { seconds, rounds });
   } finally {
     await Promise.all(daemons.flat().map((daemon) => stop(daemon, 'SIGTERM')));
   }
+}
+
+/** Each round gives the mean CPU use of the nodes, and the memory of the largest. */
+export async function sampleNodes(
+  readNodes: () => ProcessTime[][],
+  { seconds, rounds }: Readonly<Record<'seconds' | 'rounds', number>>,
+): Promise<Sample[]> {
+  const samples: Sample[] = [];
+  while (samples.length < rounds) {
+    const [before, startedAt] = [readNodes(), performance.now()];
+    await sleep(seconds * 1_000);
+    const after = readNodes();
+    const cpuSeconds = totalCpuSeconds(after.flat()) - totalCpuSeconds(before.flat());
+    const privateBytes = after.map((node) => node.reduce((sum, each) => sum + privateBytesOf(each), 0));
+    samples.push({
+      nodePercent: (100_000 * cpuSeconds) / (performance.now() - startedAt) / after.length,
+      privateMebibytes: Math.max(...privateBytes) / 1_048_576,
+    });
+  }
+  return samples;
 }
 
 function privateBytesOf(process: { readonly pid: number }): number {
