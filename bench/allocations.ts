@@ -16,8 +16,10 @@ export const FASTEST_RELEASES = ['0.9.0', '0.10.0'];
 
 /** What the optimizer removes differs between runs, and a garbage collection would reset the count. */
 const V8_FLAGS = [
-  '--no-turbofan',
-  '--no-maglev',
+  // Only two functions of the simulator are optimized, which would otherwise allocate up to a quarter of the bytes.
+  '--turbo-filter=sleptMs',
+  '--maglev-filter=isBefore',
+  '--no-concurrent-recompilation',
   '--no-sparkplug',
   '--expose-gc',
   '--single-threaded-gc',
