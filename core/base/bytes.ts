@@ -136,6 +136,11 @@ const REUSED_BUFFER_BYTES_MAX = 2 * 1_048_576;
 /** `lend` overwrites the bytes with this value when it ends, so that a use after free fails at once. */
 const POISON = 0xdb;
 
+/** A function for the message, as `assert` takes it, would be allocated for every number. */
+function assertUnsigned(value: number): void {
+  if (!Number.isSafeInteger(value) || value < 0) assert(false, `not a non-negative safe integer: ${value}`);
+}
+
 /** Writes bytes into memory that grows as needed. `finish` returns exactly what was written, and ends the writer. */
 export class Writer {
   #slab: Slab;
@@ -190,7 +195,7 @@ export class Writer {
 
   /** An integer in [0, 2^53), in eight bytes. */
   u64(value: number): this {
-    assert(Number.isSafeInteger(value) && value >= 0, () => `not a non-negative safe integer: ${value}`);
+    assertUnsigned(value);
     const at = this.#reserve(8);
     const { view } = this.#slab;
     view.setUint32(at, value % 0x1_0000_0000, true);
@@ -200,7 +205,7 @@ export class Writer {
 
   /** An integer in [0, 2^53), in one to eight bytes. */
   varint(value: number): this {
-    assert(Number.isSafeInteger(value) && value >= 0, () => `not a non-negative safe integer: ${value}`);
+    assertUnsigned(value);
     let rest = value;
     while (rest >= 0x80) {
       this.u8((rest % 0x80) | 0x80);

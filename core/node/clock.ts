@@ -11,8 +11,8 @@ import { clearTimeout, hrtime, setImmediate, setTimeout } from './real-timers.ts
 
 /** Avoids `hrtime.bigint`, which takes twice as long: each request reads the clock several times. */
 const now = (): number => {
-  const [seconds, nanoseconds] = hrtime();
-  return seconds * 1e3 + nanoseconds / 1e6;
+  const time = hrtime();
+  return time[0] * 1e3 + time[1] / 1e6;
 };
 
 /** The longest delay that setTimeout takes. With a longer one Node would call back at once. */

@@ -34,7 +34,7 @@ export interface ChannelHost {
   /** The largest datagram that the path to an address carries. Null if unknown: the channel then probes for it. */
   datagramBytes(to: Address): number | null;
   /** The smallest MTU of this machine's network interfaces. */
-  readonly packetBytesMax: number;
+  packetBytesMax(): number;
   /** Whether IP fragments may be sent to an address. */
   isLocal(address: Address): boolean;
   /** Shared by all channels: each channel finishes packing before the next one starts. */

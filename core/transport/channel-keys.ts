@@ -2,7 +2,7 @@
 
 import { HEADER_BYTES, nonceOf } from '../wire/frame.ts';
 import { type KeyRing, type SealedClass, trafficKey } from '../wire/keys.ts';
-import { type Aead, type Crypto, open, seal } from '../wire/seal.ts';
+import { type Aead, type Crypto, NONCE_BYTES, open, seal } from '../wire/seal.ts';
 import type { KeyClass } from './interface.ts';
 
 /**
@@ -27,6 +27,9 @@ export interface ChannelKeysOptions {
   readonly firstKey: number;
 }
 
+/** Each datagram's nonce is written here. A cipher reads it only during the call. */
+const nonceBytes = new Uint8Array(NONCE_BYTES);
+
 export class ChannelKeys {
   readonly #pairs: readonly KeyPair[];
   /** The index of the key that the remote used last. Outgoing datagrams are sealed with the same key. */
@@ -39,12 +42,12 @@ export class ChannelKeys {
 
   seal(header: Uint8Array, plaintext: Uint8Array): Uint8Array {
     const aead = (this.#pairs[this.#currentIndex] as KeyPair).sealer();
-    return seal({ aead, header, nonce: nonceOf(header), plaintext });
+    return seal({ aead, header, nonce: nonceOf(header, nonceBytes), plaintext });
   }
 
   /** Returns null if no key opens the datagram. */
   open(datagram: Uint8Array): Uint8Array | null {
-    const nonce = nonceOf(datagram);
+    const nonce = nonceOf(datagram, nonceBytes);
     for (let attempt = 0; attempt < this.#pairs.length; attempt++) {
       const index = (this.#currentIndex + attempt) % this.#pairs.length;
       const aead = (this.#pairs[index] as KeyPair).opener();

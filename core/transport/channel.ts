@@ -12,6 +12,7 @@
  * - After `close` nothing is sent and no timer remains.
  */
 
+import { pushed } from '../base/arrays.ts';
 import { assert } from '../base/assert.ts';
 import {
   DATAGRAM_BYTES_LOOPBACK,
@@ -49,6 +50,32 @@ import type { Budget, Budgets } from './reassembly.ts';
 import { Route } from './route.ts';
 import type { Outgoing } from './transfer.ts';
 
+/** A class, because V8 stores an object literal with getters as a hash table, and every request reads this one. */
+class ChannelRemote implements Remote {
+  readonly boot: string;
+  readonly keyClass: KeyClass;
+  readonly #route: Route;
+  readonly #channel: Channel;
+
+  constructor(boot: string, keyClass: KeyClass, route: Route, channel: Channel) {
+    this.boot = boot;
+    this.keyClass = keyClass;
+    this.#route = route;
+    this.#channel = channel;
+  }
+
+  get address(): Address {
+    return this.#route.address;
+  }
+
+  get isBusy(): boolean {
+    return this.#channel.isBusy;
+  }
+}
+
+/** Sealing copies the header, so all datagrams share this array. */
+const headerBytes = new Uint8Array(HEADER_BYTES);
+
 export class Channel {
   readonly remote: Remote;
   readonly bootBytes: Uint8Array;
@@ -66,7 +93,7 @@ export class Channel {
   readonly #receiver: FragmentReceiver;
   readonly #sendBudget: Budget;
   #counter: number;
-  #smallMessages: { readonly message: Uint8Array; readonly to: Address | null }[] = [];
+  #smallMessages: Outgoing[] = [];
   #smallBytes = 0;
   #queuedBytes = 0;
   #isFlushScheduled = false;
@@ -101,7 +128,7 @@ export class Channel {
       address: options.address,
       hasKey: keyClass !== 'insecure',
       envelopeBytes: HEADER_BYTES + sealBytes(keyClass !== 'insecure'),
-      sizeFor: (address) => new PathSize(host.datagramBytes(address), host.packetBytesMax),
+      sizeFor: (address) => new PathSize(host.datagramBytes(address), host.packetBytesMax()),
       isLocal: host.isLocal,
       uplink,
     });
@@ -110,18 +137,7 @@ export class Channel {
     this.bootBytes = options.bootBytes;
     this.#hint = options.bootBytes.slice(0, HINT_BYTES);
     this.ownBoot = host.boot;
-    const addressNow = () => this.#route.address;
-    const isBusyNow = () => this.#queuedBytes > SEND_QUEUE_BYTES_PER_REMOTE / 2;
-    this.remote = {
-      boot,
-      keyClass,
-      get address() {
-        return addressNow();
-      },
-      get isBusy() {
-        return isBusyNow();
-      },
-    };
+    this.remote = new ChannelRemote(boot, keyClass, this.#route, this);
     this.#sendBudget = options.budgets.sending;
     this.#receiver = new FragmentReceiver({
       clock: host.clock,
@@ -184,6 +200,10 @@ export class Channel {
     // The client calls this for every request, and a spread followed by another field is slow.
     const { datagramBytes, lostBytes } = this.#route.sizes;
     return { datagramBytes, lostBytes, progressAt: this.#receiver.progressAt };
+  }
+
+  get isBusy(): boolean {
+    return this.#queuedBytes > SEND_QUEUE_BYTES_PER_REMOTE / 2;
   }
 
   get closed(): boolean {
@@ -293,14 +313,14 @@ export class Channel {
   /** Returns false if the queue is full. */
   send(outgoing: Outgoing): boolean {
     assert(!this.#closed, 'cannot send through a closed channel');
-    const { message, to, onSettled } = outgoing;
+    const { message, onSettled } = outgoing;
     if (!this.#enqueue(message.length)) return false;
     const size = message.length + MESSAGE_FRAME_OVERHEAD;
     if (size <= this.#route.messageBytesMax) {
       // Send a full datagram immediately, so that the receiver can process it while the next one is packed.
       if (this.#smallBytes + size > Math.min(this.#route.messageBytesMax, DATAGRAM_BYTES_LOOPBACK))
         this.#sendSmall();
-      this.#smallMessages.push({ message, to });
+      this.#smallMessages = pushed(this.#smallMessages, outgoing);
       this.#smallBytes += size;
       onSettled?.(true);
     } else {
@@ -434,13 +454,16 @@ export class Channel {
 
   #transmit(plaintext: Uint8Array, to: Address): void {
     const host = this.#host;
-    const header = encodeHeader({
-      kind: 'data',
-      keyClass: this.remote.keyClass,
-      boot: host.boot,
-      counter: ++this.#counter,
-      hint: this.#hint,
-    });
+    const header = encodeHeader(
+      {
+        kind: 'data',
+        keyClass: this.remote.keyClass,
+        boot: host.boot,
+        counter: ++this.#counter,
+        hint: this.#hint,
+      },
+      headerBytes,
+    );
     const datagram = this.#keys.seal(header, plaintext);
     const link = host.links.get(to);
     if (link !== undefined) link.datagramsSent++;

@@ -50,6 +50,8 @@ export class Channels {
   /** The highest counter received from each dormant boot, longest idle first. */
   readonly #dormant = new ChurnMap<string, { readonly seenUpTo: number; readonly ownBoot: Uint8Array }>();
   #counterFloor = 0;
+  /** Known to be the last of its group already. A client hears from the same server nearly every time. */
+  #lastTouched: Channel | null = null;
   /**
    * Called when a remote boot is evicted, with the local boot id that it used. Its replay window is lost, so a recorded
    * datagram could be accepted again. A server therefore changes its own boot id.
@@ -121,13 +123,15 @@ export class Channels {
 
   /** Marks a channel as just used. Call it only for authentic datagrams. */
   touch(channel: Channel): void {
+    channel.usedAt = this.#clock.now();
+    if (channel === this.#lastTouched) return;
     const { keyClass, boot } = channel.remote;
     const { channels } = this.#group(keyClass);
     const cached = this.#byPrefix.get(prefixOfBytes(channel.bootBytes));
     const key = cached?.channel === channel ? cached.key : channelKey(keyClass, boot);
     if (!channels.delete(key)) return;
-    channel.usedAt = this.#clock.now();
     channels.set(key, channel);
+    this.#lastTouched = channel;
   }
 
   add(channel: Channel): void {
@@ -139,6 +143,7 @@ export class Channels {
     const before = group.channels.get(key);
     if (before !== undefined) this.#closeChannel(before);
     group.channels.set(key, channel);
+    this.#lastTouched = null;
     this.#byPrefix.set(prefixOfHex(boot), { channel, key });
     if (group.channels.size > group.max) this.onEvict(this.#evictOldest(group).ownBoot);
     if (group === this.#others) this.#closeIdle();

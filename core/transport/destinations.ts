@@ -67,6 +67,9 @@ export class Destinations {
   /** The cluster id of the server that replied last; '' before the first reply. */
   #clusterId = '';
 
+  /** The last entry of `#byAddress`, which need not move when it is used again. */
+  #lastUsed: Destination | null = null;
+
   constructor(host: DestinationsHost) {
     this.#host = host;
   }
@@ -95,7 +98,9 @@ export class Destinations {
 
   #getOrCreate(address: Address): Destination | null {
     const existing = this.#byAddress.get(address);
+    if (existing === this.#lastUsed) return existing;
     if (existing !== undefined) {
+      this.#lastUsed = existing;
       this.#byAddress.delete(address);
       this.#byAddress.set(address, existing);
       return existing;
@@ -113,6 +118,7 @@ export class Destinations {
       queuedBytes: 0,
     };
     this.#byAddress.set(address, destination);
+    this.#lastUsed = destination;
     return destination;
   }
 

@@ -21,6 +21,7 @@
  * seal their datagrams for the new id.
  */
 
+import { pushed } from '../base/arrays.ts';
 import { assert } from '../base/assert.ts';
 import { discard, equalBytes, hex } from '../base/bytes.ts';
 import {
@@ -164,7 +165,7 @@ class DatagramEndpoint implements Endpoint {
       isWanted: (...args) => this.#isWanted(...args),
       deliver: (from, message) => this.#handler?.(from, message),
       messageIds: new MessageIds(entropy),
-      get packetBytesMax() {
+      packetBytesMax() {
         const { packetBytesMax: size } = options;
         return (typeof size === 'function' ? size() : size) ?? Number.POSITIVE_INFINITY;
       },
@@ -260,7 +261,7 @@ class DatagramEndpoint implements Endpoint {
   }
 
   #flushSoon(channel: Flushable): void {
-    this.#unflushed.push(channel);
+    this.#unflushed = pushed(this.#unflushed, channel);
     if (this.#unflushed.length === 1 && !this.#isCorked) this.#options.clock.soon(() => this.flush());
   }
 

@@ -23,6 +23,7 @@ import type { Address, DatagramSocket } from './interface.ts';
 
 /** The capacity of the cache of parsed addresses. It is cleared when full. */
 const ADDRESS_CACHE_ENTRIES_MAX = 16_384;
+const SOURCES_MAX = 1_024;
 
 export interface UdpSocket extends DatagramSocket {
   readonly loopbackBytesMax: number;
@@ -69,6 +70,8 @@ class BoundUdpSocket implements UdpSocket {
   readonly #socket: Socket;
   readonly #family: 4 | 6;
   readonly #addressCache = new Map<Address, HostPort | null>();
+  /** The latest sender with each port. */
+  readonly #sources = new Map<number, { readonly host: string; readonly address: Address }>();
   #closing: Promise<void> | null = null;
 
   constructor(socket: Socket, family: 4 | 6) {
@@ -136,8 +139,18 @@ class BoundUdpSocket implements UdpSocket {
     this.#socket.on('message', (bytes, from) => {
       // Make a plain Uint8Array: its `slice` copies, as the callers expect. The `slice` of a Buffer does not.
       const datagram = new Uint8Array(bytes.buffer, bytes.byteOffset, bytes.length);
-      handler(datagram, formatAddress({ host: from.address, port: from.port }));
+      handler(datagram, this.#source(from.address, from.port));
     });
+  }
+
+  /** A new string for each datagram would be flattened and hashed again by the first Map that looks it up. */
+  #source(host: string, port: number): Address {
+    const known = this.#sources.get(port);
+    if (known?.host === host) return known.address;
+    const address = formatAddress({ host, port });
+    if (this.#sources.size >= SOURCES_MAX) this.#sources.clear();
+    this.#sources.set(port, { host, address });
+    return address;
   }
 
   close(): Promise<void> {

@@ -90,6 +90,14 @@ const SLOT_OPERATION: Codec<Extract<RequestBody, { type: 'operation' }>> = {
   read: (reader) => ({ type: 'operation', slot: reader.varint(), operation: OPERATION.read(reader) }),
 };
 
+const KV_GET: Codec<Extract<RequestBody, { type: 'kv-get' }>> = {
+  write(writer, { key, stale }) {
+    NAME.write(writer, key);
+    BOOL.write(writer, stale);
+  },
+  read: (reader) => ({ type: 'kv-get', key: NAME.read(reader), stale: BOOL.read(reader) }),
+};
+
 const PAGE = { after: NAME, limit: VARINT };
 
 const REQUEST_BODY = union<RequestBody>('request', {
@@ -107,7 +115,7 @@ const REQUEST_BODY = union<RequestBody>('request', {
     7,
     { log: NAME, from: VARINT, limit: VARINT, waitMs: VARINT, stale: BOOL, identity: trailing(NAME) },
   ],
-  'kv-get': [8, { key: NAME, stale: BOOL }],
+  'kv-get': [8, KV_GET],
   'kv-list': [9, { prefix: NAME, ...PAGE, stale: BOOL, owners: TRAILING_FLAG, lifetimes: TRAILING_FLAG }],
   'kv-changes': [10, { prefix: NAME, since: VARINT, waitMs: VARINT }],
   'lock-list': [11, { ...PAGE, addresses: TRAILING_FLAG, slots: TRAILING_FLAG, names: TRAILING_FLAG }],
@@ -181,7 +189,29 @@ const INCIDENT = struct<LockIncident>({
   msAgo: FLOAT,
 });
 
-const ENTRY = struct<KvEntry>({ key: NAME, value: VALUE, revision: VARINT });
+const ENTRY: Codec<KvEntry> = {
+  write(writer, { key, value, revision }) {
+    NAME.write(writer, key);
+    VALUE.write(writer, value);
+    VARINT.write(writer, revision);
+  },
+  read: (reader) => ({ key: NAME.read(reader), value: VALUE.read(reader), revision: VARINT.read(reader) }),
+};
+const ENTRY_OR_NULL = nullable(ENTRY);
+const KV_VALUE: Codec<Extract<ResponseBody, { type: 'kv-value' }>> = {
+  write(writer, { entry, revision }) {
+    ENTRY_OR_NULL.write(writer, entry);
+    VARINT.write(writer, revision);
+  },
+  read: (reader) => ({ type: 'kv-value', entry: ENTRY_OR_NULL.read(reader), revision: VARINT.read(reader) }),
+};
+const ANSWER: Codec<Extract<ResponseBody, { type: 'answer' }>> = {
+  write(writer, { answer, grantAttempt }) {
+    RESULT.write(writer, answer);
+    VARINT.write(writer, grantAttempt);
+  },
+  read: (reader) => ({ type: 'answer', answer: RESULT.read(reader), grantAttempt: VARINT.read(reader) }),
+};
 const CHANGE = struct<KvChange>({ key: NAME, value: nullable(VALUE), revision: VARINT });
 const SHARING = struct<SharingMode>({ mode: LOCK_MODE, slots: absentAs(null, nullable(VARINT)) });
 const ACTIVE_FAULT = struct<StandingFault>({ id: NAME, fault: FAULT, remainingMs: FLOAT, hits: VARINT });
@@ -194,10 +224,10 @@ const RESPONSE_BODY = union<ResponseBody>('response', {
   ack: [3, {}],
   opened: [4, { session: VARINT, hasTable: TRAILING_FLAG }],
   'kept-alive': [5, {}],
-  answer: [6, { answer: RESULT, grantAttempt: VARINT }],
+  answer: [6, ANSWER],
   renewed: [7, RENEWAL],
   records: [8, { from: VARINT, count: VARINT, records: pageOf(BYTES), identity: trailing(NAME) }],
-  'kv-value': [9, { entry: nullable(ENTRY), revision: VARINT }],
+  'kv-value': [9, KV_VALUE],
   'kv-entries': [
     10,
     {
@@ -240,10 +270,10 @@ export type DecodedRequest =
   /** `head` is null if the header itself is malformed, in which case the server cannot respond. */
   | { readonly ok: false; readonly problem: string; readonly head: RequestHead | null };
 
-export function encodeRequest(request: ClientRequest): Uint8Array {
+export function encodeRequest(request: ClientRequest, hints: RequestHints = request): Uint8Array {
   const writer = new Writer();
   writer.u8(MESSAGE_FAMILIES.clientRequest).varint(request.request).varint(request.attempt);
-  writer.varint(request.session).varint(request.sequence).varint(encodeHint(request));
+  writer.varint(request.session).varint(request.sequence).varint(encodeHint(hints));
   const { body } = request;
   if ('listing' in body && body.listing !== undefined) writer.u8(LISTING_TAG).varint(body.listing);
   REQUEST_BODY.write(writer, body);

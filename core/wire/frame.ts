@@ -62,8 +62,7 @@ export interface Header {
 
 export type HeaderProblem = 'short' | 'magic' | 'version' | 'kind' | 'class' | 'counter';
 
-export function encodeHeader(header: Header): Uint8Array {
-  const bytes = new Uint8Array(HEADER_BYTES);
+export function encodeHeader(header: Header, bytes = new Uint8Array(HEADER_BYTES)): Uint8Array {
   bytes[0] = MAGIC_FIRST;
   bytes[1] = MAGIC_SECOND;
   bytes[2] = WIRE_VERSION;
@@ -99,8 +98,7 @@ export function decodeHeader(datagram: Uint8Array): Header | HeaderProblem {
 }
 
 /** Returns the nonce of a data datagram: four zeros, then the eight bytes of the header's counter. */
-export function nonceOf(header: Uint8Array): Uint8Array {
-  const nonce = new Uint8Array(12);
+export function nonceOf(header: Uint8Array, nonce = new Uint8Array(12)): Uint8Array {
   // A view of a new, small header would make V8 move it off the heap, which takes longer than encrypting.
   for (let at = 0; at < 8; at++) nonce[4 + at] = header[20 + at] as number;
   return nonce;
@@ -185,12 +183,13 @@ export function writePadding(writer: Writer, size: number): void {
  * Returns all frames of a plaintext. One malformed frame rejects the datagram, since no legitimate sender writes one.
  */
 export function decodeFrames(plaintext: Uint8Array): Decoded<Frame[]> {
-  return decode(plaintext, (reader) => {
-    const frames: Frame[] = [];
-    do frames.push(decodeFrame(reader));
-    while (reader.remaining > 0);
-    return frames;
-  });
+  return decode(plaintext, readFrames);
+}
+
+function readFrames(reader: Reader): Frame[] {
+  const frames = [decodeFrame(reader)];
+  while (reader.remaining > 0) frames.push(decodeFrame(reader));
+  return frames;
 }
 
 function decodeFrame(reader: Reader): Frame {

@@ -32,11 +32,12 @@ export function checkWriteOptions(options: WriteOptions, check: OptionsCheck, ac
  */
 export async function performFenced(
   sessions: Sessions,
-  { action, ...subject }: RequestContext,
+  subject: RequestContext,
   options: WriteOptions,
   build: (fence: Fence | null) => WriteOperation,
   describeFailure: (result: OperationResult) => string | null = () => null,
 ): Promise<OperationResult> {
+  const { action } = subject;
   const { lock: handle = null } = options;
   if (handle !== null && !(handle instanceof HeldLock)) {
     throw new UsageError(`${action}: lock is not a handle returned by lock()`);
@@ -55,7 +56,7 @@ export async function performFenced(
     checkNonNegativeInteger(fence.token, 'the token', action);
   }
   handle?.assertHeld(action);
-  const errorContext: RequestContext = { action, ...subject, ...(fence ?? {}) };
+  const errorContext: RequestContext = fence === null ? subject : { ...subject, ...fence };
   // Check again just before sending, because the operation may have been queued.
   const onStart = (): void => handle?.assertHeld(action, true);
   const operation = makeIdempotent(build(fence), options, action);

@@ -74,7 +74,7 @@ export interface ExchangeOptions extends RetryOptions {
   /** Returns the hint for the request's header. Called for every attempt, because the value changes. */
   readonly hints?: ((attempt: number) => RequestHints) | undefined;
   /** Called for every ACK, which means that a server is processing the request. */
-  readonly onAck?: () => void;
+  readonly onAck?: (() => void) | undefined;
   /** Allows a deferred release. Called each time a leader acknowledges the release without writing it. */
   readonly onDeferred?: ((term: number) => void) | undefined;
   /** Called once, before the code that awaits `outcome` resumes. */
@@ -83,6 +83,8 @@ export interface ExchangeOptions extends RetryOptions {
 
 export class Exchange {
   readonly request: number;
+  /** True if only the leader can serve the request. */
+  readonly isForLeader: boolean;
   readonly outcome: Promise<Outcome>;
   readonly #ports: RetryPorts;
   readonly #options: ExchangeOptions;
@@ -90,7 +92,7 @@ export class Exchange {
   readonly #onDone: () => void;
   readonly #attempts = new Transmissions();
   readonly #policy: RetryPolicy;
-  readonly #partialResponse: PartialResponse;
+  #partialResponse: PartialResponse | null = null;
   readonly #startedAt: number;
   #settled = false;
   #timer: Timer | null = null;
@@ -107,7 +109,7 @@ export class Exchange {
     this.#ports = ports;
     this.#options = options;
     this.#policy = new RetryPolicy(ports, options, this.#attempts);
-    this.#partialResponse = new PartialResponse(ports);
+    this.isForLeader = needsLeader(options.body);
     let resolve: (outcome: Outcome) => void = () => {};
     this.outcome = new Promise((settle) => {
       resolve = settle;
@@ -137,11 +139,6 @@ export class Exchange {
   /** The session of the request; 0 if it has none. */
   get session(): number {
     return this.#options.session ?? 0;
-  }
-
-  /** True if only the leader can serve the request. */
-  get isForLeader(): boolean {
-    return needsLeader(this.#options.body);
   }
 
   /** True if a serving leader would respond soon. */
@@ -225,6 +222,7 @@ export class Exchange {
   onFirstFragment(attempt: number, messageId: string): boolean {
     const transmission = this.#attempts.get(attempt);
     if (this.#settled || transmission === undefined) return false;
+    this.#partialResponse ??= new PartialResponse(this.#ports);
     if (!this.#partialResponse.begin(messageId, transmission.to)) return false;
     const { window, windowedKind } = this.#policy;
     if (windowedKind !== null) {
@@ -307,17 +305,20 @@ export class Exchange {
     const { body, session = 0, sequence = 0, hints } = this.#options;
     const backoffStep = this.#policy.beforeSend(to);
     const attempt = this.#attempts.count + 1;
-    const message = encodeRequest({
-      request: this.request,
-      attempt,
-      session,
-      sequence,
-      body,
-      ...hints?.(attempt),
-    });
+    const message = encodeRequest(
+      {
+        request: this.request,
+        attempt,
+        session,
+        sequence,
+        body,
+      },
+      hints?.(attempt),
+    );
     const isSmall = message.length < DATAGRAM_BYTES_MAX / 2;
+    const sentAt = clock.now();
     const transmission: Transmission = {
-      sentAt: clock.now(),
+      sentAt,
       to,
       order: window.nextOrder(),
       load: attempt === 1 ? window.load : 0,
@@ -325,7 +326,7 @@ export class Exchange {
       isFirstContact: tracker.estimate(to).smoothedMs === null,
       isImmediate: isSmall && endpoint.pathInfo(to) !== null,
       isDelivered: isSmall,
-      deliveredAt: clock.now(),
+      deliveredAt: sentAt,
       isMeasured: false,
       isRefused: false,
     };
@@ -367,7 +368,8 @@ export class Exchange {
   #onTimeout(): void {
     this.#discardSamplesAfterPause();
     this.#timerDueAt = Number.POSITIVE_INFINITY;
-    if (!this.#settled) this.#execute(this.#policy.onTimeout(this, this.#partialResponse.nextFragmentBy));
+    if (!this.#settled)
+      this.#execute(this.#policy.onTimeout(this, this.#partialResponse?.nextFragmentBy ?? null));
   }
 
   #updateWindow(attempt: number, body: ResponseBody): void {
@@ -423,7 +425,8 @@ export class Exchange {
     }
     this.#isTimed = false;
     const { deliveredAt } = started?.acknowledged === attempt ? started.by : transmission;
-    tracker.budget.record(body.operation.type, clock.now() - deliveredAt, clock.now());
+    const now = clock.now();
+    tracker.budget.record(body.operation.type, now - deliveredAt, now);
   }
 
   #settle(outcome: Outcome): void {

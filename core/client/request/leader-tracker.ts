@@ -40,6 +40,8 @@ export class LeaderTracker {
   /** Called when all servers have timed out. Their addresses may have changed. */
   onAllTimedOut: () => void = () => {};
   readonly #estimates = new Map<Address, ResponseTime>();
+  /** Each request needs the same estimate five times. */
+  #latestEstimate: { readonly address: Address; readonly estimate: ResponseTime } | null = null;
   /** The number of rotations caused by timeouts since a request was last served. */
   #timeouts = 0;
   /** When each unresponsive server timed out. */
@@ -131,6 +133,7 @@ export class LeaderTracker {
   }
 
   estimate(address: Address): ResponseTime {
+    if (this.#latestEstimate?.address === address) return this.#latestEstimate.estimate;
     let estimate = this.#estimates.get(address);
     if (estimate === undefined) {
       // Leader hints can name any number of addresses, so evict the oldest estimate.
@@ -140,6 +143,7 @@ export class LeaderTracker {
       estimate = new ResponseTime();
       this.#estimates.set(address, estimate);
     }
+    this.#latestEstimate = { address, estimate };
     return estimate;
   }
 
@@ -220,7 +224,7 @@ export class LeaderTracker {
 
   onResponse(address: Address, now: number): void {
     this.budget.reset(address);
-    this.#timedOutAt.delete(address);
+    if (this.#timedOutAt.size > 0) this.#timedOutAt.delete(address);
     if (this.#respondedAt.size > 2 * SERVERS_MAX) this.#respondedAt.clear();
     this.#respondedAt.set(address, now);
   }

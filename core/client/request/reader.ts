@@ -57,7 +57,7 @@ export class Reader {
     const timeoutMs = this.#timeoutMs + waitMs;
     const exchange = this.#channel.start({
       body,
-      ...(FIRST_SEED_REQUESTS.includes(body.type) ? { pinned: this.#channel.tracker.firstSeed } : {}),
+      pinned: FIRST_SEED_REQUESTS.includes(body.type) ? this.#channel.tracker.firstSeed : undefined,
       backoff: adaptiveBackoff(this.#channel.entropy, waitMs > 0 ? LONG_POLL_RESEND_MS : null),
       timeoutMs,
     });

@@ -212,8 +212,9 @@ export class RetryBudget {
   /** A server has responded. Without an address: a leader serves again. */
   reset(address?: Address): void {
     if (address === undefined) this.#elected = null;
+    if (this.#unanswered.size === 0) return;
     if (address !== undefined) this.#unanswered.delete(address);
-    else if (this.#unanswered.size > 0) this.#unanswered.clear();
+    else this.#unanswered.clear();
   }
 }
 

@@ -133,7 +133,7 @@ export interface RetryOptions {
   /** True if the caller wants to learn at once that its acquire has to wait. */
   readonly reportsQueueing?: boolean | undefined;
   /** Sends the request to this server only. */
-  readonly pinned?: Address;
+  readonly pinned?: Address | undefined;
 }
 
 export interface RetryPorts {

@@ -76,6 +76,7 @@ export class RetryQueue {
   /** Resumes all waiting requests, because a leader has responded or the client has discovered another server. */
   resumeAll(): void {
     this.#probes = 0;
+    if (this.isEmpty) return;
     for (const waiter of [...this.#waiters]) this.#resume(waiter);
   }
 }

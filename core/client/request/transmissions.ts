@@ -3,6 +3,7 @@
  * have started to execute any.
  */
 
+import { pushed } from '../../base/arrays.ts';
 import { SENT_TIMES_KEPT } from '../../base/limits.ts';
 import type { Address } from '../../transport/interface.ts';
 
@@ -32,7 +33,7 @@ export interface Transmission {
 
 export class Transmissions {
   /** The newest attempts, and the number of the first one kept. */
-  readonly #newest: Transmission[] = [];
+  #newest: Transmission[] = [];
   #firstAttempt = 1;
   /** True if an evicted attempt was not refused. */
   #isEvictedIndefinite = false;
@@ -47,7 +48,7 @@ export class Transmissions {
   }
 
   add(transmission: Transmission): void {
-    this.#newest.push(transmission);
+    this.#newest = pushed(this.#newest, transmission);
     if (this.#newest.length <= SENT_TIMES_KEPT) return;
     const { isRefused } = this.#newest.shift() as Transmission;
     this.#isEvictedIndefinite ||= !isRefused;

@@ -68,6 +68,9 @@ export interface SessionOptions {
 /** A running process sends keep-alives sooner than this, so a longer gap means that it was paused. */
 const PAUSE_THRESHOLD_MS = 2 * KEEP_ALIVE_MS;
 
+const operationBody = (operation: Operation, slot: number | undefined): RequestBody =>
+  slot === undefined ? { type: 'operation', operation } : { type: 'operation', operation, slot };
+
 export class Session {
   readonly id: number;
   readonly #channel: Channel;
@@ -117,7 +120,7 @@ export class Session {
 
   begin(operation: Operation, options: BeginOptions): StartedRequest {
     const { sequence, slot } = this.#numbers.begin(operation);
-    const body = { type: 'operation', operation, ...(slot === undefined ? {} : { slot }) } as const;
+    const body = operationBody(operation, slot);
     if (options.mayDefer === true && this.hasTable && operation.type === 'release')
       return {
         session: this,
@@ -160,7 +163,7 @@ export class Session {
 
   /** Resends an unfinished request with the same sequence number, after its first exchange gave up. */
   resend({ sequence, slot }: RequestNumber, operation: Operation, options: BeginOptions): Exchange {
-    const body = { type: 'operation', operation, ...(slot === undefined ? {} : { slot }) } as const;
+    const body = operationBody(operation, slot);
     return this.#start(body, sequence, options);
   }
 
@@ -223,7 +226,7 @@ export class Session {
       reportsQueueing: options.reportsQueueing,
       onSettled,
       onDeferred,
-      ...(options.onAck === undefined ? {} : { onAck: options.onAck }),
+      onAck: options.onAck,
     });
   }
 
