@@ -14,6 +14,9 @@ import type { Client, LockInfo } from '../../core/index.ts';
 import { poll } from './pause.ts';
 import type { Site, Term } from './resource.ts';
 
+/** Every standby polls for as long as it stands by, which is nearly always. */
+const WAITER_POLL_MS_MIN = 1_000;
+
 /** A lock that goes with the lock `name`. Long names may share one, so its holders must not exclude each other. */
 export const companionLock = (name: string, purpose: string): string =>
   `${name.slice(0, NAME_BYTES_MAX - purpose.length - 1)}.${purpose}`;
@@ -64,9 +67,12 @@ export class Claim {
     this.#kind = kind;
   }
 
-  watchAsWaiter(signal: AbortSignal, stepBack: () => void): Promise<void> {
+  /** `beforePoll` shares the poll's timer. */
+  watchAsWaiter(signal: AbortSignal, stepBack: () => void, beforePoll = () => {}): Promise<void> {
     const { client, name } = this.#site;
-    return poll(client.clock, this.#kind.pollMs, signal, async () => {
+    return poll(client.clock, Math.max(WAITER_POLL_MS_MIN, this.#kind.pollMs), signal, async () => {
+      beforePoll();
+      if (signal.aborted) return;
       const claim = await findClaim(client, name, this.#kind);
       if (claim === null || claim.position === 0 || claim.token === this.#honoured || signal.aborted) return;
       this.#honoured = claim.token;

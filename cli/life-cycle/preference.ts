@@ -44,12 +44,11 @@ export class Preference extends Claim {
   }
 
   override async watchAsWaiter(signal: AbortSignal, stepBack: () => void): Promise<void> {
-    await scoped(signal, (asOther, cancel) => {
-      void poll(this.#site.client.clock, PREFERRED.pollMs, asOther, async () => {
+    await scoped(signal, (asOther, cancel) =>
+      super.watchAsWaiter(asOther, stepBack, () => {
         if (this.#options.node.isThisNode) cancel();
-      });
-      return super.watchAsWaiter(asOther, stepBack);
-    });
+      }),
+    );
     await this.#claim(signal);
   }
 

@@ -27,7 +27,7 @@ withStrace('npm run bench -- --comparison --small: measures every row, and recor
   const flags = ['--comparison', '--small', '--seconds', '0.5', '--no-etcd', '--json', file];
   const { code, stdout, stderr } = await startProgram(t, process.execPath, [MAIN, ...flags]).ended;
   t.is(code, 0, stderr);
-  t.regex(stdout, /^\| lock cycle: client( \| [\d,.]+){5} \|$/m);
+  t.regex(String(stdout), /^\| lock cycle: client( \| [\d,.]+){5} \|$/m);
   const results = JSON.parse(readFileSync(file, 'utf8')) as Results;
   const lines = comparisonTable(results).split('\n').slice(2);
   t.true(lines.length > 30);
