@@ -26,7 +26,7 @@ export async function get(
     const response = await new Promise<IncomingMessage>((resolve, reject) => {
       const options = { headers: target.origin === origin ? headers : {} };
       const request = (target.protocol === 'https:' ? getSecure : getPlain)(target, options, resolve);
-      // An abort signal would fire after the response too, which wakes the process and closes the reusable connection.
+      // An abort signal would fire after the response too, which wakes the process and builds an error.
       const abort = () => request.destroy(new Error('The operation was aborted'));
       const timer = setTimeout(abort, Math.max(1, Math.ceil(deadline - performance.now()))).unref();
       request.on('error', reject).on('close', () => clearTimeout(timer));
