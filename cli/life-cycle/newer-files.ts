@@ -76,7 +76,8 @@ export class NewerFiles {
       (await isAhead()) &&
       (await readClaims(client, name, 'maintenance')).length === 0 &&
       (await client.kv.get(reportKey(name))) !== null;
-    if (runsElsewhere) await store.catchUpIfOutdated(signal).catch(() => {});
+    // Catching up with a large folder takes a while, so one update reports the files, and the next moves them.
+    if (runsElsewhere && this.#isPassedOver) await store.catchUpIfOutdated(signal).catch(() => {});
     const isPassedOver = (await isAhead()) && (this.#isPassedOver || runsElsewhere);
     const copies = (await store.listNewerCopies()).slice(0, NEWER_COPIES_MAX);
     // That report may be this node's own.
