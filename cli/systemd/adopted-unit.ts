@@ -142,7 +142,7 @@ export class AdoptedUnit {
     // The stop command of an init script may only send a signal, and `KillMode=` may spare some processes.
     if (hasStopped) for (const { pid } of this.processes()) signalProcess(pid, 'SIGTERM');
     while (this.hasProcesses && nodeClock.now() < killAtMs()) await sleep(POLL_MS);
-    const isOverdue = nodeClock.now() >= killAtMs();
+    const isOverdue = this.hasProcesses;
     let stuckAtMs = nodeClock.now() + CLEAN_UP_MS_MAX + EXIT_AFTER_KILL_MS_MAX;
     // Until systemd has handled the stop, it may continue with a start that has passed the guard.
     for (let left = this.processes(); left.length > 0 || !hasStopped; left = this.processes()) {
