@@ -29,8 +29,8 @@ const ANNOUNCE_INTERVAL_MS_MAX = 10_000;
 export const VIP_TTL_MS_MIN = 4_000;
 
 export interface KernelAddress {
-  /** Adds the address, or replaces its lifetime. */
-  extend(seconds: number): Promise<void>;
+  /** Adds the address, or replaces its lifetime. 'retry' asks for a new lifetime, since time has passed. */
+  extend(seconds: number): Promise<'retry' | undefined>;
   remove(): Promise<void>;
   announce(): void;
 }
@@ -61,7 +61,7 @@ export async function keepAddress(
       wakeUp = Promise.withResolvers();
       const seconds = lifetimeSeconds(lease.remainingMs);
       if (seconds >= 1) {
-        await address.extend(seconds);
+        if ((await address.extend(seconds)) === 'retry') continue;
         if (clock.now() >= Math.min(expiresAt, announceAt) && lease.remainingMs > 0) {
           address.announce();
           announceAt = clock.now() + Math.min(clock.now() - startedAt, ANNOUNCE_INTERVAL_MS_MAX);

@@ -6,7 +6,8 @@ import process from 'node:process';
 import { findProgram } from '../../core/node/programs.ts';
 import { badConfiguration, CommandError, EXIT } from '../process/exit.ts';
 import { runTool, tryTool } from '../process/system-tool.ts';
-import type { KernelAddress } from './lifetime.ts';
+import { IpBatch } from './ip-batch.ts';
+import { APPLY_MS, type KernelAddress } from './lifetime.ts';
 
 const CAP_NET_ADMIN = 1n << 12n;
 
@@ -98,6 +99,9 @@ export class VirtualAddress implements KernelAddress {
   readonly #added = Promise.withResolvers<void>();
   /** Resolves when the kernel first has the address. */
   readonly added = this.#added.promise;
+  /** Renews the address. The first extensions, and the one after a failure, have their own `ip`, which reports errors. */
+  #batch: IpBatch | null = null;
+  #isRenewal = false;
 
   constructor(address: string, device: string) {
     this.address = address;
@@ -115,16 +119,27 @@ export class VirtualAddress implements KernelAddress {
     return this.device in networkInterfaces();
   }
 
-  async extend(seconds: number): Promise<void> {
+  async extend(seconds: number): Promise<'retry' | undefined> {
     // Without its cable, the node may still renew the lock over Wi-Fi.
     if (!this.isConnected) throw new CommandError(`${this.device} is disconnected`, EXIT.no);
     // Avahi does not publish a deprecated address under the node's name. It accepts traffic like any other.
     const lifetime = ['valid_lft', String(seconds), 'preferred_lft', '0'];
-    await runTool('ip', 'address', 'replace', ...this.#target, ...lifetime);
-    this.#added.resolve();
+    const args = ['address', 'replace', ...this.#target, ...lifetime];
+    if (this.#batch === null) {
+      await runTool('ip', ...args);
+      this.#added.resolve();
+      // The first announcement ends an outage, so it must not wait for the start of another process.
+      if (this.#isRenewal && IpBatch.accepts(this.device)) this.#batch = new IpBatch();
+      this.#isRenewal = true;
+    } else if (!(await this.#batch.run(args, APPLY_MS))) {
+      this.#batch = null;
+      return 'retry';
+    }
+    return undefined;
   }
 
   async remove(): Promise<void> {
+    this.#batch?.close();
     await runTool('ip', 'address', 'delete', ...this.#target);
   }
 

@@ -1,6 +1,7 @@
 // `bramble vip` on a switch with three members: its options, proxy ARP, and neighbours of release 0.10.0. Each test
 // samples its address continuously. test/deploy/dns-filter.system-weekly.ts covers the units and the recipes.
 
+import { spawnSync } from 'node:child_process';
 import { existsSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
@@ -293,3 +294,22 @@ test('CMD runs on one node at a time and only with the address, under the rules 
   t.is((await second.ended).code, 75);
   await heldBy('');
 });
+
+test.serial(
+  'a holder replaces an `ip` that has died or stalls, so that no renewal waits in its pipe',
+  async (t) => {
+    const { hold, heldBy } = scene(t);
+    const daemon = await hold('pi1');
+    for (const signal of ['SIGSTOP', 'SIGKILL', 'SIGSTOP']) {
+      let pid = '';
+      await eventually(() => {
+        const args = ['--parent', String(daemon.child.pid), '--full', 'ip .*-batch'];
+        pid = /\d+/.exec(spawnSync('pgrep', args, { encoding: 'utf8' }).stdout)?.[0] ?? '';
+        return pid !== '' && spawnSync('kill', [`-${signal}`, pid]).status === 0;
+      }, 'the holder has an ip -batch');
+      await eventually(() => !existsSync(`/proc/${pid}`), 'that process is gone');
+    }
+    await heldBy('pi1');
+    t.notRegex(daemon.stderr, /Cannot hold/);
+  },
+);

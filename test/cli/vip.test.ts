@@ -17,6 +17,8 @@ function hold(ttlMs: number, remove: () => Promise<void> = async () => {}) {
     deadline: leaseMs,
     expiresAt: 0,
     gaps: 0,
+    /** The next extension takes this long, and fails. */
+    stallMs: 0,
     marginMs: Infinity,
     announcedAt: -1,
     isDone: false,
@@ -33,9 +35,15 @@ function hold(ttlMs: number, remove: () => Promise<void> = async () => {}) {
   };
   const kernel = {
     async extend(seconds: number) {
+      if (state.stallMs > 0) {
+        clock.skip(state.stallMs);
+        state.stallMs = 0;
+        return 'retry' as const;
+      }
       if (clock.now() > state.expiresAt) state.gaps++;
       state.expiresAt = clock.now() + seconds * 1_000;
       state.marginMs = Math.min(state.marginMs, state.deadline - state.expiresAt);
+      return undefined;
     },
     announce() {
       state.announcedAt = clock.now();
@@ -74,6 +82,14 @@ test('the address survives a renewal that is 1.6 s late, and is announced again 
   t.is(state.gaps, 0);
   await renewAfter(3_500);
   t.like(state, { gaps: 1, announcedAt: clock.now() });
+});
+
+test('the retry of a stalled extension has a lifetime for what is then left of the lease', async (t) => {
+  const { state, clock, renewAfter } = hold(VIP_TTL_MS_MIN);
+  state.stallMs = 1_500;
+  await renewAfter(500);
+  t.is(state.expiresAt, clock.now() + 1_000);
+  t.true(state.marginMs >= KERNEL_DELAY_MS + APPLY_MS);
 });
 
 test('if the address cannot be removed, the lock is kept until the kernel has removed it', async (t) => {
