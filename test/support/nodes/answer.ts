@@ -33,6 +33,8 @@ export function sshOptions(key: string, knownHosts: string): string[] {
   return [
     ...['-i', key, '-o', `UserKnownHostsFile=${knownHosts}`],
     ...['-o', 'StrictHostKeyChecking=accept-new', '-o', 'BatchMode=yes', '-o', 'ConnectTimeout=60'],
+    // The default exchange costs Debian 12's client a quarter of a CPU second, and a test logs in hundreds of times.
+    ...['-o', 'KexAlgorithms=curve25519-sha256'],
   ];
 }
 
