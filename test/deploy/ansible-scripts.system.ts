@@ -286,6 +286,21 @@ test('units.py: names what an earlier release lacks for a unit', (t) => {
   );
 });
 
+test('units.py: release 0.12.0 cannot run a worker with --tag', (t) => {
+  const stubs =
+    'setattr(Unit, "text", lambda _: args[0]) or globals().update(installed_version=lambda: "0.13.0")';
+  const cases = [
+    ['WORK_FLAGS=--tag --results a', '0.12.0', '--tag'],
+    ['WORK_LOG=a\nWORK_FLAGS="--results b --tag"', '0.12.0', '--tag'],
+    ['WORK_FLAGS=--tag --results a', '0.13.0', null],
+    ['WORK_FLAGS=\nWORK_COMMAND=sha256sum --tag', '0.12.0', null],
+  ];
+  t.deepEqual(
+    inUnitsScript(`${stubs} or missing_feature(Unit("work", "a", {}), args[1])`, cases),
+    cases.map((each) => each[2]),
+  );
+});
+
 test('units.py: a service must be as well after a restart as before it', (t) => {
   const well = { kind: 'election', level: 'ok', state: 'ok', on: ['a'], standbys: ['b'], problems: [] };
   const degraded = { ...well, level: 'warning', state: 'degraded', problems: ['c is down'] };

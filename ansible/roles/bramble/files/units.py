@@ -130,14 +130,14 @@ def read_baseline(units: list[Unit]) -> list[Json]:
     return rows
 
 
-def lacks_guards(version: str, package: str = "") -> bool:
-    """A build from a checkout has --unit and the version of the release before it, so only its package can tell."""
+def lacks_unit_and_tag(version: str, package: str = "") -> bool:
+    """Both flags followed 0.12.0. A build from a checkout has the version of the release before it, so only its package can tell."""
     if package:
         return "release-units" not in run("dpkg-deb", "--info", package, "prerm")
     return release_of(version) < min((0, 13), release_of(installed_version()))
 
 
-def missing_feature(unit: Unit, version: str) -> str | None:
+def missing_feature(unit: Unit, version: str, package: str = "") -> str | None:
     """What the unit needs and this release lacks."""
     release = release_of(version)
     if release < TEMPLATES[unit.template][1]:
@@ -145,6 +145,8 @@ def missing_feature(unit: Unit, version: str) -> str | None:
     flag = re.search(r" (--folder|--container|--unit)[ =]", unit.properties.get("ExecStart", "").split(" -- ")[0])
     if flag and release < (0, 12):
         return flag[1]
+    if re.search(r"""(?m)^\s*WORK_FLAGS=(.*["' ])?--tag\b""", unit.text()) and lacks_unit_and_tag(version, package):
+        return "--tag"
     has_command = re.search(r"""(?m)^\s*VIP_COMMAND=["' ]*[^"'\s]""", unit.text())
     return "a command for an address" if has_command and release < (0, 11) else None
 
@@ -187,12 +189,13 @@ def check(request: Json) -> Json:
         leaving = undeclared(units, request["declared"])
         stopped = [unit for unit in units if unit.id in changed or unit in leaving or unit.is_outdated()]
     problems = refusals + describe_unsaved(stopped)
-    for unit in units if request.get("version") else []:
-        feature = missing_feature(unit, request["version"])
+    version, package = request.get("version", ""), request.get("package", "")
+    for unit in units if version else []:
+        feature = missing_feature(unit, version, package)
         if feature and unit.is_in_use():
-            problems.append(f"Release {request['version']} cannot run {unit.id}, because it lacks {feature}. Disable that unit first.")
-    for guard in SYSTEM.glob(GUARDS) if request.get("version") and lacks_guards(request["version"], request.get("package", "")) else []:
-        problems.append(f"Release {request['version']} lacks --unit. First run the disable command that is in {guard}.")
+            problems.append(f"Release {version} cannot run {unit.id}, because it lacks {feature}. Disable that unit first.")
+    for guard in SYSTEM.glob(GUARDS) if version and lacks_unit_and_tag(version, package) else []:
+        problems.append(f"Release {version} lacks --unit. First run the disable command that is in {guard}.")
     return {"problems": problems}
 
 
