@@ -22,7 +22,7 @@ async function typeBlock(home: Home, block: string): Promise<string> {
   return ansible === null ? output : playSite(home, ansible.slice(0, ansible.indexOf('cd ..')));
 }
 
-/** Waits until a table of the Cluster dashboard has a row that matches. */
+/** Waits until a table or a timeline of the Cluster dashboard has a current row that matches. */
 async function dashboardShows(t: Teardown, home: Home, title: string, row: RegExp): Promise<void> {
   const port = await freePort();
   const tunnel = ['-N', '-L', `${port}:127.0.0.1:9090`, `pi@${host(home, 'pi1').address}`];
@@ -31,9 +31,10 @@ async function dashboardShows(t: Teardown, home: Home, title: string, row: RegEx
   const panel = committedDashboard('cluster').panels.find((each) => each.title === title)!;
   const rows = async (): Promise<string[]> => {
     const to = Date.now() / 1_000;
-    const columns = await tableOf(
-      await prometheus.panelData(panel, { cluster: 'bramble' }, { from: to - 300, to }),
-    );
+    const data = await prometheus.panelData(panel, { cluster: 'bramble' }, { from: to - 300, to });
+    if (panel.type !== 'table')
+      return data.series.filter(({ points }) => points.at(-1)![0] > to - 15).map(({ name }) => name);
+    const columns = await tableOf(data);
     return (columns[0]?.cells ?? []).map((_, at) => columns.map(({ cells }) => cells[at]!.text).join(' '));
   };
   await eventually(
@@ -42,25 +43,35 @@ async function dashboardShows(t: Teardown, home: Home, title: string, row: RegEx
   );
 }
 
-test('the tutorial prints what it shows, and its fault appears on the dashboard', async (t) => {
+test('the tutorial prints what it shows, and its faults appear on the dashboard', async (t) => {
   t.timeout(30 * 60_000);
   const scope = new Scope();
   t.teardown(scope.close);
   const home = await openHome(scope);
   const { bed, laptop } = home;
-  await Promise.all(NAMES.map((name) => offerPackages(bed, host(home, name), ['dnsmasq', 'bind9-host'])));
+  const packages = ['dnsmasq', 'bind9-host', 'mosquitto', 'mosquitto-clients'];
+  await Promise.all(NAMES.map((name) => offerPackages(bed, host(home, name), packages)));
   mkdirSync(join(laptop.folder, 'dist'));
   copyFileSync(home.package, join(laptop.folder, 'dist', basename(home.package)));
 
-  /** What the page's prose tells the reader to do before a block. */
-  const actions = new Map<RegExp, () => Promise<unknown>>([
-    [
-      /^host .*\nbramble status/,
-      () => bed.on(host(home, 'pi1'), 'sync').then(() => bed.cutPower(host(home, 'pi1'))),
-    ],
+  const unplug = (name: string) =>
+    bed.on(host(home, name), 'sync').then(() => bed.cutPower(host(home, name)));
+  const shows = (title: string, row: RegExp) => dashboardShows(scope, home, title, row);
+  const resolves = async () =>
+    t.regex(await laptop.type(`host -t A nas.home.arpa ${bed.node(43).address}`), /has address/);
+  /** What the page's prose tells the reader to do or to see before a block, in order. */
+  const actions: [RegExp, () => Promise<unknown>][] = [
+    [/^host .*\nbramble status/, () => unplug('pi1')],
     [/^bramble status\n$/, () => boot(home, 'pi1')],
-    [/fault add/, () => dashboardShows(scope, home, 'Problems', /No problem/)],
-  ]);
+    [/fault add/, () => shows('Problems', /No problem/)],
+    [/fault clear/, () => shows('Problems', /Node is cut off pi3/)],
+    [/fault clear/, () => shows('Injected faults', /partition.*pi3|pi3.*partition/)],
+    [/fault clear/, resolves],
+    [/mosquitto_sub .*\nbramble status/, () => shows('Service holder', /\.83 on pi2/)],
+    [/mosquitto_sub .*\nbramble status/, () => unplug('pi2')],
+    [/^bramble status\n$/, () => shows('Service holder', /\.83 on pi[13]/)],
+    [/^bramble status\n$/, () => boot(home, 'pi2')],
+  ];
   let block = '';
   const page = readText('docs/tutorial.md').replaceAll('192.168.1.', `${subnetOf(bed.controller)}.`);
   for (const step of stepsOf(page)) {
@@ -69,15 +80,14 @@ test('the tutorial prints what it shows, and its fault appears on the dashboard'
       writeFileSync(join(laptop.folder, step.name), block);
     }
     if (step.type !== 'command') continue;
-    for (const [pattern, action] of actions)
-      if (pattern.test(block) && actions.delete(pattern)) await action();
+    while (actions[0]?.[0].test(block)) await actions.shift()![1]();
     let output = '';
     const matches = async (): Promise<boolean> => {
       output = await typeBlock(home, block).catch(String);
       return outputMatches(step.output, output.split('\n').filter(Boolean), []);
     };
     // Only a block that changes nothing may be typed again, as a reader would after waiting.
-    const isQuery = /^(?:(?:host|bramble status).*\n)+$/.test(block);
+    const isQuery = /^(?:(?:host|bramble status|ssh pi1 mosquitto_sub).*\n)+$/.test(block);
     const isMatch = await (isQuery
       ? eventually(matches, block).then(
           () => true,
@@ -87,9 +97,7 @@ test('the tutorial prints what it shows, and its fault appears on the dashboard'
     t.log(`${block}${output.slice(-1_500)}`);
     t.true(isMatch, `line ${step.line}`);
   }
-  t.deepEqual([...actions.keys()], []);
-  await dashboardShows(scope, home, 'Problems', /Node is cut off pi3/);
-  await dashboardShows(scope, home, 'Injected faults', /partition.*pi3|pi3.*partition/);
-  t.regex(await laptop.type(`host -t A nas.home.arpa ${bed.node(43).address}`), /has address/);
+  t.deepEqual(actions, []);
+  await resolves();
   t.is(await laptop.type('bramble kv get greeting'), 'hello\n');
 });
