@@ -147,8 +147,8 @@ export interface ConnectOptions {
   readonly insecure?: boolean | undefined;
   /**
    * The request timeout in milliseconds; 10,000 by default. It does not limit the wait for a lock, nor the time that a
-   * request is queued while the servers respond to earlier ones. If it is set, the recipes also fail after this time when
-   * the cluster is unreachable at their start, instead of waiting for it.
+   * request is queued while the servers respond promptly to earlier ones. If it is set, the recipes also fail after this
+   * time when the cluster is unreachable at their start, instead of waiting for it.
    */
   readonly timeoutMs?: number | undefined;
   /**

@@ -75,7 +75,7 @@ export interface ClientOptions {
   readonly lookUp?: LookUp | undefined;
   /**
    * The request timeout in milliseconds; 10,000 by default. It does not limit the wait for a lock, nor the time that a
-   * request is queued while the servers respond to earlier ones.
+   * request is queued while the servers respond promptly to earlier ones.
    */
   readonly timeoutMs?: number | undefined;
   /** The name shown as the holder of this client's locks. If it is empty or absent, the client is anonymous. */

@@ -141,3 +141,56 @@ test.serial(
       );
     }),
 );
+
+test.serial('a program’s own busy event loop is not taken for a queue', (t) =>
+  inCluster(async ({ cluster, pause }) => {
+    const { client, life } = cluster.connect();
+    await client.kv.put('key', 'value');
+    await client.kv.get('key');
+    let isDone = false;
+    const reads = Promise.all(times(1_000, () => client.kv.get('key'))).finally(() => (isDone = true));
+    let turns = 0;
+    // Blocks of one length would count as distance.
+    for (await pause(0.01); !isDone; turns++) {
+      const blockMs = 150 + 20 * (turns % 3);
+      life.busyUntil = cluster.events.now + blockMs;
+      await pause(blockMs + 0.01);
+    }
+    await reads;
+    t.true(turns < 6, `${turns} turns`);
+  }),
+);
+
+test.serial('the time that a program spends on earlier responses makes no waiting read time out', (t) =>
+  inCluster(async ({ cluster }) => {
+    const { client, life } = cluster.connect({ timeoutMs: 2_000 });
+    await client.kv.put('key', 'value');
+    const reads = times(600, () => client.kv.get('key'));
+    await reads[0];
+    life.busyUntil = cluster.events.now + 3_000;
+    await t.notThrowsAsync(Promise.all(reads));
+  }),
+);
+
+test.serial('the round trips in which the window grows make no read time out', (t) =>
+  inCluster(async ({ cluster, a, pause }) => {
+    await a.kv.put('key', 'value');
+    const { client, life } = cluster.connect({ timeoutMs: 500 });
+    await client.kv.get('key');
+    for (const { host } of cluster.servers)
+      cluster.network.links.set(`${host}>${life.name}`, { delayMs: 200, loss: 0, bytesPerMs: Infinity });
+    await pause(2_000);
+    await t.notThrowsAsync(Promise.all(times(2_000, () => client.kv.get('key'))));
+  }),
+);
+
+test.serial('close completes the reads that wait for the window, unless the servers are gone', (t) =>
+  inCluster(async ({ cluster, a, b }) => {
+    for (const client of [a, b]) await client.kv.put('key', 'value');
+    await Promise.all([...times(500, () => a.kv.get('key')), a.close()]);
+    for (const server of cluster.servers) server.kill();
+    const reads = Promise.allSettled(times(500, () => b.kv.get('key')));
+    await b.close();
+    t.regex(String(((await reads).at(-1) as PromiseRejectedResult).reason), /closed/);
+  }),
+);

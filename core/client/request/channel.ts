@@ -106,6 +106,10 @@ export class Channel implements SearchHost, WindowHost {
     return [...this.#pending.values()].filter(({ awaitsLeader }) => awaitsLeader);
   }
 
+  get heldReads(): readonly Exchange[] {
+    return [...this.#pending.values()].filter(({ isHeldRead }) => isHeldRead);
+  }
+
   moveTo(leader: Address, lostBefore = Number.NEGATIVE_INFINITY): void {
     this.tracker.follow(leader);
     for (const exchange of [...this.#pending.values()]) exchange.onLeaderFound(leader, lostBefore);

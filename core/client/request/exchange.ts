@@ -119,12 +119,19 @@ export class Exchange {
     this.#startedAt = ports.clock.now();
     const kind = this.#policy.windowedKind;
     if (kind === null || this.#policy.window.enter(this, kind)) this.#transmit();
-    else if (Number.isFinite(options.timeoutMs)) this.#startTimer(options.timeoutMs);
+    else if (Number.isFinite(options.timeoutMs)) this.#execute(this.#policy.onHeld());
   }
 
   /** The client's window has room for the first attempt. */
   admit(): void {
+    this.#policy.endHold();
     if (this.#policy.remainingMs > 0) this.#transmit();
+    else this.#execute({ type: 'expire' });
+  }
+
+  /** True for a read that still waits for room in the window. */
+  get isHeldRead(): boolean {
+    return this.#attempts.count === 0 && this.#policy.windowedKind === 'read';
   }
 
   get isNearDeadline(): boolean {
@@ -290,7 +297,9 @@ export class Exchange {
       case 'expire':
         // If this process was paused, the response may already be in the socket buffer.
         return clock.soon(() => {
-          if (!this.#settled && this.#policy.remainingMs <= 0) this.#execute(this.#policy.giveUp());
+          if (this.#settled) return;
+          if (this.#policy.remainingMs <= 0) this.#execute(this.#policy.giveUp());
+          else if (this.#attempts.count === 0) this.#startTimer(this.#policy.remainingMs);
         });
       case 'fail':
         return this.#settle(decision.outcome);
@@ -322,6 +331,7 @@ export class Exchange {
       to,
       order: window.nextOrder(),
       load: attempt === 1 ? window.load : 0,
+      busyMs: window.busyMs,
       isSmall,
       isFirstContact: tracker.estimate(to).smoothedMs === null,
       isImmediate: isSmall && endpoint.pathInfo(to) !== null,

@@ -5,6 +5,9 @@
  * The window halves when responses are late, and grows while they are prompt and requests wait. Silence changes
  * nothing, because it may be an outage. A late write may only have waited for the disks, so a ping decides.
  *
+ * Only an overload or an outage should make a waiting request time out. The time in which the program itself was busy,
+ * or in which the window was still growing, is therefore added to its timeout.
+ *
  * If the backlog is as old as the timeout, each request would be sent just before it expires, and make room for the
  * next one at once. So while requests time out, those that are near their deadline are not sent at all.
  *
@@ -21,6 +24,7 @@ import {
   RESEND_FLOOR_MS,
 } from '../../base/timeouts.ts';
 import type { Address } from '../../transport/interface.ts';
+import { BusyTime } from './busy-time.ts';
 import type { Transmission } from './transmissions.ts';
 
 /** The window's sizes, in reads. */
@@ -33,6 +37,8 @@ const WEIGHTS = { read: 1, write: SIZE_START / REQUESTS_IN_FLIGHT_MAX } as const
 /** The window grows until it causes this delay, and at most by this factor in one round trip. */
 const TARGET_DELAY_MS = REQUEST_QUEUE_DELAY_MS / 2;
 const GROWTH_MAX = 4;
+/** If a response allows this much growth, the requests wait for the window rather than for the servers or the link. */
+const SPARE_GROWTH = 1.5;
 /** A response with less delay than this has met no queue. */
 const UNQUEUED_MS = TARGET_DELAY_MS / 10;
 /** A request behind the oldest one checks again after this fraction of the time that it has waited. */
@@ -61,6 +67,10 @@ export class RequestWindow {
   /** The requests with their weights. */
   readonly #inFlight = new ChurnMap<Entrant, number>();
   readonly #held = new Map<Entrant, number>();
+  /** Runs from the first request that has to wait until the window is empty. */
+  #busyTime: BusyTime | null = null;
+  /** The total time in which requests have waited although the servers could have taken more. */
+  #growingMs = 0;
   #load = 0;
   #size = SIZE_START;
   #isDrainScheduled = false;
@@ -92,7 +102,25 @@ export class RequestWindow {
     const hasRoom = this.#held.size === 0 && this.#load < this.#size;
     (hasRoom ? this.#inFlight : this.#held).set(request, WEIGHTS[kind]);
     if (hasRoom) this.#load += WEIGHTS[kind];
+    else {
+      this.#busyTime ??= new BusyTime(this.#host.clock);
+      this.#busyTime.start();
+    }
     return hasRoom;
+  }
+
+  /** For a request that begins to wait: returns a function that says how much of its wait does not count. */
+  timeExcusedWait(): () => number {
+    const { clock } = this.#host;
+    const [since, beforeMs] = [clock.now(), this.busyMs + this.#growingMs];
+    return () =>
+      since - this.#timedOutAt < LATENESS_REMEMBERED_MS
+        ? 0
+        : Math.min(this.busyMs + this.#growingMs - beforeMs, clock.now() - since);
+  }
+
+  get busyMs(): number {
+    return this.#busyTime?.ms ?? 0;
   }
 
   /** The request has ended or waits at the server, or the transport's own windows now limit it. */
@@ -100,6 +128,7 @@ export class RequestWindow {
     this.#load -= this.#inFlight.get(request) ?? 0;
     this.#inFlight.delete(request);
     this.#held.delete(request);
+    if (this.#held.size === 0 && this.#load === 0) this.#busyTime?.stop();
     if (this.#held.size === 0 || this.#isDrainScheduled) return;
     // Requests that end together, as when the client closes, must not admit each other.
     this.#isDrainScheduled = true;
@@ -159,17 +188,18 @@ export class RequestWindow {
 
   /** Records the first response to an attempt. A fragment may be a retransmission, so its lateness proves no queue. */
   record(kind: SampleKind, transmission: Transmission, isFragment = false): void {
-    const { to, sentAt, order, load } = transmission;
+    const { to, sentAt, order, load, busyMs } = transmission;
     const now = this.#host.clock.now();
-    const ms = now - sentAt;
+    const silentMs = now - Math.max(sentAt, this.#answeredAt);
     const isOvertaken = order < this.#answeredOrder;
     this.markAnswered(transmission);
     if (to !== this.#server) this.#baseMs = { echo: Infinity, read: Infinity };
     this.#server = to;
     const base = this.#baseMs;
-    base.echo = Math.min(base.echo, ms);
-    if (kind !== 'echo') base.read = Math.min(base.read, ms);
+    base.echo = Math.min(base.echo, now - sentAt);
+    if (kind !== 'echo') base.read = Math.min(base.read, now - sentAt);
     const baseMs = kind === 'echo' ? base.echo : base.read;
+    const ms = now - sentAt - (this.busyMs - busyMs);
     // A read may arrive just after the leader has begun a round of heartbeats, and then takes two.
     const expectedMs = 2 * baseMs;
     if (ms > expectedMs + REQUEST_QUEUE_DELAY_MS) {
@@ -180,7 +210,9 @@ export class RequestWindow {
     this.#promptAt = now;
     // By Little's law, the response time is proportional to the load once a queue has formed.
     const growth = ms < baseMs + UNQUEUED_MS ? GROWTH_MAX : (expectedMs + TARGET_DELAY_MS) / ms;
-    if (this.#held.size > 0) this.#size = Math.max(this.#size, load * Math.min(growth, GROWTH_MAX));
+    if (this.#held.size === 0) return;
+    this.#size = Math.max(this.#size, load * Math.min(growth, GROWTH_MAX));
+    if (growth >= SPARE_GROWTH) this.#growingMs += silentMs;
   }
 
   #shrink(kind: 'read' | 'echo', sentAt: number): void {

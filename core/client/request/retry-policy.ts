@@ -160,6 +160,8 @@ export class RetryPolicy {
   readonly #attempts: Transmissions;
   #backoff: Backoff;
   #deadline: number;
+  /** While the request waits for room in the window: how much of that wait does not count towards the deadline. */
+  #excusedMs: (() => number) | null = null;
   #server: Address;
   /** Transmissions since the last response: in total, and to the current server. */
   #unanswered = 0;
@@ -195,7 +197,18 @@ export class RetryPolicy {
 
   /** The time until the deadline; zero or negative once it has passed. */
   get remainingMs(): number {
-    return this.#deadline - this.#ports.clock.now();
+    return this.#deadline + (this.#excusedMs?.() ?? 0) - this.#ports.clock.now();
+  }
+
+  /** The window has no room for the first attempt. */
+  onHeld(): Decision {
+    this.#excusedMs = this.window.timeExcusedWait();
+    return wait(this.#options.timeoutMs);
+  }
+
+  endHold(): void {
+    this.#deadline += this.#excusedMs?.() ?? 0;
+    this.#excusedMs = null;
   }
 
   get isNearDeadline(): boolean {
@@ -453,6 +466,7 @@ export class RetryPolicy {
 
   /** The caller is cancelling a blocking request, so a response is now expected soon. */
   expedite(backoff: Backoff): Decision {
+    this.endHold();
     this.#backoff = backoff;
     this.#isExpedited = true;
     // An unacknowledged request still has its original deadline.

@@ -14,6 +14,8 @@ export interface Transmission {
   readonly order: number;
   /** The load of the client's window then; 0 for a retransmission, since those ahead of it may be lost too. */
   readonly load: number;
+  /** The window's `busyMs` then. */
+  readonly busyMs: number;
   readonly isSmall: boolean;
   /** True if this server had never responded. The round trip may then include the handshake or the server's startup. */
   readonly isFirstContact: boolean;

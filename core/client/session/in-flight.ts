@@ -37,6 +37,8 @@ export class InFlightRequests {
   async drain(): Promise<boolean> {
     const { clock } = this.#channel;
     const since = clock.now();
+    // A read that was sent has its response before the session has closed, but these would never be sent.
+    for (const { outcome } of this.#channel.heldReads) void this.track(0, () => outcome);
     while (this.#requests > 0) {
       const timeoutMs = CLOSE_TIMEOUT_MS + this.#bytes / TRANSFER_BYTES_PER_MS_MIN;
       const remainingMs = Math.max(since, this.#channel.lastSuccessAt) + timeoutMs - clock.now();
