@@ -15,17 +15,19 @@ export async function* readTextLines(
   bytesMax: number,
 ): AsyncGenerator<Line<Uint8Array>, void, undefined> {
   let number = 0;
+  const invalid = (problem: string): Error => {
+    const advice = number > 1 ? '. The lines before it were appended, so leave them out when you retry' : '';
+    return wrongUsage(`Line ${number} of stdin ${problem}${advice}`);
+  };
   for await (const rawLines of splitRawLines(asUtf8(readChunks(stream), 'stdin'))) {
     for (const rawLine of rawLines) {
-      const line = `Line ${++number} of stdin`;
+      number += 1;
       // Concatenated files may have a byte order mark on any line.
       const item = Buffer.from(`${rawLine.replace(/^(?:\xef\xbb\xbf)+/, '')}\n`, 'latin1');
-      if (item.length > bytesMax) throw wrongUsage(`${line} has more than ${bytesMax} bytes`);
+      if (item.length > bytesMax) throw invalid(`has more than ${bytesMax} bytes`);
       if (item.includes(0))
-        throw wrongUsage(
-          `${line} has a NUL byte, as UTF-16 without a byte order mark does; save the file as UTF-8`,
-        );
-      if (!isUtf8(item)) throw wrongUsage(`${line} is not valid UTF-8; save the file as UTF-8`);
+        throw invalid('has a NUL byte, as UTF-16 without a byte order mark does; save the file as UTF-8');
+      if (!isUtf8(item)) throw invalid('is not valid UTF-8; save the file as UTF-8');
       if (item.toString().trim() !== '') yield { number, item };
     }
   }

@@ -29,7 +29,9 @@ test('readTextLines: a list gives the same records however it was saved', async 
 });
 
 test('readTextLines: another encoding or an overlong line is refused by its number', async (t) => {
-  await t.throwsAsync(linesOf(Buffer.from('a\n\nä', 'latin1')), { message: /^Line 3 .* not valid UTF-8/ });
+  await t.throwsAsync(linesOf(Buffer.from('a\n\nä', 'latin1')), {
+    message: /^Line 3 .* not valid UTF-8.* lines before it were appended/,
+  });
   await t.throwsAsync(linesOf(Buffer.from('a\n', 'utf16le')), { message: /^Line 1 .* UTF-16 without/ });
   await t.throwsAsync(linesOf('x'.repeat(20)), { message: /^Line 1 .* more than 20 bytes/ });
 });
