@@ -40,8 +40,12 @@ const LISTING_FRACTION_WITH_OBSTACLE = 1 / 20;
 const LISTING_PAUSE_MS_MAX = 600_000;
 /** With this much room, any save fits, so a standby need not read the head, which would keep the cluster from idling. */
 const AMPLE_BYTES = 2 * FOLDER_BYTES_MAX;
-/** Each attempt writes the whole save to the SD card. */
-const CATCH_UP_RETRY_MS = 3_600_000;
+/**
+ * An attempt to catch up fails if the holder drops that save meanwhile, so the first retries come soon. Their delay
+ * doubles, because each may write the whole save to the SD card.
+ */
+const CATCH_UP_RETRY_MS_MIN = 1_000;
+const CATCH_UP_RETRY_MS_MAX = 3_600_000;
 
 export class DiskStore implements FolderStore {
   readonly path: string;
@@ -59,6 +63,7 @@ export class DiskStore implements FolderStore {
   #obstacle: string | null = null;
   #listAfterMs = 0;
   #catchUpAfterMs = 0;
+  #catchUpRetryMs = CATCH_UP_RETRY_MS_MIN;
 
   constructor(context: Context, site: Site, options: FolderOptions, job: SupervisedJob) {
     this.path = options.path;
@@ -144,11 +149,16 @@ export class DiskStore implements FolderStore {
     const [folder, head] = [this.#folder, this.#head];
     if (head === null || !isOutdated(await readMarker(folder), head) || (await findLackOfRoom(folder, head)))
       return;
-    await catchUp({ client, folder: await this.#reopenToRestore(), signal, report: notice }, head).catch(
-      () => {
-        if (!signal.aborted) this.#catchUpAfterMs = client.clock.now() + CATCH_UP_RETRY_MS;
-      },
-    );
+    const reopened = await this.#reopenToRestore();
+    try {
+      await catchUp({ client, folder: reopened, signal, report: notice }, head);
+      this.#catchUpRetryMs = CATCH_UP_RETRY_MS_MIN;
+    } catch (error) {
+      if (signal.aborted) return;
+      notice(`Cannot move the newer files in ${this.path} to a copy: ${(error as Error).message}; retrying`);
+      this.#catchUpAfterMs = client.clock.now() + this.#catchUpRetryMs;
+      this.#catchUpRetryMs = Math.min(2 * this.#catchUpRetryMs, CATCH_UP_RETRY_MS_MAX);
+    }
   }
 
   async listNewerCopies(): Promise<string[]> {

@@ -3,6 +3,7 @@
 import { mkdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import test from 'ava';
+import { lockFile } from '#core/storage/fs/flock.ts';
 import { childrenOf } from '../../support/process-table.ts';
 import {
   eventually,
@@ -45,7 +46,11 @@ test('newer files that lose are reported, also while their node is off, until th
   await shows(server, 'a', /"newer files".*on pi1, which is away/);
   const late = elect(server, 'a', one, as('pi1'));
   await shows(server, 'a', new RegExp(`"newer files".*newer files in ${one} on pi1`));
+  // The first attempt to move them fails, as when the holder drops the save that is being read.
+  const obstacle = await lockFile(join(one, '.bramble/lock'));
   writeFileSync(join(two, 'other'), '');
+  await late.errorLine(/Cannot move the newer files .* another bramble process/);
+  if (obstacle.type === 'held') await obstacle.release();
   await shows(server, 'a', /\.bramble\/newer-1 on pi1/);
   late.kill('SIGTERM');
   await late.ended;
