@@ -1,4 +1,4 @@
-// Keeps services.system-soak.ts and the playbooks complete when a playbook, a unit template or a setting is added.
+// Keeps services.system-weekly.ts and the playbooks complete when a playbook, a unit template or a setting is added.
 
 import { readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
