@@ -4,6 +4,7 @@
 import { copyFileSync, mkdirSync, writeFileSync } from 'node:fs';
 import { basename, join } from 'node:path';
 import test from 'ava';
+import { queryPanels } from '../../dashboards/json.ts';
 import { readText } from '../../docs/tools/files.ts';
 import { tableOf } from '../dashboards/grafana-data.ts';
 import { committedDashboard } from '../dashboards/pictures.ts';
@@ -28,7 +29,7 @@ async function dashboardShows(t: Teardown, home: Home, title: string, row: RegEx
   const tunnel = ['-N', '-L', `${port}:127.0.0.1:9090`, `pi@${host(home, 'pi1').address}`];
   startProgram(t, 'ssh', [...home.bed.sshOptions, ...tunnel]);
   const prometheus = new Prometheus(`http://127.0.0.1:${port}`);
-  const panel = committedDashboard('cluster').panels.find((each) => each.title === title)!;
+  const panel = queryPanels(committedDashboard('cluster')).find((each) => each.title === title)!;
   const rows = async (): Promise<string[]> => {
     const to = Date.now() / 1_000;
     const data = await prometheus.panelData(panel, { cluster: 'bramble' }, { from: to - 300, to });
