@@ -39,10 +39,13 @@ const CACHE = join(ROOT, '.artifacts', 'differential-cache');
 
 /** Fields that differ from run to run of one build. Only their type is compared. */
 const VOLATILE =
-  /(Ms|Ns|At|Index|PerSecond|\.(pid|time|seed|version|commit|token|revision|lease|session|term|index|clusterId|client|message|operations|address|floor|bytes))$|^\.(\w+\.)*(metrics|latency)/;
+  /(Ms|Ns|At|Index|PerSecond|\.(pid|time|seed|version|commit|token|revision|claim|lease|session|term|index|clusterId|client|message|operations|address|floor|bytes))$|^\.(\w+\.)*(metrics|latency)/;
 
 /** A release's number, but not part of an IP address. */
 const RELEASE_NUMBER = /(?<![\d.])\d+\.\d+\.\d+(?!\.?\d)/g;
+
+/** A port that the system has chosen. */
+const FREE_PORT = /(?<=127\.0\.0\.1:)\d{5}/g;
 
 /** These print measurements and random events. */
 const RANDOM_OUTPUT = /bramble (bench|lab|chaos)\b(?! --list)/;
@@ -53,7 +56,7 @@ function factsOf(json: unknown, path: string): string[] {
   if (typeof json === 'object' && json !== null)
     return Object.entries(json).flatMap(([name, value]) => factsOf(value, `${path}.${name}`));
   const value = VOLATILE.test(path) ? typeof json : JSON.stringify(json).replace(RELEASE_NUMBER, 'X.Y.Z');
-  return [`${path}=${value}`];
+  return [`${path}=${value.replace(FREE_PORT, 'PORT')}`];
 }
 
 /** The machine-readable part of stdout: JSON, and lines of bare values. Sentences and tables have spaces. */
