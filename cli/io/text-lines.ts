@@ -16,8 +16,8 @@ export async function* readTextLines(
 ): AsyncGenerator<Line<Uint8Array>, void, undefined> {
   let number = 0;
   const invalid = (problem: string): Error => {
-    const advice = number > 1 ? '. The lines before it were appended, so leave them out when you retry' : '';
-    return wrongUsage(`Line ${number} of stdin ${problem}${advice}`);
+    const effect = number > 1 ? '. The lines before it were appended' : '';
+    return wrongUsage(`Line ${number} of stdin ${problem}${effect}`);
   };
   for await (const rawLines of splitRawLines(asUtf8(readChunks(stream), 'stdin'))) {
     for (const rawLine of rawLines) {
