@@ -36,7 +36,8 @@ export class DualStackSocket implements DatagramSocket {
   #open(host: string): Promise<UdpSocket> {
     const existing = this.#openAttempts.get(host);
     if (existing !== undefined) return existing;
-    const opening = openUdpSocket({ host, port: 0 }).catch(cannotBind({ host, port: 0 }));
+    const local = { host, port: 0 };
+    const opening = openUdpSocket(local, { countsAllErrors: false }).catch(cannotBind(local));
     this.#openAttempts.set(host, opening);
     return opening.then((socket) => {
       this.#openSockets.set(host, socket);

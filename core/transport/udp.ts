@@ -11,7 +11,7 @@
  */
 
 import { createSocket, type Socket } from 'node:dgram';
-import { discard } from '../base/bytes.ts';
+import { DISCARD_BYTES_MIN, discard } from '../base/bytes.ts';
 import {
   DATAGRAM_BYTES_ACCEPTED,
   DATAGRAM_BYTES_LOOPBACK,
@@ -35,9 +35,9 @@ export interface UdpSocket extends DatagramSocket {
 
 /**
  * Binds a socket, and rejects if that fails (EADDRINUSE, EACCES, …). `host` must be an IP address. With port 0 the
- * system picks a free port.
+ * system picks a free port. A caller that never reads `errors` sends faster without `countsAllErrors`.
  */
-export async function openUdpSocket(bind: HostPort): Promise<UdpSocket> {
+export async function openUdpSocket(bind: HostPort, { countsAllErrors = true } = {}): Promise<UdpSocket> {
   const family = bind.host.includes(':') ? 6 : 4;
   const socket = createSocket({
     type: family === 6 ? 'udp6' : 'udp4',
@@ -59,7 +59,7 @@ export async function openUdpSocket(bind: HostPort): Promise<UdpSocket> {
       });
     });
   }
-  return new BoundUdpSocket(socket, family);
+  return new BoundUdpSocket(socket, family, countsAllErrors);
 }
 
 class BoundUdpSocket implements UdpSocket {
@@ -72,11 +72,16 @@ class BoundUdpSocket implements UdpSocket {
   readonly #addressCache = new Map<Address, HostPort | null>();
   /** The latest sender with each port. */
   readonly #sources = new Map<number, { readonly host: string; readonly address: Address }>();
+  /** Node reports an error only to a callback, and each callback costs a further tick of the event loop. */
+  readonly #onSmallSent: ((error: Error | null) => void) | undefined;
+  /** An upper bound of the bytes in Node's send queue, which saves asking Node for each datagram. */
+  #queuedBytes = 0;
   #closing: Promise<void> | null = null;
 
-  constructor(socket: Socket, family: 4 | 6) {
+  constructor(socket: Socket, family: 4 | 6, countsAllErrors: boolean) {
     this.#socket = socket;
     this.#family = family;
+    this.#onSmallSent = countsAllErrors ? this.#countError : undefined;
     const { address, port } = socket.address();
     this.address = formatAddress({ host: address, port });
     socket.on('error', this.#countError);
@@ -113,15 +118,24 @@ class BoundUdpSocket implements UdpSocket {
     if (this.#closing !== null) return;
     const target = this.#target(to);
     if (target === null) return this.#countErrorCode('bad-address');
-    // Deno's sockets do not report their queue.
-    if ((this.#socket.getSendQueueSize?.() ?? 0) + datagram.length > SOCKET_BUFFER_BYTES) {
-      return this.#countErrorCode('queue-full');
-    }
-    // Node reports an error only to a callback.
-    this.#socket.send(datagram, 0, datagram.length, target.port, target.host, (error) => {
+    if (!this.#reserve(datagram.length)) return this.#countErrorCode('queue-full');
+    if (datagram.length < DISCARD_BYTES_MIN)
+      return this.#socket.send(datagram, target.port, target.host, this.#onSmallSent);
+    this.#socket.send(datagram, target.port, target.host, (error) => {
       discard(datagram);
       this.#countError(error);
     });
+  }
+
+  /** Returns false if the send queue has no room for a datagram of this size. */
+  #reserve(size: number): boolean {
+    if (this.#queuedBytes + size > SOCKET_BUFFER_BYTES) {
+      // Deno's sockets do not report their queue.
+      this.#queuedBytes = this.#socket.getSendQueueSize?.() ?? 0;
+      if (this.#queuedBytes + size > SOCKET_BUFFER_BYTES) return false;
+    }
+    this.#queuedBytes += size;
+    return true;
   }
 
   #target(to: Address): HostPort | null {

@@ -60,14 +60,42 @@ test('UdpSocket.send: counts send errors instead of throwing', async (t) => {
   t.notThrows(() => socket.send(utf8('x'), '127.0.0.1:7700'));
 });
 
+test('UdpSocket.send: without counting, drops what it cannot send, and keeps working', async (t) => {
+  const socket = await openUdpSocket(ANY, { countsAllErrors: false });
+  t.teardown(() => socket.close());
+  const first = new Promise<Uint8Array>((resolve) => socket.onDatagram(resolve));
+  // A socket needs permission to send to a broadcast address, such as the last one.
+  for (const address of [
+    'nonsense',
+    '127.0.0.1:0',
+    '127.0.0.1:99999',
+    '[::1]:7700',
+    '',
+    '127.255.255.255:7700',
+  ])
+    socket.send(utf8('x'), address);
+  socket.send(new Uint8Array(70_000), socket.address);
+  socket.send(utf8('a view').subarray(2), socket.address);
+  t.is(utf8Text(await first), 'view');
+});
+
 test('UdpSocket.send: queues datagrams that the kernel does not take up to a limit, and counts those beyond it', async (t) => {
   const socket = await openUdpSocket(ANY);
   t.teardown(() => socket.close());
-  const { getSendQueueSize } = Socket.prototype;
-  Socket.prototype.getSendQueueSize = () => SOCKET_BUFFER_BYTES;
-  socket.send(utf8('x'), socket.address);
-  Socket.prototype.getSendQueueSize = getSendQueueSize;
-  t.deepEqual(socket.errors, { 'queue-full': 1 });
+  const { getSendQueueSize, send } = Socket.prototype;
+  let queuedBytes = 0;
+  Socket.prototype.getSendQueueSize = () => queuedBytes;
+  Socket.prototype.send = (datagram: Uint8Array) => void (queuedBytes += datagram.length);
+  const sizes = [SOCKET_BUFFER_BYTES, SOCKET_BUFFER_BYTES / 2, 0].map((drainedBytes) => {
+    for (let count = 0; count < 100; count++)
+      socket.send(new Uint8Array(SOCKET_BUFFER_BYTES / 64), socket.address);
+    const size = queuedBytes;
+    queuedBytes -= drainedBytes;
+    return size;
+  });
+  Object.assign(Socket.prototype, { getSendQueueSize, send });
+  t.deepEqual(sizes, Array(3).fill(SOCKET_BUFFER_BYTES));
+  t.deepEqual(socket.errors, { 'queue-full': 300 - (64 + 64 + 32) });
 });
 
 test('openUdpSocket: an address in use is rejected', async (t) => {
