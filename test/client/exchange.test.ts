@@ -510,7 +510,7 @@ test('Exchange: a pause of the client is not a round trip, but a slow response i
     const ports = new Channel({ clock, endpoint: new FakeServers(clock), entropy: new Prng(1), tracker });
     const exchange = new Exchange(1, ports, { body: { type: 'ping' }, timeoutMs: 60_000 }, () => {});
     wait(clock);
-    exchange.onResponse({ request: 1, attempt: 1, body: { type: 'ack' } });
+    exchange.onResponse({ request: 1, attempt: 1, body: { type: 'ack' } }, clock.now());
     return tracker.timeoutMs(A);
   };
   const responseFirst = timeoutAfter((clock) => clock.skip(5_000));
@@ -520,4 +520,24 @@ test('Exchange: a pause of the client is not a round trip, but a slow response i
   });
   const slow = timeoutAfter((clock) => clock.advance(5_000));
   t.deepEqual([responseFirst, timerFirst, slow], [20, 20, 2_000]);
+});
+
+test('Channel: only a busy client keeps a timer between its requests, and none after it has closed', async (t) => {
+  const clock = new ManualClock();
+  const endpoint = new FakeServers(clock);
+  const channel = new Channel({ clock, endpoint, entropy: new Prng(1), tracker: new LeaderTracker([A]) });
+  const timersAfterReads = (gapMs: number): number => {
+    for (let count = 0; count < 20; count++) {
+      clock.advance(gapMs);
+      const exchange = channel.start({ body: { type: 'kv-get', key: 'a', stale: false }, timeoutMs: 1_000 });
+      const body = { type: 'kv-value', entry: null, revision: 1 } as const;
+      exchange.onResponse({ request: exchange.request, attempt: 1, body }, clock.now());
+    }
+    clock.advance(10);
+    return clock.timers;
+  };
+  t.deepEqual([500, 30, 500, 1].map(timersAfterReads), [0, 1, 0, 1]);
+  t.is(endpoint.sent.length, 80, 'the timer sends no probe');
+  await channel.close();
+  t.is(clock.timers, 0);
 });

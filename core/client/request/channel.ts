@@ -123,7 +123,8 @@ export class Channel implements SearchHost, WindowHost {
     const request = this.#nextRequest++;
     const exchange = new Exchange(request, this, options, () => {
       this.#pending.delete(request);
-      if (this.#pending.size === 0) this.search.stop();
+      if (this.#closed) this.search.stop();
+      else if (this.#pending.size === 0) this.search.onIdle();
     });
     this.#pending.set(request, exchange);
     if (this.#closed) exchange.withdraw();
@@ -170,6 +171,7 @@ export class Channel implements SearchHost, WindowHost {
   async close(): Promise<void> {
     this.#closed = true;
     for (const exchange of [...this.#pending.values()]) exchange.withdraw();
+    this.search.stop();
     await this.endpoint.close();
   }
 
@@ -183,19 +185,18 @@ export class Channel implements SearchHost, WindowHost {
     if (body.type === 'refused' && NO_LEADER_REASONS.includes(body.reason)) this.tracker.onHint(body.leader);
     if (decoded.value.request === PROBE_REQUEST) return this.search.onResponse(decoded.value);
     const { type } = body;
-    if (type !== 'refused') this.lastSuccessAt = this.clock.now();
+    const now = this.clock.now();
+    if (type !== 'refused') this.lastSuccessAt = now;
     if (type === 'answer') this.lastResultAt = this.lastSuccessAt;
     const exchange = this.#pending.get(decoded.value.request);
     if (type !== 'refused' && exchange?.isForLeader === true) this.tracker.onLeaderResponse(address);
     if (exchange?.isForLeader === true) {
       this.lastRefusal = type === 'refused' && NO_LEADER_REASONS.includes(body.reason) ? body.reason : null;
       if (type === 'refused' && NO_LEADER_REASONS.includes(body.reason))
-        this.search.onRefused(
-          this.clock.now() - (exchange.sentAt(decoded.value.attempt) ?? this.clock.now()),
-        );
+        this.search.onRefused(now - (exchange.sentAt(decoded.value.attempt) ?? now));
       else this.search.onServed();
     }
-    const isAccepted = exchange?.onResponse(decoded.value) ?? false;
+    const isAccepted = exchange?.onResponse(decoded.value, now) ?? false;
     if (!isAccepted) this.counters.unmatched++;
     else if (type !== 'refused' && boot !== this.#leaderBootId && exchange?.isForLeader === true) {
       const isFirst = this.#leaderBootId === null;

@@ -22,7 +22,7 @@ import { encodeRequest } from '../../wire/client-codec.ts';
 import type { ClientResponse, RequestHints, ResponseBody } from '../../wire/client-messages.ts';
 import type { Backoff } from './backoff.ts';
 import type { Outcome } from './outcome.ts';
-import { needsLeader, RESPONSE_TYPES, respondsImmediately } from './response-types.ts';
+import { RESPONSE_TYPES } from './response-types.ts';
 import { waiterIntervalMs } from './retry-budget.ts';
 import {
   type Decision,
@@ -108,17 +108,18 @@ export class Exchange {
     this.request = request;
     this.#ports = ports;
     this.#options = options;
-    this.#policy = new RetryPolicy(ports, options, this.#attempts);
-    this.isForLeader = needsLeader(options.body);
+    const now = ports.clock.now();
+    this.#policy = new RetryPolicy(ports, options, this.#attempts, now);
+    this.isForLeader = this.#policy.isForLeader;
     let resolve: (outcome: Outcome) => void = () => {};
     this.outcome = new Promise((settle) => {
       resolve = settle;
     });
     this.#resolve = resolve;
     this.#onDone = onDone;
-    this.#startedAt = ports.clock.now();
+    this.#startedAt = now;
     const kind = this.#policy.windowedKind;
-    if (kind === null || this.#policy.window.enter(this, kind)) this.#transmit();
+    if (kind === null || this.#policy.window.enter(this, kind, now)) this.#transmit();
     else if (Number.isFinite(options.timeoutMs)) this.#execute(this.#policy.onHeld());
   }
 
@@ -162,7 +163,7 @@ export class Exchange {
   }
 
   get overdueMs(): number {
-    return this.#policy.overdueMs;
+    return this.#policy.overdueMs(this.#ports.clock.now());
   }
 
   /** True if the request may wait in a lock's queue. */
@@ -232,31 +233,34 @@ export class Exchange {
     this.#partialResponse ??= new PartialResponse(this.#ports);
     if (!this.#partialResponse.begin(messageId, transmission.to)) return false;
     const { window, windowedKind } = this.#policy;
+    const now = this.#ports.clock.now();
+    this.#discardSamplesAfterPause(now);
     if (windowedKind !== null) {
       if (transmission.isImmediate && !transmission.isMeasured)
-        window.record(windowedKind, transmission, true);
-      else window.markAnswered(transmission);
+        window.record(windowedKind, transmission, now, true);
+      else window.markAnswered(transmission, now);
     }
     // The fragment may be a retransmission. Every client fetches one status, which must not slow its renewals' retries.
-    this.#sampleRoundTrip(attempt, this.#options.body.type === 'status');
+    this.#sampleRoundTrip(attempt, now, this.#options.body.type === 'status');
     window.leave(this);
     this.#execute(this.#policy.onFirstFragment(transmission.to));
     return true;
   }
 
   /** Handles a response. Returns false if it does not match the request and was ignored. */
-  onResponse({ attempt, body }: ClientResponse): boolean {
+  onResponse({ attempt, body }: ClientResponse, now: number): boolean {
     if (this.#settled || attempt < 1 || attempt > this.#attempts.count) return false;
     const isDeferred = body.type === 'release-deferred' && this.#options.onDeferred !== undefined;
     const isControl = body.type === 'ack' || body.type === 'refused' || isDeferred;
     if (!isControl && body.type !== RESPONSE_TYPES[this.#options.body.type]) return false;
-    this.#updateWindow(attempt, body);
-    if (isControl || respondsImmediately(this.#options.body))
-      this.#sampleRoundTrip(attempt, body.type === 'answer');
-    if (body.type !== 'refused') this.#sampleResponseTime(attempt, body.type === 'ack');
+    this.#discardSamplesAfterPause(now);
+    this.#updateWindow(attempt, body, now);
+    if (isControl || this.#policy.respondsImmediately)
+      this.#sampleRoundTrip(attempt, now, body.type === 'answer');
+    if (body.type !== 'refused') this.#sampleResponseTime(attempt, now, body.type === 'ack');
     // A request that a server has accepted must not be resumed along with those that wait for one.
     if (body.type !== 'refused') this.#timer?.cancel();
-    this.#policy.onResponse(attempt, body);
+    this.#policy.onResponse(attempt, body, now);
     if (body.type === 'ack') {
       this.#execute(this.#policy.onAck());
       this.#options.onAck?.();
@@ -342,7 +346,7 @@ export class Exchange {
     };
     this.#attempts.add(transmission);
     if (message.length > DATAGRAM_BYTES_MAX) window.leave(this);
-    if (this.#policy.awaitsLeader) this.#ports.search?.onSent(this.overdueMs);
+    if (this.#policy.awaitsLeader) this.#ports.search?.onSent(this.#policy.overdueMs(sentAt), sentAt);
     const isSent = endpoint.send(to, message, (isDelivered) => {
       if (transmission.isDelivered) return;
       transmission.isDelivered = isDelivered;
@@ -369,25 +373,24 @@ export class Exchange {
    * A long overdue timer shows that this process was paused. The attempts in flight would measure that pause, and the
    * inflated timeout would delay the next failover by seconds.
    */
-  #discardSamplesAfterPause(): void {
-    if (this.#ports.clock.now() - this.#timerDueAt <= RESEND_CEILING_MS / 2) return;
+  #discardSamplesAfterPause(now: number): void {
+    if (now - this.#timerDueAt <= RESEND_CEILING_MS / 2) return;
     this.#lastPausedAttempt = this.#attempts.count;
     this.#isTimed = false;
   }
 
   #onTimeout(): void {
-    this.#discardSamplesAfterPause();
+    this.#discardSamplesAfterPause(this.#ports.clock.now());
     this.#timerDueAt = Number.POSITIVE_INFINITY;
     if (!this.#settled)
       this.#execute(this.#policy.onTimeout(this, this.#partialResponse?.nextFragmentBy ?? null));
   }
 
-  #updateWindow(attempt: number, body: ResponseBody): void {
+  #updateWindow(attempt: number, body: ResponseBody, now: number): void {
     const { window } = this.#policy;
     const kind = body.type === 'pong' ? 'echo' : this.#policy.windowedKind;
     if (kind === null || (body.type === 'refused' && NO_LEADER_REASONS.includes(body.reason))) return;
     const transmission = this.#attempts.get(attempt);
-    this.#discardSamplesAfterPause();
     const isFresh = transmission?.isMeasured === false && attempt > this.#lastPausedAttempt;
     // After an ACK, the time until the result includes a wait for the disks or for a lock.
     if (
@@ -396,20 +399,18 @@ export class Exchange {
       body.type !== 'refused' &&
       (transmission.isImmediate || body.type === 'answer')
     )
-      window.record(body.type === 'ack' ? 'echo' : kind, transmission);
-    else if (transmission !== undefined && body.type === 'refused') window.markAnswered(transmission);
+      window.record(body.type === 'ack' ? 'echo' : kind, transmission, now);
+    else if (transmission !== undefined && body.type === 'refused') window.markAnswered(transmission, now);
     window.leave(this);
   }
 
-  #sampleRoundTrip(attempt: number, isRough = false): void {
-    const { clock, tracker } = this.#ports;
+  #sampleRoundTrip(attempt: number, now: number, isRough: boolean): void {
+    const { tracker } = this.#ports;
     const transmission = this.#attempts.get(attempt);
-    this.#discardSamplesAfterPause();
     // Only the first response to an attempt is a valid sample, because the network may deliver a late duplicate.
     if (transmission === undefined || !transmission.isSmall || transmission.isMeasured) return;
     if (attempt <= this.#lastPausedAttempt) return;
     transmission.isMeasured = true;
-    const now = clock.now();
     tracker.sample(transmission.to, now - transmission.sentAt, isRough || transmission.isFirstContact, now);
   }
 
@@ -417,11 +418,10 @@ export class Exchange {
    * Measures how long an operation took, without the time that a lost datagram cost. Its result names the latest attempt
    * that has arrived. If the server has acknowledged that attempt, an earlier one had already started the request.
    */
-  #sampleResponseTime(attempt: number, isAck: boolean): void {
-    const { clock, tracker } = this.#ports;
+  #sampleResponseTime(attempt: number, now: number, isAck: boolean): void {
+    const { tracker } = this.#ports;
     const { body } = this.#options;
     const transmission = this.#attempts.get(attempt);
-    this.#discardSamplesAfterPause();
     if (body.type !== 'operation' || transmission === undefined || !this.#isTimed) return;
     const started = this.#started?.by.to === transmission.to ? this.#started : null;
     if (isAck) {
@@ -435,7 +435,6 @@ export class Exchange {
     }
     this.#isTimed = false;
     const { deliveredAt } = started?.acknowledged === attempt ? started.by : transmission;
-    const now = clock.now();
     tracker.budget.record(body.operation.type, now - deliveredAt, now);
   }
 

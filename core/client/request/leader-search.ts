@@ -31,6 +31,8 @@ import { NO_LEADER_REASONS, overloadDelayMs } from './retry-policy.ts';
 export const PROBE_REQUEST = 0;
 /** The pause between probes grows to this fraction of the search's duration. */
 const PAUSE_FRACTION = 1 / 32;
+/** A client is busy after this many requests in quick succession. */
+const BUSY_REQUESTS = 8;
 
 interface Waiting {
   readonly overdueMs: number;
@@ -64,6 +66,9 @@ export class LeaderSearch {
   #timerPatienceMs = 0;
   /** Since when requests have waited without a response from a leader; null after a response. */
   #waitingSince: number | null = null;
+  /** When the latest request was sent, and how many in a row have quickly followed the one before. */
+  #sentAt = Number.NEGATIVE_INFINITY;
+  #quickRequests = 0;
   #attempts = 0;
   /** The probes of this search that have no response, by attempt. */
   readonly #probes = new Map<number, Probe>();
@@ -83,9 +88,10 @@ export class LeaderSearch {
   }
 
   /** A request for the leader was sent. */
-  onSent(overdueMs: number): void {
+  onSent(overdueMs: number, now: number): void {
     const { clock } = this.#host;
-    const now = clock.now();
+    this.#quickRequests = now - this.#sentAt < SEARCH_AFTER_MS ? this.#quickRequests + 1 : 0;
+    this.#sentAt = now;
     this.#waitingSince ??= now;
     this.#probeFrom ??= now + this.#refusalMs + NO_LEADER_PAUSE_MS;
     const patienceMs = this.#patienceMs(overdueMs);
@@ -114,7 +120,15 @@ export class LeaderSearch {
     this.#probeFrom = null;
   }
 
-  /** Call this when no request is pending. */
+  /**
+   * Call this when no request is pending. A busy client leaves the timer running for its next request. Any other
+   * cancels it, because it would wake the process for nothing.
+   */
+  onIdle(): void {
+    if (this.#quickRequests >= BUSY_REQUESTS && this.#timerPatienceMs > 0) this.onServed();
+    else this.stop();
+  }
+
   stop(): void {
     this.#timer?.cancel();
     this.#timer = null;

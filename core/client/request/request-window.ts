@@ -93,8 +93,7 @@ export class RequestWindow {
   }
 
   /** Returns true if the request may be sent now. Otherwise it is admitted later. */
-  enter(request: Entrant, kind: WindowedKind): boolean {
-    const now = this.#host.clock.now();
+  enter(request: Entrant, kind: WindowedKind, now: number): boolean {
     // The path may have changed during a pause, so the next response measures it again.
     if (this.#load === 0 && now - this.#answeredAt > LATENESS_REMEMBERED_MS) this.#server = null;
     if (this.#held.size === 0 && now - this.#lateAt > LATENESS_REMEMBERED_MS)
@@ -125,9 +124,11 @@ export class RequestWindow {
 
   /** The request has ended or waits at the server, or the transport's own windows now limit it. */
   leave(request: Entrant): void {
-    this.#load -= this.#inFlight.get(request) ?? 0;
-    this.#inFlight.delete(request);
-    this.#held.delete(request);
+    const weight = this.#load === 0 ? undefined : this.#inFlight.get(request);
+    if (weight !== undefined) {
+      this.#load -= weight;
+      this.#inFlight.delete(request);
+    } else if (this.#held.size > 0) this.#held.delete(request);
     if (this.#held.size === 0 && this.#load === 0) this.#busyTime?.stop();
     if (this.#held.size === 0 || this.#isDrainScheduled) return;
     // Requests that end together, as when the client closes, must not admit each other.
@@ -181,18 +182,17 @@ export class RequestWindow {
   }
 
   /** Records that an attempt has a response, even if its time is no sample. It has overtaken the earlier attempts. */
-  markAnswered({ order }: Transmission): void {
+  markAnswered({ order }: Transmission, now: number): void {
     this.#answeredOrder = Math.max(this.#answeredOrder, order);
-    this.#answeredAt = this.#host.clock.now();
+    this.#answeredAt = now;
   }
 
   /** Records the first response to an attempt. A fragment may be a retransmission, so its lateness proves no queue. */
-  record(kind: SampleKind, transmission: Transmission, isFragment = false): void {
+  record(kind: SampleKind, transmission: Transmission, now: number, isFragment = false): void {
     const { to, sentAt, order, load, busyMs } = transmission;
-    const now = this.#host.clock.now();
     const silentMs = now - Math.max(sentAt, this.#answeredAt);
     const isOvertaken = order < this.#answeredOrder;
-    this.markAnswered(transmission);
+    this.markAnswered(transmission, now);
     if (to !== this.#server) this.#baseMs = { echo: Infinity, read: Infinity };
     this.#server = to;
     const base = this.#baseMs;

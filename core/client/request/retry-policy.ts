@@ -147,7 +147,7 @@ export interface RetryPorts {
   readonly lastRefusal: Reason | null;
   /** When the client last received a response other than a refusal. */
   readonly lastSuccessAt: number;
-  readonly search?: { onSent(overdueMs: number): void };
+  readonly search?: { onSent(overdueMs: number, now: number): void };
 }
 
 /** The retry state of one request. */
@@ -155,6 +155,9 @@ export class RetryPolicy {
   readonly window: RequestWindow;
   /** Null if the request bypasses the window. */
   readonly windowedKind: WindowedKind | null;
+  /** Inspecting a body is slow, because bodies have many shapes, so these two are computed once. */
+  readonly isForLeader: boolean;
+  readonly respondsImmediately: boolean;
   readonly #ports: RetryPorts;
   readonly #options: RetryOptions;
   readonly #attempts: Transmissions;
@@ -174,16 +177,18 @@ export class RetryPolicy {
   /** True before the first attempt, and from a response until the next, unless it was an ACK that a result follows soon. */
   #isParked = true;
 
-  constructor(ports: RetryPorts, options: RetryOptions, attempts: Transmissions) {
+  constructor(ports: RetryPorts, options: RetryOptions, attempts: Transmissions, now: number) {
     this.#ports = ports;
     this.#options = options;
     this.#attempts = attempts;
     this.#backoff = options.backoff ?? adaptiveBackoff(ports.entropy);
     const isAdaptive = options.pinned === undefined && this.#backoff.triesMax === null;
-    this.window = isAdaptive && !needsLeader(options.body) ? ports.staleWindow : ports.window;
+    this.isForLeader = needsLeader(options.body);
+    this.respondsImmediately = respondsImmediately(options.body);
+    this.window = isAdaptive && !this.isForLeader ? ports.staleWindow : ports.window;
     this.windowedKind = isAdaptive ? windowedKind(options.body) : null;
     this.#server = this.nextServer;
-    this.#deadline = ports.clock.now() + options.timeoutMs;
+    this.#deadline = now + options.timeoutMs;
   }
 
   /** The target of the latest attempt. */
@@ -212,7 +217,8 @@ export class RetryPolicy {
   }
 
   get isNearDeadline(): boolean {
-    return this.remainingMs < Math.min(this.overdueMs + DEADLINE_MARGIN_MS, this.#options.timeoutMs / 2);
+    const overdueMs = this.overdueMs(this.#ports.clock.now());
+    return this.remainingMs < Math.min(overdueMs + DEADLINE_MARGIN_MS, this.#options.timeoutMs / 2);
   }
 
   /** The time that the budget divides among attempts. A renewal thus retries sooner as its lease runs out. */
@@ -243,7 +249,7 @@ export class RetryPolicy {
     const { body, pinned } = this.#options;
     if (this.#isParked || pinned !== undefined || this.#backoff.triesMax !== null) return false;
     // A leader acknowledges only the retransmissions of a long poll.
-    return needsLeader(body) && (this.#attempts.count > 1 || !('waitMs' in body) || body.waitMs === 0);
+    return this.isForLeader && (this.#attempts.count > 1 || !('waitMs' in body) || body.waitMs === 0);
   }
 
   /** Another request or a probe has found the leader. It has not received the attempts before `lostBefore`. */
@@ -297,13 +303,13 @@ export class RetryPolicy {
   }
 
   /** See RetryBudget.overdueMs. */
-  get overdueMs(): number {
-    return this.#ports.tracker.budget.overdueMs(this.#budgeted, this.#server, this.#ports.clock.now());
+  overdueMs(now: number): number {
+    return this.#ports.tracker.budget.overdueMs(this.#budgeted, this.#server, now);
   }
 
   /** For how long an attempt is neither overdue nor due for its first retransmission, whose timer has jitter. */
   get patienceMs(): number {
-    return Math.max(this.overdueMs, 1.1 * this.#timeoutMs);
+    return Math.max(this.overdueMs(this.#ports.clock.now()), 1.1 * this.#timeoutMs);
   }
 
   /** Sets the retransmission timeout of an attempt that was just sent. */
@@ -423,23 +429,22 @@ export class RetryPolicy {
   /**
    * Called first for every response. Resets the backoff, and resumes the requests that waited for a server or leader.
    */
-  onResponse(attempt: number, body: ResponseBody): void {
-    const { clock, tracker } = this.#ports;
+  onResponse(attempt: number, body: ResponseBody, now: number): void {
+    const { tracker } = this.#ports;
     const from = this.#attempts.get(attempt)?.to;
-    if (from !== undefined) tracker.onResponse(from, clock.now());
+    if (from !== undefined) tracker.onResponse(from, now);
     const isRepeat = this.#unanswered > 1 && this.#attempts.get(attempt - 1)?.to === from;
-    if (isRepeat && attempt === this.#attempts.count && body.type !== 'ack')
-      tracker.budget.recordLoss(clock.now());
+    if (isRepeat && attempt === this.#attempts.count && body.type !== 'ack') tracker.budget.recordLoss(now);
     // The request stays with a slow leader that has accepted an earlier attempt.
     if (body.type !== 'refused' && from === this.nextServer) this.#server = from;
     if (attempt === this.#attempts.count || body.type !== 'refused')
-      this.#isParked = body.type !== 'ack' || !respondsImmediately(this.#options.body);
+      this.#isParked = body.type !== 'ack' || !this.respondsImmediately;
     tracker.serverQueue.resumeAll();
     this.#unanswered = 0;
     this.#unansweredAtServer = 0;
     if (body.type !== 'refused' && this.#options.pinned === undefined) tracker.onServed();
     const isServing = body.type !== 'refused' || !NO_LEADER_REASONS.includes(body.reason);
-    if (isServing && needsLeader(this.#options.body)) tracker.leaderQueue.resumeAll();
+    if (isServing && this.isForLeader) tracker.leaderQueue.resumeAll();
   }
 
   onAck(): Decision {
