@@ -9,6 +9,8 @@ export interface ToolResult {
   readonly stdout: string;
   /** Null if the program exited with 0. */
   readonly problem: string | null;
+  /** True if the timeout has passed. */
+  readonly isLate?: boolean;
 }
 
 /** The program receives SIGINT after `timeoutMs`; 0 means never. A failure to start it is a `problem` too. */
@@ -18,7 +20,8 @@ export function tryTool(name: string, args: readonly string[], timeoutMs = 0): P
     // The `timeout` option would discard what the program prints on that signal.
     const child = execFile(programPath(name), args, { env }, (error, stdout, stderr) => {
       clearTimeout(timer);
-      resolve({ stdout, problem: error === null ? null : stderr.trim() || error.message.trim() });
+      const problem = error === null ? null : stderr.trim() || error.message.trim();
+      resolve({ stdout, problem, isLate: child.killed });
     });
     const timer = timeoutMs > 0 ? setTimeout(() => child.kill('SIGINT'), timeoutMs) : undefined;
     // Node throws some errors of the start, such as ENOMEM and EIO, and passes the others to the callback.

@@ -7,7 +7,7 @@ import { findProgram } from '../../core/node/programs.ts';
 import { badConfiguration, CommandError, EXIT } from '../process/exit.ts';
 import { runTool, tryTool } from '../process/system-tool.ts';
 import { IpBatch } from './ip-batch.ts';
-import { APPLY_MS, type KernelAddress } from './lifetime.ts';
+import { APPLY_MS, KERNEL_DELAY_MS, type KernelAddress } from './lifetime.ts';
 
 const CAP_NET_ADMIN = 1n << 12n;
 
@@ -126,7 +126,10 @@ export class VirtualAddress implements KernelAddress {
     const lifetime = ['valid_lft', String(seconds), 'preferred_lft', '0'];
     const args = ['address', 'replace', ...this.#target, ...lifetime];
     if (this.#batch === null) {
-      await runTool('ip', ...args);
+      // The lease ends after this time, so an `ip` that stalls for longer must not add the address any more.
+      const { problem, isLate } = await tryTool('ip', args, seconds * 1_000 + KERNEL_DELAY_MS);
+      if (isLate) return 'retry';
+      if (problem !== null) throw new CommandError(`ip ${args.join(' ')} failed: ${problem}`, EXIT.no);
       this.#added.resolve();
       // The first announcement ends an outage, so it must not wait for the start of another process.
       if (this.#isRenewal && IpBatch.accepts(this.device)) this.#batch = new IpBatch();
