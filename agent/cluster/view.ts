@@ -124,8 +124,11 @@ function nodeViews(
     // Omit nodes that have left the cluster, except the local node.
     if (members.size > 0 && !members.has(node.id) && node.id !== own) continue;
     const reportedMsAgo = node.heardMsAgo === null ? null : Math.round(node.heardMsAgo + msAgo);
+    // A healthy server's status has already aged while its own agent waited for its next poll.
+    const isHealthy = node.health === 'ok' && (node.heardMsAgo ?? 0) < 2 * REPORT_LATE_MS;
+    const ageMs = isHealthy ? (reportedMsAgo ?? msAgo) : msAgo;
     const witness =
-      msAgo < REPORT_LATE_MS ? undefined : freshReports.find((other) => receivesFrom(other, node.id));
+      ageMs < REPORT_LATE_MS ? undefined : freshReports.find((other) => receivesFrom(other, node.id));
     const heardMsAgo = witness === undefined ? reportedMsAgo : witness.node.heardMsAgo;
     const isStale = msAgo >= FRESH_MS;
     const overrides = isStale ? ({ role: 'unknown', health: 'agent not responding' } as const) : {};

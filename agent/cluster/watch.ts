@@ -224,9 +224,11 @@ export class Watch {
       this.#pollAgain = true;
       return this.#polling;
     }
+    const { clock, server } = this.#options;
+    const startedAt = clock.now();
     this.#polling = this.#pollAll().finally(() => {
       this.#polling = null;
-      this.#schedule();
+      this.#schedule(server.isResponsive ? clock.now() - startedAt : 0);
     });
     return this.#polling;
   }
@@ -301,10 +303,11 @@ export class Watch {
     }
   }
 
-  #schedule(): void {
+  /** The wait for other agents counts, because one that hangs would otherwise make all other reports late. */
+  #schedule(waitedMs = 0): void {
     this.#timer?.cancel();
     if (this.#stopped || this.#polling !== null) return;
-    const intervalMs = this.#live ? LIVE_POLL_INTERVAL_MS : POLL_INTERVAL_MS;
+    const intervalMs = Math.max(LIVE_POLL_INTERVAL_MS, this.#live ? 0 : POLL_INTERVAL_MS - waitedMs);
     this.#timer = this.#options.clock.after(intervalMs, () => void this.poll());
   }
 

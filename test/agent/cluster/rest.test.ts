@@ -2,6 +2,7 @@
 
 import test, { type ExecutionContext } from 'ava';
 import type { FaultView } from '../../../agent/api.ts';
+import { clusterView } from '../../../agent/cluster/view.ts';
 import { Watch } from '../../../agent/cluster/watch.ts';
 import type { LocalServer } from '../../../agent/collectors/local-server.ts';
 import { OtherAgents } from '../../../agent/collectors/other-agents.ts';
@@ -81,7 +82,7 @@ async function steadyPair(t: ExecutionContext, { isMutual = true } = {}) {
     events.push(...details.map(({ kind }) => kind));
     return add(details);
   };
-  return { n1, n2, pass, events };
+  return { n1, n2, pass, events, clock };
 }
 
 test('steady agents poll each other every fourth second, and no report becomes stale', async (t) => {
@@ -131,4 +132,27 @@ test('agents rest again after the last console has disconnected', async (t) => {
   t.deepEqual(await pass(1), ['/api/node?live=1']);
   disconnect();
   t.deepEqual(await pass(4), ['/api/node']);
+});
+
+test('the wait for an agent that hangs counts towards the interval of polls', async (t) => {
+  const { n1, n2, clock } = await steadyPair(t);
+  n2.watch.stop();
+  const polling = n1.watch.poll();
+  clock.skip(1_000);
+  await polling;
+  let polls = 0;
+  n1.watch.poll = async () => void polls++;
+  clock.advance(300);
+  t.is(polls, 1);
+});
+
+test('a healthy node is not down because both agents have waited for a third', async (t) => {
+  const { n1, n2 } = await steadyPair(t);
+  const heardMsAgo = (health: string) => {
+    const report = n2.watch.report();
+    const node = { ...report.node, health, heardMsAgo: 1_900 };
+    return clusterView(n1.watch.report(), [{ report: { ...report, node }, msAgo: 1_000 }]).nodes[1]
+      ?.heardMsAgo;
+  };
+  t.deepEqual(['ok', 'not responding'].map(heardMsAgo), [0, 2_900]);
 });
