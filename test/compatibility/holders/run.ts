@@ -122,7 +122,11 @@ class Trial {
       this.#t.false(await this.#network.rival('isHeld', this.#lock), 'the lock is released');
       this.#t.false(await this.#network.hasAddress(this.#t, this.#name), 'the address is removed');
     }
-    return { exit: code ?? signal, stdout: this.#lines(holder.stdout), stderr: this.#lines(holder.stderr) };
+    // A client cannot tell a slow grant from a queue, so on a busy machine it also stands by for a free lock.
+    const stderr = this.#lines(holder.stderr).filter(
+      (line) => given.includes('rival holds') || line !== 'Standing by for NAME.',
+    );
+    return { exit: code ?? signal, stdout: this.#lines(holder.stdout), stderr };
   }
 
   #start(line: string, environment: Record<string, string> = {}): Running {
