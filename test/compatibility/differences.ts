@@ -149,6 +149,12 @@ export const DIFFERENCES: readonly Difference[] = [
     edits: [[/test\((\s*'Python and TypeScript compute)/g, 'test.skip($1']],
   },
   {
+    kind: 'internals',
+    reason: 'This test calls an internal function that recognizes only the error class of its own release.',
+    releases: ['b2578a75'],
+    edits: [['isTableFull(error)', "['too-many-keys', 'values-full'].includes(error.reason)"]],
+  },
+  {
     kind: 'corrected',
     reason:
       'Jobs that lost their worker together have their last attempts apart, so that one cannot get the other parked.',
