@@ -60,9 +60,6 @@ useCluster(PACKAGES, async (node) => {
 });
 
 step('today’s build stands by for a holder with 0.12.0', async (t) => {
-  // A node restarts its addresses once it has learnt of the third member, which would move the service.
-  const isInformed = `grep -qF ${nodes[2]!.address} /etc/bramble/client.json && systemctl is-active bramble-members | grep -x inactive`;
-  for (const node of nodes) await until(`${node.name} knows all members`, () => bed.on(node, isInformed));
   await enableDatabases();
   for (const service of services) t.is(await holderOf(service), nodes[0]!);
 });

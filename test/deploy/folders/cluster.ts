@@ -118,6 +118,9 @@ async function startCluster(packages: readonly string[], setUp: SetUp): Promise<
   await bed.on(nodes[0]!, 'bramble init');
   const invitation = (await bed.on(nodes[0]!, 'bramble invite')).trim();
   for (const node of nodes.slice(1)) await bed.on(node, `echo '${invitation}' | bramble join`);
+  // Each node restarts its services when it learns of the third member, which would move them during a test.
+  const isInformed = `grep -qF ${nodes[2]!.address} /etc/bramble/client.json && systemctl is-active bramble-members | grep -x inactive`;
+  for (const node of nodes) await until(`${node.name} knows all members`, () => bed.on(node, isInformed));
   census = new Census(bed.name, []);
   suite.teardown(() => census.stop());
 }
