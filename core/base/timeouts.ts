@@ -63,6 +63,8 @@ export const ENTRIES_AWAIT_MEMBER_MS = 1_000;
 export const MOVED_AFTER_MS = 2_000;
 /** A follower reports its distances at this interval. */
 export const REPORT_EVERY_MS = 1_000;
+/** A leader whose disk has filled up waits this long for reports of a link before it refuses writes for the lack of it. */
+export const LINKS_PRESUMED_MS = 2 * REPORT_EVERY_MS;
 /** Such a report is outdated after this time. */
 export const REPORT_TTL_MS = 3 * REPORT_EVERY_MS + ROUND_TRIP_MS_MAX;
 /** A server outside the cluster requests to join at this interval. */

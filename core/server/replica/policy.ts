@@ -8,6 +8,7 @@ import {
   ELECTION_TIMEOUT_CEILING_MS,
   HAND_OVER_RETRY_MS,
   JOIN_REQUEST_TTL_MS,
+  LINKS_PRESUMED_MS,
   REPORT_EVERY_MS,
   SLOW_BACKOFF_MS,
   STALL_BACKOFF_MS,
@@ -47,6 +48,8 @@ export class Policy {
   readonly #slowHandOvers = new History(SLOW_BACKOFF_MS);
   #decidedAt = Number.NEGATIVE_INFINITY;
   #retryAt = Number.NEGATIVE_INFINITY;
+  /** The last tick at which this server did not lead, or had free space. */
+  #fullLeaderSince = Number.NEGATIVE_INFINITY;
   #stepDownAt: number | null = null;
   #waitingSince: number | null = null;
   #loggedReason: string | null = null;
@@ -70,12 +73,17 @@ export class Policy {
     raft.setDisk(disk, canLead && disk.stalledMs < STALL_LIMIT_MS);
   }
 
-  /** Whether this server's disk is full and another voter's is not, so that leadership will move there. */
+  /**
+   * Whether this server's disk is full and another voter's is not, so that leadership will move there. A voter's report
+   * lacks the links that it has not measured yet, as after a start, so missing links count only after further reports.
+   */
   hasHealthierSuccessor(): boolean {
-    return this.#options.storage.space !== 'ok' && this.#decide(null).type === 'hand-over';
+    const { storage, clock } = this.#options;
+    const presumesLinks = clock.now() - this.#fullLeaderSince < LINKS_PRESUMED_MS;
+    return storage.space !== 'ok' && this.#decide(null, presumesLinks).type === 'hand-over';
   }
 
-  #decide(request: HandOverRequest | null): Decision {
+  #decide(request: HandOverRequest | null, presumesLinks = false): Decision {
     const { raft, succession, storage, clock } = this.#options;
     const now = clock.now();
     const leader = {
@@ -89,13 +97,18 @@ export class Policy {
       stallHandOvers: this.#stallHandOvers.count(now),
       slowHandOvers: this.#slowHandOvers.count(now),
     };
-    return decide(leader, succession.voters(now));
+    const voters = succession.voters(now);
+    return decide(
+      leader,
+      presumesLinks ? voters.map((voter) => ({ ...voter, commitMs: 0, reachesOthers: true })) : voters,
+    );
   }
 
   /** Called regularly. Does nothing unless this server leads. */
   tick(): void {
     const { raft, storage, clock } = this.#options;
     const now = clock.now();
+    if (raft.role !== 'leader' || storage.space === 'ok') this.#fullLeaderSince = now;
     if (raft.role !== 'leader') {
       this.#decidedAt = now;
       this.#stepDownAt = this.#waitingSince = this.#loggedReason = null;
