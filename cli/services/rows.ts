@@ -72,10 +72,14 @@ export function nodeOf({ client, address }: Party, nodes: readonly NodeFacts[]):
   ].find(({ length }) => length === 1)?.[0];
 }
 
+export const UNKNOWN_PLACE = 'unknown';
+
 export function placeOf(party: Party, nodes: readonly NodeFacts[]): string {
   const { client, address } = party;
   const host = hostOf(address);
-  return nodeOf(party, nodes)?.id ?? (client && host ? `${client} (${host})` : client || host || 'unknown');
+  return (
+    nodeOf(party, nodes)?.id ?? (client && host ? `${client} (${host})` : client || host || UNKNOWN_PLACE)
+  );
 }
 
 const UNIT_PROBLEMS = {

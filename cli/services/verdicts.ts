@@ -4,13 +4,13 @@
  */
 
 import type { LifeCycleFacts, LockFacts, RecipeFacts } from './facts.ts';
-import { type Facts, type ServiceRow, serviceRows } from './rows.ts';
+import { type Facts, type ServiceRow, serviceRows, UNKNOWN_PLACE } from './rows.ts';
 
 /** Bounds the series that an agent exports. Whatever needs attention comes first. */
 export const VERDICTS_MAX = 100;
 
 export interface Verdict extends Pick<ServiceRow, 'kind' | 'name' | 'level' | 'state'> {
-  /** For an address or an election, the member that holds it, `other` or `nobody`. */
+  /** For an address or an election, the member that holds it, `other`, `unknown` or `nobody`. */
   readonly holder?: string;
 }
 
@@ -55,9 +55,10 @@ export function verdicts(facts: Pick<Facts, 'nodes' | 'locks'>, known: PublicFac
     lifeCycles: known.lifeCycles,
   };
   const contests = serviceRows({ ...facts, recipes, formatSpan: String }).map((row): Verdict => {
-    const holder =
-      facts.nodes.find(({ id }) => id === row.on[0])?.id ?? (row.on.length > 0 ? 'other' : 'nobody');
-    return { ...verdictOf(row), holder };
+    const [place] = row.on;
+    // A new leader learns who holds a lock from its renewals, so it cannot name a holder that died with the old leader.
+    const isPublic = place === UNKNOWN_PLACE || facts.nodes.some(({ id }) => id === place);
+    return { ...verdictOf(row), holder: place === undefined ? 'nobody' : isPublic ? place : 'other' };
   });
   return [...contests.slice(0, VERDICTS_MAX), ...(known?.verdicts ?? [])];
 }
