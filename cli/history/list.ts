@@ -120,7 +120,11 @@ export async function listHistory(context: Context, name: string): Promise<numbe
   await history.attempt('this node’s copies', async () =>
     history.addCopies(await openPlace(findPlace(context, name), name)),
   );
-  if (history.rows.length === 0) throw new CommandError(`This node has found no files of "${name}"`, EXIT.no);
+  if (history.rows.length === 0)
+    throw new CommandError(
+      `This node has found no files of "${name}". Name a service as bramble status does, by its address if it has one`,
+      EXIT.no,
+    );
   await printList(
     context,
     history.rows.sort((a, b) => b.savedAt - a.savedAt),

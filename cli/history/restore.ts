@@ -71,7 +71,7 @@ async function restore(context: Context, client: Client, name: string, version: 
     ...(replaced === null
       ? []
       : [
-          `The replaced files are in ${home.path}/${STATE_FOLDER}/${replaced}. To undo this, restore ${replaced}.`,
+          `The replaced files are in ${home.path}/${STATE_FOLDER}/${replaced}. To undo this, restore ${replaced} on this node.`,
         ]),
   ];
   await confirm(context, { name, version, files: totals.files, replaced }, lines.join('\n'));

@@ -2,6 +2,7 @@
 
 import { existsSync, realpathSync, statSync } from 'node:fs';
 import { basename, dirname, join } from 'node:path';
+import process from 'node:process';
 import type { Client } from '../../core/index.ts';
 import { saveInBackup } from '../backup/backup-saves.ts';
 import { STATE_FOLDER } from '../folder/exclusions.ts';
@@ -102,7 +103,7 @@ export async function choose(
   const stats = version === '' ? undefined : statSync(path, { throwIfNoEntry: false });
   if (stats === undefined)
     throw new Error(
-      `this node has no version, folder or backup ${JSON.stringify(version)}. To list the versions, run: bramble folder history ${shellWord(name)}`,
+      `this node has no version, folder or backup ${JSON.stringify(version)}. Each node has its own copies and backups. To list the versions, run: ${process.getuid?.() === 0 ? 'sudo ' : ''}bramble folder history ${shellWord(name)}`,
     );
   if (!stats.isDirectory()) return { type: 'backup', source: saveInBackup(path, name) };
   const folder = new LocalFolder(path, place?.patterns ?? []);

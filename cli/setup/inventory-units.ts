@@ -30,7 +30,7 @@ export async function describeUnits(context: Context, self: string): Promise<Map
   if (process.getuid?.() !== 0) {
     notice(
       context,
-      `This inventory lacks ${units.map(unitName).join(', ')}, which site.yml will leave as they are. To include them, run this command with sudo.`,
+      `This inventory lacks ${units.map(unitName).join(', ')}, which site.yml will leave unchanged. For a complete inventory, run this command with sudo.`,
     );
     return hosts;
   }
