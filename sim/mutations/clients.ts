@@ -46,8 +46,8 @@ export const CLIENTS: readonly Mutation[] = [
   {
     title: 'the reads of a closed client never settle',
     file: 'core/client/request/channel.ts',
-    from: '    for (const exchange of [...this.#pending.values()]) exchange.withdraw();\n    await this.endpoint.close();',
-    to: '    await this.endpoint.close();',
+    from: '    for (const exchange of [...this.#pending.values()]) exchange.withdraw();\n    this.search.stop();',
+    to: '    this.search.stop();',
     within: 100,
   },
   {
