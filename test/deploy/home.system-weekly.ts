@@ -137,7 +137,7 @@ async function move(home: Home, { isUpgraded }: { isUpgraded: boolean }): Promis
   await until(home, 'pi2', 'systemctl is-active bramble && systemctl is-active bramble-move');
   t.regex(await moveNode('pi3'), /pi3 has moved/);
   t.regex(
-    await on(home, 'pi3', 'bramble lock door -- bramble doctor; true'),
+    await on(home, 'pi3', 'bramble lock door -- bramble doctor 2>&1; true'),
     /switch pi1 on, or run sudo bramble doctor/,
   );
   await boot(home, 'pi1');
