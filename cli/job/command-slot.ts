@@ -48,6 +48,8 @@ export class CommandSlot {
   /** True once the watcher has failed to renew the lease or kill the job in time, so the wrapper kills it. */
   #isWatcherStalled = false;
   #child: ChildProcess | null = null;
+  /** Whether this process has terminated the current run. */
+  #isTerminated = false;
   /** True from CMD's exit until its captured output is reported. */
   #awaitsOutput = false;
   #fallbackTimer: NodeJS.Timeout | null = null;
@@ -124,6 +126,7 @@ export class CommandSlot {
     });
     this.#child?.on('exit', () => guard.commandEnded());
     guard.stop();
+    this.#isTerminated ||= guard.stopped;
     await guard.done;
     return guard.signalledNames;
   }
@@ -171,10 +174,11 @@ export class CommandSlot {
     });
     if (child.pid === undefined) return;
     this.#child = child;
+    this.#isTerminated = false;
     this.#options.send({ type: 'started', pid: child.pid });
     child.on('exit', (exit, signal) => {
       this.#child = null;
-      const end = { type: 'ended', exit, signal } as const;
+      const end = { type: 'ended', exit, signal, isTerminated: this.#isTerminated } as const;
       // With `input`, CMD runs once per record, so this run's exit status is not that of the whole command.
       if (input === undefined) this.commandEnd = end;
       if (capture === undefined) return this.#options.send(end);

@@ -240,7 +240,7 @@ export class Job {
    */
   #settleEnd(): void {
     if (!this.#allExited) return;
-    const stopped = this.#guard?.stopped === true;
+    const stopped = this.#guard?.stopped === true || this.#commandEnd?.isTerminated === true;
     const hasWrapperDied = this.#isWrapperGone;
     const { exit, signal } = this.#commandEnd ?? { exit: null, signal: null };
     if (this.#commandEnd !== null || stopped || hasWrapperDied) {

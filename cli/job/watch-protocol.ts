@@ -94,6 +94,8 @@ export type FromWrapper =
       readonly type: 'ended';
       readonly exit: number | null;
       readonly signal: NodeJS.Signals | null;
+      /** The wrapper has terminated the job, which the watcher could not tell from an end of its own. */
+      readonly isTerminated?: boolean;
       readonly captured?: Captured;
     }
   /** A signal that the wrapper received while CMD was running. The wrapper forwards it to CMD itself. */

@@ -128,6 +128,34 @@ test.serial('the watcher stopped: CMD ends, and the wrapper exits 75', async (t)
   await free(t, 'held-up');
 });
 
+/** Stops the watcher after its first renewal, before it tells the wrapper, as a busy machine can. */
+const STALL_AT_RENEWAL = `
+  const { prototype } = require('node:net').Socket;
+  const { write } = prototype;
+  prototype.write = function (...args) {
+    if (String(args[0]).includes('"type":"deadline"')) {
+      prototype.write = write;
+      process.kill(process.pid, 'SIGSTOP');
+    }
+    return write.apply(this, args);
+  };`;
+
+for (const command of [['lock'], ['elect'], ['once', '--every', '1h']])
+  test(`${command[0]}: a watcher that stalls after a renewal reports why CMD was killed`, async (t) => {
+    const folder = temporaryFolder(t);
+    writeFileSync(join(folder, 'stall.cjs'), STALL_AT_RENEWAL);
+    const args = [...command, `late-${command[0]}`, '--ttl', '8s', '--', 'sh', '-c', LONG_JOB];
+    const wrapper = server().start(args, { environment: { NODE_OPTIONS: `--require ${folder}/stall.cjs` } });
+    const pids = await jobPids(wrapper);
+    const watcher = watcherOf(wrapper.pid);
+    await gone(pids);
+    // On a busy machine, the wrapper may already have given up on its watcher.
+    if (isRunning(watcher)) process.kill(watcher, 'SIGCONT');
+    const ended = await wrapper.ended;
+    t.is(ended.code, 75, ended.stderr);
+    t.regex(ended.stderr, /sh was stopped|watcher for sh stalled/);
+  });
+
 test.serial('the watcher killed: the wrapper ends what CMD started, and exits 75', async (t) => {
   const job = 'trap "" HUP TERM; sleep 600 & echo "job $$ $!"; wait; wait';
   const wrapper = server().start(['lock', 'watcher', '--', 'sh', '-c', job]);
