@@ -136,8 +136,9 @@ async function move(home: Home, { isUpgraded }: { isUpgraded: boolean }): Promis
   await boot(home, 'pi2');
   await until(home, 'pi2', 'systemctl is-active bramble && systemctl is-active bramble-move');
   t.regex(await moveNode('pi3'), /pi3 has moved/);
+  // The units restart now at a higher priority, and can stall a login for longer than the default TTL.
   t.regex(
-    await on(home, 'pi3', 'bramble lock door -- bramble doctor 2>&1; true'),
+    await on(home, 'pi3', 'bramble lock door --ttl 30s -- bramble doctor 2>&1; true'),
     /switch pi1 on, or run sudo bramble doctor/,
   );
   await boot(home, 'pi1');
