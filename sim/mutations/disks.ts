@@ -143,6 +143,11 @@ export const DISKS: readonly Mutation[] = [
         from: 'stalledMs > FASTER_DISK_FACTOR * Math.max(',
         to: 'stalledMs > 0 * Math.max(',
       },
+      {
+        file: 'core/server/replica/succession-rules.ts',
+        from: ' && it.disk.stalledMs < VOTER_STALL_MS_MAX + it.syncMs',
+        to: '',
+      },
     ],
     within: 100,
     scenarios: ['unapplied-entries'],
