@@ -128,15 +128,18 @@ export function comparisonTable({ rows }: Results): string {
 }
 
 /** A system that has a figure despite an error was measured again, so the error does not explain that figure. */
-function describeFailure({ series }: Row, error: string): string {
+function describeFailure({ series, failures }: Row, error: string): string {
   const failed = series.find(({ system }) => error.startsWith(`${system}: `));
   if (failed === undefined || failed.samples.length === 0) return error.split('\n')[0]!;
-  return `one attempt with ${failed.system} failed, so its figure comes from the ${failed.samples.length} that succeeded`;
+  const count = failures.filter((each) => each.startsWith(`${failed.system}: `)).length;
+  const attempts = count === 1 ? 'one attempt' : `${count} attempts`;
+  return `${attempts} with ${failed.system} failed, so its figure comes from the ${failed.samples.length} that succeeded`;
 }
 
 /** What failed or was skipped in the table's rows. */
 export function tableFailures({ rows }: Results): string[] {
-  return rows
+  const lines = rows
     .filter(({ id }) => LINES.some(([line]) => line === id))
     .flatMap((row) => row.failures.map((error) => `${row.title}: ${describeFailure(row, error)}`));
+  return [...new Set(lines)];
 }

@@ -85,6 +85,13 @@ test('updatePage: a failed attempt beside a figure is described, and its raw err
   t.notRegex(page, /heartbeat/);
 });
 
+test('updatePage: counts the failed attempts of one system in one line', (t) => {
+  const failures = ['NATS: no heartbeat', 'NATS: wrong last sequence'];
+  const rows = [row('read-64', { bramble: rates(2), NATS: rates(1, 3) }, { failures })];
+  const page = updatePage('## Comparison with etcd\n', { ...RESULTS, rows });
+  t.deepEqual(page.match(/\w+ attempts? with NATS/g), ['2 attempts with NATS']);
+});
+
 /** bramble has twice etcd's figure in every row, and the same as NATS. */
 const SUMMARY_ROWS = Object.entries({
   'lock-64': 'perSecond',
