@@ -25,22 +25,32 @@ export const onAll = (line: string): Promise<string[]> =>
 export const otherThan = (node: TestNode): TestNode => nodes.find((each) => each !== node)!;
 export const units = (): string => services.map(({ unit }) => unit).join(' ');
 
-export async function until<T>(description: string, attempt: () => Promise<T>): Promise<T> {
+export async function until<T>(
+  description: string,
+  attempt: () => Promise<T>,
+  timeoutMs?: number,
+): Promise<T> {
   let result: PromiseSettledResult<T> | undefined;
-  await eventually(async () => {
+  const succeeds = async (): Promise<boolean> => {
     [result] = await Promise.allSettled([attempt()]);
     return result.status === 'fulfilled' || sleep(200, false);
-  }, description).catch((error: Error) => {
+  };
+  await eventually(succeeds, description, timeoutMs).catch((error: Error) => {
     throw new Error(`${error.message}: ${(result as PromiseRejectedResult).reason}`);
   });
   return (result as PromiseFulfilledResult<T>).value;
 }
 
-export async function holderOf({ program }: Service, former?: TestNode): Promise<TestNode> {
-  return until(`${program} runs`, async () => {
+export async function holderOf(
+  { program }: Service,
+  former?: TestNode,
+  timeoutMs?: number,
+): Promise<TestNode> {
+  const find = async (): Promise<TestNode> => {
     const names = census.nodesOf(program).filter((name) => name !== former?.name);
     return nodes.find(({ name }) => names.join() === name) ?? Promise.reject(new Error(`on ${names}`));
-  });
+  };
+  return until(`${program} runs`, find, timeoutMs);
 }
 
 export async function use<T>(

@@ -5,6 +5,7 @@ import type { ExecutionContext } from 'ava';
 import { ROOT } from '../../../deploy/build/places.ts';
 import type { TestNode } from '../../support/nodes/bed.ts';
 import { installDocker } from '../../support/nodes/docker.ts';
+import { WAIT_TIMEOUT_MS } from '../../support/processes.ts';
 import {
   bed,
   census,
@@ -32,6 +33,8 @@ const FAST = '--save-interval 1s';
 const TTL = '8s';
 /** A crash may lose only what is younger than this, or than the last two saves of a busy service. */
 const PROMISE_MS = 5_000;
+/** A standby that has stalled on a busy machine must assume an outage, and waits this long for a lost holder. */
+const HOLDER_WAIT_MS = 60_000;
 /** What the SQLite writer lists first: for each database, the result of `integrity_check` and the sum of all balances. */
 const INTACT = 'ok:0,ok:0';
 
@@ -213,7 +216,8 @@ async function takeOver(
   await Promise.all([sleep(PROMISE_MS), ...busy.map((service) => savedTwice(service, victim))]);
   await store(`late${round}`);
   const heal = await inject(victim);
-  await Promise.all(moved.map((service) => holderOf(service, victim)));
+  const timeoutMs = WAIT_TIMEOUT_MS + (isPlanned ? 0 : HOLDER_WAIT_MS);
+  await Promise.all(moved.map((service) => holderOf(service, victim, timeoutMs)));
   const saves = () => Promise.all(moved.map((service) => savedBy(service, otherThan(victim))));
   const before = await saves();
   await heal();
