@@ -25,6 +25,7 @@ import {
   useCluster,
   watch,
 } from './cluster.ts';
+import { HOLDER_WAIT_MS, hasWaitedSince, waitsAllowedIn } from './holder-waits.ts';
 import { dnsmasq, mosquitto, type Service, sqlite } from './services.ts';
 
 const PACKAGES = ['mosquitto', 'mosquitto-clients', 'dnsmasq-base', 'iputils-arping'];
@@ -33,8 +34,6 @@ const FAST = '--save-interval 1s';
 const TTL = '8s';
 /** A crash may lose only what is younger than this, or than the last two saves of a busy service. */
 const PROMISE_MS = 5_000;
-/** A standby that has stalled on a busy machine must assume an outage, and waits this long for a lost holder. */
-const HOLDER_WAIT_MS = 60_000;
 /** What the SQLite writer lists first: for each database, the result of `integrity_check` and the sum of all balances. */
 const INTACT = 'ok:0,ok:0';
 
@@ -202,7 +201,7 @@ async function takeOver(
   faults: Faults,
   victim: TestNode,
   required: ReadonlyMap<Service, string[]>,
-): Promise<Service[]> {
+): Promise<{ fault: string; moved: Service[]; hasWaited: boolean }> {
   const round = rounds++;
   const [fault, inject] = Object.entries(faults)[round % Object.keys(faults).length]!;
   const isPlanned = fault === 'planned move' || fault === 'reboot';
@@ -215,9 +214,11 @@ async function takeOver(
   const busy = moved.filter(({ isBusy }) => isBusy);
   await Promise.all([sleep(PROMISE_MS), ...busy.map((service) => savedTwice(service, victim))]);
   await store(`late${round}`);
+  const injectedAtMs = Date.now();
   const heal = await inject(victim);
   const timeoutMs = WAIT_TIMEOUT_MS + (isPlanned ? 0 : HOLDER_WAIT_MS);
-  await Promise.all(moved.map((service) => holderOf(service, victim, timeoutMs)));
+  const holders = await Promise.all(moved.map((service) => holderOf(service, victim, timeoutMs)));
+  const hasWaited = await hasWaitedSince(injectedAtMs, holders);
   const saves = () => Promise.all(moved.map((service) => savedBy(service, otherThan(victim))));
   const before = await saves();
   await heal();
@@ -240,7 +241,7 @@ async function takeOver(
     t.deepEqual(missing, [], `${service.program} after ${fault} ${round} of ${victim.name}`);
     if (service.program === 'sqlite-writer') t.is(lists[at]![0], INTACT);
   }
-  return moved;
+  return { fault, moved, hasWaited };
 }
 
 /** The image has only links, and the container takes Python from its node. Its files belong to a user of its own. */
@@ -260,13 +261,18 @@ export async function takeOverEach(t: ExecutionContext, takeovers: number, fault
   await settled();
   const counts = new Map(services.map((service) => [service, 0]));
   const required = new Map(services.map((service) => [service, []]));
-  for (let round = 0; ; round++) {
+  const waits: string[] = [];
+  let round = 0;
+  for (; ; round++) {
     t.timeout(STEP_TIMEOUT_MS);
     const [service, count] = [...counts].sort((a, b) => a[1] - b[1])[0]!;
-    if (count >= takeovers) return t.log(`${round} faults, ${census.samples} samples`);
-    for (const moved of await takeOver(t, faults, await holderOf(service), required))
-      counts.set(moved, counts.get(moved)! + 1);
+    if (count >= takeovers) break;
+    const { fault, moved, hasWaited } = await takeOver(t, faults, await holderOf(service), required);
+    for (const each of moved) counts.set(each, counts.get(each)! + 1);
+    if (hasWaited) waits.push(fault);
   }
+  t.log(`${round} faults, ${waits.length} waits for the last holder, ${census.samples} samples`);
+  t.true(waits.length <= waitsAllowedIn(round), `standbys waited for the last holder after: ${waits}`);
 }
 
 export function defineFolderTests(takeovers: number): void {

@@ -1,0 +1,19 @@
+// A standby that has stalled must assume an outage, so it waits for the lost holder before it takes over. That
+// happens now and then on a busy test machine, but a kind of fault that always causes the wait is a bug.
+
+import { STOP_FLAGS } from '../../../cli/election/service-flags.ts';
+import { parseDuration } from '../../../cli/parsing/durations.ts';
+import type { TestNode } from '../../support/nodes/bed.ts';
+import { bed } from './cluster.ts';
+
+export const HOLDER_WAIT_MS = parseDuration(STOP_FLAGS.find(({ name }) => name === 'holder-wait')!.default!)!;
+
+/** Each kind of fault makes up more than a tenth of all faults. */
+export const waitsAllowedIn = (faults: number): number => Math.ceil(faults / 10);
+
+/** Resolves to whether one of the new holders has waited in vain for the former one. */
+export async function hasWaitedSince(timeMs: number, holders: readonly TestNode[]): Promise<boolean> {
+  const journal = `journalctl --unit='bramble-*@*' --since=@${Math.floor(timeMs / 1_000)} --output=cat`;
+  const logs = await Promise.all([...new Set(holders)].map((node) => bed.on(node, journal)));
+  return logs.some((log) => log.includes('has not returned'));
+}
