@@ -3,7 +3,8 @@
 import type { Clock } from 'bramble';
 
 /**
- * A result is cached for this many times the duration of its call, so that slow calls run only a fraction of the time.
+ * A result is cached for this many times the duration of a call, so that slow calls run only a fraction of the time.
+ * The shorter of the last two calls counts, because a single one may have spanned a stall of the machine.
  */
 const COST_FACTOR = 5;
 
@@ -11,12 +12,15 @@ const COST_FACTOR = 5;
 export function paced<T>(clock: Clock, validMs: number, load: () => Promise<T>): () => Promise<T> {
   let result: Promise<T> | null = null;
   let validUntil = 0;
+  let previousMs = 0;
   return () => {
     if (result !== null && clock.now() < validUntil) return result;
     const startedAt = clock.now();
     validUntil = Number.POSITIVE_INFINITY;
     result = load().finally(() => {
-      validUntil = clock.now() + Math.max(validMs, COST_FACTOR * (clock.now() - startedAt));
+      const durationMs = clock.now() - startedAt;
+      validUntil = clock.now() + Math.max(validMs, COST_FACTOR * Math.min(durationMs, previousMs));
+      previousMs = durationMs;
     });
     return result;
   };
