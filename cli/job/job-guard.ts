@@ -46,6 +46,8 @@ export class JobGuard {
   #isTerminating = false;
   #isTermSent = false;
   #wasKilled = false;
+  /** After a stall of the machine, this is much later than planned. */
+  #firstKillAtMs: number | null = null;
   #signalledNames: readonly string[] = [];
   #stopped = false;
   #isStuck = false;
@@ -148,7 +150,8 @@ export class JobGuard {
     if (!this.#isTerminating) this.#signalledNames = remaining.map(({ name }) => name);
     if (now >= killAtMs) {
       this.#wasKilled ||= this.#stopped || this.#state.stopEndsAtMs !== undefined;
-      this.#kill(remaining, now >= killAtMs + EXIT_AFTER_KILL_MS_MAX);
+      this.#firstKillAtMs ??= now;
+      this.#kill(remaining, now >= this.#firstKillAtMs + EXIT_AFTER_KILL_MS_MAX);
     } else if (!this.#isTermSent) this.#signal(remaining);
     this.#isTerminating = true;
     this.#scheduleCheck(this.#isStuck ? EXIT_AFTER_KILL_MS_MAX : POLL_MS);
