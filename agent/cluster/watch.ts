@@ -87,6 +87,7 @@ export class Watch {
   #faults: readonly FaultView[] = [];
   #faultsObservedAt = 0;
   #observationCount = 0;
+  #shownObservation = 0;
   #sensorsDueAt = 0;
   #scenario: { readonly view: ScenarioView; readonly at: number } | null = null;
   #lastObservation: Observation | null = null;
@@ -212,7 +213,8 @@ export class Watch {
   async #observeFaults(): Promise<void> {
     const sequence = ++this.#observationCount;
     const faults = await this.#options.faults();
-    if (sequence !== this.#observationCount) return;
+    if (sequence < this.#shownObservation) return;
+    this.#shownObservation = sequence;
     this.#faults = faults;
     this.#options.recorder?.observe(faults);
     this.#faultsObservedAt = this.#options.clock.now();

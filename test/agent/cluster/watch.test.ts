@@ -78,7 +78,8 @@ test('Watch: soon forgets a running scenario that no longer reports, but keeps a
   t.is(watch.scenario?.state, 'passed');
 });
 
-test('Watch: an older list of faults that arrives late does not replace a newer one', async (t) => {
+/** Starts two observations of the faults, which end when the test answers them. */
+function overlappingChanges() {
   const answers: ((faults: readonly FaultView[]) => void)[] = [];
   const watch = new Watch({
     node: 'n1',
@@ -97,7 +98,18 @@ test('Watch: an older list of faults that arrives late does not replace a newer 
       pollResponsive: async () => {},
     } as unknown as OtherAgents,
   });
-  const changes = [watch.faultsChanged(), watch.faultsChanged()];
+  return { watch, answers, changes: [watch.faultsChanged(), watch.faultsChanged()] };
+}
+
+test('Watch: a change of faults shows at once, although a later observation is in flight', async (t) => {
+  const { watch, answers, changes } = overlappingChanges();
+  answers[0]?.([faultView()]);
+  await changes[0];
+  t.deepEqual(watch.view().faults, [faultView()]);
+});
+
+test('Watch: an older list of faults that arrives late does not replace a newer one', async (t) => {
+  const { watch, answers, changes } = overlappingChanges();
   answers[1]?.([]);
   await changes[1];
   answers[0]?.([faultView()]);
