@@ -150,8 +150,9 @@ export class JobGuard {
     if (!this.#isTerminating) this.#signalledNames = remaining.map(({ name }) => name);
     if (now >= killAtMs) {
       this.#wasKilled ||= this.#stopped || this.#state.stopEndsAtMs !== undefined;
-      this.#firstKillAtMs ??= now;
-      this.#kill(remaining, now >= this.#firstKillAtMs + EXIT_AFTER_KILL_MS_MAX);
+      this.#kill(remaining, now >= (this.#firstKillAtMs ?? now) + EXIT_AFTER_KILL_MS_MAX);
+      // The machine may have stalled since this check began.
+      this.#firstKillAtMs ??= nodeClock.now();
     } else if (!this.#isTermSent) this.#signal(remaining);
     this.#isTerminating = true;
     this.#scheduleCheck(this.#isStuck ? EXIT_AFTER_KILL_MS_MAX : POLL_MS);

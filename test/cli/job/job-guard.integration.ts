@@ -11,7 +11,7 @@ import { JobGuard } from '../../../cli/job/job-guard.ts';
 import { nodeClock } from '../../../core/node/clock.ts';
 import { eventually, temporaryFolder } from '../../support/processes.ts';
 
-function resumeLate(t: ExecutionContext, cgroup: string | null) {
+function resumeLate(t: ExecutionContext, cgroup: string | null, onTerminate = () => {}) {
   const child = spawn('sleep', ['600']);
   t.teardown(() => child.kill('SIGKILL'));
   const stuck: string[] = [];
@@ -19,6 +19,7 @@ function resumeLate(t: ExecutionContext, cgroup: string | null) {
     job: { jobId: randomUUID(), pid: child.pid!, wrapper: process.pid },
     cgroup,
     lease: { ttlMs: 2_000, deadlineMs: nodeClock.now() - 10_000 },
+    onTerminate,
     onStuck: (processes) => stuck.push(...processes.map(({ name }) => name)),
   });
   return { child, guard, stuck };
@@ -41,4 +42,20 @@ test.serial('a late guard kills another user’s job through its cgroup, and rep
   t.is(readFileSync(join(cgroup, 'cgroup.kill'), 'utf8'), '1');
   await eventually(() => stuck.length > 0, 'the survivor is reported');
   t.deepEqual(stuck, ['sleep']);
+});
+
+test.serial('a stall just before the kill does not shorten the time that the job has to exit', async (t) => {
+  const otherUid = process.geteuid!() + 1;
+  let now = nodeClock.now();
+  mock.method(process as Required<typeof process>, 'geteuid', () => otherUid);
+  mock.method(nodeClock, 'now', () => now);
+  t.teardown(() => mock.reset());
+  const { guard, stuck } = resumeLate(t, temporaryFolder(t), () => {
+    now += 10_000;
+  });
+  const scans = mock.method(guard, 'processes');
+  await eventually(() => scans.mock.callCount() > 0, 'the next check');
+  t.deepEqual(stuck, []);
+  now += 10_000;
+  await eventually(() => stuck.length > 0, 'the survivor is reported');
 });
