@@ -39,6 +39,8 @@ export class LocalServer {
   incidents: readonly IncidentView[] | null = [];
   /** The server's incident count at the time of the last fetch. */
   #incidentCountAtFetch = 0;
+  /** How often the agent has paused or killed the server. Each time outdates the polls in flight. */
+  #stopCount = 0;
   #lastResponseAt: number | null = null;
   /** The server whose response caused a reconnect at the previous poll. */
   #reconnectedFor: string | null = null;
@@ -69,11 +71,17 @@ export class LocalServer {
 
   /** Call this after pausing or killing the server, so that the view shows it as unresponsive immediately. */
   markUnresponsive(): void {
+    this.#stopCount += 1;
+    this.#showUnresponsive();
+  }
+
+  #showUnresponsive(): void {
     this.isResponsive = false;
     this.locks = null;
   }
 
   async poll(): Promise<void> {
+    const stopCount = this.#stopCount;
     try {
       // Send both requests concurrently, so that a stopped server costs one timeout instead of two.
       const pendingLocks = this.locks === null ? null : this.#fetchLocks();
@@ -89,12 +97,13 @@ export class LocalServer {
         this.tokenAges.observe(tokensIssued, this.#lastResponseAt);
       const locks = status.leader === status.node ? await (pendingLocks ?? this.#fetchLocks()) : null;
       await this.#fetchIncidents(status);
+      if (stopCount !== this.#stopCount) return;
       this.status = status;
       this.locks = locks;
       this.isResponsive = true;
     } catch {
       // Whatever the cause, the view shows the time since the last response.
-      this.markUnresponsive();
+      this.#showUnresponsive();
     }
   }
 

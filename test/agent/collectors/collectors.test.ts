@@ -130,6 +130,20 @@ test('LocalServer: fetches a leader’s status and locks in parallel, so that an
   t.false(server.isResponsive);
 });
 
+test('LocalServer: a poll that overlaps a pause does not show the server as responsive again', async (t) => {
+  const client = {
+    status: async () => ({ servers: [{ status: { node: 'n1', leader: 'n1', uptimeMs: 1, metrics: [] } }] }),
+    locks: { list: async () => [] },
+  } as unknown as Client;
+  const server = new LocalServer('n1:7700', client);
+  const poll = server.poll();
+  server.markUnresponsive();
+  await poll;
+  t.like(server, { isResponsive: false, locks: null });
+  await server.poll();
+  t.true(server.isResponsive);
+});
+
 test('LocalServer: fetches incidents when the server’s count grows, and copes with an older server that has none', async (t) => {
   const counted = { expired: 0 };
   const asked: (number | undefined)[] = [];
