@@ -66,6 +66,10 @@ test.serial(
   },
 );
 
+test.serial('api simulation: a follower with only its reserve left does not spool a snapshot', async (t) => {
+  t.is((await runApiSeed(1_053_867_810_351)).failure, null);
+});
+
 test.serial('api simulation: a session from before the upgrade reaches the limit on values', async (t) => {
   t.is((await runApiSeed(3_070_977_989_031)).failure, null);
 });

@@ -395,10 +395,9 @@ export class Snapshots implements SnapshotSource, SnapshotTarget<IncomingState> 
    */
   readState(input: StreamReader, wait: Wait): Steps<IncomingState | null> {
     const { replica, storage, diskAdmission, onFatal } = this.#options;
-    if (
-      bothStatesFitInMemory(replica.machine, input.remaining) ||
-      diskAdmission.followerFreeBytes < 2 * input.remaining
-    )
+    // Unlike the log and the records, the spool cannot use the reserve.
+    const freeBytes = Math.min(diskAdmission.followerFreeBytes, storage.room.bytes);
+    if (bothStatesFitInMemory(replica.machine, input.remaining) || freeBytes < 2 * input.remaining)
       return readMachine(input, (key) => replica.machine.kv.get(key)?.value);
     return spoolState(input, storage.spool, (promise) => wait(promise.catch(onFatal)));
   }
