@@ -24,7 +24,8 @@ export async function turnOff(state: UnitState): Promise<string> {
   const triggers = unitList(state.TriggeredBy);
   const links = globSync(`/{run/systemd/generator*,usr/lib/systemd/system}/*.wants/${id}`);
   const isInitScript = SourcePath.startsWith('/etc/init.d/');
-  const disabled = [state, ...(await Promise.all(triggers.map(readUnitState)))]
+  // The unit comes last, because systemd refuses to start a socket whose service already runs.
+  const disabled = [...(await Promise.all(triggers.map(readUnitState))), state]
     .filter((each) => (each === state && isInitScript ? links.length > 0 : each.UnitFileState === 'enabled'))
     .map(({ Id }) => Id);
   const masks = isInitScript ? [] : links.map((link) => `${UNITS}/${basename(dirname(link))}/${id}`);

@@ -150,6 +150,7 @@ step('disable leaves the unit and its socket off, and prints the command that re
   t.deepEqual(census.nodesOf('stubborn'), []);
   const states = 'systemctl is-enabled app app.socket | xargs';
   t.is(await bed.on(nodes[0]!, states), 'disabled disabled\n');
+  t.regex(outputs[0]!, /enable --now app\.socket app\.service/);
   await bed.on(nodes[0]!, /off at boot.* run: (.*)/.exec(outputs[0]!)![1]!);
   t.is(await bed.on(nodes[0]!, states), 'enabled enabled\n');
   t.is(await holderOf(SERVICE), nodes[0]!);
