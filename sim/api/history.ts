@@ -14,7 +14,8 @@ export const NEVER = Number.POSITIVE_INFINITY;
 const TRIES_MAX = 300_000;
 /**
  * Two bursts with unknown outcomes can interleave in millions of ways, and so use up the tries. A second search then
- * follows the caller's hint, and a third lets only this many of their steps take effect.
+ * follows the caller's hint, and a third lets only this many of their steps take effect. Many leases that may have
+ * expired also use up the tries, so a fourth search starts with the latest optional steps.
  */
 const FEW_GROUPED_STEPS = 6;
 
@@ -88,14 +89,16 @@ export function checkSteps(
   const byEnd = steps.toSorted((a, b) => (a.toMs === b.toMs ? a.fromMs - b.fromMs : a.toMs - b.toMs));
   if (search(initial, byEnd, steps.length)) return null;
   if (tries <= TRIES_MAX) return `the model cannot explain: ${furthestFailure.problem}`;
-  for (const [hint, groupedMax] of [
-    [isPromising, steps.length],
-    [mayEnter, FEW_GROUPED_STEPS],
+  const latestFirst = byEnd.toSorted((a, b) => (a.toMs === b.toMs ? b.fromMs - a.fromMs : a.toMs - b.toMs));
+  for (const [hint, groupedMax, order] of [
+    [isPromising, steps.length, byEnd],
+    [mayEnter, FEW_GROUPED_STEPS, byEnd],
+    [isPromising, steps.length, latestFirst],
   ] as const) {
     tries = 0;
     mayEnter = hint;
     deadEnds.clear();
-    if (search(initial, byEnd, groupedMax)) return null;
+    if (search(initial, order, groupedMax)) return null;
   }
   return `the model found no order in ${TRIES_MAX} tries: ${furthestFailure.problem}`;
 }

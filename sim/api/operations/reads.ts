@@ -124,7 +124,7 @@ async function ttl(user: User, key: string): Promise<void> {
 export async function watch(user: User): Promise<void> {
   const { prng, workload } = user;
   const prefix = prng.pick(PREFIXES);
-  let hasGap = false;
+  let changesBeforeGap = Number.POSITIVE_INFINITY;
   const since = prng.pick([
     0,
     workload.lastSeenEntries.get(workload.drawKey())?.revision ?? 0,
@@ -136,7 +136,7 @@ export async function watch(user: User): Promise<void> {
   const options = {
     ...startOptions,
     ...user.maybe(0.5, { onOutage: () => {} }),
-    onGap: () => (hasGap = true),
+    onGap: () => (changesBeforeGap = observedChanges.length),
     signal: user.abortAfter(prng.pick([30, 30, 300, 1_500])),
   };
   const observedChanges: KvChange[] = [];
@@ -152,12 +152,18 @@ export async function watch(user: User): Promise<void> {
       : startOptions.initial === true
         ? 0
         : (observedChanges[0]?.revision ?? 0);
+  const hasGap = Number.isFinite(changesBeforeGap);
   const mayBeComplete = 'since' in startOptions && startOptions.keys === undefined && !hasGap && !latest;
-  if (observedChanges.length > 0)
+  // After `onGap`, the watch starts over with all current keys.
+  const parts = [
+    { changes: observedChanges.slice(0, changesBeforeGap), start: first },
+    { changes: observedChanges.slice(changesBeforeGap), start: 0 },
+  ];
+  for (const { changes, start } of parts.filter((part) => part.changes.length > 0))
     user.observe(call, (model) =>
-      watchProblem(model, observedChanges, {
+      watchProblem(model, changes, {
         prefix,
-        since: latest ? Number.POSITIVE_INFINITY : first,
+        since: latest ? Number.POSITIVE_INFINITY : start,
         mayBeComplete,
         isLatest: Boolean(latest),
       }),

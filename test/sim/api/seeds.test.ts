@@ -78,6 +78,10 @@ test.serial('api simulation: a renewal does not protect a later lease of the sam
   t.is((await runApiSeed(2_080_175_009_193)).failure, null);
 });
 
+test.serial('api simulation: a watch may start over after a gap', async (t) => {
+  t.is((await runApiSeed(2_370_886_734_409)).failure, null);
+});
+
 const grant = (token: number, fromMs: number, toMs: number): Step => ({
   label: `grant ${token}`,
   fromMs,
