@@ -88,16 +88,15 @@ export class UnitRun implements ManagedRun {
     await this.#armed;
     // On a standby, the starts that the guard skips can exhaust the limit of a socket.
     const triggers = await Promise.all(unitList(unit.state.TriggeredBy).map(readUnitState));
-    const failed = [unit.state, ...triggers].flatMap(({ Id, ActiveState }) =>
-      ActiveState === 'failed' ? Id : [],
-    );
+    const failed = triggers.flatMap(({ Id, ActiveState }) => (ActiveState === 'failed' ? Id : []));
     // This also resets the limit on starts. It fails if systemd has unloaded the unit.
     await systemctl('reset-failed', '--', unit.id, ...failed).catch(() => {});
     timer.check();
     timer.due.throwIfAborted();
     unit.lease.grant();
     this.isStarted = true;
-    await systemctl('start', '--no-block', '--', unit.id, ...failed);
+    // systemd refuses to start a socket whose service already runs.
+    await systemctl('start', '--no-block', '--', ...failed, unit.id);
     const exitCode = await this.#follow(unit);
     report(
       `${unit.id} has ${exitCode === EXIT.fine ? 'stopped' : 'failed'}. For the cause, run: journalctl -u ${unit.id}`,
