@@ -24,7 +24,8 @@ const FILES = {
   'app.service': `[Unit]\nStartLimitIntervalSec=0\n[Service]\nUser=pi\nRestart=always\nRestartSec=1s\nKillMode=process
 TimeoutStopSec=infinity\nExecStart=/bin/sh -c "[ ! -e /run/fails ] || exit 7; setsid lingering & exec stubborn 1d"
 ExecStop=/bin/sh -c "[ ! -e /run/hangs ] || sleep 1d"\n[Install]\nWantedBy=multi-user.target\nAlias=nickname.service`,
-  'app.socket': '[Socket]\nListenStream=7950\nTriggerLimitIntervalSec=1min\nTriggerLimitBurst=3\n[Install]\nWantedBy=sockets.target',
+  'app.socket':
+    '[Socket]\nListenStream=7950\nTriggerLimitIntervalSec=1min\nTriggerLimitBurst=3\n[Install]\nWantedBy=sockets.target',
   'app.timer': '[Timer]\nOnActiveSec=0\nAccuracySec=1us',
   'dependent.service':
     '[Unit]\nRequires=app.service\nAfter=app.service\n[Service]\nType=oneshot\nRemainAfterExit=yes\nExecStart=true\nExecStop=/bin/sh -c "while [ -e /run/waits ]; do sleep 0.2; done"',
