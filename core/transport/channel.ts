@@ -155,7 +155,16 @@ export class Channel {
 
   /** Updates the fragment size to what the route currently carries. */
   #resize(): void {
-    this.#sender.resize(this.#route.fragmentBytesMax - FRAGMENT_FRAME_OVERHEAD, this.#host.clock.now());
+    const partBytesMax = this.#route.fragmentBytesMax - FRAGMENT_FRAME_OVERHEAD;
+    this.#abandon(this.#sender.resize(partBytesMax, this.#host.clock.now()));
+  }
+
+  #abandon(messages: readonly Outgoing[]): void {
+    for (const outgoing of messages) {
+      this.#dequeue(outgoing.message.length);
+      countDropped(this.#host.counters, 'unreachable');
+      outgoing.onSettled?.(false);
+    }
   }
 
   /**
@@ -183,7 +192,7 @@ export class Channel {
     this.#route.move(to);
     // The process at the old address knows the ids of the messages in flight, and could acknowledge them to validate a
     // spoofed address. So the transfers restart under new ids.
-    if (!this.#route.isValidated) this.#sender.restart(() => true, this.#host.clock.now());
+    if (!this.#route.isValidated) this.#abandon(this.#sender.restart(() => true, this.#host.clock.now()));
     this.#resize();
   }
 
@@ -473,17 +482,13 @@ export class Channel {
   #scheduleRetransmit(): void {
     const { deadline } = this.#sender;
     if (deadline === null || (this.#resendTimer !== null && this.#resendAt <= deadline)) return;
-    const { clock, counters } = this.#host;
+    const { clock } = this.#host;
     // The deadline can become seconds earlier, for example when the first round trip is measured or an outage ends.
     this.#resendTimer?.cancel();
     this.#resendAt = deadline;
     this.#resendTimer = clock.after(Math.max(0, deadline - clock.now()), () => {
       this.#resendTimer = null;
-      for (const outgoing of this.#sender.expire(clock.now())) {
-        this.#dequeue(outgoing.message.length);
-        countDropped(counters, 'unreachable');
-        outgoing.onSettled?.(false);
-      }
+      this.#abandon(this.#sender.expire(clock.now()));
       if (this.#sender.timeouts >= SHRINK_AFTER_TIMEOUTS && this.#route.path.shrink()) this.#resize();
       this.flush();
     });

@@ -54,6 +54,7 @@ import type {
   IsWanted,
   KeyClass,
   LinkCounters,
+  MayRepeat,
   OnFound,
   OnSettled,
   PathInfo,
@@ -222,9 +223,9 @@ class DatagramEndpoint implements Endpoint {
 
   // --- sending -------------------------------------------------------------------------------------------------------
 
-  send(to: Address, message: Uint8Array, onSettled?: OnSettled): boolean {
+  send(to: Address, message: Uint8Array, onSettled?: OnSettled, mayRepeat?: MayRepeat): boolean {
     if (!this.#sendable(message)) return false;
-    const sent = this.#destinations.send({ message, to, onSettled: onSettled ?? null }, to);
+    const sent = this.#destinations.send({ message, to, onSettled: onSettled ?? null, mayRepeat }, to);
     if (sent) this.counters.messagesSent++;
     return sent;
   }

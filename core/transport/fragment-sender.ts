@@ -197,22 +197,30 @@ export class FragmentSender {
     };
   }
 
-  /** Sets the maximum fragment size. Transfers with larger fragments restart. */
-  resize(partBytesMax: number, nowMs: number): void {
+  /** Sets the maximum fragment size. Transfers with larger fragments `restart`. */
+  resize(partBytesMax: number, nowMs: number): readonly Outgoing[] {
     this.#partBytesMax = partBytesMax;
-    this.restart(({ shape }) => shape.partBytes > partBytesMax, nowMs);
+    return this.restart(({ shape }) => shape.partBytes > partBytesMax, nowMs);
   }
 
-  /** Restarts transfers under new ids. Fragments that have already arrived are sent again. */
-  restart(predicate: (transfer: Pick<Delivered, 'shape'>) => boolean, nowMs: number): void {
+  /**
+   * Restarts transfers under new ids. Fragments that have already arrived are sent again. Returns the messages that are
+   * dropped instead, because they must not arrive twice.
+   */
+  restart(predicate: (transfer: Pick<Delivered, 'shape'>) => boolean, nowMs: number): readonly Outgoing[] {
     const outdated = new Set(this.#active.filter(predicate));
-    if (outdated.size === 0) return;
+    if (outdated.size === 0) return [];
+    const dropped = [...outdated].filter(
+      ({ nextUnsent, shape, mayRepeat }) => nextUnsent >= shape.count && mayRepeat?.() === false,
+    );
     for (const transfer of outdated) this.#flight.remove(transfer, true);
+    for (const transfer of dropped) this.#remove(transfer, nowMs);
     this.#active = this.#active.map((transfer) =>
       outdated.has(transfer)
         ? { ...this.#createTransfer(transfer, nowMs), lastAckAt: transfer.lastAckAt }
         : transfer,
     );
+    return dropped;
   }
 
   /** Whether a message with this id is in flight. */

@@ -15,6 +15,12 @@ export type Address = string;
 export type OnSettled = (isDelivered: boolean) => void;
 
 /**
+ * Called before a fragmented message that may already have arrived is sent again under a new id, so that it could be
+ * delivered twice. If it returns false, the endpoint drops the message instead.
+ */
+export type MayRepeat = () => boolean;
+
+/**
  * `isNewBoot`: the server's boot id has changed. `isOtherCluster`: it belongs to a different cluster than the servers
  * that replied to this client before.
  */
@@ -108,7 +114,7 @@ export interface Endpoint {
    * - True: every fragment was acknowledged. A message that fits one datagram reports true immediately.
    * - False: the endpoint dropped the message.
    */
-  send(to: Address, message: Uint8Array, onSettled?: OnSettled): boolean;
+  send(to: Address, message: Uint8Array, onSettled?: OnSettled, mayRepeat?: MayRepeat): boolean;
   /** Sends a message to a remote that has sent one. Works like `send`, but never starts a handshake. */
   reply(to: Remote, message: Uint8Array, onSettled?: OnSettled): boolean;
   /** Sends the queued messages now instead of at the end of the event loop turn. Call it when no more will follow. */

@@ -83,7 +83,7 @@ export class Reassembly {
     const shape = claimedGeometry(fragment);
     if (shape === null) return { type: 'refused' };
     const { id } = fragment;
-    // The message was delivered before. A second delivery would do no harm, but the receiver would do its work twice.
+    // The message was delivered before. A server could execute a second copy of a request that it has refused.
     if (this.#finished.has(id)) return { type: 'kept' };
     const existing = this.#assemblies.get(id);
     let assembly = existing?.assembly;

@@ -4,13 +4,14 @@
 
 import { acknowledges, type Geometry } from '../wire/fragment.ts';
 import { ACK_BITMAP_BYTES, type FragmentAck } from '../wire/frame.ts';
-import type { Address, OnSettled } from './interface.ts';
+import type { Address, MayRepeat, OnSettled } from './interface.ts';
 
 /** A message to send. If `to` is null, it goes to the remote's current address. */
 export interface Outgoing {
   readonly message: Uint8Array;
   readonly to: Address | null;
   readonly onSettled: OnSettled | null;
+  readonly mayRepeat?: MayRepeat | undefined;
 }
 
 const UNSENT = 0;

@@ -14,6 +14,7 @@ import {
   TRANSFER_STALL_MS,
 } from '#core/base/limits.ts';
 import { Prng } from '#core/base/prng.ts';
+import { allowRepeat, type Transmission, Transmissions } from '#core/client/request/transmissions.ts';
 import { FragmentSender } from '#core/transport/fragment-sender.ts';
 import type { Outgoing } from '#core/transport/transfer.ts';
 import { fullAcknowledgement } from '#core/wire/fragment.ts';
@@ -335,4 +336,26 @@ test('FragmentSender.acknowledge: ignores an unknown message, fragments that wer
   t.deepEqual(subject.acknowledge(below(1, 16), 2), []);
   t.is(subject.window, window);
   t.is(subject.next(3)?.fragment.index, 16);
+});
+
+/** Sends the first window of a request, and then restarts it in smaller fragments. A server refuses it. */
+function restartRequest(parts: number, refusal: 'before' | 'after') {
+  const attempt = { isRefused: refusal === 'before', isRepeated: false } as Transmission;
+  const attempts = new Transmissions();
+  attempts.add(attempt);
+  const subject = sender();
+  subject.add({ ...outgoing(parts), mayRepeat: () => allowRepeat(attempt) }, 0);
+  drain(subject, 0);
+  const dropped = subject.resize(PART - 100, 1).length;
+  attempt.isRefused = true;
+  return { dropped, isSentAgain: drain(subject, 1).length > 0, isIndefinite: attempts.isIndefinite };
+}
+
+test('FragmentSender: drops a refused request instead of restarting it', (t) => {
+  t.deepEqual(restartRequest(4, 'before'), { dropped: 1, isSentAgain: false, isIndefinite: false });
+});
+
+test('FragmentSender: a restart leaves a request in doubt only if its first copy can be complete', (t) => {
+  t.deepEqual(restartRequest(4, 'after'), { dropped: 0, isSentAgain: true, isIndefinite: true });
+  t.deepEqual(restartRequest(100, 'after'), { dropped: 0, isSentAgain: true, isIndefinite: false });
 });

@@ -31,7 +31,7 @@ import {
   RetryPolicy,
   type RetryPorts,
 } from './retry-policy.ts';
-import { type Transmission, Transmissions } from './transmissions.ts';
+import { allowRepeat, type Transmission, Transmissions } from './transmissions.ts';
 
 export type { Outcome } from './outcome.ts';
 
@@ -343,11 +343,12 @@ export class Exchange {
       deliveredAt: sentAt,
       isMeasured: false,
       isRefused: false,
+      isRepeated: false,
     };
     this.#attempts.add(transmission);
     if (message.length > DATAGRAM_BYTES_MAX) window.leave(this);
     if (this.#policy.awaitsLeader) this.#ports.search?.onSent(this.#policy.overdueMs(sentAt), sentAt);
-    const isSent = endpoint.send(to, message, (isDelivered) => {
+    const onSettled = (isDelivered: boolean): void => {
       if (transmission.isDelivered) return;
       transmission.isDelivered = isDelivered;
       transmission.deliveredAt = clock.now();
@@ -355,8 +356,8 @@ export class Exchange {
       if (isDelivered) this.#execute(this.#policy.onDelivered(transmission, backoffStep));
       // The transport has abandoned a stalled transfer, so its timeout need not run out.
       else if (clock.now() - transmission.sentAt >= TRANSFER_STALL_MS) this.#startTimer(0);
-    });
-    transmission.isRefused = !isSent;
+    };
+    transmission.isRefused = !endpoint.send(to, message, onSettled, () => allowRepeat(transmission));
     this.#execute(this.#policy.afterSend(transmission, backoffStep, message.length));
   }
 

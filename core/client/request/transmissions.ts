@@ -29,15 +29,26 @@ export interface Transmission {
   deliveredAt: number;
   /** True once it has given a round-trip sample. */
   isMeasured: boolean;
-  /** True if this attempt definitely did not start the request: a server refused it, or it was never sent. */
+  /** True if a server refused this attempt, or it was never sent. */
   isRefused: boolean;
+  /** True if the transport may deliver it twice. A refusal then covers only one of the copies. */
+  isRepeated: boolean;
+}
+
+const mayHaveStarted = ({ isRefused, isRepeated }: Transmission): boolean => !isRefused || isRepeated;
+
+/** Whether the transport may send an attempt again. After a refusal it must not, since the caller may rely on that. */
+export function allowRepeat(transmission: Transmission): boolean {
+  if (transmission.isRefused) return false;
+  transmission.isRepeated = true;
+  return true;
 }
 
 export class Transmissions {
   /** The newest attempts, and the number of the first one kept. */
   #newest: Transmission[] = [];
   #firstAttempt = 1;
-  /** True if an evicted attempt was not refused. */
+  /** True if an evicted attempt may have been started. */
   #isEvictedIndefinite = false;
 
   /** The number of attempts so far, which is also the number of the latest one. */
@@ -52,8 +63,8 @@ export class Transmissions {
   add(transmission: Transmission): void {
     this.#newest = pushed(this.#newest, transmission);
     if (this.#newest.length <= SENT_TIMES_KEPT) return;
-    const { isRefused } = this.#newest.shift() as Transmission;
-    this.#isEvictedIndefinite ||= !isRefused;
+    const evicted = this.#newest.shift() as Transmission;
+    this.#isEvictedIndefinite ||= mayHaveStarted(evicted);
     this.#firstAttempt++;
   }
 
@@ -64,6 +75,6 @@ export class Transmissions {
 
   /** True if any attempt may have been started. */
   get isIndefinite(): boolean {
-    return this.#isEvictedIndefinite || this.#newest.some(({ isRefused }) => !isRefused);
+    return this.#isEvictedIndefinite || this.#newest.some(mayHaveStarted);
   }
 }
