@@ -15,6 +15,7 @@
 
 import { assert } from '../base/assert.ts';
 import {
+  FINISHED_MESSAGES_REMEMBERED,
   FRAGMENT_BYTES_MIN,
   REASSEMBLY_BYTES_PER_SENDER,
   REASSEMBLY_MESSAGES_PER_SENDER,
@@ -63,6 +64,8 @@ const PROBE_FRAGMENTS = 2;
 const ACTIVE_TRANSFERS_MAX = 8;
 /** A message has stalled after this many RTOs without an acknowledgement, even if other messages make progress. */
 const STALLED_AFTER_RTOS = 4;
+/** This many messages, together with those in flight, can make a receiver forget that it has delivered an earlier one. */
+const OVERTAKEN_BY_MAX = FINISHED_MESSAGES_REMEMBERED - REASSEMBLY_MESSAGES_PER_SENDER;
 
 export class FragmentSender {
   #partBytesMax: number;
@@ -194,6 +197,7 @@ export class FragmentSender {
       lastAckAt: nowMs,
       awaitedSince: null,
       stalls: 0,
+      overtakenBy: 0,
     };
   }
 
@@ -285,7 +289,19 @@ export class FragmentSender {
     this.#unacknowledgedTimeouts = 0;
     if (transfer.unacknowledged > 0) return [];
     this.#remove(transfer, nowMs);
-    return [{ ...transfer, isNeverRetransmitted: transfer.transmissions === transfer.shape.count }];
+    const isNeverRetransmitted = transfer.transmissions === transfer.shape.count;
+    return [{ ...transfer, isNeverRetransmitted }, ...this.#finishOvertaken(nowMs)];
+  }
+
+  /** Ends the transfers that have arrived without an acknowledgement, before a retransmission delivers them again. */
+  #finishOvertaken(nowMs: number): Delivered[] {
+    for (const transfer of this.#active)
+      if (transfer.nextUnsent >= transfer.shape.count) transfer.overtakenBy++;
+    const finished = this.#active.filter(
+      ({ overtakenBy, mayRepeat }) => overtakenBy >= OVERTAKEN_BY_MAX && mayRepeat?.() === false,
+    );
+    for (const transfer of finished) this.#remove(transfer, nowMs);
+    return finished.map((transfer) => ({ ...transfer, isNeverRetransmitted: false }));
   }
 
   #arrived(transfer: Transfer, arrived: readonly SentFragment[], nowMs: number): void {

@@ -68,6 +68,8 @@ export interface Transfer extends Outgoing {
   awaitedSince: number | null;
   /** How often the transfer has stalled since `lastAckAt`. */
   stalls: number;
+  /** How many other messages were delivered since all its fragments were sent. */
+  overtakenBy: number;
 }
 
 /** How many fragments beyond its base an acknowledgement can cover. */
