@@ -64,8 +64,6 @@ const PROBE_FRAGMENTS = 2;
 const ACTIVE_TRANSFERS_MAX = 8;
 /** A message has stalled after this many RTOs without an acknowledgement, even if other messages make progress. */
 const STALLED_AFTER_RTOS = 4;
-/** This many messages, together with those in flight, can make a receiver forget that it has delivered an earlier one. */
-const OVERTAKEN_BY_MAX = FINISHED_MESSAGES_REMEMBERED - REASSEMBLY_MESSAGES_PER_SENDER;
 
 export class FragmentSender {
   #partBytesMax: number;
@@ -168,11 +166,20 @@ export class FragmentSender {
       const next = this.#waiting[0];
       if (next === undefined || this.#active.length >= countMax) return;
       if (this.#activeBytes + next.message.length > REASSEMBLY_BYTES_PER_SENDER) return;
+      if (this.#active.some((transfer) => this.#couldBeForgotten(transfer))) return;
       this.#waiting.shift();
       if (this.#active.length === 0) this.#timerStartedAt = nowMs;
       this.#activeBytes += next.message.length;
       this.#active.push(this.#createTransfer(next, nowMs));
     }
+  }
+
+  /**
+   * Whether one more message could make the receiver forget this one's id. If only the acknowledgement was lost, a
+   * retransmission would then deliver it again.
+   */
+  #couldBeForgotten({ mayRepeat, overtakenBy }: Transfer): boolean {
+    return mayRepeat !== undefined && overtakenBy + this.#active.length >= FINISHED_MESSAGES_REMEMBERED;
   }
 
   #createTransfer(outgoing: Outgoing, nowMs: number): Transfer {
@@ -289,19 +296,7 @@ export class FragmentSender {
     this.#unacknowledgedTimeouts = 0;
     if (transfer.unacknowledged > 0) return [];
     this.#remove(transfer, nowMs);
-    const isNeverRetransmitted = transfer.transmissions === transfer.shape.count;
-    return [{ ...transfer, isNeverRetransmitted }, ...this.#finishOvertaken(nowMs)];
-  }
-
-  /** Ends the transfers that have arrived without an acknowledgement, before a retransmission delivers them again. */
-  #finishOvertaken(nowMs: number): Delivered[] {
-    for (const transfer of this.#active)
-      if (transfer.nextUnsent >= transfer.shape.count) transfer.overtakenBy++;
-    const finished = this.#active.filter(
-      ({ overtakenBy, mayRepeat }) => overtakenBy >= OVERTAKEN_BY_MAX && mayRepeat?.() === false,
-    );
-    for (const transfer of finished) this.#remove(transfer, nowMs);
-    return finished.map((transfer) => ({ ...transfer, isNeverRetransmitted: false }));
+    return [{ ...transfer, isNeverRetransmitted: transfer.transmissions === transfer.shape.count }];
   }
 
   #arrived(transfer: Transfer, arrived: readonly SentFragment[], nowMs: number): void {
@@ -381,6 +376,7 @@ export class FragmentSender {
 
   #remove(transfer: Transfer, nowMs: number): void {
     this.#active = this.#active.filter((candidate) => candidate !== transfer);
+    for (const other of this.#active) if (other.nextUnsent >= other.shape.count) other.overtakenBy++;
     this.#flight.remove(transfer);
     this.#activeBytes -= transfer.shape.size;
     this.queuedBytes -= transfer.shape.size;

@@ -15,8 +15,9 @@ export type Address = string;
 export type OnSettled = (isDelivered: boolean) => void;
 
 /**
- * Called before a fragmented message could be delivered twice, because it restarts under a new id or the receiver may
- * forget its id. Return false if it is known to have arrived. The endpoint then stops sending it.
+ * Called before a fragmented message that may already have arrived is sent again under a new id, so that it could be
+ * delivered twice. If it returns false, the endpoint drops the message instead. For a message with this callback, the
+ * endpoint also holds back later ones that could make the receiver forget its id.
  */
 export type MayRepeat = () => boolean;
 

@@ -68,7 +68,7 @@ export interface Transfer extends Outgoing {
   awaitedSince: number | null;
   /** How often the transfer has stalled since `lastAckAt`. */
   stalls: number;
-  /** How many other messages were delivered since all its fragments were sent. */
+  /** How many other transfers have ended since all its fragments were sent. */
   overtakenBy: number;
 }
 

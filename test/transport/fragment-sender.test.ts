@@ -2,7 +2,6 @@
 
 import test from 'ava';
 import {
-  FINISHED_MESSAGES_REMEMBERED,
   FRAGMENT_WINDOW_MAX,
   FRAGMENT_WINDOW_MIN,
   FRAGMENT_WINDOW_START,
@@ -359,20 +358,4 @@ test('FragmentSender: drops a refused request instead of restarting it', (t) => 
 test('FragmentSender: a restart leaves a request in doubt only if its first copy can be complete', (t) => {
   t.deepEqual(restartRequest(4, 'after'), { dropped: 0, isSentAgain: true, isIndefinite: true });
   t.deepEqual(restartRequest(100, 'after'), { dropped: 0, isSentAgain: true, isIndefinite: false });
-});
-
-test('FragmentSender: a request whose id the receiver may forget ends if refused, or else is in doubt', (t) => {
-  for (const isRefused of [true, false]) {
-    const attempt = { isRefused, isRepeated: false } as Transmission;
-    const subject = sender();
-    subject.add({ ...outgoing(2), mayRepeat: () => allowRepeat(attempt) }, 0);
-    for (let count = 0; count < FINISHED_MESSAGES_REMEMBERED - REASSEMBLY_MESSAGES_PER_SENDER; count++) {
-      t.true(subject.has(1) && !attempt.isRepeated);
-      subject.add(outgoing(2), 0);
-      drain(subject, 0);
-      subject.acknowledge(below(count + 2, 2), 0);
-    }
-    t.is(subject.idle, isRefused);
-    t.is(attempt.isRepeated, !isRefused);
-  }
 });

@@ -160,3 +160,20 @@ test('Endpoint.onFirstFragment: if the receiver declines a message, the sender s
   t.true(client.endpoint.counters.bytesSent < 1.2 * MEBIBYTE);
   t.is(clock.timers, 0);
 });
+
+test('Endpoint.send: on a lossy link, each request of a burst arrives once, and none is left in doubt', (t) => {
+  const count = 1_000;
+  for (let seed = 0; seed < scale(60); seed++) {
+    const { clock, client, server } = pair({ seed, insecure: true, loss: 0.15, delayMs: [0.2, 0.2] });
+    let delivered = 0;
+    let inDoubt = 0;
+    const mayRepeat = () => {
+      inDoubt++;
+      return true;
+    };
+    for (let sent = 0; sent < count; sent++)
+      client.endpoint.send(server.address, new Uint8Array(2_000), () => delivered++, mayRepeat);
+    clock.advanceUntil(() => delivered === count, 60_000);
+    t.deepEqual({ received: server.received.length, inDoubt }, { received: count, inDoubt: 0 });
+  }
+});
