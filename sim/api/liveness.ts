@@ -2,6 +2,7 @@
 
 import { CLUSTER_VERSION } from '../../core/base/cluster-version.ts';
 import { RECORD_BYTES_MAX, RESERVE_BYTES_MAX, SPACE_CHECK_MS } from '../../core/base/limits.ts';
+import { diskCostBytes } from '../../core/server/replica/disk-admission.ts';
 import { convergedMembers, describeProgress, findDivergence } from '../checks/agreement.ts';
 import type { ServerProcess } from '../world/server-process.ts';
 import { acquireLease, Leases } from './operations/leases.ts';
@@ -59,6 +60,14 @@ export async function reuseLease(user: User): Promise<void> {
   await eventually(user, attempt, (call) => call.type === 'ok' && call.value.token !== null);
 }
 
+/** Whether the entries that a server has accepted, but not yet written, may need more space than its reserve has. */
+function hasBacklogBeyondReserve({ server }: ServerProcess): boolean {
+  if (server === null) return false;
+  const { log, durableIndex } = server.inside.raft;
+  const backlog = log.slice(Math.max(durableIndex, log.snapshotIndex) + 1, log.lastIndex + 1);
+  return backlog.reduce((bytes, { data }) => bytes + diskCostBytes(data.length), 0) > RESERVE_BYTES_MAX;
+}
+
 /** Checks that a new client can delete all data while the disks are full, so that the cluster accepts writes again. */
 export async function freeDisks(user: User): Promise<void> {
   const logs = await eventually(user, () => listLogs(user, {}));
@@ -70,6 +79,11 @@ export async function freeDisks(user: User): Promise<void> {
         .map(({ disk }) => ({ disk, bytes: disk.capacityBytes }))
     : [];
   for (const { disk } of disks) disk.capacityBytes = disk.usedBytes;
+  // Such a server may have to wait for free space, as the manual says, so the program returns it earlier.
+  const backlogged = user.workload.cluster.servers.filter(hasBacklogBeyondReserve).map(({ disk }) => disk);
+  for (const { disk, bytes } of disks)
+    if (backlogged.includes(disk))
+      void user.clock.pause(RECOVERY_MS_MAX / 2).then(() => (disk.capacityBytes = bytes));
   if (disks.length > 0) await user.clock.pause(2 * SPACE_CHECK_MS);
   for (const { name, count } of logs.type === 'ok' ? logs.value : [])
     await eventually(user, () => perform(user, isTrimming ? trimLog(name, count) : deleteLog(name)));

@@ -70,6 +70,10 @@ test.serial('api simulation: a follower with only its reserve left does not spoo
   t.is((await runApiSeed(1_053_867_810_351)).failure, null);
 });
 
+test.serial('api simulation: a server whose backlog exhausts its reserve resumes with space', async (t) => {
+  t.is((await runApiSeed(799_793_133_163)).failure, null);
+});
+
 test.serial('api simulation: the refusal of a write that arrives twice is not definite', async (t) => {
   t.is((await runApiSeed(504_039)).failure, null);
 });
