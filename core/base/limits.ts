@@ -195,10 +195,15 @@ export const REASSEMBLY_BYTES_PER_SENDER = 4 * MESSAGE_BYTES_MAX;
 export const REASSEMBLY_BYTES_TOTAL = 64 * 1_048_576;
 export const REASSEMBLY_MESSAGES_PER_SENDER = 64;
 /**
- * Finished messages that are remembered for each sender. So a late fragment is acknowledged and its message not
- * delivered again.
+ * The messages that may finish while a request is unacknowledged, including that request. Receivers up to 0.12.0
+ * remember no more than these.
  */
-export const FINISHED_MESSAGES_REMEMBERED = 2 * REASSEMBLY_MESSAGES_PER_SENDER;
+export const REQUEST_SPAN_MESSAGES_MAX = 2 * REASSEMBLY_MESSAGES_PER_SENDER;
+/**
+ * Finished messages that are remembered for each sender. So a late fragment is acknowledged and its message not
+ * delivered again. The margin is for reordering, and for restarted messages, which can finish under two ids.
+ */
+export const FINISHED_MESSAGES_REMEMBERED = 2 * REQUEST_SPAN_MESSAGES_MAX;
 /** The congestion window, in fragments in flight to one receiver: initial, minimum and maximum. */
 export const FRAGMENT_WINDOW_START = 16;
 export const FRAGMENT_WINDOW_MIN = 2;

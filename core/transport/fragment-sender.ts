@@ -15,10 +15,10 @@
 
 import { assert } from '../base/assert.ts';
 import {
-  FINISHED_MESSAGES_REMEMBERED,
   FRAGMENT_BYTES_MIN,
   REASSEMBLY_BYTES_PER_SENDER,
   REASSEMBLY_MESSAGES_PER_SENDER,
+  REQUEST_SPAN_MESSAGES_MAX,
   RESEND_MAX_MS,
   RESEND_MIN_MS,
   RESEND_START_MS,
@@ -179,7 +179,7 @@ export class FragmentSender {
    * retransmission would then deliver it again.
    */
   #couldBeForgotten({ mayRepeat, overtakenBy }: Transfer): boolean {
-    return mayRepeat !== undefined && overtakenBy + this.#active.length >= FINISHED_MESSAGES_REMEMBERED;
+    return mayRepeat !== undefined && overtakenBy + this.#active.length >= REQUEST_SPAN_MESSAGES_MAX;
   }
 
   #createTransfer(outgoing: Outgoing, nowMs: number): Transfer {

@@ -16,6 +16,7 @@ import {
 import { Prng } from '#core/base/prng.ts';
 import { allowRepeat, type Transmission, Transmissions } from '#core/client/request/transmissions.ts';
 import { FragmentSender } from '#core/transport/fragment-sender.ts';
+import { Budget, Reassembly } from '#core/transport/reassembly.ts';
 import type { Outgoing } from '#core/transport/transfer.ts';
 import { fullAcknowledgement } from '#core/wire/fragment.ts';
 import type { Fragment } from '#core/wire/frame.ts';
@@ -359,3 +360,36 @@ test('FragmentSender: a restart leaves a request in doubt only if its first copy
   t.deepEqual(restartRequest(4, 'after'), { dropped: 0, isSentAgain: true, isIndefinite: true });
   t.deepEqual(restartRequest(100, 'after'), { dropped: 0, isSentAgain: true, isIndefinite: false });
 });
+
+for (const hazard of ['another request restarts', 'later requests overtake the retransmission'] as const)
+  test(`FragmentSender: a request that is retransmitted in a burst arrives once if ${hazard}`, (t) => {
+    const subject = sender();
+    const receiver = new Reassembly(new Budget(REASSEMBLY_BYTES_PER_SENDER));
+    const delivered: number[] = [];
+    const receive = (fragment: Fragment) => {
+      if (receiver.receive(fragment, 0).type === 'whole') delivered.push(fragment.id);
+    };
+    const sendWhileFirstIsUnacknowledged = (nowMs: number) => {
+      for (let next = subject.next(nowMs); next !== null; next = subject.next(nowMs)) {
+        receive(next.fragment);
+        const ack = receiver.acknowledgement(next.fragment.id);
+        if (ack !== null && ack.id !== 1) subject.acknowledge(ack, nowMs);
+      }
+    };
+    subject.add({ ...outgoing(1.5), mayRepeat: () => t.fail('the request is in doubt') }, 0);
+    subject.add(outgoing(2), 0);
+    for (const fragment of drain(subject, 0)) receive(fragment);
+    if (hazard === 'another request restarts') subject.resize(PART - 100, 0);
+    else subject.acknowledge(below(2, 2), 0);
+    for (let count = 0; count < 200; count++) subject.add(outgoing(2), 0);
+    sendWhileFirstIsUnacknowledged(0);
+    subject.expire(RESEND_MAX_MS);
+    const retransmission = drain(subject, RESEND_MAX_MS);
+    t.like(retransmission, [{ id: 1 }, { id: 1 }]);
+    if (hazard === 'later requests overtake the retransmission') {
+      subject.acknowledge(below(1, 2), RESEND_MAX_MS);
+      sendWhileFirstIsUnacknowledged(RESEND_MAX_MS);
+    }
+    for (const fragment of retransmission) receive(fragment);
+    t.is(delivered.filter((id) => id === 1).length, 1);
+  });
