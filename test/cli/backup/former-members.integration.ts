@@ -33,8 +33,12 @@ test('commands work, and name the old cluster, while members that have missed a 
     'cluster-version',
     `backup ${file}`,
   ]) {
-    const { code, stderr } = await run(...line.split(' '));
-    t.is(code, 0, `${line}: ${stderr}`);
+    await eventually(async () => {
+      const { code, stderr } = await run(...line.split(' '));
+      // If n2 stalls, the client probes n1. It must then end its session, whose id may be another client's there.
+      if (code !== 0 && /session ended|different cluster responded/.test(stderr)) return false;
+      return t.is(code, 0, `${line}: ${stderr}`);
+    }, `${line} keeps its session`);
   }
 
   await cluster.launch(n3);
