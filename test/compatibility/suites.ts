@@ -45,6 +45,15 @@ const SINCE_0_11 = [
   'recipes/full-table.integration.ts',
 ];
 
+const SINCE_0_12 = [
+  ...SINCE_0_11,
+  ...named('cli', 'integration', 'folder/folder job/daemon-clients recipes/work undo'),
+  ...named('client', 'integration', 'recipes/queue/no-room testing watch-gap'),
+  ...named('gateway', 'integration', 'maximums queues token-limits'),
+  'lab/lab-queue.integration.ts',
+  'python/watches.integration.ts',
+];
+
 export const SUITES: Readonly<Record<ReleaseCommit, readonly string[]>> = {
   a7961ef: FIRST,
   f2b6ee89: [
@@ -59,12 +68,11 @@ export const SUITES: Readonly<Record<ReleaseCommit, readonly string[]>> = {
   c07638f2: SINCE_0_9,
   ba92ad20: SINCE_0_10,
   '3d35284f': SINCE_0_11,
-  b2578a75: [
-    ...SINCE_0_11,
-    ...named('cli', 'integration', 'folder/folder job/daemon-clients recipes/work undo'),
-    ...named('client', 'integration', 'recipes/queue/no-room testing watch-gap'),
-    ...named('gateway', 'integration', 'maximums queues token-limits'),
-    'lab/lab-queue.integration.ts',
-    'python/watches.integration.ts',
+  b2578a75: SINCE_0_12,
+  '588afec6': [
+    ...SINCE_0_12,
+    ...named('cli', 'integration', 'folder/history folder/rename recipes/work-results'),
+    ...named('cli/life-cycle', 'integration', 'life-cycle move'),
+    'client/recipes/queue/large-batches.integration.ts',
   ],
 };
