@@ -6,8 +6,10 @@ import type { Events } from '../world/events.ts';
 const WAIT_MS_MAX = { idleWorker: 5_000, freeSlot: 13_000 };
 /** A delay passes on a server's clock, which may be fast. */
 const DRIFT = 0.99;
-/** A worker that has only failed, this often, is meant to hold back. */
-const FAILURES_MAX = 3;
+/** The first and the longest wait of a worker that may be broken, before it retries a job that another has not tried. */
+const PROBE_MS = { min: 10_000, max: 600_000 };
+/** A job that starts just after a failure may have been claimed before it. */
+const REORDERING_MS = 50;
 
 interface Settings {
   readonly retryDelayMs: number;
@@ -21,11 +23,16 @@ interface World {
 
 export interface WatchedWorker {
   readonly concurrency: number;
-  readonly running: Set<number>;
+  /** The start of each running job, by its offset. */
+  readonly running: Map<number, number>;
+  /** When each job last failed on it. */
+  readonly failedAt: Map<number, number>;
   /** When it last started or ended a job. */
   changedAt: number;
-  failures: number;
-  hasSucceeded: boolean;
+  /** The latest start of a job that has succeeded. */
+  healthyAt: number;
+  /** How often it has retried its own failures since its last success. */
+  retries: number;
 }
 
 export class QueueFairness {
@@ -39,6 +46,7 @@ export class QueueFairness {
   readonly #failing = new Map<number, number>();
   /** When the locks of the last worker that crashed have expired. */
   #recoveredAt = 0;
+  #committedAt = 0;
 
   constructor(world: World, jobs: number, settings: Settings) {
     this.#world = world;
@@ -53,10 +61,11 @@ export class QueueFairness {
   onJoined(concurrency: number): WatchedWorker {
     const worker = {
       concurrency,
-      running: new Set<number>(),
+      running: new Map<number, number>(),
+      failedAt: new Map<number, number>(),
       changedAt: this.#now,
-      failures: 0,
-      hasSucceeded: false,
+      healthyAt: 0,
+      retries: 0,
     };
     this.#workers.add(worker);
     return worker;
@@ -69,7 +78,8 @@ export class QueueFairness {
     this.#dueAt.delete(offset);
     this.#failing.delete(offset);
     this.#attempts.set(offset, attempt);
-    worker.running.add(offset);
+    worker.running.set(offset, this.#now);
+    if (worker.failedAt.has(offset)) worker.retries += 1;
     worker.changedAt = this.#now;
   }
 
@@ -83,13 +93,15 @@ export class QueueFairness {
     if (!isParked && dueAt !== undefined) this.#dueAt.set(offset, dueAt);
     if (!worker.running.delete(offset)) return;
     worker.changedAt = this.#now;
-    worker.failures += 1;
+    worker.failedAt.set(offset, this.#now);
   }
 
   onCommitted(worker: WatchedWorker, offset: number): void {
+    worker.healthyAt = Math.max(worker.healthyAt, worker.running.get(offset) ?? 0);
     worker.running.delete(offset);
     worker.changedAt = this.#now;
-    worker.hasSucceeded = true;
+    worker.retries = 0;
+    this.#committedAt = this.#now;
   }
 
   onCrashed(worker: WatchedWorker): void {
@@ -102,15 +114,23 @@ export class QueueFairness {
     const workers = [...this.#workers];
     const isRunning = (offset: number): boolean => workers.some(({ running }) => running.has(offset));
     const lost = [...this.#attempts.keys()].filter((offset) => wasLost(offset) && !isRunning(offset));
-    for (const { running, concurrency, changedAt, failures, hasSucceeded } of workers) {
-      if (running.size >= concurrency || [...running].some(wasSuspect)) continue;
-      if (!hasSucceeded && failures >= FAILURES_MAX) continue;
+    for (const worker of workers) {
+      const { running, concurrency, changedAt } = worker;
+      if (running.size >= concurrency || [...running.keys()].some(wasSuspect)) continue;
       const isIdle = running.size === 0;
       for (const offset of [...this.#dueAt.keys(), ...lost]) {
-        const waitedMs = this.#now - Math.max(this.#dueAt.get(offset) ?? 0, changedAt, this.#recoveredAt);
+        const dueAt = Math.max(this.#dueAt.get(offset) ?? 0, changedAt, this.#recoveredAt);
+        const waitedMs = this.#now - this.#admittedAt(worker, offset, dueAt);
         if (waitedMs > WAIT_MS_MAX[isIdle ? 'idleWorker' : 'freeSlot'] && (isIdle || !wasLost(offset)))
           this.#world.fail(`job ${offset} has been due for ${Math.round(waitedMs)} ms beside a free worker`);
       }
     }
+  }
+
+  /** A worker that has had no success since it failed a job leaves it to those that have not tried it, for a time. */
+  #admittedAt({ failedAt, healthyAt, retries }: WatchedWorker, offset: number, dueAt: number): number {
+    const mayBeBroken = healthyAt <= (failedAt.get(offset) ?? Number.NEGATIVE_INFINITY) + REORDERING_MS;
+    if (!mayBeBroken || [...this.#workers].every((other) => other.failedAt.has(offset))) return dueAt;
+    return Math.max(dueAt, this.#committedAt) + Math.min(PROBE_MS.max, PROBE_MS.min * 2 ** retries);
   }
 }

@@ -1,9 +1,11 @@
 /** Decides, for one view of a queue, which jobs are due, and which worker may take which. */
 
-import type { OpenJob, QueueView } from './layout.ts';
+import { FAILURES_BEFORE_THROTTLE, streakOf, THROTTLE_INTERVAL_MS } from './failure-streak.ts';
+import { type FailureStreak, isUnstarted, type OpenJob, type QueueView } from './layout.ts';
 import type { QueueMemory } from './memory.ts';
 import { RESERVATION_MS, reservationsOf } from './reservations.ts';
 import { isolationMs, isSuspect } from './suspects.ts';
+import { PREFERENCE_MS } from './worker-health.ts';
 
 /** No new job is started while this many wait for their retry. That bounds the queue's keys, which each turn reads. */
 export const DELAYED_JOBS_MAX = 1_000;
@@ -15,16 +17,19 @@ export class Admission {
   /** The waiting jobs that are neither delayed nor reserved. */
   readonly due: readonly OpenJob[];
   readonly reservations: ReturnType<typeof reservationsOf>;
+  readonly streak: FailureStreak;
   /** The earliest time at which one of the decisions so far would change by itself. */
   changesAtMs = Number.POSITIVE_INFINITY;
   readonly #memory: QueueMemory;
   readonly #nowMs: number;
   readonly #delayedCount: number;
-  /** The failing workers to which the plan gives a job that they have failed. Each gets only one. */
+  /** The workers to which the plan gives a job that they have failed, without a success since. Each gets only one. */
   readonly #probing = new Set<number>();
+  #hasPlannedStart = false;
 
-  constructor(view: QueueView, memory: QueueMemory, nowMs: number) {
+  constructor(view: QueueView, memory: QueueMemory, nowMs: number, hasSingleAttempt: boolean) {
     this.view = view;
+    this.streak = streakOf(view, hasSingleAttempt);
     this.#memory = memory;
     this.#nowMs = nowMs;
     this.reservations = reservationsOf(view);
@@ -43,18 +48,31 @@ export class Admission {
     return this.due.length > 0 || this.reservations.size > 0;
   }
 
+  get isThrottled(): boolean {
+    return this.streak.failures >= FAILURES_BEFORE_THROTTLE;
+  }
+
+  /** Whether the throttle allows a further first attempt. */
+  get admitsStart(): boolean {
+    if (!this.isThrottled) return true;
+    return !this.#hasPlannedStart && this.#hasPassed(this.#memory.startedAtMs + THROTTLE_INTERVAL_MS);
+  }
+
   hasOpenWorkFor(token: number): boolean {
+    if (this.isHeld(token)) return false;
     return (
-      !this.isHeld(token) && (this.reservations.size > 0 || this.due.some((job) => this.admits(token, job)))
+      (this.reservations.size > 0 && this.admitsStart) || this.due.some((job) => this.admits(token, job))
     );
   }
 
   admits(token: number, job: OpenJob): boolean {
+    if (isUnstarted(job) && !this.admitsStart) return false;
     return this.#mayRetry(token, job) && (!isSuspect(job) || this.#runningOn(token).length === 0);
   }
 
   /** Whether the worker may start a job that has no key yet. */
   admitsNew(token: number): boolean {
+    if (!this.admitsStart) return false;
     return this.#delayedCount + this.due.filter((job) => !this.admits(token, job)).length < DELAYED_JOBS_MAX;
   }
 
@@ -84,9 +102,12 @@ export class Admission {
     return hasLeft || this.#nowMs >= this.#memory.seenAtMs(first) + RESERVATION_MS;
   }
 
-  onPlanned(token: number, job: OpenJob): void {
+  /** `job` is null if it has no key yet. */
+  onPlanned(token: number, job: OpenJob | null): void {
+    this.#hasPlannedStart ||= job === null || isUnstarted(job);
+    if (job === null) return;
     const worker = this.#memory.worker(token);
-    if (worker.health.isFailing && this.#prefersAnother(token, job)) this.#probing.add(token);
+    if (this.#prefersAnother(token, job) && !worker.health.hasRecoveredFrom(job)) this.#probing.add(token);
     if (isSuspect(job)) worker.forgetReservations();
   }
 
@@ -100,9 +121,10 @@ export class Admission {
 
   #mayRetry(token: number, job: OpenJob): boolean {
     if (!this.#prefersAnother(token, job)) return true;
-    if (this.#probing.has(token)) return false;
-    const memory = this.#memory;
-    return this.#hasPassed(memory.worker(token).health.retryAtMs(this.#dueAtMs(job), memory.progressAtMs));
+    const { health } = this.#memory.worker(token);
+    const dueAtMs = this.#dueAtMs(job);
+    if (health.hasRecoveredFrom(job)) return this.#hasPassed(dueAtMs + PREFERENCE_MS);
+    return !this.#probing.has(token) && this.#hasPassed(health.probeAtMs(dueAtMs, this.#memory.progressAtMs));
   }
 
   #prefersAnother(token: number, { value: { failedOn } }: OpenJob): boolean {

@@ -212,7 +212,7 @@ export class Dispatcher {
       const { view, admission, requests } = await this.#read();
       workers = view.workers.size;
       const mayEnd = requests.some(({ isExpired, follow, confirm }) => isExpired || !follow || confirm);
-      if (mayEnd && !(await this.#hasUnclaimed(view))) this.#answerIdle(admission, requests);
+      if (mayEnd && !(await this.#hasUnclaimed(view))) this.#answerIdle(admission, requests, true);
       if (!signal.aborted) await this.#changes.wait(view, null);
     }
   }
@@ -233,7 +233,7 @@ export class Dispatcher {
       for (const { claimant } of unconfirmed) claimant.answer({ type: 'timeout' });
       if (unconfirmed.length > 0) return 'idle';
       if (!plan.isEmpty) return this.#commit(admission, plan, lock);
-      this.#answerIdle(admission, requests);
+      this.#answerIdle(admission, requests, plan.wantsRecords);
       if (!plan.wantsRecords) cursor = null;
     } else if (!this.#isUsed || admission.hasOpenWork || (await this.#hasUnclaimed(view))) {
       this.#stopLingering();
@@ -264,7 +264,8 @@ export class Dispatcher {
       else if (view.position === null) request.fail(noSuchQueue(this.#queue));
       else if (job !== undefined && !(await this.#redeliver(request, view, job))) return this.#read();
     }
-    const admission = new Admission(view, this.memory, this.#queue.client.clock.now());
+    const hasSingleAttempt = arrived.some(({ attempts }) => attempts === 1);
+    const admission = new Admission(view, this.memory, this.#queue.client.clock.now(), hasSingleAttempt);
     return { view, admission, requests: arrived.filter((request) => this.#requests.has(request)) };
   }
 
@@ -292,10 +293,11 @@ export class Dispatcher {
     return low < high || state !== 'ok';
   }
 
-  /** Call this if the queue has no unclaimed record or retry for these requests. */
-  #answerIdle(admission: Admission, requests: readonly Pending[]): void {
+  /** Call this if the queue has no unclaimed record or retry for these requests. With `isAtEnd`, it has none at all. */
+  #answerIdle(admission: Admission, requests: readonly Pending[], isAtEnd: boolean): void {
+    const isDrained = isAtEnd && admission.view.jobs.length === 0;
     for (const request of requests) {
-      if (!request.follow && admission.view.jobs.length === 0) request.answer({ type: 'drained' });
+      if (!request.follow && isDrained) request.answer({ type: 'drained' });
       else if ((request.isExpired || request.confirm) && !admission.hasOpenWorkFor(request.token)) {
         if (request.isExpired) request.answer({ type: 'timeout' });
         else request.needsConfirmation = true;
@@ -307,9 +309,10 @@ export class Dispatcher {
     const queue = this.#queue;
     const { view } = admission;
     const { claims, parked } = plan;
+    const plannedAtMs = queue.client.clock.now();
     if (parked.length > 0) await ensureParkedLog(queue);
     if (claims.some(({ claimant }) => !this.#requests.has(claimant))) return 'over';
-    const value = JSON.stringify(plan.position);
+    const value = JSON.stringify({ ...plan.position, streak: admission.streak });
     const position = { put: `${queue.prefix}position`, value, ifRevision: view.revisionOf('position') };
     const [reporter] = this.#requests;
     // After a pause of this process, the worker may have lost its lock since the view, and could not start the jobs.
@@ -328,7 +331,9 @@ export class Dispatcher {
       for (const { claimant, record, attempt, write, reserved, ...id } of claims) {
         const worker = this.memory.worker(claimant.token);
         worker.name = view.workers.get(claimant.token) ?? '';
-        worker.slot(claimant.slot).reserved = reserved.map((job) => ({
+        const slot = worker.slot(claimant.slot);
+        slot.logSeenAtMs = plannedAtMs;
+        slot.reserved = reserved.map((job) => ({
           ...job,
           revision: revisionOf(job.write),
         }));

@@ -56,6 +56,16 @@ export interface QueuePosition extends Position {
   readonly retryAt: number;
   /** The first job of its generation. No worker has run the earlier records. Release 0.12.0 does not set it. */
   readonly first?: JobId;
+  /** Releases up to 0.13.0 copy it unchanged. */
+  readonly streak?: FailureStreak;
+}
+
+/** The first attempts that have failed since the queue's last success. */
+export interface FailureStreak {
+  readonly failures: number;
+  /** The `completedCount` and the revision of the view in which they were counted. */
+  readonly completed: number;
+  readonly revision: number;
 }
 
 /** The key `retries`. Only the holder of the lock `parked` writes it, so a request does not conflict with claims. */
@@ -93,6 +103,8 @@ export interface JobValue {
   readonly excused?: number | undefined;
   /** The retry delay, if the table had no room for its key. Each client counts it from when it first sees this value. */
   readonly delayMs?: number;
+  /** The retry delay, from a failed first attempt until the next claim. */
+  readonly firstDelayMs?: number | undefined;
 }
 
 export interface OpenJob extends JobId {
@@ -196,6 +208,13 @@ export function viewOf({ prefix, action }: Queue, snapshot: KvSnapshot): QueueVi
 /** A number that increases by one for each job that is completed or dropped. */
 export const completedCount = ({ position, jobs, parked, pendingRetries }: QueueView): number =>
   parseCursor(position?.cursor ?? '').offset - jobs.length - parked - pendingRetries;
+
+/** Whether a job has a key but no attempt yet, as a reserved one does. */
+export const isUnstarted = ({ value }: OpenJob): boolean => value.attempts === 0;
+
+/** A number that increases by one for each first attempt. */
+export const startedCount = ({ position, jobs }: QueueView): number =>
+  parseCursor(position?.cursor ?? '').offset + (position?.retried ?? 0) - jobs.filter(isUnstarted).length;
 
 export async function readView(queue: Queue, signal?: AbortSignal): Promise<QueueView> {
   return viewOf(queue, await queue.client.kv.snapshot(queue.prefix, { signal }));

@@ -5,7 +5,7 @@
  * Invariant: all of it may be lost at any time. That costs a turn or restarts a wait, and never affects a result.
  */
 
-import { completedCount, type OpenJob, type QueueView, WORKERS_MAX } from './layout.ts';
+import { completedCount, type OpenJob, type QueueView, startedCount, WORKERS_MAX } from './layout.ts';
 import { SlotMemory } from './reservations.ts';
 import { WorkerHealth } from './worker-health.ts';
 
@@ -40,10 +40,13 @@ const versionOf = ({ offset, revision }: OpenJob): string => `${offset}.${revisi
 export class QueueMemory {
   /** When the client last saw that a job had been completed. */
   progressAtMs = 0;
+  /** When it last saw that a new job had been started. */
+  startedAtMs = Number.NEGATIVE_INFINITY;
   /** The number of the queue's workers in the last view. */
   workerCount: number | null = null;
   readonly #workers = new Map<number, WorkerMemory>();
   #completed: number | null = null;
+  #started: number | null = null;
   #seenAtMs = new Map<string, number>();
 
   worker(token: number): WorkerMemory {
@@ -65,6 +68,9 @@ export class QueueMemory {
     const completed = completedCount(view);
     if (completed !== this.#completed) this.progressAtMs = nowMs;
     this.#completed = completed;
+    const started = startedCount(view);
+    if (started !== (this.#started ?? started)) this.startedAtMs = nowMs;
+    this.#started = started;
     this.#seenAtMs = new Map(timed.map(versionOf).map((id) => [id, this.#seenAtMs.get(id) ?? nowMs]));
   }
 

@@ -111,7 +111,7 @@ export class ClaimPlan<C extends Claimant> {
     this.#free = ofWorkers(claimants, (token) => !admission.isHeld(token));
     this.#room = Math.min(this.#free.length, isNearlyFull ? 1 : JOBS_PER_TURN_MAX);
     const wanted = this.#free.reduce((sum, claimant) => sum + claimant.wanted, 0);
-    this.#reservable = isNearlyFull ? 0 : Math.min(wanted, BATCH_WRITES_MAX);
+    this.#reservable = isNearlyFull || admission.isThrottled ? 0 : Math.min(wanted, BATCH_WRITES_MAX);
     this.position = this.#view.position as QueuePosition;
   }
 
@@ -165,7 +165,7 @@ export class ClaimPlan<C extends Claimant> {
     this.#free = mayStart;
     await this.#addRetries();
     if (hasPlacedAll) this.#addNew(records);
-    if (taken.length > 0) this.#free.push(...mayNotStart);
+    if (taken.length > 0 && admission.admitsStart) this.#free.push(...mayNotStart);
     for (const job of taken) if (!this.#isFull) await this.#addOpen(job);
   }
 
@@ -197,7 +197,7 @@ export class ClaimPlan<C extends Claimant> {
   async #addReserved(jobs: readonly OpenJob[]): Promise<boolean> {
     let page: LogRecord[] = [];
     for (const [at, job] of jobs.entries()) {
-      if (this.#isFull && this.#reserver === undefined) return false;
+      if (!this.#canStart && this.#reserver === undefined) return false;
       if (page.length === 0) {
         const next = jobs.slice(at, at + RESERVED_PER_SLOT_MAX);
         const adjacent = next.filter(({ offset }, index) => offset === job.offset + index).length;
@@ -218,7 +218,7 @@ export class ClaimPlan<C extends Claimant> {
     this.#reservable = this.#view.pendingRetries > 0 ? 0 : Math.min(this.#reservable, keysLeft);
     for (const record of records) {
       const id = { generation: this.position.generation, offset: record.offset };
-      if (!this.#isFull) this.#claim(0, id, record, null);
+      if (this.#canStart) this.#claim(0, id, record, null);
       else if (!this.#reserve(id, record, null)) return;
       this.position = { ...this.position, ...positionAfter(record, this.position) };
     }
@@ -229,6 +229,11 @@ export class ClaimPlan<C extends Claimant> {
     const claims = this.claims.length;
     const hasSteps = claims + this.parked.length < JOBS_PER_TURN_MAX && this.#reservationSteps === 0;
     return !this.wantsRecords || claims >= this.#room || !hasSteps;
+  }
+
+  /** Whether the plan can claim a further job for its first attempt. */
+  get #canStart(): boolean {
+    return !this.#isFull && this.#admission.admitsStart;
   }
 
   /** The claim whose slot gets the next reservation. */
@@ -246,14 +251,13 @@ export class ClaimPlan<C extends Claimant> {
     if (record === undefined) return this.#parkOpen(job, this.#causeOfAbsence(job));
     const { token } = this.#free[index] as C;
     this.#claim(index, job, record, job);
-    this.#admission.onPlanned(token, job);
     if (isSuspect(job)) this.#free = this.#free.filter((claimant) => claimant.token !== token);
   }
 
   async #addRetries(): Promise<void> {
     const { client, parkedLog } = this.#queue;
     const { requested } = this.#view.retries;
-    const isDone = (): boolean => this.#isFull || this.position.retried >= requested;
+    const isDone = (): boolean => !this.#canStart || this.position.retried >= requested;
     if (isDone()) return;
     const range = (await parkedRange(this.#queue)) ?? { low: 0, high: 0 };
     for (let from = Math.max(range.low, nextRetryAt(this.#view)); from < range.high && !isDone(); ) {
@@ -323,6 +327,7 @@ export class ClaimPlan<C extends Claimant> {
     };
     const write = this.#put({ generation, offset }, value, job);
     this.writes.push(write);
+    this.#admission.onPlanned(token, job);
     this.claims.push({ claimant, generation, offset, record, attempt, write, reserved: [] });
   }
 

@@ -15,6 +15,11 @@ export const RESERVED_PER_SLOT_MAX = 64;
 export const RESERVED_RECORD_BYTES_MAX = 4_096;
 /** A slot that has claimed none of its reserved jobs for this time loses its precedence for them. */
 export const RESERVATION_MS = 500;
+/**
+ * How recently a slot must have seen its log to claim a reserved job, and to start it, since deleting the log cancels a
+ * batch. The difference leaves time for the claim, so that a claimed job rarely waits for a read.
+ */
+export const LOG_SEEN_MS_MAX = { claim: 500, start: 1_000 };
 const QUICK_JOB_MS = 250;
 /** Turns are serial, so many workers are slow until each has its full reservation. That takes them three turns each. */
 const RESERVED_PER_QUICK_JOB = 3;
@@ -48,6 +53,7 @@ export const cancelReservation = (queue: Queue, job: OpenJob): Write => ({
 /** What a client remembers of one slot between its claims. */
 export class SlotMemory {
   reserved: ReservedJob[] = [];
+  logSeenAtMs = Number.NEGATIVE_INFINITY;
   #wanted = 0;
   #state:
     | { readonly type: 'unknown' }

@@ -7,6 +7,7 @@
 
 import { CODES } from '../../../base/codes.ts';
 import { RefusedError, UsageError } from '../../../base/errors.ts';
+import { cursorAt } from '../../data/log-record.ts';
 import {
   checkFunction,
   checkNonNegativeInteger,
@@ -37,7 +38,13 @@ import {
 import type { QueueMemories, QueueMemory } from './memory.ts';
 import { ERROR_CHARACTERS_MAX, ensureParkedLog, type ParkedJob, parkWrites } from './parked-log.ts';
 import { JOBS_PER_TURN_MAX } from './plan.ts';
-import { cancelReservation, type ReservedJob, reservationsOf } from './reservations.ts';
+import {
+  cancelReservation,
+  LOG_SEEN_MS_MAX,
+  type ReservedJob,
+  reservationsOf,
+  type SlotMemory,
+} from './reservations.ts';
 import { forNextAttempt } from './suspects.ts';
 
 export const WORKER_TTL_MS_DEFAULT = 10_000;
@@ -230,7 +237,7 @@ export class QueueSteps {
     return result;
   }
 
-  /** Undefined if the claim was refused, mostly because another slot has taken the job. A turn finds out more. */
+  /** Undefined after a refusal, as when another slot has taken the job or its record is gone. A turn finds out more. */
   async #claimReserved(
     job: ReservedJob,
     token: number,
@@ -238,10 +245,13 @@ export class QueueSteps {
     attemptsMax: number,
   ): Promise<ClaimResult | undefined> {
     const worker = this.#memory.worker(token).name;
+    const memory = this.#memory.worker(token).slot(slot);
     const value: JobValue = { attempts: 1, attemptsMax, token, slot, worker, failedOn: [] };
     const put = { put: jobKey(this.#queue, job), value: JSON.stringify(value), ifRevision: job.revision };
     try {
+      await this.#checkLog(job, memory, LOG_SEEN_MS_MAX.claim);
       const { results } = await this.#write(token, [put]);
+      await this.#checkLog(job, memory, LOG_SEEN_MS_MAX.start);
       return {
         type: 'job',
         claim: formatClaim(job, token, results[0] as number),
@@ -252,6 +262,14 @@ export class QueueSteps {
       if (error instanceof RefusedError) return undefined;
       throw error;
     }
+  }
+
+  /** Unless the slot has seen its log within `ageMsMax`, this throws a RefusedError if the job's record is gone. */
+  async #checkLog({ offset, record }: ReservedJob, memory: SlotMemory, ageMsMax: number): Promise<void> {
+    const { client, log } = this.#queue;
+    if (client.clock.now() - memory.logSeenAtMs < ageMsMax) return;
+    await client.read(log, { from: cursorAt(offset, parseCursor(record.cursor).identity), limit: 0 });
+    memory.logSeenAtMs = client.clock.now();
   }
 
   #dispatcher(): Dispatcher {
@@ -282,7 +300,7 @@ export class QueueSteps {
     await this.#end(parsed, null, writes, options);
     const { health, slots } = this.#memory.worker(parsed.token);
     const nowMs = clock.now();
-    health.onSuccess();
+    health.onSuccess(parsed.revision);
     for (const slot of slots.values()) slot.onCompleted(claim, finishedAtMs, nowMs);
   }
 
@@ -300,6 +318,7 @@ export class QueueSteps {
     const { attempts, worker } = job;
     const next = forNextAttempt({ ...job, losses: undefined, wasSuspect: undefined });
     const parked = next === null;
+    const { health } = this.#memory.worker(parsed.token);
     if (parked) {
       const { generation, offset } = parsed;
       const error = String(options.error ?? '').slice(-ERROR_CHARACTERS_MAX);
@@ -315,9 +334,8 @@ export class QueueSteps {
       } as const;
       await ensureParkedLog(queue);
       await this.#end(parsed, null, parkWrites(queue, [parking]));
-    } else await this.#delay(parsed, next, retryDelayMs, attempts);
+    } else health.onDelayed(parsed, await this.#delay(parsed, next, retryDelayMs, attempts));
     if (attempts > 1) return { parked, failures, pauseMs: 0 };
-    const { health } = this.#memory.worker(parsed.token);
     health.onFirstAttemptFailed(failures);
     // The attempt has ended, so the call must not fail now.
     const view =
@@ -370,16 +388,20 @@ export class QueueSteps {
   }
 
   /** The delay is a key with a TTL, because the nodes' clocks need not agree, and its expiry wakes the watches. */
-  async #delay(claim: Claim, job: JobValue, firstDelayMs: number, attempt: number): Promise<void> {
+  async #delay(claim: Claim, job: JobValue, firstDelayMs: number, attempt: number): Promise<number> {
     const failedOn = [...job.failedOn.filter((token) => token !== claim.token), claim.token];
-    const value = { ...job, failedOn: failedOn.slice(-FAILED_WORKERS_KEPT) };
+    const value = {
+      ...job,
+      failedOn: failedOn.slice(-FAILED_WORKERS_KEPT),
+      ...(attempt === 1 && { firstDelayMs }),
+    };
     if (firstDelayMs === 0) return this.#end(claim, value);
     const ttlMs = Math.max(firstDelayMs, Math.min(GROWN_DELAY_MS_MAX, firstDelayMs * 2 ** (attempt - 1)));
     try {
-      await this.#end(claim, value, [{ put: delayKey(this.#queue, claim), value: '', ttlMs }]);
+      return await this.#end(claim, value, [{ put: delayKey(this.#queue, claim), value: '', ttlMs }]);
     } catch (error) {
       if (!isRefusal(error, 'too-many-keys')) throw error;
-      await this.#end(claim, { ...value, delayMs: ttlMs });
+      return this.#end(claim, { ...value, delayMs: ttlMs });
     }
   }
 
@@ -405,17 +427,18 @@ export class QueueSteps {
     );
   }
 
-  /** Replaces the key of a claimed job, or with null deletes it. */
+  /** Replaces the key of a claimed job, or with null deletes it. Returns the revision of a replaced key. */
   async #end(
     claim: Claim,
     job: JobValue | null,
     writes: readonly Write[] = [],
     once?: OnceOptions,
-  ): Promise<void> {
+  ): Promise<number> {
     const key = jobKey(this.#queue, claim);
     const change = job === null ? { delete: key } : { put: key, value: JSON.stringify(job) };
     try {
-      await this.#write(claim.token, [{ ...change, ifRevision: claim.revision }, ...writes], once);
+      const all = [{ ...change, ifRevision: claim.revision }, ...writes];
+      return (await this.#write(claim.token, all, once)).results[0] as number;
     } catch (error) {
       // The condition that failed may also be one of `writes`.
       if (isRefusal(error, 'revision-differs')) await this.#read(claim);

@@ -1,0 +1,28 @@
+/**
+ * Notices that all of a queue's jobs fail, as they do while something that they need is down. The queue is then
+ * throttled, because jobs that fail at once would otherwise use up the attempts of a whole batch within seconds.
+ *
+ * Each turn stores the count in the queue's position, so it covers all workers and needs no write of its own.
+ */
+
+import { completedCount, type FailureStreak, type QueueView } from './layout.ts';
+
+/** From this many failed first attempts without a success, one new job starts per `THROTTLE_INTERVAL_MS`. */
+export const FAILURES_BEFORE_THROTTLE = 20;
+export const THROTTLE_INTERVAL_MS = 1_000;
+/** Such a retry delay outlasts a short outage by itself. */
+const LONG_DELAY_MS = 60_000;
+
+/** A user who allows only one attempt, or sets no retry delay, wants failures quickly. Such a worker ends the streak. */
+export function streakOf(view: QueueView, hasSingleAttempt: boolean): FailureStreak {
+  const none = { failures: 0, completed: completedCount(view), revision: view.snapshot.revision };
+  const stored = view.position?.streak;
+  if (hasSingleAttempt || stored?.completed !== none.completed) return none;
+  // An imported position names a revision of another cluster.
+  const since = Math.min(stored.revision, view.revisionOf('position'));
+  const delays = view.jobs
+    .filter(({ revision }) => revision > since)
+    .flatMap(({ value }) => value.firstDelayMs ?? []);
+  if (delays.some((delayMs) => delayMs === 0 || delayMs >= LONG_DELAY_MS)) return none;
+  return { ...none, failures: stored.failures + delays.length };
+}
