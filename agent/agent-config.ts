@@ -2,11 +2,11 @@
  * Reads the configuration of `bramble agent` from its flags. As with the server, an invalid value exits with code 78.
  */
 
-import { ADDRESS_FORM, parseAddress } from '../cli/parsing/addresses.ts';
-import type { Context } from '../cli/parsing/command.ts';
-import { fromFolder } from '../cli/parsing/paths.ts';
-import { badConfiguration } from '../cli/process/exit.ts';
-import { readInsecure } from '../cli/server/server-config.ts';
+import { ADDRESS_FORM, parseAddress } from '../host/parsing/addresses.ts';
+import type { Context } from '../host/parsing/command.ts';
+import { readInsecure } from '../host/parsing/insecure.ts';
+import { fromFolder } from '../host/parsing/paths.ts';
+import { badConfiguration } from '../host/process/exit.ts';
 
 import { agentAddress, readAgents } from './agents-flags.ts';
 import { parseWebAddress, type WebAddress } from './console/web-address.ts';

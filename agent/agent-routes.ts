@@ -1,8 +1,8 @@
 /** Wires the agent's components to its HTTP routes. */
 
-import type { Verdict } from '../cli/services/verdicts.ts';
 import { nodeClock } from '../core/node/clock.ts';
 import { ownNames } from '../http/own-names.ts';
+import type { Verdict } from '../service-manager/status/verdicts.ts';
 import type { AgentConfig } from './agent-config.ts';
 import { HolderPauses } from './cluster/holder-pauses.ts';
 import { Recordings } from './cluster/recordings.ts';

@@ -1,13 +1,13 @@
 /** Flags for the agents' addresses and the agent token, and their parsers. */
 
-import { AGENT_PORT, localAddress } from '../cli/installation/addresses.ts';
-import { thisNode } from '../cli/installation/node-config.ts';
-import { parseAddress } from '../cli/parsing/addresses.ts';
-import type { Context, Flag } from '../cli/parsing/command.ts';
-import { isRootOnNode } from '../cli/parsing/default-config.ts';
-import { CONFIG_FLAG } from '../cli/parsing/flags.ts';
-import { fromFolder } from '../cli/parsing/paths.ts';
-import { badConfiguration } from '../cli/process/exit.ts';
+import { AGENT_PORT, localAddress } from '../host/installation/addresses.ts';
+import { thisNode } from '../host/installation/node-config.ts';
+import { parseAddress } from '../host/parsing/addresses.ts';
+import type { Context, Flag } from '../host/parsing/command.ts';
+import { isRootOnNode } from '../host/parsing/default-config.ts';
+import { CONFIG_FLAG } from '../host/parsing/flags.ts';
+import { fromFolder } from '../host/parsing/paths.ts';
+import { badConfiguration } from '../host/process/exit.ts';
 import { AgentsClient } from './faults/agents-client.ts';
 import { readToken, SEND_TOKEN_FLAG } from './token.ts';
 

@@ -16,10 +16,10 @@
  * Times are relative (elapsed or remaining milliseconds), because the clocks of a browser and a node differ.
  */
 
-import type { BackupFacts, ClusterBackups } from '../cli/services/backups.ts';
-import type { Unit } from '../cli/services/facts.ts';
 import type { FaultKind } from '../core/base/fault-kinds.ts';
 import type { OtherServer } from '../core/base/other-cluster.ts';
+import type { BackupFacts, ClusterBackups } from '../service-manager/status/backups.ts';
+import type { Unit } from '../service-manager/status/facts.ts';
 
 export type { FaultKind };
 

@@ -8,8 +8,8 @@
  * - `GET /api/locks` returns a LockPage. `?contains=` filters by lock or client name, and `?skip=` pages.
  */
 
-import type { LockFacts, NodeFacts } from '../cli/services/facts.ts';
-import type { Verdict } from '../cli/services/verdicts.ts';
+import type { LockFacts, NodeFacts } from '../service-manager/status/facts.ts';
+import type { Verdict } from '../service-manager/status/verdicts.ts';
 import type { LockView, NodeVitals, WaiterView } from './api.ts';
 
 export interface ServicesView {

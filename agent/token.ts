@@ -5,10 +5,10 @@
 
 import { createHmac } from 'node:crypto';
 import { statSync } from 'node:fs';
-import type { Flag } from '../cli/parsing/command.ts';
-import { badConfiguration } from '../cli/process/exit.ts';
 import { openToOthers } from '../core/node/keys-file.ts';
 import { readUserText } from '../core/node/user-file.ts';
+import type { Flag } from '../host/parsing/command.ts';
+import { badConfiguration } from '../host/process/exit.ts';
 import type { Hmac } from './http/proof.ts';
 
 export const hmac: Hmac = (key, text) => createHmac('sha256', key).update(text).digest('hex');

@@ -1,10 +1,10 @@
 /** The command table entry for `bramble check`. The checker itself is loaded lazily. */
 
-import type { Command } from '../cli/parsing/command.ts';
-import { formatDuration } from '../cli/parsing/durations.ts';
-import { JSON_FLAG } from '../cli/parsing/flags.ts';
-import { EXIT } from '../cli/process/exit.ts';
 import { CHECK_TIMEOUT_MS } from '../core/base/limits.ts';
+import type { Command } from '../host/parsing/command.ts';
+import { formatDuration } from '../host/parsing/durations.ts';
+import { JSON_FLAG } from '../host/parsing/flags.ts';
+import { EXIT } from '../host/process/exit.ts';
 
 export const CHECK: Command = {
   words: ['check'],

@@ -7,13 +7,13 @@ import { isUtf8 } from 'node:buffer';
 import { createReadStream } from 'node:fs';
 import { writeFile } from 'node:fs/promises';
 import { basename } from 'node:path';
-import { asUtf8 } from '../cli/io/json-lines.ts';
-import type { Context } from '../cli/parsing/command.ts';
-import { formatDuration } from '../cli/parsing/durations.ts';
-import { fromFolder } from '../cli/parsing/paths.ts';
-import { EXIT, wrongUsage } from '../cli/process/exit.ts';
 import { CHECK_TIMEOUT_MS, HISTORY_LINE_CHARACTERS_MAX } from '../core/base/limits.ts';
 import { nodeClock } from '../core/node/clock.ts';
+import { asUtf8 } from '../host/io/json-lines.ts';
+import type { Context } from '../host/parsing/command.ts';
+import { formatDuration } from '../host/parsing/durations.ts';
+import { fromFolder } from '../host/parsing/paths.ts';
+import { EXIT, wrongUsage } from '../host/process/exit.ts';
 import {
   drawing,
   type History,

@@ -7,15 +7,20 @@
 
 import { normalize } from 'node:path';
 import { excerpt } from '../core/base/excerpt.ts';
-import type { Output } from './io/output.ts';
-import { findCommand, moveFlagsAfterCommand, parseArguments, unknownCommand } from './parsing/arguments.ts';
-import type { Context, Surroundings } from './parsing/command.ts';
-import { findDefaultConfig } from './parsing/default-config.ts';
-import { commandHelp, groupOverview, overview } from './parsing/help.ts';
-import { readSettings } from './parsing/read-settings.ts';
-import type { Settings } from './parsing/settings.ts';
-import { EXIT, errorJson, exitForError, wrongUsage } from './process/exit.ts';
-import { refuseOnWindows } from './process/windows.ts';
+import type { Output } from '../host/io/output.ts';
+import {
+  findCommand,
+  moveFlagsAfterCommand,
+  parseArguments,
+  unknownCommand,
+} from '../host/parsing/arguments.ts';
+import type { Context, Surroundings } from '../host/parsing/command.ts';
+import { findDefaultConfig } from '../host/parsing/default-config.ts';
+import { commandHelp, groupOverview, overview } from '../host/parsing/help.ts';
+import { readSettings } from '../host/parsing/read-settings.ts';
+import type { Settings } from '../host/parsing/settings.ts';
+import { EXIT, errorJson, exitForError, wrongUsage } from '../host/process/exit.ts';
+import { refuseOnWindows } from '../host/process/windows.ts';
 
 interface OutputState {
   /** Called when stdout closes. If null, the command ends instead. */

@@ -4,13 +4,13 @@
  */
 
 import process from 'node:process';
-import { openStdin } from './io/input.ts';
-import { streamOutput } from './io/output.ts';
-import { linkToWrapper } from './job/wrapped-command.ts';
+import { openStdin } from '../host/io/input.ts';
+import { streamOutput } from '../host/io/output.ts';
+import type { Command, Surroundings } from '../host/parsing/command.ts';
+import { startFolder } from '../host/parsing/paths.ts';
+import { endProcess } from '../host/process/end-process.ts';
+import { linkToWrapper } from '../service-manager/job/wrapped-command.ts';
 import { main } from './main.ts';
-import type { Command, Surroundings } from './parsing/command.ts';
-import { startFolder } from './parsing/paths.ts';
-import { endProcess } from './process/end-process.ts';
 
 export interface Program {
   readonly argv: readonly string[];

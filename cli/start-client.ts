@@ -4,9 +4,9 @@
  */
 
 import process from 'node:process';
-import { linkToWrapper } from './job/wrapped-command.ts';
-import { findCommand } from './parsing/arguments.ts';
-import type { Command } from './parsing/command.ts';
+import { findCommand } from '../host/parsing/arguments.ts';
+import type { Command } from '../host/parsing/command.ts';
+import { linkToWrapper } from '../service-manager/job/wrapped-command.ts';
 import { type Program, runProgram } from './program.ts';
 
 const cluster = () => import('./commands/cluster.ts');

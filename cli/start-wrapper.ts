@@ -5,6 +5,12 @@
  */
 
 import process from 'node:process';
+import { streamOutput } from '../host/io/output.ts';
+import { startFolder } from '../host/parsing/paths.ts';
+import { endProcess } from '../host/process/end-process.ts';
+import { inheritedDescriptors } from '../service-manager/job/inherited.ts';
+import { commandToWrap } from '../service-manager/job/wrapped-command.ts';
+import { Wrapper } from '../service-manager/job/wrapper.ts';
 import { CONSUME, CONSUME_DELETE, CONSUME_LIST, CONSUME_SEEK } from './commands/consume.ts';
 import { ELECT } from './commands/elect.ts';
 import { LOCK, LOCK_LIST, LOCK_RELEASE } from './commands/lock.ts';
@@ -12,12 +18,6 @@ import { ONCE, ONCE_DELETE, ONCE_LIST } from './commands/once.ts';
 import { SERVICE_REGISTER } from './commands/service.ts';
 import { VIP } from './commands/vip.ts';
 import { WORK_COMMANDS } from './commands/work.ts';
-import { streamOutput } from './io/output.ts';
-import { inheritedDescriptors } from './job/inherited.ts';
-import { commandToWrap } from './job/wrapped-command.ts';
-import { Wrapper } from './job/wrapper.ts';
-import { startFolder } from './parsing/paths.ts';
-import { endProcess } from './process/end-process.ts';
 
 /** The commands that need a wrapper, and the subcommands that could be mistaken for them. */
 export const WRAPPER_COMMANDS = [

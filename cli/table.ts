@@ -1,5 +1,6 @@
 /** The command table of core. Help lists commands that share their first word in this order. */
 
+import type { Command } from '../host/parsing/command.ts';
 import { AUTO_BACKUP_DISABLE, AUTO_BACKUP_ENABLE } from './commands/auto-backup.ts';
 import { BACKUP, RESTORE } from './commands/backup.ts';
 import { BENCH } from './commands/bench.ts';
@@ -38,7 +39,6 @@ import { VERSION } from './commands/version.ts';
 import { VIP, VIP_ENABLE } from './commands/vip.ts';
 import { WORK_COMMANDS } from './commands/work.ts';
 import { WRITE } from './commands/writes.ts';
-import type { Command } from './parsing/command.ts';
 
 export const COMMANDS: readonly Command[] = [
   SERVER,

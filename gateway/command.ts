@@ -1,8 +1,8 @@
 /** Definitions of `bramble gateway` and its API token commands. Each imports its implementation lazily. */
 
 import { existsSync } from 'node:fs';
-import type { Command, Flag } from '../cli/parsing/command.ts';
-import { CLIENT_FLAGS, CONFIG_FLAG, JSON_FLAG } from '../cli/parsing/flags.ts';
+import type { Command, Flag } from '../host/parsing/command.ts';
+import { CLIENT_FLAGS, CONFIG_FLAG, JSON_FLAG } from '../host/parsing/flags.ts';
 import { limitsPathOf } from './access/limits-file.ts';
 
 const GATEWAY: Command = {

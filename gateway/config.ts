@@ -1,11 +1,11 @@
 /** Reads the configuration of `bramble gateway` from its flags. An invalid value exits with code 78. */
 
-import { ADDRESS_FORM, parseAddress } from '../cli/parsing/addresses.ts';
-import type { Context } from '../cli/parsing/command.ts';
-import { fromFolder } from '../cli/parsing/paths.ts';
-import { badConfiguration } from '../cli/process/exit.ts';
-import { readInsecure } from '../cli/server/server-config.ts';
 import { readUserText, type Warn } from '../core/node/user-file.ts';
+import { ADDRESS_FORM, parseAddress } from '../host/parsing/addresses.ts';
+import type { Context } from '../host/parsing/command.ts';
+import { readInsecure } from '../host/parsing/insecure.ts';
+import { fromFolder } from '../host/parsing/paths.ts';
+import { badConfiguration } from '../host/process/exit.ts';
 import type { Certificate } from '../http/server.ts';
 
 export interface GatewayConfig {

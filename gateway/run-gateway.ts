@@ -7,14 +7,14 @@
 
 import process from 'node:process';
 import { type Client, connect, type Logger } from 'bramble';
-import type { Context } from '../cli/parsing/command.ts';
-import { cannotListen, EXIT } from '../cli/process/exit.ts';
-import { watchParentPipe } from '../cli/process/parent-pipe.ts';
-import { serviceManager } from '../cli/process/service-manager.ts';
-import { limitHeapGrowth } from '../cli/server/heap-growth.ts';
 import { AuditLog } from '../core/base/audit.ts';
 import { nodeClock } from '../core/node/clock.ts';
 import { createLogger } from '../core/node/logger.ts';
+import type { Context } from '../host/parsing/command.ts';
+import { cannotListen, EXIT } from '../host/process/exit.ts';
+import { limitHeapGrowth } from '../host/process/heap-growth.ts';
+import { watchParentPipe } from '../host/process/parent-pipe.ts';
+import { serviceManager } from '../host/process/systemd-notify.ts';
 import { ownNames } from '../http/own-names.ts';
 import { Access } from './access/access.ts';
 import { Limiter } from './access/limiter.ts';

@@ -1,6 +1,6 @@
 /** Describes the write stall during a fault, for both the terminal and the console. */
 
-import { humanDuration } from '../../cli/parsing/durations.ts';
+import { humanDuration } from '../../host/parsing/durations.ts';
 import { STALL_MS_MIN } from '../api.ts';
 
 export function describeStall(ms: number): string {

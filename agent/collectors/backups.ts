@@ -5,9 +5,14 @@
 
 import { existsSync, readFileSync, renameSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { fileAgeMs, readFailure, TIMER } from '../../cli/installation/backups.ts';
-import type { NodeConfig } from '../../cli/installation/node-config.ts';
-import { type BackupFacts, type Made, type MemberBackups, newestCopy } from '../../cli/services/backups.ts';
+import { fileAgeMs, readFailure, TIMER } from '../../host/installation/backups.ts';
+import type { NodeConfig } from '../../host/installation/node-config.ts';
+import {
+  type BackupFacts,
+  type Made,
+  type MemberBackups,
+  newestCopy,
+} from '../../service-manager/status/backups.ts';
 
 /** Reported ages vary with the polls' timing. Only a later copy than this is a new one, and worth a disk write. */
 const SAME_COPY_MS = 60_000;

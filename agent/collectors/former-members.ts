@@ -3,10 +3,10 @@
  * revive the old cluster. This queries their agents, because their servers may have other keys than this node.
  */
 
-import { AGENT_PORT, hostOf, portOf } from '../../cli/installation/addresses.ts';
-import type { NodeConfig } from '../../cli/installation/node-config.ts';
-import type { FormerCluster } from '../../cli/installation/schema.ts';
 import type { OtherServer } from '../../core/base/other-cluster.ts';
+import { AGENT_PORT, hostOf, portOf } from '../../host/installation/addresses.ts';
+import type { NodeConfig } from '../../host/installation/node-config.ts';
+import type { FormerCluster } from '../../host/installation/schema.ts';
 import type { NodeReport } from '../api.ts';
 import { get } from '../http/get.ts';
 import { readReport } from './node-report.ts';

@@ -6,7 +6,7 @@
 import { existsSync, readFileSync } from 'node:fs';
 import { readFile } from 'node:fs/promises';
 import { join } from 'node:path';
-import { readThrottled } from '../../cli/doctor/firmware.ts';
+import { readThrottled } from '../../host/installation/firmware.ts';
 import { isMountedReadOnly } from './read-only-disk.ts';
 
 /**

@@ -5,7 +5,7 @@
 
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { Clock } from 'bramble';
-import type { PublicFacts } from '../../cli/services/verdicts.ts';
+import type { PublicFacts } from '../../service-manager/status/verdicts.ts';
 
 /**
  * How long a scrape waits for the gateway. Listing 10,000 logs can take longer; the next scrape then gets the result.

@@ -1,9 +1,9 @@
 /** Keeps the latest state of this node's `bramble-vip@` and `bramble-failover@` units. */
 
 import type { Clock } from 'bramble';
-import type { Unit } from '../../cli/services/facts.ts';
-import { readUnits, withAddresses } from '../../cli/services/units.ts';
 import { paced } from '../../http/paced.ts';
+import type { Unit } from '../../service-manager/status/facts.ts';
+import { readUnits, withAddresses } from '../../service-manager/status/units.ts';
 
 /** Each read starts `systemctl`. */
 const VALID_MS = 3_000;

@@ -3,11 +3,11 @@
  * start faster.
  */
 
-import type { Command, Flag } from '../../cli/parsing/command.ts';
-import { CONFIG_FLAG, JSON_FLAG } from '../../cli/parsing/flags.ts';
-import { fromFolder } from '../../cli/parsing/paths.ts';
-import { EXIT } from '../../cli/process/exit.ts';
-import { limitHeapGrowth } from '../../cli/server/heap-growth.ts';
+import type { Command, Flag } from '../../host/parsing/command.ts';
+import { CONFIG_FLAG, JSON_FLAG } from '../../host/parsing/flags.ts';
+import { fromFolder } from '../../host/parsing/paths.ts';
+import { EXIT } from '../../host/process/exit.ts';
+import { limitHeapGrowth } from '../../host/process/heap-growth.ts';
 
 import { SEND_TOKEN_FLAG } from '../token.ts';
 

@@ -1,10 +1,10 @@
 /** `bramble fault list | add | clear`: fault injection through the nodes' agents. */
 
-import { columns } from '../../cli/io/record-text.ts';
-import type { Command, Context } from '../../cli/parsing/command.ts';
-import { JSON_FLAG } from '../../cli/parsing/flags.ts';
-import { CommandError, EXIT, wrongUsage } from '../../cli/process/exit.ts';
 import { FAULT_KINDS, kindsWhere, type Parameter } from '../../core/base/fault-kinds.ts';
+import { columns } from '../../host/io/record-text.ts';
+import type { Command, Context } from '../../host/parsing/command.ts';
+import { JSON_FLAG } from '../../host/parsing/flags.ts';
+import { CommandError, EXIT, wrongUsage } from '../../host/process/exit.ts';
 import { AGENTS_FLAGS, openAgents } from '../agents-flags.ts';
 import type { FaultRequest, FaultView } from '../api.ts';
 import type { Agent, AgentsClient } from '../faults/agents-client.ts';

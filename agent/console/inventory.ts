@@ -1,9 +1,9 @@
 /** Assembles the responses for the console's Services, Nodes and Locks pages, with the agent's observer rights. */
 
 import { BrambleError, type Client, type Clock, type LockInfo } from 'bramble';
-import { ADDRESS_LOCK, lockOf, type NodeFacts } from '../../cli/services/facts.ts';
-import { lockFacts } from '../../cli/services/read.ts';
 import { paced } from '../../http/paced.ts';
+import { ADDRESS_LOCK, lockOf, type NodeFacts } from '../../service-manager/status/facts.ts';
+import { lockFacts } from '../../service-manager/status/read.ts';
 import { FRESH_MS } from '../cluster/view.ts';
 import type { Watch } from '../cluster/watch.ts';
 import type { LocalServer } from '../collectors/local-server.ts';

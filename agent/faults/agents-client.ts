@@ -1,7 +1,7 @@
 /** The CLI's client for the agents: discovers the reachable ones and sends them requests. */
 
 import { setTimeout as sleep } from 'node:timers/promises';
-import { CommandError, EXIT } from '../../cli/process/exit.ts';
+import { CommandError, EXIT } from '../../host/process/exit.ts';
 import type { ApiError, ClusterView, NodeReport } from '../api.ts';
 import { byAddress, MISDIRECTED } from '../http/by-address.ts';
 import { fetchAuthenticated, LegacyAgentError, type Secret } from '../http/proof.ts';

@@ -16,11 +16,11 @@ import process from 'node:process';
 import { createInterface } from 'node:readline';
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { Logger, Timer } from 'bramble';
-import type { Context } from '../../cli/parsing/command.ts';
-import { fromFolder, makeUsable } from '../../cli/parsing/paths.ts';
-import { EXIT } from '../../cli/process/exit.ts';
 import { nodeClock } from '../../core/node/clock.ts';
 import { createLogger } from '../../core/node/logger.ts';
+import type { Context } from '../../host/parsing/command.ts';
+import { fromFolder, makeUsable } from '../../host/parsing/paths.ts';
+import { EXIT } from '../../host/process/exit.ts';
 import type { FaultBackend } from '../api.ts';
 import type { Backend, Effect } from './backend.ts';
 import type {

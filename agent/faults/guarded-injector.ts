@@ -7,7 +7,7 @@
 import type { ChildProcess } from 'node:child_process';
 import { createInterface } from 'node:readline';
 import type { Clock, Logger, Timer } from 'bramble';
-import { spawnSelf } from '../../cli/process/self.ts';
+import { spawnSelf } from '../../host/process/self.ts';
 import type { FaultView } from '../api.ts';
 import { clearLeftovers } from './guard.ts';
 import type {

@@ -1,6 +1,6 @@
 /** Determines whether an address is local, and which network device a route uses. */
 
-import { parseAddress } from '../../cli/parsing/addresses.ts';
+import { parseAddress } from '../../host/parsing/addresses.ts';
 import { isLocalAddress as isLocalHost } from '../../http/local-addresses.ts';
 import { queryToolSync } from './run-tool.ts';
 

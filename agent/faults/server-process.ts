@@ -3,7 +3,7 @@
  * containers, the reported PID refers to a different process in the agent's namespace.
  */
 
-import { ownPidNamespace, startOfProcess } from '../../cli/process/own-process.ts';
+import { ownPidNamespace, startOfProcess } from '../../host/process/own-process.ts';
 import type { StatusMetrics } from '../collectors/status-metrics.ts';
 import type { ProcessTarget } from './guard-protocol.ts';
 import { hasExited } from './process.ts';

@@ -1,8 +1,8 @@
 /** Converts the agent's state to values for the metrics in table.ts. No IO. */
 
 import type { ServerStatus } from 'bramble';
-import type { Unit } from '../../cli/services/facts.ts';
-import type { Verdict } from '../../cli/services/verdicts.ts';
+import type { Unit } from '../../service-manager/status/facts.ts';
+import type { Verdict } from '../../service-manager/status/verdicts.ts';
 import type { ClusterView, ScenarioView } from '../api.ts';
 import type { PiHealth } from '../collectors/pi.ts';
 import type { RecipeMetrics } from '../collectors/recipe-metrics.ts';

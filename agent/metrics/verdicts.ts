@@ -2,8 +2,8 @@
 
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { Clock } from 'bramble';
-import type { Facts } from '../../cli/services/rows.ts';
-import { type PublicFacts, type Verdict, verdicts } from '../../cli/services/verdicts.ts';
+import type { Facts } from '../../service-manager/status/rows.ts';
+import { type PublicFacts, type Verdict, verdicts } from '../../service-manager/status/verdicts.ts';
 
 /** A scrape must not wait for a leader that has just died. The next one gets the result. */
 const WAIT_MS_MAX = 500;

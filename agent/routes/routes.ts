@@ -1,6 +1,6 @@
 /** The agent's HTTP routes. agent/api.ts defines the request and response types. */
 
-import type { Verdict } from '../../cli/services/verdicts.ts';
+import type { Verdict } from '../../service-manager/status/verdicts.ts';
 import type { HolderPauses } from '../cluster/holder-pauses.ts';
 import type { Recordings } from '../cluster/recordings.ts';
 import type { Watch } from '../cluster/watch.ts';

@@ -11,10 +11,10 @@ import { CODES } from '../../core/base/codes.ts';
 import { BrambleError, RefusedError } from '../../core/base/errors.ts';
 import { VALUE_BYTES_MAX } from '../../core/base/limits.ts';
 import type { Client } from '../../core/index.ts';
-import { openClient, withClient } from '../client.ts';
-import type { Context } from '../parsing/command.ts';
-import { EXIT, wrongUsage } from '../process/exit.ts';
-import { onInterrupt } from '../process/interrupt.ts';
+import { openClient, withClient } from '../../host/connection/client.ts';
+import type { Context } from '../../host/parsing/command.ts';
+import { EXIT, wrongUsage } from '../../host/process/exit.ts';
+import { onInterrupt } from '../../host/process/interrupt.ts';
 import {
   type Fixture,
   type Measurement,

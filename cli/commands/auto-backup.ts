@@ -1,8 +1,8 @@
 /** `bramble auto-backup enable` and `disable` configure a node's backup timer. */
 
-import type { Command, Flag } from '../parsing/command.ts';
-import { JSON_FLAG, QUIET_FLAG } from '../parsing/flags.ts';
-import { EXIT } from '../process/exit.ts';
+import type { Command, Flag } from '../../host/parsing/command.ts';
+import { JSON_FLAG, QUIET_FLAG } from '../../host/parsing/flags.ts';
+import { EXIT } from '../../host/process/exit.ts';
 
 const AUTO_BACKUP = {
   family: 'local',
@@ -62,7 +62,7 @@ export const AUTO_BACKUP_ENABLE: Command = {
     'sudo bramble auto-backup enable',
     'sudo bramble auto-backup enable --copy-to backup@nas.local:bramble',
   ],
-  run: async (context) => (await import('../backup/automatic.ts')).enableCommand(context),
+  run: async (context) => (await import('../../node-manager/backup/automatic.ts')).enableCommand(context),
 };
 
 export const AUTO_BACKUP_DISABLE: Command = {
@@ -75,5 +75,5 @@ export const AUTO_BACKUP_DISABLE: Command = {
   flags: [JSON_FLAG, QUIET_FLAG],
   exitNotes: ['1 systemd refused.'],
   examples: ['sudo bramble auto-backup disable'],
-  run: async (context) => (await import('../backup/automatic.ts')).disableCommand(context),
+  run: async (context) => (await import('../../node-manager/backup/automatic.ts')).disableCommand(context),
 };

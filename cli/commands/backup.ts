@@ -3,11 +3,11 @@
  * file.
  */
 
-import { CLIENT_COMMAND, CONNECTION_EXITS } from '../client.ts';
-import type { Command, Flag } from '../parsing/command.ts';
-import { CLIENT_FLAGS, CONFIG_FLAG, JSON_FLAG } from '../parsing/flags.ts';
-import { EXIT } from '../process/exit.ts';
-import { NODE_HELP, SERVER_FLAGS } from '../server/server-config.ts';
+import { CLIENT_COMMAND, CONNECTION_EXITS } from '../../host/connection/client.ts';
+import type { Command, Flag } from '../../host/parsing/command.ts';
+import { CLIENT_FLAGS, CONFIG_FLAG, JSON_FLAG } from '../../host/parsing/flags.ts';
+import { EXIT } from '../../host/process/exit.ts';
+import { NODE_HELP, SERVER_FLAGS } from '../../node-manager/server/server-config.ts';
 
 const DIRECTORY_FLAG: Flag = {
   name: 'data',
@@ -34,7 +34,7 @@ export const BACKUP: Command = {
   ],
   usesSavedSettings: (settings, lacksKey) => lacksKey && settings.source('data') !== 'flag',
   async run(context) {
-    return (await import('../backup/backup.ts')).backUp(context);
+    return (await import('../../node-manager/backup/backup.ts')).backUp(context);
   },
 };
 
@@ -66,6 +66,6 @@ export const RESTORE: Command = {
   exitNotes: ['78 bad configuration, or the clock is implausible and --floor is not given.'],
   examples: ['bramble restore /mnt/usb/bramble.backup --data /var/lib/bramble --listen 10.0.0.11:7700'],
   async run(context) {
-    return (await import('../backup/restore.ts')).restore(context);
+    return (await import('../../node-manager/backup/restore.ts')).restore(context);
   },
 };

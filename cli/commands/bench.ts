@@ -1,8 +1,8 @@
 /** `bramble bench`: measures a running cluster. */
 
-import { CLIENT_COMMAND } from '../client.ts';
-import type { Command } from '../parsing/command.ts';
-import { CLIENT_FLAGS } from '../parsing/flags.ts';
+import { CLIENT_COMMAND } from '../../host/connection/client.ts';
+import type { Command } from '../../host/parsing/command.ts';
+import { CLIENT_FLAGS } from '../../host/parsing/flags.ts';
 
 export const BENCH: Command = {
   ...CLIENT_COMMAND,

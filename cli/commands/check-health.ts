@@ -1,10 +1,10 @@
 /** `bramble check-health`: runs a unit's health check as that unit would. */
 
-import { CHECK_FLAGS, readCheck } from '../health/check-flags.ts';
-import { print } from '../io/report.ts';
-import type { Command } from '../parsing/command.ts';
-import { CLIENT_FLAGS, JSON_FLAG } from '../parsing/flags.ts';
-import { EXIT } from '../process/exit.ts';
+import { print } from '../../host/io/report.ts';
+import type { Command } from '../../host/parsing/command.ts';
+import { CLIENT_FLAGS, JSON_FLAG } from '../../host/parsing/flags.ts';
+import { EXIT } from '../../host/process/exit.ts';
+import { CHECK_FLAGS, readCheck } from '../../service-manager/health/check-flags.ts';
 
 export const CHECK_HEALTH: Command = {
   words: ['check-health'],
@@ -20,7 +20,7 @@ export const CHECK_HEALTH: Command = {
   exitNotes: ['1 the check failed, or the unit has none.'],
   examples: ['sudo bramble check-health 192.168.1.53', 'sudo bramble check-health web'],
   async run(context) {
-    const { checkInUnit } = await import('../units/check-in-unit.ts');
+    const { checkInUnit } = await import('../../service-manager/units/check-in-unit.ts');
     const result = await checkInUnit(context, (context.positionals[0] as string).trim());
     const { unit, check, problem } = result;
     const text =
@@ -43,7 +43,7 @@ export const RUN_CHECK: Command = {
   examples: ['bramble run-check'],
   async run(context) {
     const check = readCheck(context);
-    const { runCheck } = await import('../health/health.ts');
+    const { runCheck } = await import('../../service-manager/health/health.ts');
     const problem =
       check === null
         ? 'no check is set'

@@ -1,10 +1,10 @@
 /** `bramble cluster-version` shows the format version that the cluster writes. `raise` finalizes an upgrade. */
 
 import { UnreachableError } from '../../core/base/errors.ts';
-import { CLIENT_COMMAND, withClient } from '../client.ts';
-import { clusterVersions, type Versions } from '../io/versions.ts';
-import type { Command, Context } from '../parsing/command.ts';
-import { CommandError, EXIT } from '../process/exit.ts';
+import { CLIENT_COMMAND, withClient } from '../../host/connection/client.ts';
+import { clusterVersions, type Versions } from '../../host/io/versions.ts';
+import type { Command, Context } from '../../host/parsing/command.ts';
+import { CommandError, EXIT } from '../../host/process/exit.ts';
 
 async function printVersions({ output, settings }: Context, versions: Versions): Promise<number> {
   if (settings.switch('json')) {

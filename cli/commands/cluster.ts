@@ -1,15 +1,15 @@
 /** `bramble ping` and `bramble status`. */
 
 import type { ClusterStatus } from '../../core/index.ts';
-import { CLIENT_COMMAND, withClient } from '../client.ts';
-import { describeDatagramSize, pathSizes } from '../io/path-sizes.ts';
-import { columns } from '../io/record-text.ts';
-import { adviseTtl, describeSlowness, slowness } from '../io/slowness.ts';
-import { type TableUsage, tableRows, tableUsage } from '../io/tables.ts';
-import { describeAvailableRaise } from '../io/versions.ts';
-import type { Command } from '../parsing/command.ts';
-import { humanDuration } from '../parsing/durations.ts';
-import { remedyForHealth, remedyForUnresponsive } from '../services/remedies.ts';
+import { CLIENT_COMMAND, withClient } from '../../host/connection/client.ts';
+import { describeDatagramSize, pathSizes } from '../../host/io/path-sizes.ts';
+import { columns } from '../../host/io/record-text.ts';
+import { adviseTtl, describeSlowness, slowness } from '../../host/io/slowness.ts';
+import { type TableUsage, tableRows, tableUsage } from '../../host/io/tables.ts';
+import { describeAvailableRaise } from '../../host/io/versions.ts';
+import type { Command } from '../../host/parsing/command.ts';
+import { humanDuration } from '../../host/parsing/durations.ts';
+import { remedyForHealth, remedyForUnresponsive } from '../../service-manager/status/remedies.ts';
 
 export const PING: Command = {
   ...CLIENT_COMMAND,
@@ -52,17 +52,17 @@ export const STATUS: Command = {
   async run(context) {
     const { output, settings } = context;
     return withClient(context, async (client) => {
-      const { handshakeLimitMs } = await import('../installation/agent-view.ts');
+      const { handshakeLimitMs } = await import('../../host/installation/agent-view.ts');
       const startedAtMs = client.clock.now();
       const status = await client.status({ everyMember: true });
       const handshakeMs = handshakeLimitMs(client.clock.now() - startedAtMs);
       const tables = tableUsage(status);
       const slow = slowness(status);
-      const { backupOfNode, describeBackup } = await import('../installation/backups.ts');
+      const { backupOfNode, describeBackup } = await import('../../host/installation/backups.ts');
       const backup = backupOfNode(status);
       // Imported lazily, so that other commands start faster.
-      const { readServices, serviceLines } = await import('../services/summary.ts');
-      const { readAgentFacts, agentFactLines } = await import('../services/agent-facts.ts');
+      const { readServices, serviceLines } = await import('../../service-manager/status/summary.ts');
+      const { readAgentFacts, agentFactLines } = await import('../../service-manager/status/agent-facts.ts');
       // The client might read the services of either cluster.
       const isAmbiguous = status.servers.some(
         ({ other }) => other !== undefined && other.relation !== 'unknown',
@@ -83,7 +83,7 @@ export const STATUS: Command = {
         });
         return;
       }
-      const { headline } = await import('../services/headline.ts');
+      const { headline } = await import('../../service-manager/status/headline.ts');
       if (output.isTerminal) await output.line(headline(status, services, facts, output));
       const leader = status.leader ?? output.colour('red', 'none');
       await output.line(

@@ -1,7 +1,7 @@
 /** `bramble completion`. */
 
-import type { Command } from '../parsing/command.ts';
-import { EXIT, wrongUsage } from '../process/exit.ts';
+import type { Command } from '../../host/parsing/command.ts';
+import { EXIT, wrongUsage } from '../../host/process/exit.ts';
 
 export const COMPLETION: Command = {
   words: ['completion'],

@@ -4,17 +4,18 @@ import { existsSync } from 'node:fs';
 import { dirname } from 'node:path';
 import process from 'node:process';
 import { readKeyFile } from '../../core/node/keys-file.ts';
-import { readServers } from '../client.ts';
-import { type Finding, ok, warning, wrong } from '../doctor/finding.ts';
-import { DATA_FOLDER, SERVER_CONFIG } from '../installation/paths.ts';
-import type { Command, Context } from '../parsing/command.ts';
-import { findDefaultConfig } from '../parsing/default-config.ts';
-import { JSON_FLAG } from '../parsing/flags.ts';
-import { fromFolder } from '../parsing/paths.ts';
-import { readSettings } from '../parsing/read-settings.ts';
-import { CommandError, EXIT } from '../process/exit.ts';
-import { connectableAddress } from '../server/self-check.ts';
-import { readInsecure, readServerConfig, type ServerConfig } from '../server/server-config.ts';
+import { readServers } from '../../host/connection/client.ts';
+import { DATA_FOLDER, SERVER_CONFIG } from '../../host/installation/paths.ts';
+import type { Command, Context } from '../../host/parsing/command.ts';
+import { findDefaultConfig } from '../../host/parsing/default-config.ts';
+import { JSON_FLAG } from '../../host/parsing/flags.ts';
+import { readInsecure } from '../../host/parsing/insecure.ts';
+import { fromFolder } from '../../host/parsing/paths.ts';
+import { readSettings } from '../../host/parsing/read-settings.ts';
+import { CommandError, EXIT } from '../../host/process/exit.ts';
+import { type Finding, ok, warning, wrong } from '../../node-manager/doctor/finding.ts';
+import { connectableAddress } from '../../node-manager/server/self-check.ts';
+import { readServerConfig, type ServerConfig } from '../../node-manager/server/server-config.ts';
 import { STATUS } from './cluster.ts';
 import { SERVER } from './server.ts';
 
@@ -73,15 +74,15 @@ export async function runDoctor(context: Context, installedPaths = INSTALLED_PAT
 async function* runChecks(context: Context, installedPaths: InstalledPaths): AsyncGenerator<Finding> {
   yield ok('program', `bramble ${context.version}, Node ${process.version}`);
   const [{ checkDisk }, { checkMachine }, { checkCluster, checkServers }] = await Promise.all([
-    import('../doctor/disk.ts'),
-    import('../doctor/machine.ts'),
-    import('../doctor/cluster.ts'),
+    import('../../node-manager/doctor/disk.ts'),
+    import('../../node-manager/doctor/machine.ts'),
+    import('../../node-manager/doctor/cluster.ts'),
   ]);
-  const { checkUnitSettings } = await import('../doctor/unit-settings.ts');
-  const { NodeConfig } = await import('../installation/node-config.ts');
+  const { checkUnitSettings } = await import('../../node-manager/doctor/unit-settings.ts');
+  const { NodeConfig } = await import('../../host/installation/node-config.ts');
   yield* checkUnitSettings(new NodeConfig(dirname(installedPaths.config)), context.commands);
-  const { checkServices } = await import('../doctor/services.ts');
-  const { checkFaults } = await import('../doctor/faults.ts');
+  const { checkServices } = await import('../../node-manager/doctor/services.ts');
+  const { checkFaults } = await import('../../node-manager/doctor/faults.ts');
   const agents = context.environment.BRAMBLE_AGENTS;
   const servers = serversFromEnvironment(context, installedPaths);
   if (servers !== null) {
@@ -107,14 +108,14 @@ async function* runChecks(context: Context, installedPaths: InstalledPaths): Asy
 
 /** The checks of a node with the Debian package. */
 async function* checkInstallation(config: ServerConfig): AsyncGenerator<Finding> {
-  yield* await (await import('../doctor/backups.ts')).checkBackups(config);
-  yield* await (await import('../doctor/replaced-program.ts')).checkReplacedProgram();
+  yield* await (await import('../../node-manager/doctor/backups.ts')).checkBackups(config);
+  yield* await (await import('../../node-manager/doctor/replaced-program.ts')).checkReplacedProgram();
   const [{ adviseOnUfw }, { readUnits }] = await Promise.all([
-    import('../installation/ufw.ts'),
-    import('../services/units.ts'),
+    import('../../host/installation/ufw.ts'),
+    import('../../service-manager/status/units.ts'),
   ]);
   const hasVirtualAddress = (await readUnits()).some(({ kind }) => kind === 'address');
-  const servicePorts = await (await import('../doctor/service-ports.ts')).findServicePorts();
+  const servicePorts = await (await import('../../node-manager/doctor/service-ports.ts')).findServicePorts();
   const advice = await adviseOnUfw(config.listen, { hasVirtualAddress, servicePorts });
   if (advice !== null) yield warning('firewall', advice.text, advice.remedy);
 }

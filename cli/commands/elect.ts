@@ -3,19 +3,19 @@
 import { VALUE_BYTES_MAX } from '../../core/base/limits.ts';
 import { escapeControls } from '../../core/base/printable.ts';
 import type { Client, ElectionState } from '../../core/index.ts';
-import { CLIENT_COMMAND, CONNECTION_EXITS, withClient } from '../client.ts';
-import { CONTAINER_FLAG, CONTAINER_HELP, runsJob } from '../container/container-flags.ts';
-import { PREFER_FLAGS } from '../election/prefer-flags.ts';
-import { readServiceOptions, STOP_FLAGS, STOP_HELP } from '../election/service-flags.ts';
-import { FOLDER_FLAGS, FOLDER_HELP } from '../folder/folder-flags.ts';
-import { CHECK_FLAGS, describeCheck } from '../health/check-flags.ts';
-import { notice } from '../io/report.ts';
-import { UNIT_FLAG, UNIT_HELP } from '../job/unit-flag.ts';
-import { GRACE_FLAG, TTL_FLAG, WAIT_FLAG } from '../lock/hold-flags.ts';
-import { CLIENT_NAME_FLAG } from '../lock/holder-name.ts';
-import type { Command, Context } from '../parsing/command.ts';
-import { CLIENT_FLAGS } from '../parsing/flags.ts';
-import { EXIT, wrongUsage } from '../process/exit.ts';
+import { CLIENT_COMMAND, CONNECTION_EXITS, withClient } from '../../host/connection/client.ts';
+import { CLIENT_NAME_FLAG } from '../../host/connection/holder-name.ts';
+import { notice } from '../../host/io/report.ts';
+import type { Command, Context } from '../../host/parsing/command.ts';
+import { CLIENT_FLAGS } from '../../host/parsing/flags.ts';
+import { EXIT, wrongUsage } from '../../host/process/exit.ts';
+import { CONTAINER_FLAG, CONTAINER_HELP, runsJob } from '../../service-manager/container/container-flags.ts';
+import { FOLDER_FLAGS, FOLDER_HELP } from '../../service-manager/folder/folder-flags.ts';
+import { CHECK_FLAGS, describeCheck } from '../../service-manager/health/check-flags.ts';
+import { UNIT_FLAG, UNIT_HELP } from '../../service-manager/job/unit-flag.ts';
+import { PREFER_FLAGS } from '../../service-manager/service/prefer-flags.ts';
+import { readServiceOptions, STOP_FLAGS, STOP_HELP } from '../../service-manager/service/service-flags.ts';
+import { GRACE_FLAG, TTL_FLAG, WAIT_FLAG } from '../../service-manager/supervisor/hold-flags.ts';
 import { CMD_EXIT_NOTES } from './lock.ts';
 
 const CANDIDATE_FLAGS: readonly string[] = [
@@ -112,7 +112,7 @@ async function campaign(context: Context, name: string): Promise<number> {
   if (context.environment.BRAMBLE_UNIT !== undefined || (check !== null && context.output.errorIsTerminal))
     notice(context, describeCheck(check));
   // Imported lazily: the wrapper process (job/wrapper.ts) also loads this file, and does not need these modules.
-  return (await import('../election/run-elect.ts')).runElect(context, name, value, options);
+  return (await import('../../service-manager/service/run-elect.ts')).runElect(context, name, value, options);
 }
 
 async function printLeader(context: Context, client: Client, name: string): Promise<number> {

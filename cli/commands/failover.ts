@@ -1,16 +1,26 @@
 /** `bramble failover enable`: `bramble elect` as a systemd unit. */
 
 import { NAME_PATTERN } from '../../core/base/limits.ts';
-import { ADOPT_FLAG, CONTAINER_FLAG, runsJob, UNIT_CONTAINER_HELP } from '../container/container-flags.ts';
-import { PREFER_FLAGS, readPreferredNode } from '../election/prefer-flags.ts';
-import { readStopOptions, STOP_FLAGS } from '../election/service-flags.ts';
-import { FIRST_FLAG, FOLDER_FLAGS, readFolder, UNIT_FOLDER_HELP } from '../folder/folder-flags.ts';
-import { CHECK_FLAGS, readCheck } from '../health/check-flags.ts';
-import { UNIT_FLAG, UNIT_HELP } from '../job/unit-flag.ts';
-import { GRACE_FLAG, readTtl, TTL_FLAG } from '../lock/hold-flags.ts';
-import type { Command } from '../parsing/command.ts';
-import { CLIENT_FLAGS } from '../parsing/flags.ts';
-import { EXIT, wrongUsage } from '../process/exit.ts';
+import type { Command } from '../../host/parsing/command.ts';
+import { CLIENT_FLAGS } from '../../host/parsing/flags.ts';
+import { EXIT, wrongUsage } from '../../host/process/exit.ts';
+import {
+  ADOPT_FLAG,
+  CONTAINER_FLAG,
+  runsJob,
+  UNIT_CONTAINER_HELP,
+} from '../../service-manager/container/container-flags.ts';
+import {
+  FIRST_FLAG,
+  FOLDER_FLAGS,
+  readFolder,
+  UNIT_FOLDER_HELP,
+} from '../../service-manager/folder/folder-flags.ts';
+import { CHECK_FLAGS, readCheck } from '../../service-manager/health/check-flags.ts';
+import { UNIT_FLAG, UNIT_HELP } from '../../service-manager/job/unit-flag.ts';
+import { PREFER_FLAGS, readPreferredNode } from '../../service-manager/service/prefer-flags.ts';
+import { readStopOptions, STOP_FLAGS } from '../../service-manager/service/service-flags.ts';
+import { GRACE_FLAG, readTtl, TTL_FLAG } from '../../service-manager/supervisor/hold-flags.ts';
 
 const SAVED_FLAGS = [
   ...CHECK_FLAGS,
@@ -59,6 +69,11 @@ export const FAILOVER_ENABLE: Command = {
       );
     for (const validate of [readCheck, readPreferredNode, readTtl]) validate(context);
     const options = { folder: readFolder(context), ...readStopOptions(context) };
-    return (await import('../units/enable-failover.ts')).enableFailover(context, name, SAVED_FLAGS, options);
+    return (await import('../../service-manager/units/enable-failover.ts')).enableFailover(
+      context,
+      name,
+      SAVED_FLAGS,
+      options,
+    );
   },
 };

@@ -2,12 +2,12 @@
 
 import { isIPv4 } from 'node:net';
 import { lockName } from '../../core/client/recipes/layout.ts';
-import { CLIENT_COMMAND, CONNECTION_EXITS, withClient } from '../client.ts';
-import { confirm } from '../io/report.ts';
-import type { Command, Context, Flag } from '../parsing/command.ts';
-import { CLIENT_FLAGS } from '../parsing/flags.ts';
-import { fromFolder } from '../parsing/paths.ts';
-import { EXIT } from '../process/exit.ts';
+import { CLIENT_COMMAND, CONNECTION_EXITS, withClient } from '../../host/connection/client.ts';
+import { confirm } from '../../host/io/report.ts';
+import type { Command, Context, Flag } from '../../host/parsing/command.ts';
+import { CLIENT_FLAGS } from '../../host/parsing/flags.ts';
+import { fromFolder } from '../../host/parsing/paths.ts';
+import { EXIT } from '../../host/process/exit.ts';
 
 const NAME_HELP = 'NAME is that of the election, or the virtual address.';
 
@@ -51,7 +51,7 @@ export const FOLDER_INIT: Command = {
   async run(context) {
     const name = readName(context);
     const path = fromFolder(context.folder, context.positionals[1] as string);
-    const { declareFirst } = await import('../folder/open-folder.ts');
+    const { declareFirst } = await import('../../service-manager/folder/open-folder.ts');
     await declareFirst(context, name, { path, patterns: [] }, context.settings.switch('allow-empty'));
     await confirm(context, { name, folder: path }, `Declared the files in ${path} the first of "${name}".`);
     return EXIT.fine;
@@ -191,7 +191,7 @@ export const FOLDER_DELETE: Command = {
   examples: ['bramble folder delete notes'],
   async run(context) {
     const name = readName(context);
-    const { deleteSaves } = await import('../folder/delete.ts');
+    const { deleteSaves } = await import('../../service-manager/folder/delete.ts');
     return withClient(context, async (client) => {
       await deleteSaves(client, name);
       await confirm(context, { name }, `Deleted the saves of "${name}". The files on the nodes remain.`);

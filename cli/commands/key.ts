@@ -3,11 +3,11 @@
 import { nodeCrypto, nodeEntropy } from '../../core/node/crypto.ts';
 import { KeyFileError, readKeyFile, writeKeyFile } from '../../core/node/keys-file.ts';
 import { deriveKey, type Key, type KeyRole, newClusterKey } from '../../core/wire/keys.ts';
-import { confirm } from '../io/report.ts';
-import type { Command } from '../parsing/command.ts';
-import { JSON_FLAG, QUIET_FLAG } from '../parsing/flags.ts';
-import { fromFolder } from '../parsing/paths.ts';
-import { EXIT, wrongUsage } from '../process/exit.ts';
+import { confirm } from '../../host/io/report.ts';
+import type { Command } from '../../host/parsing/command.ts';
+import { JSON_FLAG, QUIET_FLAG } from '../../host/parsing/flags.ts';
+import { fromFolder } from '../../host/parsing/paths.ts';
+import { EXIT, wrongUsage } from '../../host/process/exit.ts';
 
 export const KEY_NEW: Command = {
   words: ['key', 'new'],

@@ -1,11 +1,11 @@
 /** `bramble kv export` and `bramble kv import`. */
 
-import { CLIENT_COMMAND, CONNECTION_EXITS } from '../client.ts';
-import { FENCE_FLAGS, FENCE_HELP } from '../lock/fence.ts';
-import type { Command } from '../parsing/command.ts';
-import { CLIENT_FLAGS } from '../parsing/flags.ts';
-import { fromFolder } from '../parsing/paths.ts';
-import { EXIT } from '../process/exit.ts';
+import { CLIENT_COMMAND, CONNECTION_EXITS } from '../../host/connection/client.ts';
+import type { Command } from '../../host/parsing/command.ts';
+import { CLIENT_FLAGS } from '../../host/parsing/flags.ts';
+import { fromFolder } from '../../host/parsing/paths.ts';
+import { EXIT } from '../../host/process/exit.ts';
+import { FENCE_FLAGS, FENCE_HELP } from '../fence.ts';
 import { readKey } from './kv.ts';
 
 export const KV_EXPORT: Command = {
@@ -36,7 +36,7 @@ export const KV_EXPORT: Command = {
     const { exportKeys, printKeys } = await import('../transfer/keys.ts');
     const backup = context.settings.text('backup');
     if (backup === null) return exportKeys(context, readKey(context));
-    const { scanBackup } = await import('../backup/backup-keys.ts');
+    const { scanBackup } = await import('../../node-manager/backup/backup-keys.ts');
     return printKeys(context, scanBackup(fromFolder(context.folder, backup), readKey(context)));
   },
 };

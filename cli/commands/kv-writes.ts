@@ -14,16 +14,16 @@ import {
 } from '../../core/client/options/verbs.ts';
 import { isRefusal } from '../../core/client/request/outcome.ts';
 import type { PutOptions } from '../../core/index.ts';
-import { CLIENT_COMMAND, CONNECTION_EXITS, withClient } from '../client.ts';
-import { readInput } from '../io/input.ts';
-import { print, printPosition } from '../io/report.ts';
-import { FENCE_FLAGS, FENCE_HELP, IDEMPOTENCY_KEY_FLAG, readFence, withFence } from '../lock/fence.ts';
-import { commandName } from '../parsing/arguments.ts';
-import type { Command, Context, Flag } from '../parsing/command.ts';
-import { parseLongDuration } from '../parsing/durations.ts';
-import { CLIENT_FLAGS } from '../parsing/flags.ts';
-import { isUtf8Argument } from '../parsing/raw-arguments.ts';
-import { CommandError, EXIT, wrongUsage } from '../process/exit.ts';
+import { CLIENT_COMMAND, CONNECTION_EXITS, withClient } from '../../host/connection/client.ts';
+import { readInput } from '../../host/io/input.ts';
+import { print, printPosition } from '../../host/io/report.ts';
+import { commandName } from '../../host/parsing/arguments.ts';
+import type { Command, Context, Flag } from '../../host/parsing/command.ts';
+import { parseLongDuration } from '../../host/parsing/durations.ts';
+import { CLIENT_FLAGS } from '../../host/parsing/flags.ts';
+import { isUtf8Argument } from '../../host/parsing/raw-arguments.ts';
+import { CommandError, EXIT, wrongUsage } from '../../host/process/exit.ts';
+import { FENCE_FLAGS, FENCE_HELP, IDEMPOTENCY_KEY_FLAG, readFence, withFence } from '../fence.ts';
 import { KEY_HELP, readKey } from './kv.ts';
 
 export const WRITE_FLAGS = [...FENCE_FLAGS, IDEMPOTENCY_KEY_FLAG, ...CLIENT_FLAGS];

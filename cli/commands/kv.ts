@@ -3,15 +3,20 @@
 import process from 'node:process';
 import { isRefusal } from '../../core/client/request/outcome.ts';
 import type { KvChange } from '../../core/index.ts';
-import { CLIENT_COMMAND, CONNECTION_EXITS, outageReporter, withClient } from '../client.ts';
-import { columns } from '../io/record-text.ts';
-import { notice, print } from '../io/report.ts';
-import { warnIfProcessOne } from '../job/process-one.ts';
-import type { Command, Context } from '../parsing/command.ts';
-import { compactDuration } from '../parsing/durations.ts';
-import { CLIENT_FLAGS, RAW_FLAG, readRaw, STALE_FLAG } from '../parsing/flags.ts';
-import { isUtf8Argument } from '../parsing/raw-arguments.ts';
-import { CommandError, EXIT, wrongUsage } from '../process/exit.ts';
+import {
+  CLIENT_COMMAND,
+  CONNECTION_EXITS,
+  outageReporter,
+  withClient,
+} from '../../host/connection/client.ts';
+import { columns } from '../../host/io/record-text.ts';
+import { notice, print } from '../../host/io/report.ts';
+import type { Command, Context } from '../../host/parsing/command.ts';
+import { compactDuration } from '../../host/parsing/durations.ts';
+import { CLIENT_FLAGS, RAW_FLAG, readRaw, STALE_FLAG } from '../../host/parsing/flags.ts';
+import { isUtf8Argument } from '../../host/parsing/raw-arguments.ts';
+import { CommandError, EXIT, wrongUsage } from '../../host/process/exit.ts';
+import { warnIfProcessOne } from '../../service-manager/job/process-one.ts';
 
 const EXITS = [EXIT.no, ...CONNECTION_EXITS];
 export const KEY_HELP =
@@ -192,7 +197,7 @@ export const KV_WATCH: Command = {
       throw wrongUsage('bramble kv watch: --initial and --since are mutually exclusive');
     }
     if (child !== null) warnIfProcessOne(context.output, process.pid);
-    const { runForChange } = await import('../job/change-command.ts');
+    const { runForChange } = await import('../../service-manager/job/change-command.ts');
     return withClient(
       context,
       async (client) => {

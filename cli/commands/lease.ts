@@ -1,14 +1,14 @@
 /** `bramble lease acquire | renew | release`. */
 
 import type { Lease } from '../../core/index.ts';
-import { CLIENT_COMMAND, CONNECTION_EXITS, withClient } from '../client.ts';
-import { nodeClientSettings } from '../installation/client-settings.ts';
-import { print } from '../io/report.ts';
-import { TTL_FLAG } from '../lock/hold-flags.ts';
-import { CLIENT_NAME_FLAG, holderName } from '../lock/holder-name.ts';
-import type { Command, Context } from '../parsing/command.ts';
-import { CLIENT_FLAGS } from '../parsing/flags.ts';
-import { EXIT } from '../process/exit.ts';
+import { CLIENT_COMMAND, CONNECTION_EXITS, withClient } from '../../host/connection/client.ts';
+import { CLIENT_NAME_FLAG, holderName } from '../../host/connection/holder-name.ts';
+import { nodeClientSettings } from '../../host/installation/client-settings.ts';
+import { print } from '../../host/io/report.ts';
+import type { Command, Context } from '../../host/parsing/command.ts';
+import { CLIENT_FLAGS } from '../../host/parsing/flags.ts';
+import { EXIT } from '../../host/process/exit.ts';
+import { TTL_FLAG } from '../../service-manager/supervisor/hold-flags.ts';
 import { readSlots, SLOTS_FLAG } from './lock.ts';
 
 async function printLease(

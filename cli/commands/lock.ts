@@ -1,18 +1,24 @@
 /** `bramble lock …`. */
 
 import type { LockInfo } from '../../core/index.ts';
-import { CLIENT_COMMAND, CONNECTION_EXITS, withClient } from '../client.ts';
-import { runsJob } from '../container/container-flags.ts';
-import { columns } from '../io/record-text.ts';
-import { confirm, notice } from '../io/report.ts';
-import type { HoldOptions } from '../lock/acquire.ts';
-import { GRACE_FLAG, readGrace, readTtl, TTL_FLAG, WAIT_FLAG } from '../lock/hold-flags.ts';
-import { CLIENT_NAME_FLAG, clientDisplayName } from '../lock/holder-name.ts';
-import { closestMatch } from '../parsing/arguments.ts';
-import type { Command, Context, Flag } from '../parsing/command.ts';
-import { compactDuration, formatDuration } from '../parsing/durations.ts';
-import { CLIENT_FLAGS } from '../parsing/flags.ts';
-import { EXIT, wrongUsage } from '../process/exit.ts';
+import { CLIENT_COMMAND, CONNECTION_EXITS, withClient } from '../../host/connection/client.ts';
+import { CLIENT_NAME_FLAG, clientDisplayName } from '../../host/connection/holder-name.ts';
+import { columns } from '../../host/io/record-text.ts';
+import { confirm, notice } from '../../host/io/report.ts';
+import { closestMatch } from '../../host/parsing/arguments.ts';
+import type { Command, Context, Flag } from '../../host/parsing/command.ts';
+import { compactDuration, formatDuration } from '../../host/parsing/durations.ts';
+import { CLIENT_FLAGS } from '../../host/parsing/flags.ts';
+import { EXIT, wrongUsage } from '../../host/process/exit.ts';
+import { runsJob } from '../../service-manager/container/container-flags.ts';
+import type { HoldOptions } from '../../service-manager/lock/acquire.ts';
+import {
+  GRACE_FLAG,
+  readGrace,
+  readTtl,
+  TTL_FLAG,
+  WAIT_FLAG,
+} from '../../service-manager/supervisor/hold-flags.ts';
 
 export const SLOTS_FLAG: Flag = {
   name: 'slots',
@@ -142,7 +148,7 @@ function warnIfMistyped(context: Context, name: string): void {
 /** Holds the lock. With CMD, this process is the watcher, and its parent is the wrapper that runs CMD. */
 async function holdLock(context: Context, options: HoldOptions): Promise<number> {
   // Imported lazily: the wrapper process (job/wrapper.ts) also loads this file, and does not need that module.
-  const { holdForCommand, holdUntilSignal } = await import('../lock/hold.ts');
+  const { holdForCommand, holdUntilSignal } = await import('../../service-manager/lock/hold.ts');
   return runsJob(context) ? holdForCommand(context, options) : holdUntilSignal(context, options);
 }
 

@@ -2,12 +2,12 @@
 
 import { RefusedError } from '../../core/base/errors.ts';
 import type { Client, ConsumerInfo, KeepOptions } from '../../core/index.ts';
-import { CLIENT_COMMAND, withClient } from '../client.ts';
-import { confirm, printList } from '../io/report.ts';
-import { IDEMPOTENCY_KEY_FLAG, idempotencyOptions } from '../lock/fence.ts';
-import type { Command, Context, Flag } from '../parsing/command.ts';
-import { CLIENT_FLAGS } from '../parsing/flags.ts';
-import { wrongUsage } from '../process/exit.ts';
+import { CLIENT_COMMAND, withClient } from '../../host/connection/client.ts';
+import { confirm, printList } from '../../host/io/report.ts';
+import type { Command, Context, Flag } from '../../host/parsing/command.ts';
+import { CLIENT_FLAGS } from '../../host/parsing/flags.ts';
+import { wrongUsage } from '../../host/process/exit.ts';
+import { IDEMPOTENCY_KEY_FLAG, idempotencyOptions } from '../fence.ts';
 
 export const LOG_LIST: Command = {
   ...CLIENT_COMMAND,

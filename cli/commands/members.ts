@@ -2,11 +2,11 @@
 
 import { NODE_ID_PATTERN } from '../../core/base/limits.ts';
 import type { Client, ClusterStatus } from '../../core/index.ts';
-import { CLIENT_COMMAND, withClient } from '../client.ts';
-import { confirm, printList } from '../io/report.ts';
-import { parseServerAddress } from '../parsing/addresses.ts';
-import type { Command } from '../parsing/command.ts';
-import { wrongUsage } from '../process/exit.ts';
+import { CLIENT_COMMAND, withClient } from '../../host/connection/client.ts';
+import { confirm, printList } from '../../host/io/report.ts';
+import { parseServerAddress } from '../../host/parsing/addresses.ts';
+import type { Command } from '../../host/parsing/command.ts';
+import { wrongUsage } from '../../host/process/exit.ts';
 
 export const MEMBERS_LIST: Command = {
   ...CLIENT_COMMAND,

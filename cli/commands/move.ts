@@ -1,10 +1,10 @@
 /** `bramble move`: sends a service or an address to another node. */
 
 import { isIPv4 } from 'node:net';
-import { CLIENT_COMMAND, CONNECTION_EXITS, withClient } from '../client.ts';
-import { confirm, notice } from '../io/report.ts';
-import type { Command } from '../parsing/command.ts';
-import { EXIT } from '../process/exit.ts';
+import { CLIENT_COMMAND, CONNECTION_EXITS, withClient } from '../../host/connection/client.ts';
+import { confirm, notice } from '../../host/io/report.ts';
+import type { Command } from '../../host/parsing/command.ts';
+import { EXIT } from '../../host/process/exit.ts';
 
 export const MOVE: Command = {
   ...CLIENT_COMMAND,
@@ -23,8 +23,8 @@ export const MOVE: Command = {
     const [label = '', to = null] = context.positionals.map((word) => word.trim());
     const name = isIPv4(label) ? `vip-${label}` : label;
     const [{ Move }, { readNodes }] = await Promise.all([
-      import('../life-cycle/move.ts'),
-      import('../services/summary.ts'),
+      import('../../service-manager/life-cycle/move.ts'),
+      import('../../service-manager/status/summary.ts'),
     ]);
     return withClient(
       context,

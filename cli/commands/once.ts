@@ -1,8 +1,13 @@
 /** `bramble once …`: jobs that run on one node per period. */
 
 import type { JobInfo, JobOptions } from '../../core/index.ts';
-import { CLIENT_COMMAND, CONNECTION_EXITS, withClient } from '../client.ts';
-import { confirm, printList } from '../io/report.ts';
+import { CLIENT_COMMAND, CONNECTION_EXITS, withClient } from '../../host/connection/client.ts';
+import { CLIENT_NAME_FLAG } from '../../host/connection/holder-name.ts';
+import { confirm, printList } from '../../host/io/report.ts';
+import type { Command, Context } from '../../host/parsing/command.ts';
+import { compactDuration, parseLongDuration } from '../../host/parsing/durations.ts';
+import { CLIENT_FLAGS } from '../../host/parsing/flags.ts';
+import { EXIT, wrongUsage } from '../../host/process/exit.ts';
 import {
   FINISHES_WORK_FLAG,
   GRACE_FLAG,
@@ -12,12 +17,7 @@ import {
   readTtl,
   TIME_LIMIT_FLAG,
   WAIT_FLAG,
-} from '../lock/hold-flags.ts';
-import { CLIENT_NAME_FLAG } from '../lock/holder-name.ts';
-import type { Command, Context } from '../parsing/command.ts';
-import { compactDuration, parseLongDuration } from '../parsing/durations.ts';
-import { CLIENT_FLAGS } from '../parsing/flags.ts';
-import { EXIT, wrongUsage } from '../process/exit.ts';
+} from '../../service-manager/supervisor/hold-flags.ts';
 import { CMD_EXIT_NOTES } from './lock.ts';
 
 const PERIOD_MS_MAX = 366 * 86_400_000;

@@ -6,12 +6,21 @@ import {
   RECORD_BYTES_MAX,
   RECORD_BYTES_MIN,
 } from '../../core/base/limits.ts';
-import { CLIENT_COMMAND, CONNECTION_EXITS, outageReporter, withClient } from '../client.ts';
-import { interactiveStdin, readInput } from '../io/input.ts';
-import type { Line } from '../io/json-lines.ts';
-import { splitLines } from '../io/lines.ts';
-import { recordJson, recordLine } from '../io/record-text.ts';
-import { printPosition } from '../io/report.ts';
+import {
+  CLIENT_COMMAND,
+  CONNECTION_EXITS,
+  outageReporter,
+  withClient,
+} from '../../host/connection/client.ts';
+import { interactiveStdin, readInput } from '../../host/io/input.ts';
+import type { Line } from '../../host/io/json-lines.ts';
+import { splitLines } from '../../host/io/lines.ts';
+import { recordJson, recordLine } from '../../host/io/record-text.ts';
+import { printPosition } from '../../host/io/report.ts';
+import type { Command, Context, Flag } from '../../host/parsing/command.ts';
+import { CLIENT_FLAGS, RAW_FLAG, readRaw, STALE_FLAG } from '../../host/parsing/flags.ts';
+import { rawArgumentBytes } from '../../host/parsing/raw-arguments.ts';
+import { EXIT, wrongUsage } from '../../host/process/exit.ts';
 import {
   FENCE_FLAGS,
   FENCE_HELP,
@@ -20,12 +29,8 @@ import {
   idempotencyOptions,
   readFence,
   withFence,
-} from '../lock/fence.ts';
+} from '../fence.ts';
 import { retryThroughOutages } from '../outages.ts';
-import type { Command, Context, Flag } from '../parsing/command.ts';
-import { CLIENT_FLAGS, RAW_FLAG, readRaw, STALE_FLAG } from '../parsing/flags.ts';
-import { rawArgumentBytes } from '../parsing/raw-arguments.ts';
-import { EXIT, wrongUsage } from '../process/exit.ts';
 
 export const APPEND: Command = {
   ...CLIENT_COMMAND,
@@ -74,7 +79,7 @@ export const APPEND: Command = {
         throw wrongUsage(
           'bramble append: --text reads lines from stdin, so it takes neither TEXT nor --from-json',
         );
-      const { readTextLines } = await import('../io/text-lines.ts');
+      const { readTextLines } = await import('../../host/io/text-lines.ts');
       return appendLines(context, log, fence, readTextLines(interactiveStdin(context), RECORD_BYTES_MAX));
     }
     if (settings.switch('from-json')) {
@@ -111,7 +116,7 @@ async function* exactLines({ stdin }: Context): AsyncGenerator<Line<Uint8Array>,
 }
 
 async function* jsonRecords(context: Context): AsyncGenerator<Line<Uint8Array>, void, undefined> {
-  const { readJsonLines } = await import('../io/json-lines.ts');
+  const { readJsonLines } = await import('../../host/io/json-lines.ts');
   const { RECORD_LINE_FORMAT } = await import('../transfer/formats.ts');
   for await (const lines of readJsonLines(interactiveStdin(context), RECORD_LINE_FORMAT)) yield* lines;
 }

@@ -1,8 +1,8 @@
 /** The command table entry for `bramble server`. server-command.ts assembles the server. */
 
-import type { Command } from '../parsing/command.ts';
-import { JSON_FLAG } from '../parsing/flags.ts';
-import { readServerConfig, SERVER_FLAGS } from '../server/server-config.ts';
+import type { Command } from '../../host/parsing/command.ts';
+import { JSON_FLAG } from '../../host/parsing/flags.ts';
+import { readServerConfig, SERVER_FLAGS } from '../../node-manager/server/server-config.ts';
 
 export const SERVER: Command = {
   words: ['server'],
@@ -24,7 +24,7 @@ export const SERVER: Command = {
   ],
   async run(context) {
     const config = readServerConfig(context.settings, context.folder);
-    const { runServer } = await import('../server/server-command.ts');
+    const { runServer } = await import('../../node-manager/server/server-command.ts');
     return runServer(config, context);
   },
 };

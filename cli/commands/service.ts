@@ -2,14 +2,14 @@
 
 import { escapeControls } from '../../core/base/printable.ts';
 import type { ServiceState } from '../../core/index.ts';
-import { CLIENT_COMMAND, withClient } from '../client.ts';
-import { CHECK_FLAGS, readCheck } from '../health/check-flags.ts';
-import { printList } from '../io/report.ts';
-import { JOB_TTL_FLAG, readTtl } from '../lock/hold-flags.ts';
-import { CLIENT_NAME_FLAG } from '../lock/holder-name.ts';
-import type { Command } from '../parsing/command.ts';
-import { CLIENT_FLAGS } from '../parsing/flags.ts';
-import { EXIT } from '../process/exit.ts';
+import { CLIENT_COMMAND, withClient } from '../../host/connection/client.ts';
+import { CLIENT_NAME_FLAG } from '../../host/connection/holder-name.ts';
+import { printList } from '../../host/io/report.ts';
+import type { Command } from '../../host/parsing/command.ts';
+import { CLIENT_FLAGS } from '../../host/parsing/flags.ts';
+import { EXIT } from '../../host/process/exit.ts';
+import { CHECK_FLAGS, readCheck } from '../../service-manager/health/check-flags.ts';
+import { JOB_TTL_FLAG, readTtl } from '../../service-manager/supervisor/hold-flags.ts';
 import { CMD_EXIT_NOTES } from './lock.ts';
 
 export const SERVICE_REGISTER: Command = {

@@ -1,9 +1,9 @@
 /** `bramble init`, `invite` and `join`: they set up a cluster on machines that have the Debian package. */
 
-import { CONNECTION_EXITS } from '../client.ts';
-import type { Command, Flag } from '../parsing/command.ts';
-import { JSON_FLAG, QUIET_FLAG } from '../parsing/flags.ts';
-import { EXIT } from '../process/exit.ts';
+import { CONNECTION_EXITS } from '../../host/connection/client.ts';
+import type { Command, Flag } from '../../host/parsing/command.ts';
+import { JSON_FLAG, QUIET_FLAG } from '../../host/parsing/flags.ts';
+import { EXIT } from '../../host/process/exit.ts';
 
 const NODE_FLAGS: readonly Flag[] = [
   {
@@ -64,7 +64,7 @@ export const INIT: Command = {
     'sudo bramble init --listen 192.168.1.11',
     'sudo bramble init --restore last.backup',
   ],
-  run: async (context) => (await import('../setup/init.ts')).init(context),
+  run: async (context) => (await import('../../node-manager/setup/init.ts')).init(context),
 };
 
 export const INVITE: Command = {
@@ -85,7 +85,7 @@ export const INVITE: Command = {
     QUIET_FLAG,
   ],
   examples: ['sudo bramble invite', 'sudo bramble invite --client'],
-  run: async (context) => (await import('../setup/invite.ts')).invite(context),
+  run: async (context) => (await import('../../node-manager/setup/invite.ts')).invite(context),
 };
 
 export const JOIN: Command = {
@@ -100,7 +100,7 @@ export const JOIN: Command = {
   positionals: [{ name: 'FILE', optional: true }],
   flags: NODE_FLAGS,
   examples: ['sudo bramble join', 'bramble join invitation.txt'],
-  run: async (context) => (await import('../setup/join.ts')).join(context),
+  run: async (context) => (await import('../../node-manager/setup/join.ts')).join(context),
 };
 
 export const INVENTORY: Command = {
@@ -113,7 +113,7 @@ export const INVENTORY: Command = {
   flags: [JSON_FLAG, QUIET_FLAG],
   exits: [EXIT.no],
   examples: ['ssh pi1 bramble inventory > ansible/inventory.yml'],
-  run: async (context) => (await import('../setup/inventory.ts')).inventory(context),
+  run: async (context) => (await import('../../node-manager/setup/inventory.ts')).inventory(context),
 };
 
 export const FINISH_MOVE: Command = {
@@ -124,7 +124,7 @@ export const FINISH_MOVE: Command = {
   details: ['bramble-move.service runs this command while a move by bramble init --listen is pending.'],
   flags: [],
   examples: ['bramble finish-move'],
-  run: async (context) => (await import('../setup/move.ts')).finishMove(context),
+  run: async (context) => (await import('../../node-manager/setup/move.ts')).finishMove(context),
 };
 
 export const FOLLOW_MEMBERS: Command = {
@@ -135,5 +135,5 @@ export const FOLLOW_MEMBERS: Command = {
   details: ['bramble-members.service runs this command when the agent has recorded new members.'],
   flags: [],
   examples: ['bramble follow-members'],
-  run: async (context) => (await import('../setup/follow-members.ts')).followMembers(context),
+  run: async (context) => (await import('../../node-manager/setup/follow-members.ts')).followMembers(context),
 };

@@ -1,9 +1,9 @@
 /** The commands that the units of addresses and failover services share. */
 
-import type { Command, Context } from '../parsing/command.ts';
-import { CLIENT_FLAGS } from '../parsing/flags.ts';
-import { EXIT } from '../process/exit.ts';
-import type { Declaration } from '../units/apply.ts';
+import type { Command, Context } from '../../host/parsing/command.ts';
+import { CLIENT_FLAGS } from '../../host/parsing/flags.ts';
+import { EXIT } from '../../host/process/exit.ts';
+import type { Declaration } from '../../service-manager/units/apply.ts';
 
 const JSON_FLAGS = CLIENT_FLAGS.filter(({ name }) => name === 'json');
 
@@ -24,7 +24,8 @@ function commandsOf(template: 'vip' | 'failover', positional: string, example: s
       ],
       exitNotes: ['1 this node has no such unit, or its saves fail.'],
       examples: [`sudo bramble ${template} disable ${example}`],
-      run: async (context) => (await import('../units/disable.ts')).disableUnit(context, unitOf(context)),
+      run: async (context) =>
+        (await import('../../service-manager/units/disable.ts')).disableUnit(context, unitOf(context)),
     },
     {
       ...shared,
@@ -36,7 +37,8 @@ function commandsOf(template: 'vip' | 'failover', positional: string, example: s
       flags: JSON_FLAGS,
       exitNotes: ['1 this node has no such unit.'],
       examples: [`sudo bramble ${template} show ${example}`],
-      run: async (context) => (await import('../units/show.ts')).showUnit(context, unitOf(context)),
+      run: async (context) =>
+        (await import('../../service-manager/units/show.ts')).showUnit(context, unitOf(context)),
     },
   ];
 }
@@ -51,10 +53,10 @@ const APPLY_UNITS: Command = {
   flags: [],
   examples: ['bramble apply-units'],
   async run(context) {
-    (await import('../installation/units.ts')).requireRoot(context);
+    (await import('../../host/installation/units.ts')).requireRoot(context);
     const declaration = (await (await import('node:stream/consumers')).json(context.stdin())) as Declaration;
     await context.output.json(
-      await (await import('../units/apply.ts')).applyDeclaration(context, declaration),
+      await (await import('../../service-manager/units/apply.ts')).applyDeclaration(context, declaration),
     );
     return EXIT.fine;
   },
@@ -72,8 +74,8 @@ const RELEASE_UNITS: Command = {
   flags: [],
   examples: ['bramble release-units'],
   async run(context) {
-    (await import('../installation/units.ts')).requireRoot(context);
-    const { releaseUnits } = await import('../units/unit-adoption.ts');
+    (await import('../../host/installation/units.ts')).requireRoot(context);
+    const { releaseUnits } = await import('../../service-manager/units/unit-adoption.ts');
     const notes = await releaseUnits(context, context.positionals[0] ?? null);
     for (const note of notes) context.output.message(note);
     return EXIT.fine;

@@ -3,9 +3,9 @@
 import { readFileSync } from 'node:fs';
 import { dirname, join, resolve } from 'node:path';
 import process from 'node:process';
-import type { Command } from '../parsing/command.ts';
-import { JSON_FLAG } from '../parsing/flags.ts';
-import { EXIT } from '../process/exit.ts';
+import type { Command } from '../../host/parsing/command.ts';
+import { JSON_FLAG } from '../../host/parsing/flags.ts';
+import { EXIT } from '../../host/process/exit.ts';
 
 export const VERSION: Command = {
   words: ['version'],

@@ -1,19 +1,24 @@
 /** `bramble vip`: a virtual IP address. */
 
-import { CONNECTION_EXITS } from '../client.ts';
+import { CONNECTION_EXITS } from '../../host/connection/client.ts';
+import type { Command } from '../../host/parsing/command.ts';
+import { CLIENT_FLAGS } from '../../host/parsing/flags.ts';
+import { EXIT } from '../../host/process/exit.ts';
 import {
   ADOPT_FLAG,
   CONTAINER_FLAG,
   CONTAINER_HELP,
   UNIT_CONTAINER_HELP,
-} from '../container/container-flags.ts';
-import { STOP_HELP } from '../election/service-flags.ts';
-import { FIRST_FLAG, FOLDER_FLAGS, FOLDER_HELP, UNIT_FOLDER_HELP } from '../folder/folder-flags.ts';
-import { UNIT_FLAG, UNIT_HELP } from '../job/unit-flag.ts';
-import type { Command } from '../parsing/command.ts';
-import { CLIENT_FLAGS } from '../parsing/flags.ts';
-import { EXIT } from '../process/exit.ts';
-import { readVipOptions, VIP_FLAGS } from '../vip/vip-flags.ts';
+} from '../../service-manager/container/container-flags.ts';
+import {
+  FIRST_FLAG,
+  FOLDER_FLAGS,
+  FOLDER_HELP,
+  UNIT_FOLDER_HELP,
+} from '../../service-manager/folder/folder-flags.ts';
+import { UNIT_FLAG, UNIT_HELP } from '../../service-manager/job/unit-flag.ts';
+import { STOP_HELP } from '../../service-manager/service/service-flags.ts';
+import { readVipOptions, VIP_FLAGS } from '../../service-manager/vip/vip-flags.ts';
 import { CMD_EXIT_NOTES } from './lock.ts';
 
 const DNS_CHECK = "--check 'host -t A localhost. 127.0.0.1'";
@@ -48,7 +53,7 @@ export const VIP: Command = {
   ],
   async run(context) {
     const options = readVipOptions(context);
-    return (await import('../vip/run-vip.ts')).runVip(context, options);
+    return (await import('../../service-manager/vip/run-vip.ts')).runVip(context, options);
   },
 };
 
@@ -80,6 +85,6 @@ export const VIP_ENABLE: Command = {
   examples: [`sudo bramble vip enable 192.168.1.53 ${DNS_CHECK} --last-resort`],
   async run(context) {
     const options = readVipOptions(context);
-    return (await import('../vip/enable.ts')).enableVip(context, options);
+    return (await import('../../service-manager/vip/enable.ts')).enableVip(context, options);
   },
 };

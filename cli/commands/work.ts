@@ -2,8 +2,13 @@
 
 import { escapeControls } from '../../core/base/printable.ts';
 import type { ParkedJob } from '../../core/index.ts';
-import { CLIENT_COMMAND, CONNECTION_EXITS, withClient } from '../client.ts';
-import { confirm, printList } from '../io/report.ts';
+import { CLIENT_COMMAND, CONNECTION_EXITS, withClient } from '../../host/connection/client.ts';
+import { CLIENT_NAME_FLAG } from '../../host/connection/holder-name.ts';
+import { confirm, printList } from '../../host/io/report.ts';
+import { commandName } from '../../host/parsing/arguments.ts';
+import type { Command, Context, Flag } from '../../host/parsing/command.ts';
+import { CLIENT_FLAGS } from '../../host/parsing/flags.ts';
+import { EXIT, wrongUsage } from '../../host/process/exit.ts';
 import {
   FINISHES_WORK_FLAG,
   GRACE_FLAG,
@@ -13,12 +18,7 @@ import {
   readTtl,
   TIME_LIMIT_FLAG,
   WAIT_FLAG,
-} from '../lock/hold-flags.ts';
-import { CLIENT_NAME_FLAG } from '../lock/holder-name.ts';
-import { commandName } from '../parsing/arguments.ts';
-import type { Command, Context, Flag } from '../parsing/command.ts';
-import { CLIENT_FLAGS } from '../parsing/flags.ts';
-import { EXIT, wrongUsage } from '../process/exit.ts';
+} from '../../service-manager/supervisor/hold-flags.ts';
 import { errorLine } from '../recipes/error-line.ts';
 
 const CONCURRENCY_MAX = 256;

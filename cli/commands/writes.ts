@@ -4,13 +4,13 @@ import { RECORD_BYTES_MAX } from '../../core/base/limits.ts';
 import { decodeText } from '../../core/base/text.ts';
 import { type Field, fieldsOf, VERB_NAMES, VERBS, verbsAmong } from '../../core/client/options/verbs.ts';
 import type { Write } from '../../core/index.ts';
-import { CLIENT_COMMAND, CONNECTION_EXITS, withClient } from '../client.ts';
-import { readInput } from '../io/input.ts';
-import { parseObjectLine } from '../io/json-lines.ts';
-import { withoutUnsetFields } from '../io/unset-fields.ts';
-import { FENCE_HELP, readFence, withFence } from '../lock/fence.ts';
-import type { Command } from '../parsing/command.ts';
-import { EXIT, wrongUsage } from '../process/exit.ts';
+import { CLIENT_COMMAND, CONNECTION_EXITS, withClient } from '../../host/connection/client.ts';
+import { readInput } from '../../host/io/input.ts';
+import { parseObjectLine } from '../../host/io/json-lines.ts';
+import { withoutUnsetFields } from '../../host/io/unset-fields.ts';
+import type { Command } from '../../host/parsing/command.ts';
+import { EXIT, wrongUsage } from '../../host/process/exit.ts';
+import { FENCE_HELP, readFence, withFence } from '../fence.ts';
 import { WRITE_FLAGS } from './kv-writes.ts';
 
 /** Allows for JSON escapes, which take up to six bytes per character. */

@@ -1,16 +1,16 @@
 /** `bramble folder export`: copies a version of a service's files into a new folder. */
 
-import { saveInBackup } from '../backup/backup-saves.ts';
-import { withClient } from '../client.ts';
-import { exportFolder } from '../folder/export.ts';
-import type { Source } from '../folder/sources.ts';
-import { countFiles } from '../folder/survey.ts';
-import { confirm } from '../io/report.ts';
-import type { Context } from '../parsing/command.ts';
-import { compactDuration } from '../parsing/durations.ts';
-import { fromFolder } from '../parsing/paths.ts';
-import { EXIT, wrongUsage } from '../process/exit.ts';
-import { findUnitOwners } from '../units/unit-container.ts';
+import { withClient } from '../../host/connection/client.ts';
+import { confirm } from '../../host/io/report.ts';
+import type { Context } from '../../host/parsing/command.ts';
+import { compactDuration } from '../../host/parsing/durations.ts';
+import { fromFolder } from '../../host/parsing/paths.ts';
+import { EXIT, wrongUsage } from '../../host/process/exit.ts';
+import { saveInBackup } from '../../node-manager/backup/backup-saves.ts';
+import { exportFolder } from '../../service-manager/folder/export.ts';
+import type { Source } from '../../service-manager/folder/sources.ts';
+import { countFiles } from '../../service-manager/folder/survey.ts';
+import { findUnitOwners } from '../../service-manager/units/unit-container.ts';
 import { choose, failing, LAST_SAVE } from './versions.ts';
 
 export async function exportVersion(context: Context, name: string, path: string): Promise<number> {

@@ -4,21 +4,27 @@ import { readdir, stat } from 'node:fs/promises';
 import { join } from 'node:path';
 import { escapeControls } from '../../core/base/printable.ts';
 import type { Client } from '../../core/index.ts';
-import { saveInBackup } from '../backup/backup-saves.ts';
-import { withClient } from '../client.ts';
-import { ROOT } from '../folder/format.ts';
-import { type LocalFolder, unlessMissing } from '../folder/local-folder.ts';
-import { readMarker } from '../folder/markers.ts';
-import { listCopies } from '../folder/set-aside.ts';
-import { listSaves, NoSaveError, type Source, saveName, untilUnchanged } from '../folder/sources.ts';
-import { formatSize } from '../folder/survey.ts';
-import { measure, Totals } from '../folder/walk.ts';
-import { thisNode } from '../installation/node-config.ts';
-import { printList } from '../io/report.ts';
-import type { Context } from '../parsing/command.ts';
-import { compactDuration } from '../parsing/durations.ts';
-import { fromFolder } from '../parsing/paths.ts';
-import { CommandError, EXIT } from '../process/exit.ts';
+import { withClient } from '../../host/connection/client.ts';
+import { thisNode } from '../../host/installation/node-config.ts';
+import { printList } from '../../host/io/report.ts';
+import type { Context } from '../../host/parsing/command.ts';
+import { compactDuration } from '../../host/parsing/durations.ts';
+import { fromFolder } from '../../host/parsing/paths.ts';
+import { CommandError, EXIT } from '../../host/process/exit.ts';
+import { saveInBackup } from '../../node-manager/backup/backup-saves.ts';
+import { ROOT } from '../../service-manager/folder/format.ts';
+import { type LocalFolder, unlessMissing } from '../../service-manager/folder/local-folder.ts';
+import { readMarker } from '../../service-manager/folder/markers.ts';
+import { listCopies } from '../../service-manager/folder/set-aside.ts';
+import {
+  listSaves,
+  NoSaveError,
+  type Source,
+  saveName,
+  untilUnchanged,
+} from '../../service-manager/folder/sources.ts';
+import { formatSize } from '../../service-manager/folder/survey.ts';
+import { measure, Totals } from '../../service-manager/folder/walk.ts';
 import { notableSaves } from './notable-saves.ts';
 import { describeError, findPlace, isIncomplete, LAST_SAVE, openPlace, THIS_NODE } from './versions.ts';
 

@@ -1,6 +1,6 @@
 /** Chooses the earlier saves that `folder history` lists, since a busy service has a thousand of them. */
 
-import type { Summary } from '../folder/replay.ts';
+import type { Summary } from '../../service-manager/folder/replay.ts';
 
 const LATEST = 3;
 const AGES_MS = [1, 5, 15, 60, 360, 1_440, 10_080].map((minutes) => minutes * 60_000);

@@ -1,12 +1,12 @@
 /** `bramble folder rename`: lets a folder and its saves follow a service's new name or address. */
 
-import { withClient } from '../client.ts';
-import { openFolder } from '../folder/open-folder.ts';
-import { renameMarkers, renameSaves } from '../folder/rename.ts';
-import { readHead } from '../folder/replay.ts';
-import { confirm } from '../io/report.ts';
-import type { Context } from '../parsing/command.ts';
-import { CommandError, EXIT } from '../process/exit.ts';
+import { withClient } from '../../host/connection/client.ts';
+import { confirm } from '../../host/io/report.ts';
+import type { Context } from '../../host/parsing/command.ts';
+import { CommandError, EXIT } from '../../host/process/exit.ts';
+import { openFolder } from '../../service-manager/folder/open-folder.ts';
+import { renameMarkers, renameSaves } from '../../service-manager/folder/rename.ts';
+import { readHead } from '../../service-manager/folder/replay.ts';
 import { findPlace } from './versions.ts';
 
 export function renameFolder(context: Context, from: string, to: string): Promise<number> {

@@ -4,20 +4,26 @@ import { existsSync, realpathSync, statSync } from 'node:fs';
 import { basename, dirname, join } from 'node:path';
 import process from 'node:process';
 import type { Client } from '../../core/index.ts';
-import { saveInBackup } from '../backup/backup-saves.ts';
-import { STATE_FOLDER } from '../folder/exclusions.ts';
-import { codeOf } from '../folder/file-calls.ts';
-import { relativePatterns } from '../folder/folder-flags.ts';
-import { LocalFolder, type Place } from '../folder/local-folder.ts';
-import { ASIDE_NAME, readMarker } from '../folder/markers.ts';
-import { findVitalPath } from '../folder/open-folder.ts';
-import { earlierSave, filesIn, lastSave, SAVE_NAME, type Source } from '../folder/sources.ts';
-import { STAGING } from '../folder/staging.ts';
-import { thisNode } from '../installation/node-config.ts';
-import type { Context } from '../parsing/command.ts';
-import { fromFolder, shellWord } from '../parsing/paths.ts';
-import { CommandError, EXIT, exitForError } from '../process/exit.ts';
-import { findUnitFolder } from '../units/installed.ts';
+import { thisNode } from '../../host/installation/node-config.ts';
+import type { Context } from '../../host/parsing/command.ts';
+import { fromFolder, shellWord } from '../../host/parsing/paths.ts';
+import { CommandError, EXIT, exitForError } from '../../host/process/exit.ts';
+import { saveInBackup } from '../../node-manager/backup/backup-saves.ts';
+import { STATE_FOLDER } from '../../service-manager/folder/exclusions.ts';
+import { codeOf } from '../../service-manager/folder/file-calls.ts';
+import { relativePatterns } from '../../service-manager/folder/folder-flags.ts';
+import { LocalFolder, type Place } from '../../service-manager/folder/local-folder.ts';
+import { ASIDE_NAME, readMarker } from '../../service-manager/folder/markers.ts';
+import { findVitalPath } from '../../service-manager/folder/open-folder.ts';
+import {
+  earlierSave,
+  filesIn,
+  lastSave,
+  SAVE_NAME,
+  type Source,
+} from '../../service-manager/folder/sources.ts';
+import { STAGING } from '../../service-manager/folder/staging.ts';
+import { findUnitFolder } from '../../service-manager/units/installed.ts';
 
 export const LAST_SAVE = 'last-save';
 export const THIS_NODE = 'this-node';

@@ -1,7 +1,7 @@
 /** Generates the bash completion script. It starts no process, and does not need the bash-completion package. */
 
-import { flagSpellings } from '../parsing/arguments.ts';
-import type { Command } from '../parsing/command.ts';
+import { flagSpellings } from '../../host/parsing/arguments.ts';
+import type { Command } from '../../host/parsing/command.ts';
 import { type CommandNode, choices, commandNodes, isPath } from './command-tree.ts';
 
 function caseBranch({ words, command, flags, children }: CommandNode): string {

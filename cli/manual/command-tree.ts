@@ -1,7 +1,7 @@
 /** The visible commands as a tree of words, for completion. */
 
-import type { Command, Flag } from '../parsing/command.ts';
-import { HELP_FLAG } from '../parsing/flags.ts';
+import type { Command, Flag } from '../../host/parsing/command.ts';
+import { HELP_FLAG } from '../../host/parsing/flags.ts';
 
 export interface CommandNode {
   /** Empty for the root. */

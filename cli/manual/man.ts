@@ -1,9 +1,9 @@
 /** Generates man pages (man(7)) from the command table: bramble(1), and a page such as bramble-kv-get(1) for each command. */
 
-import { usageLine } from '../parsing/arguments.ts';
-import type { Command } from '../parsing/command.ts';
-import { CLIENT_FLAGS, HELP_FLAG } from '../parsing/flags.ts';
-import { groupCommands } from '../parsing/groups.ts';
+import { usageLine } from '../../host/parsing/arguments.ts';
+import type { Command } from '../../host/parsing/command.ts';
+import { CLIENT_FLAGS, HELP_FLAG } from '../../host/parsing/flags.ts';
+import { groupCommands } from '../../host/parsing/groups.ts';
 import {
   exitMeanings,
   flagSyntax,
@@ -12,9 +12,9 @@ import {
   settingSourcesNote,
   synopsis,
   TAGLINE,
-} from '../parsing/help.ts';
-import { variableName } from '../parsing/read-settings.ts';
-import { EXIT_MEANINGS } from '../process/exit.ts';
+} from '../../host/parsing/help.ts';
+import { variableName } from '../../host/parsing/read-settings.ts';
+import { EXIT_MEANINGS } from '../../host/process/exit.ts';
 
 /** groff would typeset these as hyphens, quotes and accents, which breaks a copied command. */
 const ESCAPES: Readonly<Record<string, string>> = {

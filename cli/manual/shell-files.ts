@@ -1,7 +1,7 @@
 /** The man pages and completion scripts that a package installs. */
 
 import { gzipSync } from 'node:zlib';
-import type { Command } from '../parsing/command.ts';
+import type { Command } from '../../host/parsing/command.ts';
 import { bashCompletion } from './bash.ts';
 import { manPages } from './man.ts';
 import { zshCompletion } from './zsh.ts';

@@ -1,7 +1,7 @@
 /** Generates the zsh completion script. It works both when sourced and as the file `_bramble` in $fpath. */
 
-import { flagSpellings } from '../parsing/arguments.ts';
-import type { Command, Flag } from '../parsing/command.ts';
+import { flagSpellings } from '../../host/parsing/arguments.ts';
+import type { Command, Flag } from '../../host/parsing/command.ts';
 import { type CommandNode, choices, commandNodes, isPath } from './command-tree.ts';
 
 const quote = (text: string): string => `'${text.replaceAll("'", "'\\''")}'`;

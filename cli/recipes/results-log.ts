@@ -2,7 +2,7 @@
 
 import { queueOf } from '../../core/client/recipes/queue/layout.ts';
 import type { Client, LockHandle } from '../../core/index.ts';
-import { badConfiguration } from '../process/exit.ts';
+import { badConfiguration } from '../../host/process/exit.ts';
 
 const describe = (results: string): string => (results === '' ? 'no --results' : `--results ${results}`);
 

@@ -8,11 +8,11 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { startWaitMs } from '../../core/client/recipes/consumers.ts';
 import type { Client, ConsumeOptions, RecordHandler } from '../../core/index.ts';
-import { outageReporter } from '../client.ts';
-import { notice } from '../io/report.ts';
-import { supervise } from '../lock/supervisor.ts';
-import type { Context } from '../parsing/command.ts';
-import { CommandError, EXIT } from '../process/exit.ts';
+import { outageReporter } from '../../host/connection/client.ts';
+import { notice } from '../../host/io/report.ts';
+import type { Context } from '../../host/parsing/command.ts';
+import { CommandError, EXIT } from '../../host/process/exit.ts';
+import { supervise } from '../../service-manager/supervisor/supervisor.ts';
 
 export interface ConsumerPlan extends Pick<ConsumeOptions, 'from' | 'follow' | 'ttlMs' | 'waitMs'> {
   readonly log: string;

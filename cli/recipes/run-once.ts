@@ -2,10 +2,10 @@
 
 import { LockLostError } from '../../core/base/errors.ts';
 import type { JobContext, JobOptions } from '../../core/index.ts';
-import { outageReporter } from '../client.ts';
-import { type RunOptions, supervise } from '../lock/supervisor.ts';
-import type { Context } from '../parsing/command.ts';
-import { CommandError, EXIT } from '../process/exit.ts';
+import { outageReporter } from '../../host/connection/client.ts';
+import type { Context } from '../../host/parsing/command.ts';
+import { CommandError, EXIT } from '../../host/process/exit.ts';
+import { type RunOptions, supervise } from '../../service-manager/supervisor/supervisor.ts';
 
 /** `jobs.once` records `exitCode` as the result of the run. */
 class RunFailed extends Error {

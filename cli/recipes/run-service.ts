@@ -4,15 +4,15 @@
  */
 
 import type { Client, Registration } from '../../core/index.ts';
-import { outageReporter, withClient } from '../client.ts';
-import type { Check } from '../health/check-flags.ts';
-import { monitorHealth } from '../health/health.ts';
-import { confirm } from '../io/report.ts';
-import { holderName } from '../lock/holder-name.ts';
-import { type Supervisor, supervise } from '../lock/supervisor.ts';
-import type { Context } from '../parsing/command.ts';
-import { EXIT } from '../process/exit.ts';
-import { stopSignal, untilAborted } from '../process/stop-signal.ts';
+import { outageReporter, withClient } from '../../host/connection/client.ts';
+import { holderName } from '../../host/connection/holder-name.ts';
+import { confirm } from '../../host/io/report.ts';
+import type { Context } from '../../host/parsing/command.ts';
+import { EXIT } from '../../host/process/exit.ts';
+import { stopSignal, untilAborted } from '../../host/process/stop-signal.ts';
+import type { Check } from '../../service-manager/health/check-flags.ts';
+import { monitorHealth } from '../../service-manager/health/health.ts';
+import { type Supervisor, supervise } from '../../service-manager/supervisor/supervisor.ts';
 
 const REGISTERED_POLL_MS = 500;
 

@@ -21,12 +21,12 @@ import type {
   WorkFailure,
   WorkOptions,
 } from '../../core/index.ts';
-import { hasExplicitTimeout, outageReporter } from '../client.ts';
-import { notice } from '../io/report.ts';
-import type { JobEnd } from '../job/job.ts';
-import { type RunResult, type Supervisor, supervise } from '../lock/supervisor.ts';
-import type { Context } from '../parsing/command.ts';
-import { CommandError, EXIT } from '../process/exit.ts';
+import { hasExplicitTimeout, outageReporter } from '../../host/connection/client.ts';
+import { notice } from '../../host/io/report.ts';
+import type { Context } from '../../host/parsing/command.ts';
+import { CommandError, EXIT } from '../../host/process/exit.ts';
+import type { JobEnd } from '../../service-manager/job/job.ts';
+import { type RunResult, type Supervisor, supervise } from '../../service-manager/supervisor/supervisor.ts';
 import { findResultsConflict } from './results-log.ts';
 import { tagResult } from './tagged-results.ts';
 

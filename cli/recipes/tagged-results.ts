@@ -3,8 +3,8 @@
 import { queueOf, readView } from '../../core/client/recipes/queue/layout.ts';
 import { parkedJobs, parkedRange } from '../../core/client/recipes/queue/parked-log.ts';
 import type { BatchProgress, Client } from '../../core/index.ts';
-import { recordJson } from '../io/record-text.ts';
-import type { Context } from '../parsing/command.ts';
+import { recordJson } from '../../host/io/record-text.ts';
+import type { Context } from '../../host/parsing/command.ts';
 
 /** Results beyond this size are read a second time when it is their turn, so a batch need not fit in memory. */
 const BUFFERED_BYTES_MAX = 32 * 1_048_576;

@@ -2,10 +2,10 @@
 
 import { startWaitMs } from '../../core/client/recipes/consumers.ts';
 import type { BatchProgress, Client } from '../../core/index.ts';
-import { outageReporter, withClient } from '../client.ts';
-import { notice } from '../io/report.ts';
-import type { Context } from '../parsing/command.ts';
-import { EXIT } from '../process/exit.ts';
+import { outageReporter, withClient } from '../../host/connection/client.ts';
+import { notice } from '../../host/io/report.ts';
+import type { Context } from '../../host/parsing/command.ts';
+import { EXIT } from '../../host/process/exit.ts';
 import { printResults } from './tagged-results.ts';
 
 const BAR_CHARACTERS = 20;

@@ -10,8 +10,8 @@ import { CODES } from '../../core/base/codes.ts';
 import { RefusedError } from '../../core/base/errors.ts';
 import { BATCH_WRITES_MAX, RECORD_BYTES_MAX } from '../../core/base/limits.ts';
 import type { Client, WriteOptions } from '../../core/index.ts';
-import { type FenceArguments, withFence } from '../lock/fence.ts';
-import type { Context } from '../parsing/command.ts';
+import type { Context } from '../../host/parsing/command.ts';
+import { type FenceArguments, withFence } from '../fence.ts';
 
 export type KeyWrite =
   | { readonly put: string; readonly value: string; readonly ttlMs?: number }

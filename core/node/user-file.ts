@@ -1,6 +1,6 @@
 /**
  * The reader of every file that users write: configurations, keys, tokens, certificates and inventories. Input that is
- * streamed (cli/io/json-lines.ts) has the same rules, from base/text.ts and base/json.ts.
+ * streamed (host/io/json-lines.ts) has the same rules, from base/text.ts and base/json.ts.
  *
  * Invalid bytes and repeated fields are errors. A kind of file that a release opened despite them must still open, so
  * its caller passes `warn`. No error or warning quotes a value, and errors leave it to the caller to name the file.

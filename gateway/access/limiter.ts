@@ -10,8 +10,8 @@
  */
 
 import type { Client, Clock } from 'bramble';
-import { parseDuration } from '../../cli/parsing/durations.ts';
 import { sleep } from '../../core/base/ports.ts';
+import { parseDuration } from '../../host/parsing/durations.ts';
 import { problem } from '../http/problem.ts';
 import type { Limits, Table } from './limits-file.ts';
 import type { Principal } from './tokens.ts';

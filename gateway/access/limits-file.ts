@@ -5,11 +5,11 @@
  *   { "sensor": { "keys": 1000, "logs": 5, "leases": 10, "ttl": "1m", "requestsPerSecond": 50 } }
  */
 
-import { parseDuration } from '../../cli/parsing/durations.ts';
-import { badConfiguration } from '../../cli/process/exit.ts';
 import { quoteExcerpt } from '../../core/base/excerpt.ts';
 import { TTL_DEFAULT_MS } from '../../core/base/limits.ts';
 import { readUserBytes, readUserJson, type Warn } from '../../core/node/user-file.ts';
+import { parseDuration } from '../../host/parsing/durations.ts';
+import { badConfiguration } from '../../host/process/exit.ts';
 
 export const TABLES = ['keys', 'logs', 'leases'] as const;
 export type Table = (typeof TABLES)[number];

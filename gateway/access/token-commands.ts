@@ -3,16 +3,16 @@
 import { randomBytes } from 'node:crypto';
 import * as fs from 'node:fs';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { withClient } from '../../cli/client.ts';
-import { columns } from '../../cli/io/record-text.ts';
-import type { Context } from '../../cli/parsing/command.ts';
-import { formatDuration } from '../../cli/parsing/durations.ts';
-import { fromFolder } from '../../cli/parsing/paths.ts';
-import { camelCase } from '../../cli/parsing/read-settings.ts';
-import { badConfiguration, CommandError, EXIT, wrongUsage } from '../../cli/process/exit.ts';
 import { USER_FILE_BYTES_MAX } from '../../core/base/limits.ts';
 import { escapeControls } from '../../core/base/printable.ts';
 import { type Warn, withJsonField } from '../../core/node/user-file.ts';
+import { withClient } from '../../host/connection/client.ts';
+import { columns } from '../../host/io/record-text.ts';
+import type { Context } from '../../host/parsing/command.ts';
+import { formatDuration } from '../../host/parsing/durations.ts';
+import { fromFolder } from '../../host/parsing/paths.ts';
+import { camelCase } from '../../host/parsing/read-settings.ts';
+import { badConfiguration, CommandError, EXIT, wrongUsage } from '../../host/process/exit.ts';
 import {
   type Limits,
   limitsPathOf,

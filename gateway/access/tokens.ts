@@ -10,9 +10,9 @@
 import { hash } from 'node:crypto';
 import { statSync } from 'node:fs';
 import type { Logger } from 'bramble';
-import { badConfiguration } from '../../cli/process/exit.ts';
 import { openToOthers } from '../../core/node/keys-file.ts';
 import { readUserBytes, readUserJson, type Warn } from '../../core/node/user-file.ts';
+import { badConfiguration } from '../../host/process/exit.ts';
 import { ReloadedFile } from './reloaded-file.ts';
 
 export const RIGHTS = ['read', 'write', 'administer'] as const;

@@ -7,7 +7,6 @@
  */
 
 import * as z from 'zod';
-import { DURATION_FORM, parseDuration, parseLongDuration } from '../../cli/parsing/durations.ts';
 import {
   BATCH_WRITES_MAX,
   KEY_CHARACTERS_MAX,
@@ -27,6 +26,7 @@ import {
   type Verb,
   type VerbRow,
 } from '../../core/client/options/verbs.ts';
+import { DURATION_FORM, parseDuration, parseLongDuration } from '../../host/parsing/durations.ts';
 
 // --- values ----------------------------------------------------------------------------------------------------------
 

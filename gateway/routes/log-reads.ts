@@ -2,7 +2,7 @@
 
 import { CODES, type LogRecord, RefusedError, UnavailableError } from 'bramble';
 import * as z from 'zod';
-import { recordJson, recordLine } from '../../cli/io/record-text.ts';
+import { recordJson, recordLine } from '../../host/io/record-text.ts';
 import { jsonArray, jsonLine, mapAsync } from '../http/collections.ts';
 import type { Outcome, Stream } from '../http/messages.ts';
 import { badRequest, refused } from '../http/problem.ts';

@@ -3,8 +3,8 @@
 import { createHash } from 'node:crypto';
 import { CODES, type FenceOptions, type HolderOptions, type OnceOptions, type WriteOptions } from 'bramble';
 import type * as z from 'zod';
-import { parseLongDuration } from '../../cli/parsing/durations.ts';
 import { CLIENT_NAME_CHARACTERS_MAX } from '../../core/base/client-name.ts';
+import { parseLongDuration } from '../../host/parsing/durations.ts';
 import { badRequest, refused } from '../http/problem.ts';
 import {
   ClientId,

@@ -7,8 +7,8 @@
 
 import { CODES, type Lease as LeaseState, type QueueSteps, RefusedError } from 'bramble';
 import * as z from 'zod';
-import { recordJson } from '../../cli/io/record-text.ts';
-import { parseLongDuration } from '../../cli/parsing/durations.ts';
+import { recordJson } from '../../host/io/record-text.ts';
+import { parseLongDuration } from '../../host/parsing/durations.ts';
 import { checkRight } from '../access/access.ts';
 import type { Reply } from '../http/messages.ts';
 import { asIndefinite, problemOf, refused } from '../http/problem.ts';

@@ -2,11 +2,11 @@
 
 import type { Client } from 'bramble';
 import * as z from 'zod';
-import { locksOf } from '../../cli/services/facts.ts';
-import { lockFacts, readRecipes } from '../../cli/services/read.ts';
-import { publicFacts } from '../../cli/services/verdicts.ts';
 import { isLocalAddress } from '../../http/local-addresses.ts';
 import { paced } from '../../http/paced.ts';
+import { locksOf } from '../../service-manager/status/facts.ts';
+import { lockFacts, readRecipes } from '../../service-manager/status/read.ts';
+import { publicFacts } from '../../service-manager/status/verdicts.ts';
 import { isInScope } from '../access/access.ts';
 import type { Reply } from '../http/messages.ts';
 import { problem } from '../http/problem.ts';

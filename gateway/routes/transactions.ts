@@ -1,10 +1,10 @@
 /** Transactions over HTTP, and the client ids that make any write safe to retry. */
 
 import { CODES, type Write } from 'bramble';
-import { withoutUnsetFields } from '../../cli/io/unset-fields.ts';
 import { keyDeletion } from '../../core/base/audit.ts';
 import { BATCH_WRITES_MAX } from '../../core/base/limits.ts';
 import { byVerb, VERB_NAMES, VERBS, verbsAmong } from '../../core/client/options/verbs.ts';
+import { withoutUnsetFields } from '../../host/io/unset-fields.ts';
 import { checkRight } from '../access/access.ts';
 import type { Reply } from '../http/messages.ts';
 import { badRequest, refused } from '../http/problem.ts';

@@ -3,7 +3,7 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { FaultRequest, FaultView, ScenarioResponse, ScenarioView } from '../../agent/api.ts';
 import type { AgentsClient } from '../../agent/faults/agents-client.ts';
-import { CommandError, EXIT } from '../../cli/process/exit.ts';
+import { CommandError, EXIT } from '../../host/process/exit.ts';
 
 const POLL_INTERVAL_MS = 100;
 /** An agent that is unresponsive for longer than this fails the run. */

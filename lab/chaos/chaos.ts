@@ -1,9 +1,9 @@
 /** Definition of `bramble chaos`. It imports run-chaos.ts lazily, so that other commands start faster. */
 
 import { AGENTS_FLAGS } from '../../agent/agents-flags.ts';
-import type { Command } from '../../cli/parsing/command.ts';
-import { JSON_FLAG } from '../../cli/parsing/flags.ts';
-import { EXIT } from '../../cli/process/exit.ts';
+import type { Command } from '../../host/parsing/command.ts';
+import { JSON_FLAG } from '../../host/parsing/flags.ts';
+import { EXIT } from '../../host/process/exit.ts';
 
 export const CHAOS: Command = {
   words: ['chaos'],

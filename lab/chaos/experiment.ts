@@ -8,7 +8,7 @@ import { randomBytes } from 'node:crypto';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { BrambleError, type Client } from 'bramble';
 import type { ScenarioView } from '../../agent/api.ts';
-import { CommandError } from '../../cli/process/exit.ts';
+import { CommandError } from '../../host/process/exit.ts';
 import { type Names, Prng } from '../../sim/index.ts';
 import { type Access, connectTo } from '../clients/access.ts';
 import { History } from '../clients/history.ts';

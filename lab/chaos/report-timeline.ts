@@ -1,6 +1,6 @@
 /** Draws the report's timeline as SVG: one row per server, and a plot of request latency below. */
 
-import { humanDuration } from '../../cli/parsing/durations.ts';
+import { humanDuration } from '../../host/parsing/durations.ts';
 import { escaped } from '../../sim/index.ts';
 import type { Sample } from '../clients/tally.ts';
 import type { Result } from './result.ts';

@@ -4,7 +4,7 @@
  */
 
 import { BACKEND_NAMES } from '../../agent/faults/describe.ts';
-import { humanDuration } from '../../cli/parsing/durations.ts';
+import { humanDuration } from '../../host/parsing/durations.ts';
 import { DRAWING_STYLE, escaped, figure } from '../../sim/index.ts';
 import { reportTimeline } from './report-timeline.ts';
 import type { Result } from './result.ts';

@@ -1,7 +1,7 @@
 /** The scenarios of `bramble chaos`. Each defines one round, which the run repeats until its duration has elapsed. */
 
-import { wrongUsage } from '../../cli/process/exit.ts';
 import { FAULT_KINDS, kindsWhere } from '../../core/base/fault-kinds.ts';
+import { wrongUsage } from '../../host/process/exit.ts';
 import type { Stage } from './stage.ts';
 
 export interface Scenario {

@@ -1,6 +1,6 @@
 /** Summarizes a finished run, for the terminal and the report. */
 
-import { humanDuration } from '../../cli/parsing/durations.ts';
+import { humanDuration } from '../../host/parsing/durations.ts';
 import type { Result } from './result.ts';
 
 /** What a linearizable history proves about the faults. */

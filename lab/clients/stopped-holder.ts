@@ -5,8 +5,8 @@
 
 import { type ChildProcess, spawn } from 'node:child_process';
 import process from 'node:process';
-import { PARENT_PIPE_VARIABLE } from '../../cli/process/parent-pipe.ts';
-import { spawnSelf } from '../../cli/process/self.ts';
+import { PARENT_PIPE_VARIABLE } from '../../host/process/parent-pipe.ts';
+import { spawnSelf } from '../../host/process/self.ts';
 import { readLines, withoutOwnSettings } from '../local/child.ts';
 import type { Access } from './access.ts';
 

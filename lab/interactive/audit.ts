@@ -11,7 +11,7 @@ import { Readable } from 'node:stream';
 import { text } from 'node:stream/consumers';
 import { pipeline } from 'node:stream/promises';
 import type { ClusterView, ScenarioView } from '../../agent/api.ts';
-import { spawnSelf } from '../../cli/process/self.ts';
+import { spawnSelf } from '../../host/process/self.ts';
 import { NO_VIOLATIONS } from '../chaos/summary.ts';
 import type { History } from '../clients/history.ts';
 import { withoutOwnSettings } from '../local/child.ts';

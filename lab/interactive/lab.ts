@@ -1,8 +1,8 @@
 /** Definition of `bramble lab`. It imports its implementation lazily, so that other commands start faster. */
 
-import type { Command } from '../../cli/parsing/command.ts';
-import { JSON_FLAG } from '../../cli/parsing/flags.ts';
-import { EXIT } from '../../cli/process/exit.ts';
+import type { Command } from '../../host/parsing/command.ts';
+import { JSON_FLAG } from '../../host/parsing/flags.ts';
+import { EXIT } from '../../host/process/exit.ts';
 import { PORT_DEFAULT } from '../local/ports.ts';
 
 export const LAB: Command = {

@@ -4,9 +4,9 @@
 
 import { dirname } from 'node:path';
 import process from 'node:process';
-import type { Context } from '../../cli/parsing/command.ts';
-import { shellWord } from '../../cli/parsing/paths.ts';
-import { CommandError, EXIT, wrongUsage } from '../../cli/process/exit.ts';
+import type { Context } from '../../host/parsing/command.ts';
+import { shellWord } from '../../host/parsing/paths.ts';
+import { CommandError, EXIT, wrongUsage } from '../../host/process/exit.ts';
 import { runScenario, targetOf } from '../chaos/run-scenario.ts';
 import { scenarioNamed } from '../chaos/scenarios.ts';
 import type { LabCluster } from '../local/cluster.ts';

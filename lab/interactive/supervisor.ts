@@ -2,7 +2,7 @@
 
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { ClusterView, ScenarioView } from '../../agent/api.ts';
-import { EXIT } from '../../cli/process/exit.ts';
+import { EXIT } from '../../host/process/exit.ts';
 import type { Agents } from '../chaos/agents.ts';
 import { agentsOf } from '../chaos/run-scenario.ts';
 import { type Stop, untilAborted } from '../local/stop.ts';

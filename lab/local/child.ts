@@ -7,8 +7,8 @@ import type { ChildProcess } from 'node:child_process';
 import { createWriteStream, type WriteStream } from 'node:fs';
 import type { Socket } from 'node:net';
 import process from 'node:process';
-import { PARENT_PIPE_VARIABLE } from '../../cli/process/parent-pipe.ts';
-import { spawnSelf } from '../../cli/process/self.ts';
+import { PARENT_PIPE_VARIABLE } from '../../host/process/parent-pipe.ts';
+import { spawnSelf } from '../../host/process/self.ts';
 import { stopProcess } from './servers.ts';
 
 /** The process must be ready within this time; recovering a large log takes a while. */

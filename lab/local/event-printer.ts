@@ -1,6 +1,6 @@
 /** Prints events, one per line with the elapsed seconds, or as JSON objects with --json. */
 
-import type { Context } from '../../cli/parsing/command.ts';
+import type { Context } from '../../host/parsing/command.ts';
 
 export class EventPrinter {
   readonly #context: Context;

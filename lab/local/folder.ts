@@ -8,7 +8,7 @@ import { mkdtempSync } from 'node:fs';
 import type { Socket } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { badConfiguration } from '../../cli/process/exit.ts';
+import { badConfiguration } from '../../host/process/exit.ts';
 
 /**
  * Waits for EOF and removes the folder. It tries twice, because an agent's guard process may still be writing there.

@@ -5,7 +5,7 @@
 
 import process from 'node:process';
 import { LAB_VARIABLE } from '../../agent/lab-variable.ts';
-import { shellWord } from '../../cli/parsing/paths.ts';
+import { shellWord } from '../../host/parsing/paths.ts';
 
 /** `argv` are the program's arguments. `script` is the npm script that was run, if any. */
 export function restartCommand(argv: readonly string[], script: string | undefined): string {

@@ -2,7 +2,7 @@
 
 import { constants } from 'node:os';
 import process from 'node:process';
-import { EXIT } from '../../cli/process/exit.ts';
+import { EXIT } from '../../host/process/exit.ts';
 
 const SIGNALS = ['SIGINT', 'SIGTERM', 'SIGHUP'] as const;
 

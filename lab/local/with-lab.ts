@@ -8,9 +8,9 @@
 import { existsSync, renameSync, rmSync, writeFileSync } from 'node:fs';
 import type { Socket } from 'node:net';
 import { join, resolve } from 'node:path';
-import type { Context } from '../../cli/parsing/command.ts';
-import { makeUsable } from '../../cli/parsing/paths.ts';
-import { badConfiguration, CommandError, EXIT } from '../../cli/process/exit.ts';
+import type { Context } from '../../host/parsing/command.ts';
+import { makeUsable } from '../../host/parsing/paths.ts';
+import { badConfiguration, CommandError, EXIT } from '../../host/process/exit.ts';
 import type { Access } from '../clients/access.ts';
 import { rotateHistory } from '../clients/history.ts';
 import { StartError } from './child.ts';

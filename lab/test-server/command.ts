@@ -1,7 +1,7 @@
 /** Definition of `bramble test-server`. It imports its implementation lazily, so that other commands start faster. */
 
-import type { Command } from '../../cli/parsing/command.ts';
-import { EXIT } from '../../cli/process/exit.ts';
+import type { Command } from '../../host/parsing/command.ts';
+import { EXIT } from '../../host/process/exit.ts';
 
 export const TEST_SERVER: Command = {
   words: ['test-server'],

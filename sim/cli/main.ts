@@ -10,7 +10,7 @@ import { createInterface } from 'node:readline';
 import { fileURLToPath } from 'node:url';
 import { parseArgs } from 'node:util';
 import { findCommit } from '../../cli/commands/version.ts';
-import { DURATION_FORM, parseDuration } from '../../cli/parsing/durations.ts';
+import { DURATION_FORM, parseDuration } from '../../host/parsing/durations.ts';
 import { SCRIPT_NAMES } from '../liveness/simulation.ts';
 import { LOAD_SCRIPT_NAMES } from '../load/simulation.ts';
 import type { Run } from '../runner.ts';

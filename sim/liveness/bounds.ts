@@ -1,6 +1,5 @@
 /** Scripts that assert the published bounds on a failover and on idle traffic, from the formulas that bramble uses. */
 
-import { slowness } from '../../cli/io/slowness.ts';
 import { failoverMs, renewalMs } from '../../core/base/failover-time.ts';
 import {
   FAILOVER_BOUND_MS,
@@ -12,6 +11,7 @@ import {
   TTL_MIN_MS,
 } from '../../core/base/limits.ts';
 import type { LockHandle } from '../../core/client/lock/lock-handle.ts';
+import { slowness } from '../../host/io/slowness.ts';
 import { stallRepeatedly } from './leader-changes.ts';
 import type { Stage } from './stage.ts';
 

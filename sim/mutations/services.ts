@@ -2,7 +2,7 @@
 
 import type { Mutation } from './mutation.ts';
 
-const FOLDER = 'cli/life-cycle';
+const FOLDER = 'service-manager/life-cycle';
 const episode = (name: string) => ({ isServices: true, within: 40, scenarios: [name] });
 
 export const SERVICES: readonly Mutation[] = [

@@ -1,7 +1,7 @@
 /** What happens to a service whose nodes are all in their places, and what each episode promises. */
 
-import { READY_POLL_MS } from '../../cli/life-cycle/campaign.ts';
-import { BACKOFF_MS_MAX } from '../../cli/life-cycle/failures.ts';
+import { READY_POLL_MS } from '../../service-manager/life-cycle/campaign.ts';
+import { BACKOFF_MS_MAX } from '../../service-manager/life-cycle/failures.ts';
 import { mixFaults } from './mixed-faults.ts';
 import { FAILURE_EXIT, KINDS } from './model-program.ts';
 import { HOLDER_WAIT_MS, type ServiceNode, TTL_MS, UNIT_STOP_MS } from './node.ts';

@@ -1,8 +1,8 @@
 /** Faults that overlap at random, some of them aimed at a node that has just changed its state. */
 
-import { CommandError } from '../../cli/process/exit.ts';
 import { BrambleError } from '../../core/base/errors.ts';
 import type { Client } from '../../core/client/client.ts';
+import { CommandError } from '../../host/process/exit.ts';
 import { type ServiceNode, TTL_MS } from './node.ts';
 import type { ServiceStage } from './stage.ts';
 

@@ -1,16 +1,22 @@
 /**
  * A folder whose content is one number (history.ts). The real `decide` chooses whose files win, from real markers, and a
- * save is one fenced write of the real head. The copying of blocks has its own tests in test/cli/folder.
+ * save is one fenced write of the real head. The copying of blocks has its own tests in test/service-manager/folder.
  */
 
-import { decide, type FirstMark, type Held, isOutdated, type Setting } from '../../cli/folder/decision.ts';
-import type { FolderStore, HeldFolder } from '../../cli/life-cycle/folder-store.ts';
-import type { Impediment } from '../../cli/life-cycle/resource.ts';
-import { type Head, headKey } from '../../cli/services/folders.ts';
 import { sleep } from '../../core/base/ports.ts';
 import type { Client } from '../../core/client/client.ts';
 import type { LockHandle } from '../../core/client/lock/lock-handle.ts';
 import { type OutageWait, outlastOutage } from '../../core/client/request/retry.ts';
+import {
+  decide,
+  type FirstMark,
+  type Held,
+  isOutdated,
+  type Setting,
+} from '../../service-manager/folder/decision.ts';
+import type { FolderStore, HeldFolder } from '../../service-manager/life-cycle/folder-store.ts';
+import type { Impediment } from '../../service-manager/life-cycle/resource.ts';
+import { type Head, headKey } from '../../service-manager/status/folders.ts';
 
 export const NAME = 'app';
 export const PATH = '/srv/app';

@@ -1,10 +1,10 @@
 /** A model service under a guard that has the real one's times, and like it does not depend on the life cycle. */
 
-import { type StopState, stopTimes, withStopTimeout } from '../../cli/job/watch-protocol.ts';
-import type { Cause } from '../../cli/life-cycle/machine.ts';
-import type { Program, StopRequest } from '../../cli/life-cycle/program-resource.ts';
 import type { Clock, Timer } from '../../core/base/ports.ts';
 import type { LockHandle } from '../../core/client/lock/lock-handle.ts';
+import { type StopState, stopTimes, withStopTimeout } from '../../service-manager/job/watch-protocol.ts';
+import type { Cause } from '../../service-manager/life-cycle/machine.ts';
+import type { Program, StopRequest } from '../../service-manager/life-cycle/program-resource.ts';
 
 export const GRACE_MS = 1_000;
 export const FAILURE_EXIT = 3;

@@ -1,13 +1,13 @@
 /** A simulated node: its server, its disk, and a unit that runs the real life cycle as systemd would. */
 
-import { Health } from '../../cli/health/health.ts';
-import { assemble, type Role } from '../../cli/life-cycle/assemble.ts';
-import type { Candidate } from '../../cli/life-cycle/candidate.ts';
-import { explain, type State } from '../../cli/life-cycle/machine.ts';
-import { briefly } from '../../cli/life-cycle/pause.ts';
-import { STOP_SIGNALS } from '../../cli/process/signals.ts';
 import { Client } from '../../core/client/client.ts';
 import { outlastOutage } from '../../core/client/request/retry.ts';
+import { STOP_SIGNALS } from '../../host/process/signals.ts';
+import { Health } from '../../service-manager/health/health.ts';
+import { assemble, type Role } from '../../service-manager/life-cycle/assemble.ts';
+import type { Candidate } from '../../service-manager/life-cycle/candidate.ts';
+import { explain, type State } from '../../service-manager/life-cycle/machine.ts';
+import { briefly } from '../../service-manager/life-cycle/pause.ts';
 import type { Stage } from '../liveness/stage.ts';
 import { DriftingClock } from '../world/clock.ts';
 import type { Life } from '../world/events.ts';

@@ -1,5 +1,5 @@
 /**
- * The service simulation. Three nodes run the real life cycle of `elect` and `vip` (cli/life-cycle) for a model service
+ * The service simulation. Three nodes run the real life cycle of `elect` and `vip` (service-manager/life-cycle) for a model service
  * with a folder. Two copies must never run, every loss beyond the promise must be reported and its files kept, and the
  * service must return.
  */

@@ -1,15 +1,15 @@
 /** Three nodes that share a service, their owner's view through `status`, and the checks after each episode. */
 
-import { BACKOFF_MS_MAX } from '../../cli/life-cycle/failures.ts';
-import type { State } from '../../cli/life-cycle/machine.ts';
-import { whileStopped } from '../../cli/life-cycle/maintenance.ts';
-import { Move } from '../../cli/life-cycle/move.ts';
-import { readLifeCycles } from '../../cli/services/life-cycles.ts';
-import { lockFacts } from '../../cli/services/read.ts';
-import { type ServiceRow, serviceRows } from '../../cli/services/rows.ts';
 import { SNAPSHOT_AFTER_ENTRIES } from '../../core/base/limits.ts';
 import type { Client } from '../../core/client/client.ts';
 import { ELECTIONS_PREFIX } from '../../core/client/recipes/layout.ts';
+import { BACKOFF_MS_MAX } from '../../service-manager/life-cycle/failures.ts';
+import type { State } from '../../service-manager/life-cycle/machine.ts';
+import { whileStopped } from '../../service-manager/life-cycle/maintenance.ts';
+import { Move } from '../../service-manager/life-cycle/move.ts';
+import { readLifeCycles } from '../../service-manager/status/life-cycles.ts';
+import { lockFacts } from '../../service-manager/status/read.ts';
+import { type ServiceRow, serviceRows } from '../../service-manager/status/rows.ts';
 import { Stage } from '../liveness/stage.ts';
 import type { Runner } from '../runner.ts';
 import { History } from './history.ts';

@@ -1,8 +1,8 @@
 // Which agents and which token the fault commands use for root on a node.
 
 import test from 'ava';
-import { updateJson } from '#cli/installation/files.ts';
-import { NodeConfig } from '#cli/installation/node-config.ts';
+import { updateJson } from '#host/installation/files.ts';
+import { NodeConfig } from '#host/installation/node-config.ts';
 import { AGENTS_FLAGS, chooseAgents, readNodeAgents } from '../../agent/agents-flags.ts';
 import { probe, runCli } from '../cli/support.ts';
 import { temporaryFolder } from '../support/processes.ts';

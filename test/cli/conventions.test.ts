@@ -1,11 +1,11 @@
 // The conventions that all commands share: groups in help, --quiet, and errors as JSON.
 
 import test from 'ava';
-import { notice } from '#cli/io/report.ts';
-import { CLIENT_FLAGS } from '#cli/parsing/flags.ts';
-import { groupCommands } from '#cli/parsing/groups.ts';
-import { settingSourcesNote } from '#cli/parsing/help.ts';
 import { UnknownOutcomeError } from '#core/base/errors.ts';
+import { notice } from '#host/io/report.ts';
+import { CLIENT_FLAGS } from '#host/parsing/flags.ts';
+import { groupCommands } from '#host/parsing/groups.ts';
+import { settingSourcesNote } from '#host/parsing/help.ts';
 import { ALL_COMMANDS as commands } from '../../bin/commands.ts';
 import { probe, runCli } from './support.ts';
 

@@ -2,9 +2,9 @@
 
 import test from 'ava';
 import { retryThroughOutages } from '#cli/outages.ts';
-import { exitForError } from '#cli/process/exit.ts';
 import { RefusedError, UnknownOutcomeError, UnreachableError } from '#core/base/errors.ts';
 import { CACHED_RESULT_TTL_MS } from '#core/base/limits.ts';
+import { exitForError } from '#host/process/exit.ts';
 
 const UNKNOWN = new UnknownOutcomeError('no answer');
 const UNREACHABLE = new UnreachableError('no answer; nothing was begun');

@@ -1,8 +1,8 @@
 // Runs a command line without starting a process, and keeps its output in memory.
 
-import { type Output, streamOutput } from '#cli/io/output.ts';
 import { main } from '#cli/main.ts';
-import type { Command, Surroundings } from '#cli/parsing/command.ts';
+import { type Output, streamOutput } from '#host/io/output.ts';
+import type { Command, Surroundings } from '#host/parsing/command.ts';
 
 export interface CliResult {
   readonly exit: number;

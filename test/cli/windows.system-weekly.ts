@@ -5,11 +5,11 @@ import { join } from 'node:path';
 import test from 'ava';
 import { build } from 'esbuild';
 import { ALL_COMMANDS } from '../../bin/commands.ts';
-import { encodeInvitation } from '../../cli/setup/invitation.ts';
 import { identityOfCheckout } from '../../deploy/build/identity.ts';
 import { nodeBinary } from '../../deploy/build/node-binary.ts';
 import { ROOT } from '../../deploy/build/places.ts';
 import { builtProgram } from '../../deploy/build/program.ts';
+import { encodeInvitation } from '../../node-manager/setup/invitation.ts';
 import { ENTRY, eventually, Scope } from '../support/processes.ts';
 import { startWine, type Wine } from '../support/wine/wine.ts';
 

@@ -11,7 +11,7 @@ import { dirname, join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import test, { type ExecutionContext } from 'ava';
 import { parse, stringify } from 'yaml';
-import { assessClock, assessPower } from '#cli/doctor/machine.ts';
+import { assessClock, assessPower } from '#node-manager/doctor/machine.ts';
 import { ANSIBLE_ENVIRONMENT, refuseDeprecations, useAnsible } from '../support/ansible.ts';
 import { startProgram, temporaryFolder } from '../support/processes.ts';
 

@@ -1,12 +1,12 @@
 // The Limits page is written by hand, so its figures are compared with the constants that the servers enforce.
 
 import test from 'ava';
-import { FOLDER_BYTES_MAX, PATH_BYTES_MAX } from '../../cli/folder/format.ts';
 import * as limits from '../../core/base/limits.ts';
 import { DELAYED_JOBS_MAX } from '../../core/client/recipes/queue/admission.ts';
 import { WORKERS_MAX } from '../../core/client/recipes/queue/layout.ts';
 import { CONCURRENCY_MAX } from '../../core/client/recipes/queue/steps.ts';
 import { readText } from '../../docs/tools/files.ts';
+import { FOLDER_BYTES_MAX, PATH_BYTES_MAX } from '../../service-manager/folder/format.ts';
 
 const FIGURES = {
   'A key': limits.KEY_CHARACTERS_MAX,

@@ -5,7 +5,7 @@ import { execFileSync } from 'node:child_process';
 import { globSync } from 'node:fs';
 import test, { type ExecutionContext } from 'ava';
 import { connect } from 'bramble';
-import { commandHelp } from '#cli/parsing/help.ts';
+import { commandHelp } from '#host/parsing/help.ts';
 import { ALL_COMMANDS } from '../../bin/commands.ts';
 import { ROOT, readText } from '../../docs/tools/files.ts';
 import { currentPage, GENERATORS } from '../../docs/tools/reference/pages.ts';

@@ -20,10 +20,13 @@ export function compileCache(): string {
     ? join(packages, '.cache', 'bramble')
     : join(tmpdir(), `bramble-cache-${user}`);
   if (existsSync(folder) || process.env.NODE_DISABLE_COMPILE_CACHE !== undefined) return folder;
-  const sources = globSync(['{core,cli,agent}/**/*.ts', 'test/support/*.ts'], {
-    cwd: ROOT,
-    exclude: ['web/console/**', 'core/lib*/**'],
-  });
+  const sources = globSync(
+    ['{core,host,service-manager,node-manager,cli,agent}/**/*.ts', 'test/support/*.ts'],
+    {
+      cwd: ROOT,
+      exclude: ['web/console/**', 'core/lib*/**'],
+    },
+  );
   const imports = sources.map((file) => `import ${JSON.stringify(pathToFileURL(join(ROOT, file)).href)};`);
   // The last import fails on purpose, so that Node compiles the files and runs none of them.
   const program = [...imports, "import { nothing } from 'node:fs';"].join('\n');

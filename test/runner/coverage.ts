@@ -13,6 +13,9 @@ const C8 = [
   '--all',
   ...[
     'core',
+    'host',
+    'service-manager',
+    'node-manager',
     'cli',
     'agent',
     'bin',

@@ -4,7 +4,7 @@
 import { chmodSync, existsSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import test, { type ExecutionContext } from 'ava';
-import { serviceManager } from '#cli/process/service-manager.ts';
+import { serviceManager } from '#host/process/systemd-notify.ts';
 import { startAgent } from '../support/agents.ts';
 import { Cluster, type Member } from '../support/cluster.ts';
 import { eventually, startServer, temporaryFolder } from '../support/processes.ts';

@@ -1,7 +1,7 @@
 // A sample of the liveness simulation, and what operators do on a slow cluster. fresh.soak.ts runs more seeds.
 
 import test from 'ava';
-import { slowness } from '#cli/io/slowness.ts';
+import { slowness } from '#host/io/slowness.ts';
 import { runLivenessSeed } from '#sim/cli/run-seed.ts';
 import { SCRIPT_NAMES } from '#sim/liveness/simulation.ts';
 import { inCluster, type Scene } from '../support/simulated.ts';

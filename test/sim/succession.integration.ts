@@ -1,8 +1,8 @@
 // Who leads after a hand-over or a failover, how soon clients find that server, and what a leader forgets about a peer.
 
 import test from 'ava';
-import { slowness } from '#cli/io/slowness.ts';
 import { renewalMs } from '#core/base/failover-time.ts';
+import { slowness } from '#host/io/slowness.ts';
 import { settle } from '#sim/cli/run-seed.ts';
 import { meetsGoal, ROWS } from '#sim/failovers/rows.ts';
 import { simulateRow } from '#sim/failovers/simulated.ts';

@@ -4,11 +4,11 @@
 import { join } from 'node:path';
 import { isDeepStrictEqual } from 'node:util';
 import test from 'ava';
-import { readPayload } from '#cli/backup/backup.ts';
-import { BackupReader } from '#cli/backup/backup-file.ts';
 import { snapshotMachine } from '#core/server/replica/initial-state.ts';
 import { decodeCommand } from '#core/wire/command-codec.ts';
 import { decodeMachine } from '#core/wire/snapshot-codec.ts';
+import { readPayload } from '#node-manager/backup/backup.ts';
+import { BackupReader } from '#node-manager/backup/backup-file.ts';
 import { collect } from '../support/collect.ts';
 import { openData, stateOf, unpackOldData } from '../support/old-data.ts';
 import { bramble, connectTo, eventually, startServer, temporaryFolder } from '../support/processes.ts';

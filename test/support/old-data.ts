@@ -7,7 +7,6 @@ import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
 import process from 'node:process';
 import { gunzipSync, gzipSync } from 'node:zlib';
-import { writeBackup } from '#cli/backup/backup-file.ts';
 import { CLUSTER_VERSION } from '#core/base/cluster-version.ts';
 import { crc32c } from '#core/base/crc32c.ts';
 import { Prng } from '#core/base/prng.ts';
@@ -22,6 +21,7 @@ import type { Storage } from '#core/storage/interface.ts';
 import { encodeCommand } from '#core/wire/command-codec.ts';
 import { encodeSnapshotPayload, type SnapshotPayload } from '#core/wire/peer-codec.ts';
 import { encodeMachine } from '#core/wire/snapshot-codec.ts';
+import { writeBackup } from '#node-manager/backup/backup-file.ts';
 import { nonce } from '../state-machine/kit.ts';
 import { RandomCommands } from '../state-machine/random-commands.ts';
 

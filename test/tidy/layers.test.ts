@@ -1,5 +1,5 @@
 // Rules for layers that lint/layers.jsonc cannot express: type-only imports, which of Node's modules a layer may use,
-// and the order of the folders within a layer.
+// and the order of the top-level folders and of their parts.
 
 import { posix } from 'node:path';
 import test from 'ava';
@@ -38,8 +38,38 @@ test('layerViolations: refuses an import of code, and allows an import of types'
   t.is(count('core/storage/a.ts', "import { a } from 'node:fs';"), 0);
 });
 
-/** The parts of a folder, lowest first. `*` stands for its other files, which assemble the parts before it. */
+/**
+ * The parts of a folder, lowest first. Parts that share a row may not import each other. `*` stands for all other parts.
+ */
 const ORDERS: Readonly<Record<string, readonly string[]>> = {
+  '': [
+    'core http package.json',
+    'host',
+    'service-manager checker',
+    'node-manager agent gateway',
+    'cli',
+    'sim',
+    'lab web',
+    'bin',
+    'deploy',
+    'bench dashboards docs examples',
+    'test',
+    '.ci',
+  ],
+  'host/': ['*', 'connection'],
+  'service-manager/': [
+    'health status',
+    'life-cycle',
+    'job',
+    'container systemd',
+    'supervisor',
+    'lock folder',
+    'service',
+    'units',
+    'vip',
+  ],
+  'node-manager/': ['server', 'backup', 'doctor setup'],
+  'cli/': ['fence.ts outages.ts', 'benchmark history manual recipes transfer', 'commands', '*'],
   'core/server/service/': [
     'responses',
     'proposals',
@@ -71,25 +101,28 @@ const ORDERS: Readonly<Record<string, readonly string[]>> = {
   ],
 };
 
-/** The repository's files that a source imports by a relative path. */
+/** The repository's files that a source imports, by a relative path or through `imports` in package.json. */
 function importedPaths({ path, text }: Source): string[] {
-  return [...text.matchAll(/(?:from |import\()'(\.[^']+)'/g)].map((match) =>
-    posix.join(path, '..', match[1]!),
+  return [...text.matchAll(/(?:from |import |import\(\s*)'([.#][^']+)'/g)].map(([, specifier = '']) =>
+    specifier.startsWith('#') ? specifier.slice(1) : posix.join(path, '..', specifier),
   );
 }
 
 for (const [folder, order] of Object.entries(ORDERS))
-  test(`${folder}: imports point only to earlier parts`, (t) => {
-    const rank = (path: string): number => {
+  test(`${folder || 'top-level folders'}: imports point only to earlier parts`, (t) => {
+    const ranks = new Map(order.flatMap((row, rank) => row.split(' ').map((part) => [part, rank])));
+    const partOf = (path: string): string => {
       const part = path.slice(folder.length).split('/')[0]!;
-      return order.indexOf(order.includes(part) ? part : '*');
+      return ranks.has(part) ? part : '*';
     };
-    const isInside = (path: string): boolean => path.startsWith(folder) && path.endsWith('.ts');
-    const upward = repositoryPaths()
-      .filter(isInside)
+    const rank = (path: string): number => ranks.get(partOf(path)) ?? t.fail(`ORDERS has no row for ${path}`);
+    const paths = new Set(repositoryPaths().filter((path) => path.startsWith(folder)));
+    const upward = [...paths]
+      .filter((path) => /\.tsx?$/.test(path))
       .flatMap((path) =>
         importedPaths(readSource(path))
-          .filter((imported) => isInside(imported) && rank(imported) > rank(path))
+          .filter((imported) => paths.has(imported) && partOf(imported) !== partOf(path))
+          .filter((imported) => rank(imported) >= rank(path))
           .map((imported) => `${path} imports ${imported}`),
       );
     t.deepEqual(upward, []);

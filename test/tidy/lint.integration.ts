@@ -16,6 +16,8 @@ const CASES: readonly (readonly [string, string, string | null])[] = [
   ['core/server/service/disk.ts', imports('../../storage/disk-storage.ts'), 'noRestrictedImports'],
   ['core/server/service/port.ts', imports('../../storage/interface.ts'), null],
   ['cli/outside.ts', imports('../sim/a.ts'), 'noRestrictedImports'],
+  ['agent/command.ts', imports('../cli/a.ts'), 'noRestrictedImports'],
+  ['web/units.ts', imports('../service-manager/units/a.ts'), 'noRestrictedImports'],
   ['core/node/package.ts', imports('zod'), 'noUndeclaredDependencies'],
   ['core/client/socket.ts', imports('node:dgram'), 'noNodejsModules'],
   ['web/tests.ts', imports('../test/support/a.ts'), 'noRestrictedImports'],

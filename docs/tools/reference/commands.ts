@@ -1,12 +1,12 @@
 /** The reference of the command line and of its configuration, from the command table. */
 
 import { ALL_COMMANDS } from '../../../bin/commands.ts';
-import { usageLine } from '../../../cli/parsing/arguments.ts';
-import type { Command, Flag } from '../../../cli/parsing/command.ts';
-import { CLIENT_FLAGS } from '../../../cli/parsing/flags.ts';
-import { hasVariables } from '../../../cli/parsing/help.ts';
-import { camelCase, variableName } from '../../../cli/parsing/read-settings.ts';
-import { EXIT_MEANINGS } from '../../../cli/process/exit.ts';
+import { usageLine } from '../../../host/parsing/arguments.ts';
+import type { Command, Flag } from '../../../host/parsing/command.ts';
+import { CLIENT_FLAGS } from '../../../host/parsing/flags.ts';
+import { hasVariables } from '../../../host/parsing/help.ts';
+import { camelCase, variableName } from '../../../host/parsing/read-settings.ts';
+import { EXIT_MEANINGS } from '../../../host/process/exit.ts';
 import { blocks, code, codeBlock, escapeProse, sentence, slug, table } from '../markdown.ts';
 
 const commands = ALL_COMMANDS.filter(({ hidden }) => hidden !== true);

@@ -3,9 +3,9 @@
 import { mkdirSync, utimesSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import test, { type ExecutionContext } from 'ava';
-import { NodeConfig } from '#cli/installation/node-config.ts';
-import { compactDuration } from '#cli/parsing/durations.ts';
-import { backupProblems, clusterBackups, describeClusterBackups } from '#cli/services/backups.ts';
+import { NodeConfig } from '#host/installation/node-config.ts';
+import { compactDuration } from '#host/parsing/durations.ts';
+import { backupProblems, clusterBackups, describeClusterBackups } from '#service-manager/status/backups.ts';
 import { Backups } from '../../../agent/collectors/backups.ts';
 import { temporaryFolder } from '../../support/processes.ts';
 

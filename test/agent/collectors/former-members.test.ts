@@ -1,8 +1,8 @@
 // How an agent recognizes the members that a restore has left behind, and keeps their reports out of its view.
 
 import test from 'ava';
-import { updateJson } from '#cli/installation/files.ts';
-import { NodeConfig } from '#cli/installation/node-config.ts';
+import { updateJson } from '#host/installation/files.ts';
+import { NodeConfig } from '#host/installation/node-config.ts';
 import type { NodeReport } from '../../../agent/api.ts';
 import { nodeReport } from '../../../agent/cluster/report.ts';
 import { FormerMembers } from '../../../agent/collectors/former-members.ts';

@@ -1,7 +1,7 @@
 // How `bramble fault` turns an agent's refusal into advice that the user can type.
 
 import test from 'ava';
-import { CommandError, EXIT } from '#cli/process/exit.ts';
+import { CommandError, EXIT } from '#host/process/exit.ts';
 import { withFlagNames } from '../../../agent/commands/fault.ts';
 import { readFault } from '../../../agent/faults/plan/request.ts';
 import { faultView } from '../../support/cluster-view.ts';

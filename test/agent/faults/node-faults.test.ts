@@ -2,7 +2,7 @@
 
 import test, { type ExecutionContext } from 'ava';
 import { RefusedError, UnknownOutcomeError } from 'bramble';
-import { processMetrics } from '#cli/process/own-process.ts';
+import { processMetrics } from '#host/process/own-process.ts';
 import type { FaultView } from '../../../agent/api.ts';
 import type { LocalServer } from '../../../agent/collectors/local-server.ts';
 import type { OtherAgents } from '../../../agent/collectors/other-agents.ts';

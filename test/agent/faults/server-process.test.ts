@@ -2,7 +2,7 @@
 
 import process from 'node:process';
 import test from 'ava';
-import { processMetrics } from '#cli/process/own-process.ts';
+import { processMetrics } from '#host/process/own-process.ts';
 import { StatusMetrics } from '../../../agent/collectors/status-metrics.ts';
 import { isSameProcess, serverProcess } from '../../../agent/faults/server-process.ts';
 

@@ -1,6 +1,6 @@
 import test from 'ava';
-import type { Party } from '#cli/services/facts.ts';
-import { verdicts } from '#cli/services/verdicts.ts';
+import type { Party } from '#service-manager/status/facts.ts';
+import { verdicts } from '#service-manager/status/verdicts.ts';
 
 test('verdicts: a holder that the leader cannot name is not taken for a machine outside the cluster', (t) => {
   const nodes = [{ id: 'pi1', address: '10.0.0.1:7700', isDown: false, units: [] }];

@@ -1,7 +1,7 @@
 // Runs `bramble elect --folder` as processes.
 
 import { join } from 'node:path';
-import type { ServiceRow } from '#cli/services/rows.ts';
+import type { ServiceRow } from '#service-manager/status/rows.ts';
 import {
   eventually,
   type Running,

@@ -3,9 +3,9 @@
 import { rmSync, truncateSync } from 'node:fs';
 import { join } from 'node:path';
 import test from 'ava';
-import { FOLDER_BYTES_MAX } from '#cli/folder/format.ts';
-import { readFolders } from '#cli/services/folders.ts';
 import { type Client, connect } from '#core/index.ts';
+import { FOLDER_BYTES_MAX } from '#service-manager/folder/format.ts';
+import { readFolders } from '#service-manager/status/folders.ts';
 import {
   bramble,
   eventually,

@@ -1,8 +1,8 @@
 // `bramble folder rename`, with real processes and a server.
 
 import test from 'ava';
-import { renameSaves } from '#cli/folder/rename.ts';
 import { connect } from '#core/index.ts';
+import { renameSaves } from '#service-manager/folder/rename.ts';
 import { startServer, temporaryFolder } from '../../support/processes.ts';
 import { elect, exported, firstFolder } from './commands.ts';
 import { readFiles } from './support.ts';

@@ -2,12 +2,12 @@
 
 import { randomBytes } from 'node:crypto';
 import test, { type ExecutionContext } from 'ava';
-import { logName } from '#cli/folder/format.ts';
-import { LocalFolder } from '#cli/folder/local-folder.ts';
-import type { Saved } from '#cli/folder/replay.ts';
-import { filesIn, lastSave, type Source } from '#cli/folder/sources.ts';
 import { replaceSave } from '#cli/history/replace-save.ts';
 import { takeSnapshot, withOwnersOf } from '#cli/history/snapshot.ts';
+import { logName } from '#service-manager/folder/format.ts';
+import { LocalFolder } from '#service-manager/folder/local-folder.ts';
+import type { Saved } from '#service-manager/folder/replay.ts';
+import { filesIn, lastSave, type Source } from '#service-manager/folder/sources.ts';
 import { connectTo, sharedServer } from '../../support/processes.ts';
 import { intercepted, readCopies, readFiles, Service, writeFiles } from './support.ts';
 

@@ -2,14 +2,14 @@
 
 import * as fs from 'node:fs';
 import { dirname, join } from 'node:path';
-import { exportFolder } from '#cli/folder/export.ts';
-import { LocalFolder } from '#cli/folder/local-folder.ts';
-import { writeFirstMark } from '#cli/folder/markers.ts';
-import { SaveLogs } from '#cli/folder/save-logs.ts';
-import { type Pause, Saver } from '#cli/folder/saver.ts';
-import { lastSave } from '#cli/folder/sources.ts';
-import { takeOver } from '#cli/folder/takeover.ts';
 import type { Client } from '#core/index.ts';
+import { exportFolder } from '#service-manager/folder/export.ts';
+import { LocalFolder } from '#service-manager/folder/local-folder.ts';
+import { writeFirstMark } from '#service-manager/folder/markers.ts';
+import { SaveLogs } from '#service-manager/folder/save-logs.ts';
+import { type Pause, Saver } from '#service-manager/folder/saver.ts';
+import { lastSave } from '#service-manager/folder/sources.ts';
+import { takeOver } from '#service-manager/folder/takeover.ts';
 import { type Teardown, temporaryFolder } from '../../support/processes.ts';
 
 export type Files = Record<string, string>;

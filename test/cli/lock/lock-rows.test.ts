@@ -1,7 +1,7 @@
 import test from 'ava';
 import { lockRows } from '#cli/commands/lock.ts';
-import { columns } from '#cli/io/record-text.ts';
 import type { LockInfo } from '#core/index.ts';
+import { columns } from '#host/io/record-text.ts';
 
 test('lockRows: adds holder and waiter names on a terminal, and keeps the columns fixed for scripts', (t) => {
   const waiter = (session: number, client?: string) => ({

@@ -1,9 +1,9 @@
 // Which results `work wait --print` prints.
 
 import test from 'ava';
-import type { Context } from '#cli/parsing/command.ts';
 import { printResults, tagResult } from '#cli/recipes/tagged-results.ts';
 import type { WorkHandler } from '#core/index.ts';
+import type { Context } from '#host/parsing/command.ts';
 import { createLogs, drain, failing, submit } from '../../client/recipes/queue/kit.ts';
 import { inCluster } from '../../support/simulated.ts';
 

@@ -4,8 +4,8 @@ import { spawnSync } from 'node:child_process';
 import process from 'node:process';
 import { Readable } from 'node:stream';
 import test from 'ava';
-import { readTextLines } from '#cli/io/text-lines.ts';
 import { errorLine } from '#cli/recipes/error-line.ts';
+import { readTextLines } from '#host/io/text-lines.ts';
 import { collect } from '../../support/collect.ts';
 
 /** Delivers one byte at a time, so that every character and line ending is split. */

@@ -4,7 +4,7 @@ import { mkdirSync, rmSync, truncateSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import process from 'node:process';
 import type { ExecutionContext, TestFn } from 'ava';
-import { FOLDER_BYTES_MAX } from '#cli/folder/format.ts';
+import { FOLDER_BYTES_MAX } from '#service-manager/folder/format.ts';
 import type { ReleaseCommit } from '#sim/release-list.ts';
 import { childrenOf } from '../../support/process-table.ts';
 import {

@@ -1,8 +1,8 @@
 // A standby that has stalled must assume an outage, so it waits for the lost holder before it takes over. That
 // happens now and then on a busy test machine, but a kind of fault that always causes the wait is a bug.
 
-import { STOP_FLAGS } from '../../../cli/election/service-flags.ts';
-import { parseDuration } from '../../../cli/parsing/durations.ts';
+import { parseDuration } from '../../../host/parsing/durations.ts';
+import { STOP_FLAGS } from '../../../service-manager/service/service-flags.ts';
 import type { TestNode } from '../../support/nodes/bed.ts';
 import { bed } from './cluster.ts';
 

@@ -6,7 +6,7 @@ import { execFileSync } from 'node:child_process';
 import { globSync } from 'node:fs';
 import { basename, join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
-import type { ServiceRow } from '#cli/services/row.ts';
+import type { ServiceRow } from '#service-manager/status/row.ts';
 import { ROOT } from '../../../deploy/build/places.ts';
 import type { Bed, TestNode } from '../../support/nodes/bed.ts';
 import type { Deployment } from '../../support/nodes/deployment.ts';

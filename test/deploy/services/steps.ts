@@ -4,7 +4,7 @@ import assert from 'node:assert/strict';
 import { mkdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { parse } from 'yaml';
-import { INVENTORY_LISTS } from '#cli/units/entry.ts';
+import { INVENTORY_LISTS } from '#service-manager/units/entry.ts';
 import { startWebhook } from '../../support/nodes/receivers.ts';
 import { eventually, type Teardown } from '../../support/processes.ts';
 import type { DeclaredCluster } from './cluster.ts';

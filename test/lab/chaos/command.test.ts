@@ -2,7 +2,7 @@ import { mkdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import test from 'ava';
 import { BACKUP } from '#cli/commands/backup.ts';
-import { readSettings } from '#cli/parsing/read-settings.ts';
+import { readSettings } from '#host/parsing/read-settings.ts';
 import { CHAOS } from '../../../lab/chaos/chaos.ts';
 import { SCENARIOS } from '../../../lab/chaos/scenarios.ts';
 import { runCli } from '../../cli/support.ts';

@@ -2,9 +2,9 @@
 
 import { readFileSync, writeFileSync } from 'node:fs';
 import type { ExecutionContext } from 'ava';
-import { formatJson } from '#cli/installation/files.ts';
-import { initialFiles, NodeConfig, SECRET_READERS } from '#cli/installation/node-config.ts';
-import { BACKUP_DEFAULTS, FIELDS, type JsonFiles, type ServerFile } from '#cli/installation/schema.ts';
+import { formatJson } from '#host/installation/files.ts';
+import { initialFiles, NodeConfig, SECRET_READERS } from '#host/installation/node-config.ts';
+import { BACKUP_DEFAULTS, FIELDS, type JsonFiles, type ServerFile } from '#host/installation/schema.ts';
 import { temporaryFolder } from '../processes.ts';
 import type { Bed, TestNode } from './bed.ts';
 

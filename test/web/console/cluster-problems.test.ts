@@ -2,7 +2,7 @@
 
 import test from 'ava';
 import type { ClusterView, LinkView } from '../../../agent/api.ts';
-import { serviceRows } from '../../../cli/services/rows.ts';
+import { serviceRows } from '../../../service-manager/status/rows.ts';
 import {
   clusterProblems,
   problemsWithRemedies,

@@ -1,7 +1,7 @@
 // Repeats the problems that need the owner above every other page, each with its remedy.
 
 import type { ServicesView } from '../../../../agent/console-api.ts';
-import { serviceRows } from '../../../../cli/services/rows.ts';
+import { serviceRows } from '../../../../service-manager/status/rows.ts';
 import { formatCount, formatSpan } from '../../format.ts';
 import { currentRoute } from '../router.ts';
 import { readAgent } from '../session.ts';

@@ -3,11 +3,11 @@
 import type { ClusterView, LinkView } from '../../../../agent/api.ts';
 import { describeFault } from '../../../../agent/faults/describe.ts';
 import { mergeSplits } from '../../../../agent/sides.ts';
-import { backupProblems } from '../../../../cli/services/backups.ts';
-import { describeOtherServers } from '../../../../cli/services/other-servers.ts';
-import { adviseOnReadOnlyNode, remedyForHealth } from '../../../../cli/services/remedies.ts';
-import type { ServiceRow } from '../../../../cli/services/rows.ts';
-import type { Verdict } from '../../../../cli/services/verdicts.ts';
+import { backupProblems } from '../../../../service-manager/status/backups.ts';
+import { describeOtherServers } from '../../../../service-manager/status/other-servers.ts';
+import { adviseOnReadOnlyNode, remedyForHealth } from '../../../../service-manager/status/remedies.ts';
+import type { ServiceRow } from '../../../../service-manager/status/rows.ts';
+import type { Verdict } from '../../../../service-manager/status/verdicts.ts';
 import { formatDuration, formatSpan, percent } from '../../format.ts';
 import { effectiveLeader, healthProblem, isStopped, serverState, summarize } from '../../panels/summary.ts';
 

@@ -2,8 +2,13 @@
 
 import { useMemo } from 'preact/hooks';
 import type { ServicesView } from '../../../../agent/console-api.ts';
-import type { LockFacts, RecipeFacts } from '../../../../cli/services/facts.ts';
-import { describeDetails, listed, type ServiceRow, serviceRows } from '../../../../cli/services/rows.ts';
+import type { LockFacts, RecipeFacts } from '../../../../service-manager/status/facts.ts';
+import {
+  describeDetails,
+  listed,
+  type ServiceRow,
+  serviceRows,
+} from '../../../../service-manager/status/rows.ts';
 import { formatCount, formatSpan } from '../../format.ts';
 import { apiToken, readAgent, readGateway } from '../session.ts';
 import { type Session, SignIn } from '../sign-in.tsx';

@@ -1,0 +1,28 @@
+/** Finds the units that still run a program which an upgrade has replaced. The package restarts none by itself. */
+
+import { readlink } from 'node:fs/promises';
+import { shellWord } from '../../host/parsing/paths.ts';
+import { tryTool } from '../../host/process/system-tool.ts';
+import { type Finding, warning } from './finding.ts';
+
+const SYSTEMCTL_TIMEOUT_MS = 2_000;
+
+/** Only root can see which program another user's process runs. */
+export async function checkReplacedProgram(): Promise<Finding[]> {
+  const args = ['show', '--property=Id,MainPID', '--', 'bramble*.service'];
+  const { stdout } = await tryTool('systemctl', args, SYSTEMCTL_TIMEOUT_MS);
+  const units: string[] = [];
+  for (const block of stdout.split('\n\n')) {
+    const { Id = '', MainPID } = Object.fromEntries(block.split('\n').map((line) => line.split('=')));
+    const program = await readlink(`/proc/${MainPID}/exe`).catch(() => '');
+    if (program.endsWith('/bramble (deleted)')) units.push(Id.replace(/\.service$/, ''));
+  }
+  if (units.length === 0) return [];
+  return [
+    warning(
+      'upgrade',
+      `the program from before the last upgrade still runs in ${units.sort().join(', ')}`,
+      `restart one node at a time, each once bramble status shows every member as reachable:\n  sudo systemctl restart ${units.map(shellWord).join(' ')}`,
+    ),
+  ];
+}

@@ -1,0 +1,85 @@
+/** Checks this machine's systemd units, and repeats what the rows of `bramble status` say. */
+
+import { BrambleError } from '../../core/base/errors.ts';
+import { escapeControls } from '../../core/base/printable.ts';
+import { connect } from '../../core/index.ts';
+import { listed, type ServiceRow } from '../../service-manager/status/rows.ts';
+import { readServices } from '../../service-manager/status/summary.ts';
+import { showUnits, type UnitStatus } from '../../service-manager/status/units.ts';
+import { type Finding, ok, warning } from './finding.ts';
+
+const TIMEOUT_MS = 3_000;
+const FINDINGS_MAX = 10;
+
+export const assessUnits = (units: ReadonlyMap<string, UnitStatus>): Finding[] =>
+  [...units]
+    .filter(([, { state }]) => state === 'failed')
+    .map(([name, { reason }]) =>
+      warning('unit', `${name} has failed: ${reason}`, `see journalctl -u ${name}, then restart the unit`),
+    );
+
+/** A finding for each address, and for the first of the other rows that need attention. */
+export function assessServices(rows: readonly ServiceRow[]): Finding[] {
+  // Without a majority, every state is unknown, and the findings about the cluster say why.
+  const needy = rows.filter(
+    ({ kind, level, state }) => kind !== 'address' && level !== 'ok' && state !== 'unknown',
+  );
+  const more = `${needy.length - FINDINGS_MAX} more need attention`;
+  return [
+    ...assessAddresses(rows),
+    ...needy
+      .slice(0, FINDINGS_MAX)
+      .map(({ kind, name, state, problems, remedy }) =>
+        warning(
+          kind,
+          escapeControls([`${name}: ${state}`, ...problems].join('; ')),
+          remedy ?? 'see bramble status',
+        ),
+      ),
+    ...(needy.length > FINDINGS_MAX ? [warning('services', more, 'see bramble status --json')] : []),
+  ];
+}
+
+export function assessAddresses(rows: readonly ServiceRow[]): Finding[] {
+  return rows.flatMap(({ kind, name, level, state, on, standbys, problems, remedy }) => {
+    if (kind !== 'address') return [];
+    const warn = (text: string): Finding =>
+      warning(
+        'address',
+        escapeControls([text, ...problems].join('; ')),
+        remedy ?? `see journalctl -u bramble-vip@${name} on each node`,
+      );
+    if (state === 'no holder') return warn(`nobody holds ${name}`);
+    if (state === 'unknown') return warn(`the holder of ${name} is unknown, because its lock cannot be read`);
+    if (state === 'conflict') return warn(`two machines have ${name}`);
+    if (state === 'pinned') return warn(`${name} has no failover`);
+    if (state === 'stopped') return ok('address', `${name} is not in use, and its folder is still saved`);
+    if (on.length === 0) return warn(`nobody holds ${name}`);
+    const held = `${listed(on)} holds ${name}`;
+    if (state === 'last resort') return warn(`${held} as a last resort`);
+    if (state === 'no standby') return warn(`${held} without a standby, so the next failure ends it`);
+    return level === 'ok' ? ok('address', `${held}; standing by: ${listed(standbys)}`) : warn(held);
+  });
+}
+
+/** Appends to the findings about the cluster, which show whether a server responds. `keyFile` is null if insecure. */
+export async function checkServices(
+  aboutCluster: readonly Finding[],
+  { servers, keyFile }: { readonly servers: readonly string[]; readonly keyFile: string | null },
+): Promise<Finding[]> {
+  const findings = [...aboutCluster, ...assessUnits(await showUnits(['bramble*']))];
+  if (!aboutCluster.some(({ about }) => about === 'leader')) return findings;
+  try {
+    const security = keyFile === null ? { insecure: true } : { keyFile };
+    const client = await connect({ servers: [...servers], timeoutMs: TIMEOUT_MS, ...security });
+    const reading = client.status({ everyMember: true }).then((status) => readServices(client, status));
+    const services = assessServices(await reading.finally(() => client.close()));
+    // Without a majority, the service behind an address comes first: it can be restored at once.
+    const isLeaderless = aboutCluster.some(({ about, state }) => about === 'leader' && state === 'wrong');
+    return isLeaderless ? [...services, ...findings] : [...findings, ...services];
+  } catch (error) {
+    // The checks of the cluster report why it does not respond.
+    if (error instanceof BrambleError) return findings;
+    throw error;
+  }
+}

@@ -1,0 +1,268 @@
+/** A folder on this node's disk, as the life cycle sees it. */
+
+import { statfs } from 'node:fs/promises';
+import process from 'node:process';
+import { LockLostError } from '../../core/base/errors.ts';
+import { escapeControls } from '../../core/base/printable.ts';
+import { outlastOutage } from '../../core/client/request/retry.ts';
+import type { LockHandle } from '../../core/index.ts';
+import { hasExplicitTimeout, outageReporter } from '../../host/connection/client.ts';
+import type { Context } from '../../host/parsing/command.ts';
+import { shellWord } from '../../host/parsing/paths.ts';
+import { badConfiguration, CommandError, EXIT } from '../../host/process/exit.ts';
+import { readContainer } from '../container/container-flags.ts';
+import { writeUnitFile } from '../health/health-file.ts';
+import type { SupervisedJob } from '../job/job.ts';
+import { PauseError } from '../job/job-pause.ts';
+import { readUnit } from '../job/unit-flag.ts';
+import type { FolderStore, HeldFolder } from '../life-cycle/folder-store.ts';
+import { briefly } from '../life-cycle/pause.ts';
+import { type Impediment, notReady, type Site } from '../life-cycle/resource.ts';
+import { type Head, headKey, parseHead } from '../status/folders.ts';
+import { continuesSave, decide, type Held, isOutdated } from './decision.ts';
+import { STATE_FOLDER } from './exclusions.ts';
+import type { FolderOptions } from './folder-flags.ts';
+import { DamageError, FOLDER_BYTES_MAX, ROOT } from './format.ts';
+import { ChangedError, LimitError, type LocalFolder } from './local-folder.ts';
+import { overruleFirstMark, readFirstMark, readMarker } from './markers.ts';
+import { openFolder } from './open-folder.ts';
+import { type Owners, readContainerOwners } from './owners.ts';
+import { findLackOfRoom } from './restore.ts';
+import { SaveLogs } from './save-logs.ts';
+import { Saver } from './saver.ts';
+import { listNewerCopies } from './set-aside.ts';
+import { catchUp, describeOtherOwner, describeOverruledFirst, inspect, takeOver } from './takeover.ts';
+import { markIfUnwatched, UNWATCHED_FILE } from './unwatched.ts';
+
+/** The part of its time for which a standby lists its whole folder, and the longest pause between two listings. */
+const LISTING_FRACTION = 1 / 1_000;
+const LISTING_FRACTION_WITH_OBSTACLE = 1 / 20;
+const LISTING_PAUSE_MS_MAX = 600_000;
+/** With this much room, any save fits, so a standby need not read the head, which would keep the cluster from idling. */
+const AMPLE_BYTES = 2 * FOLDER_BYTES_MAX;
+/**
+ * An attempt to catch up fails if the holder drops that save meanwhile, so the first retries come soon. Their delay
+ * doubles, because each may write the whole save to the SD card.
+ */
+const CATCH_UP_RETRY_MS_MIN = 1_000;
+const CATCH_UP_RETRY_MS_MAX = 3_600_000;
+
+export class DiskStore implements FolderStore {
+  readonly path: string;
+  readonly #context: Context;
+  readonly #site: Site;
+  readonly #options: FolderOptions;
+  readonly #job: SupervisedJob;
+  /** As it was last opened. A disk may since have been mounted there. */
+  #folder: LocalFolder;
+  #isSaved = false;
+  /** Null also if a later release has written it. */
+  #head: Head | null = null;
+  #isReadingHead = false;
+  #isWaiting = false;
+  #obstacle: string | null = null;
+  #listAfterMs = 0;
+  #catchUpAfterMs = 0;
+  #catchUpRetryMs = CATCH_UP_RETRY_MS_MIN;
+
+  constructor(context: Context, site: Site, options: FolderOptions, job: SupervisedJob) {
+    this.path = options.path;
+    this.#context = context;
+    this.#site = site;
+    this.#options = options;
+    this.#job = job;
+    this.#folder = openFolder(context, options);
+  }
+
+  get unwatchedFile(): string {
+    return `${this.path}/${UNWATCHED_FILE}`;
+  }
+
+  async open(signal: AbortSignal): Promise<void> {
+    const context = this.#context;
+    const folder = this.#reopen();
+    const refuse = (error: unknown): never => {
+      throw badConfiguration(this.#cannotUse(error).message);
+    };
+    await this.#hasFirstFiles().catch(refuse);
+    await markIfUnwatched(folder).catch(() => {});
+    const outage = {
+      signal,
+      waitMs: hasExplicitTimeout(context) ? 0 : undefined,
+      onOutage: outageReporter(context),
+    };
+    await outlastOutage(this.#site.client.clock, () => this.#readHead(), outage);
+    this.#listAfterMs = 0;
+    // A unit stands by as not ready instead, and a node with the newest files needs no restore.
+    if (!this.#isSaved || context.environment.BRAMBLE_UNIT !== undefined || process.geteuid?.() === 0) return;
+    const term = await this.lastTerm();
+    if (term !== null && this.#head !== null && continuesSave(term, this.#head)) return;
+    const obstacle = await folder.list().then(
+      (listing) => folder.findObstacle(listing),
+      () => null,
+    );
+    if (obstacle !== null) refuse(new Error(obstacle));
+  }
+
+  check(): Promise<Impediment | null> {
+    return this.#check().catch((error: Error) => {
+      const { message } = error instanceof CommandError ? error : this.#cannotUse(error);
+      return notReady(message.replace(/^Cannot/, 'it cannot'));
+    });
+  }
+
+  async #check(): Promise<Impediment | null> {
+    const { name, warn, notice } = this.#site;
+    const folder = this.#reopen();
+    const { bavail, bsize } = await statfs(folder.path);
+    if (!this.#isSaved || bavail * bsize < AMPLE_BYTES) await this.#refreshHead();
+    // A node that could only refuse the lock does not queue for it.
+    if (!(await this.#hasFirstFiles()) && !this.#isSaved) {
+      const command = `bramble folder init ${shellWord(name)} ${shellWord(this.path)}`;
+      if (!this.#isWaiting)
+        warn(`Waiting for the first files of "${name}". On the node that has them, run: ${command}`);
+      this.#isWaiting = true;
+      return { name: 'waiting', detail: 'no node has declared its files the first', mayTry: false };
+    }
+    this.#isWaiting = false;
+    if (!this.#isSaved) return null;
+    // Otherwise these files would win long after the declaration, when the owner deletes the saves.
+    if ((await readFirstMark(folder)) !== null && (await this.#refreshHead()) && this.#isSaved) {
+      await overruleFirstMark(folder);
+      notice(describeOverruledFirst(folder, name));
+    }
+    const problem =
+      (this.#head && (await findLackOfRoom(folder, this.#head))) ?? (await this.#findObstacle());
+    if (problem !== null) throw new Error(problem);
+    return null;
+  }
+
+  async lastTerm(): Promise<Held | null> {
+    const marker = await readMarker(this.#folder).catch(() => null);
+    return marker?.phase === 'held' && marker.name === this.#site.name ? marker : null;
+  }
+
+  async catchUpIfOutdated(signal: AbortSignal): Promise<void> {
+    const { client, notice } = this.#site;
+    if (client.clock.now() < this.#catchUpAfterMs) return;
+    await this.#readHead();
+    const [folder, head] = [this.#folder, this.#head];
+    if (head === null || !isOutdated(await readMarker(folder), head) || (await findLackOfRoom(folder, head)))
+      return;
+    const reopened = await this.#reopenToRestore();
+    try {
+      await catchUp({ client, folder: reopened, signal, report: notice }, head);
+      this.#catchUpRetryMs = CATCH_UP_RETRY_MS_MIN;
+    } catch (error) {
+      if (signal.aborted) return;
+      notice(`Cannot move the newer files in ${this.path} to a copy: ${(error as Error).message}; retrying`);
+      this.#catchUpAfterMs = client.clock.now() + this.#catchUpRetryMs;
+      this.#catchUpRetryMs = Math.min(2 * this.#catchUpRetryMs, CATCH_UP_RETRY_MS_MAX);
+    }
+  }
+
+  async listNewerCopies(): Promise<string[]> {
+    // The copies in a folder that is not mounted have not been dealt with.
+    if ((await this.#folder.children(ROOT)).length === 0) throw new Error('the folder is empty');
+    return (await listNewerCopies(this.#folder)).map((copy) => `${this.path}/${STATE_FOLDER}/${copy}`);
+  }
+
+  showUnsaved(isUnsaved: boolean): void {
+    writeUnitFile(this.#context, 'unsaved', isUnsaved ? '' : null);
+  }
+
+  async takeOver(lock: LockHandle, signal: AbortSignal, onOutage: () => void): Promise<HeldFolder> {
+    const { client, notice } = this.#site;
+    const folder = await this.#reopenToRestore();
+    const takeover = await takeOver({ client, lock, folder, signal, report: notice }).catch(
+      (error: unknown) => {
+        signal.throwIfAborted();
+        throw error instanceof LockLostError ? error : this.#cannotUse(error);
+      },
+    );
+    const saver = new Saver({
+      ...takeover,
+      logs: new SaveLogs(client, lock, onOutage),
+      clock: client.clock,
+      hasOtherUser: (readUnit(this.#context) ?? readContainer(this.#context)) !== null,
+    });
+    return {
+      saver,
+      term: takeover.marker,
+      keepsFiles: takeover.keepsFiles,
+      saveRunning: () => saver.saveRunning((read) => this.#job.whilePaused(read)),
+      isTransient: (error) =>
+        error instanceof ChangedError || (error instanceof PauseError && error.isTransient),
+      describeSkipped: () => describeSkipped(folder, saver.skipped),
+    };
+  }
+
+  async #reopenToRestore(): Promise<LocalFolder> {
+    const job = this.#job;
+    return this.#reopen(job.readRunAs && readContainerOwners(await job.readRunAs()));
+  }
+
+  #reopen(owners?: Owners): LocalFolder {
+    this.#folder = openFolder(this.#context, this.#options, owners);
+    return this.#folder;
+  }
+
+  async #readHead(): Promise<void> {
+    const entry = await this.#site.client.kv.get(headKey(this.#site.name));
+    [this.#isSaved, this.#head] = [entry !== null, entry && parseHead(entry)];
+  }
+
+  /** An outage does not hold a check up. Resolves to whether the head is now current. */
+  async #refreshHead(): Promise<boolean> {
+    if (this.#isReadingHead) return false;
+    this.#isReadingHead = true;
+    let isCurrent = false;
+    const read = async (): Promise<void> => {
+      await this.#readHead().finally(() => (this.#isReadingHead = false));
+      isCurrent = true;
+    };
+    await briefly(this.#site.client.clock, read());
+    return isCurrent;
+  }
+
+  /** Throws if the folder follows another service. */
+  async #hasFirstFiles(): Promise<boolean> {
+    const [folder, { name }] = [this.#folder, this.#site];
+    const [marker, first] = await Promise.all([readMarker(folder), readFirstMark(folder)]);
+    const isEmpty = first !== null && (await inspect(folder)).isEmpty;
+    const alone = decide({ name, clusterId: '', head: null, marker, first, isEmpty, fingerprint: null });
+    if (alone.type === 'refuse') throw new Error(describeOtherOwner(folder, alone.owner));
+    return alone.type === 'first';
+  }
+
+  /** What would keep a restore from setting this node's files aside. */
+  async #findObstacle(): Promise<string | null> {
+    const [folder, { clock }] = [this.#folder, this.#site.client];
+    const startedAtMs = clock.now();
+    if (startedAtMs < this.#listAfterMs) return this.#obstacle;
+    this.#obstacle = await folder.list().then(
+      (listing) => folder.findObstacle(listing),
+      // A former holder's files may have outgrown the limit.
+      async (error: Error) =>
+        error instanceof LimitError && (await readMarker(folder)) ? null : error.message,
+    );
+    const fraction = this.#obstacle === null ? LISTING_FRACTION : LISTING_FRACTION_WITH_OBSTACLE;
+    this.#listAfterMs = startedAtMs + Math.min(LISTING_PAUSE_MS_MAX, (clock.now() - startedAtMs) / fraction);
+    return this.#obstacle;
+  }
+
+  #cannotUse(error: unknown): CommandError {
+    const { message } = error as Error;
+    const cause =
+      error instanceof DamageError
+        ? `the save of "${this.#site.name}" is damaged: ${message}. The last holder still has its files, and saves them again when it takes over`
+        : message;
+    return new CommandError(`Cannot use the folder ${this.#folder.path}: ${cause}`, EXIT.no);
+  }
+}
+
+function describeSkipped(folder: LocalFolder, [first, ...more]: readonly string[]): string | null {
+  if (first === undefined) return null;
+  const paths = `"${escapeControls(first)}"${more.length === 0 ? '' : ` and ${more.length} more`}`;
+  return `the saves skip ${paths}, which the service’s user cannot read. To include everything, run on the holder: ${folder.chownCommand()}`;
+}

@@ -1,0 +1,97 @@
+/** Checks that the folder which a user has named can follow a service, and declares its files the first. */
+
+import { accessSync, constants, existsSync, realpathSync, statSync } from 'node:fs';
+import process from 'node:process';
+import { CONFIG_FOLDER, DATA_FOLDER } from '../../host/installation/paths.ts';
+import type { Context } from '../../host/parsing/command.ts';
+import { fromFolder, shellWord } from '../../host/parsing/paths.ts';
+import { badConfiguration } from '../../host/process/exit.ts';
+import { codeOf } from './file-calls.ts';
+import { LimitError, LocalFolder, type Place } from './local-folder.ts';
+import { readFirstMark, writeFirstMark } from './markers.ts';
+import type { Owners } from './owners.ts';
+import { surveyFolder } from './survey.ts';
+import { describeOtherOwner, inspect } from './takeover.ts';
+
+/** A missing folder is not created, because it may be on a disk that is not mounted. */
+export function openFolder(context: Context, { path, patterns }: Place, owners?: Owners): LocalFolder {
+  const refuse = (reason: string): Error => badConfiguration(`Cannot use the folder ${path}: ${reason}`);
+  let folder: LocalFolder;
+  try {
+    if (!statSync(path).isDirectory()) throw new Error('it is not a folder');
+    accessSync(path, constants.R_OK | constants.W_OK | constants.X_OK);
+    folder = new LocalFolder(path, patterns, owners);
+  } catch (error) {
+    const reasons: Readonly<Record<string, string>> = {
+      ENOENT: 'it does not exist; create it, or mount its disk',
+      EACCES: 'this user may not read and change it',
+      EROFS: 'it is read-only',
+    };
+    throw refuse(reasons[codeOf(error)] ?? (error as Error).message);
+  }
+  const vital = findVitalPath(context, folder);
+  if (vital !== null)
+    throw refuse(`it contains ${vital}, which bramble needs. Name a folder that only the service uses`);
+  return folder;
+}
+
+/** One of bramble's own paths in this folder, or null. */
+export function findVitalPath({ settings, folder: base }: Context, folder: LocalFolder): string | null {
+  const keyFile = settings.text('key-file');
+  // A restore would move these away, and a save would publish the keys.
+  const vital = [
+    CONFIG_FOLDER,
+    DATA_FOLDER,
+    process.execPath,
+    ...(keyFile === null ? [] : [fromFolder(base, keyFile)]),
+  ];
+  const paths = vital.map((path) => (existsSync(path) ? realpathSync(path) : path));
+  return paths.find((path) => `${path}/`.startsWith(folder.path.replace(/\/?$/, '/'))) ?? null;
+}
+
+/** Prints the warnings about a folder that `enable` was given, and returns its notes. */
+export async function reviewFolder({ output }: Context, place: Place): Promise<readonly string[]> {
+  if (!existsSync(place.path)) return [];
+  const { excess, notes, warnings } = await surveyFolder(place).catch((error: Error) => ({
+    excess: null,
+    notes: [],
+    warnings: [`cannot check the files in ${place.path}: ${error.message}`],
+  }));
+  for (const warning of warnings) output.message(`Warning: ${warning}`);
+  if (excess === null) return notes;
+  const problem = `${excess}, so it would never be saved. Move files out of it, or leave them on this node with --exclude.`;
+  // Release 0.12.0 starts such a service, whose saves begin once its folder has shrunk.
+  output.message(`Warning: ${place.path} is too large: ${problem}`);
+  return notes;
+}
+
+/** The declaration stays in the folder until its files are saved, or lose to a save that the cluster already has. */
+export async function declareFirst(
+  context: Context,
+  name: string,
+  place: Place,
+  allowsEmpty: boolean,
+): Promise<void> {
+  const folder = openFolder(context, place);
+  try {
+    const { marker, isEmpty, error } = await inspect(folder);
+    if (marker !== null && marker.name !== name) throw new Error(describeOtherOwner(folder, marker.name));
+    // The owner has followed the advice below, and now repeats the command.
+    const earlier = await readFirstMark(folder);
+    const mayBeEmpty = allowsEmpty || (earlier?.name === name && earlier.mayBeEmpty);
+    if (isEmpty && !mayBeEmpty) {
+      const command = `bramble folder init ${shellWord(name)} ${shellWord(place.path)} --allow-empty`;
+      throw new Error(`it is empty. If the service has no files on any node yet, run: ${command}`);
+    }
+    // `folder init` does not know the service's patterns, which may bring the folder within the limits.
+    if (error instanceof LimitError)
+      context.output.message(
+        `Warning: ${place.path} cannot be saved without --exclude, because ${error.message}.`,
+      );
+    await writeFirstMark(folder, { name, mayBeEmpty });
+  } catch (error) {
+    throw badConfiguration(
+      `Cannot declare the files in ${place.path} the first: ${(error as Error).message}`,
+    );
+  }
+}

@@ -1,0 +1,267 @@
+/**
+ * Reads a chain from its log, and computes the folder as of the head's save.
+ *
+ * Invariants:
+ * - Only committed batches count, and the result counts only if their digest is the head's.
+ * - In the result, the parent of every path is a folder. No path therefore leads through a symbolic link.
+ * - Whatever the log contains, memory and disk use stay within twice the limits of a folder.
+ */
+
+import { CODES } from '../../core/base/codes.ts';
+import { RefusedError } from '../../core/base/errors.ts';
+import type { Client } from '../../core/index.ts';
+import { type Head, headKey, parseHead } from '../status/folders.ts';
+import {
+  BLOCK_BYTES,
+  blockCount,
+  DamageError,
+  decodeHeader,
+  decodePayload,
+  type Entry,
+  extendDigest,
+  FOLDER_BYTES_MAX,
+  FOLDER_ENTRIES_MAX,
+  HASH_BYTES,
+  type Header,
+  hashBlocks,
+  logName,
+  type Operation,
+  ROOT,
+} from './format.ts';
+import { parentOf, showPath } from './local-folder.ts';
+
+/** While a save is applied, the files that grow may come before those that shrink. */
+const SLACK = 2;
+
+/** An entry as a chain has it. */
+export interface Saved {
+  readonly entry: Entry;
+  /** Of each block of a file. */
+  readonly hashes: Buffer;
+  /** The stamp of the local entry that was last compared with it; empty if none was. */
+  readonly stamp: string;
+  /** Whether an equal stamp proves that the content is equal too. */
+  readonly isSettled: boolean;
+}
+
+/** By path. */
+export type Entries = ReadonlyMap<string, Saved>;
+
+/** A client, or a backup. */
+export interface Logs {
+  tail(
+    log: string,
+    options: { from: number; signal: AbortSignal },
+  ): AsyncIterable<{ offset: number; data: Uint8Array }>;
+}
+
+export interface Chain {
+  readonly side: number;
+  /** The offset of the start record, and the offset after the last commit. */
+  readonly from: number;
+  readonly end: number;
+  readonly start: Buffer;
+  readonly digest: string;
+  /** The cost of the first save, and that of all later ones; see `costOf`. */
+  readonly baseBytes: number;
+  readonly addedBytes: number;
+  readonly entries: Entries;
+}
+
+/** Receives the content of the files. */
+export interface Sink {
+  resize(path: string, size: number): Promise<void>;
+  write(path: string, at: number, data: Buffer): Promise<void>;
+  remove(path: string): Promise<void>;
+}
+
+/** A record takes time to restore, however small it is. */
+export const costOf = (payloadBytes: number): number => Math.max(payloadBytes, BLOCK_BYTES);
+
+export const isLogGone = (error: unknown): boolean =>
+  error instanceof RefusedError && (error.reason === 'no-such-log' || error.code === CODES.trimmed);
+
+/** `revision` is 0 if nothing is saved. Throws if the key exists but is not understood, so that it is not replaced. */
+export async function readHead(
+  client: Client,
+  name: string,
+): Promise<{ head: Head | null; revision: number }> {
+  const entry = await client.kv.get(headKey(name));
+  if (entry === null) return { head: null, revision: 0 };
+  const head = parseHead(entry);
+  if (head === null)
+    throw new DamageError(`the key ${entry.key} has a value that this release does not write`);
+  return { head, revision: entry.revision };
+}
+
+/** What a folder had at one save of a chain. */
+export interface Summary {
+  /** A head with this digest names that save. */
+  readonly digest: string;
+  /** The latest modification so far, in milliseconds since 1970. A record does not have the time of its save. */
+  readonly changedAt: number;
+  readonly files: number;
+  readonly bytes: number;
+}
+
+interface ReplayOptions {
+  readonly sink: Sink | null;
+  readonly signal: AbortSignal;
+  /** Called for each save up to the head's. */
+  readonly onSave?: (summary: Summary) => void;
+}
+
+export async function replay(
+  logs: Logs,
+  name: string,
+  head: Head,
+  { sink, signal, onSave }: ReplayOptions,
+): Promise<Chain> {
+  const log = logName(name, head.side);
+  const tree = new Tree(sink, head.savedAt);
+  const batches = new Batches();
+  let start: Buffer | null = null;
+  let digest = '';
+  let baseBytes: number | null = null;
+  let bytes = 0;
+  try {
+    for await (const { offset, data } of logs.tail(log, { from: head.from, signal })) {
+      const record = Buffer.from(data);
+      start ??= record;
+      for (const accepted of batches.add(record)) {
+        digest = extendDigest(digest, accepted);
+        bytes += costOf(await tree.apply(accepted));
+        if (onSave && decodeHeader(accepted)?.kind === 'commit') onSave({ digest, ...tree.totals });
+      }
+      if (decodeHeader(record)?.kind !== 'commit') continue;
+      baseBytes ??= bytes;
+      if (digest !== head.digest) continue;
+      const { side, from } = head;
+      const entries = tree.finish();
+      return {
+        side,
+        from,
+        end: offset + 1,
+        start,
+        digest,
+        baseBytes,
+        addedBytes: bytes - baseBytes,
+        entries,
+      };
+    }
+  } catch (error) {
+    throw isLogGone(error) ? new DamageError(`the log ${log} was deleted or trimmed`) : error;
+  }
+  throw new DamageError(`the log ${log} does not contain the last save`);
+}
+
+/**
+ * Selects the records of committed batches. A holder appends one record at a time, and repeats one whose outcome is
+ * unknown, so the log may have duplicates, even among the records of later batches.
+ */
+class Batches {
+  #current: Header | null = null;
+  #next = 0;
+  #pending: Buffer[] = [];
+  #pendingBytes = 0;
+  /** The first batch has the whole folder. It needs no buffer, because no head would name its chain without its commit. */
+  #isFirst = true;
+
+  add(record: Buffer): Buffer[] {
+    const header = decodeHeader(record);
+    if (header === null) return [];
+    const current = this.#current ?? header;
+    const order = header.token - current.token || header.batch - current.batch;
+    if (order < 0) return [];
+    if (order > 0) [this.#next, this.#pending, this.#pendingBytes] = [0, [], 0];
+    this.#current = header;
+    if (header.index !== this.#next) return [];
+    this.#next++;
+    this.#pending.push(record);
+    this.#pendingBytes += record.length;
+    if (this.#pendingBytes > SLACK * FOLDER_BYTES_MAX) throw new DamageError('a save exceeds the size limit');
+    if (!this.#isFirst && header.kind !== 'commit') return [];
+    this.#isFirst &&= header.kind !== 'commit';
+    this.#pendingBytes = 0;
+    return this.#pending.splice(0);
+  }
+}
+
+class Tree {
+  readonly #sink: Sink | null;
+  readonly #entries = new Map<string, Saved>();
+  readonly #savedAt: number;
+  #bytes = 0;
+  #files = 0;
+  #changedAt = 0;
+
+  constructor(sink: Sink | null, savedAt: number) {
+    this.#sink = sink;
+    this.#savedAt = savedAt;
+  }
+
+  get totals(): Omit<Summary, 'digest'> {
+    return { changedAt: this.#changedAt, files: this.#files, bytes: this.#bytes };
+  }
+
+  /** Resolves to the size of the record's payload. */
+  async apply(record: Buffer): Promise<number> {
+    const { operations, data, bytes } = decodePayload(record);
+    let at = 0;
+    for (const operation of operations) {
+      if (operation.type === 'put') await this.#put(operation.path, operation.entry);
+      else if (operation.type === 'remove') await this.#remove(operation.path);
+      else {
+        await this.#write(operation, data.subarray(at, at + operation.length));
+        at += operation.length;
+      }
+    }
+    return bytes;
+  }
+
+  finish(): ReadonlyMap<string, Saved> {
+    for (const path of [ROOT, ...this.#entries.keys()]) {
+      if (this.#entries.get(parentOf(path))?.entry.type !== 'folder')
+        throw new DamageError(`the parent of ${showPath(path)} is not a folder`);
+    }
+    return this.#entries;
+  }
+
+  async #remove(path: string): Promise<void> {
+    const { entry } = this.#entries.get(path) ?? {};
+    this.#entries.delete(path);
+    if (entry !== undefined && entry.type !== 'folder') this.#files--;
+    if (entry?.type !== 'file') return;
+    this.#bytes -= entry.size;
+    await this.#sink?.remove(path);
+  }
+
+  async #put(path: string, entry: Entry): Promise<void> {
+    if (entry.type !== 'file') await this.#remove(path);
+    const old = this.#entries.get(path);
+    if (entry.type !== 'folder' && (old?.entry.type ?? 'folder') === 'folder') this.#files++;
+    const modifiedAt = Math.floor(entry.mtimeUs / 1_000);
+    // A file that is dated in the future would hide the time of every later change.
+    if (modifiedAt <= this.#savedAt) this.#changedAt = Math.max(this.#changedAt, modifiedAt);
+    const oldSize = old?.entry.type === 'file' ? old.entry.size : null;
+    const size = entry.type === 'file' ? entry.size : 0;
+    this.#bytes += size - (oldSize ?? 0);
+    if (this.#bytes > SLACK * FOLDER_BYTES_MAX || this.#entries.size > SLACK * FOLDER_ENTRIES_MAX)
+      throw new DamageError('the save exceeds the limits of a folder');
+    const length = blockCount(size) * HASH_BYTES;
+    const hashes =
+      old?.hashes.length === length ? old.hashes : Buffer.concat([old?.hashes ?? Buffer.alloc(0)], length);
+    this.#entries.set(path, { entry, hashes, stamp: '', isSettled: false });
+    if (entry.type === 'file' && size !== oldSize) await this.#sink?.resize(path, size);
+  }
+
+  async #write({ path, at, length }: Extract<Operation, { type: 'write' }>, data: Buffer): Promise<void> {
+    const saved = this.#entries.get(path);
+    const size = saved?.entry.type === 'file' ? saved.entry.size : -1;
+    const hasWholeBlocks = at + length === size || (at + length < size && length % BLOCK_BYTES === 0);
+    if (saved === undefined || !hasWholeBlocks || data.length !== length)
+      throw new DamageError(`a block lies outside ${showPath(path)}`);
+    hashBlocks(data).copy(saved.hashes, (at / BLOCK_BYTES) * HASH_BYTES);
+    await this.#sink?.write(path, at, data);
+  }
+}

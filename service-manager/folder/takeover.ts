@@ -1,0 +1,212 @@
+/** Prepares a folder for a new holder: decides whose files win, restores the save if that wins, and reports it. */
+
+import { outlastOutage } from '../../core/client/request/retry.ts';
+import type { Client, LockHandle } from '../../core/index.ts';
+import { lockFile } from '../../core/storage/fs/flock.ts';
+import { compactDuration } from '../../host/parsing/durations.ts';
+import { shellWord } from '../../host/parsing/paths.ts';
+import type { Head } from '../status/folders.ts';
+import { equalsSave } from './compare.ts';
+import { type Decision, decide, isOutdated, type Situation } from './decision.ts';
+import { STATE_FOLDER } from './exclusions.ts';
+import { DamageError } from './format.ts';
+import {
+  fingerprintOf,
+  isImmovable,
+  LimitError,
+  type Listing,
+  type LocalFolder,
+  showPath,
+} from './local-folder.ts';
+import { makeStateFolder, readFirstMark, readMarker, removeFirstMark, writeMarker } from './markers.ts';
+import { type Chain, readHead, replay, type Saved } from './replay.ts';
+import { type Restored, restore } from './restore.ts';
+import type { SaverOptions } from './saver.ts';
+
+export interface TakeoverRequest {
+  readonly client: Client;
+  readonly lock: Pick<LockHandle, 'name' | 'token'>;
+  readonly folder: LocalFolder;
+  readonly signal: AbortSignal;
+  report(text: string): void;
+}
+
+export interface Takeover extends Omit<SaverOptions, 'logs' | 'clock'> {
+  /** Whether the node's own files have won, which no save may have yet. */
+  readonly keepsFiles: boolean;
+}
+
+type Local = Pick<Situation, 'marker' | 'first' | 'isEmpty' | 'fingerprint' | 'hasUnreadable'> & {
+  /** Null if the folder cannot be listed, because of `error`. */
+  readonly listing: Listing | null;
+  readonly error: unknown;
+};
+
+export async function inspect(folder: LocalFolder): Promise<Local> {
+  const marks = { marker: await readMarker(folder), first: await readFirstMark(folder) };
+  return folder.list().then(
+    (listing) => ({
+      ...marks,
+      listing,
+      hasUnreadable: ![...listing.unreadable.values()].every(isImmovable),
+      isEmpty:
+        listing.unreadable.size === 0 && [...listing.values()].every(({ entry }) => entry.type === 'folder'),
+      fingerprint: fingerprintOf(listing),
+      error: null,
+    }),
+    (error: unknown) => ({ ...marks, listing: null, isEmpty: false, fingerprint: null, error }),
+  );
+}
+
+export function describeOtherOwner(folder: LocalFolder, owner: string): string {
+  const files = ['state', 'first'].map((name) => shellWord(`${folder.path}/${STATE_FOLDER}/${name}`));
+  return `it follows ${JSON.stringify(owner)}. If that service is retired, run rm -f ${files.join(' ')}, which keeps your files`;
+}
+
+/** What a node says when it calls `overruleFirstMark`. */
+export function describeOverruledFirst(folder: LocalFolder, name: string): string {
+  return `The cluster already has a save of "${name}", so this node’s files are not the first. If they lose to it, they are kept as an original copy in ${folder.path}/${STATE_FOLDER}. To make them win, find them with bramble folder history ${shellWord(name)}, and pass that version to bramble folder restore.`;
+}
+
+export function takeOver(request: TakeoverRequest): Promise<Takeover> {
+  return whileExclusive(request.folder, () => takeOverAlone(request));
+}
+
+/**
+ * Restores the save on a standby whose files were ahead and can no longer win. They become a copy now, so that the report
+ * can name something that the owner may move or delete. The marker keeps the token of this node's last term.
+ */
+export function catchUp(request: Omit<TakeoverRequest, 'lock'>, head: Head): Promise<void> {
+  return whileExclusive(request.folder, async () => {
+    const marker = await readMarker(request.folder);
+    if (marker?.phase === 'held' && isOutdated(marker, head))
+      await takeOverAlone({ ...request, lock: marker });
+  });
+}
+
+/** Throws if another process is moving the folder's files. */
+export async function whileExclusive<T>(folder: LocalFolder, work: () => Promise<T>): Promise<T> {
+  await makeStateFolder(folder);
+  // A former holder on this machine may have been suspended in the middle of its own restore.
+  const exclusive = await lockFile(`${folder.path}/${STATE_FOLDER}/lock`);
+  if (exclusive.type === 'taken') throw new Error('another bramble process is restoring it');
+  try {
+    return await work();
+  } finally {
+    if (exclusive.type === 'held') await exclusive.release();
+  }
+}
+
+async function takeOverAlone(request: TakeoverRequest): Promise<Takeover> {
+  const { client, lock, folder, signal } = request;
+  const { name, token } = lock;
+  const read = () => Promise.all([client.status(), readHead(client, name)]);
+  const [{ clusterId }, { head, revision }] = await outlastOutage(client.clock, read, { signal });
+  const identity = await folder.identity();
+  const local = await inspect(folder);
+  const { exclusions } = folder;
+  const situation = { name, exclusions, clusterId, head, ...local };
+  const decision = decide(situation);
+  if (decision.type === 'refuse') throw new Error(describeOtherOwner(folder, decision.owner));
+  if (decision.type === 'wait') throw new Error('nothing is saved, and its files are not declared the first');
+  signal.throwIfAborted();
+  let chain: Chain | null = null;
+  // With a new first token, every other node sets its files aside for good.
+  let firstToken = token;
+  if (head === null) request.report(`The files in ${folder.path} are the first of "${name}".`);
+  else if (decision.type === 'restore') {
+    const restored = await restoreSave(request, head, decision, situation);
+    chain = restored.chain;
+    if (restored.skipped.length === 0) firstToken = head.firstToken;
+  } else if (decision.type === 'keep' && local.marker?.phase === 'held') {
+    chain = await keepFiles(request, head);
+    const isFork =
+      decision.isFork || (chain !== null && local.listing !== null && hasLostMost(chain, local.listing));
+    if (!isFork) firstToken = local.marker.firstToken;
+  }
+  const base = head && { token: head.token, number: head.number };
+  const keepsFiles = decision.type !== 'restore';
+  const marker = {
+    name,
+    exclusions,
+    phase: 'held',
+    clusterId,
+    firstToken,
+    token,
+    number: 0,
+    base,
+    fingerprint: null,
+    isAhead: keepsFiles && local.marker?.phase === 'held' ? local.marker.isAhead : undefined,
+  } as const;
+  await writeMarker(folder, marker);
+  return { folder, marker, identity, head, revision, chain, keepsFiles };
+}
+
+/** A crash leaves most files in place. An owner who clears a standby does not. */
+function hasLostMost({ entries }: Chain, listing: Listing): boolean {
+  const files = [...entries].filter(([, { entry }]) => entry.type === 'file');
+  return 2 * files.filter(([path]) => !listing.has(path)).length >= Math.max(1, files.length);
+}
+
+const describeAge = ({ savedAt }: Head): string =>
+  `${compactDuration(Math.max(0, Date.now() - savedAt))} ago`;
+
+async function keepFiles(
+  { client, lock, folder, signal, report }: TakeoverRequest,
+  head: Head,
+): Promise<Chain | null> {
+  await removeFirstMark(folder);
+  report(
+    `Keeping the files in ${folder.path}, because they continue the last save, of ${describeAge(head)}.`,
+  );
+  const read = (): Promise<Chain> => replay(client, lock.name, head, { sink: null, signal });
+  // A damaged save is replaced with these files.
+  return outlastOutage(client.clock, read, { signal }).catch((error: unknown) =>
+    error instanceof DamageError ? null : Promise.reject(error),
+  );
+}
+
+async function restoreSave(
+  { client, lock, folder, signal, report }: TakeoverRequest,
+  head: Head,
+  { aside }: Extract<Decision, { type: 'restore' }>,
+  situation: Situation & Local,
+): Promise<Restored> {
+  const { error, marker, listing } = situation;
+  // A former holder's files may well have outgrown the limit. Anything else that large is probably the wrong folder.
+  if (error instanceof LimitError && marker === null)
+    throw new Error(`${error.message} of its own. Check the path, and move or exclude those files`);
+  if (error !== null && !(error instanceof LimitError)) throw error;
+  const obstacle = listing && (await folder.findObstacle(listing));
+  if (obstacle !== null) throw new Error(obstacle);
+  const leftovers = marker?.phase === 'filling' ? listing : null;
+  const immovable = [...(listing?.unreadable ?? [])].flatMap(([path, entry]) =>
+    isImmovable(entry) ? path : [],
+  );
+  /** Files that the save has too are no loss, and so no problem to report. */
+  const chooseAside = async (save: ReadonlyMap<string, Saved>): Promise<typeof aside> => {
+    if (aside !== 'newer' || marker?.phase !== 'held' || listing === null) return aside;
+    if (!situation.isEmpty && !(await equalsSave(folder, listing, save))) return aside;
+    const ordinary = decide({ ...situation, marker: { ...marker, isAhead: undefined } });
+    return ordinary.type === 'restore' ? ordinary.aside : aside;
+  };
+  const restored = await restore({
+    client,
+    name: lock.name,
+    head,
+    folder,
+    chooseAside,
+    immovable,
+    leftovers,
+    signal,
+  });
+  const copy =
+    restored.aside && ` This node’s former files are in ${folder.path}/${STATE_FOLDER}/${restored.aside}.`;
+  report(`Restored ${folder.path} from the save of ${describeAge(head)}.${copy ?? ''}`);
+  const [skipped, ...more] = restored.skipped;
+  if (skipped !== undefined) {
+    const paths = `${showPath(skipped)}${more.length === 0 ? '' : ` and ${more.length} more`}`;
+    report(`The save has ${paths}, which this node excludes, so later saves will not.`);
+  }
+  return restored;
+}

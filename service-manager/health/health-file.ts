@@ -1,0 +1,40 @@
+/** Shows a unit's state to the node's agent, through files in its runtime directory that anyone may read. */
+
+import { chmodSync, existsSync, globSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import type { Context } from '../../host/parsing/command.ts';
+
+/** Null removes the file. Does nothing outside bramble's units. */
+export function writeUnitFile({ environment, output }: Context, name: string, text: string | null): void {
+  const [folder] = environment.RUNTIME_DIRECTORY?.split(':') ?? [];
+  if (environment.BRAMBLE_UNIT === undefined || folder === undefined) return;
+  const path = `${folder}/${name}`;
+  try {
+    if (text === null) return rmSync(path, { force: true });
+    writeFileSync(path, `${text}\n`);
+    chmodSync(path, 0o644);
+  } catch (error) {
+    output.message(`Cannot update ${path}: ${(error as Error).message}`);
+  }
+}
+
+/** While the check fails, the file `unhealthy` says how. `problem` is null for a healthy node. */
+export function writeHealthFile(context: Context, problem: string | null): void {
+  // The check's output follows the colon, and may contain a secret.
+  writeUnitFile(context, 'unhealthy', problem?.split(':')[0] ?? null);
+}
+
+/** Whether the current run of `bramble-vip@ADDRESS` has become a holder or a standby, or has failed its check. */
+export const hasUnitSettled = (address: string): boolean =>
+  ['state', 'unhealthy'].some((name) => existsSync(`/run/bramble-vip/${address}/${name}`));
+
+/** Whether a unit of this machine holds its address or runs its service. */
+export function holdsService(folder = '/run/bramble-{vip,failover}'): boolean {
+  return globSync(`${folder}/*/state`).some((path) => {
+    try {
+      return /^(holding|last-resort|stopping)$/m.test(readFileSync(path, 'utf8'));
+    } catch {
+      // The unit has just stopped.
+      return false;
+    }
+  });
+}

@@ -1,0 +1,137 @@
+/**
+ * Counts the failed starts of a service, for `status` and for the backoff of units. Each failure ends the process, and
+ * the next start is on another node, so the count is in the cluster.
+ */
+
+import type { LockHandle } from '../../core/index.ts';
+import { EXIT } from '../../host/process/exit.ts';
+import { type Failure, parseFailures, recordKey } from '../status/life-cycles.ts';
+import type { State, Stop } from './machine.ts';
+import { briefly, pause, poll, scoped } from './pause.ts';
+import type { Impediment, Participant, Site, Term } from './resource.ts';
+
+/** A service that fails later has started successfully. */
+const START_MS_MAX = 30_000;
+/** A service has recovered when it has run for twice as long as before its last failure, and for this time more. */
+const RECOVERY_MS_MIN = 3_000;
+/** Longer than the backoff, a slow restore and a start together. */
+const RECORD_TTL_MS = 180_000;
+/** With systemd's delay and the start of the process, the pause stays below 30 s. */
+export const BACKOFF_MS_MAX = 25_000;
+const POLL_MS = 1_000;
+const NODES_MAX = 16;
+/** systemd and Ctrl-C also signal the service, which may exit before this process has noticed its own signal. */
+const STOPPED_EXITS: readonly number[] = [EXIT.fine, EXIT.signalBase + 2, EXIT.signalBase + 15];
+
+export const hasFailed = ({ exitCode }: Stop): boolean => !STOPPED_EXITS.includes(exitCode ?? EXIT.fine);
+
+export interface FailureOptions {
+  /** Identifies the command line, so that a corrected one starts at once. */
+  readonly settingsId: string;
+  readonly backsOff: boolean;
+  /** Whether an immediate exit with 0 is a failure too, as that of a daemon which goes into the background. */
+  readonly mustKeepRunning: boolean;
+}
+
+export class Failures implements Participant {
+  readonly #site: Site;
+  readonly #options: FailureOptions;
+  #backoff: Impediment | null = null;
+  #lock: LockHandle | null = null;
+  /** The record at the grant. Only the holder changes it. */
+  #failures: Promise<Failure[]> = Promise.resolve([]);
+  #running = new AbortController();
+  #startedAtMs = 0;
+  #ranMs = 0;
+
+  constructor(site: Site, options: FailureOptions) {
+    this.#site = site;
+    this.#options = options;
+  }
+
+  async standBy(signal: AbortSignal): Promise<void> {
+    const { clock } = this.#site.client;
+    this.#backoff = null;
+    // Only a new process can follow a failure.
+    if (!this.#options.backsOff || this.#lock !== null) return;
+    const firstRead = Promise.withResolvers<void>();
+    const startedAtMs = clock.now();
+    void scoped(signal, (backingOff, cancel) =>
+      poll(clock, POLL_MS, backingOff, async () => {
+        const failures = await this.#read();
+        const own = failures.find((failure) => this.#isOwn(failure));
+        const total = failures.reduce((sum, { count }) => sum + count, 0);
+        const delayMs = own === undefined || total < 2 ? 0 : Math.min(BACKOFF_MS_MAX, 1_000 * 2 ** total);
+        const detail = `the service failed at its start, with exit code ${own?.exitCode}`;
+        const isOver = clock.now() - startedAtMs >= delayMs;
+        this.#backoff = isOver ? null : { name: 'backing-off', detail, mayTry: false };
+        firstRead.resolve();
+        if (isOver) cancel();
+      }),
+    );
+    await briefly(clock, firstRead.promise);
+  }
+
+  async check(): Promise<Impediment | null> {
+    return this.#backoff;
+  }
+
+  async prepare({ lock }: Term): Promise<void> {
+    [this.#lock, this.#ranMs, this.#failures] = [lock, 0, this.#read()];
+  }
+
+  onChange(state: State): void {
+    const nowMs = this.#site.client.clock.now();
+    if (state.name === 'holding') {
+      [this.#startedAtMs, this.#running] = [nowMs, new AbortController()];
+      this.#forgetOnceRecovered(this.#running.signal).catch(() => {});
+    } else if (state.name === 'stopping' && state.stop.hasRun && !this.#running.signal.aborted) {
+      this.#ranMs = Math.round(nowMs - this.#startedAtMs);
+      this.#running.abort();
+    }
+  }
+
+  async finish({ lock }: Term, stop: Stop): Promise<void> {
+    if (!lock.held || stop.signal !== null || stop.exitCode === undefined) return;
+    const isFailedStart = hasFailed(stop)
+      ? this.#ranMs <= START_MS_MAX
+      : this.#options.mustKeepRunning && this.#ranMs < RECOVERY_MS_MIN;
+    await briefly(
+      this.#site.client.clock,
+      isFailedStart ? this.#record(lock, stop.exitCode) : this.#forget(),
+    );
+  }
+
+  #isOwn({ node, settingsId }: Failure): boolean {
+    return node === this.#site.node && settingsId === this.#options.settingsId;
+  }
+
+  #read(): Promise<Failure[]> {
+    return this.#site.client.kv.get(recordKey(this.#site.name, 'failures')).then(parseFailures, () => []);
+  }
+
+  async #record(lock: LockHandle, exitCode: number): Promise<void> {
+    const { client, name, node } = this.#site;
+    const failures = await this.#failures;
+    const count = (failures.find((failure) => this.#isOwn(failure))?.count ?? 0) + 1;
+    const own = { node, settingsId: this.#options.settingsId, count, exitCode, ranMs: this.#ranMs };
+    const value = JSON.stringify(
+      [...failures.filter((failure) => !this.#isOwn(failure)), own].slice(-NODES_MAX),
+    );
+    await client.kv.put(recordKey(name, 'failures'), value, { lock, ttlMs: RECORD_TTL_MS });
+  }
+
+  async #forgetOnceRecovered(signal: AbortSignal): Promise<void> {
+    const longestMs = Math.max(0, ...(await this.#failures).map(({ ranMs }) => ranMs));
+    await pause(this.#site.client.clock, Math.min(START_MS_MAX, 2 * longestMs + RECOVERY_MS_MIN), signal);
+    if (!signal.aborted) await this.#forget();
+  }
+
+  /** If the service never failed here, the cause may lie with the other nodes, so their record stays until it expires. */
+  async #forget(): Promise<void> {
+    const { client, name, node } = this.#site;
+    if (!(await this.#failures).some((failure) => failure.node === node)) return;
+    this.#failures = Promise.resolve([]);
+    await client.kv.delete(recordKey(name, 'failures'), { lock: this.#lock as LockHandle });
+  }
+}

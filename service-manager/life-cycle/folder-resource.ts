@@ -1,0 +1,207 @@
+/**
+ * A folder as a resource: its start restores the files, it is saved while the service runs, and its stop is the final
+ * save.
+ *
+ * Invariant: if a term ends with changes that no save has, the folder's marker says so. They then win the next takeover
+ * on this node, or are kept and reported.
+ */
+
+import { CommandError } from '../../host/process/exit.ts';
+import { hasFailed } from './failures.ts';
+import type { FolderStore, HeldFolder } from './folder-store.ts';
+import type { State, Stop } from './machine.ts';
+import { NewerFiles, reportAbsentFiles } from './newer-files.ts';
+import { briefly, pause, unlessAborted } from './pause.ts';
+import { Precedence } from './precedence.ts';
+import type { Impediment, Resource, Site, Term } from './resource.ts';
+import { Saves } from './saves.ts';
+import type { StateReport } from './state-report.ts';
+
+/** After a final save has failed, the service is not stopped for the preferred node again for this long. */
+const HANDOVER_RETRY_MS = 60_000;
+
+export interface FolderResourceOptions {
+  readonly store: FolderStore;
+  readonly report: StateReport;
+  readonly intervalMs: number;
+  /** How long a standby waits for a holder that could not make its final save. */
+  readonly holderWaitMs: number;
+  /** Null outside bramble's units. */
+  readonly unit: { readonly isDisabled: boolean } | null;
+}
+
+export class FolderResource implements Resource {
+  readonly savesOnStop = true;
+  /** The time that the last takeover took. Like a final save, it handles every file. */
+  takeoverMs = 0;
+  readonly #site: Site;
+  readonly #options: FolderResourceOptions;
+  readonly #precedence: Precedence;
+  readonly #newerFiles: NewerFiles;
+  /** Null between terms. */
+  #saves: Saves | null = null;
+  /** A save of the previous term that was given up must not touch the marker of the next. */
+  #previousSave: Promise<unknown> = Promise.resolve();
+  /** Ends the regular saves. */
+  #running = new AbortController();
+  #finalSave: 'due' | 'failed' | 'committed' = 'due';
+  #handOverAfterMs = 0;
+  #state: State['name'] = 'joining';
+
+  constructor(site: Site, options: FolderResourceOptions) {
+    this.#site = site;
+    this.#options = options;
+    this.#precedence = new Precedence(site, options.holderWaitMs);
+    this.#newerFiles = new NewerFiles(site, options.store, options.report);
+  }
+
+  get owesSave(): boolean {
+    return this.#precedence.isAwaited;
+  }
+
+  /** Whether a final save is likely to succeed. */
+  get mayMove(): boolean {
+    return this.#saves?.problem === null && this.#site.client.clock.now() >= this.#handOverAfterMs;
+  }
+
+  async standBy(signal: AbortSignal): Promise<void> {
+    const { store } = this.#options;
+    store.showUnsaved(false);
+    await Promise.all([this.#precedence.standBy(await store.lastTerm(), signal), store.open(signal)]);
+    void this.#newerFiles.watch('standby', signal);
+  }
+
+  async check(): Promise<Impediment | null> {
+    return this.#precedence.impediment ?? this.#options.store.check();
+  }
+
+  async prepare({ lock, end }: Term, signal: AbortSignal): Promise<void> {
+    const { store } = this.#options;
+    if (await this.#precedence.mustDefer(lock, await store.lastTerm(), signal)) end({ reason: 'deferred' });
+    else if (!signal.aborted) this.#saves = new Saves(this.#site, store, lock);
+  }
+
+  async start({ lock, end }: Term, signal: AbortSignal): Promise<void> {
+    const { clock } = this.#site.client;
+    const saves = this.#saves as Saves;
+    await unlessAborted(Promise.all([this.#previousSave, this.#newerFiles.idle]), signal);
+    signal.throwIfAborted();
+    const startedAtMs = clock.now();
+    const onOutage = (): void => saves.report('the cluster does not respond');
+    const held = await this.#options.store.takeOver(lock, signal, onOutage).catch((error: unknown) => {
+      if (error instanceof CommandError) end({ reason: 'error', error, exitCode: error.exit });
+      throw error;
+    });
+    saves.held = held;
+    this.#finalSave = 'due';
+    const steps = [
+      this.#precedence.markRunning(lock, held.term, this.#options.store.path),
+      this.#newerFiles.update('holder', signal),
+      // The service also starts if this fails.
+      held.keepsFiles && this.#save(saves, signal, () => held.saver.saveStopped()),
+    ];
+    await unlessAborted(Promise.all(steps), signal);
+    signal.throwIfAborted();
+    this.takeoverMs = clock.now() - startedAtMs;
+  }
+
+  onChange(state: State): void {
+    const [before, saves] = [this.#state, this.#saves];
+    this.#state = state.name;
+    if (saves === null) return;
+    // systemd may kill this process before the save has committed or been given up.
+    if (
+      (state.name === 'saving' || state.name === 'unsaved') &&
+      state.stop.signal &&
+      this.#mayReturn(state.stop)
+    )
+      void this.#precedence.markStopped(saves.lock);
+    if (state.name === before) return;
+    saves.isStopping = state.name === 'stopping';
+    if (state.name === 'holding') void this.#saveRegularly(saves);
+    if (state.name === 'saving') this.#running.abort();
+    if (state.name === 'unsaved')
+      this.#site.warn('Keeping the lock until the final save has committed. Another signal gives it up.');
+    if (state.name === 'released' && state.stop.isAbandoned)
+      this.#site.warn('Releasing the lock without a final save. This node keeps the unsaved files.');
+    if (state.name === 'starting' && state.hasRun) {
+      this.#site.warn('The service stays on this node, because its final save has failed.');
+      this.#handOverAfterMs = this.#site.client.clock.now() + HANDOVER_RETRY_MS;
+      this.#finalSave = 'due';
+    }
+  }
+
+  async stop({ hasRun }: Stop, signal: AbortSignal): Promise<void> {
+    const saves = this.#saves as Saves;
+    const { saver } = saves.held as HeldFolder;
+    const isFirst = this.#finalSave === 'due';
+    if (!isFirst) await pause(this.#site.client.clock, saves.backoffMs, signal);
+    else if (hasRun) await saver.markAhead().catch(() => {});
+    signal.throwIfAborted();
+    const isSaved = await saves.attempt(() => saver.saveStopped().then(() => saver.markSaved()));
+    signal.throwIfAborted();
+    this.#finalSave = isSaved ? 'committed' : 'failed';
+    // A disabled unit does not return to report its files, and systemd may kill it at any moment.
+    if (this.#options.unit?.isDisabled && isSaved !== isFirst) {
+      const reported = isSaved
+        ? this.#newerFiles.update('holder', signal, true)
+        : reportAbsentFiles(this.#site, this.#site.node, this.#options.store.path);
+      await briefly(this.#site.client.clock, reported);
+    }
+    if (!isSaved) throw new Error('the final save has failed');
+    this.#reportSkipped(saves);
+  }
+
+  async finish({ lock }: Term, stop: Stop): Promise<void> {
+    const saves = this.#saves;
+    if (saves === null) return;
+    [this.#saves, this.#previousSave] = [null, saves.idle];
+    this.#options.report.update({ warning: null });
+    const saver = saves.held?.saver;
+    // A node that only passes the lock on still has the files that it had.
+    if (saver === undefined && stop.reason === 'deferred') return;
+    let isSaved = saver !== undefined && this.#finalSave === 'committed';
+    if (saver !== undefined && !isSaved) {
+      if (stop.hasRun) await saver.markAhead().catch(() => {});
+      isSaved = !(await saver.hasChanges());
+      if (isSaved) await saver.clearAhead().catch(() => {});
+    }
+    const isAwaited = !isSaved && this.#mayReturn(stop);
+    await briefly(this.#site.client.clock, this.#precedence[isAwaited ? 'markStopped' : 'clear'](lock));
+  }
+
+  /** Whether the standbys should wait for this node if its final save fails. */
+  #mayReturn(stop: Stop): boolean {
+    if (this.#options.unit?.isDisabled || hasFailed(stop)) return false;
+    return !['unhealthy', 'error', 'maintenance', 'deferred'].includes(stop.reason);
+  }
+
+  async #saveRegularly(saves: Saves): Promise<void> {
+    this.#running = new AbortController();
+    const { signal } = this.#running;
+    const held = saves.held as HeldFolder;
+    void this.#newerFiles.watch('holder', signal);
+    for (;;) {
+      await pause(this.#site.client.clock, Math.max(this.#options.intervalMs, saves.backoffMs), signal);
+      if (signal.aborted) return;
+      const isSaved = await this.#save(saves, signal, () => held.saveRunning());
+      if (isSaved && !signal.aborted)
+        void this.#precedence.markRunning(saves.lock, held.term, this.#options.store.path);
+    }
+  }
+
+  /** After `signal`, the files may have changed since the save read them. */
+  #save(saves: Saves, signal: AbortSignal, save: () => Promise<void>): Promise<boolean> {
+    return saves.attempt(async ({ saver }) => {
+      await save();
+      if (signal.aborted) return;
+      this.#reportSkipped(saves);
+      await saver.clearAhead().catch(() => {});
+    });
+  }
+
+  #reportSkipped({ held }: Saves): void {
+    const warning = held?.describeSkipped() ?? null;
+    if (this.#options.report.update({ warning }) && warning !== null) this.#site.warn(`Warning: ${warning}`);
+  }
+}

@@ -1,0 +1,101 @@
+/**
+ * Reports the files on this node that have lost although they were ahead of the last save, until the owner removes
+ * them. The record is a lasting key, so that the problem also shows while this node is off.
+ */
+
+import { utf8 } from '../../core/base/bytes.ts';
+import { crc32c } from '../../core/base/crc32c.ts';
+import { parseValue } from '../../core/client/recipes/layout.ts';
+import { reportKey } from '../status/folders.ts';
+import { NEWER_COPIES_MAX, type NewerRecord, recordKey } from '../status/life-cycles.ts';
+import { readClaims } from './claim.ts';
+import type { FolderStore } from './folder-store.ts';
+import { poll } from './pause.ts';
+import type { Site } from './resource.ts';
+import type { StateReport } from './state-report.ts';
+
+const POLL_MS = 3_000;
+/** Another node may write the record just when this one returns. */
+const REREAD_MS = 240_000;
+
+type Role = 'holder' | 'standby';
+
+const keyOf = (name: string, node: string, path: string): string =>
+  recordKey(name, `newer@${crc32c(utf8(`${node} ${path}`)).toString(16)}`);
+
+/** Records that the service continues without the files of a node that is away. That node corrects it when it returns. */
+export async function reportAbsentFiles({ client, name }: Site, node: string, path: string): Promise<void> {
+  const key = keyOf(name, node, path);
+  const entry = await client.kv.get(key);
+  const { paths } = (entry && parseValue<NewerRecord>(entry, {})) ?? {};
+  await client.kv.put(
+    key,
+    JSON.stringify({ node, paths: [...new Set([path, ...(Array.isArray(paths) ? paths : [])])] }),
+  );
+}
+
+export class NewerFiles {
+  /** Resolves when no update is in flight, which may be moving the folder's files. */
+  idle: Promise<void> = Promise.resolve();
+  readonly #site: Site;
+  readonly #store: FolderStore;
+  readonly #report: StateReport;
+  readonly #key: string;
+  /** The key's value; undefined until it has been read. */
+  #recorded: string | null | undefined;
+  #readAfterMs = 0;
+  /** Whether another node has run the service without the files that are still in this node's folder. */
+  #isPassedOver = false;
+
+  constructor(site: Site, store: FolderStore, report: StateReport) {
+    this.#site = site;
+    this.#store = store;
+    this.#report = report;
+    this.#key = keyOf(site.name, site.node, store.path);
+  }
+
+  watch(role: Role, signal: AbortSignal): Promise<void> {
+    this.#readAfterMs = 0;
+    return poll(this.#site.client.clock, POLL_MS, signal, () => this.update(role, signal));
+  }
+
+  /** After a failure, the next call is the retry. `mustRead`: the record may have been changed elsewhere. */
+  update(role: Role, signal: AbortSignal, mustRead = false): Promise<void> {
+    if (mustRead) this.#readAfterMs = 0;
+    this.idle = this.idle.then(() => this.#update(role, signal)).catch(() => {});
+    return this.idle;
+  }
+
+  async #update(role: Role, signal: AbortSignal): Promise<void> {
+    const { client, name, node } = this.#site;
+    const store = this.#store;
+    const isAhead = async (): Promise<boolean> =>
+      role === 'standby' && (await store.lastTerm())?.isAhead === true;
+    // `folder restore` may be about to read the folder, from the time of its claim until the service runs again.
+    const runsElsewhere =
+      (await isAhead()) &&
+      (await readClaims(client, name, 'maintenance')).length === 0 &&
+      (await client.kv.get(reportKey(name))) !== null;
+    // Catching up with a large folder takes a while, so one update reports the files, and the next moves them.
+    if (runsElsewhere && this.#isPassedOver) await store.catchUpIfOutdated(signal).catch(() => {});
+    const isPassedOver = (await isAhead()) && (this.#isPassedOver || runsElsewhere);
+    const copies = (await store.listNewerCopies()).slice(0, NEWER_COPIES_MAX);
+    // That report may be this node's own.
+    if (signal.aborted) return;
+    this.#isPassedOver = isPassedOver;
+    const paths = [...(isPassedOver ? [store.path] : []), ...copies];
+    const record: NewerRecord | null = paths.length === 0 ? null : { node, paths };
+    // Full disks refuse the lasting key, but not the node's ephemeral one.
+    if (this.#report.update({ newer: paths }) && record !== null)
+      this.#site.warn(
+        `Warning: the service has continued without the newer files in ${paths.join(' and ')}.`,
+      );
+    const value = record && JSON.stringify(record);
+    if (value === this.#recorded && client.clock.now() < this.#readAfterMs) return;
+    this.#readAfterMs = client.clock.now() + REREAD_MS;
+    this.#recorded = undefined;
+    if (value !== ((await client.kv.get(this.#key))?.value ?? null))
+      await (value === null ? client.kv.delete(this.#key) : client.kv.put(this.#key, value));
+    this.#recorded = value;
+  }
+}

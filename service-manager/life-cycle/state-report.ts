@@ -1,0 +1,111 @@
+/**
+ * Publishes this node's state for `status`, in an ephemeral key. A holder binds it to the service's lock. A standby has
+ * one only while something is wrong, and holds the shared lock NAME.standbys for it, so an idle standby costs nothing.
+ */
+
+import { isOutage } from '../../core/client/request/retry.ts';
+import type { LockHandle } from '../../core/index.ts';
+import { type StateRecord, stateKey } from '../status/life-cycles.ts';
+import { companionLock } from './claim.ts';
+import { explain, type State } from './machine.ts';
+import { onAbort, pause, scoped } from './pause.ts';
+import type { PreferredNode } from './preference.ts';
+import type { Participant, Site, Term } from './resource.ts';
+
+/** A shorter state is not worth a write to the servers' SD cards. */
+const SETTLE_MS = 300;
+const REFUSED_RETRY_MS = 30_000;
+const STANDBY_TTL_MS = 10_000;
+/** A node's agent reports its failing check. */
+const REPORTED_BY_STANDBY: readonly string[] = ['waiting', 'not-ready', 'backing-off', 'deferring'];
+
+export class StateReport implements Participant {
+  readonly #site: Site;
+  readonly #preferred: PreferredNode | null;
+  readonly #ended = new AbortController();
+  #record: StateRecord;
+  #serviceLock: LockHandle | null = null;
+  #standbyLock: LockHandle | null = null;
+  #published = '';
+  #isDue = false;
+  #endPause = (): void => {};
+  #isPublishing = false;
+  #retry: Promise<void> | null = null;
+
+  constructor(site: Site, preferred: PreferredNode | null) {
+    this.#preferred = preferred;
+    this.#site = site;
+    this.#record = { node: site.node, state: 'joining', reason: null, warning: null, newer: [] };
+  }
+
+  async prepare({ lock }: Term): Promise<void> {
+    this.#serviceLock = lock;
+  }
+
+  onChange(state: State): void {
+    if (state.name === 'released') this.#serviceLock = null;
+    if (state.name === 'ended') this.#ended.abort();
+    this.update({ state: state.name, reason: explain(state), isPreferred: this.#preferred?.isThisNode });
+    // `status` must not say `starting` of a service that runs.
+    if (state.name === 'holding') this.#endPause();
+  }
+
+  /** Returns whether that has changed anything. */
+  update(changes: Partial<StateRecord>): boolean {
+    const record = { ...this.#record, ...changes };
+    if (JSON.stringify(record) === JSON.stringify(this.#record)) return false;
+    this.#record = record;
+    void this.#publishSoon();
+    return true;
+  }
+
+  setProgramWarning(warning: string | null): void {
+    const { node, warn } = this.#site;
+    const programWarning = warning === null ? undefined : `on ${node}, ${warning}`;
+    if (this.update({ programWarning }) && warning !== null) warn(`Warning: ${warning}`);
+  }
+
+  async #publishSoon(): Promise<void> {
+    const { signal } = this.#ended;
+    this.#isDue = true;
+    if (this.#isPublishing) return;
+    this.#isPublishing = true;
+    while (this.#isDue) {
+      await scoped(signal, (settling, cancel) => {
+        this.#endPause = cancel;
+        return pause(this.#site.client.clock, SETTLE_MS, settling);
+      });
+      if (signal.aborted) return;
+      this.#isDue = false;
+      await this.#publish().catch((error: unknown) => {
+        const delayMs = isOutage(error) ? 0 : REFUSED_RETRY_MS;
+        this.#published = '';
+        this.#retry ??= pause(this.#site.client.clock, delayMs, signal).then(() => {
+          this.#retry = null;
+          void this.#publishSoon();
+        });
+      });
+    }
+    this.#isPublishing = false;
+  }
+
+  async #publish(): Promise<void> {
+    const { client, name } = this.#site;
+    const { signal } = this.#ended;
+    const { state, newer, programWarning } = this.#record;
+    const isWrong = REPORTED_BY_STANDBY.includes(state) || newer.length > 0 || programWarning !== undefined;
+    if (this.#serviceLock !== null || !isWrong) {
+      this.#standbyLock?.release({ durable: true }).catch(() => {});
+      this.#standbyLock = null;
+    } else if (!this.#standbyLock?.held) {
+      const options = { shared: true, ttlMs: STANDBY_TTL_MS, signal };
+      this.#standbyLock = await client.lock(companionLock(name, 'standbys'), options);
+      onAbort(this.#standbyLock.signal, signal, () => void this.#publishSoon());
+    }
+    const lock = this.#serviceLock ?? this.#standbyLock;
+    if (!lock?.held) return;
+    const [key, value] = [stateKey(name, lock.token), JSON.stringify(this.#record)];
+    if (key + value !== this.#published) await client.kv.put(key, value, { lock, bound: true });
+    this.#published = key + value;
+  }
+}

@@ -1,0 +1,105 @@
+/** CMD or a container, as the life cycle sees it, and the exit code that follows from its last run. */
+
+import { constants } from 'node:os';
+import type { Client, LockHandle } from '../../core/index.ts';
+import type { Context } from '../../host/parsing/command.ts';
+import { EXIT } from '../../host/process/exit.ts';
+import type { JobEnd } from '../job/job.ts';
+import { findStartProblem } from '../job/start-problem.ts';
+import type { Cause, State, Stop } from '../life-cycle/machine.ts';
+import { briefly } from '../life-cycle/pause.ts';
+import type { Program, StopRequest } from '../life-cycle/program-resource.ts';
+import type { Participant, Term } from '../life-cycle/resource.ts';
+import type { RunOptions, RunResult, Supervisor } from '../supervisor/supervisor.ts';
+
+export interface SupervisedOptions {
+  readonly context: Context;
+  readonly client: Client;
+  readonly supervisor: Supervisor;
+  /** A program in this folder arrives only with the restore. */
+  readonly folder: string | null;
+  runOptions(): RunOptions;
+}
+
+const signalExit = (signal: NodeJS.Signals): number => EXIT.signalBase + constants.signals[signal];
+
+function causeOf(end: JobEnd): Cause {
+  if (end.type === 'failed')
+    return { reason: 'exited', exitCode: end.code === 'ENOENT' ? EXIT.notFound : EXIT.notExecutable };
+  if (end.type === 'ended' && end.hasWrapperDied) return { reason: 'orphaned' };
+  if (end.type === 'too-late' || end.stopped) return { reason: 'lease' };
+  return { reason: 'exited', exitCode: end.signal === null ? (end.exit ?? EXIT.no) : signalExit(end.signal) };
+}
+
+export class SupervisedProgram implements Program, Participant {
+  readonly name: string;
+  /** The end of its run in this term; null if it has not run. */
+  result: RunResult | null = null;
+  /** Null if bramble has stopped it in order to resign, which says nothing about the service. */
+  exitCode: number | null = null;
+  readonly #options: SupervisedOptions;
+  #isResigning = false;
+  #timeoutAtMs = Number.POSITIVE_INFINITY;
+  #hasTimedOut = false;
+
+  constructor(options: SupervisedOptions) {
+    this.#options = options;
+    this.name = options.supervisor.program;
+  }
+
+  get ownStopTimeoutMs(): number | null {
+    return this.#options.supervisor.job.ownStopTimeoutMs;
+  }
+
+  async findProblem(): Promise<string | null> {
+    const { context, supervisor, folder } = this.#options;
+    if (supervisor.job.findProblem !== undefined) return supervisor.job.findProblem();
+    return findStartProblem(this.name, context, folder);
+  }
+
+  watchWarning(listener: (warning: string | null) => void): void {
+    const { supervisor, folder } = this.#options;
+    if (folder !== null) supervisor.job.watchMounts?.(folder, listener);
+  }
+
+  /** A wrapper that was suspended reports the end of the previous run late. */
+  async standBy(): Promise<void> {
+    await this.#options.supervisor.job.whenIdle();
+  }
+
+  onChange({ name }: State): void {
+    if (name === 'joining') [this.result, this.exitCode] = [null, null];
+  }
+
+  async run(lock: LockHandle): ReturnType<Program['run']> {
+    const { client, supervisor } = this.#options;
+    this.#isResigning = false;
+    this.result = await supervisor.run(client, lock, this.#options.runOptions());
+    const { end } = this.result;
+    this.#hasTimedOut = client.clock.now() >= this.#timeoutAtMs;
+    // After a failed final save, the next run may follow in the same term.
+    if (this.#isResigning) await briefly(client.clock, supervisor.job.whenIdle());
+    return { cause: causeOf(end), wasKilled: end.type === 'ended' && end.wasKilled === true };
+  }
+
+  stop(request: StopRequest): void {
+    const { client, supervisor } = this.#options;
+    this.#isResigning ||= !request.isSignalled;
+    if (request.isSignalled)
+      this.#timeoutAtMs = Math.min(this.#timeoutAtMs, client.clock.now() + (request.timeoutMs ?? 0));
+    supervisor.job.stop(request);
+  }
+
+  async finish({ lock }: Term, { isAbandoned, signal }: Stop): Promise<void> {
+    if (this.result === null) return;
+    const { end, isStopped, exitCode } = this.result;
+    const isLost = lock.signal.aborted;
+    if (isStopped && this.#isResigning) return;
+    const hasOwnSignal = end.type === 'ended' && end.signal === this.#options.runOptions().stopSignal;
+    if (isAbandoned && end.type !== 'failed') this.exitCode = EXIT.no;
+    else if (isStopped && this.#hasTimedOut && !isLost) this.exitCode = signalExit('SIGKILL');
+    // systemd expects the code of the signal that it has sent.
+    else if (hasOwnSignal && signal !== null && !isStopped && !isLost) this.exitCode = signalExit(signal);
+    else this.exitCode = exitCode(isLost);
+  }
+}

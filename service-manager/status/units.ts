@@ -1,0 +1,102 @@
+/**
+ * Reads the state of this machine's `bramble-vip@` and `bramble-failover@` units. That needs neither a quorum nor a
+ * running unit, whose absence is what must show.
+ */
+
+import { existsSync } from 'node:fs';
+import { readdir, readFile } from 'node:fs/promises';
+import { BlockList, isIPv4 } from 'node:net';
+import { networkInterfaces } from 'node:os';
+import { join } from 'node:path';
+import { tryTool } from '../../host/process/system-tool.ts';
+import type { Unit } from './facts.ts';
+
+export const ENABLED_UNITS = 'etc/systemd/system/multi-user.target.wants';
+const UNIT_NAME = /^(?:bramble-vip@(?<address>[\d.]+)|bramble-failover@(?<election>.+))\.service$/;
+const SYSTEMCTL_TIMEOUT_MS = 2_000;
+const REASON_CHARACTERS_MAX = 200;
+
+export type UnitStatus = Pick<Unit, 'state' | 'reason'>;
+
+/** Parses the output of `systemctl show`, by unit. A unit that waits for its restart after an error has failed. */
+export function parseUnits(text: string): Map<string, UnitStatus> {
+  const units = new Map<string, UnitStatus>();
+  for (const block of text.split('\n\n')) {
+    const properties = Object.fromEntries(block.split('\n').map((line) => line.split('=')));
+    const { Id, ActiveState, SubState = '', Result, ExecMainStatus } = properties;
+    if (Id === undefined) continue;
+    const causes: Readonly<Record<string, string>> = {
+      'exit-code': `exited with ${ExecMainStatus}${['2', '78'].includes(ExecMainStatus) ? ' (bad configuration)' : ''}`,
+      signal: `killed by signal ${ExecMainStatus}`,
+      resources: 'a file that it needs is missing',
+    };
+    const isRestarting = SubState.includes('auto-restart') && Result !== 'success';
+    const reason = `${causes[Result] ?? Result}${isRestarting ? ', and is restarting' : ''}`;
+    if (ActiveState === 'failed' || isRestarting) units.set(Id, { state: 'failed', reason });
+    else units.set(Id, { state: ActiveState === 'inactive' ? 'stopped' : 'running', reason: null });
+  }
+  return units;
+}
+
+/** `names` may be patterns. The result is empty if systemd does not respond. */
+export async function showUnits(names: readonly string[]): Promise<Map<string, UnitStatus>> {
+  const args = ['show', '--property=Id,ActiveState,SubState,Result,ExecMainStatus', '--', ...names];
+  const { stdout, problem } = await tryTool('systemctl', args, SYSTEMCTL_TIMEOUT_MS);
+  return parseUnits(problem === null ? stdout : '');
+}
+
+function interfaceFor(address: string): string | undefined {
+  const isInSubnet = ({ family, cidr }: { family: string; cidr: string | null }): boolean => {
+    if (family !== 'IPv4' || cidr === null || !isIPv4(address)) return false;
+    const [own = '', prefix] = cidr.split('/');
+    const subnet = new BlockList();
+    subnet.addSubnet(own, Number(prefix));
+    return subnet.check(address);
+  };
+  return Object.entries(networkInterfaces()).find(([, entries]) => entries?.some(isInSubnet))?.[0];
+}
+
+/** Adds the facts that only the unit of an address has. `folder` is its runtime directory. */
+async function withAddressFacts(unit: Unit, folder: string): Promise<Unit> {
+  const device = interfaceFor(unit.name);
+  const known = device === undefined ? unit : { ...unit, device };
+  const conflict = (await readFile(join(folder, 'conflict'), 'utf8').catch(() => '')).trim().slice(0, 17);
+  if (conflict !== '') return { ...known, conflict };
+  if (!withAddresses([unit])[0]?.hasAddress) return known;
+  const args = ['-oneline', '-4', 'address', 'show', 'to', unit.name, 'permanent'];
+  const [, permanentOn] = (await tryTool('ip', args, SYSTEMCTL_TIMEOUT_MS)).stdout.split(/\s+/);
+  return permanentOn === undefined ? known : { ...known, device: permanentOn, isPermanent: true };
+}
+
+/** Updates `hasAddress`, which changes more often than a unit's state. */
+export function withAddresses(units: readonly Unit[]): Unit[] {
+  const own = units.length === 0 ? [] : Object.values(networkInterfaces()).flat();
+  return units.map((unit) => ({ ...unit, hasAddress: own.some((one) => one?.cidr === `${unit.name}/32`) }));
+}
+
+/** The enabled units. `root` is the folder that holds the machine's /etc and /run. */
+export async function readUnits(root = '/'): Promise<Unit[]> {
+  const files = (await readdir(join(root, ENABLED_UNITS)).catch(() => [])).filter((file) =>
+    UNIT_NAME.test(file),
+  );
+  if (files.length === 0) return [];
+  // This machine's systemd knows nothing about the units below another root.
+  const statuses = root === '/' ? await showUnits(files) : new Map<string, UnitStatus>();
+  const units = files.map(async (file): Promise<Unit> => {
+    const { address, election = '' } = UNIT_NAME.exec(file)?.groups ?? {};
+    const name = address ?? election;
+    // systemd removes this folder when the unit stops, which also shows on a machine without D-Bus.
+    const folder = join(root, 'run', file.split('@')[0] as string, name);
+    const status = statuses.get(file) ?? { state: existsSync(folder) ? 'running' : 'unknown', reason: null };
+    const basics = { name, hasAddress: false, ...status };
+    const unit: Unit =
+      address === undefined
+        ? { kind: 'election', ...basics }
+        : await withAddressFacts({ kind: 'address', ...basics }, folder);
+    const marker = join(folder, 'unhealthy');
+    if (status.state !== 'running' || !existsSync(marker)) return unit;
+    const text = (await readFile(marker, 'utf8').catch(() => '')).trim().slice(0, REASON_CHARACTERS_MAX);
+    return { ...unit, state: 'unhealthy', reason: `the check ${text || 'fails'}` };
+  });
+  return withAddresses(await Promise.all(units));
+}

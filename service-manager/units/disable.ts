@@ -1,0 +1,73 @@
+/** `bramble vip disable` and `bramble failover disable`. They keep the unit's settings and its folder. */
+
+import { existsSync } from 'node:fs';
+import { thisNode } from '../../host/installation/node-config.ts';
+import { requireRoot } from '../../host/installation/units.ts';
+import { print } from '../../host/io/report.ts';
+import type { Context } from '../../host/parsing/command.ts';
+import { CommandError, EXIT } from '../../host/process/exit.ts';
+import { runTool, tryTool } from '../../host/process/system-tool.ts';
+import { LocalFolder, type Place } from '../folder/local-folder.ts';
+import { readFirstMark, readMarker } from '../folder/markers.ts';
+import { listGuards } from '../systemd/guard.ts';
+import { lockOfUnit, type UnitId, unitName } from './description.ts';
+import { INVENTORY_LISTS } from './entry.ts';
+import { hasUnsavedFiles, isEnabled, isFromInventory, settingsFile } from './installed.ts';
+import { requireDescription } from './show.ts';
+import { releaseUnits } from './unit-adoption.ts';
+import { describeRestartPolicy } from './unit-container.ts';
+
+export async function disableUnit(context: Context, id: UnitId): Promise<number> {
+  const lock = lockOfUnit(id);
+  requireRoot(context);
+  // `elect --unit` and `vip --unit` in a terminal leave only a guard.
+  if (
+    !isEnabled(id) &&
+    !thisNode.has(settingsFile(id)) &&
+    listGuards().some((guard) => guard.lock === lock)
+  ) {
+    const result = { name: id.name, unit: null, folder: null, hasUnsavedFiles: false };
+    await print(context, result, (await releaseUnits(context, lock)).join('\n'));
+    return EXIT.fine;
+  }
+  const { name, template, folder } = requireDescription(context, id);
+  const unit = unitName(id);
+  const wasUnsaved = hasUnsavedFiles(id);
+  if (wasUnsaved && !context.settings.switch('force'))
+    throw new CommandError(
+      `Cannot disable ${unit}: its saves fail, so another node would continue from the last save. bramble status shows the cause. To stop it anyway, disable the standbys first, and add --force; the newer files stay on this node`,
+      EXIT.no,
+    );
+  await runTool('systemctl', 'disable', '--now', unit);
+  await tryTool('systemctl', ['reset-failed', unit]);
+  await runTool('sync', '/etc/systemd/system/multi-user.target.wants');
+  const hasNewestFiles = folder !== null && (wasUnsaved || (await isAhead(folder)));
+  const lines = [
+    `Disabled ${unit}. Its settings stay; to start it again, run: sudo systemctl enable --now ${unit}`,
+    ...(await releaseUnits(context, lock)),
+  ];
+  if (folder !== null)
+    lines.push(
+      hasNewestFiles
+        ? `The newest files are in ${folder.path} on this node, and the cluster has not saved them.`
+        : `The files in ${folder.path} stay. The newest files are in the cluster’s last save, unless bramble status reports a problem. To copy them, run: sudo bramble folder export ${name} DIR`,
+    );
+  lines.push(...describeRestartPolicy(id));
+  await print(
+    context,
+    { name, unit, folder: folder?.path ?? null, hasUnsavedFiles: hasNewestFiles },
+    lines.join('\n'),
+  );
+  if (isFromInventory(id))
+    context.output.message(
+      `Warning: site.yml enables it again, unless you remove it from ${INVENTORY_LISTS[template]}.`,
+    );
+  return EXIT.fine;
+}
+
+async function isAhead({ path, patterns }: Place): Promise<boolean> {
+  if (!existsSync(path)) return false;
+  const folder = new LocalFolder(path, patterns);
+  const marker = await readMarker(folder);
+  return (marker?.phase === 'held' && marker.isAhead === true) || (await readFirstMark(folder)) !== null;
+}

@@ -1,0 +1,35 @@
+// Health checks: how results add up, and how a single check ends.
+
+import { readFileSync } from 'node:fs';
+import { join } from 'node:path';
+import test from 'ava';
+import { Health, runCheck } from '#service-manager/health/health.ts';
+import { eventually, isRunning, temporaryFolder, WAIT_TIMEOUT_MS } from '../../support/processes.ts';
+
+test('a node starts unhealthy, recovers with one success, and fails only after failures in a row', (t) => {
+  const messages: string[] = [];
+  const health = new Health(2, (message) => messages.push(message));
+  t.true(health.failed.aborted);
+  const states = ['a', null, 'b', null, 'c', 'd', 'e'].map((result) => {
+    health.record(result);
+    return !health.failed.aborted;
+  });
+  t.deepEqual(states, [false, true, true, true, true, false, false]);
+  t.deepEqual(
+    messages.map((message) => message.split(' ').at(-1)),
+    ['a', 'passed', 'd'],
+  );
+});
+
+test('a check reports its failure, fails if it hangs, and leaves no process behind', async (t) => {
+  const folder = temporaryFolder(t);
+  const run = (command: string, timeoutMs = WAIT_TIMEOUT_MS) =>
+    runCheck({ command, timeoutMs }, folder, new AbortController().signal);
+  t.is(await run('echo first; echo refused; exit 9'), 'exited with 9: refused');
+  t.is(await run('sleep 600', 20), 'did not finish within 20ms');
+  t.is(await run('sleep 600 & echo $! >pid'), null);
+  await eventually(
+    () => !isRunning(Number(readFileSync(join(folder, 'pid'), 'utf8'))),
+    'the child is killed',
+  );
+});
