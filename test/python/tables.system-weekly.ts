@@ -1,0 +1,21 @@
+// A table that grew with each write would refuse a busy Python client after some minutes.
+
+import test from 'ava';
+import { tableUsage } from '#cli/io/tables.ts';
+import { isSearch } from '../support/scale.ts';
+import { startWriters, THREADS } from './writers.ts';
+
+test('the servers’ tables grow with the threads of Python clients, and not with their writes', async (t) => {
+  const { client, write } = await startWriters(t);
+  await write(isSearch ? 10_000 : 300);
+  const usage = tableUsage(await client.status());
+  t.log(usage.map(({ table, used }) => `${table}: ${used}`).join(', '));
+  t.like(
+    usage.find(({ table }) => table === 'idempotency-keys'),
+    { used: 0 },
+  );
+  t.deepEqual(
+    usage.filter(({ unit, used }) => unit === 'entries' && used > 2 * THREADS),
+    [],
+  );
+});
