@@ -1,4 +1,4 @@
-// What CI checks: `npm test`, then lint, types and the tests of the CI tier.
+// What CI checks: `npm test`, then lint, types and the tests of the CI tier. It reuses no earlier result.
 //
 // A failing step does not stop the next, so one run shows all that is wrong. The last line is "N passed, N failed".
 // A step that ends without such a line counts as one failure.
@@ -8,7 +8,7 @@ import { once } from 'node:events';
 
 const total = { passed: 0, failed: 0 };
 
-for (const command of [['test'], ['run', 'test:ci']]) {
+for (const command of [['test'], ['run', 'test:ci', '--', '--fresh']]) {
   console.log(`ci: npm ${command.join(' ')}`);
   const child = spawn('npm', ['--silent', ...command], { stdio: ['ignore', 'pipe', 'inherit'] });
   let output = '';

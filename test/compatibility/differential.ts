@@ -5,7 +5,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { ROOT } from '../runner/compile-cache.ts';
 import { type Running, Scope, WAIT_TIMEOUT_MS } from '../support/processes.ts';
 import type { Program } from '../support/releases.ts';
-import type { Example } from './examples.ts';
+import { type Example, isCommandReference } from './examples.ts';
 import { Machine } from './machine.ts';
 import { enter, STATES, type State, type StateName, seed } from './states.ts';
 
@@ -142,7 +142,7 @@ export async function compareBuilds(
     await seed(seeded);
     // Examples that build on each other stay in one lane: those of a page, and those of one command's help.
     const topic = ({ page, command }: Example): string =>
-      page.endsWith('/cli.md') ? (/bramble (\w+)/.exec(command)?.[1] ?? '') : page;
+      isCommandReference(page) ? (/bramble (\w+)/.exec(command)?.[1] ?? '') : page;
     const batches = [
       ...Map.groupBy(examples, state.services.length > 0 ? topic : ({ command }) => command).values(),
     ];

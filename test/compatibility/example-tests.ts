@@ -17,7 +17,7 @@ const { BRAMBLE_TEST_COMPARE: commits, BRAMBLE_TEST_EXAMPLES: selection = '' } =
 const [before, after] = (commits?.split(',') ?? [PREVIOUS_RELEASE.commit]) as [ReleaseCommit, ReleaseCommit?];
 
 /** The findings with the changes that differences.ts does not list for programs of `commit`. */
-function unlisted(commit: ReleaseCommit, findings: readonly Finding[]): Finding[] {
+export function unlisted(commit: ReleaseCommit, findings: readonly Finding[]): Finding[] {
   const listed = DIFFERENCES.filter(({ releases }) => releases.includes(commit)).flatMap(
     ({ examples = [] }) => examples,
   );
@@ -31,7 +31,7 @@ function unlisted(commit: ReleaseCommit, findings: readonly Finding[]): Finding[
   });
 }
 
-const describe = ({ command, changes, stderr }: Finding): string =>
+export const describe = ({ command, changes, stderr }: Finding): string =>
   [command, ...changes, `stderr: ${JSON.stringify(stderr)}`].join('\n    ');
 
 export function testExamples(test: TestFn, state: StateName): void {
@@ -48,28 +48,4 @@ export function testExamples(test: TestFn, state: StateName): void {
     t.true(findings.length > 0);
     t.deepEqual(unlisted(before, findings).map(describe), [], 'Fix the break, or list it in differences.ts');
   });
-}
-
-/** Without this, the comparisons above could pass because they see nothing. */
-const KNOWN_BREAKS = [
-  ['unreachable', /^bramble consume .*archive --no-follow/, 'exit: 5 -> none'],
-  ['saved', /^bramble chaos leader-killed$/, 'contacts: none -> 127.0.0.2'],
-] as const;
-
-export function testKnownBreaks(test: TestFn): void {
-  for (const [state, pattern, change] of commits === undefined && selection === '' ? KNOWN_BREAKS : []) {
-    test(`${state}: the comparison finds what 0.10.0 broke in ${pattern.source}`, async (t) => {
-      t.timeout(1_800_000);
-      const examples = examplesOf('c07638f2').filter(({ command }) => pattern.test(command));
-      const findings = await compareBuilds(
-        [await release('c07638f2'), await release('ba92ad20')],
-        state,
-        examples,
-      );
-      t.true(
-        unlisted('c07638f2', findings).some(({ changes }) => changes.includes(change)),
-        findings.map(describe).join('\n'),
-      );
-    });
-  }
 }

@@ -1,8 +1,7 @@
-// The differential test without a cluster and with saved settings, and the proof that it finds known breaks.
+// The differential test without a cluster and with saved settings.
 
 import test from 'ava';
-import { testExamples, testKnownBreaks } from './example-tests.ts';
+import { testExamples } from './example-tests.ts';
 
 testExamples(test, 'unreachable');
 testExamples(test, 'saved');
-testKnownBreaks(test);

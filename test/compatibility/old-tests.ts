@@ -17,6 +17,10 @@ import { pathToFileURL } from 'node:url';
 import type { ExecutionContext, TestFn } from 'ava';
 import type { ReleaseCommit } from '#sim/release-list.ts';
 import { compileCache } from '../runner/compile-cache.ts';
+import { ENTRY_POINTS, ownInputs } from '../runner/inputs.ts';
+import { type Outcome, outcomeOf } from '../runner/outcome.ts';
+import { ResultRecord } from '../runner/record.ts';
+import { SourceTree } from '../runner/source-tree.ts';
 import { ENTRY, startProgram } from '../support/processes.ts';
 import { PYTHON_PACKAGE, pythonTools } from '../support/python.ts';
 import { DIFFERENCES } from './differences.ts';
@@ -34,14 +38,6 @@ const AVA_CONFIG = {
   cache: false,
 };
 
-const FORWARDED: Readonly<Record<string, string>> = {
-  'agent/main.js': ENTRY,
-  'bin/main.js': ENTRY,
-  'core/index.ts': join(ROOT, 'core', 'index.ts'),
-  'core/rpc.ts': join(ROOT, 'core', 'rpc.ts'),
-  'core/testing/index.ts': join(ROOT, 'core', 'testing', 'index.ts'),
-};
-
 /** Returns the folder. It shares the packages of this checkout. */
 export function extractTests(release: ReleaseCommit): string {
   mkdirSync(join(ROOT, '.artifacts'), { recursive: true });
@@ -53,7 +49,8 @@ export function extractTests(release: ReleaseCommit): string {
   // Some tests read an even earlier release from the history.
   const gitFolder = execFileSync('git', ['rev-parse', '--absolute-git-dir'], { cwd: ROOT });
   writeFileSync(join(folder, '.git'), `gitdir: ${gitFolder}`);
-  for (const [path, target] of Object.entries(FORWARDED)) {
+  for (const path of ENTRY_POINTS) {
+    const target = path.endsWith('/main.js') ? ENTRY : join(ROOT, path);
     if (existsSync(join(folder, path)))
       writeFileSync(join(folder, path), `export * from ${JSON.stringify(pathToFileURL(target))};\n`);
   }
@@ -81,27 +78,40 @@ async function passes(
   folder: string,
   program: string,
   args: readonly string[],
-): Promise<void> {
+): Promise<Outcome> {
   const environment = { BRAMBLE_TEST_NODE: process.execPath, NODE_COMPILE_CACHE: compileCache() };
   const { code, stdout, stderr } = await startProgram(t, program, args, { folder, environment }).ended;
+  t.log(stdout.toString().trim().split('\n').at(-1)?.trim());
   t.is(
     code,
     0,
     `Fix the break, or give its reason in test/compatibility/differences.ts.\n${stdout}${stderr}`,
   );
-  t.log(stdout.toString().trim().split('\n').at(-1)?.trim());
+  return outcomeOf(stdout.toString(), true);
 }
 
-/** Declares one test for each of the release's test files. */
+/** Such a file runs the release's own Python package, so today's copy of the file tests something else. */
+const usesPythonSources = (tests: SourceTree, file: string): boolean =>
+  ownInputs(tests, file).some((path) => /import \{[^}]*\bPYTHON_PACKAGE\b/.test(tests.read(path)));
+
+/**
+ * Declares one test for each of the release's test files. A file does not run if it and its support files equal ones
+ * that have passed on this source, as today's tests or as those of any release.
+ */
 export function testRelease(test: TestFn, release: ReleaseCommit, files: readonly string[]): void {
-  let folder: string | undefined;
+  const record = ResultRecord.ofRunner();
+  let extracted: string | undefined;
   test.after.always(`remove the tests of ${release}`, () => {
-    if (folder !== undefined) rmSync(folder, { recursive: true, force: true });
+    if (extracted !== undefined) rmSync(extracted, { recursive: true, force: true });
   });
-  for (const file of files) {
-    test.serial(`${release}: ${file} passes against today's build`, (t) => {
-      folder ??= extractTests(release);
-      return passes(t, folder, process.execPath, [AVA, `test/${file}`]);
+  for (const name of files) {
+    test.serial(`${release}: ${name} passes against today's build`, async (t) => {
+      extracted ??= extractTests(release);
+      const [folder, file] = [extracted, `test/${name}`];
+      const tests = new SourceTree(folder, release);
+      const execute = () => passes(t, folder, process.execPath, [AVA, file]);
+      if (record === null || usesPythonSources(tests, file)) await execute();
+      else await record.runUnlessPassed(t, file, execute, tests);
     });
   }
 }

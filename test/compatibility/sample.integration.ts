@@ -12,3 +12,4 @@ testRelease(
 testRelease(test, 'c07638f2', ['cluster/end-to-end.test.ts', 'gateway/http.integration.ts']);
 testRelease(test, 'ba92ad20', ['gateway/earlier-requests.integration.ts', 'client/leases.integration.ts']);
 testRelease(test, 'b2578a75', ['cli/recipes/elect.integration.ts', 'gateway/queues.integration.ts']);
+testRelease(test, '588afec6', ['cli/recipes/work-results.integration.ts']);

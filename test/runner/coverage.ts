@@ -37,7 +37,7 @@ const C8 = [
 ];
 
 rmSync(REPORTS, { recursive: true, force: true });
-const tests = [process.execPath, join(import.meta.dirname, 'main.ts'), ...process.argv.slice(2)];
+const tests = [process.execPath, join(import.meta.dirname, 'main.ts'), '--fresh', ...process.argv.slice(2)];
 const { status } = spawnSync(process.execPath, [...C8, ...tests], {
   cwd: ROOT,
   stdio: 'inherit',

@@ -2,7 +2,7 @@
 
 import { join } from 'node:path';
 import { ROOT } from './compile-cache.ts';
-import { KINDS } from './kinds.ts';
+import { KINDS, kindOf } from './kinds.ts';
 import type { Schedulable } from './schedule.ts';
 import type { Group } from './select.ts';
 
@@ -17,7 +17,7 @@ export interface Job extends Schedulable {
 export const CAPACITY_PER_CORE = 2;
 
 /** The longest files and areas start first, so that none runs alone at the end. */
-const LONGEST = [
+export const LONGEST = [
   'test/deploy/services.system-weekly.ts',
   'test/compatibility/releases.weekly.ts',
   'test/compatibility/releases.soak.ts',
@@ -32,8 +32,6 @@ const LONGEST = [
   'test/deploy/ansible-owner.system.ts',
   'test/deploy/playbooks.system-weekly.ts',
   'test/cluster/chaos.soak.ts',
-  'test/sim/grid.soak.ts',
-  'test/sim/fresh.soak.ts',
   'test/server/flood.weekly.ts',
   'test/deploy/package.system.ts',
   'test/cli/data.integration.ts',
@@ -49,17 +47,26 @@ const LONGEST = [
 ];
 
 /** These depend on the processor's speed or start dozens of processes at once, so they run last and alone. */
-const ALONE = [
+export const ALONE = [
   'test/deploy/first-boot.system-weekly.ts',
   'test/cluster/small-machine.system-weekly.ts',
-  'test/python/throughput.system-weekly.ts',
   'test/compatibility/examples.system-soak.ts',
   'test/compatibility/examples.system-weekly.ts',
-  'test/sim/mutations.weekly.ts',
 ];
 
-/** These system tests use less than half a core, because they wait for injected delays and for Prometheus. */
-const WAITING = ['test/cluster/slow.system-soak.ts', 'test/dashboards/dashboards.system-weekly.ts'];
+/** These mostly wait for leases, injected delays or Prometheus, so they book a quarter of a core. */
+export const WAITING = [
+  'test/agent/faults/sequences.system-weekly.ts',
+  'test/cluster/slow.system-soak.ts',
+  'test/dashboards/dashboards.system-weekly.ts',
+  'test/server/idle.soak.ts',
+];
+
+/** The simulator has no real clock, so these use the time that the other tests leave, even beside one that runs alone. */
+const SIMULATED = /^test\/(?:sim\/.*|harness\/(?:grid|search))\.(?:sim|soak|weekly)\.ts$/;
+
+/** A release's test file is left out if today's equal file has passed, so that one must end first. */
+const RELEASED_SUITES = /^test\/compatibility\/releases\./;
 
 const AVA = join(ROOT, 'node_modules', 'ava', 'entrypoints', 'cli.js');
 
@@ -78,7 +85,7 @@ export const PREPARE: Job = {
 
 /** `titles` are ava's `--match` patterns. */
 export function jobOf({ name, kind, files }: Group, titles: readonly string[]): Job {
-  const { timeout, needsRoot } = KINDS[kind];
+  const { timeout, needsRoot } = KINDS[SIMULATED.test(name) ? 'sim' : kind];
   const ava = [process.execPath, AVA, `--timeout=${timeout}`] as const;
   if (files.length > 1) {
     const matches = titles.map((title) => title.replace(/^!?/, '--match=$&*.ts › '));
@@ -90,26 +97,32 @@ export function jobOf({ name, kind, files }: Group, titles: readonly string[]): 
       environment: { BRAMBLE_TEST_FILES: JSON.stringify(files) },
     };
   }
+  const isFullScale = kind === 'soak' || kind === 'weekly';
   const job: Job = {
     name,
-    weight: 1,
+    weight: needsRoot ? CAPACITY_PER_CORE : 1,
     command: [...ava, ...titles.map((title) => `--match=${title}`), ...files],
+    ...(isFullScale && { environment: { BRAMBLE_TEST_SCALE: process.env.BRAMBLE_TEST_SCALE ?? 'full' } }),
+    ...(needsRoot && { after: new RegExp(`^${PREPARE.name}$`) }),
   };
   if (ALONE.includes(name)) return { ...job, weight: Number.POSITIVE_INFINITY };
-  // The simulator has no real clock, so it can use the time that the other tests leave.
-  if (kind === 'sim') return { ...job, weight: 0, lane: 'sim', isBackground: true };
-  if (kind === 'soak' || kind === 'weekly')
-    return { ...job, environment: { BRAMBLE_TEST_SCALE: process.env.BRAMBLE_TEST_SCALE ?? 'full' } };
-  if (WAITING.includes(name)) return { ...job, after: PREPARE.name };
-  return needsRoot ? { ...job, weight: CAPACITY_PER_CORE, after: PREPARE.name } : job;
+  if (WAITING.includes(name)) return { ...job, weight: CAPACITY_PER_CORE / 4 };
+  if (SIMULATED.test(name)) return { ...job, weight: 0, lane: 'sim', isBackground: true };
+  return RELEASED_SUITES.test(name) ? { ...job, after: /\.(?:test|integration)\.ts$/ } : job;
 }
 
-/** Background jobs, then the known long ones, then the heavy ones. */
+/**
+ * Background jobs start first. The quick and CI tiers follow, because they find most faults. Among those and among the
+ * rest, the known long ones go before the heavy ones.
+ */
 export function inStartOrder(jobs: readonly Job[]): Job[] {
-  const rank = ({ name, isBackground }: Job): number => {
-    if (isBackground) return -1;
-    if (ALONE.includes(name)) return LONGEST.length + 1;
-    return LONGEST.includes(name) ? LONGEST.indexOf(name) : LONGEST.length;
+  const stage = ({ name, isBackground }: Job): number => {
+    if (isBackground) return 0;
+    if (ALONE.includes(name)) return 3;
+    return ['quick', 'ci'].includes(KINDS[kindOf(name) ?? 'test'].tier) ? 1 : 2;
   };
-  return jobs.toSorted((left, right) => rank(left) - rank(right) || right.weight - left.weight);
+  const rank = ({ name }: Job): number => (LONGEST.includes(name) ? LONGEST.indexOf(name) : LONGEST.length);
+  return jobs.toSorted(
+    (left, right) => stage(left) - stage(right) || rank(left) - rank(right) || right.weight - left.weight,
+  );
 }

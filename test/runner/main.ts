@@ -12,6 +12,7 @@ import { type Outcome, outcomeOf } from './outcome.ts';
 import { ResultRecord } from './record.ts';
 import { schedule } from './schedule.ts';
 import { groupFiles, selectFiles } from './select.ts';
+import { smallTwins } from './twins.ts';
 
 const USAGE = `Usage: npm test -- [OPTION...] [AREA | FILE]...
 
@@ -22,7 +23,7 @@ An AREA is a folder below test/, such as storage or gateway. A FILE runs whateve
   -c, --concurrency N  how many processes run at a time; a system test counts as two
       --tier LIST      tiers (quick, ci, long, weekly) or kinds (${Object.keys(KINDS).join(', ')})
       --checks         also run lint and types, unless an area or a file is named
-      --fresh          also run the files of the long and weekly tiers that have passed at this commit
+      --fresh          also run the files that have passed with the same inputs
       --list           print the selected files and run nothing`;
 
 const OPTIONS = {
@@ -47,18 +48,24 @@ interface Plan {
   /** How many files are left out because they need root. */
   readonly leftOut: number;
   readonly record: ResultRecord | null;
-  /** The files that are not run again, because they have passed at this commit. */
+  /** The files that are not run again, because they have passed with the same inputs. */
   readonly resumed: ReadonlyMap<string, Outcome>;
 }
 
-const isLong = (name: string): boolean => ['long', 'weekly'].includes(KINDS[kindOf(name) ?? 'test'].tier);
+const read = (file: string): string => readFileSync(join(ROOT, file), 'utf8');
+
+const mayRun = (file: string): boolean =>
+  !KINDS[kindOf(file) ?? 'test'].needsRoot || process.getuid?.() === 0;
 
 /** Returns null if the arguments ask only for a listing. */
 function planOf(args: string[]): Plan | null {
   const { values, positionals } = parseArgs({ args, options: OPTIONS, allowPositionals: true });
   const filters = positionals.map((filter) => (isAbsolute(filter) ? relative(ROOT, filter) : filter));
   const kinds = kindsNamed(values.tier ?? process.env.BRAMBLE_TEST_TIER ?? 'quick');
-  const files = selectFiles(globSync('test/**/*.ts', { cwd: ROOT }), kinds, filters);
+  const selected = selectFiles(globSync('test/**/*.ts', { cwd: ROOT }), kinds, filters);
+  const isNamed = (file: string): boolean => filters.some((filter) => `./${file}`.endsWith(filter));
+  const covered = values.match === undefined ? smallTwins(selected.filter(mayRun), read) : [];
+  const files = selected.filter((file) => isNamed(file) || !covered.includes(file));
   if (values.help || values.list) {
     console.log(values.help ? USAGE : files.join('\n'));
     return null;
@@ -67,26 +74,27 @@ function planOf(args: string[]): Plan | null {
   if (!Number.isInteger(capacity) || capacity < 1)
     throw new Error('--concurrency must be a positive integer');
 
-  const all = groupFiles(files, (file) => readFileSync(join(ROOT, file), 'utf8'));
-  const groups = all.filter(({ kind }) => !KINDS[kind].needsRoot || process.getuid?.() === 0);
+  const groups = groupFiles(files.filter(mayRun), read);
   if (groups.length === 0) throw new Error('all of the selected tests need root');
-  const record = values.match === undefined && files.some(isLong) ? ResultRecord.open() : null;
-  const isNamed = (file: string): boolean => filters.some((filter) => file.endsWith(filter));
-  const resumed = new Map(
-    Object.entries((!values.fresh && record?.read()) || {}).filter(
-      ([file, { failed }]) => failed === 0 && files.includes(file) && !isNamed(file),
-    ),
-  );
+  // The quick tests always run, since several of them read the whole repository.
+  const slow = groups.filter(({ kind }) => kind !== 'test').map(({ name }) => name);
+  const record =
+    values.match === undefined && slow.length > 0 ? ResultRecord.open(values.fresh ?? false) : null;
+  const resumed = new Map<string, Outcome>();
+  for (const file of values.fresh ? [] : slow) {
+    const result = isNamed(file) ? undefined : record?.find(file);
+    if (result !== undefined) resumed.set(file, result);
+  }
   const pending = groups.filter(({ name }) => !resumed.has(name));
   const tests = inStartOrder(pending.map((group) => jobOf(group, values.match ?? [])));
   const isWhole = filters.length === 0 && values.match === undefined;
-  const prepare = isWhole && tests.some(({ after }) => after === PREPARE.name) ? [PREPARE] : [];
+  const prepare = isWhole && tests.some(({ after }) => after?.test(PREPARE.name)) ? [PREPARE] : [];
   return {
     jobs: [...prepare, ...(isWhole && values.checks ? CHECKS : []), ...tests],
     capacity,
     isVerbose: values.verbose ?? files.length === 1,
     isMatching: values.match !== undefined,
-    leftOut: all.length - groups.length,
+    leftOut: files.filter((file) => !mayRun(file)).length,
     record,
     resumed,
   };
@@ -95,9 +103,14 @@ function planOf(args: string[]): Plan | null {
 const children = new Set<ChildProcess>();
 
 /** Resolves to the job's output and whether it succeeded. */
-function execute(job: Job, isStreamed: boolean): Promise<[string, boolean]> {
+function execute(job: Job, isStreamed: boolean, record: ResultRecord | null): Promise<[string, boolean]> {
   const [program, ...args] = job.command;
-  const env = { ...process.env, NODE_COMPILE_CACHE: compileCache(), ...job.environment };
+  const env = {
+    ...process.env,
+    NODE_COMPILE_CACHE: compileCache(),
+    ...record?.environment,
+    ...job.environment,
+  };
   const child = spawn(program, args, { cwd: ROOT, env, stdio: ['ignore', 'pipe', 'pipe'] });
   children.add(child);
   if (job.isBackground && child.pid !== undefined) setPriority(child.pid, constants.priority.PRIORITY_LOW);
@@ -131,17 +144,15 @@ async function run({
 }: Plan): Promise<number> {
   const outcomes = new Map(resumed);
   if (resumed.size > 0)
-    console.log(`Resuming: ${resumed.size} files have passed at this commit. --fresh runs them again.`);
+    console.log(`Resuming: ${resumed.size} files have passed with the same inputs. --fresh runs them again.`);
   const isStreamed = isVerbose && jobs.length === 1;
-  await schedule(jobs, capacity, async (job) => {
+  const runJob = async (job: Job): Promise<Outcome> => {
     const startMs = performance.now();
-    const [output, succeeded] = await execute(job, isStreamed);
+    const [output, succeeded] = await execute(job, isStreamed, record);
     const matchedNothing = isMatching && /Couldn.t find any matching tests/.test(output);
     const outcome = outcomeOf(output, succeeded || matchedNothing);
     outcomes.set(job.name, outcome);
-    if (isLong(job.name))
-      record?.add(job.name, { ...outcome, seconds: Math.round((performance.now() - startMs) / 1_000) });
-    if (matchedNothing) return;
+    if (matchedNothing) return outcome;
     if (isVerbose && !isStreamed) console.log(output);
     const progress = `[${outcomes.size}/${resumed.size + jobs.length}]`.padStart(9);
     const tests = outcome.passed + outcome.failed;
@@ -149,7 +160,11 @@ async function run({
       job.command[0] === 'npm' || job === PREPARE ? '' : `${tests} ${tests === 1 ? 'test' : 'tests'}, `;
     console.log(`${progress} ${succeeded ? 'ok  ' : 'FAIL'} ${job.name} (${count}${secondsSince(startMs)})`);
     if (!succeeded && !isVerbose) console.log(`${outcome.details}\n`);
-  });
+    return outcome;
+  };
+  await schedule(jobs, capacity, (job) =>
+    record === null || kindOf(job.name) === undefined ? runJob(job) : record.run(job.name, () => runJob(job)),
+  );
 
   const sum = (field: 'passed' | 'failed' | 'skipped'): number =>
     [...outcomes.values()].reduce((total, outcome) => total + outcome[field], 0);

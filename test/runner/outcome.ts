@@ -29,7 +29,7 @@ export function outcomeOf(output: string, succeeded: boolean): Outcome {
     // ava leaves this number out of its summary after a failure.
     passed: count('passed') ?? text.split('\n').filter((line) => PASSED_LINE.test(line)).length,
     failed: succeeded ? 0 : (count('failed') ?? 1),
-    skipped: count('skipped') ?? 0,
+    skipped: (count('skipped') ?? 0) + (count('todo') ?? 0),
     details: succeeded ? '' : text.replace(PASSED_BLOCK, '').replace(AVA_FRAME, '').trimEnd(),
   };
 }

@@ -1,45 +1,109 @@
-// Remembers the results of the long and weekly tiers for the current commit, so that an interrupted run resumes.
+// Keeps each passed test file's result in .artifacts/test-results, under the digest of its inputs.
 
-import { spawnSync } from 'node:child_process';
-import { existsSync, mkdirSync, readFileSync, renameSync, writeFileSync } from 'node:fs';
-import { dirname, join } from 'node:path';
+import { existsSync, mkdirSync, readFileSync, renameSync, rmSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import type { ExecutionContext } from 'ava';
 import { ROOT } from './compile-cache.ts';
+import { conditionsDigest } from './conditions.ts';
+import { commonInputs, isSource, ownInputs } from './inputs.ts';
 import type { Outcome } from './outcome.ts';
+import { digestOf, SourceTree } from './source-tree.ts';
 
 export interface Result extends Outcome {
+  readonly file: string;
   readonly seconds: number;
+  readonly endedAtMs: number;
 }
 
-const git = (...args: string[]): string | null => {
-  const { status, stdout } = spawnSync('git', args, { cwd: ROOT, encoding: 'utf8' });
-  return status === 0 ? stdout.trim() : null;
-};
+interface Settings {
+  readonly conditions: string;
+  /** Earlier results do not count. */
+  readonly sinceMs: number;
+}
+
+const FOLDER = join(ROOT, '.artifacts', 'test-results');
+
+/** Such a test sees the last commit instead of the working tree. */
+const CLONES_CHECKOUT = /(?:'clone'|git\+file:).*\bROOT\b/;
 
 export class ResultRecord {
-  readonly #path: string;
+  readonly #settings: Settings;
+  #checkout = new SourceTree(ROOT);
 
-  /** Returns null if the commit does not describe what is tested: files are changed, or settings alter the tests. */
-  static open(): ResultRecord | null {
-    const commit = git('rev-parse', 'HEAD');
-    const { BRAMBLE_TEST_SCALE, BRAMBLE_TEST_VERSIONS } = process.env;
-    if (commit === null || git('status', '--porcelain') !== '' || BRAMBLE_TEST_SCALE || BRAMBLE_TEST_VERSIONS)
-      return null;
-    return new ResultRecord(join(ROOT, '.artifacts', 'test-results', `${commit}.json`));
+  /** Returns null outside a clone, since only git knows which files are the source. */
+  static open(isFresh: boolean): ResultRecord | null {
+    if (!existsSync(join(ROOT, '.git'))) return null;
+    return new ResultRecord({ conditions: conditionsDigest(), sinceMs: isFresh ? Date.now() : 0 });
   }
 
-  private constructor(path: string) {
-    this.#path = path;
+  /** For a test that runs test files itself: the record of the runner that has started it, if there is one. */
+  static ofRunner(): ResultRecord | null {
+    const settings = process.env.BRAMBLE_RESULT_RECORD;
+    return settings === undefined ? null : new ResultRecord(JSON.parse(settings));
   }
 
-  /** The last result of each file. */
-  read(): Record<string, Result> {
-    return existsSync(this.#path) ? JSON.parse(readFileSync(this.#path, 'utf8')) : {};
+  private constructor(settings: Settings) {
+    this.#settings = settings;
   }
 
-  add(file: string, result: Result): void {
-    const staging = `${this.#path}.${process.pid}`;
-    mkdirSync(dirname(this.#path), { recursive: true });
-    writeFileSync(staging, JSON.stringify({ ...this.read(), [file]: result }, null, 1));
-    renameSync(staging, this.#path);
+  get environment(): Record<string, string> {
+    return { BRAMBLE_RESULT_RECORD: JSON.stringify(this.#settings) };
+  }
+
+  /** The result of `file` with today's source. The test and its support files are those of `release`, if given. */
+  find(file: string, release?: SourceTree): Result | undefined {
+    const { path } = this.#entry(file, release);
+    const result: Result | undefined = existsSync(path) ? JSON.parse(readFileSync(path, 'utf8')) : undefined;
+    return result !== undefined && result.endedAtMs >= this.#settings.sinceMs ? result : undefined;
+  }
+
+  /** Runs the whole of `file`. Keeps a pass without skips, unless an input was touched meanwhile. */
+  async run(file: string, execute: () => Promise<Outcome>, release?: SourceTree): Promise<Outcome> {
+    this.#checkout = new SourceTree(ROOT);
+    const before = this.#entry(file, release);
+    // A test that fails now and then must not hide behind an earlier pass.
+    rmSync(before.path, { force: true });
+    const startMs = performance.now();
+    const outcome = await execute();
+    this.#checkout = new SourceTree(ROOT);
+    const { path, lastChangeMs } = this.#entry(file, release);
+    const isWholePass = outcome.passed > 0 && outcome.failed + outcome.skipped === 0;
+    if (isWholePass && path === before.path && lastChangeMs === before.lastChangeMs) {
+      const seconds = Math.round((performance.now() - startMs) / 1_000);
+      const result: Result = { file, ...outcome, seconds, endedAtMs: Date.now() };
+      mkdirSync(FOLDER, { recursive: true });
+      // Flushed, or a power cut could leave an empty file.
+      writeFileSync(`${path}.${process.pid}`, JSON.stringify(result), { flush: true });
+      renameSync(`${path}.${process.pid}`, path);
+    }
+    return outcome;
+  }
+
+  /** For a part of a long file, so that the file resumes after an interruption. */
+  async runUnlessPassed(
+    t: ExecutionContext,
+    part: string,
+    execute: () => Promise<Outcome>,
+    release?: SourceTree,
+  ): Promise<void> {
+    const kept = this.find(part, release);
+    if (kept !== undefined) t.log('This has passed with the same inputs, so it did not run again.');
+    t.is((kept ?? (await this.run(part, execute, release))).failed, 0);
+  }
+
+  #entry(file: string, tests: SourceTree = this.#checkout): { path: string; lastChangeMs: number } {
+    const [common, own] = [commonInputs(this.#checkout, file), ownInputs(tests, file)];
+    const clones = tests.has(file) && CLONES_CHECKOUT.test(tests.read(file));
+    const digest = digestOf([
+      file,
+      this.#settings.conditions,
+      this.#checkout.digest(common),
+      tests.digest(own),
+      clones && this.#checkout.uncommitted().filter(isSource),
+    ]);
+    return {
+      path: join(FOLDER, `${digest}.json`),
+      lastChangeMs: Math.max(this.#checkout.lastChangeMs(common), tests.lastChangeMs(own)),
+    };
   }
 }

@@ -1,7 +1,7 @@
 // The runner as a whole, on a small checkout whose tests fail in different ways.
 
 import { execSync } from 'node:child_process';
-import { cpSync, mkdirSync, symlinkSync, writeFileSync } from 'node:fs';
+import { appendFileSync, cpSync, mkdirSync, symlinkSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import test, { type ExecutionContext } from 'ava';
 import { startProgram, temporaryFolder } from '../support/processes.ts';
@@ -25,11 +25,12 @@ function checkout(t: ExecutionContext, files: Record<string, string>): string {
 }
 
 const runTests = (t: ExecutionContext, files: Record<string, string>, ...args: string[]) =>
-  runIn(t, checkout(t, files), ...args);
+  runIn(t, checkout(t, files), args);
 
-async function runIn(t: ExecutionContext, folder: string, ...args: string[]) {
+async function runIn(t: ExecutionContext, folder: string, args: string[], environment = {}) {
   const { code, stdout } = await startProgram(t, process.execPath, ['test/runner/main.ts', ...args], {
     folder,
+    environment,
   }).ended;
   return { code, text: stdout.toString(), last: stdout.toString().trimEnd().split('\n').at(-1) };
 }
@@ -70,24 +71,116 @@ test.serial('runner: --match runs only the tests with that title, and fails if t
   t.like(await runTests(t, files, '-m', 'absent'), { code: 1, last: '0 passed, 0 failed' });
 });
 
-test.serial('runner: the long tier repeats only what has not passed with the same files', async (t) => {
-  const folder = checkout(t, {
-    'a/good.soak.ts': PASSING,
-    'a/bad.soak.ts': "test('fails', (t) => t.fail());",
-  });
+function clone(t: ExecutionContext, files: Record<string, string>) {
+  const folder = checkout(t, files);
   writeFileSync(join(folder, '.gitignore'), '.artifacts\n');
-  execSync('git init -q && git add . && git -c user.name=a -c user.email=a@example.org commit -qm a', {
-    cwd: folder,
-  });
-  const runsGoodFile = async (...args: string[]) => {
-    const { text, last } = await runIn(t, folder, '--tier', 'long', ...args);
-    t.is(last, '1 passed, 1 failed');
-    return text.includes('good.soak.ts');
+  execSync('git init -q', { cwd: folder });
+  return {
+    folder,
+    change(path: string) {
+      mkdirSync(dirname(join(folder, path)), { recursive: true });
+      appendFileSync(join(folder, path), '// changed\n');
+    },
+    /** Resolves to the names of the files that ran. */
+    async run(args: string[] = [], environment = {}) {
+      const { text } = await runIn(t, folder, ['--tier', 'ci,long', ...args], environment);
+      t.regex(text, /^[1-9]\d* passed, /m);
+      return (text.match(/(?<=\] (?:ok {2}|FAIL) test\/\w+\/)\w+/g) ?? []).sort().join(' ');
+    },
   };
-  t.deepEqual(
-    [await runsGoodFile(), await runsGoodFile(), await runsGoodFile('--fresh')],
-    [true, false, true],
-  );
-  writeFileSync(join(folder, 'changed'), '');
-  t.true(await runsGoodFile());
+}
+
+test.serial(
+  'runner: keeps a result until the product, a support file or a page of the test changes',
+  async (t) => {
+    const { change, run } = clone(t, {
+      'a/plain.integration.ts': PASSING,
+      'a/reader.soak.ts': `import '../support/steps.ts';\n${PASSING}`,
+      'support/steps.ts': "export const page = 'docs/recipe.md';",
+      'harness/earlier.soak.ts': `import '../support/compare.ts';\n${PASSING}`,
+      'support/compare.ts': '',
+    });
+    change('docs/recipe.md');
+    t.is(await run(), 'earlier plain reader');
+    for (const [path, repeated] of Object.entries({
+      'docs/other.md': '',
+      'docs/recipe.md': 'reader',
+      'test/a/plain.integration.ts': 'plain',
+      'core/raft.ts': 'plain reader',
+      'test/support/steps.ts': 'plain reader',
+      'test/support/compare.ts': 'earlier plain reader',
+    })) {
+      change(path);
+      t.is(await run(), repeated, path);
+    }
+  },
+);
+
+test.serial('runner: repeats a passed file on request, and with other settings or tools', async (t) => {
+  const { run } = clone(t, { 'a/good.soak.ts': PASSING });
+  const tools = temporaryFolder(t);
+  const environment = { PATH: `${tools}:${process.env.PATH}` };
+  t.is(await run(['-m', 'works']), 'good');
+  t.is(await run(), 'good', 'a run of selected titles is not a whole pass');
+  t.is(await run([], environment), '');
+  writeFileSync(join(tools, 'nft'), '');
+  t.is(await run([], environment), 'good');
+  t.is(await run([], { BRAMBLE_TEST_SEED: '1' }), 'good');
+  t.is(await run(['--fresh']), 'good');
+  t.is(await run(['./test/a/good.soak.ts']), 'good');
 });
+
+test.serial('runner: keeps neither a skip, nor a pass that a failure has followed', async (t) => {
+  const { run } = clone(t, {
+    // The skip is what this test is about.
+    'a/partial.soak.ts': `${PASSING} test.skip('other', () => {});`,
+    'a/flaky.soak.ts': "test('works', (t) => t.falsy(process.env.FAILS));",
+  });
+  await run();
+  t.is(await run(), 'partial');
+  await run(['--fresh'], { FAILS: '1' });
+  t.is(await run(), 'flaky partial');
+});
+
+test.serial('runner: keeps no result if the source was touched during the test', async (t) => {
+  const { run } = clone(t, {
+    'a/edited.soak.ts': `import fs from 'node:fs';
+      fs.writeFileSync('package.json', fs.readFileSync('package.json')); ${PASSING}`,
+  });
+  t.deepEqual([await run(), await run()], ['edited', 'edited']);
+});
+
+test.serial('runner: leaves a small test out beside its twin, which depends on it', async (t) => {
+  const { change, run } = clone(t, {
+    'a/small.integration.ts': PASSING,
+    'a/large.soak.ts': "import './small.integration.ts';",
+  });
+  t.is(await run(), 'large');
+  change('test/a/small.integration.ts');
+  t.is(await run(), 'large');
+  t.is(await run(['--tier', 'ci']), 'small');
+});
+
+test.serial(
+  'runner: a released file counts as passed only while it and its support files equal today’s',
+  async (t) => {
+    const { folder, change, run } = clone(t, {
+      'a/same.integration.ts': PASSING,
+      'a/edited.integration.ts': PASSING,
+      'a/supported.integration.ts': `const program = 'writer.py';\n${PASSING}`,
+      'a/writer.py': '',
+      'compatibility/releases.soak.ts': `import { ResultRecord } from '../runner/record.ts';
+      import { SourceTree } from '../runner/source-tree.ts';
+      const release = new SourceTree('.artifacts/release', 'HEAD');
+      test('finds', (t) => t.deepEqual(
+        release.paths.filter((path) => ResultRecord.ofRunner().find(path, release)),
+        ['test/a/same.integration.ts'],
+      ));`,
+    });
+    const commit = 'git add . && git -c user.name=a -c user.email=a@example.org commit -qm a';
+    execSync(`${commit} && git clone -q . .artifacts/release`, { cwd: folder });
+    for (const path of ['test/a/edited.integration.ts', 'test/a/writer.py', 'core/raft.ts']) change(path);
+    t.like(await runIn(t, folder, ['--tier', 'ci,long']), { last: '4 passed, 0 failed' });
+    t.is(await run(), '');
+  },
+);

@@ -4,11 +4,12 @@ import { setImmediate as nextTurn } from 'node:timers/promises';
 import test from 'ava';
 import { repositoryPaths } from '../tidy/source.ts';
 import { coverageTable } from './coverage-table.ts';
-import { jobOf } from './jobs.ts';
+import { ALONE, jobOf, LONGEST, WAITING } from './jobs.ts';
 import { ALL_KINDS, kindOf, kindsNamed } from './kinds.ts';
 import { outcomeOf } from './outcome.ts';
 import { type Schedulable, schedule } from './schedule.ts';
 import { groupFiles, selectFiles } from './select.ts';
+import { SMALL_TWINS } from './twins.ts';
 
 const PATHS = [
   'test/gateway/feed.test.ts',
@@ -25,6 +26,15 @@ test('repository: a file with a suffix in test/ is of a known kind, so that no t
   t.true(suffixed.length > 100);
   t.deepEqual(
     suffixed.filter((path) => kindOf(path) === undefined),
+    [],
+  );
+});
+
+test('repository: each file that the runner lists exists', (t) => {
+  const paths = repositoryPaths();
+  const listed = [...ALONE, ...LONGEST, ...WAITING, ...Object.entries(SMALL_TWINS).flat()];
+  t.deepEqual(
+    listed.filter((name) => name.endsWith('.ts') && !paths.includes(name)),
     [],
   );
 });
@@ -88,7 +98,7 @@ test('outcomeOf: counts a failed run, and keeps only the details of its failures
 test('schedule: respects capacity, lanes and dependencies, and runs a job that exceeds the capacity', async (t) => {
   const jobs: Schedulable[] = [
     { name: 'prepare', weight: 1 },
-    { name: 'system', weight: 2, after: 'prepare' },
+    { name: 'system', weight: 2, after: /prepare/ },
     { name: 'sim 1', weight: 0, lane: 'sim' },
     { name: 'sim 2', weight: 0, lane: 'sim' },
     { name: 'light', weight: 1 },

@@ -6,8 +6,8 @@ export interface Schedulable {
   readonly weight: number;
   /** Jobs of the same lane run one at a time. */
   readonly lane?: string;
-  /** The name of a job that must end first, if it is in the same run. */
-  readonly after?: string;
+  /** Matches the names of the jobs that must end first, if they are in the same run. */
+  readonly after?: RegExp;
 }
 
 /**
@@ -17,19 +17,19 @@ export interface Schedulable {
 export async function schedule<Job extends Schedulable>(
   jobs: readonly Job[],
   capacity: number,
-  run: (job: Job) => Promise<void>,
+  run: (job: Job) => Promise<unknown>,
 ): Promise<void> {
   const waiting = new Set(jobs);
   const running = new Map<Job, Promise<unknown>>();
   const isBlocked = ({ lane, after }: Job): boolean =>
-    [...running.keys(), ...waiting].some(({ name }) => name === after) ||
+    [...running.keys(), ...waiting].some(({ name }) => after?.test(name)) ||
     (lane !== undefined && [...running.keys()].some((other) => other.lane === lane));
 
   while (waiting.size + running.size > 0) {
     for (const job of waiting) {
       if (isBlocked(job)) continue;
       const used = [...running.keys()].reduce((sum, { weight }) => sum + weight, 0);
-      if (used > 0 && used + job.weight > capacity) break;
+      if (used > 0 && job.weight > 0 && used + job.weight > capacity) break;
       waiting.delete(job);
       running.set(
         job,

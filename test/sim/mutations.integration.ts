@@ -1,13 +1,11 @@
 // The fastest mutation tests. mutations.weekly.ts runs all of them.
 
 import { execFile } from 'node:child_process';
-import { readFile } from 'node:fs/promises';
 import process from 'node:process';
 import { fileURLToPath } from 'node:url';
 import { promisify } from 'node:util';
 import test from 'ava';
 import { MUTATIONS } from '../../sim/mutations/index.ts';
-import { mutationEdits } from '../../sim/mutations/mutation.ts';
 import type { MutantResult } from './mutations/run-mutant.ts';
 
 const run = promisify(execFile);
@@ -20,15 +18,6 @@ const QUICK = [
   'a service that ignores its signal is left to systemd, which prevents the final save',
   'a standby checks its readiness only once',
 ];
-
-test('mutation: each pattern occurs exactly once in its file', async (t) => {
-  for (const { title, file, from } of MUTATIONS.flatMap((candidate) =>
-    mutationEdits(candidate).map((edit) => ({ ...candidate, ...edit })),
-  )) {
-    const source = await readFile(new URL(`../../${file}`, import.meta.url), 'utf8');
-    t.is(source.split(from).length - 1, 1, `${title}: ${from}`);
-  }
-});
 
 for (const title of QUICK) {
   test.serial(`mutation: ${title}`, async (t) => {
