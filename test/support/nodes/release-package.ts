@@ -1,7 +1,7 @@
 // The Debian packages and playbooks of earlier releases.
 
 import { execFileSync } from 'node:child_process';
-import { existsSync, mkdirSync, rmSync, writeFileSync } from 'node:fs';
+import { copyFileSync, existsSync, mkdirSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { CACHE, ROOT } from '../../../deploy/build/places.ts';
 import { acquireMutex, Scope } from '../processes.ts';
@@ -24,6 +24,8 @@ function buildUnlessCached(commit: string): string {
   mkdirSync(folder, { recursive: true });
   const script = 'git archive "$0" | tar -x -C "$1" && cp --archive --link node_modules "$1"';
   execFileSync('sh', ['-c', script, commit, folder], { cwd: ROOT });
+  // The build takes its Node version from the lock file, which must therefore describe these dependencies.
+  copyFileSync(join(ROOT, 'package-lock.json'), join(folder, 'package-lock.json'));
   const flags = existsSync(join(folder, 'deploy/container')) ? ['--no-image'] : [];
   execFileSync(process.execPath, ['deploy/build/main.ts', '--arch', process.arch, ...flags], { cwd: folder });
   // Tools that search this checkout must not find the release's settings and tests.
