@@ -1,15 +1,16 @@
 // Python processes that write through three gateways to three servers, as fast as they can.
 
 import { join } from 'node:path';
+import type { ExecutionContext } from 'ava';
 import { Cluster } from '../support/cluster.ts';
 import { Fleet } from '../support/gateways.ts';
-import { startProgram, type Teardown } from '../support/processes.ts';
+import { startProgram } from '../support/processes.ts';
 import { pythonFolder } from '../support/python.ts';
 
 const PROCESSES = 3;
 export const THREADS = 72;
 
-export async function startWriters(t: Teardown) {
+export async function startWriters(t: ExecutionContext) {
   const cluster = await Cluster.start(t, 3);
   const client = await cluster.connect();
   await cluster.leader(client);
