@@ -2,11 +2,15 @@
 
 import test from 'ava';
 import { tableUsage } from '#host/io/tables.ts';
+import { Cluster } from '../support/cluster.ts';
 import { isSearch } from '../support/scale.ts';
 import { startWriters, THREADS } from './writers.ts';
 
 test('the servers’ tables grow with the threads of Python clients, and not with their writes', async (t) => {
-  const { client, write } = await startWriters(t);
+  const cluster = await Cluster.start(t, 3);
+  const client = await cluster.connect();
+  await cluster.leader(client);
+  const { write } = await startWriters(t, cluster.addresses);
   await write(isSearch ? 10_000 : 300);
   const usage = tableUsage(await client.status());
   t.log(usage.map(({ table, used }) => `${table}: ${used}`).join(', '));

@@ -1,20 +1,15 @@
-// Python processes that write through three gateways to three servers, as fast as they can.
+// Python processes that write through three gateways, as fast as they can.
 
 import { join } from 'node:path';
-import type { ExecutionContext } from 'ava';
-import { Cluster } from '../support/cluster.ts';
 import { Fleet } from '../support/gateways.ts';
-import { startProgram } from '../support/processes.ts';
+import { startProgram, type Teardown } from '../support/processes.ts';
 import { pythonFolder } from '../support/python.ts';
 
 const PROCESSES = 3;
 export const THREADS = 72;
 
-export async function startWriters(t: ExecutionContext) {
-  const cluster = await Cluster.start(t, 3);
-  const client = await cluster.connect();
-  await cluster.leader(client);
-  const fleet = await Fleet.start(t, cluster.addresses, 3);
+export async function startWriters(t: Teardown, servers: readonly string[]) {
+  const fleet = await Fleet.start(t, servers, 3);
   const environment = { PYTHONPATH: await pythonFolder(t, fleet.gateway(0)) };
   let started = 0;
   const runProcess = async (writesPerThread: number) => {
@@ -32,5 +27,5 @@ export async function startWriters(t: ExecutionContext) {
   };
   const write = (writesPerThread: number) =>
     Promise.all(Array.from({ length: PROCESSES }, () => runProcess(writesPerThread)));
-  return { cluster, client, fleet, write };
+  return { fleet, write };
 }
