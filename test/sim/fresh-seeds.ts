@@ -1,37 +1,48 @@
 // Runs seeds derived from the commit, so that each commit tests new ones. None may find a violation.
 
+import { availableParallelism } from 'node:os';
 import process from 'node:process';
 import { fileURLToPath } from 'node:url';
-import type { TestFn } from 'ava';
+import type { ExecutionContext, TestFn } from 'ava';
 import { ROOT } from '../runner/compile-cache.ts';
+import type { Outcome } from '../runner/outcome.ts';
+import { ResultRecord } from '../runner/record.ts';
 import { startProgram } from '../support/processes.ts';
 
 const SIM = fileURLToPath(new URL('../../sim/cli/main.ts', import.meta.url));
 
+/** `seeds` is more than one core of a quiet machine runs in a minute. A busy machine takes longer, and tests as much. */
 const MODES = [
-  { title: 'simulate', flags: [] },
-  { title: 'api simulation', flags: ['--api'] },
-  { title: 'recipe simulation', flags: ['--recipes'] },
-  { title: 'simulation with earlier releases', flags: ['--scenario', 'mixed-releases'] },
-  { title: 'liveness simulation', flags: ['--liveness'] },
-  { title: 'load simulation', flags: ['--load'] },
-  { title: 'service simulation', flags: ['--services'] },
+  { title: 'simulate', flags: [], seeds: 80 },
+  { title: 'api simulation', flags: ['--api'], seeds: 400 },
+  { title: 'recipe simulation', flags: ['--recipes'], seeds: 50 },
+  { title: 'simulation with earlier releases', flags: ['--scenario', 'mixed-releases'], seeds: 70 },
+  { title: 'liveness simulation', flags: ['--liveness'], seeds: 60 },
+  { title: 'load simulation', flags: ['--load'], seeds: 20 },
+  { title: 'service simulation', flags: ['--services'], seeds: 80 },
 ];
 
-/** Declares a test for each mode of the simulator, which runs as many seeds as fit into `budget`, such as `2m`. */
-export function testFreshSeeds(test: TestFn, budget: string): void {
-  for (const { title, flags } of MODES) {
-    // A synchronous test would withhold its result until all have ended, which is longer than ava waits for one.
-    test.serial(`${title}: fresh seeds find no violation in ${budget}`, async (t) => {
-      const args = [SIM, ...flags, '--for', budget];
-      const running = startProgram(t, process.execPath, args, { folder: ROOT });
-      const { code } = await running.ended;
-      const { stdout, stderr } = running;
-      for (const line of stdout.trim().split('\n')) t.log(line);
-      // CI's summary repeats the message of a failed assertion, and no log. So the message says which seeds failed, why,
-      // and how to replay them: all that the simulator prints before its closing figures.
-      const [failures = ''] = stdout.split(/^\d+ seeds?: /m);
-      t.is(code, 0, `${failures}${stderr}`);
+async function simulate(t: ExecutionContext, args: readonly string[]): Promise<Outcome> {
+  const jobs = ['--jobs', String(availableParallelism())];
+  const running = startProgram(t, process.execPath, [SIM, ...args, ...jobs], { folder: ROOT });
+  const { code } = await running.ended;
+  const { stdout, stderr } = running;
+  for (const line of stdout.trim().split('\n')) t.log(line);
+  // CI's summary repeats the message of a failed assertion, and no log. So the message says which seeds failed, why,
+  // and how to replay them: all that the simulator prints before its closing figures.
+  const [failures = '', seeds] = stdout.split(/^(\d+) seeds?: /m);
+  t.is(code, 0, `${failures}${stderr}`);
+  t.is(seeds, args.at(-1), `Not every seed ran.\n${stderr}`);
+  return { passed: 1, failed: 0, skipped: 0, details: '' };
+}
+
+/** Declares a test for each mode of the simulator, which runs `factor` times its seeds. */
+export function testFreshSeeds(test: TestFn, factor: number): void {
+  const record = ResultRecord.ofRunner();
+  for (const { title, flags, seeds } of MODES) {
+    test.serial(`${title}: ${factor * seeds} fresh seeds find no violation`, async (t) => {
+      const execute = () => simulate(t, [...flags, '--seeds', String(factor * seeds)]);
+      await (record === null ? execute() : record.runUnlessPassed(t, t.title, execute));
     });
   }
 }

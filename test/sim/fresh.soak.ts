@@ -1,6 +1,6 @@
-// Fresh seeds within a time budget. fresh.weekly.ts runs ten times as long.
+// Fresh seeds in each mode of the simulator. fresh.weekly.ts runs ten times as many.
 
 import test from 'ava';
 import { testFreshSeeds } from './fresh-seeds.ts';
 
-testFreshSeeds(test, '1m');
+testFreshSeeds(test, 1);

@@ -1,6 +1,7 @@
 // Ten times the seeds of fresh.soak.ts.
 
 import test from 'ava';
+import { isSearch } from '../support/scale.ts';
 import { testFreshSeeds } from './fresh-seeds.ts';
 
-testFreshSeeds(test, '10m');
+testFreshSeeds(test, isSearch ? 50 : 10);
