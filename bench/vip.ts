@@ -13,6 +13,7 @@ import { json } from 'node:stream/consumers';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { connect } from '../core/index.ts';
 import { findProgram, programPath } from '../core/node/programs.ts';
+import { lockOfAddress } from '../service-manager/status/names.ts';
 import { formatSpread } from './format.ts';
 import { type Spread, spread } from './results.ts';
 import { VipObserver } from './vip-observer.ts';
@@ -200,7 +201,7 @@ async function measure(): Promise<Row[]> {
     for (let round = 0; round < Number(rounds); round++) {
       await until(
         'two nodes stand by',
-        async () => client === null || (await client.locks.find(`vip-${VIP}`))?.waiters.length === 2,
+        async () => client === null || (await client.locks.find(lockOfAddress(VIP)))?.waiters.length === 2,
       );
       await until('one node serves', () => observer.holders().join() === observer.responder);
       const holder = hosts.find(({ name }) => name === observer.responder) as Host;

@@ -2,7 +2,8 @@
 
 import { BrambleError, type Client, type Clock, type LockInfo } from 'bramble';
 import { paced } from '../../http/paced.ts';
-import { ADDRESS_LOCK, lockOf, type NodeFacts } from '../../service-manager/status/facts.ts';
+import type { NodeFacts } from '../../service-manager/status/facts.ts';
+import { lockOf, serviceOfLock } from '../../service-manager/status/names.ts';
 import { lockFacts } from '../../service-manager/status/read.ts';
 import { FRESH_MS } from '../cluster/view.ts';
 import type { Watch } from '../cluster/watch.ts';
@@ -96,7 +97,7 @@ export class Inventory {
     if (all === null || all instanceof BrambleError) return { clusterId, nodes, locks: null };
     const wanted = new Set([...names, ...nodes.flatMap(({ units }) => units.map(lockOf))]);
     const locks = all
-      .filter(({ lock }) => wanted.has(lock) || ADDRESS_LOCK.test(lock))
+      .filter(({ lock }) => wanted.has(lock) || serviceOfLock(lock).kind === 'address')
       .map(lockFacts)
       .map((lock) => ({ ...lock, age: lock.holder && server.tokenAges.of(lock.holder.token, clock.now()) }));
     return { clusterId, nodes, locks };

@@ -8,6 +8,7 @@ import type { Command, Context, Flag } from '../../host/parsing/command.ts';
 import { CLIENT_FLAGS } from '../../host/parsing/flags.ts';
 import { fromFolder } from '../../host/parsing/paths.ts';
 import { EXIT } from '../../host/process/exit.ts';
+import { lockOfAddress } from '../../service-manager/status/names.ts';
 
 const NAME_HELP = 'NAME is that of the election, or the virtual address.';
 
@@ -31,7 +32,7 @@ const PLACE_FLAGS: readonly Flag[] = [
 
 function readName({ positionals }: Context, at = 0): string {
   const name = (positionals[at] as string).trim();
-  return lockName(isIPv4(name) ? `vip-${name}` : name, `Cannot use the name ${JSON.stringify(name)}`);
+  return lockName(isIPv4(name) ? lockOfAddress(name) : name, `Cannot use the name ${JSON.stringify(name)}`);
 }
 
 export const FOLDER_INIT: Command = {

@@ -5,6 +5,7 @@ import { CLIENT_COMMAND, CONNECTION_EXITS, withClient } from '../../host/connect
 import { confirm, notice } from '../../host/io/report.ts';
 import type { Command } from '../../host/parsing/command.ts';
 import { EXIT } from '../../host/process/exit.ts';
+import { lockOfAddress } from '../../service-manager/status/names.ts';
 
 export const MOVE: Command = {
   ...CLIENT_COMMAND,
@@ -21,7 +22,7 @@ export const MOVE: Command = {
   examples: ['bramble move 192.168.1.53', 'bramble move notes pi2'],
   async run(context) {
     const [label = '', to = null] = context.positionals.map((word) => word.trim());
-    const name = isIPv4(label) ? `vip-${label}` : label;
+    const name = isIPv4(label) ? lockOfAddress(label) : label;
     const [{ Move }, { readNodes }] = await Promise.all([
       import('../../service-manager/life-cycle/move.ts'),
       import('../../service-manager/status/summary.ts'),

@@ -5,18 +5,8 @@ import type { Command } from './command.ts';
 /** Each group's title, and the first words of its commands. */
 const GROUPS: Readonly<Record<string, readonly string[]>> = {
   'Set-up': ['init', 'invite', 'join', 'inventory'],
-  'Locks and jobs': [
-    'lock',
-    'elect',
-    'once',
-    'lease',
-    'service',
-    'vip',
-    'failover',
-    'move',
-    'folder',
-    'check-health',
-  ],
+  Services: ['vip', 'failover', 'move', 'folder', 'check-health'],
+  'Locks and jobs': ['lock', 'elect', 'once', 'lease', 'service'],
   Logs: ['append', 'read', 'tail', 'consume', 'work', 'log'],
   Keys: ['kv', 'write'],
   Cluster: [

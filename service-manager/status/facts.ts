@@ -55,7 +55,7 @@ export interface LockFacts {
 export interface JobFacts {
   readonly name: string;
   readonly node: string;
-  readonly status: string;
+  readonly status: 'running' | 'succeeded' | 'failed' | 'lost';
   readonly exitCode: number | null;
   readonly startedMsAgo: number;
   readonly succeededMsAgo: number | null;
@@ -110,15 +110,18 @@ export interface LifeCycleFacts {
   readonly newerFiles: readonly NewerFilesFacts[];
 }
 
+/** Whether the position of a consumer or a queue is still in its log. */
+type PositionState = 'ok' | 'trimmed' | 'log-replaced' | 'log-deleted';
+
 export interface QueueFacts {
   readonly log: string;
   readonly name: string;
-  readonly state: string;
+  readonly state: PositionState;
   readonly waiting: number;
   readonly running: number;
   readonly parked: number;
   /** A gateway of release 0.12.0 omits these two. */
-  readonly problem?: string | null | undefined;
+  readonly problem?: 'too-many-delayed' | 'stalled' | null | undefined;
   readonly suspects?: number | undefined;
   readonly workers: readonly {
     /** It may end with `@` and the name of the worker's machine. */
@@ -142,7 +145,7 @@ export interface RecipeFacts {
     readonly name: string;
     readonly lock: string;
     readonly lag: number;
-    readonly state: string;
+    readonly state: PositionState;
   }[];
   /** Absent from the response of an earlier release’s gateway. */
   readonly folders?: readonly FolderFacts[];
@@ -150,11 +153,6 @@ export interface RecipeFacts {
   readonly queues?: readonly QueueFacts[];
   readonly lifeCycles?: readonly LifeCycleFacts[];
 }
-
-export const ADDRESS_LOCK = /^vip-(\d+\.\d+\.\d+\.\d+)$/;
-
-export const lockOf = ({ kind, name }: Pick<Unit, 'kind' | 'name'>): string =>
-  kind === 'address' ? `vip-${name}` : name;
 
 /** The locks that show who runs these recipes. */
 export const locksOf = ({ elections, consumers, lifeCycles = [] }: RecipeFacts): string[] => [

@@ -2,7 +2,7 @@
 
 import type { CandidateFacts, FailureFacts, LifeCycleFacts, LockFacts } from './facts.ts';
 import { remedyForFailingService, remedyForNewerFiles } from './remedies.ts';
-import type { ServiceRow } from './row.ts';
+import { type ServiceRow, TRANSITIONS } from './row.ts';
 
 /** A service counts as failing after this many failed starts, and a single node after the smaller number. */
 const FAILED_STARTS_MIN = 3;
@@ -94,5 +94,5 @@ export function withLifeCycle(
   }
   if (row.level !== 'ok') return known;
   if (problems.length > 0) return { ...known, level: 'warning', state: 'degraded' };
-  return isChanging ? { ...known, state: holder.state } : known;
+  return { ...known, state: TRANSITIONS.find((state) => state === holder?.state) ?? row.state };
 }

@@ -37,7 +37,7 @@ function jobFacts(job: JobInfo, nowMs: number): JobFacts {
   return {
     name,
     node: shorten(lastRun.node),
-    status: shorten(lastRun.status),
+    status: shorten(lastRun.status) as JobFacts['status'],
     exitCode: lastRun.exitCode,
     startedMsAgo: nowMs - lastRun.startedAt,
     succeededMsAgo: lastSuccessAt === null ? null : nowMs - lastSuccessAt,

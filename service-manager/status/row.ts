@@ -3,12 +3,32 @@
 export const LEVELS = ['failure', 'warning', 'ok'] as const;
 export const KINDS = ['address', 'election', 'service', 'job', 'consumer', 'queue'] as const;
 
+/** The states of a holder that pass by themselves. */
+export const TRANSITIONS = ['starting', 'stopping', 'saving'] as const;
+
+type HolderState = 'no holder' | 'no leader' | 'no standby' | 'degraded' | 'stopped';
+type AddressState = 'last resort' | 'pinned' | 'conflict';
+type LifeCycleState = 'failing' | 'waiting' | 'not saved' | 'newer files' | (typeof TRANSITIONS)[number];
+type JobState = 'failed' | 'lost' | 'overdue';
+type ReaderState = 'idle' | 'not running' | 'trimmed' | 'log replaced' | 'log deleted';
+type QueueState = 'no workers' | 'parked jobs' | 'stalled' | 'too many delayed';
+
+/** Scripts, playbooks and alert rules compare these words. */
+export type RowState =
+  | 'ok'
+  | 'unknown'
+  | HolderState
+  | AddressState
+  | LifeCycleState
+  | JobState
+  | ReaderState
+  | QueueState;
+
 export interface ServiceRow {
   readonly kind: (typeof KINDS)[number];
   readonly name: string;
   readonly level: (typeof LEVELS)[number];
-  /** A word or two, such as `no standby`. */
-  readonly state: string;
+  readonly state: RowState;
   /** The holder, the leader, the instances, the workers, or the node of the last run. */
   readonly on: readonly string[];
   readonly standbys: readonly string[];

@@ -3,20 +3,19 @@
  * No IO, so that it also runs in a browser.
  */
 
-import {
-  ADDRESS_LOCK,
-  type Advice,
-  type FolderFacts,
-  type JobFacts,
-  type LockFacts,
-  lockOf,
-  type NodeFacts,
-  type Party,
-  type QueueFacts,
-  type RecipeFacts,
-  type Unit,
+import type {
+  Advice,
+  FolderFacts,
+  JobFacts,
+  LockFacts,
+  NodeFacts,
+  Party,
+  QueueFacts,
+  RecipeFacts,
+  Unit,
 } from './facts.ts';
 import { holderOf, isInUse, withLifeCycle } from './life-cycle-row.ts';
+import { lockOf, lockOfAddress, type ServiceId, serviceOfLock } from './names.ts';
 import {
   adviseOnConflict,
   adviseOnNamesake,
@@ -30,7 +29,7 @@ import {
   remedyForUnhealthyNode,
   remedyForVacancy,
 } from './remedies.ts';
-import { KINDS, LEVELS, type ServiceRow } from './row.ts';
+import { KINDS, LEVELS, type RowState, type ServiceRow } from './row.ts';
 
 export type { ServiceRow };
 
@@ -51,10 +50,13 @@ export interface Facts {
 
 type Verdict = Pick<ServiceRow, 'level' | 'state'>;
 
-const ok = (state: string): Verdict => ({ level: 'ok', state });
-const warning = (state: string): Verdict => ({ level: 'warning', state });
-const failure = (state: string): Verdict => ({ level: 'failure', state });
+const ok = (state: RowState): Verdict => ({ level: 'ok', state });
+const warning = (state: RowState): Verdict => ({ level: 'warning', state });
+const failure = (state: RowState): Verdict => ({ level: 'failure', state });
 const BLANK = { on: [], standbys: [], details: [], problems: [] } as const;
+
+type Spaced<Code> = Code extends `${infer First}-${infer Rest}` ? `${First} ${Spaced<Rest>}` : Code;
+const spaced = <Code extends string>(code: Code) => code.replaceAll('-', ' ') as Spaced<Code>;
 
 export function listed(items: readonly string[]): string {
   const more = items.length > LISTED_MAX ? ` and ${items.length - LISTED_MAX} more` : '';
@@ -97,7 +99,7 @@ function unitProblem({ id, isDown }: NodeFacts, { state, reason }: Unit): string
 /** A virtual address or an election: one holder, and standbys that wait for its lock. */
 function contestRow(
   facts: Facts,
-  { kind, name, value }: Pick<Unit, 'kind' | 'name'> & { readonly value?: string | null },
+  { kind, name, value }: ServiceId & { readonly value?: string | null },
   lock: LockFacts | undefined,
 ): ServiceRow {
   const { nodes, locks, formatSpan } = facts;
@@ -153,7 +155,7 @@ function addressRow(facts: Facts, row: ServiceRow): ServiceRow {
     remedy,
   });
   const pinned = units.find(({ isPermanent, hasAddress }) => isPermanent && hasAddress);
-  const election = recipes?.elections.find((each) => each.name === lockOf({ kind: 'address', name }));
+  const election = recipes?.elections.find((each) => each.name === lockOfAddress(name));
   const mac = units.find(({ conflict }) => conflict !== undefined)?.conflict ?? election?.conflict;
   if (pinned !== undefined) {
     // The units exit and restart meanwhile, each with the lock for a moment.
@@ -183,8 +185,7 @@ function addressRow(facts: Facts, row: ServiceRow): ServiceRow {
   if (state === 'no standby' && units.length === 1 && nodes.length > 1 && !nodes.some(({ isDown }) => isDown))
     return { ...row, remedy: remedyForLoneHolder(name, units[0]?.id ?? '') };
   if (state !== 'no holder') return row;
-  const { client, address } =
-    locks?.find((lock) => lock.name === lockOf({ kind: 'address', name }))?.holder ?? {};
+  const { client, address } = locks?.find((lock) => lock.name === lockOfAddress(name))?.holder ?? {};
   const namesake = nodes.find(({ id }) => id === client);
   if (namesake && address && !nodes.some((node) => hostOf(node.address) === hostOf(address)))
     return advised(row, adviseOnNamesake(name, namesake.id, hostOf(address)));
@@ -206,11 +207,7 @@ function withFolder({ formatSpan }: Facts, row: ServiceRow, folder: FolderFacts 
 }
 
 /** A service that has left files behind, but has no holder and no known unit. */
-function stoppedRow(lock: string): ServiceRow {
-  const [, address] = ADDRESS_LOCK.exec(lock) ?? [];
-  const kind = address === undefined ? 'election' : 'address';
-  return { ...BLANK, kind, name: address ?? lock, ...ok('stopped') };
-}
+const stoppedRow = (lock: string): ServiceRow => ({ ...BLANK, ...serviceOfLock(lock), ...ok('stopped') });
 
 function describeOverdue({ formatSpan }: Facts, { status, dueMsAgo }: JobFacts): string {
   if (dueMsAgo < 0) return 'its record is dated in the future, so a clock is wrong';
@@ -242,7 +239,7 @@ function consumerRow(
 ): ServiceRow {
   const on = lock?.holder ? [placeOf(lock.holder, nodes)] : [];
   const verdict = (): Verdict => {
-    if (state !== 'ok') return failure(state.replace('-', ' '));
+    if (state !== 'ok') return failure(spaced(state));
     if (locks === null) return warning('unknown');
     if (on.length > 0) return ok('ok');
     return lag > 0 ? warning('not running') : ok('idle');
@@ -263,9 +260,9 @@ function queueRow({ nodes }: Facts, queue: QueueFacts): ServiceRow {
     ),
   );
   const verdict = (): Verdict => {
-    if (state !== 'ok') return failure(state.replace('-', ' '));
+    if (state !== 'ok') return failure(spaced(state));
     if (waiting > 0 && workers.length === 0) return warning('no workers');
-    if (problem) return warning(problem.replaceAll('-', ' '));
+    if (problem) return warning(spaced(problem));
     if (parked > 0) return warning('parked jobs');
     return ok(waiting + running > 0 ? 'ok' : 'idle');
   };
@@ -298,10 +295,10 @@ export function serviceRows(facts: Facts): ServiceRow[] {
     if (isInUse(lifeCycle)) contests.set(name, { kind: 'election', name });
   for (const unit of facts.nodes.flatMap(({ units }) => units)) contests.set(lockOf(unit), unit);
   for (const election of elections) contests.set(election.name, { kind: 'election', ...election });
-  const formerLocks = (facts.formerAddresses ?? []).map((name) => lockOf({ kind: 'address', name }));
+  const formerLocks = (facts.formerAddresses ?? []).map(lockOfAddress);
   for (const lock of [...locks.keys(), ...contests.keys(), ...formerLocks]) {
-    const [, name] = ADDRESS_LOCK.exec(lock) ?? [];
-    if (name !== undefined) contests.set(lock, { kind: 'address', name });
+    const service = serviceOfLock(lock);
+    if (service.kind === 'address') contests.set(lock, service);
   }
   const folders = new Map(facts.recipes?.folders?.map((folder) => [folder.name, folder]));
   const services = new Map<string, string[]>();
@@ -315,7 +312,7 @@ export function serviceRows(facts: Facts): ServiceRow[] {
       .map((row) => (row.kind === 'address' ? addressRow(facts, row) : row))
       .concat([...stopped].filter((lock) => !contests.has(lock)).map(stoppedRow))
       .map((row) => {
-        const lock = lockOf(row as Pick<Unit, 'kind' | 'name'>);
+        const lock = lockOf(row as ServiceId);
         const nameOf = (node: string): string => nodeOf({ client: node }, facts.nodes)?.id ?? node;
         return withLifeCycle(
           withFolder(facts, row, folders.get(lock)),

@@ -7,6 +7,7 @@ import { existsSync, globSync, readdirSync, readFileSync, rmdirSync, rmSync } fr
 import { basename, dirname } from 'node:path';
 import { writeFile } from '../../host/installation/files.ts';
 import { runTool } from '../../host/process/system-tool.ts';
+import { serviceOfLock } from '../status/names.ts';
 import { turnBackOn, turnOff, UNITS } from './boot-setting.ts';
 import { leaseConditions, requiresLease } from './lease.ts';
 import { readUnitState, systemctl, UnitError, type UnitState, unitList } from './unit-state.ts';
@@ -22,8 +23,10 @@ export interface Guard {
 
 const pathOf = (id: string): string => `${UNITS}/${id}.d/${FILE}`;
 
-export const disableCommand = (lock: string): string =>
-  `sudo bramble ${/^vip-[\d.]+$/.test(lock) ? lock.replace('-', ' disable ') : `failover disable ${lock}`}`;
+export function disableCommand(lock: string): string {
+  const { kind, name } = serviceOfLock(lock);
+  return `sudo bramble ${kind === 'address' ? 'vip' : 'failover'} disable ${name}`;
+}
 
 export const describeGuard = ({ id, lock }: Guard): string =>
   `${id} now starts only while this node holds the lock. To undo that, run: ${disableCommand(lock)}`;

@@ -9,9 +9,11 @@ import {
   parseEnvironmentFile,
   splitCommandLine,
 } from '../../host/installation/environment-file.ts';
+import { flagsOf, readArguments } from '../../host/installation/exec-start.ts';
 import { formatDuration, parseDuration } from '../../host/parsing/durations.ts';
 import { shellWord } from '../../host/parsing/paths.ts';
 import type { FolderOptions } from '../folder/folder-flags.ts';
+import { lockOfAddress } from '../status/names.ts';
 
 const SERVICE_SETTINGS = [
   ...['check', 'check-interval', 'check-timeout', 'check-failures', 'prefer', 'prefer-after'],
@@ -48,7 +50,8 @@ export interface Description extends UnitId {
 }
 
 export const unitName = ({ template, name }: UnitId): string => `bramble-${template}@${name}.service`;
-export const lockOfUnit = ({ template, name }: UnitId): string => (template === 'vip' ? `vip-${name}` : name);
+export const lockOfUnit = ({ template, name }: UnitId): string =>
+  template === 'vip' ? lockOfAddress(name) : name;
 
 /** A variable that a template passes on the command line has that template's prefix. */
 export function variableOf(template: Template, setting: Setting): string {
@@ -81,28 +84,6 @@ export function collectSettings(
   );
 }
 
-/** The words of the last ExecStart line, as systemd expands them. Empty if the template's own line applies. */
-function readArguments(
-  name: string,
-  dropIns: readonly string[],
-  variables: Readonly<Record<string, string>>,
-): string[] {
-  const text = dropIns
-    .join('\n')
-    .replace(/^\s*[#;].*\n?/gm, '')
-    .replace(/\\\r?\n/g, ' ');
-  const line = [...text.matchAll(/^[ \t]*ExecStart[ \t]*=(.*)/gm)].at(-1)?.[1] ?? '';
-  const escapes: Readonly<Record<string, string>> = { '%%': '%', $$: '$', '%i': name, '%S': '/var/lib' };
-  return splitCommandLine(line).flatMap((word) =>
-    /^\$\w+$/.test(word)
-      ? splitCommandLine(variables[word.slice(1)] ?? '')
-      : word.replace(
-          /%[%iS]|\$\$|\$\{(\w+)\}/g,
-          (all, variable) => escapes[all] ?? variables[variable] ?? '',
-        ),
-  );
-}
-
 export const hasCommandLine = ({ name }: UnitId, dropIns: readonly string[]): boolean =>
   readArguments(name, dropIns, {}).length > 0;
 
@@ -119,7 +100,7 @@ export function parseDescription(
   );
   const words = readArguments(name, dropIns, variables);
   const end = words.includes('--') ? words.indexOf('--') : words.length;
-  const flags = words.slice(0, end).flatMap((word) => /^(--[a-z-]+)=(.*)/s.exec(word)?.slice(1) ?? word);
+  const flags = flagsOf(words);
   const values = (flag: string): string[] => flags.filter((_, at) => flags[at - 1] === `--${flag}`);
   const settings = collectSettings(template, (setting) => {
     const saved = variables[variableOf(template, setting)];

@@ -6,6 +6,7 @@ import { type Entry, replaceAssignments } from '../../host/installation/environm
 import { thisNode } from '../../host/installation/node-config.ts';
 import { badConfiguration } from '../../host/process/exit.ts';
 import type { Place } from '../folder/local-folder.ts';
+import { serviceOfLock } from '../status/names.ts';
 import {
   type Description,
   formatVariables,
@@ -71,9 +72,8 @@ export const findUnitFolder = (lock: string): Place | null => findFolderUnit(loc
 
 /** The description is empty if this node has no unit for the lock. */
 export function findFolderUnit(lock: string): Description {
-  const address = lock.startsWith('vip-')
-    ? readDescription({ template: 'vip', name: lock.slice('vip-'.length) })
-    : null;
+  const { kind, name } = serviceOfLock(lock);
+  const address = kind === 'address' ? readDescription({ template: 'vip', name }) : null;
   return address?.folder ? address : readDescription({ template: 'failover', name: lock });
 }
 

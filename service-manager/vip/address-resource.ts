@@ -18,6 +18,7 @@ import { writeUnitFile } from '../health/health-file.ts';
 import type { State, Stop } from '../life-cycle/machine.ts';
 import { unlessAborted } from '../life-cycle/pause.ts';
 import type { Impediment, Resource, Term } from '../life-cycle/resource.ts';
+import { lockOfAddress } from '../status/names.ts';
 import { adviseOnConflict } from '../status/remedies.ts';
 import { watchForConflict } from './conflict.ts';
 import { keepAddress } from './lifetime.ts';
@@ -79,7 +80,7 @@ export class AddressResource implements Resource {
     this.#device = chosen;
     this.#observing.abort();
     this.#observing = new AbortController();
-    void this.#vacancy.observeHolders(this.#onDevice(), `vip-${address}`, this.#observing.signal);
+    void this.#vacancy.observeHolders(this.#onDevice(), lockOfAddress(address), this.#observing.signal);
     return null;
   }
 

@@ -12,6 +12,7 @@ import { badConfiguration, CommandError, EXIT } from '../../host/process/exit.ts
 import { tryTool } from '../../host/process/system-tool.ts';
 import { hasUnitSettled } from '../health/health-file.ts';
 import { readUnit } from '../job/unit-flag.ts';
+import { lockOfAddress } from '../status/names.ts';
 import { SETTINGS } from '../units/description.ts';
 import { setDropIn } from '../units/drop-in.ts';
 import {
@@ -79,7 +80,7 @@ export async function enableVip(context: Context, options: VipOptions): Promise<
     settledMessage: SETTLED_IN_0_11,
     waitMs: START_MS_MAX,
   });
-  notes.push(...(await releaseUnits(context, `vip-${address}`)));
+  notes.push(...(await releaseUnits(context, lockOfAddress(address))));
   const text = [`Enabled ${unit}, with its settings in ${file}.`, ...notes, ...messages].join('\n');
   await print(context, { address, unit, file, messages }, text);
   const warnings = [

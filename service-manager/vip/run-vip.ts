@@ -14,6 +14,7 @@ import { describeCheck } from '../health/check-flags.ts';
 import type { Role } from '../life-cycle/assemble.ts';
 import type { Candidate } from '../life-cycle/candidate.ts';
 import { Service } from '../service/service.ts';
+import { lockOfAddress } from '../status/names.ts';
 import { type Supervisor, supervise } from '../supervisor/supervisor.ts';
 import { AddressResource } from './address-resource.ts';
 import { checkRequirements, listLinks, requireInterface } from './network.ts';
@@ -25,7 +26,7 @@ export async function runVip(context: Context, options: VipOptions): Promise<num
   await checkRequirements();
   requireInterface(await listLinks(), options.address, options.device);
   notice(context, describeCheck(options.check));
-  const service = await Service.open(context, `vip-${options.address}`, options);
+  const service = await Service.open(context, lockOfAddress(options.address), options);
   const name = service.node;
   const createCandidate = (client: Client, supervisor: Supervisor | null): Candidate => {
     const address = new AddressResource(context, client, options, name);
@@ -33,7 +34,7 @@ export async function runVip(context: Context, options: VipOptions): Promise<num
     return service.createCandidate(client, supervisor, role, () => address.variables);
   };
   if (runsJob(context))
-    return supervise(context, { name, lock: `vip-${options.address}` }, async (client, supervisor) =>
+    return supervise(context, { name, lock: lockOfAddress(options.address) }, async (client, supervisor) =>
       service.exitCode(await createCandidate(client, supervisor).run(), supervisor),
     );
   context.outliveStdout();
@@ -67,7 +68,7 @@ function roleOf(context: Context, client: Client, options: VipOptions, address: 
     isFatal: () => false,
     onLastResort: () => address.reportLastResort(),
     request({ signal, onQueued }) {
-      const acquire = () => client.lock(`vip-${options.address}`, { ttlMs, signal, onQueued });
+      const acquire = () => client.lock(lockOfAddress(options.address), { ttlMs, signal, onQueued });
       const outage = { signal, onOutage: outageReporter(context) };
       return retry(
         () => outlastOutage(client.clock, acquire, outage),

@@ -189,7 +189,7 @@ const job = (name: string, more: Partial<JobFacts> = {}): JobFacts => ({
 });
 
 test('serviceRows: puts failures first, then warnings, and lists an address once', (t) => {
-  const consumer = { log: 'l', lag: 3, state: 'ok' };
+  const consumer = { log: 'l', lag: 3, state: 'ok' as const };
   const recipes: RecipeFacts = {
     elections: [
       { name: 'e', value: 'v' },
@@ -221,7 +221,7 @@ test('serviceRows: a queue shows its jobs and where they run, and warns of parke
     const queue = {
       log: 'l',
       name: 'q',
-      state: 'ok',
+      state: 'ok' as const,
       waiting: 0,
       running: 0,
       parked: 0,
