@@ -3,17 +3,16 @@
 // example.com by themselves. test/service-manager/vip/vip.system.ts covers a dead upstream and an outage.
 // Each test continues with the nodes of the one before, and the address is sampled throughout.
 
-import { execFileSync } from 'node:child_process';
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import test, { type ExecutionContext } from 'ava';
 import { VipObserver } from '../../bench/vip-observer.ts';
 import { ROOT } from '../../deploy/build/places.ts';
 import { readText } from '../../docs/tools/files.ts';
-import { packageFor } from '../support/build.ts';
 import { documentedVacancyMs } from '../support/lan.ts';
-import { Bed, type TestNode } from '../support/nodes/bed.ts';
-import { Deployment } from '../support/nodes/deployment.ts';
+import type { Bed, TestNode } from '../support/nodes/bed.ts';
+import { deployedCluster } from '../support/nodes/deployed-cluster.ts';
+import type { Deployment } from '../support/nodes/deployment.ts';
 import { offerPackages } from '../support/nodes/repository.ts';
 import { eventually, Scope } from '../support/processes.ts';
 
@@ -43,7 +42,7 @@ let file: string;
 
 /** The first block of a recipe that contains `text`, with the nodes' subnet for the manual's. */
 function block(page: string, text: string): string {
-  const source = readFileSync(join(ROOT, 'docs/recipes', `${page}.md`), 'utf8');
+  const source = readFileSync(join(ROOT, 'docs/recipes', page), 'utf8');
   const found = [...source.matchAll(/^```sh\n(.*?)^```/gms)].find(([, code]) => code!.includes(text))![1]!;
   return `set -e\n${found.replaceAll('192.168.1.', vip.replace(/\d+$/, ''))}`;
 }
@@ -85,28 +84,22 @@ function step(title: string, run: (t: ExecutionContext) => Promise<void>): void 
 
 test.before(async (t) => {
   t.timeout(TIMEOUT_MS);
-  bed = await Bed.open(suite);
-  [pi1, pi2, pi3] = [bed.node(1), bed.node(2), bed.node(3)];
+  const cluster = await deployedCluster(suite);
+  ({ bed, deployment } = cluster);
+  [pi1, pi2, pi3] = cluster.nodes;
   vip = bed.node(43).address;
   [unit, file] = [`bramble-vip@${vip}`, `/etc/bramble/vip/${vip}.env`];
-  deployment = new Deployment(suite, bed);
-  const deb = await packageFor(deployment.packages);
   const networks = new Map<string, number>();
   const prepare = async (node: TestNode): Promise<void> => {
-    await bed.start(node);
     await offerPackages(bed, node, PACKAGES);
-    execFileSync('scp', ['-q', ...bed.sshOptions, deb, `pi@${node.address}:`]);
     await bed.on(
       node,
-      `set -e; dpkg --install ~pi/bramble_*.deb; ip route delete default
+      `set -e; ip route delete default
       echo 'APT::Get::Assume-Yes "true";' >/etc/apt/apt.conf.d/yes`,
     );
     networks.set(node.name, await bed.enterNetwork(node));
   };
   await Promise.all([pi1, pi2, pi3].map(prepare));
-  await bed.on(pi1, 'bramble init');
-  const invitation = (await bed.on(pi1, 'bramble invite')).trim();
-  for (const node of [pi2, pi3]) await bed.on(node, `echo '${invitation}' | bramble join`);
   await bed.on(pi3, 'apt-get install bind9-host curl');
   observer = new VipObserver(vip, networks, { sendsQueries: false });
   suite.teardown(() => observer.stop());
@@ -123,24 +116,24 @@ step('the recipe replaces keepalived, and serves the shared list with dnsmasq', 
     ),
     bed.on(pi2, 'apt-get install avahi-daemon avahi-utils'),
   ]);
-  await onBoth(tutorialResolver() + block('dns-filter', 'apply-dns-list'));
+  await onBoth(tutorialResolver() + block('dns-filter.md', 'apply-dns-list'));
   await onBoth(
     'echo address=/example.com/192.0.2.7 >/etc/dnsmasq.d/internet.conf; systemctl restart dnsmasq',
   );
   await heldBy('pi1');
-  const { code, stdout, stderr } = await bed.ssh(pi1, block('dns-filter', 'vip enable'));
+  const { code, stdout, stderr } = await bed.ssh(pi1, block('dns-filter.md', 'vip enable'));
   t.log(stdout, stderr);
   t.is(code, 1);
   t.regex(stdout + stderr, /own address on eth0.*Installing iputils-arping.*stays enabled, and retries/s);
   await bed.on(pi1, 'systemctl disable --now keepalived');
   await whileQualified(t, () => prints(pi1, journal(unit), /^Holding/m));
-  const output = await bed.on(pi2, block('dns-filter', 'vip enable'));
+  const output = await bed.on(pi2, block('dns-filter.md', 'vip enable'));
   t.log(output);
   t.regex(output, /\.env\.\nHealth check: host .*\nPreferred node: pi1 \(this is pi2\)\nStanding by/m);
-  await bed.on(pi3, block('dns-filter', 'kv put'));
+  await bed.on(pi3, block('dns-filter.md', 'kv put'));
   await resolves();
   await prints(pi3, `host www.ads.example.com ${vip}`, /NXDOMAIN/);
-  await bed.on(pi3, block('virtual-ip', 'localhost. 192.168.1.53'));
+  await bed.on(pi3, block('virtual-ip.md', 'localhost. 192.168.1.53'));
   t.is(await bed.on(pi1, `systemctl show --value --property=Slice ${unit}`), 'system.slice\n');
 });
 
@@ -232,7 +225,7 @@ step('the recipe works with unbound, and a last resort shows in the metrics', as
     }, `the agent reports ${value}`);
   const internet = `mkdir -p /etc/unbound/unbound.conf.d
     printf 'server:\\n local-zone: example.com static\\n' >/etc/unbound/unbound.conf.d/internet.conf\n`;
-  const unbound = internet + block('dns-filter', 'install unbound');
+  const unbound = internet + block('dns-filter.md', 'install unbound');
   await whileQualified(t, async () => {
     for (const node of [pi2, pi1]) {
       await bed.on(node, 'systemctl disable --now dns-list dnsmasq');
@@ -276,11 +269,11 @@ step('the start and doctor report a check that systemd or a typo has dropped', a
     t.regex((await bed.ssh(pi1, 'bramble doctor')).stdout, cause);
   }
   t.regex(await bed.on(pi1, `systemctl restart ${unit}; bramble vip enable ${vip}`), /^No health check/m);
-  await bed.on(pi1, `systemctl stop ${unit}\n${block('virtual-ip', 'sudo mkdir')}`);
+  await bed.on(pi1, `systemctl stop ${unit}\n${block('virtual-ip.md', 'sudo mkdir')}`);
   await heldBy('pi1');
   const run = `systemctl show --value --property=InvocationID ${unit}`;
   const before = await bed.on(pi1, run);
-  t.regex(await bed.on(pi1, block('virtual-ip', 'vip enable 192.168.1.53')), /^Holding/m);
+  t.regex(await bed.on(pi1, block('virtual-ip.md', 'vip enable 192.168.1.53')), /^Holding/m);
   t.is(await bed.on(pi1, run), before, 'the command saves the same file as the manual way');
 });
 
@@ -328,7 +321,7 @@ step('systemctl works as a check in both units, which keep their sandbox and the
 
 step('the unit runs a command beside its address, with its arguments intact', async (t) => {
   const address = bed.node(70).address;
-  await onBoth(block('virtual-ip', 'http.server'));
+  await onBoth(block('virtual-ip.md', 'http.server'));
   for (const node of [pi1, pi2]) {
     await prints(pi3, `curl -s --max-time 2 http://${address}:8080/`, /Directory listing/);
     t.is(

@@ -56,7 +56,9 @@ const EVENTS: Record<string, (node: TestNode) => Promise<() => Promise<unknown>>
 
 useCluster(PACKAGES, async (node) => {
   await installDatabases(node);
-  if (node === nodes[0]) await install(node, released!);
+  if (node !== nodes[0]) return;
+  await install(node, released!);
+  await bed.on(node, 'systemctl restart bramble bramble-agent bramble-gateway');
 });
 
 step('today’s build stands by for a holder with 0.12.0', async (t) => {

@@ -1,29 +1,17 @@
 // On a node with a real systemd, the sandboxed agent, `status` and `doctor` tell a holder from an unhealthy, a failed and
 // a stopped unit.
 
-import { execFileSync } from 'node:child_process';
-import { globSync } from 'node:fs';
-import { basename, join } from 'node:path';
 import test from 'ava';
-import { ROOT } from '../../deploy/build/places.ts';
-import { packageFor } from '../support/build.ts';
-import { Bed } from '../support/nodes/bed.ts';
-import { cachedImage, nodeImage } from '../support/nodes/image.ts';
-import { eventually, Scope, temporaryFolder } from '../support/processes.ts';
+import { deployedCluster } from '../support/nodes/deployed-cluster.ts';
+import { offerPackages } from '../support/nodes/repository.ts';
+import { eventually } from '../support/processes.ts';
 
 test('the metrics, status and doctor follow the state of an address’s unit', async (t) => {
-  t.timeout(10 * 60_000);
-  const scope = new Scope();
-  t.teardown(scope.close);
-  const bed = await Bed.open(scope);
+  t.timeout(20 * 60_000);
+  const { bed } = await deployedCluster(t);
   const [node, { address }] = [bed.node(1), bed.node(43)];
-  const image = await nodeImage();
-  const script = join(ROOT, 'test/support/nodes/packages.sh');
-  const tools = await cachedImage(`${basename(image)}+iputils-arping`, script, image, 'iputils-arping');
-  const packages = [await packageFor(temporaryFolder(scope)), ...globSync(`${tools}/*.deb`)];
-  await bed.start(node);
-  execFileSync('scp', ['-q', ...bed.sshOptions, ...packages, `pi@${node.address}:`]);
-  await bed.on(node, 'dpkg --install ~pi/*.deb && bramble init');
+  await offerPackages(bed, node, ['iputils-arping']);
+  await bed.on(node, 'apt-get install --yes iputils-arping');
   const unit = `bramble-vip@${address}`;
   const read = async (path: string): Promise<string> =>
     (await fetch(`http://${node.address}:7710${path}`)).text();

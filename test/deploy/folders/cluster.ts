@@ -5,10 +5,10 @@ import { existsSync, writeFileSync } from 'node:fs';
 import { basename } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import test, { type ExecutionContext } from 'ava';
-import { packageFor } from '../../support/build.ts';
-import { Bed, type TestNode } from '../../support/nodes/bed.ts';
+import type { Bed, TestNode } from '../../support/nodes/bed.ts';
+import { deployedCluster } from '../../support/nodes/deployed-cluster.ts';
 import { offerPackages } from '../../support/nodes/repository.ts';
-import { eventually, Scope, temporaryFolder } from '../../support/processes.ts';
+import { eventually, Scope } from '../../support/processes.ts';
 import { Census } from './census.ts';
 import type { Service } from './services.ts';
 
@@ -114,23 +114,15 @@ export async function install(node: TestNode, deb: string): Promise<void> {
 type SetUp = (node: TestNode) => Promise<unknown>;
 
 async function startCluster(packages: readonly string[], setUp: SetUp): Promise<void> {
-  bed = await Bed.open(suite);
-  nodes = [1, 2, 3].map((index) => bed.node(index));
-  const deb = await packageFor(temporaryFolder(suite));
+  const cluster = await deployedCluster(suite);
+  bed = cluster.bed;
+  nodes = [...cluster.nodes];
   const prepare = async (node: TestNode): Promise<void> => {
-    await bed.start(node);
     await offerPackages(bed, node, packages);
-    await install(node, deb);
     await bed.on(node, `echo 'APT::Get::Assume-Yes "true";' >/etc/apt/apt.conf.d/yes`);
     await setUp(node);
   };
   await Promise.all(nodes.map(prepare));
-  await bed.on(nodes[0]!, 'bramble init');
-  const invitation = (await bed.on(nodes[0]!, 'bramble invite')).trim();
-  for (const node of nodes.slice(1)) await bed.on(node, `echo '${invitation}' | bramble join`);
-  // Each node restarts its services when it learns of the third member, which would move them during a test.
-  const isInformed = `grep -qF ${nodes[2]!.address} /etc/bramble/client.json && systemctl is-active bramble-members | grep -x inactive`;
-  for (const node of nodes) await until(`${node.name} knows all members`, () => bed.on(node, isInformed));
   census = new Census(bed.name, []);
   suite.teardown(() => census.stop());
 }
@@ -144,7 +136,7 @@ export function watch(running: Service[]): void {
   );
 }
 
-/** The nodes' apt offers `packages`, and `setUp` runs on each node before it joins the cluster. */
+/** The nodes' apt offers `packages`, and `setUp` runs on each node of the deployed cluster. */
 export function useCluster(packages: readonly string[], setUp: SetUp): void {
   test.before(async (t) => {
     t.timeout(STEP_TIMEOUT_MS);

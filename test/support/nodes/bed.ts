@@ -17,9 +17,14 @@ import {
 import type { End } from '../versions.ts';
 import { type Answer, answerOf, asRoot, sshOptions } from './answer.ts';
 import { homeImage, nodeImage, SUDO_PASSWORD } from './image.ts';
+import { joinNetwork } from './private-network.ts';
 
 /** World N has the network 10.87.N.0/24. */
 const SUBNET = '10.87';
+/** No world has this number. */
+const PRIVATE_SUBNET = `${SUBNET}.250`;
+/** An overlay marks a replaced folder with an extended attribute. */
+const TAR = `tar --numeric-owner --sparse --xattrs --xattrs-include='*'`;
 
 export interface TestNode {
   readonly name: string;
@@ -38,6 +43,7 @@ export class Bed {
   readonly #number: number;
   /** The PID of the world's init process. */
   readonly #first: number;
+  #subnet: string;
   #sudoPrefix = '';
   readonly #running = new Map<string, Running>();
 
@@ -45,6 +51,7 @@ export class Bed {
     this.#t = t;
     this.#image = image;
     this.#number = number;
+    this.#subnet = `${SUBNET}.${number}`;
     this.#first = first;
     this.sshKey = join(folder, 'ssh-key');
     this.knownHosts = join(folder, 'known-hosts');
@@ -59,6 +66,19 @@ export class Bed {
   static async openHome(t: Teardown): Promise<Bed> {
     const bed = await Bed.#open(t, await homeImage());
     bed.#sudoPrefix = `echo ${SUDO_PASSWORD} | sudo --stdin --prompt= `;
+    return bed;
+  }
+
+  /** The nodes of all private beds have the same addresses. This process moves into their network until the teardown. */
+  static async openPrivate(t: Teardown): Promise<Bed> {
+    const bed = await Bed.open(t);
+    bed.#subnet = PRIVATE_SUBNET;
+    // Without a MAC address of its own, a bridge changes it when it gets another port.
+    await bed.#inWorld(
+      `ip link set uplink nomaster; ip link set nodes address 02:00:00:00:00:01
+      ip address add ${bed.controller}/24 dev nodes`,
+    );
+    joinNetwork(t, bed.#first);
     return bed;
   }
 
@@ -80,12 +100,12 @@ export class Bed {
 
   /** This machine's own address in the nodes' network. */
   get controller(): string {
-    return `${SUBNET}.${this.#number}.1`;
+    return `${this.#subnet}.1`;
   }
 
   /** A node by its number, whether it runs or not: pi3 is SUBNET.N.13. */
   node(index: number): TestNode {
-    return { name: `pi${index}`, address: `${SUBNET}.${this.#number}.${10 + index}` };
+    return { name: `pi${index}`, address: `${this.#subnet}.${10 + index}` };
   }
 
   /**
@@ -174,9 +194,7 @@ export class Bed {
 
   /** Erases the disk of a node that is off. Its next boot is that of a new SD card. */
   async wipe(node: TestNode): Promise<void> {
-    const remove = `umount --recursive --lazy /run/nodes/${node.name}/root && rm -rf /run/nodes/${node.name}`;
-    const { code, stderr } = await answerOf('nsenter', [...this.#inside('-m', '-p'), 'sh', '-c', remove]);
-    if (code !== 0) throw new Error(`${node.name} cannot be wiped: ${stderr}`);
+    await this.#inWorld('umount --recursive --lazy $1/root; rm -rf $1', `/run/nodes/${node.name}`);
   }
 
   /** Copies one node's files to another, as when an owner clones an SD card. Both have booted before, and are off. */
@@ -184,8 +202,17 @@ export class Bed {
     // The overlay records a deleted file as a character device.
     const copy = `cd /run/nodes && find ${from.name}/upper -mindepth 1 ! -type c -printf '%P\\n' |
       tar -c --numeric-owner --no-recursion -C ${from.name}/root -T - | tar -x --numeric-owner -C ${to.name}/root`;
-    const { code, stderr } = await answerOf('nsenter', [...this.#inside('-m', '-p'), 'sh', '-c', copy]);
-    if (code !== 0) throw new Error(`${from.name} cannot be copied: ${stderr}`);
+    await this.#inWorld(copy);
+  }
+
+  /** Archives the disks of all nodes, which are off, with the controller's folder of keys. */
+  async saveDisks(archive: string, keys: string): Promise<void> {
+    await this.#inWorld(`cd /run; cp -a "$2" keys; ${TAR} -cf "$1" nodes/*/upper keys`, archive, keys);
+  }
+
+  /** Restores such an archive before any node has booted. */
+  async loadDisks(archive: string, keys: string): Promise<void> {
+    await this.#inWorld(`cd /run; ${TAR} -xf "$1"; mv keys "$2"`, archive, keys);
   }
 
   /** Returns the PID of a process in the node's network namespace, which outlasts the node's reboots. */
@@ -212,6 +239,12 @@ export class Bed {
     const { code, stdout, stderr } = await this.ssh(node, line, timeoutMs);
     if (code !== 0) throw new Error(`on ${node.name}, "${line}" ended with ${code}: ${stdout}${stderr}`);
     return stdout;
+  }
+
+  async #inWorld(script: string, ...args: readonly string[]): Promise<void> {
+    const command = [...this.#inside('-m', '-n', '-p'), 'sh', '-ec', script, 'sh', ...args];
+    const { code, stderr } = await answerOf('nsenter', command, 10 * WAIT_TIMEOUT_MS);
+    if (code !== 0) throw new Error(`in ${this.name}, "${script}" ended with ${code}: ${stderr}`);
   }
 
   #inside(...namespaces: string[]): string[] {

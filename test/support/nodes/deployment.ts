@@ -179,12 +179,16 @@ export class Deployment {
     return this.#nodes.map(({ address }) => `${address}:7700`);
   }
 
+  get keys(): string {
+    return join(this.folder, 'keys');
+  }
+
   get clientKey(): string {
-    return join(this.folder, 'keys', 'client.key');
+    return join(this.keys, 'client.key');
   }
 
   get tokenFile(): string {
-    return join(this.folder, 'keys', 'agent.token');
+    return join(this.keys, 'agent.token');
   }
 }
 

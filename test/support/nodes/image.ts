@@ -7,6 +7,7 @@ import { existsSync, mkdirSync, readFileSync } from 'node:fs';
 import { basename, join } from 'node:path';
 import { promisify } from 'node:util';
 import { DEBIAN, DEFAULT_END, type End } from '../versions.ts';
+import { inHostNetwork } from './private-network.ts';
 
 export const CACHE = '/var/cache/bramble-test';
 
@@ -19,10 +20,12 @@ export async function cachedImage(name: string, script: string, ...args: readonl
   // A concurrent test run waits for the lock, and then finds the finished image. Without a mount namespace, an
   // interrupted mmdebstrap would leave /proc and /sys mounted in the folder, and every later build would fail.
   const make = `[ -e "$1" ] || unshare --mount sh "$0" "$@"`;
-  await promisify(execFile)('flock', [`${path}.lock`, 'sh', '-c', make, script, path, ...args], {
-    timeout: 45 * 60_000,
-    maxBuffer: 64 * 1024 * 1024,
-  });
+  await inHostNetwork(() =>
+    promisify(execFile)('flock', [`${path}.lock`, 'sh', '-c', make, script, path, ...args], {
+      timeout: 45 * 60_000,
+      maxBuffer: 64 * 1024 * 1024,
+    }),
+  );
   return path;
 }
 

@@ -1,6 +1,6 @@
 #!/bin/sh
 # Runs one node in the world (world.sh) until it is powered off or killed. Its disk is an overlay on the image, and
-# persists across boots.
+# persists across boots. Its upper layer exists before the first boot if it comes from a cached cluster.
 #
 # node.sh KIND IMAGE GROUP NAME ADDRESS KEY: KIND is container or uml, and names the script that boots the node.
 # KEY is the public key that may log in as the user pi.
@@ -11,7 +11,7 @@ root=$disk/root
 # A node keeps its MAC address when it restarts as another kind, so that its peers' ARP caches stay valid.
 export MAC="02:00:00:00:00:${address##*.}"
 
-if ! [ -d "$disk" ]; then
+if ! [ -d "$root" ]; then
   mkdir -p "$disk/upper" "$disk/work" "$root"
   mount -t overlay overlay -o "lowerdir=$image,upperdir=$disk/upper,workdir=$disk/work" "$root"
   echo "$name" >"$root/etc/hostname"
