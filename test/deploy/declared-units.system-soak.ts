@@ -1,5 +1,5 @@
 // How an inventory's entries meet what a node already has. These tests call the two programs of the role's services.yml
-// on one node, because a whole playbook takes minutes. services.system-weekly.ts runs the playbooks.
+// on one node, because a whole playbook takes minutes. The tests in services/ run the playbooks.
 
 import { execFileSync } from 'node:child_process';
 import { join } from 'node:path';

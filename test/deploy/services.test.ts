@@ -1,6 +1,6 @@
-// Keeps services.system-weekly.ts and the playbooks complete when a playbook, a unit template or a setting is added.
+// Keeps the tests in services/ and the playbooks complete when a playbook, a unit template or a setting is added.
 
-import { readdirSync, readFileSync } from 'node:fs';
+import { globSync, readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import test from 'ava';
 import { parse } from 'yaml';
@@ -9,19 +9,19 @@ import { SETTINGS, TEMPLATES } from '#service-manager/units/description.ts';
 import { INVENTORY_LISTS } from '#service-manager/units/entry.ts';
 import { ROOT } from '../../deploy/build/places.ts';
 import { entries } from './services/cluster.ts';
-import { STEPS } from './services/steps.ts';
 
-test('the test of services runs every playbook, and reset.yml last', (t) => {
+test('the tests of services run every playbook', (t) => {
   const isPlaybook = (name: string): boolean =>
     name.endsWith('.yml') &&
     /^ {2}hosts:/m.test(readFileSync(join(ROOT, 'ansible', name), 'utf8')) &&
     name !== 'inventory.yml';
-  const played = Object.keys(STEPS).map((title) => title.split(' ')[0]);
+  const played = globSync(join(import.meta.dirname, 'services/*.system-weekly.ts')).map(
+    (path) => /^step\(\s*'(\S+)/m.exec(readFileSync(path, 'utf8'))?.[1],
+  );
   t.deepEqual([...new Set(played)].sort(), readdirSync(join(ROOT, 'ansible')).filter(isPlaybook).sort());
-  t.is(played.at(-1), 'reset.yml');
 });
 
-test('that test, the description and the restarts know every unit template', (t) => {
+test('those tests, the description and the restarts know every unit template', (t) => {
   const templatesIn = (names: string[]): string[] =>
     names.flatMap((name) => /^(?:bramble-)?(.*)@/.exec(name)?.[1] ?? []);
   const templates = templatesIn(readdirSync(join(ROOT, 'deploy/systemd'))).sort();

@@ -18,7 +18,7 @@ export const CAPACITY_PER_CORE = 2;
 
 /** The longest files and areas start first, so that none runs alone at the end. */
 export const LONGEST = [
-  'test/deploy/services.system-weekly.ts',
+  'test/deploy/services/site.system-weekly.ts',
   'test/compatibility/releases.weekly.ts',
   'test/compatibility/releases.soak.ts',
   'test/deploy/ansible.system-weekly.ts',

@@ -8,12 +8,14 @@ import { basename, join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { ServiceRow } from '#service-manager/status/row.ts';
 import { ROOT } from '../../../deploy/build/places.ts';
+import { programFor } from '../../support/build.ts';
 import type { Bed, TestNode } from '../../support/nodes/bed.ts';
 import type { Deployment } from '../../support/nodes/deployment.ts';
 import { cachedImage, nodeImage } from '../../support/nodes/image.ts';
 import type { Receiver } from '../../support/nodes/receivers.ts';
 import { eventually } from '../../support/processes.ts';
 
+const NEXT_VERSION = '99.0.0';
 const WAIT_MS = 180_000;
 const CREATE_CONTAINER = `set -e; mkdir -p image/bin; cd image; cp /usr/bin/busybox bin; ln -sf busybox bin/sh; ln -sf busybox bin/sleep
 tar -c . | docker import - small
@@ -96,6 +98,12 @@ export class DeclaredCluster {
       ...(this.webhook !== null && { monitoring_alerts: { webhook: this.webhook.address } }),
     };
     this.deployment.describe(this.nodes, { prometheus: this.webhook !== null, variables });
+  }
+
+  /** Builds a later package, and resolves to the playbook and the arguments that install it. */
+  async offerUpgrade(): Promise<[string, ...string[]]> {
+    await this.deployment.package(NEXT_VERSION, { program: await programFor() });
+    return ['upgrade.yml', '-e', `bramble_version=${NEXT_VERSION}`];
   }
 
   run(line: string): Promise<string> {

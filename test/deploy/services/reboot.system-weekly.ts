@@ -1,0 +1,3 @@
+import { step } from './step.ts';
+
+step('reboot.yml waits for the services', ({ deployment }) => deployment.succeed('reboot.yml'));
