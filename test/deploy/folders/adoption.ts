@@ -48,14 +48,17 @@ function recipe(): string[] {
   );
 }
 
+export const installMosquitto = (node: TestNode): Promise<string> =>
+  bed.on(node, `set -e; ${recipe()[0]}`, APT_MS_MAX);
+
 /** The settings admit remote clients, and are otherwise those of the recipe's table. */
 export async function installServers(node: TestNode): Promise<void> {
   await installClients(node);
+  await installMosquitto(node);
   const range = [100, 249].map((host) => node.address.replace(/\d+$/, String(host)));
   await bed.on(
     node,
-    `set -e; ${recipe()[0]}
-    ${APT} install ${SERVERS}
+    `set -e; ${APT} install ${SERVERS}
     printf '%s\\n' 'bind 0.0.0.0' 'protected-mode no' 'appendonly yes' >>/etc/redis/redis.conf
     printf '%s\\n' port=0 interface=eth0 dhcp-authoritative dhcp-range=${range},12h >/etc/dnsmasq.d/lan.conf
     cd /etc/postgresql/17/main; echo 'host all all samenet trust' >>pg_hba.conf

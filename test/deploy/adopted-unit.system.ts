@@ -1,0 +1,40 @@
+// The recipe for an installed service, with Debian's Mosquitto and the default timing, on three nodes with systemd.
+
+import { WAIT_TIMEOUT_MS } from '../support/processes.ts';
+import { followRecipe, installMosquitto } from './folders/adoption.ts';
+import { bed, holderOf, nodes, services, settled, step, until, use, useCluster } from './folders/cluster.ts';
+import { HOLDER_WAIT_MS } from './folders/holder-waits.ts';
+
+useCluster(['mosquitto', 'mosquitto-clients', 'iputils-arping'], async (node) => {
+  await bed.on(node, 'apt-get install mosquitto-clients');
+  await installMosquitto(node);
+});
+
+step('the recipe adopts a running Mosquitto, which then moves with its retained messages', followRecipe);
+
+step(
+  'after a power cut, a standby runs it with the saved messages, and the node returns as a standby',
+  async (t) => {
+    const service = services[0]!;
+    await settled();
+    await use(service, (holder, other) => service.store('moved', holder, other));
+    const victim = await holderOf(service);
+    // This signal makes Mosquitto write its file now.
+    await bed.on(victim, 'pkill -USR1 -x mosquitto');
+    await until('a save has the message', () =>
+      bed.on(
+        victim,
+        `rm -rf copy && bramble folder export ${bed.node(73).address} copy && grep items/moved copy/mosquitto.db`,
+      ),
+    );
+    await bed.cutPower(victim);
+    // The lease must expire. A standby that stalls meanwhile also waits for the last holder.
+    const successor = await holderOf(service, victim, 2 * WAIT_TIMEOUT_MS + HOLDER_WAIT_MS);
+    const client = nodes.find((node) => node !== victim && node !== successor)!;
+    const items = await until('the address responds', () => service.list(successor, client));
+    t.deepEqual(items.filter(Boolean).sort(), ['before', 'moved']);
+    await bed.start(victim);
+    await settled({ discardsNewerFiles: true });
+    t.is((await bed.ssh(victim, 'systemctl is-active mosquitto')).stdout, 'inactive\n');
+  },
+);
