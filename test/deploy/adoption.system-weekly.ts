@@ -1,3 +1,4 @@
+import { isSearch } from '../support/scale.ts';
 import { defineAdoptionTests } from './folders/adoption.ts';
 
-defineAdoptionTests(10);
+defineAdoptionTests(isSearch ? 10 : 5);

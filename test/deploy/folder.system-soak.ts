@@ -1,3 +1,4 @@
+import { isSearch } from '../support/scale.ts';
 import { defineFolderTests } from './folders/takeovers.ts';
 
-defineFolderTests(5);
+defineFolderTests(isSearch ? 100 : 15);

@@ -1,5 +1,4 @@
-// A standby that has stalled must assume an outage, so it waits for the lost holder before it takes over. That
-// happens now and then on a busy test machine, but a kind of fault that always causes the wait is a bug.
+// Detects that a standby has waited for the lost holder before it took over. schedule.ts judges such waits.
 
 import { parseDuration } from '../../../host/parsing/durations.ts';
 import { STOP_FLAGS } from '../../../service-manager/service/service-flags.ts';
@@ -7,9 +6,6 @@ import type { TestNode } from '../../support/nodes/bed.ts';
 import { bed } from './cluster.ts';
 
 export const HOLDER_WAIT_MS = parseDuration(STOP_FLAGS.find(({ name }) => name === 'holder-wait')!.default!)!;
-
-/** Each kind of fault makes up more than a tenth of all faults. */
-export const waitsAllowedIn = (faults: number): number => Math.ceil(faults / 10);
 
 /** Resolves to whether one of the new holders has waited in vain for the former one. */
 export async function hasWaitedSince(timeMs: number, holders: readonly TestNode[]): Promise<boolean> {

@@ -1,7 +1,9 @@
 import { execFileSync } from 'node:child_process';
+import { randomInt } from 'node:crypto';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { ExecutionContext } from 'ava';
+import { Prng } from '#core/base/prng.ts';
 import { ROOT } from '../../../deploy/build/places.ts';
 import type { TestNode } from '../../support/nodes/bed.ts';
 import { installDocker } from '../../support/nodes/docker.ts';
@@ -25,7 +27,8 @@ import {
   useCluster,
   watch,
 } from './cluster.ts';
-import { HOLDER_WAIT_MS, hasWaitedSince, waitsAllowedIn } from './holder-waits.ts';
+import { HOLDER_WAIT_MS, hasWaitedSince } from './holder-waits.ts';
+import { drawTakeovers, runTakeovers, type Takeover } from './schedule.ts';
 import { dnsmasq, mosquitto, type Service, sqlite } from './services.ts';
 
 const PACKAGES = ['mosquitto', 'mosquitto-clients', 'dnsmasq-base', 'iputils-arping'];
@@ -36,6 +39,9 @@ const TTL = '8s';
 const PROMISE_MS = 5_000;
 /** What the SQLite writer lists first: for each database, the result of `integrity_check` and the sum of all balances. */
 const INTACT = 'ok:0,ok:0';
+
+const seed = Number(process.env.BRAMBLE_TEST_SEED ?? randomInt(2 ** 31));
+const random = new Prng(seed);
 
 let broker: string;
 let rounds = 0;
@@ -199,11 +205,13 @@ async function addServices(): Promise<void> {
 async function takeOver(
   t: ExecutionContext,
   faults: Faults,
+  { fault, delayMs, lingerMs }: Takeover,
   victim: TestNode,
   required: ReadonlyMap<Service, string[]>,
-): Promise<{ fault: string; moved: Service[]; hasWaited: boolean }> {
+): Promise<{ moved: Service[]; hasWaited: boolean }> {
   const round = rounds++;
-  const [fault, inject] = Object.entries(faults)[round % Object.keys(faults).length]!;
+  t.timeout(STEP_TIMEOUT_MS);
+  t.log(`${round}: ${fault} of ${victim.name}, delayed by ${delayMs} ms, lingering for ${lingerMs} ms`);
   const isPlanned = fault === 'planned move' || fault === 'reboot';
   const store = (item: string) =>
     Promise.all(
@@ -213,13 +221,15 @@ async function takeOver(
   await store(`early${round}`);
   const busy = moved.filter(({ isBusy }) => isBusy);
   await Promise.all([sleep(PROMISE_MS), ...busy.map((service) => savedTwice(service, victim))]);
+  await sleep(delayMs);
   await store(`late${round}`);
   const injectedAtMs = Date.now();
-  const heal = await inject(victim);
+  const heal = await faults[fault]!(victim);
   const timeoutMs = WAIT_TIMEOUT_MS + (isPlanned ? 0 : HOLDER_WAIT_MS);
   const holders = await Promise.all(moved.map((service) => holderOf(service, victim, timeoutMs)));
   const hasWaited = await hasWaitedSince(injectedAtMs, holders);
   const saves = () => Promise.all(moved.map((service) => savedBy(service, otherThan(victim))));
+  await sleep(lingerMs);
   const before = await saves();
   await heal();
   // The victim's newer files become a copy once the new holder has saved.
@@ -241,7 +251,7 @@ async function takeOver(
     t.deepEqual(missing, [], `${service.program} after ${fault} ${round} of ${victim.name}`);
     if (service.program === 'sqlite-writer') t.is(lists[at]![0], INTACT);
   }
-  return { fault, moved, hasWaited };
+  return { moved, hasWaited };
 }
 
 /** The image has only links, and the container takes Python from its node. Its files belong to a user of its own. */
@@ -259,20 +269,22 @@ async function addContainer(): Promise<void> {
 
 export async function takeOverEach(t: ExecutionContext, takeovers: number, faults = FAULTS): Promise<void> {
   await settled();
-  const counts = new Map(services.map((service) => [service, 0]));
+  t.log(`BRAMBLE_TEST_SEED=${seed} repeats this order and timing`);
   const required = new Map(services.map((service) => [service, []]));
-  const waits: string[] = [];
-  let round = 0;
-  for (; ; round++) {
-    t.timeout(STEP_TIMEOUT_MS);
-    const [service, count] = [...counts].sort((a, b) => a[1] - b[1])[0]!;
-    if (count >= takeovers) break;
-    const { fault, moved, hasWaited } = await takeOver(t, faults, await holderOf(service), required);
-    for (const each of moved) counts.set(each, counts.get(each)! + 1);
-    if (hasWaited) waits.push(fault);
-  }
-  t.log(`${round} faults, ${waits.length} waits for the last holder, ${census.samples} samples`);
-  t.true(waits.length <= waitsAllowedIn(round), `standbys waited for the last holder after: ${waits}`);
+  const waits = await runTakeovers(
+    drawTakeovers(random, Object.keys(faults), takeovers),
+    async (takeover) => {
+      let hasWaited = false;
+      // One fault suffices if all services share a holder, as they usually do.
+      for (let left = services; left.length > 0; ) {
+        const outcome = await takeOver(t, faults, takeover, await holderOf(left[0]!), required);
+        left = left.filter((service) => !outcome.moved.includes(service));
+        hasWaited ||= outcome.hasWaited;
+      }
+      return hasWaited;
+    },
+  );
+  t.log(`${waits.length} waits for the last holder, ${census.samples} samples`);
 }
 
 export function defineFolderTests(takeovers: number): void {

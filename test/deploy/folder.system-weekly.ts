@@ -1,3 +1,0 @@
-import { defineFolderTests } from './folders/takeovers.ts';
-
-defineFolderTests(100);
