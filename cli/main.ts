@@ -89,13 +89,14 @@ async function run(
     }
     throw unknownCommand(commands, words);
   }
-  const parsed = parseArguments(command, words.slice(command.words.length));
+  const warnings = new Set<string>();
+  const warn = (message: string): void => void warnings.add(message);
+  const parsed = parseArguments(command, words.slice(command.words.length), warn);
   if (parsed.help) {
     await output.line(commandHelp(command));
     return EXIT.fine;
   }
   refuseOnWindows(command);
-  const warnings: string[] = [];
   const settings = readSettings({
     command,
     commands,
@@ -103,7 +104,7 @@ async function run(
     environment: surroundings.environment,
     folder: surroundings.folder,
     findDefaultConfig: () => findDefaultConfig(surroundings.environment),
-    warn: (message) => warnings.push(message),
+    warn,
   });
   state.isJson = settings.switch('json');
   const context: Context = {

@@ -2,40 +2,28 @@
 
 import { NAME_PATTERN } from '../../core/base/limits.ts';
 import type { Command } from '../../host/parsing/command.ts';
-import { CLIENT_FLAGS } from '../../host/parsing/flags.ts';
 import { EXIT, wrongUsage } from '../../host/process/exit.ts';
-import {
-  ADOPT_FLAG,
-  CONTAINER_FLAG,
-  runsJob,
-  UNIT_CONTAINER_HELP,
-} from '../../service-manager/container/container-flags.ts';
-import {
-  FIRST_FLAG,
-  FOLDER_FLAGS,
-  readFolder,
-  UNIT_FOLDER_HELP,
-} from '../../service-manager/folder/folder-flags.ts';
-import { CHECK_FLAGS, readCheck } from '../../service-manager/health/check-flags.ts';
-import { UNIT_FLAG, UNIT_HELP } from '../../service-manager/job/unit-flag.ts';
-import { PREFER_FLAGS, readPreferredNode } from '../../service-manager/service/prefer-flags.ts';
-import { readStopOptions, STOP_FLAGS } from '../../service-manager/service/service-flags.ts';
-import { GRACE_FLAG, readTtl, TTL_FLAG } from '../../service-manager/supervisor/hold-flags.ts';
+import { runsJob, UNIT_CONTAINER_HELP } from '../../service-manager/container/container-flags.ts';
+import { readFolder, UNIT_FOLDER_HELP } from '../../service-manager/folder/folder-flags.ts';
+import { readCheck } from '../../service-manager/health/check-flags.ts';
+import { UNIT_HELP } from '../../service-manager/job/unit-flag.ts';
+import { readPreferredNode } from '../../service-manager/service/prefer-flags.ts';
+import { readStopOptions } from '../../service-manager/service/service-flags.ts';
+import { readTtl, TTL_FLAG } from '../../service-manager/supervisor/hold-flags.ts';
+import { settingsOf } from '../../service-manager/units/settings.ts';
+import { VIP_FLAGS } from '../../service-manager/vip/vip-flags.ts';
+import { changeFlags } from './unit-flags.ts';
 
-const SAVED_FLAGS = [
-  ...CHECK_FLAGS,
-  ...PREFER_FLAGS,
-  { ...TTL_FLAG, default: '30s' },
-  GRACE_FLAG,
-  ...STOP_FLAGS,
-];
+const SAVED_FLAGS = VIP_FLAGS.filter(({ name }) => settingsOf('failover').some((each) => each === name)).map(
+  (flag) => (flag.name === 'ttl' ? { ...TTL_FLAG, default: '30s' } : flag),
+);
 
 export const FAILOVER_ENABLE: Command = {
   words: ['failover', 'enable'],
   family: 'local',
   summary: 'Run CMD on one node at a time, as a systemd unit',
   details: [
-    'Run it as root on every node that can run CMD. It needs the Debian package. It saves CMD in /etc/bramble/failover/NAME.env, keeps that file’s other lines, and enables and starts bramble-failover@NAME, which runs bramble elect NAME. A repeated command replaces the flags and CMD, and restarts the unit if they changed. The check, the preference, --ttl and --grace stay unless you give them; to remove one, delete its line in the file. With --json, it prints {"name","unit","file","messages"}.',
+    'Run it as root on every node that can run CMD. It needs the Debian package. It saves CMD in /etc/bramble/failover/NAME.env, keeps that file’s other lines, and enables and starts bramble-failover@NAME, which runs bramble elect NAME. A repeated command replaces the flags and CMD, and restarts the unit if they changed. The check, the preference, --ttl and --grace stay unless you give them. To change or remove only some settings, use bramble failover set. With --json, it prints {"name","unit","file","messages"}.',
     UNIT_HELP,
     UNIT_CONTAINER_HELP,
     UNIT_FOLDER_HELP,
@@ -43,15 +31,7 @@ export const FAILOVER_ENABLE: Command = {
   ],
   positionals: [{ name: 'NAME' }],
   child: 'optional',
-  flags: [
-    ...SAVED_FLAGS.map((flag) => ({ ...flag, isFlagOnly: true })),
-    UNIT_FLAG,
-    CONTAINER_FLAG,
-    ADOPT_FLAG,
-    ...FOLDER_FLAGS,
-    FIRST_FLAG,
-    ...CLIENT_FLAGS.filter(({ name }) => name === 'json'),
-  ],
+  flags: changeFlags(SAVED_FLAGS),
   exits: [EXIT.no],
   exitNotes: ['1 the unit is enabled but has exited, or it could not be set up.'],
   examples: [
@@ -72,7 +52,6 @@ export const FAILOVER_ENABLE: Command = {
     return (await import('../../service-manager/units/enable-failover.ts')).enableFailover(
       context,
       name,
-      SAVED_FLAGS,
       options,
     );
   },

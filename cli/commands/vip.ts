@@ -5,21 +5,16 @@ import type { Command } from '../../host/parsing/command.ts';
 import { CLIENT_FLAGS } from '../../host/parsing/flags.ts';
 import { EXIT } from '../../host/process/exit.ts';
 import {
-  ADOPT_FLAG,
   CONTAINER_FLAG,
   CONTAINER_HELP,
   UNIT_CONTAINER_HELP,
 } from '../../service-manager/container/container-flags.ts';
-import {
-  FIRST_FLAG,
-  FOLDER_FLAGS,
-  FOLDER_HELP,
-  UNIT_FOLDER_HELP,
-} from '../../service-manager/folder/folder-flags.ts';
+import { FOLDER_FLAGS, FOLDER_HELP, UNIT_FOLDER_HELP } from '../../service-manager/folder/folder-flags.ts';
 import { UNIT_FLAG, UNIT_HELP } from '../../service-manager/job/unit-flag.ts';
 import { STOP_HELP } from '../../service-manager/service/service-flags.ts';
 import { readVipOptions, VIP_FLAGS } from '../../service-manager/vip/vip-flags.ts';
 import { CMD_EXIT_NOTES } from './lock.ts';
+import { changeFlags } from './unit-flags.ts';
 
 const DNS_CHECK = "--check 'host -t A localhost. 127.0.0.1'";
 
@@ -63,7 +58,7 @@ export const VIP_ENABLE: Command = {
   summary: 'Keep a virtual IP address across reboots, as a systemd unit',
   details: [
     'Run it as root on every node that can serve the address. It needs the Debian package, and installs iputils-arping if that is missing. The flags and CMD are those of bramble vip.',
-    'It saves them in /etc/bramble/vip/ADDRESS.env, enables and starts bramble-vip@ADDRESS, and prints the unit’s first messages. A repeated command replaces the saved flags and CMD, and restarts the unit if they changed. Without flags and CMD, it keeps them. With --json, it prints {"address","unit","file","messages"}.',
+    'It saves them in /etc/bramble/vip/ADDRESS.env, enables and starts bramble-vip@ADDRESS, and prints the unit’s first messages. A repeated command replaces the saved flags and CMD, and restarts the unit if they changed. Without flags and CMD, it keeps them. To change only some, use bramble vip set. With --json, it prints {"address","unit","file","messages"}.',
     UNIT_HELP,
     UNIT_CONTAINER_HELP,
     UNIT_FOLDER_HELP,
@@ -71,15 +66,7 @@ export const VIP_ENABLE: Command = {
   ],
   positionals: [{ name: 'ADDRESS' }],
   child: 'optional',
-  flags: [
-    ...VIP_FLAGS.map((flag) => ({ ...flag, isFlagOnly: true })),
-    UNIT_FLAG,
-    CONTAINER_FLAG,
-    ADOPT_FLAG,
-    ...FOLDER_FLAGS,
-    FIRST_FLAG,
-    ...CLIENT_FLAGS.filter(({ name }) => name === 'json'),
-  ],
+  flags: changeFlags(VIP_FLAGS),
   exits: [EXIT.no],
   exitNotes: ['1 the unit is enabled but has exited, or it could not be set up.'],
   examples: [`sudo bramble vip enable 192.168.1.53 ${DNS_CHECK} --last-resort`],

@@ -1,6 +1,8 @@
 /** `bramble folder restore`: makes a version, or any folder, the files of a service. */
 
+import { existsSync } from 'node:fs';
 import { access, constants } from 'node:fs/promises';
+import { basename, dirname, join } from 'node:path';
 import process from 'node:process';
 import type { Client } from '../../core/index.ts';
 import { withClient } from '../../host/connection/client.ts';
@@ -8,7 +10,8 @@ import { confirm, notice } from '../../host/io/report.ts';
 import type { Context } from '../../host/parsing/command.ts';
 import { equalsSave } from '../../service-manager/folder/compare.ts';
 import { STATE_FOLDER } from '../../service-manager/folder/exclusions.ts';
-import { findExcess, type LocalFolder } from '../../service-manager/folder/local-folder.ts';
+import { predictCopy, readForecast, readSave } from '../../service-manager/folder/forecast.ts';
+import { findExcess, type LocalFolder, type Place } from '../../service-manager/folder/local-folder.ts';
 import { readMarker, updateMarker } from '../../service-manager/folder/markers.ts';
 import type { Entries } from '../../service-manager/folder/replay.ts';
 import { countFiles } from '../../service-manager/folder/survey.ts';
@@ -24,6 +27,7 @@ import {
   failing,
   findPlace,
   openPlace,
+  THIS_NODE,
   warnOfNamesake,
 } from './versions.ts';
 
@@ -37,8 +41,12 @@ export function restoreVersion(context: Context, name: string, version: string):
 async function restore(context: Context, client: Client, name: string, version: string): Promise<void> {
   const { settings, output, environment } = context;
   warnOfNamesake(context, version);
-  const choice = await choose(context, name, version);
   const place = findPlace(context, name);
+  const choice = await choose(
+    context,
+    name,
+    (await isFutureCopy(client, name, version, place)) ? THIS_NODE : version,
+  );
   const home = place === null && choice.type === 'copy' ? choice.home : await openPlace(place, name);
   await access(home.path, constants.W_OK);
   const snapshot = await takeSnapshot(choice.type === 'save' ? choice.sourceIn(client) : choice.source);
@@ -75,6 +83,20 @@ async function restore(context: Context, client: Client, name: string, version: 
         ]),
   ];
   await confirm(context, { name, version, files: totals.files, replaced }, lines.join('\n'));
+}
+
+/**
+ * Whether this node's files will get this path at its next takeover. A plan prints it without knowing which node takes
+ * over first. A copy's bare name does not count, because the owner may mean another node's.
+ */
+async function isFutureCopy(
+  client: Client,
+  name: string,
+  path: string,
+  place: Place | null,
+): Promise<boolean> {
+  if (place === null || dirname(path) !== join(place.path, STATE_FOLDER) || existsSync(path)) return false;
+  return predictCopy(await readForecast(name, place, await readSave(client, name))) === basename(path);
 }
 
 /** The copy is no longer a loss. It stays under another name, because it may have files that the service excludes. */

@@ -60,7 +60,11 @@ export function moveFlagsAfterCommand(
 }
 
 /** Parses the arguments after the command name. Throws a usage error if they are invalid. */
-export function parseArguments(command: Command, rest: readonly string[]): ParsedArguments {
+export function parseArguments(
+  command: Command,
+  rest: readonly string[],
+  warn?: (message: string) => void,
+): ParsedArguments {
   const options: Record<string, { type: 'string' | 'boolean'; short?: string }> = {
     help: { type: 'boolean', short: 'h' },
   };
@@ -102,7 +106,10 @@ export function parseArguments(command: Command, rest: readonly string[]): Parse
         throw unknownFlag(command, token.rawName, rest[token.index] as string);
       const value = token.value === undefined ? undefined : unescapeValue(token.value);
       const earlier = flag.isRepeatable === true && flags.has(flag.name) ? `${flags.get(flag.name)},` : '';
-      flags.set(flag.name, earlier + flagValue(command, flag, value, token.inlineValue === true));
+      const text = flagValue(command, flag, value, token.inlineValue === true);
+      if (flag.warnsIfRepeated && (flags.get(flag.name) ?? text) !== text)
+        warn?.(`Warning: --${flag.name} is given more than once, and only the last one counts.`);
+      flags.set(flag.name, earlier + text);
     }
   }
   if (command.allowsBareTerminator === true && child?.length === 0) child = null;

@@ -28,6 +28,8 @@ export interface Flag {
   readonly isFlagOnly?: boolean;
   /** If true, a list that is given several times has the items of all. Otherwise the last one counts. */
   readonly isRepeatable?: boolean;
+  /** If true, a second value causes a warning, because the user may expect both to count. */
+  readonly warnsIfRepeated?: boolean;
 }
 
 export interface Positional {

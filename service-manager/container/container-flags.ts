@@ -12,6 +12,7 @@ export const CONTAINER_FLAG: Flag = {
   placeholder: 'NAME',
   help: 'run this existing Docker container instead of CMD',
   isFlagOnly: true,
+  warnsIfRepeated: true,
 };
 
 export const ADOPT_FLAG: Flag = {

@@ -16,6 +16,7 @@ export const FOLDER_FLAGS: readonly Flag[] = [
     placeholder: 'DIR',
     help: 'save this folder in the cluster, and restore it before CMD starts',
     isFlagOnly: true,
+    warnsIfRepeated: true,
   },
   {
     name: 'exclude',

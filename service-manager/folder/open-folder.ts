@@ -49,20 +49,18 @@ export function findVitalPath({ settings, folder: base }: Context, folder: Local
   return paths.find((path) => `${path}/`.startsWith(folder.path.replace(/\/?$/, '/'))) ?? null;
 }
 
-/** Prints the warnings about a folder that `enable` was given, and returns its notes. */
-export async function reviewFolder({ output }: Context, place: Place): Promise<readonly string[]> {
-  if (!existsSync(place.path)) return [];
+/** What the owner should know about a folder that `enable` was given. */
+export async function reviewFolder(place: Place): Promise<Record<'notes' | 'warnings', readonly string[]>> {
+  if (!existsSync(place.path)) return { notes: [], warnings: [] };
   const { excess, notes, warnings } = await surveyFolder(place).catch((error: Error) => ({
     excess: null,
     notes: [],
     warnings: [`cannot check the files in ${place.path}: ${error.message}`],
   }));
-  for (const warning of warnings) output.message(`Warning: ${warning}`);
-  if (excess === null) return notes;
+  if (excess === null) return { notes, warnings };
   const problem = `${excess}, so it would never be saved. Move files out of it, or leave them on this node with --exclude.`;
   // Release 0.12.0 starts such a service, whose saves begin once its folder has shrunk.
-  output.message(`Warning: ${place.path} is too large: ${problem}`);
-  return notes;
+  return { notes, warnings: [...warnings, `${place.path} is too large: ${problem}`] };
 }
 
 /** The declaration stays in the folder until its files are saved, or lose to a save that the cluster already has. */
@@ -71,6 +69,7 @@ export async function declareFirst(
   name: string,
   place: Place,
   allowsEmpty: boolean,
+  { isDryRun = false } = {},
 ): Promise<void> {
   const folder = openFolder(context, place);
   try {
@@ -83,6 +82,7 @@ export async function declareFirst(
       const command = `bramble folder init ${shellWord(name)} ${shellWord(place.path)} --allow-empty`;
       throw new Error(`it is empty. If the service has no files on any node yet, run: ${command}`);
     }
+    if (isDryRun) return;
     // `folder init` does not know the service's patterns, which may bring the folder within the limits.
     if (error instanceof LimitError)
       context.output.message(

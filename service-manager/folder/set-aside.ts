@@ -49,8 +49,11 @@ export async function listCopies(folder: LocalFolder): Promise<Copy[]> {
   return copies.sort((a, b) => b.number - a.number);
 }
 
+export const nextCopyName = (copies: readonly Copy[], kind: Copy['kind']): string =>
+  `${kind}-${(copies.find((copy) => copy.kind === kind)?.number ?? 0) + 1}`;
+
 export async function nextAsideName(folder: LocalFolder, kind: Copy['kind']): Promise<string> {
-  return `${kind}-${((await listCopies(folder)).find((copy) => copy.kind === kind)?.number ?? 0) + 1}`;
+  return nextCopyName(await listCopies(folder), kind);
 }
 
 /** The names of the copies that the owner has yet to deal with, newest first. */

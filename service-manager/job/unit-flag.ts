@@ -11,6 +11,7 @@ export const UNIT_FLAG: Flag = {
   placeholder: 'UNIT',
   help: 'run this installed systemd service instead of CMD',
   isFlagOnly: true,
+  warnsIfRepeated: true,
 };
 
 export const UNIT_HELP =

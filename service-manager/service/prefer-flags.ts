@@ -33,14 +33,17 @@ export function readPreferredNode({ command, settings }: Context): PreferredNode
   }
   if (name === '' || /[,#]/.test(name))
     throw invalid(`--prefer must name one node, not ${JSON.stringify(name)}${settings.origins('prefer')}`);
-  const clientName = settings.text('client-name');
+  return preferredNode(name, settings.text('client-name'), settings.number('prefer-after') as number);
+}
+
+export function preferredNode(name: string, clientName: string | null, afterMs: number): PreferredNode {
   const hasAddress = (): boolean =>
     isIP(name) !== 0 &&
     Object.values(networkInterfaces()).some((list) => list?.some(({ address }) => address === name));
   let wasThisNode = false;
   return {
     name,
-    afterMs: settings.number('prefer-after') as number,
+    afterMs,
     // It stays true, because a pulled cable hides the address.
     get isThisNode() {
       wasThisNode ||=

@@ -1,58 +1,48 @@
 /**
- * Writes the files of the units that an inventory declares for this node, and enables those units. It starts and stops
+ * Plans and writes the files of the units that an inventory declares for this node, and enables them. It starts and stops
  * nothing: the playbook's guarded restart does that, for each unit whose files are newer than its process.
  */
 
 import { existsSync, statSync, utimesSync } from 'node:fs';
 import { isDeepStrictEqual } from 'node:util';
-import { type Client, connect } from '../../core/index.ts';
 import { splitCommandLine } from '../../host/installation/environment-file.ts';
 import { writeFile } from '../../host/installation/files.ts';
 import { thisNode } from '../../host/installation/node-config.ts';
 import { findCommand } from '../../host/parsing/arguments.ts';
 import type { Command, Context } from '../../host/parsing/command.ts';
-import { formatDuration } from '../../host/parsing/durations.ts';
-import { shellWord } from '../../host/parsing/paths.ts';
 import { readSettings } from '../../host/parsing/read-settings.ts';
 import { badConfiguration } from '../../host/process/exit.ts';
 import { runTool } from '../../host/process/system-tool.ts';
-import { LocalFolder, type Place } from '../folder/local-folder.ts';
-import { readFirstMark, readMarker } from '../folder/markers.ts';
-import { declareFirst } from '../folder/open-folder.ts';
-import { renameMarkers, renameSaves } from '../folder/rename.ts';
-import { readHead } from '../folder/replay.ts';
 import { readServiceOptions } from '../service/service-flags.ts';
 import {
   type Description,
-  lockOfUnit,
   parseDescription,
   TEMPLATES,
   type Template,
   type UnitId,
   unitName,
+  valuesOf,
   variablesOf,
 } from './description.ts';
 import { isInStateDirectory, setDropIn } from './drop-in.ts';
-import { prepareGrants, requireProgram } from './enable.ts';
+import { INVENTORY_LISTS, type InventoryEntry, isDeclaredFile, textOf, unitOf } from './entry.ts';
+import { forecastEntryFolder, markFolder } from './entry-folder.ts';
+import { type Inspection, inspectService, requireProgram } from './inspection.ts';
 import {
-  DROP_IN_FIELDS,
-  formatDeclared,
-  fromEntry,
-  INVENTORY_LISTS,
-  type InventoryEntry,
-  isDeclaredFile,
-  textOf,
-  toEntry,
-  unitOf,
-} from './entry.ts';
-import {
-  enabledUnits,
   hasOwnersCommandLine,
   isEnabled,
+  isFromInventory,
+  isSetUp,
+  readInstalled,
   readManagedDescription,
   settingsFile,
+  unitsWithSettings,
 } from './installed.ts';
-import { TEMPLATE_TIMES, withFittingGrace } from './times.ts';
+import { type Plan, planChange } from './plan.ts';
+import { readFacts } from './plan-facts.ts';
+import { afterEntry, describeResult, type Target } from './rules.ts';
+import { isVariable, selectValues } from './settings.ts';
+import { TEMPLATE_TIMES } from './times.ts';
 import { isAlias, requireUnadopted, verifyUnit } from './unit-adoption.ts';
 import { adoptContainer, declaresAdoption } from './unit-container.ts';
 
@@ -60,10 +50,11 @@ export interface Declaration extends Readonly<Record<Template, readonly Inventor
   /** This node's name in the inventory, which an entry's `first` may have. */
   readonly host: string;
   readonly isDryRun: boolean;
+  /** If true, the result also has the plans for the units that have left the inventory. */
+  readonly listsRemovals?: boolean;
 }
 
-export interface Outcome {
-  readonly unit: string;
+export interface Outcome extends Plan {
   readonly isChanged: boolean;
   readonly needsRestart: boolean;
 }
@@ -78,73 +69,114 @@ export async function applyDeclaration(context: Context, declaration: Declaratio
       };
       outcomes.push(await applyEntry(context, unit, entry, declaration).catch(refuse));
     }
-  return outcomes;
+  const removals = declaration.listsRemovals ? await planRemovals(declaration) : [];
+  return [...outcomes, ...removals.map((plan) => ({ ...plan, isChanged: true, needsRestart: false }))];
 }
+
+function leavingUnits(declaration: Declaration): UnitId[] {
+  const isDeclared = ({ template, name }: UnitId): boolean =>
+    declaration[template].some((entry) => unitOf(template, entry).name === name);
+  return unitsWithSettings().filter((unit) => isFromInventory(unit) && !isDeclared(unit));
+}
+
+const planRemovals = (declaration: Declaration): Promise<Plan[]> =>
+  Promise.all(
+    leavingUnits(declaration).map(async (unit) =>
+      planChange(readManagedDescription(unit), null, await readFacts(unit, 'inventory')),
+    ),
+  );
 
 async function applyEntry(
   context: Context,
   unit: UnitId,
   entry: InventoryEntry,
-  { host, isDryRun }: Declaration,
+  declaration: Declaration,
 ): Promise<Outcome> {
-  const file = thisNode.unitSettings(settingsFile(unit)) ?? '';
-  const present = readManagedDescription(unit);
-  const declared = fromEntry(entry, present, file);
-  const wanted =
-    unit.template === 'vip' ? declared : { ...declared, settings: withFittingGrace(declared.settings) };
-  const text = formatDeclared(wanted, entry);
-  const hasNewVariables = !isDeepStrictEqual(parseDescription(unit, file), parseDescription(unit, text));
-  const [before, after] = [toEntry(present), toEntry(wanted)];
-  const fields = [...DROP_IN_FIELDS, ...((wanted.unit ?? wanted.container) === null ? [] : ['grace'])];
-  const hasNewDropIn = fields.some((field) => !isDeepStrictEqual(before[field], after[field]));
-  const needsRestart = hasNewVariables || hasNewDropIn;
-  const outcome = {
-    unit: unitName(unit),
-    needsRestart,
-    isChanged: needsRestart || text !== file || !isEnabled(unit),
-  };
+  const { host, isDryRun } = declaration;
+  const installed = readInstalled(unit);
+  const target = afterEntry(installed, entry);
+  const { wanted } = target;
+  const needsRestart =
+    !target.keepsDropIn ||
+    !isDeepStrictEqual(parseDescription(unit, installed.file), parseDescription(unit, target.file));
+  const [owner, isFirst] = [textOf(entry.owner), textOf(entry.first) === host];
   const adopts = declaresAdoption(entry, wanted);
-  if (needsRestart) await prepare(context, wanted, textOf(entry.owner), { hasNewDropIn, isDryRun, adopts });
-  if (adopts && (await adoptContainer(context, wanted, isDryRun))) outcome.isChanged = true;
-  if (isDryRun) return outcome;
-  const hasNewMark =
-    wanted.folder !== null && (await markFolder(context, unit, wanted.folder, textOf(entry.first) === host));
-  if (text !== file) {
-    const path = thisNode.path(settingsFile(unit));
+  const inspect = () => inspectEntry(context, target, { owner, isDryRun, adopts });
+  let inspection = needsRestart ? await inspect() : null;
+  const newFolder = inspection && findMissingFolder(wanted);
+  const { folder, findings } = await forecastEntryFolder(wanted, {
+    isFirst,
+    isCreated: newFolder !== null,
+    // Before a real run, the play has disabled them.
+    leaving: isDryRun ? leavingUnits(declaration) : [],
+  });
+  const plan = planChange(isSetUp(unit) ? installed.present : null, describeResult(installed, target), {
+    ...(await readFacts(unit, 'inventory', target)),
+    isFirst,
+    folder,
+    findings: [...(inspection?.findings ?? []), ...findings],
+    hasOtherChange: needsRestart,
+  });
+  for (const warning of plan.warnings) context.output.message(`Warning: ${warning}`);
+  const clearsPolicy = adopts && (await adoptContainer(context, wanted, true));
+  const isChanged = needsRestart || clearsPolicy || target.file !== installed.file || !isEnabled(unit);
+  if (isDryRun) return { ...plan, needsRestart, isChanged };
+
+  if (newFolder !== null) {
+    const [user = '', group] = owner.split(':');
+    await runTool(
+      'install',
+      '--directory',
+      `--owner=${user}`,
+      ...(group ? [`--group=${group}`] : []),
+      newFolder,
+    );
+    inspection = await inspect();
+  }
+  const { template, name } = unit;
+  if (inspection !== null && template !== 'work') await setDropIn({ template, name }, inspection.grants);
+  if (clearsPolicy) await adoptContainer(context, wanted);
+  const hasNewMark = await markFolder(context, wanted, isFirst);
+  writeSettings(unit, installed.file, target.file, needsRestart);
+  if (!isEnabled(unit)) await runTool('systemctl', 'enable', unitName(unit));
+  return { ...plan, needsRestart, isChanged: isChanged || hasNewMark };
+}
+
+function writeSettings(unit: UnitId, former: string, text: string, needsRestart: boolean): void {
+  const path = thisNode.path(settingsFile(unit));
+  if (text !== former) {
     const writtenAt = statSync(path, { throwIfNoEntry: false })?.mtime ?? 0;
-    if (file !== '' && !isDeclaredFile(unit.template, file)) writeFile(`${path}.bak`, file, { mode: 0o600 });
+    if (former !== '' && !isDeclaredFile(unit.template, former))
+      writeFile(`${path}.bak`, former, { mode: 0o600 });
     thisNode.setUnitSettings(settingsFile(unit), text);
     // Another spelling of the same settings must not restart the unit.
     if (!needsRestart) utimesSync(path, writtenAt, writtenAt);
-  } else if (needsRestart) utimesSync(thisNode.path(settingsFile(unit)), new Date(), new Date());
-  if (!isEnabled(unit)) await runTool('systemctl', 'enable', unitName(unit));
-  return { ...outcome, isChanged: outcome.isChanged || hasNewMark };
+  } else if (needsRestart) utimesSync(path, new Date(), new Date());
+}
+
+/** systemd creates a state directory by itself. */
+function findMissingFolder(wanted: Description): string | null {
+  const path = wanted.folder?.path;
+  return path === undefined || existsSync(path) || isInStateDirectory(wanted, path) ? null : path;
 }
 
 /** The settings that the unit's own process would read, so that the same code validates them. */
-function asUnit(context: Context, { template, settings, unit, container, folder }: Description): Context {
+function asUnit(context: Context, wanted: Description): Context {
+  const { template, settings } = wanted;
   const command = findCommand(context.commands, [template === 'vip' ? 'vip' : 'elect']) as Command;
-  const flags = new Map(
-    Object.entries({
-      ...(unit !== null && { unit }),
-      ...(container !== null && { container }),
-      ...(folder !== null && { folder: folder.path, 'save-interval': formatDuration(folder.intervalMs) }),
-      ...(folder !== null && folder.patterns.length > 0 && { exclude: folder.patterns.join() }),
-    }),
-  );
+  const flags = new Map(Object.entries(selectValues(valuesOf(wanted), (name) => !isVariable(name))));
   const environment = variablesOf('vip', template === 'vip' ? settings : { ...TEMPLATE_TIMES, ...settings });
   const child = settings.command === undefined ? null : splitCommandLine(settings.command);
   return { ...context, command, child, settings: readSettings({ ...context, command, flags, environment }) };
 }
 
-/** Checks the settings, and writes the drop-in unless this is a dry run. */
-async function prepare(
+/** Checks the settings. Resolves to null if the drop-in stays as it is. */
+async function inspectEntry(
   context: Context,
-  wanted: Description,
-  owner: string,
-  { hasNewDropIn, isDryRun, adopts }: { hasNewDropIn: boolean; isDryRun: boolean; adopts: boolean },
-): Promise<void> {
-  const { template, name, folder, unit, container } = wanted;
+  { wanted, keepsDropIn }: Target,
+  { owner, isDryRun, adopts }: { owner: string; isDryRun: boolean; adopts: boolean },
+): Promise<Inspection | null> {
+  const { template, name, unit, container } = wanted;
   const own = asUnit(context, wanted);
   // Inventories may declare an address before its program is installed.
   if (template !== 'vip' && (unit ?? container) === null && !hasOwnersCommandLine(wanted)) {
@@ -153,7 +185,7 @@ async function prepare(
     requireProgram(own.child[0], 'command');
   }
   const options = { ...readServiceOptions(own), adopts };
-  if (template === 'work' || !hasNewDropIn) return;
+  if (template === 'work' || keepsDropIn) return null;
   const instance = { template, name };
   if (unit !== null) {
     const adopted = await verifyUnit(unit);
@@ -161,63 +193,10 @@ async function prepare(
     // In a dry run, the entry's former address or name may still have the unit.
     if (!isDryRun) await requireUnadopted(instance, unit);
   }
-  if (folder !== null && !existsSync(folder.path) && !isInStateDirectory(instance, folder.path)) {
-    if (owner === '')
-      throw new Error(
-        `${folder.path} does not exist. Mount its disk, or give the entry an owner, for whom it is then created`,
-      );
-    if (isDryRun) {
-      await prepareGrants(own, instance, { ...options, folder: null });
-      return;
-    }
-    const [user = '', group] = owner.split(':');
-    await runTool(
-      'install',
-      '--directory',
-      `--owner=${user}`,
-      ...(group ? [`--group=${group}`] : []),
-      folder.path,
+  const missing = findMissingFolder(wanted);
+  if (missing !== null && owner === '')
+    throw new Error(
+      `${missing} does not exist. Mount its disk, or give the entry an owner, for whom it is then created`,
     );
-  }
-  const grants = await prepareGrants(own, instance, options);
-  if (!isDryRun) await setDropIn(instance, grants);
-}
-
-/** Lets the saves follow a new address or name, and declares the first files. Resolves to true if it has done either. */
-async function markFolder(context: Context, unit: UnitId, place: Place, isFirst: boolean): Promise<boolean> {
-  // systemd creates a state directory only when the unit starts.
-  if (!existsSync(place.path)) {
-    if (isFirst)
-      context.output.message(`Warning: ${place.path} does not exist. Run site.yml again once it does.`);
-    return false;
-  }
-  const [folder, lock] = [new LocalFolder(place.path, place.patterns), lockOfUnit(unit)];
-  const marker = await readMarker(folder);
-  const former = (marker ?? (await readFirstMark(folder)))?.name ?? lock;
-  const hasMoved =
-    former !== lock &&
-    !enabledUnits().some((each) => each.template !== 'work' && lockOfUnit(each) === former);
-  if (!hasMoved && !isFirst) return false;
-  const client: Client = await connect({
-    servers: [...(thisNode.read('client')?.servers ?? [])],
-    key: thisNode.secret('client.key'),
-  });
-  try {
-    if (hasMoved) {
-      await renameSaves(client, former, lock);
-      await renameMarkers(folder, former, lock);
-    }
-    if (!isFirst || (await readFirstMark(folder)) !== null || (await readHead(client, lock)).head !== null)
-      return hasMoved;
-    if (marker !== null) {
-      context.output.message(
-        `Warning: the cluster has no save of ${unit.name}, but ${place.path} has been in use, so "first" is ignored. On the node with the newest files, run: sudo bramble folder init ${shellWord(lock)} ${shellWord(place.path)}`,
-      );
-      return hasMoved;
-    }
-    await declareFirst(context, lock, place, true);
-    return true;
-  } finally {
-    await client.close();
-  }
+  return inspectService(own, instance, missing === null ? options : { ...options, folder: null });
 }

@@ -12,26 +12,29 @@ import {
 import { flagsOf, readArguments } from '../../host/installation/exec-start.ts';
 import { formatDuration, parseDuration } from '../../host/parsing/durations.ts';
 import { shellWord } from '../../host/parsing/paths.ts';
-import type { FolderOptions } from '../folder/folder-flags.ts';
+import { type FolderOptions, relativePatterns } from '../folder/folder-flags.ts';
 import { lockOfAddress } from '../status/names.ts';
+import {
+  isIdle,
+  isVariable,
+  type Setting,
+  selectValues,
+  settingsOf,
+  type Template,
+  TRAITS,
+  type Values,
+} from './settings.ts';
 
-const SERVICE_SETTINGS = [
-  ...['check', 'check-interval', 'check-timeout', 'check-failures', 'prefer', 'prefer-after'],
-  ...['ttl', 'grace', 'stop-signal', 'stop-timeout', 'holder-wait', 'command'],
-] as const;
+export { TEMPLATES, type Template } from './settings.ts';
 
-/** What each template reads from variables. Except for `command`, `log` and `flags`, the names are those of flags. */
-export const SETTINGS = {
-  vip: [...SERVICE_SETTINGS, 'last-resort', 'interface', 'client-name'],
-  failover: SERVICE_SETTINGS,
-  work: ['log', 'flags', 'ttl', 'grace', 'command'],
-} as const;
+/** What each template reads from variables. */
+export const SETTINGS: Readonly<Record<Template, readonly Setting[]>> = {
+  vip: settingsOf('vip').filter(isVariable),
+  failover: settingsOf('failover').filter(isVariable),
+  work: settingsOf('work').filter(isVariable),
+};
 
-export type Template = keyof typeof SETTINGS;
-export type Setting = (typeof SETTINGS)[Template][number];
-/** Each value is the text of its variable. */
-export type UnitSettings = { readonly [Name in Setting]?: string };
-export const TEMPLATES = Object.keys(SETTINGS) as Template[];
+export type UnitSettings = Pick<Values, Setting>;
 export const SAVE_INTERVAL_MS = 5_000;
 
 export interface UnitId {
@@ -69,7 +72,7 @@ export function variablesOf(template: Template, settings: UnitSettings): Record<
 export const formatVariables = (variables: Readonly<Record<string, string>>): string[] =>
   Object.entries(variables).map(([name, value]) => formatAssignment(name, value));
 
-/** Omits what has no effect, and gives the only switch one spelling, so that equal settings compare as equal. */
+/** Omits what has no effect, and gives a switch one spelling, so that equal settings compare as equal. */
 export function collectSettings(
   template: Template,
   read: (setting: Setting) => string | undefined,
@@ -78,7 +81,7 @@ export function collectSettings(
     SETTINGS[template].flatMap((setting): [Setting, string][] => {
       const value = read(setting);
       if (!value) return [];
-      if (setting !== 'last-resort') return [[setting, value]];
+      if (!TRAITS[setting].isSwitch) return [[setting, value]];
       return /^(0|f|false|n|no|off)$/i.test(value) ? [] : [[setting, '1']];
     }),
   );
@@ -104,7 +107,7 @@ export function parseDescription(
   const values = (flag: string): string[] => flags.filter((_, at) => flags[at - 1] === `--${flag}`);
   const settings = collectSettings(template, (setting) => {
     const saved = variables[variableOf(template, setting)];
-    if (setting === 'last-resort' && flags.includes('--last-resort')) return '1';
+    if (TRAITS[setting].isSwitch && flags.includes(`--${setting}`)) return '1';
     if (setting !== 'command' || words.length === 0) return values(setting).at(-1) ?? saved;
     const command = formatCommandLine(words.slice(end + 1));
     return command === formatCommandLine(splitCommandLine(saved ?? '')) ? saved : command;
@@ -126,35 +129,49 @@ export function parseDescription(
   };
 }
 
+/** All settings as text, wherever they are stored. */
+export function valuesOf({ settings, unit, container, folder }: Description): Values {
+  const { patterns = [], intervalMs = SAVE_INTERVAL_MS } = folder ?? {};
+  return {
+    ...settings,
+    ...(unit !== null && { unit }),
+    ...(container !== null && { container }),
+    ...(folder !== null && { folder: folder.path }),
+    ...(patterns.length > 0 && { exclude: patterns.join() }),
+    ...(intervalMs !== SAVE_INTERVAL_MS && { 'save-interval': formatDuration(intervalMs) }),
+  };
+}
+
+/** The reverse of `valuesOf`. */
+export function withValues(description: Description, values: Values): Description {
+  const { unit = null, container = null, folder: path, exclude } = values;
+  const intervalMs = parseDuration(values['save-interval'] ?? '') ?? SAVE_INTERVAL_MS;
+  return {
+    ...description,
+    settings: collectSettings(description.template, (setting) => values[setting]),
+    unit,
+    container,
+    folder:
+      path === undefined
+        ? null
+        : { path, patterns: relativePatterns(path, exclude?.split(',') ?? []), intervalMs },
+  };
+}
+
+/** The arguments with which `enable` and `set` get these settings. */
+export function formatFlags({ command, ...flags }: Values): string[] {
+  const words = Object.entries(flags).flatMap(([flag, value]) => {
+    if (flag === 'exclude') return value.split(',').map((pattern) => `--exclude=${pattern}`);
+    return TRAITS[flag as keyof Values].isSwitch ? [`--${flag}`] : [`--${flag}`, value];
+  });
+  return command === undefined ? words : [...words, '--', ...splitCommandLine(command)];
+}
+
 /** The command that sets this address or service up. It lacks only `environment`. */
-export function formatEnableCommand({
-  template,
-  name,
-  settings,
-  unit,
-  container,
-  folder,
-}: Description): string {
-  const { command, ...flags } = settings;
-  const hasJob = command !== undefined || unit !== null || container !== null;
-  // A unit ignores these variables, but `enable` refuses their flags.
-  const isIdle = (flag: string): boolean =>
-    (/^(check-|last-resort)/.test(flag) && flags.check === undefined) ||
-    (flag === 'prefer-after' && flags.prefer === undefined) ||
-    (/^(grace|stop-)/.test(flag) && !hasJob) ||
-    (flag === 'holder-wait' && folder === null);
-  const intervalMs = folder?.intervalMs ?? SAVE_INTERVAL_MS;
-  const words = [
-    ...Object.entries(flags)
-      .filter(([flag]) => !isIdle(flag))
-      .flatMap(([flag, value]) => (flag === 'last-resort' ? [`--${flag}`] : [`--${flag}`, value])),
-    ...(unit === null ? [] : ['--unit', unit]),
-    ...(container === null ? [] : ['--container', container]),
-    ...(folder === null
-      ? []
-      : ['--folder', folder.path, ...folder.patterns.map((each) => `--exclude=${each}`)]),
-    ...(intervalMs === SAVE_INTERVAL_MS ? [] : ['--save-interval', formatDuration(intervalMs)]),
-    ...(command === undefined ? [] : ['--', ...splitCommandLine(command)]),
-  ];
-  return ['sudo', 'bramble', template, 'enable', name, ...words].map(shellWord).join(' ');
+export function formatEnableCommand(description: Description): string {
+  const values = valuesOf(description);
+  const words = formatFlags(selectValues(values, (name) => !isIdle(name, values)));
+  return ['sudo', 'bramble', description.template, 'enable', description.name, ...words]
+    .map(shellWord)
+    .join(' ');
 }

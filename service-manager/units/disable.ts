@@ -1,7 +1,6 @@
 /** `bramble vip disable` and `bramble failover disable`. They keep the unit's settings and its folder. */
 
 import { existsSync } from 'node:fs';
-import { thisNode } from '../../host/installation/node-config.ts';
 import { requireRoot } from '../../host/installation/units.ts';
 import { print } from '../../host/io/report.ts';
 import type { Context } from '../../host/parsing/command.ts';
@@ -10,9 +9,11 @@ import { runTool, tryTool } from '../../host/process/system-tool.ts';
 import { LocalFolder, type Place } from '../folder/local-folder.ts';
 import { readFirstMark, readMarker } from '../folder/markers.ts';
 import { listGuards } from '../systemd/guard.ts';
-import { lockOfUnit, type UnitId, unitName } from './description.ts';
-import { INVENTORY_LISTS } from './entry.ts';
-import { hasUnsavedFiles, isEnabled, isFromInventory, settingsFile } from './installed.ts';
+import { announce } from './change.ts';
+import { lockOfUnit, parseDescription, type UnitId, unitName } from './description.ts';
+import { hasUnsavedFiles, isSetUp } from './installed.ts';
+import { planChange } from './plan.ts';
+import { readFacts } from './plan-facts.ts';
 import { requireDescription } from './show.ts';
 import { releaseUnits } from './unit-adoption.ts';
 import { describeRestartPolicy } from './unit-container.ts';
@@ -21,16 +22,17 @@ export async function disableUnit(context: Context, id: UnitId): Promise<number>
   const lock = lockOfUnit(id);
   requireRoot(context);
   // `elect --unit` and `vip --unit` in a terminal leave only a guard.
-  if (
-    !isEnabled(id) &&
-    !thisNode.has(settingsFile(id)) &&
-    listGuards().some((guard) => guard.lock === lock)
-  ) {
+  const guard = isSetUp(id) ? undefined : listGuards().find((each) => each.lock === lock);
+  if (guard !== undefined) {
+    const guarded = { ...parseDescription(id, ''), unit: guard.id };
+    const facts = { ...(await readFacts(id, 'disable')), hasOtherChange: true };
+    if (!(await announce(context, planChange(guarded, null, facts)))) return EXIT.fine;
     const result = { name: id.name, unit: null, folder: null, hasUnsavedFiles: false };
     await print(context, result, (await releaseUnits(context, lock)).join('\n'));
     return EXIT.fine;
   }
-  const { name, template, folder } = requireDescription(context, id);
+  const present = requireDescription(context, id);
+  const { name, folder } = present;
   const unit = unitName(id);
   const wasUnsaved = hasUnsavedFiles(id);
   if (wasUnsaved && !context.settings.switch('force'))
@@ -38,6 +40,7 @@ export async function disableUnit(context: Context, id: UnitId): Promise<number>
       `Cannot disable ${unit}: its saves fail, so another node would continue from the last save. bramble status shows the cause. To stop it anyway, disable the standbys first, and add --force; the newer files stay on this node`,
       EXIT.no,
     );
+  if (!(await announce(context, planChange(present, null, await readFacts(id, 'disable'))))) return EXIT.fine;
   await runTool('systemctl', 'disable', '--now', unit);
   await tryTool('systemctl', ['reset-failed', unit]);
   await runTool('sync', '/etc/systemd/system/multi-user.target.wants');
@@ -58,10 +61,6 @@ export async function disableUnit(context: Context, id: UnitId): Promise<number>
     { name, unit, folder: folder?.path ?? null, hasUnsavedFiles: hasNewestFiles },
     lines.join('\n'),
   );
-  if (isFromInventory(id))
-    context.output.message(
-      `Warning: site.yml enables it again, unless you remove it from ${INVENTORY_LISTS[template]}.`,
-    );
   return EXIT.fine;
 }
 

@@ -185,22 +185,17 @@ export function formatDropIn({ template }: Instance, { flags, unit, service }: G
 export const dropInPath = (instance: UnitId): string =>
   `/etc/systemd/system/${unitName(instance)}.d/50-bramble.conf`;
 
-/** Writes the drop-in, or removes it if it would be empty. `dropped` has the flags that it no longer has. */
-export async function setDropIn(
-  instance: Instance,
-  grants: Grants,
-): Promise<{ isChanged: boolean; dropped: string[] }> {
+/** Empty if the instance needs no drop-in. */
+export const dropInText = (instance: Instance, grants: Grants): string =>
+  grants.flags.length + grants.service.length === 0 ? '' : formatDropIn(instance, grants);
+
+/** Writes the drop-in, or removes it if it would be empty. */
+export async function setDropIn(instance: Instance, grants: Grants): Promise<void> {
   const path = dropInPath(instance);
   const previous = existsSync(path) ? readFileSync(path, 'utf8') : null;
-  const text = grants.flags.length + grants.service.length === 0 ? null : formatDropIn(instance, grants);
-  if (text === null) rmSync(path, { force: true });
+  const text = dropInText(instance, grants);
+  if (text === '') rmSync(path, { force: true });
   else if (text !== previous) writeFile(path, text);
   // An interrupted run may have written the file without this.
-  if (previous !== null || text !== null) await runTool('systemctl', 'daemon-reload');
-  const flagsOf = (file: string | null): string[] => file?.match(/(?<= "?)--[a-z][a-z-]*/g) ?? [];
-  const kept = [...flagsOf(text), ...flagsOf(COMMAND_LINES[instance.template][0]), '--save-interval'];
-  return {
-    isChanged: text !== previous,
-    dropped: [...new Set(flagsOf(previous))].filter((flag) => !kept.includes(flag)),
-  };
+  if (previous !== null || text !== '') await runTool('systemctl', 'daemon-reload');
 }

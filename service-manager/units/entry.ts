@@ -1,7 +1,7 @@
 /** Converts between a unit's description and its entry in an Ansible inventory. No IO. */
 
 import { posix } from 'node:path';
-import { formatDuration, parseDuration } from '../../host/parsing/durations.ts';
+import { parseDuration } from '../../host/parsing/durations.ts';
 import { badConfiguration } from '../../host/process/exit.ts';
 import {
   collectSettings,
@@ -10,8 +10,10 @@ import {
   SAVE_INTERVAL_MS,
   type Template,
   type UnitId,
+  valuesOf,
   variablesOf,
 } from './description.ts';
+import { SETTING_NAMES, type SettingName, TRAITS } from './settings.ts';
 
 export const INVENTORY_LISTS = {
   vip: 'bramble_vips',
@@ -29,51 +31,32 @@ const headerOf = (template: Template): string => `${ANSIBLE_HEADER} from ${INVEN
 export const isDeclaredFile = (template: Template, file: string): boolean =>
   file.startsWith(template === 'vip' ? ANSIBLE_HEADER : headerOf(template));
 
-export const DROP_IN_FIELDS = [
-  'unit',
-  'container',
-  'folder',
-  'exclude',
-  'save_interval',
-  'stop_signal',
-  'stop_timeout',
-];
+export const fieldOf = (setting: string): string => setting.replaceAll('-', '_');
+
 /** If the owner has set one of these by hand, it stays although the entry omits it. */
-const KEPT_FIELDS = [...DROP_IN_FIELDS, 'holder_wait', 'environment'];
+const KEPT_FIELDS = [
+  ...SETTING_NAMES.filter((name) => TRAITS[name].keptBy.includes('entry')).map(fieldOf),
+  'environment',
+];
 
 /** The role's argument specification has checked the fields, but YAML may give a text any scalar type. */
 export type InventoryEntry = Readonly<Record<string, unknown>>;
 
-const fieldOf = (setting: string): string => setting.replaceAll('-', '_');
 export const textOf = (value: unknown): string => String(value ?? '').trim();
 export const unitOf = (template: Template, entry: InventoryEntry): UnitId => ({
   template,
   name: textOf(entry.address ?? entry.name),
 });
 
-export function toEntry({
-  template,
-  name,
-  settings,
-  environment,
-  unit,
-  container,
-  folder,
-}: Description): InventoryEntry {
+export function toEntry(description: Description): InventoryEntry {
+  const { template, name, environment } = description;
+  const fields = Object.entries(valuesOf(description)).map(([setting, value]) => [
+    fieldOf(setting),
+    setting === 'exclude' ? value.split(',') : (TRAITS[setting as SettingName].isSwitch ?? value),
+  ]);
   return {
     [template === 'vip' ? 'address' : 'name']: name,
-    ...Object.fromEntries(
-      Object.entries(settings).map(([setting, value]) => [
-        fieldOf(setting),
-        setting === 'last-resort' || value,
-      ]),
-    ),
-    ...(unit !== null && { unit }),
-    ...(container !== null && { container }),
-    ...(folder !== null && { folder: folder.path }),
-    ...(folder !== null && folder.patterns.length > 0 && { exclude: folder.patterns }),
-    ...(folder !== null &&
-      folder.intervalMs !== SAVE_INTERVAL_MS && { save_interval: formatDuration(folder.intervalMs) }),
+    ...Object.fromEntries(fields),
     ...(Object.keys(environment).length > 0 && { environment }),
   };
 }
@@ -120,6 +103,9 @@ export function fromEntry(declared: InventoryEntry, present: Description, file: 
   };
 }
 
+const formatFields = (fields: readonly string[]): string[] =>
+  fields.length === 0 ? [] : [`${DECLARED} ${fields.join(' ')}`];
+
 /** The text of the .env file. */
 export function formatDeclared(
   { template, settings, environment }: Description,
@@ -128,8 +114,23 @@ export function formatDeclared(
   const fields = KEPT_FIELDS.filter((field) => entry[field] != null);
   return [
     headerOf(template),
-    ...(fields.length === 0 ? [] : [`${DECLARED} ${fields.join(' ')}`]),
+    ...formatFields(fields),
     ...formatVariables({ ...environment, ...variablesOf(template, settings) }),
     '',
+  ].join('\n');
+}
+
+/** Edits the variables of a file that Ansible wrote. `added` then count as the entry's, so that the next play removes them. */
+export function editDeclared(
+  file: string,
+  added: readonly SettingName[],
+  edit: (variables: string) => string,
+): string {
+  const [header, ...rest] = file.split('\n').filter((line) => !line.startsWith(DECLARED));
+  const fields = [...declaredFields(file), ...added.map(fieldOf)];
+  return [
+    header,
+    ...formatFields(KEPT_FIELDS.filter((field) => fields.includes(field))),
+    edit(rest.join('\n')),
   ].join('\n');
 }

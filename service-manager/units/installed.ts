@@ -1,26 +1,14 @@
-/** Reads and saves the descriptions of this node's addresses, services and workers. */
+/** Reads the descriptions of this node's addresses, services and workers. */
 
 import { existsSync, globSync, readFileSync } from 'node:fs';
 import { dirname } from 'node:path';
-import { type Entry, replaceAssignments } from '../../host/installation/environment-file.ts';
 import { thisNode } from '../../host/installation/node-config.ts';
-import { badConfiguration } from '../../host/process/exit.ts';
 import type { Place } from '../folder/local-folder.ts';
 import { serviceOfLock } from '../status/names.ts';
-import {
-  type Description,
-  formatVariables,
-  hasCommandLine,
-  parseDescription,
-  type Setting,
-  TEMPLATES,
-  type UnitId,
-  type UnitSettings,
-  variableOf,
-  variablesOf,
-} from './description.ts';
+import { type Description, hasCommandLine, parseDescription, TEMPLATES, type UnitId } from './description.ts';
 import { dropInPath } from './drop-in.ts';
-import { INVENTORY_LISTS, isDeclaredFile } from './entry.ts';
+import { isDeclaredFile } from './entry.ts';
+import type { Installed } from './rules.ts';
 
 export const settingsFile = ({ template, name }: UnitId) => `${template}/${name}.env` as const;
 
@@ -84,28 +72,28 @@ export const hasUnsavedFiles = ({ template, name }: UnitId): boolean =>
 export const isFromInventory = (unit: UnitId): boolean =>
   isDeclaredFile(unit.template, readIfAllowed(thisNode.path(settingsFile(unit))));
 
-/** Replaces the variables of `replaced` and of `settings`, and keeps all other lines. `dropped` has those that are now unset. */
-export function saveSettings(
-  unit: UnitId,
-  settings: UnitSettings,
-  replaced: readonly Setting[],
-): { isChanged: boolean; dropped: Entry[] } {
-  const { template } = unit;
-  const file = settingsFile(unit);
-  if (isFromInventory(unit))
-    throw badConfiguration(
-      `Cannot change ${thisNode.path(file)}: site.yml would overwrite it. Change ${INVENTORY_LISTS[template]} instead`,
-    );
-  const previous = thisNode.unitSettings(file);
-  const variables = variablesOf(template, settings);
-  const unset = replaced
-    .filter((setting) => !(setting in settings))
-    .map((setting) => variableOf(template, setting));
-  const { text, removed } = replaceAssignments(
-    previous ?? '',
-    [...unset, ...Object.keys(variables)],
-    formatVariables(variables),
+export const isSetUp = (unit: UnitId): boolean => isEnabled(unit) || thisNode.has(settingsFile(unit));
+
+/** Includes the units that are disabled, and still have their settings. */
+export const unitsWithSettings = (): UnitId[] =>
+  TEMPLATES.flatMap((template) =>
+    globSync('?*.env', { cwd: `${thisNode.folder}/${template}` })
+      .sort()
+      .map((file) => ({ template, name: file.slice(0, -'.env'.length) })),
   );
-  if (text !== previous) thisNode.setUnitSettings(file, text);
-  return { isChanged: text !== previous, dropped: removed.filter(({ name }) => unset.includes(name)) };
+
+/** What a change begins with. Unlike the readers above, it throws if the settings cannot be read. */
+export function readInstalled(unit: UnitId): Installed {
+  const [file, dropIn] = [thisNode.unitSettings(settingsFile(unit)) ?? '', readIfAllowed(dropInPath(unit))];
+  return { present: parseDescription(unit, file, [dropIn]), file, dropIn };
+}
+
+/** The owner's drop-in whose command line replaces bramble's, and what it runs with `file` as the .env file. */
+export function readOverride(unit: UnitId, file: string): { path: string; description: Description } | null {
+  const path = dropInsOf(unit).findLast(
+    (each) => each > dropInPath(unit) && hasCommandLine(unit, [readIfAllowed(each)]),
+  );
+  return path === undefined
+    ? null
+    : { path, description: parseDescription(unit, file, [readIfAllowed(path)]) };
 }

@@ -17,12 +17,12 @@ import {
 } from './description.ts';
 import { dropInPath, isInStateDirectory } from './drop-in.ts';
 import { describeOwner } from './folder-owner.ts';
-import { enabledUnits, isEnabled, ownersDropIns, readDescription, settingsFile } from './installed.ts';
+import { enabledUnits, isSetUp, ownersDropIns, readDescription, settingsFile } from './installed.ts';
 import { isAdopted } from './unit-container.ts';
 
 export function requireDescription(context: Context, unit: UnitId): Description {
   requireRoot(context);
-  if (isEnabled(unit) || thisNode.has(settingsFile(unit))) return readDescription(unit);
+  if (isSetUp(unit)) return readDescription(unit);
   const others = enabledUnits().map(unitName).join(', ') || 'none';
   throw new CommandError(`${unitName(unit)} is not set up on this node, which has ${others}`, EXIT.no);
 }

@@ -38,6 +38,14 @@ export async function requireUnadopted(instance: UnitId, name: string | null): P
       refuseUnit(name, new UnitError(`it already runs under "${lock}". First run: ${disableCommand(lock)}`));
 }
 
+/** Empty once the unit is adopted, so that the owner is warned only before that. */
+export function describeDependents({ id, state }: AdoptedUnit): string[] {
+  if (listGuards().some((guard) => guard.id === id)) return [];
+  return unitList(`${state.RequiredBy} ${state.BoundBy}`).map(
+    (other) => `${other} requires ${id}, so systemd stops it at each move, and nothing starts it again.`,
+  );
+}
+
 /** Guards and stops the instance's unit, unless it is guarded already. Resolves to what the owner must know. */
 export async function adoptUnit({ output, settings }: Context, instance: UnitId): Promise<string[]> {
   const [{ unit: name, folder }, lock] = [readDescription(instance), lockOfUnit(instance)];
@@ -45,10 +53,6 @@ export async function adoptUnit({ output, settings }: Context, instance: UnitId)
   const unit = await verifyUnit(name);
   if (!(await installGuard(unit.state, lock).catch((error: unknown) => refuseUnit(name, error)))) return [];
   if (!unit.lease.isHeld) await unit.stopUnleased(output.message);
-  for (const other of unitList(`${unit.state.RequiredBy} ${unit.state.BoundBy}`))
-    output.message(
-      `Warning: ${other} requires ${unit.id}, so systemd stops it at each move, and nothing starts it again.`,
-    );
   if (
     folder !== null &&
     settings.switch('first') &&

@@ -17,21 +17,20 @@ import type { Description, UnitId } from './description.ts';
 import { type InventoryEntry, textOf } from './entry.ts';
 import { findFolderUnit, readDescription } from './installed.ts';
 
-/** Resolves to the container's own stop timeout. An inventory gives `adopts` in place of the flag. */
+/** The stop timeout is the container's own. An inventory gives `adopts` in place of the flag. */
 export async function verifyContainer(
   context: Context,
   unit: UnitId,
   name: string,
   { folder, adopts = context.settings.switch('adopt') }: { folder: Place | null; adopts?: boolean },
-): Promise<number> {
+): Promise<{ stopTimeoutMs: number; warnings: string[] }> {
   const container = new Container(name, readDescription(unit).environment.DOCKER_HOST);
   try {
     const state = await container.verify();
     container.requireSuitable(adopts ? { ...state, restartPolicy: null } : state);
     const review = folder && (await reviewMounts(container, state.mounts, folder.path));
     const warning = review?.problem ?? review?.leftBehind;
-    if (warning) context.output.message(`Warning: ${warning}`);
-    return state.stopTimeoutMs;
+    return { stopTimeoutMs: state.stopTimeoutMs, warnings: warning ? [warning] : [] };
   } catch (error) {
     return container.refuse(error);
   }

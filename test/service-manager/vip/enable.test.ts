@@ -3,8 +3,8 @@
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import test from 'ava';
-import { requireProgram } from '#service-manager/units/enable.ts';
-import { hiddenPaths, unknownPreference } from '#service-manager/vip/mistakes.ts';
+import { requireProgram } from '#service-manager/units/inspection.ts';
+import { hiddenPaths, unknownPreference } from '#service-manager/units/plan-warnings.ts';
 import { temporaryFolder } from '../../support/processes.ts';
 
 test('a command that the unit cannot start is refused with the cause', (t) => {

@@ -1,0 +1,191 @@
+/**
+ * The warnings of a plan. A standby runs no command and prefers nobody, so its unit would start without an error, and
+ * most of these mistakes would show only at a takeover. No IO.
+ */
+
+import { hostOf } from '../../host/installation/addresses.ts';
+import type { AgentView } from '../../host/installation/agent-view.ts';
+import { parseEnvironmentFile, splitCommandLine } from '../../host/installation/environment-file.ts';
+import { shellWord } from '../../host/parsing/paths.ts';
+import { decide } from '../folder/decision.ts';
+import { STATE_FOLDER } from '../folder/exclusions.ts';
+import { predictCopy } from '../folder/forecast.ts';
+import { type PreferredNode, shortName } from '../life-cycle/preference.ts';
+import { type Description, formatFlags, unitName, valuesOf } from './description.ts';
+import { fieldOf, INVENTORY_LISTS } from './entry.ts';
+import type { Facts } from './plan-facts.ts';
+import { isIdle, SETTING_NAMES, type SettingName, selectValues, type Values } from './settings.ts';
+import { hasRoomForGrace } from './times.ts';
+
+interface Change {
+  readonly present: Description | null;
+  readonly wanted: Description;
+  readonly facts: Facts;
+}
+
+/** What the `ProtectHome=` of an address's unit hides. */
+const HIDDEN = /^\/(home|root)(?=\/|$)/;
+
+export const warnOfStop = ({ id, origin, isDeclared }: Facts): string[] =>
+  isDeclared && origin !== 'inventory'
+    ? [`site.yml enables it again, unless you remove it from ${INVENTORY_LISTS[id.template]}.`]
+    : [];
+
+export function warnOfChange(change: Change): string[] {
+  const { wanted, facts } = change;
+  const { template, settings, folder } = wanted;
+  const outsideFolder = splitCommandLine(settings.command ?? '').filter(
+    (word) => folder === null || !word.startsWith(folder.path),
+  );
+  return [
+    ...droppedSettings(change),
+    ...endangeredFiles(change),
+    ...overriddenSettings(change),
+    ...unreachedVariables(wanted),
+    ...checkOfOwnJob(wanted),
+    ...unclosedQuotes(facts),
+    ...(template === 'vip' ? hiddenPaths(outsideFolder, unitName(wanted)) : []),
+    ...(facts.preference === null ? [] : unknownPreference(facts.preference.node, facts.preference.members)),
+    ...facts.findings,
+    ...(facts.origin === 'set' && facts.isDeclared
+      ? [`site.yml applies the entry again, so also make this change in ${INVENTORY_LISTS[template]}.`]
+      : []),
+  ];
+}
+
+function droppedSettings({ present, wanted, facts }: Change): string[] {
+  if (present === null) return [];
+  const [before, after] = [valuesOf(present), valuesOf(wanted)];
+  const meantToStay = selectValues(before, (name) => !facts.named.includes(name));
+  const restored = { ...meantToStay, ...after };
+  const dropped = SETTING_NAMES.filter(
+    (name) => name in meantToStay && !(name in after) && !isIdle(name, restored),
+  );
+  if (dropped.length === 0) return [];
+  const job = dropped.find((name) => name === 'unit' || name === 'container');
+  const effect = job === undefined ? '' : `, so ${before[job]} no longer runs on this node`;
+  if (facts.origin === 'inventory')
+    return [`${unitName(wanted)} loses ${dropped.map(fieldOf).join(', ')}, which its entry omits${effect}.`];
+  const flags = dropped.map((name) => (name === 'command' ? 'CMD' : `--${name}`)).join(', ');
+  const words = [
+    'sudo',
+    'bramble',
+    wanted.template,
+    'set',
+    wanted.name,
+    ...restoringFlags(before, after, dropped),
+  ];
+  return [
+    `this command drops ${flags} from ${unitName(wanted)}${effect}. To restore that, run: ${words.map(shellWord).join(' ')}`,
+  ];
+}
+
+/** They also revert a new setting beside which the dropped ones would be refused. */
+function restoringFlags(before: Values, after: Values, dropped: readonly SettingName[]): string[] {
+  const reverted = [...dropped];
+  if (dropped.includes('unit')) reverted.push('stop-signal');
+  if (!hasRoomForGrace({ ...before, ...after })) reverted.push('ttl', 'grace');
+  const unset = reverted.filter((name) => name in after && !(name in before));
+  return [
+    ...(unset.length === 0 ? [] : ['--unset', unset.join()]),
+    ...formatFlags(selectValues(before, (name) => reverted.includes(name))),
+  ];
+}
+
+/** Null unless the folder has files that lose to the save. */
+export function describeLosingFiles({ name, folder }: Description, facts: Facts): string | null {
+  const copy = facts.folder && predictCopy(facts.folder);
+  if (folder === null || copy === null) return null;
+  const save = facts.folder?.isSaveKnown ? '' : ', if it has one (the cluster did not respond)';
+  const command = `sudo bramble folder restore ${shellWord(name)} ${shellWord(`${folder.path}/${STATE_FOLDER}/${copy}`)}`;
+  return `${folder.path} has files of its own, which lose to the save of ${name}${save}, and are set aside when this node takes over. If they are the right files, give every node this folder, and then run on this node: ${command}`;
+}
+
+function endangeredFiles({ present, wanted, facts }: Change): string[] {
+  if (wanted.folder === null || facts.folder === null) return [];
+  const { path } = wanted.folder;
+  const decision = decide(facts.folder.situation);
+  if (decision.type === 'refuse')
+    return [
+      `${path} follows ${JSON.stringify(decision.owner)}, so this node cannot run ${wanted.name} with it.`,
+    ];
+  const isNewPath = present?.folder?.path !== path;
+  const mustWait = decision.type === 'wait' && facts.folder.isSaveKnown;
+  // A play knows whether another node has the first files.
+  if (mustWait && isNewPath && facts.state === 'running' && facts.origin !== 'inventory')
+    return [
+      `nothing is saved, so this node cannot run ${wanted.name} until you pass --first on the node with the right files.`,
+    ];
+  // The files of a new standby, such as those of a package, are meant to lose.
+  const isSurprise = isNewPath && (present !== null || facts.isFirst);
+  const warning = isSurprise ? describeLosingFiles(wanted, facts) : null;
+  return warning === null ? [] : [warning];
+}
+
+function overriddenSettings({ present, wanted, facts: { override, named } }: Change): string[] {
+  if (override === null) return [];
+  const [before, after] = [present === null ? {} : valuesOf(present), valuesOf(wanted)];
+  const effective = valuesOf(override.description);
+  const ignored = SETTING_NAMES.filter(
+    (name) => (named.includes(name) || after[name] !== before[name]) && after[name] !== effective[name],
+  );
+  if (ignored.length === 0) return [];
+  return [`the ExecStart= in ${override.path} takes precedence, so change ${ignored.join(', ')} there.`];
+}
+
+function unreachedVariables({ name, environment, settings, unit, container }: Description): string[] {
+  const isForBramble = (variable: string): boolean =>
+    /^(BRAMBLE_|DOCKER_HOST$)/.test(variable) ||
+    new RegExp(`\\$\\{?${variable}\\b`).test(settings.check ?? '');
+  const variables = Object.keys(environment).filter((variable) => !isForBramble(variable));
+  if (variables.length === 0 || (unit ?? container) === null) return [];
+  const [job, remedy] =
+    unit === null
+      ? [`container ${container}`, 'when you create the container.']
+      : [`adopted unit ${unit}`, `with: sudo systemctl edit ${unit}`];
+  return [
+    `the environment of ${name} does not reach the ${job}, but only bramble and the check. Set ${variables.join(', ')} ${remedy}`,
+  ];
+}
+
+function checkOfOwnJob({ name, settings, unit }: Description): string[] {
+  const bare = (word: string): string => word.replace(/\.service$/, '');
+  const words = splitCommandLine(settings.check ?? '').map(bare);
+  const needsUnit =
+    unit !== null &&
+    words.includes(bare(unit)) &&
+    words.some((word) => /^(is-active|status|pidof|pgrep)$/.test(word)) &&
+    !words.includes('||');
+  if (!needsUnit) return [];
+  return [
+    `the check of ${name} seems to need ${unit} running, but a node starts ${unit} only after its check has passed. Remove that check: bramble notices by itself when the unit stops.`,
+  ];
+}
+
+const unclosedQuotes = ({ id, file }: Facts): string[] =>
+  parseEnvironmentFile(file.text)
+    .filter(({ hasOpenQuote }) => hasOpenQuote)
+    .map(
+      ({ line }) =>
+        `line ${line} of ${file.path} has an unclosed quote, so systemd ignores the lines after it. Close the quote, and restart ${unitName(id)}.`,
+    );
+
+/** These are only warnings, because a drop-in can open the sandbox. */
+export function hiddenPaths(command: readonly string[], unit: string): string[] {
+  return command
+    .filter((word) => HIDDEN.test(word))
+    .map(
+      (word) =>
+        `the unit’s sandbox hides ${HIDDEN.exec(word)?.[0]}, so the command cannot use ${word}. Move it to /usr/local or /srv, or open the sandbox with: sudo systemctl edit ${unit}`,
+    );
+}
+
+/** This is only a warning, because the cluster does not know its members' host names, and a node may join later. */
+export function unknownPreference({ name, isThisNode }: PreferredNode, nodes: AgentView['nodes']): string[] {
+  const isMember = nodes.some(({ id, address }) => id === shortName(name) || hostOf(address) === name);
+  if (isThisNode || isMember || nodes.length === 0) return [];
+  const members = nodes.map(({ id }) => id).join(', ');
+  return [
+    `--prefer ${name} names none of the members (${members}). It has no effect unless a machine has that host name, address or client name.`,
+  ];
+}
