@@ -18,7 +18,7 @@ const CHAPTERS = [
     title: 'Recipes',
     files: 'recipes/*.md',
     leadingPages:
-      'adopt-service container-service virtual-ip dns-filter failover-service stateful-service earlier-files health-checks work-queue cron-once config-reload leader-election service-discovery semaphore log-consumer running testing',
+      'adopt-service container-service virtual-ip dns-filter failover-service stateful-service change-service earlier-files health-checks work-queue cron-once config-reload leader-election service-discovery semaphore log-consumer running testing',
   },
   {
     title: 'Operations',

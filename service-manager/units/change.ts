@@ -20,11 +20,12 @@ import { INVENTORY_LISTS } from './entry.ts';
 import { inspectService, type UnitOptions } from './inspection.ts';
 import { hasUnsavedFiles, isFromInventory, isSetUp, settingsFile } from './installed.ts';
 import { type Plan, planChange } from './plan.ts';
-import { readFacts, readFolderFacts, withFirstMark } from './plan-facts.ts';
+import { readFacts, readFolderFacts, readProperty, withFirstMark } from './plan-facts.ts';
 import { describeResult, type Installed, type Target } from './rules.ts';
 import type { SettingName } from './settings.ts';
 import { adoptUnit, releaseUnits, requireUnadopted } from './unit-adoption.ts';
 import { adoptIfRequested } from './unit-container.ts';
+import { hasNewSettingsSince } from './unit-start.ts';
 
 const POLL_MS = 250;
 const MESSAGES_MAX = 10;
@@ -77,6 +78,12 @@ function requireChangeable({ instance, origin, target }: Change): void {
     );
 }
 
+/** An editor or an interrupted command may have written settings that the unit has yet to read. */
+async function isOutdated(instance: Instance): Promise<boolean> {
+  const startUs = Number(await readProperty(instance, 'ExecMainStartTimestampMonotonic'));
+  return startUs > 0 && hasNewSettingsSince(startUs, instance);
+}
+
 export async function changeUnit(context: Context, change: Change): Promise<number> {
   const { instance, origin, installed, target, named, options } = change;
   const [lock, isFirst] = [lockOfUnit(instance), context.settings.switch('first')];
@@ -94,7 +101,7 @@ export async function changeUnit(context: Context, change: Change): Promise<numb
     named,
     isFirst,
     findings,
-    hasOtherChange: hasNewFile || hasNewDropIn,
+    hasOtherChange: hasNewFile || hasNewDropIn || (origin === 'set' && (await isOutdated(instance))),
     folder: folder && isFirst ? withFirstMark(folder) : folder,
   });
   if (!(await announce(context, plan))) return EXIT.fine;
@@ -143,14 +150,12 @@ async function activate(
 
 /** Resolves to the messages of the unit's current run, once it has settled or exited, or has stayed undecided for too long. */
 async function awaitStart(instance: Instance): Promise<{ messages: string[]; hasExited: boolean }> {
-  const unit = unitName(instance);
   const { waitMs, settledMessage } = STARTS[instance.template];
-  const property = async (name: string): Promise<string> =>
-    (await runTool('systemctl', 'show', `--property=${name}`, '--value', unit)).trim();
-  const run = await property('InvocationID');
+  const run = await readProperty(instance, 'InvocationID');
   for (const deadline = performance.now() + waitMs; ; await sleep(POLL_MS)) {
     const hasExited =
-      (await property('ActiveState')) !== 'active' || (await property('InvocationID')) !== run;
+      (await readProperty(instance, 'ActiveState')) !== 'active' ||
+      (await readProperty(instance, 'InvocationID')) !== run;
     // The unit writes its message first, so the journal has that if the unit has settled by now.
     const hadSettled = instance.template === 'vip' && hasUnitSettled(instance.name);
     await tryTool('journalctl', ['--sync']);

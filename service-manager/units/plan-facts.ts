@@ -38,11 +38,12 @@ export interface Facts {
   readonly findings: readonly string[];
 }
 
+export const readProperty = async (id: UnitId, name: string): Promise<string> =>
+  (await runTool('systemctl', 'show', `--property=${name}`, '--value', unitName(id))).trim();
+
 /** The caller adds what only its request can tell. */
 export async function readFacts(id: UnitId, origin: Facts['origin'], target?: Target): Promise<Facts> {
-  const state = (
-    await runTool('systemctl', 'show', '--property=ActiveState', '--value', unitName(id))
-  ).trim();
+  const state = await readProperty(id, 'ActiveState');
   const { prefer, 'client-name': clientName = null } = target?.wanted.settings ?? {};
   const text = target?.file ?? '';
   return {

@@ -11,13 +11,14 @@ import { decide } from '../folder/decision.ts';
 import { STATE_FOLDER } from '../folder/exclusions.ts';
 import { predictCopy } from '../folder/forecast.ts';
 import { type PreferredNode, shortName } from '../life-cycle/preference.ts';
+import { aliasOf } from '../status/names.ts';
 import { type Description, formatFlags, unitName, valuesOf } from './description.ts';
 import { fieldOf, INVENTORY_LISTS } from './entry.ts';
 import type { Facts } from './plan-facts.ts';
 import { isIdle, SETTING_NAMES, type SettingName, selectValues, type Values } from './settings.ts';
 import { hasRoomForGrace } from './times.ts';
 
-interface Change {
+export interface Change {
   readonly present: Description | null;
   readonly wanted: Description;
   readonly facts: Facts;
@@ -93,10 +94,17 @@ function restoringFlags(before: Values, after: Values, dropped: readonly Setting
 }
 
 /** Null unless the folder has files that lose to the save. */
-export function describeLosingFiles({ name, folder }: Description, facts: Facts): string | null {
-  const copy = facts.folder && predictCopy(facts.folder);
-  if (folder === null || copy === null) return null;
-  const save = facts.folder?.isSaveKnown ? '' : ', if it has one (the cluster did not respond)';
+export function describeLosingFiles({ present, wanted: { name, folder }, facts }: Change): string | null {
+  if (folder === null || facts.folder === null) return null;
+  const { isSaveKnown, situation } = facts.folder;
+  // After a rename, a former holder's files are merely outdated.
+  if (situation.isEmpty || (present === null && situation.marker !== null)) return null;
+  const copy = predictCopy(facts.folder);
+  if (copy === null)
+    return isSaveKnown
+      ? null
+      : `the cluster did not respond, so it is unknown whether the files in ${folder.path} lose to the save. If they do, find them with: sudo bramble folder history ${shellWord(name)}`;
+  const save = isSaveKnown ? '' : ', if it has one (the cluster did not respond)';
   const command = `sudo bramble folder restore ${shellWord(name)} ${shellWord(`${folder.path}/${STATE_FOLDER}/${copy}`)}`;
   return `${folder.path} has files of its own, which lose to the save of ${name}${save}, and are set aside when this node takes over. If they are the right files, give every node this folder, and then run on this node: ${command}`;
 }
@@ -117,8 +125,8 @@ function endangeredFiles({ present, wanted, facts }: Change): string[] {
       `nothing is saved, so this node cannot run ${wanted.name} until you pass --first on the node with the right files.`,
     ];
   // The files of a new standby, such as those of a package, are meant to lose.
-  const isSurprise = isNewPath && (present !== null || facts.isFirst);
-  const warning = isSurprise ? describeLosingFiles(wanted, facts) : null;
+  const isSurprise = isNewPath ? present !== null || facts.isFirst : facts.isFirst && facts.origin === 'set';
+  const warning = isSurprise ? describeLosingFiles({ present, wanted, facts }) : null;
   return warning === null ? [] : [warning];
 }
 
@@ -149,11 +157,10 @@ function unreachedVariables({ name, environment, settings, unit, container }: De
 }
 
 function checkOfOwnJob({ name, settings, unit }: Description): string[] {
-  const bare = (word: string): string => word.replace(/\.service$/, '');
-  const words = splitCommandLine(settings.check ?? '').map(bare);
+  const words = splitCommandLine(settings.check ?? '').map(aliasOf);
   const needsUnit =
     unit !== null &&
-    words.includes(bare(unit)) &&
+    words.includes(aliasOf(unit)) &&
     words.some((word) => /^(is-active|status|pidof|pgrep)$/.test(word)) &&
     !words.includes('||');
   if (!needsUnit) return [];

@@ -4,9 +4,10 @@
  */
 
 import { type Decision, decide } from '../folder/decision.ts';
+import { aliasOf } from '../status/names.ts';
 import { type Description, type UnitId, unitName, valuesOf } from './description.ts';
 import type { Facts } from './plan-facts.ts';
-import { describeLosingFiles, warnOfChange, warnOfStop } from './plan-warnings.ts';
+import { type Change, describeLosingFiles, warnOfChange, warnOfStop } from './plan-warnings.ts';
 import { SETTING_NAMES, TRAITS } from './settings.ts';
 
 export interface SettingChange {
@@ -64,7 +65,9 @@ export function planChange(present: Description | null, wanted: Description | nu
     heading,
     ...changes.map((change) => describeChange(change, facts)),
     ...(heading === null && !facts.hasOtherChange ? [] : describeJobs(present, wanted)),
-    wanted !== null && files !== null && isFolderNews ? describeFiles(wanted, files, facts) : null,
+    wanted !== null && files !== null && isFolderNews
+      ? describeFiles({ present, wanted, facts }, files)
+      : null,
   ].filter((line): line is string => line !== null && !warnings.includes(line));
   return { unit, template, name, action, changes, files, lines, warnings };
 }
@@ -106,7 +109,7 @@ function describeChange({ setting, from, to }: SettingChange, { origin }: Facts)
 
 function describeJobs(present: Description | null, wanted: Description | null): string[] {
   return (['unit', 'container'] as const).flatMap((job) => {
-    const [from, to] = [present, wanted].map((each) => each?.[job]?.replace(/\.service$/, ''));
+    const [from, to] = [present, wanted].map((each) => aliasOf(each?.[job] ?? ''));
     if (from === to) return [];
     return [
       ...(from ? [`The ${job} ${from} stops on this node, and stays off at boot.`] : []),
@@ -115,13 +118,14 @@ function describeJobs(present: Description | null, wanted: Description | null): 
   });
 }
 
-function describeFiles(wanted: Description, files: Winner, facts: Facts): string | null {
+function describeFiles(change: Change, files: Winner): string | null {
+  const { wanted } = change;
   const path = wanted.folder?.path;
   return {
     first: `The files in ${path} on this node are the first of ${wanted.name}.`,
     none: `Nothing is saved, so this node waits for the first files of ${wanted.name}.`,
     own: `The files in ${path} stay, because they continue the last save.`,
-    save: describeLosingFiles(wanted, facts) ?? `${path} gets the last save when this node takes over.`,
+    save: describeLosingFiles(change) ?? `${path} gets the last save when this node takes over.`,
     'other-lock': null,
     unknown: `It is unknown whose files win, because the cluster or ${path} could not be read.`,
   }[files];

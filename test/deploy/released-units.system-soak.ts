@@ -1,4 +1,4 @@
-// `vip enable` and `auto-backup enable` beside the previous release, on a node with a real systemd. The differential test
+// `enable`, `set` and `auto-backup` beside the previous release, on a node with a real systemd. The differential test
 // has no systemd, so it compares only their errors.
 
 import { execFileSync } from 'node:child_process';
@@ -14,7 +14,7 @@ import { buildRelease } from '../support/nodes/release-package.ts';
 import { eventually, Scope, temporaryFolder } from '../support/processes.ts';
 
 test(`the same commands set up the same units as ${PREVIOUS_RELEASE.version}, and each build runs the other's`, async (t) => {
-  t.timeout(10 * 60_000);
+  t.timeout(20 * 60_000);
   const scope = new Scope();
   t.teardown(scope.close);
   const bed = await Bed.open(scope);
@@ -66,5 +66,31 @@ test(`the same commands set up the same units as ${PREVIOUS_RELEASE.version}, an
   await run(`systemctl disable --now ${unit} && bramble auto-backup disable`);
   await run(`rm -f ${settings} /etc/bramble/backup.json`);
   t.like(await enable(), released);
+
+  await run(`install -d -o pi /srv/notes /srv/diary && echo milk >/srv/notes/list
+    printf '[Service]\\nExecStart=sleep 1d\\n' >/etc/systemd/system/notes.service`);
+  await run(`bramble failover set ${address} --unit notes --folder /srv/notes --first --ttl 30s`);
+  const diary = { name: 'diary', command: 'sleep 2d', folder: '/srv/diary', first: 'pi1' };
+  const applyEntry = `echo '${JSON.stringify({ host: 'pi1', vip: [], failover: [diary], work: [] })}' | bramble apply-units`;
+  await run(`${applyEntry} && systemctl start bramble-failover@diary`);
+  const declared = await run('bramble failover show diary');
+  await run('bramble failover set diary --exclude cache --stop-timeout 9s -- sleep 3d');
+  const runsServices = (): Promise<void> =>
+    eventually(
+      async () =>
+        (await bed.ssh(node, "sleep 1; systemctl is-active notes && pgrep -fx 'sleep 3d'")).code === 0,
+      'both services run',
+    );
+  await runsServices();
+  const show = `bramble vip show ${address} && bramble failover show diary`;
+  const changed = await run(show);
+
   await runsUnits('released');
+  await runsServices();
+  await run('systemctl restart bramble-failover@diary');
+  await runsServices();
+  t.is(await run(show), changed);
+  t.is(await run('cat /srv/notes/list'), 'milk\n');
+  await run(applyEntry);
+  t.is(await run('bramble failover show diary'), declared);
 });
