@@ -3,10 +3,10 @@
 import process from 'node:process';
 import { parseArgs } from 'node:util';
 import { CELLS, exceptionFor } from '../grid/cells.ts';
-import { compare, MEASURES, RULES, SEEDS_MIN, summarize } from '../grid/comparison.ts';
+import { compare, RULES, SEEDS_MIN } from '../grid/comparison.ts';
 import type { Cell } from '../grid/simulation.ts';
+import { describeFinding, describeMeans, print, releasesBefore } from './findings.ts';
 import { samplerOf, TODAY } from './grid-results.ts';
-import { SIMULATED } from './releases.ts';
 
 const HELP = `Usage: npm run sim:grid -- [--cells REGEX] [--version X.Y.Z] [--all]
 
@@ -21,28 +21,18 @@ Exit code: 1 if a line begins with WORSE, otherwise 0. A line with "noted" conce
 one with "listed" an exception in sim/grid/cells.ts.
 `;
 
-const print = (line: string): void => void process.stdout.write(`${line}\n`);
-const round = (value: number): number => Number(value.toFixed(value < 100 ? 1 : 0));
-
 /** Returns false if the cell fails. */
 async function judge(cell: Cell, version: string, releases: readonly string[]): Promise<boolean> {
   let passes = true;
   for (const release of releases)
     for (const finding of await compare(samplerOf(cell), version, release)) {
-      const { measure, mean, releaseMean } = finding;
       const exception = exceptionFor(cell, finding);
-      const verdict = exception !== undefined ? 'listed' : RULES[measure].fails ? 'WORSE' : 'noted';
-      print(`${verdict} ${cell}: ${measure} is ${round(mean)}, and ${round(releaseMean)} in ${release}`);
+      const verdict = exception !== undefined ? 'listed' : RULES[finding.measure].fails ? 'WORSE' : 'noted';
+      print(`${verdict} ${cell}: ${describeFinding(finding)}`);
       if (exception !== undefined) print(`  ${exception.reason}`);
       passes &&= verdict !== 'WORSE';
     }
   return passes;
-}
-
-async function printMeans(cell: Cell, version: string): Promise<void> {
-  const runs = await samplerOf(cell)(version, SEEDS_MIN);
-  const means = MEASURES.map((measure) => `${measure} ${round(summarize(runs, measure).mean)}`);
-  print(`${cell} in ${version}: ${means.join(', ')}`);
 }
 
 async function main(): Promise<number> {
@@ -58,16 +48,14 @@ async function main(): Promise<number> {
     process.stdout.write(HELP);
     return 0;
   }
-  const versions = [...SIMULATED.map(({ version }) => version), TODAY];
-  const at = versions.indexOf(values.version);
-  if (at < 1) throw new Error(`--version is ${values.version}, not one of ${versions.slice(1).join(', ')}`);
-  const releases = versions.slice(0, at).slice(-2);
+  const releases = releasesBefore(values.version);
   const cells = CELLS.filter((cell) => new RegExp(values.cells).test(cell.join()));
   if (cells.length === 0) throw new Error(`--cells matches none of these cells:\n${CELLS.join('\n')}`);
   let failed = 0;
   for (const cell of cells) {
     if (values.all === true)
-      for (const version of [...releases, values.version]) await printMeans(cell, version);
+      for (const version of [...releases, values.version])
+        print(`${cell} in ${version}: ${await describeMeans(samplerOf(cell), version)}`);
     if (!(await judge(cell, values.version, releases))) failed += 1;
   }
   print(`${failed} of ${cells.length} cells are worse than in ${releases.join(' or ')}`);

@@ -1,8 +1,8 @@
 /** Which combinations of conditions the grid runs, and in which of them today's code may be worse than a release. */
 
-import { type Finding, worseBy } from './comparison.ts';
+import { type Finding, type Result, worseBy } from './comparison.ts';
 import { CLIENT_LINKS, FAULTS, LOADS, SERVER_LINKS } from './conditions.ts';
-import type { Cell, Measured } from './simulation.ts';
+import type { Cell } from './simulation.ts';
 
 const namesOf = <T extends object>(table: T) => Object.keys(table) as (keyof T)[];
 const cyclic = <T>(names: readonly T[], at: number): T => names[at % names.length]!;
@@ -40,7 +40,7 @@ export interface Exception {
   /** The releases that are better there. */
   readonly releases: readonly string[];
   /** The worst mean that is accepted, so that the cell still notices a further decline. */
-  readonly limits: Partial<Measured>;
+  readonly limits: Result;
   readonly reason: string;
 }
 

@@ -17,8 +17,8 @@ const midway =
   () =>
     scene.pause(scene.prng.between(800, 1_300)).then(() => act(scene));
 
-const leaderOf = ({ cluster }: Scene) => cluster.leader ?? cluster.servers.find(({ isUp }) => isUp)!;
-const followerOf = (scene: Scene) =>
+export const leaderOf = ({ cluster }: Scene) => cluster.leader ?? cluster.servers.find(({ isUp }) => isUp)!;
+export const followerOf = (scene: Scene) =>
   scene.prng.pick(scene.cluster.servers.filter((server) => server !== leaderOf(scene)));
 
 // --- links -----------------------------------------------------------------------------------------------------------
@@ -76,16 +76,18 @@ const lockCycles =
   };
 
 /** Reads start at a fixed rate, as in a web server. For 2 s, that rate is a fifth above the leader's capacity. */
-const readAtFixedRate: Condition = async (scene) => {
-  const clients = await scene.clients(10);
-  return async () => {
-    scene.slowServers(DATAGRAM_MS);
-    for (const peakAt = scene.now + 500; scene.isRunning; ) {
-      void scene.calls.time(scene.prng.pick(clients).kv.get('key'));
-      await scene.pause(DATAGRAM_MS / (scene.now >= peakAt && scene.now < peakAt + 2_000 ? 1.2 : 0.2));
-    }
+export const readAtFixedRate =
+  (count: number): Condition =>
+  async (scene) => {
+    const clients = await scene.clients(count);
+    return async () => {
+      scene.slowServers(DATAGRAM_MS);
+      for (const peakAt = scene.now + 500; scene.isRunning; ) {
+        void scene.calls.time(scene.prng.pick(clients).kv.get('key'));
+        await scene.pause(DATAGRAM_MS / (scene.now >= peakAt && scene.now < peakAt + 2_000 ? 1.2 : 0.2));
+      }
+    };
   };
-};
 
 const readInParallel: Condition = async (scene) => {
   const [client] = await scene.clients(1);
@@ -135,7 +137,7 @@ const readLogs: Condition = async (scene) => {
 export const LOADS = {
   holders: NOTHING,
   'lock-cycles': lockCycles(24),
-  'fixed-rate': readAtFixedRate,
+  'fixed-rate': readAtFixedRate(10),
   'parallel-reads': readInParallel,
   watchers: watch,
   bulk: moveBulkData,

@@ -1,15 +1,14 @@
-/** The cluster of one run of the grid, and what its clients experience. */
+/** The cluster of one run of the grid or the search, and what its clients experience. */
 
 import { KILL_GRACE_FRACTION, RENEW_FRACTION, TTL_DEFAULT_MS } from '../../core/base/timeouts.ts';
 import type { Client } from '../../core/client/client.ts';
 import { CLIENT_HOST } from '../liveness/stage.ts';
 import { LoadStage } from '../load/stage.ts';
 
-const HOLDERS = 10;
-
 /** A sequence of calls. A call that is still pending counts with the time that it has waited so far. */
 export class Calls {
   completed = 0;
+  failed = 0;
   readonly #scene: Scene;
   readonly #pending = new Set<{ readonly startedAt: number }>();
   #longestMs = 0;
@@ -38,6 +37,7 @@ export class Calls {
     } catch (error) {
       // Each release has its own error classes.
       if (!(error instanceof Error && 'definite' in error)) throw error;
+      this.failed += 1;
       return false;
     } finally {
       this.#pending.delete(entry);
@@ -69,16 +69,16 @@ export class Scene extends LoadStage {
   }
 
   /** Connects clients that share one host, and thus its link. */
-  async clients(count: number): Promise<Client[]> {
-    const clients = Array.from({ length: count }, () => this.newClient(CLIENT_HOST));
+  async clients(count: number, timeoutMs?: number): Promise<Client[]> {
+    const clients = Array.from({ length: count }, () => this.newClient(CLIENT_HOST, timeoutMs));
     await Promise.all(clients.map((client) => client.kv.put('key', 'value')));
     return clients;
   }
 
   /** Starts holders whose renewals are evenly spread. */
-  async startHolders(): Promise<void> {
-    for (const [at, client] of (await this.clients(HOLDERS)).entries()) {
-      const turn = this.pause((RENEW_FRACTION * TTL_DEFAULT_MS) / HOLDERS);
+  async startHolders(count: number): Promise<void> {
+    for (const [at, client] of (await this.clients(count)).entries()) {
+      const turn = this.pause((RENEW_FRACTION * TTL_DEFAULT_MS) / count);
       const lock = await client.lock(`held-${at}`);
       let { deadline } = lock;
       this.leftMs[at] = TTL_DEFAULT_MS;

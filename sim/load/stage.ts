@@ -54,12 +54,12 @@ export class LoadStage extends Stage {
   }
 
   /** Connects a client, by default on a host of its own. */
-  newClient(host = `client-${++this.#clients}`): Client {
+  newClient(host = `client-${++this.#clients}`, timeoutMs = CALL_TIMEOUT_MS): Client {
     const { cluster, cast, prng } = this;
     const isReleased = cast.isMixed && prng.chance(RELEASED_CLIENTS_FRACTION);
     const library = (isReleased ? prng.pick(cast.releases) : cast.clients)?.library ?? CURRENT_LIBRARY;
     const ports = cluster.ports(cluster.newLife(host), { library });
-    return new library.Client({ ...ports, timeoutMs: CALL_TIMEOUT_MS });
+    return new library.Client({ ...ports, timeoutMs });
   }
 
   /** Repeats `work` while `isWanted` returns true. A call that fails is no violation, since the rates show it. */

@@ -1,0 +1,28 @@
+/** What the commands of the grid and the search share: the releases that they compare, and their output. */
+
+import process from 'node:process';
+import { type Finding, MEASURES, type Sampler, SEEDS_MIN, summarize } from '../grid/comparison.ts';
+import { TODAY } from './grid-results.ts';
+import { SIMULATED } from './releases.ts';
+
+export const print = (line: string): void => void process.stdout.write(`${line}\n`);
+const round = (value: number): number => Number(value.toFixed(value < 100 ? 1 : 0));
+
+/** The last two releases before a version. */
+export function releasesBefore(version: string): string[] {
+  const versions = [...SIMULATED.map((release) => release.version), TODAY];
+  const at = versions.indexOf(version);
+  if (at < 1) throw new Error(`--version is ${version}, not one of ${versions.slice(1).join(', ')}`);
+  return versions.slice(0, at).slice(-2);
+}
+
+export function describeFinding({ measure, mean, release, releaseMean }: Finding): string {
+  return `${measure} is ${round(mean)}, and ${round(releaseMean)} in ${release}`;
+}
+
+export async function describeMeans(sample: Sampler, version: string): Promise<string> {
+  const runs = await sample(version, SEEDS_MIN);
+  return MEASURES.filter((measure) => measure in runs[0]!)
+    .map((measure) => `${measure} ${round(summarize(runs, measure).mean)}`)
+    .join(', ');
+}

@@ -1,0 +1,19 @@
+// No drawn situation may be worse than in one of the last two releases, unless sim/search/costs.ts gives the cause.
+
+import test from 'ava';
+import { releasesBefore } from '#sim/cli/findings.ts';
+import { samplerOf, TODAY } from '#sim/cli/grid-results.ts';
+import { search } from '#sim/search/search.ts';
+import { drawSituation } from '#sim/search/situations.ts';
+
+const SITUATIONS = 100;
+
+for (let number = 1; number <= SITUATIONS; number++)
+  test.serial(`search: situation ${number} is no worse than in the last two releases`, async (t) => {
+    const situation = drawSituation(number);
+    const findings = await search(situation, samplerOf(situation), {
+      version: TODAY,
+      releases: releasesBefore(TODAY),
+    });
+    t.deepEqual(findings, [], `npm run sim:search -- --from ${number} --count 1 --all`);
+  });
