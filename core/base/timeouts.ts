@@ -285,6 +285,8 @@ export const OUTAGE_POLL_MS = 50;
 export const LOSS_REMEMBERED_MS = 5_000;
 /** The delay that a client's requests may meet in queues before it sends fewer at once. Renewals wait as long. */
 export const REQUEST_QUEUE_DELAY_MS = 100;
+/** A client keeps sending at its usual rate until the delay of its late responses is about to grow by this much. */
+export const USUAL_LOAD_DELAY_MS = 400;
 /** While a client's requests time out, it sends a waiting one only if that has this much time to spare. */
 export const DEADLINE_MARGIN_MS = 3 * REQUEST_QUEUE_DELAY_MS;
 /** A late response keeps a client's window small for this long. */
@@ -368,4 +370,8 @@ assert(4 * QUEUE_DELAY_MS < ELECTION_TIMEOUT_FLOOR_MS, 'bulk data must not cause
 assert(SEARCH_AFTER_MS < ELECTION_TIMEOUT_FLOOR_MS, 'a client must be searching when an election ends');
 assert(RESEND_AFTER_IDLE_MS <= RESEND_INITIAL_MS, 'an idle client must retry no later than a new one');
 assert(TRANSFER_STALL_MS > 2 * RESEND_MAX_MS, 'a transfer must survive two lost retransmissions');
+assert(
+  REQUEST_QUEUE_DELAY_MS + USUAL_LOAD_DELAY_MS <= TTL_DEFAULT_MS * RENEW_FRACTION,
+  'a usual load must not delay a renewal beyond the next one',
+);
 assert(2 * REQUEST_QUEUE_DELAY_MS < TTL_MIN_MS * RENEW_FRACTION, 'queued requests must not cost a renewal');

@@ -3,7 +3,8 @@
  * link's queue, renewals and heartbeats could not overtake it.
  *
  * The window halves when responses are late, and grows while they are prompt and requests wait. Silence changes
- * nothing, because it may be an outage. A late write may only have waited for the disks, so a ping decides.
+ * nothing, because it may be an outage. A late write may only have waited for the disks, so a ping decides. A delay
+ * need not be this client's doing, so the window keeps room for its usual load (usual-load.ts).
  *
  * Only an overload or an outage should make a waiting request time out. The time in which the program itself was busy,
  * or in which the window was still growing, is therefore added to its timeout.
@@ -26,6 +27,7 @@ import {
 import type { Address } from '../../transport/interface.ts';
 import { BusyTime } from './busy-time.ts';
 import type { Transmission } from './transmissions.ts';
+import { UsualLoad } from './usual-load.ts';
 
 /** The window's sizes, in reads. */
 const SIZE_START = 64;
@@ -73,6 +75,7 @@ export class RequestWindow {
   #growingMs = 0;
   #load = 0;
   #size = SIZE_START;
+  readonly #usual = new UsualLoad();
   #isDrainScheduled = false;
   #isPinging = false;
   /** The server that was measured last, and its shortest response times. */
@@ -98,14 +101,23 @@ export class RequestWindow {
     if (this.#load === 0 && now - this.#answeredAt > LATENESS_REMEMBERED_MS) this.#server = null;
     if (this.#held.size === 0 && now - this.#lateAt > LATENESS_REMEMBERED_MS)
       this.#size = Math.max(this.#size, SIZE_START);
-    const hasRoom = this.#held.size === 0 && this.#load < this.#size;
+    const hasRoom = this.#held.size === 0 && !this.#isFull;
     (hasRoom ? this.#inFlight : this.#held).set(request, WEIGHTS[kind]);
     if (hasRoom) this.#load += WEIGHTS[kind];
     else {
       this.#busyTime ??= new BusyTime(this.#host.clock);
       this.#busyTime.start();
+      if (!this.#isFull) this.#scheduleDrain();
     }
     return hasRoom;
+  }
+
+  get #isFull(): boolean {
+    return this.#load >= this.#size && this.#load >= this.#usualRoom;
+  }
+
+  get #usualRoom(): number {
+    return this.#usual.roomAfter(this.#host.clock.now() - this.#answeredAt);
   }
 
   /** For a request that begins to wait: returns a function that says how much of its wait does not count. */
@@ -130,7 +142,11 @@ export class RequestWindow {
       this.#inFlight.delete(request);
     } else if (this.#held.size > 0) this.#held.delete(request);
     if (this.#held.size === 0 && this.#load === 0) this.#busyTime?.stop();
-    if (this.#held.size === 0 || this.#isDrainScheduled) return;
+    if (this.#held.size > 0) this.#scheduleDrain();
+  }
+
+  #scheduleDrain(): void {
+    if (this.#isDrainScheduled) return;
     // Requests that end together, as when the client closes, must not admit each other.
     this.#isDrainScheduled = true;
     this.#host.clock.soon(() => this.#drain());
@@ -143,7 +159,7 @@ export class RequestWindow {
   #drain(): void {
     const isShedding = this.#host.clock.now() - this.#timedOutAt < LATENESS_REMEMBERED_MS;
     for (const [request, weight] of this.#held) {
-      if (this.#load >= this.#size) break;
+      if (this.#isFull) break;
       this.#held.delete(request);
       if (isShedding && request.isNearDeadline) continue;
       this.#inFlight.set(request, weight);
@@ -190,7 +206,7 @@ export class RequestWindow {
   /** Records the first response to an attempt. A fragment may be a retransmission, so its lateness proves no queue. */
   record(kind: SampleKind, transmission: Transmission, now: number, isFragment = false): void {
     const { to, sentAt, order, load, busyMs } = transmission;
-    const silentMs = now - Math.max(sentAt, this.#answeredAt);
+    const gapMs = now - this.#answeredAt;
     const isOvertaken = order < this.#answeredOrder;
     this.markAnswered(transmission, now);
     if (to !== this.#server) this.#baseMs = { echo: Infinity, read: Infinity };
@@ -203,16 +219,21 @@ export class RequestWindow {
     // A read may arrive just after the leader has begun a round of heartbeats, and then takes two.
     const expectedMs = 2 * baseMs;
     if (ms > expectedMs + REQUEST_QUEUE_DELAY_MS) {
+      if (!isFragment && !isOvertaken && load > 0) this.#usual.onLate({ ms, sentAt, load });
       // Unlike jitter, a queue keeps the order and delays every response.
       if (isFragment || isOvertaken || now - this.#promptAt < REQUEST_QUEUE_DELAY_MS) return;
+      if (this.#load < this.#usualRoom) return;
       return kind === 'write' ? this.#ping(to) : this.#shrink(kind, sentAt);
     }
     this.#promptAt = now;
+    this.#usual.onPrompt(ms);
+    if (kind !== 'echo' && this.#held.size === 0 && ms < expectedMs + TARGET_DELAY_MS)
+      this.#usual.count(WEIGHTS[kind], gapMs);
     // By Little's law, the response time is proportional to the load once a queue has formed.
     const growth = ms < baseMs + UNQUEUED_MS ? GROWTH_MAX : (expectedMs + TARGET_DELAY_MS) / ms;
     if (this.#held.size === 0) return;
-    this.#size = Math.max(this.#size, load * Math.min(growth, GROWTH_MAX));
-    if (growth >= SPARE_GROWTH) this.#growingMs += silentMs;
+    this.#size = Math.max(this.#size, (load || SIZE_MIN) * Math.min(growth, GROWTH_MAX));
+    if (growth >= SPARE_GROWTH) this.#growingMs += Math.min(gapMs, now - sentAt);
   }
 
   #shrink(kind: 'read' | 'echo', sentAt: number): void {
@@ -221,7 +242,8 @@ export class RequestWindow {
     this.#lateAt = now;
     // The attempts that were in flight at the last decrease say nothing about its effect.
     if (sentAt < before.at) return;
-    this.#shrunk = { at: now, ms, load: this.#load };
+    // A decrease shows nothing about the path if the usual load keeps it from taking effect.
+    this.#shrunk = { at: now, ms, load: this.#usualRoom > this.#load / 2 ? 0 : this.#load };
     // A delay that does not depend on the load has another cause, such as a longer path.
     const isUnchanged =
       before.at > this.#promptAt && before.load >= MEASURABLE_LOAD && Math.abs(ms - before.ms) < UNQUEUED_MS;

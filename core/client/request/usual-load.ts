@@ -1,0 +1,96 @@
+/**
+ * Keeps room in the request window for a client's usual rate of requests.
+ *
+ * A rate that was served promptly is rarely the cause of a later delay. More often another program fills the link, or
+ * the majority has become more distant. A smaller window cannot shorten such a delay, and would only make calls wait.
+ *
+ * The capacity may also have fallen below the usual rate. The delay then keeps growing, so the room is withdrawn before
+ * that growth endangers a renewal. It returns if the smaller window does not help.
+ */
+
+import { REQUEST_QUEUE_DELAY_MS, USUAL_LOAD_DELAY_MS } from '../../base/timeouts.ts';
+
+/** The rate is a moving average over about this time. */
+const AVERAGED_MS = 1_000;
+/** Calls arrive unevenly, so the room is for this multiple of their rate. */
+const HEADROOM = 2;
+/** Prompt responses prove at most this rate, because a heavier load can fill a queue within one round trip. */
+const READS_PER_MS_MAX = 0.2;
+/** Without responses, the room grows to this size, so that new requests can show that the earlier ones are lost. */
+const SILENT_ROOM_MAX = 8;
+/** A delay is sudden if the response time rises by this factor from one response to the next. */
+const SUDDEN_FACTOR = 1.8;
+/** A level delay changes by less than this fraction of the time that passes. */
+const LEVEL_SLOPE = 0.15;
+/** Loads that differ by this factor would meet clearly different delays in a queue of their own. */
+const LOAD_FACTOR = 3;
+/** A delay has remained if it is still this fraction of the longest one. */
+const REMAINING_FRACTION = 0.9;
+
+/** A response time, with the load that was in flight when its request was sent. */
+interface Sample {
+  readonly ms: number;
+  readonly sentAt: number;
+  readonly load: number;
+}
+
+export class UsualLoad {
+  #readsPerMs = 0;
+  #latestMs = 0;
+  /** The first late response since the last prompt one. */
+  #onset: (Sample & { readonly isSudden: boolean; readonly noticedAt: number }) | null = null;
+  /** When the room was withdrawn, and the highest load and response time since then. */
+  #withdrawn: { readonly at: number; load: number; ms: number } | null = null;
+
+  /** The load for which the window must have room, when the last response is `silentMs` old. */
+  roomAfter(silentMs: number): number {
+    if (this.#withdrawn !== null || this.#readsPerMs === 0) return 0;
+    const rate = HEADROOM * this.#readsPerMs;
+    return Math.max(rate * this.#latestMs, Math.min(rate * silentMs, SILENT_ROOM_MAX));
+  }
+
+  /** Counts a request that has waited in no queue. `gapMs` is the time since the previous response. */
+  count(weight: number, gapMs: number): void {
+    const average = (this.#readsPerMs * AVERAGED_MS + weight) / (AVERAGED_MS + gapMs);
+    this.#readsPerMs = Math.min(average, READS_PER_MS_MAX);
+    this.#withdrawn = null;
+  }
+
+  onPrompt(ms: number): void {
+    this.#latestMs = ms;
+    this.#onset = null;
+  }
+
+  onLate(sample: Sample): void {
+    const { ms, sentAt, load } = sample;
+    const isSudden = ms > SUDDEN_FACTOR * this.#latestMs;
+    const noticedAt = this.#onset?.noticedAt ?? sentAt + ms;
+    // A request that was in flight when the delay began has met only a part of it.
+    if (this.#onset === null || (isSudden && sentAt < noticedAt))
+      this.#onset = { ...sample, isSudden, noticedAt };
+    this.#latestMs = ms;
+    const onset = this.#onset;
+    const [grownMs, apartMs] = [ms - onset.ms, sentAt - onset.sentAt];
+    // A response shows the queue as it was a round trip ago.
+    const unseenMs = (ms * grownMs) / Math.max(apartMs, onset.ms);
+    if (grownMs + unseenMs > USUAL_LOAD_DELAY_MS) this.#withdrawn ??= { at: sentAt + ms, load, ms };
+    // If a sudden delay stays level while requests add up, they form no queue, even if their rate is new.
+    const spanMs = Math.min(apartMs, ms);
+    const isLevel = spanMs >= REQUEST_QUEUE_DELAY_MS && Math.abs(grownMs) < LEVEL_SLOPE * spanMs;
+    if (onset.isSudden && isLevel && load >= LOAD_FACTOR * onset.load)
+      this.#readsPerMs = Math.max(this.#readsPerMs, (load - onset.load) / spanMs);
+    this.#reviewWithdrawal(sample);
+  }
+
+  #reviewWithdrawal({ ms, sentAt, load }: Sample): void {
+    const withdrawn = this.#withdrawn;
+    if (withdrawn === null) return;
+    withdrawn.load = Math.max(withdrawn.load, load);
+    withdrawn.ms = Math.max(withdrawn.ms, ms);
+    // Other clients in the same queue need a round trip to reduce their loads too.
+    const isReduced = sentAt > withdrawn.at + ms && load <= Math.max(1, withdrawn.load / LOAD_FACTOR);
+    if (!isReduced || ms < REMAINING_FRACTION * withdrawn.ms) return;
+    this.#withdrawn = null;
+    this.#onset = null;
+  }
+}

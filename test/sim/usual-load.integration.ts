@@ -1,0 +1,43 @@
+// A delay that a client has not caused must not close its request window, but one that it causes must. All times are
+// simulated.
+
+import test from 'ava';
+import { samplerOf, TODAY } from '#sim/cli/grid-results.ts';
+import type { Load } from '#sim/search/calls.ts';
+import type { Change } from '#sim/search/changes.ts';
+
+const READS = { type: 'steady', call: 'read', clients: 1, perSecond: 20, timeoutMs: 2_000 } as const;
+const DELAY = { type: 'delay', of: 'clients', roundTripMs: 300, shape: 'wave', atMs: 1_000 } as const;
+
+async function run(load: Load, change: Change) {
+  const [result] = await samplerOf({ type: 'calls', load, changes: [change] })(TODAY, 1);
+  return result!;
+}
+
+// biome-ignore format: one row for each situation
+const FOREIGN_DELAYS: readonly [string, Load, Change, waitMsMax: number][] = [
+  ['a varying delay', READS, DELAY, 700],
+  ['a delay that builds up', READS, { ...DELAY, shape: 'ramp' }, 400],
+  ['a delay that begins with the load', READS, { ...DELAY, shape: 'step', atMs: 0 }, 1_000],
+  ['a delay of writes', { ...READS, call: 'write', perSecond: 40 }, { ...DELAY, shape: 'ramp' }, 400],
+  ['a delay between the servers', { ...READS, perSecond: 100 }, { ...DELAY, of: 'servers', shape: 'ramp' }, 700],
+  ['the loss of the near follower', READS, { type: 'near-follower-off', roundTripMs: 120, atMs: 1_000 }, 500],
+];
+
+for (const [cause, load, change, waitMsMax] of FOREIGN_DELAYS)
+  test.serial(`a light load forms no backlog after ${cause}`, async (t) => {
+    const { failedCalls, loadWaitMs } = await run(load, change);
+    t.is(failedCalls, 0);
+    t.true(loadWaitMs! <= waitMsMax, `${loadWaitMs} ms`);
+  });
+
+const LOST_CAPACITIES: readonly [string, Change][] = [
+  ['link', { type: 'low-rate', of: 'clients', bytesPerMs: 10, atMs: 1_500 }],
+  ['leader', { type: 'slow-servers', datagramMs: 4, atMs: 1_500 }],
+];
+
+for (const [part, change] of LOST_CAPACITIES)
+  test.serial(`a usual load that the ${part} can no longer carry stops no job under a lock`, async (t) => {
+    const load = { ...READS, clients: 5, perSecond: 300, timeoutMs: 10_000 };
+    t.like(await run(load, change), { stoppedJobs: 0, elections: 0 });
+  });
