@@ -105,7 +105,7 @@ test('schedule: respects capacity, lanes and dependencies, and runs a job that e
     { name: 'huge', weight: 9 },
   ];
   const running = new Map<string, () => void>();
-  const done = schedule(jobs, 2, ({ name }) => new Promise((end) => running.set(name, end)));
+  const done = schedule(jobs, 2, ({ name }) => new Promise<void>((end) => running.set(name, end)));
   const finish = async (name: string): Promise<string[]> => {
     running.get(name)?.();
     running.delete(name);
