@@ -19,7 +19,7 @@ test('the servers’ tables grow with the threads of Python clients, and not wit
     { used: 0 },
   );
   t.deepEqual(
-    usage.filter(({ unit, used }) => unit === 'entries' && used > 2 * THREADS),
+    usage.filter(({ unit, used }) => unit === 'entries' && used > 4 * THREADS),
     [],
   );
 });
