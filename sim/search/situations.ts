@@ -8,7 +8,7 @@ import type { Change } from './changes.ts';
 export type Situation = CallSituation | BatchSituation;
 
 /** A healthy batch has about this much work for each worker at most. */
-const WORK_MS_MAX = 80_000;
+const WORK_MS_MAX = 100_000;
 
 /** Draws up to `count` items of different types, because the end of one would also end the other of its type. */
 function drawSome<T extends { readonly type: string }>(count: number, draw: () => T): T[] {
@@ -93,7 +93,7 @@ function drawBatch(prng: Prng): BatchSituation {
     retryDelayMs: prng.pick([0, 200, 1_000, 1_000, 1_000, 5_000]),
   };
   const slots = workers.count * workers.concurrency;
-  const ms = prng.pick([20, 300, 2_000, 15_000]);
+  const ms = prng.pick([20, 300, 2_000, 10_000, 20_000]);
   const count = Math.min(prng.pick([10, 20, 40, 80]), Math.floor((slots * WORK_MS_MAX) / ms));
   const bad = Math.ceil(count * prng.pick([0, 0, 0, 0, 0.05, 0.05, 0.3, 1]));
   return {
