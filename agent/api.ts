@@ -306,6 +306,8 @@ export interface NodeReport {
   readonly committedPerSecond?: number | null;
   /** Absent if the server has never responded, or the agent runs an earlier release. */
   readonly vitals?: NodeVitals;
+  /** The names of the enabled units of workers. */
+  readonly workers?: readonly string[] | undefined;
   /** The enabled units of virtual addresses and failover services, and the name under which they take locks. */
   readonly units?: readonly Unit[];
   readonly hostName?: string;

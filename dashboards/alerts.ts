@@ -28,6 +28,19 @@ const unreportedServices = `(max by (cluster, kind, name) (${[
   `(${expr.serviceLevel('state=~"degraded|no standby"')} unless on (cluster) ${firing('BrambleNodeDown|BrambleNodeUnreachable')})`,
 ].join(' or ')}) unless on (cluster, kind, name) ${expr.asAddressRow(firing('BrambleVip.+'))})`;
 
+/**
+ * A template for the title of the service in this label, or else for the label itself. As a label of the alert, the title
+ * would restart it and end its silences.
+ */
+function title(label: string, matchers: string, values = `$labels.${label}`): string {
+  const query = `printf "bramble_service_info{cluster=%q,${matchers}}" $labels.cluster ${values} | query`;
+  return `{{ with ${query} }}{{ . | first | label "title" }}{{ else }}{{ $labels.${label} }}{{ end }}`;
+}
+
+const ADDRESS_TITLE = title('address', 'name=%q');
+const LOCK_TITLE = title('name', 'lock=%q');
+const ROW_TITLE = title('name', 'kind=%q,name=%q', '$labels.kind $labels.name');
+
 export const ALERTS: readonly Alert[] = [
   {
     name: 'BrambleNoLeader',
@@ -198,32 +211,28 @@ export const ALERTS: readonly Alert[] = [
     severity: 'critical',
     expression: `${expr.vipHolders} == 0`,
     forSeconds: 30,
-    summary:
-      'No node of {{ $labels.cluster }} reports holding the virtual address {{ $labels.address }}; run sudo bramble doctor',
+    summary: `No node of {{ $labels.cluster }} reports holding the virtual address ${ADDRESS_TITLE}; run sudo bramble doctor`,
   },
   {
     name: 'BrambleVipConflict',
     severity: 'critical',
     expression: expr.vipConflict,
     forSeconds: 30,
-    summary:
-      'Node {{ $labels.node }} of {{ $labels.cluster }} holds {{ $labels.address }}, but another machine has it too; bramble status shows its MAC address',
+    summary: `Node {{ $labels.node }} of {{ $labels.cluster }} holds ${ADDRESS_TITLE}, but another machine has it too; bramble status shows its MAC address`,
   },
   {
     name: 'BrambleVipPinned',
     severity: 'warning',
     expression: `${expr.vipPinned} and on (cluster) ${expr.knowsLeader} == 1`,
     forSeconds: 60,
-    summary:
-      'Node {{ $labels.node }} of {{ $labels.cluster }} has {{ $labels.address }} permanently, so it cannot fail over; sudo bramble doctor shows how to remove it',
+    summary: `Node {{ $labels.node }} of {{ $labels.cluster }} has ${ADDRESS_TITLE} permanently, so it cannot fail over; sudo bramble doctor shows how to remove it`,
   },
   {
     name: 'BrambleVipLastResort',
     severity: 'warning',
     expression: expr.vipLastResort,
     forSeconds: 30,
-    summary:
-      'No node of {{ $labels.cluster }} passes the health check of {{ $labels.address }}, so {{ $labels.node }} holds it as a last resort; run sudo bramble check-health {{ $labels.address }} there',
+    summary: `No node of {{ $labels.cluster }} passes the health check of ${ADDRESS_TITLE}, so {{ $labels.node }} holds it as a last resort; run sudo bramble check-health {{ $labels.address }} there`,
   },
   {
     name: 'BrambleJobOverdue',
@@ -238,8 +247,7 @@ export const ALERTS: readonly Alert[] = [
     // A folder that has never been saved has no age.
     expression: `(${expr.folderSaveAge} or 0 * ${expr.folderUnsaved}) and ${expr.folderUnsaved} == 1`,
     forSeconds: 120,
-    summary:
-      'Changes to the folder of {{ $labels.name }} in {{ $labels.cluster }} are not saved, {{ if $value }}and its last save is {{ $value | humanizeDuration }} old{{ else }}and it has no save{{ end }}; bramble status shows why',
+    summary: `Changes to the folder of ${LOCK_TITLE} in {{ $labels.cluster }} are not saved, {{ if $value }}and its last save is {{ $value | humanizeDuration }} old{{ else }}and it has no save{{ end }}; bramble status shows why`,
   },
   {
     name: 'BrambleServiceDown',
@@ -247,16 +255,14 @@ export const ALERTS: readonly Alert[] = [
     expression: `${unreportedServices} == 2`,
     // Longer than the standbys wait for the last holder.
     forSeconds: 90,
-    summary:
-      'The {{ $labels.kind }} {{ $labels.name }} of {{ $labels.cluster }} is not working; bramble status shows why',
+    summary: `The {{ $labels.kind }} ${ROW_TITLE} of {{ $labels.cluster }} is not working; bramble status shows why`,
   },
   {
     name: 'BrambleServiceDegraded',
     severity: 'warning',
     expression: `${unreportedServices} > 0 unless on (cluster, kind, name) ${firing('BrambleServiceDown')}`,
     forSeconds: 300,
-    summary:
-      'The {{ $labels.kind }} {{ $labels.name }} of {{ $labels.cluster }} needs attention; bramble status shows why',
+    summary: `The {{ $labels.kind }} ${ROW_TITLE} of {{ $labels.cluster }} needs attention; bramble status shows why`,
   },
   {
     name: 'BrambleBackupTooOld',

@@ -340,8 +340,10 @@ export const cluster = dashboard({
             'Which node ran each failover service and virtual address, in the colour of its row in "bramble status". The shaded regions are injected faults. Red is bad: the service did not work.',
           unit: 'none',
           width: 24,
-          axisWidth: 180,
-          queries: [{ expression: expr.serviceHolder, legend: '{{name}} on {{holder}}' }],
+          axisWidth: 260,
+          queries: [
+            { expression: expr.titled(expr.serviceHolder, 'row'), legend: '{{title}} on {{holder}}' },
+          ],
           valueLabels: SEVERITIES,
         }),
         stateTimeline({
@@ -350,8 +352,8 @@ export const cluster = dashboard({
             'Each node’s part in each virtual IP address. "no holder" is bad: no node is healthy, or the cluster has no quorum. Without a standby, the next failure ends the address.',
           unit: 'none',
           width: 24,
-          axisWidth: 180,
-          queries: [{ expression: expr.vipRole, legend: '{{address}} on {{node}}' }],
+          axisWidth: 260,
+          queries: [{ expression: expr.titled(expr.vipRole, 'address'), legend: '{{title}} on {{node}}' }],
           valueLabels: {
             0: ['no holder', 'red'],
             1: ['holder', 'green'],
@@ -410,7 +412,7 @@ export const cluster = dashboard({
           width: 24,
           min: 0,
           softMax: 60,
-          queries: [{ expression: expr.folderSaveAge, legend: '{{name}}' }],
+          queries: [{ expression: expr.titled(expr.folderSaveAge, 'lock'), legend: '{{title}}' }],
         }),
         stateTimeline({
           title: 'Backup too old',

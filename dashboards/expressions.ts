@@ -328,7 +328,16 @@ function serviceExpressions({ series }: Promql) {
   return {
     serviceLevel: (matchers = ''): string =>
       `max by (cluster, kind, name, state) (${series('bramble_service_level', matchers)})`,
-    serviceHolder: `max by (cluster, name, holder) (${series('bramble_service_level', 'holder!=""')})`,
+    serviceHolder: `max by (cluster, kind, name, holder) (${series('bramble_service_level', 'holder!=""')})`,
+    /** Adds the label `title`. `by` says how `inner` names a service: by `address`, by its lock in `name`, or by `kind` and `name`. */
+    titled(inner: string, by: 'address' | 'lock' | 'row'): string {
+      const label = by === 'address' ? 'address' : 'name';
+      const keys = by === 'row' ? 'cluster, kind, name' : `cluster, ${label}`;
+      const info = `label_join(${series('bramble_service_info')}, "${label}", "", "${by === 'lock' ? 'lock' : 'name'}")`;
+      // The agents disagree while a change is rolled out, and a join needs a single match.
+      const joined = `(${inner}) * on (${keys}) group_left (title) topk by (${keys}) (1, ${info})`;
+      return `(${joined} or on (${keys}) label_join(${inner}, "title", "", "${label}"))`;
+    },
     /** Gives a series about an address the labels of its row. */
     asAddressRow: (inner: string): string =>
       `label_replace(label_join(group by (cluster, address) (${inner}), "name", "", "address"), "kind", "address", "", "")`,

@@ -37,7 +37,7 @@ function serviceRows(scope: Scope): string {
     unlessListed('no standby', expr.vipWithoutStandby),
     `(${unlessListed('degraded', ['failed', 'stopped', 'unhealthy'].map(expr.vipNodes).join(' or '))} unless on (cluster) ${expr.nodeUp} == 0)`,
   ].join(' or ');
-  const named = `label_join(label_join((${found}) > 0, "problem", ": ", "kind", "state"), "where", "", "name")`;
+  const named = `label_join(label_join(${expr.titled(`(${found}) > 0`, 'row')}, "problem", ": ", "kind", "state"), "where", "", "title")`;
   return `max by (cluster, problem, where) (${named})`;
 }
 
@@ -50,8 +50,10 @@ export function problems(scope: Scope): string {
   const down = `${expr.nodeUp} == 0 unless on (cluster, node) (${paused} or ${expr.withoutAgent})`;
   const link = (severity: number, problem: string, found: string): string =>
     rows(severity, problem, found, ['node', 'peer'], ' → ');
+  const address = (severity: number, problem: string, found: string, on: string[] = []): string =>
+    rows(severity, problem, expr.titled(found, 'address'), ['title', ...on], ' on ');
   const candidate = (problem: string, state: string): string =>
-    rows(WARNING, problem, expr.vipNodes(state), ['address', 'node'], ' on ');
+    address(WARNING, problem, expr.vipNodes(state), node);
   const known = [
     rows(FAILURE, 'No leader', `${expr.knowsLeader} == 0`),
     rows(FAILURE, 'Second cluster runs', expr.otherServers, ['peer']),
@@ -62,16 +64,16 @@ export function problems(scope: Scope): string {
     link(FAILURE, 'Link is cut', expr.cutLinks),
     link(WARNING, 'Link is slow', `${expr.measuredRoundTrip} >= ${LINK_LIMITS.roundTripSeconds}`),
     link(WARNING, 'Link loses packets', `(${expr.lossByLink}) >= ${LINK_LIMITS.loss} < 1`),
-    rows(FAILURE, 'Address has no holder', `${expr.vipHolders} == 0`, ['address']),
-    rows(FAILURE, 'Two machines have address', expr.vipConflict, ['address']),
-    rows(WARNING, 'Address cannot move', expr.vipPinned, ['address', 'node'], ' on '),
-    rows(WARNING, 'Address has no standby', expr.vipWithoutStandby, ['address']),
-    rows(WARNING, 'Unhealthy last resort', expr.vipLastResort, ['address', 'node'], ' on '),
+    address(FAILURE, 'Address has no holder', `${expr.vipHolders} == 0`),
+    address(FAILURE, 'Two machines have address', expr.vipConflict),
+    address(WARNING, 'Address cannot move', expr.vipPinned, node),
+    address(WARNING, 'Address has no standby', expr.vipWithoutStandby),
+    address(WARNING, 'Unhealthy last resort', expr.vipLastResort, node),
     candidate('Unit has failed', 'failed'),
     candidate('Unit is stopped', 'stopped'),
     candidate('Health check fails', 'unhealthy'),
     rows(FAILURE, 'Job is overdue', `${expr.jobOverdue} == 1`, ['name']),
-    rows(WARNING, 'Folder is not saved', `${expr.folderUnsaved} == 1`, ['name']),
+    rows(WARNING, 'Folder is not saved', expr.titled(`${expr.folderUnsaved} == 1`, 'lock'), ['title']),
     serviceRows(scope),
     rows(FAILURE, 'Disk is read-only', expr.diskReadOnly, node),
     rows(FAILURE, 'Disk is full', `${expr.diskFull} > 0`, node),

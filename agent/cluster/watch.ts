@@ -187,6 +187,7 @@ export class Watch {
       ...measured,
       ...(this.#steadiness.isSteady ? { notifies: otherAgents.responsiveNodes } : {}),
       ...(units.length === 0 ? {} : { units, hostName: hostname() }),
+      workers: this.#options.units?.workers,
       ...(otherServers.length === 0 ? {} : { otherServers }),
       ...(backups?.latest === undefined ? {} : { backup: backups.latest }),
     };

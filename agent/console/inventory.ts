@@ -88,10 +88,17 @@ export class Inventory {
       const units = (report?.units ?? []).map((unit) =>
         isFresh
           ? unit
-          : { kind: unit.kind, name: unit.name, state: 'unknown' as const, reason: null, hasAddress: false },
+          : {
+              kind: unit.kind,
+              name: unit.name,
+              alias: unit.alias,
+              state: 'unknown' as const,
+              reason: null,
+              hasAddress: false,
+            },
       );
       const isDown = !isFresh && (heardMsAgo ?? FRESH_MS) >= FRESH_MS;
-      return { id, address, hostName: report?.hostName, isDown, units };
+      return { id, address, hostName: report?.hostName, isDown, units, workers: report?.workers };
     });
     const { clusterId } = watch.view();
     if (all === null || all instanceof BrambleError) return { clusterId, nodes, locks: null };

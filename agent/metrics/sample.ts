@@ -2,6 +2,7 @@
 
 import type { ServerStatus } from 'bramble';
 import type { Unit } from '../../service-manager/status/facts.ts';
+import { lockOf, titleOf } from '../../service-manager/status/names.ts';
 import type { Verdict } from '../../service-manager/status/verdicts.ts';
 import type { ClusterView, ScenarioView } from '../api.ts';
 import type { PiHealth } from '../collectors/pi.ts';
@@ -84,8 +85,9 @@ export function buildSample(input: SampleInput): Sample {
   if (input.gateway !== undefined) putGateway(sample, input.gateway);
   if (input.recipes) putRecipes(sample, input.recipes);
   for (const unit of input.units ?? []) if (unit.kind === 'address') putAddress(sample, unit);
-  for (const { level, ...labels } of input.verdicts ?? [])
+  for (const { level, alias: _, ...labels } of input.verdicts ?? [])
     sample.put('bramble_service_level', SEVERITIES[level], labels);
+  putTitles(sample, input);
   const { backups, otherServers = [] } = input.view ?? {};
   if (backups !== undefined) sample.put('bramble_backup_copies_ended', backups.haveCopiesEnded ? 1 : 0);
   for (const peer of new Set(otherServers.map(({ node }) => node)))
@@ -95,6 +97,15 @@ export function buildSample(input: SampleInput): Sample {
 
 const SEVERITIES = { ok: 0, warning: 1, failure: 2 } as const;
 const ADDRESS_STATES = ['holder', 'standby', 'unhealthy', 'failed', 'stopped', 'unknown'] as const;
+
+/** Without a leader there are no verdicts, but this node still knows its own units. */
+function putTitles(sample: Sample, { units = [], verdicts = [] }: SampleInput): void {
+  const byLock = new Map<string, Labels>();
+  for (const { kind, name, alias } of [...units, ...verdicts])
+    if (alias !== undefined && (kind === 'address' || kind === 'election'))
+      byLock.set(lockOf({ kind, name }), { kind, name, title: titleOf({ name, alias }) });
+  for (const [lock, labels] of byLock) sample.put('bramble_service_info', 1, { ...labels, lock });
+}
 
 function putAddress(sample: Sample, { name: address, state, hasAddress, conflict, isPermanent }: Unit): void {
   sample.put('bramble_vip_conflict', conflict === undefined ? 0 : 1, { address });

@@ -81,6 +81,13 @@ export const METRICS = {
     'state',
     'holder',
   ),
+  bramble_service_info: gauge(
+    '1 for each address or election that runs a unit or a container. Its title has both names, such as "mosquitto (192.168.1.83)".',
+    'kind',
+    'name',
+    'lock',
+    'title',
+  ),
   bramble_vip_held: gauge(
     '1 if this node has a virtual address whose bramble-vip@ unit is enabled here.',
     'address',

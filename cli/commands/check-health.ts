@@ -11,7 +11,7 @@ export const CHECK_HEALTH: Command = {
   family: 'local',
   summary: 'Run the health check of a unit once, as that unit would',
   details: [
-    'NAME is the address of a bramble-vip@ unit, or the name of a bramble-failover@ unit. The check runs with that unit’s saved variables, user, sandbox and drop-ins, so it can fail here although it passes under sudo. The unit need not run, and is not disturbed.',
+    'NAME is the address of a bramble-vip@ unit, the name of a bramble-failover@ unit, or that of the unit or container which it runs. The check runs with that unit’s saved variables, user, sandbox and drop-ins, so it can fail here although it passes under sudo. The unit need not run, and is not disturbed.',
     'It needs root and the Debian package. With --json, it prints {"unit","check","problem"}; problem is null if the check passed.',
   ],
   positionals: [{ name: 'NAME' }],

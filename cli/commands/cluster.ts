@@ -10,6 +10,7 @@ import { describeAvailableRaise } from '../../host/io/versions.ts';
 import type { Command } from '../../host/parsing/command.ts';
 import { humanDuration } from '../../host/parsing/durations.ts';
 import { remedyForHealth, remedyForUnresponsive } from '../../service-manager/status/remedies.ts';
+import { withoutAlias } from '../../service-manager/status/row.ts';
 
 export const PING: Command = {
   ...CLIENT_COMMAND,
@@ -75,7 +76,7 @@ export const STATUS: Command = {
         await output.json({
           ...status,
           tables,
-          ...(services.length === 0 ? {} : { services }),
+          ...(services.length === 0 ? {} : { services: services.map(withoutAlias) }),
           ...(slow === null ? {} : { slow }),
           ...(backup === null ? {} : { backup }),
           ...(facts.backups === null ? {} : { clusterBackups: facts.backups }),

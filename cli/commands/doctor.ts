@@ -85,10 +85,11 @@ async function* runChecks(context: Context, installedPaths: InstalledPaths): Asy
   const { checkFaults } = await import('../../node-manager/doctor/faults.ts');
   const agents = context.environment.BRAMBLE_AGENTS;
   const servers = serversFromEnvironment(context, installedPaths);
+  const showsAliases = context.output.isTerminal && !context.settings.switch('json');
   if (servers !== null) {
     yield* await checkMachine();
     yield* await checkFaults(servers.servers, agents);
-    yield* await checkServices(await checkServers(servers, context.version), servers);
+    yield* await checkServices(await checkServers(servers, context.version), servers, { showsAliases });
     return;
   }
   const config = readConfig(context, installedPaths);
@@ -103,7 +104,7 @@ async function* runChecks(context: Context, installedPaths: InstalledPaths): Asy
   if ('about' in config) return;
   const local = { servers: [connectableAddress(config.listen)], keyFile: config.keyFile };
   yield* await checkFaults(local.servers, agents);
-  yield* await checkServices(await checkCluster(config, context.version), local);
+  yield* await checkServices(await checkCluster(config, context.version), local, { showsAliases });
 }
 
 /** The checks of a node with the Debian package. */

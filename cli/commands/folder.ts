@@ -1,16 +1,14 @@
 /** `bramble folder …`: the folder that follows the holder of an election or a virtual address. */
 
-import { isIPv4 } from 'node:net';
-import { lockName } from '../../core/client/recipes/layout.ts';
 import { CLIENT_COMMAND, CONNECTION_EXITS, withClient } from '../../host/connection/client.ts';
 import { confirm } from '../../host/io/report.ts';
 import type { Command, Context, Flag } from '../../host/parsing/command.ts';
 import { CLIENT_FLAGS } from '../../host/parsing/flags.ts';
 import { fromFolder } from '../../host/parsing/paths.ts';
 import { EXIT } from '../../host/process/exit.ts';
-import { lockOfAddress } from '../../service-manager/status/names.ts';
+import type { Lookup } from '../history/service-name.ts';
 
-const NAME_HELP = 'NAME is that of the election, or the virtual address.';
+const NAME_HELP = 'NAME is the virtual address, the election, or the unit or container that it runs.';
 
 const PLACE_FLAGS: readonly Flag[] = [
   {
@@ -30,10 +28,11 @@ const PLACE_FLAGS: readonly Flag[] = [
   },
 ];
 
-function readName({ positionals }: Context, at = 0): string {
-  const name = (positionals[at] as string).trim();
-  return lockName(isIPv4(name) ? lockOfAddress(name) : name, `Cannot use the name ${JSON.stringify(name)}`);
-}
+const findLock = async (context: Context, lookup: Lookup): Promise<string> =>
+  (await import('../history/service-name.ts')).findLock(context, lookup);
+
+const exportsFromCluster = (settings: Context['settings']): boolean =>
+  settings.text('backup') === null && /^(last-save|save-\w+)$/.test(settings.text('from') ?? 'last-save');
 
 export const FOLDER_INIT: Command = {
   words: ['folder', 'init'],
@@ -50,8 +49,8 @@ export const FOLDER_INIT: Command = {
   ],
   examples: ['bramble folder init notes ./notes', 'sudo bramble folder init 192.168.1.83 /var/lib/mosquitto'],
   async run(context) {
-    const name = readName(context);
     const path = fromFolder(context.folder, context.positionals[1] as string);
+    const name = await findLock(context, { reach: 'node', folder: path, isNew: true });
     const { declareFirst } = await import('../../service-manager/folder/open-folder.ts');
     await declareFirst(context, name, { path, patterns: [] }, context.settings.switch('allow-empty'));
     await confirm(context, { name, folder: path }, `Declared the files in ${path} the first of "${name}".`);
@@ -84,7 +83,9 @@ export const FOLDER_HISTORY: Command = {
   exitNotes: ['1 it has found no version.'],
   examples: ['sudo bramble folder history 192.168.1.83', 'bramble folder history notes --folder ./notes'],
   async run(context) {
-    return (await import('../history/list.ts')).listHistory(context, readName(context));
+    const { backupsOf, listHistory } = await import('../history/list.ts');
+    const source = () => backupsOf(context);
+    return listHistory(context, await findLock(context, { reach: 'agents', worksOffline: true, source }));
   },
 };
 
@@ -115,10 +116,7 @@ export const FOLDER_EXPORT: Command = {
     ...PLACE_FLAGS,
     ...CLIENT_FLAGS,
   ],
-  usesSavedSettings: (settings, lacksKey) =>
-    lacksKey &&
-    settings.text('backup') === null &&
-    /^(last-save|save-\w+)$/.test(settings.text('from') ?? 'last-save'),
+  usesSavedSettings: (settings, lacksKey) => lacksKey && exportsFromCluster(settings),
   exits: [EXIT.no, ...CONNECTION_EXITS],
   exitNotes: ['1 the version is missing or damaged, or DIR cannot be used.'],
   examples: [
@@ -127,7 +125,12 @@ export const FOLDER_EXPORT: Command = {
   ],
   async run(context) {
     const path = fromFolder(context.folder, context.positionals[1] as string);
-    return (await import('../history/export.ts')).exportVersion(context, readName(context), path);
+    const { settings } = context;
+    const name = await findLock(context, {
+      reach: exportsFromCluster(settings) ? 'agents' : 'node',
+      source: () => settings.text('backup') ?? settings.text('from'),
+    });
+    return (await import('../history/export.ts')).exportVersion(context, name, path);
   },
 };
 
@@ -144,11 +147,10 @@ export const FOLDER_RENAME: Command = {
   exitNotes: ['1 nothing is saved, NEW has another save, or the service still has a holder after 40 s.'],
   examples: ['sudo bramble folder rename 192.168.1.83 192.168.178.83'],
   async run(context) {
-    return (await import('../history/rename.ts')).renameFolder(
-      context,
-      readName(context),
-      readName(context, 1),
-    );
+    const { lockNamed } = await import('../history/service-name.ts');
+    const to = lockNamed((context.positionals[1] as string).trim());
+    const from = await findLock(context, { reach: 'cluster', except: to });
+    return (await import('../history/rename.ts')).renameFolder(context, from, to);
   },
 };
 
@@ -174,7 +176,12 @@ export const FOLDER_RESTORE: Command = {
   ],
   async run(context) {
     const { restoreVersion } = await import('../history/restore.ts');
-    return restoreVersion(context, readName(context), context.positionals[1] as string);
+    const version = context.positionals[1] as string;
+    return restoreVersion(
+      context,
+      await findLock(context, { reach: 'agents', source: () => version }),
+      version,
+    );
   },
 };
 
@@ -191,7 +198,7 @@ export const FOLDER_DELETE: Command = {
   exitNotes: ['1 nothing is saved, or a holder is saving the folder.'],
   examples: ['bramble folder delete notes'],
   async run(context) {
-    const name = readName(context);
+    const name = await findLock(context, { reach: 'cluster' });
     const { deleteSaves } = await import('../../service-manager/folder/delete.ts');
     return withClient(context, async (client) => {
       await deleteSaves(client, name);

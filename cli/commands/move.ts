@@ -1,38 +1,45 @@
 /** `bramble move`: sends a service or an address to another node. */
 
-import { isIPv4 } from 'node:net';
 import { CLIENT_COMMAND, CONNECTION_EXITS, withClient } from '../../host/connection/client.ts';
 import { confirm, notice } from '../../host/io/report.ts';
 import type { Command } from '../../host/parsing/command.ts';
 import { EXIT } from '../../host/process/exit.ts';
-import { lockOfAddress } from '../../service-manager/status/names.ts';
+import { aliasOf, lockOf, titleOf } from '../../service-manager/status/names.ts';
 
 export const MOVE: Command = {
   ...CLIENT_COMMAND,
   words: ['move'],
   summary: 'Move a service or a virtual address to another node',
   details: [
-    'NAME is the address of a bramble vip, or the name of a bramble elect or a failover unit. NODE is a standby, by its member name, its IP address or its --client-name; the default is the next standby. It works from any client.',
+    'NAME is the address of a bramble vip, the name of a bramble elect or a failover unit, or that of the unit or container which it runs. NODE is a standby, by its member name, its IP address or its --client-name; the default is the next standby. It works from any client.',
     'The holder stops the service, makes the final save of its folder, and stands by. The command waits until the service has run on the new node for a second. With --json, it prints {"name","from","to"}.',
     'It changes nothing if the holder’s saves fail, if --prefer would return the service at once, if the holder runs an earlier release, or if NODE is not standing by.',
   ],
   positionals: [{ name: 'NAME' }, { name: 'NODE', optional: true }],
   exits: [EXIT.no, ...CONNECTION_EXITS],
   exitNotes: ['1 the service has not moved, or not to NODE; the message says where it runs.'],
-  examples: ['bramble move 192.168.1.53', 'bramble move notes pi2'],
+  examples: ['bramble move 192.168.1.53', 'bramble move mosquitto pi2'],
   async run(context) {
-    const [label = '', to = null] = context.positionals.map((word) => word.trim());
-    const name = isIPv4(label) ? lockOfAddress(label) : label;
-    const [{ Move }, { readNodes }] = await Promise.all([
+    const [word = '', to = null] = context.positionals.map((each) => each.trim());
+    const [{ Move }, { readNodes }, { isTaken, readReportedNames, resolveService }] = await Promise.all([
       import('../../service-manager/life-cycle/move.ts'),
       import('../../service-manager/status/summary.ts'),
+      import('../../service-manager/status/aliases.ts'),
     ]);
     return withClient(
       context,
       async (client) => {
         // This refuses an invalid name before it becomes part of another.
-        await client.locks.find(name);
+        if (aliasOf(word) === undefined) await client.locks.find(word);
+        const isOwnName = await isTaken(client, word);
         const { nodes } = await readNodes(await client.status());
+        const known = [...nodes.flatMap(({ units }) => units), ...(await readReportedNames(client))];
+        const service = resolveService(word, isOwnName ? [] : known);
+        const name = lockOf(service);
+        await client.locks.find(name);
+        const alias =
+          service.alias ?? aliasOf(known.find((each) => lockOf(each) === name && each.alias)?.alias);
+        const label = context.output.errorIsTerminal ? titleOf({ ...service, alias }) : word;
         const moved = await new Move(client, {
           name,
           label,
@@ -40,7 +47,7 @@ export const MOVE: Command = {
           nodes,
           report: (text) => notice(context, text),
         }).run();
-        await confirm(context, { name: label, ...moved }, `${label} runs on ${moved.to}.`);
+        await confirm(context, { name: service.name, ...moved }, `${label} runs on ${moved.to}.`);
       },
       { endless: true },
     );

@@ -37,6 +37,10 @@ interface Row {
   readonly bytes: number;
 }
 
+/** A backup, or a folder of them. */
+export const backupsOf = ({ settings, folder }: Context): string =>
+  fromFolder(folder, settings.text('backup') ?? thisNode.backupSettings().folder);
+
 /** One place that cannot be read must not hide the others, since the owner may need any of them now. */
 class History {
   readonly rows: Row[] = [];
@@ -77,9 +81,8 @@ class History {
   }
 
   async addBackups(name: string): Promise<void> {
-    const { settings, folder: base } = this.#context;
-    const given = settings.text('backup');
-    const folder = given === null ? thisNode.backupSettings().folder : fromFolder(base, given);
+    const given = this.#context.settings.text('backup');
+    const folder = backupsOf(this.#context);
     if (given !== null && !(await stat(folder)).isDirectory())
       return this.addSave(folder, folder, saveInBackup(folder, name));
     const files = ((await unlessMissing(readdir(folder))) ?? []).filter((file) => file.endsWith('.backup'));
@@ -128,7 +131,7 @@ export async function listHistory(context: Context, name: string): Promise<numbe
   );
   if (history.rows.length === 0)
     throw new CommandError(
-      `This node has found no files of "${name}". Name a service as bramble status does, by its address if it has one`,
+      `This node has found no files of "${name}". Name a service as bramble status does`,
       EXIT.no,
     );
   await printList(

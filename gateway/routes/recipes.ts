@@ -55,6 +55,7 @@ const candidate = {
   state: text,
   reason: text.nullable(),
   warning: text.nullable(),
+  alias: text.optional(),
 };
 const LifeCycle = z
   .object({

@@ -3,6 +3,8 @@
 import { BrambleError } from '../../core/base/errors.ts';
 import { escapeControls } from '../../core/base/printable.ts';
 import { connect } from '../../core/index.ts';
+import { titleOf } from '../../service-manager/status/names.ts';
+import { withoutAlias } from '../../service-manager/status/row.ts';
 import { listed, type ServiceRow } from '../../service-manager/status/rows.ts';
 import { readServices } from '../../service-manager/status/summary.ts';
 import { showUnits, type UnitStatus } from '../../service-manager/status/units.ts';
@@ -29,10 +31,10 @@ export function assessServices(rows: readonly ServiceRow[]): Finding[] {
     ...assessAddresses(rows),
     ...needy
       .slice(0, FINDINGS_MAX)
-      .map(({ kind, name, state, problems, remedy }) =>
+      .map(({ kind, state, problems, remedy, ...names }) =>
         warning(
           kind,
-          escapeControls([`${name}: ${state}`, ...problems].join('; ')),
+          escapeControls([`${titleOf(names)}: ${state}`, ...problems].join('; ')),
           remedy ?? 'see bramble status',
         ),
       ),
@@ -41,7 +43,7 @@ export function assessServices(rows: readonly ServiceRow[]): Finding[] {
 }
 
 export function assessAddresses(rows: readonly ServiceRow[]): Finding[] {
-  return rows.flatMap(({ kind, name, level, state, on, standbys, problems, remedy }) => {
+  return rows.flatMap(({ kind, name, alias, level, state, on, standbys, problems, remedy }) => {
     if (kind !== 'address') return [];
     const warn = (text: string): Finding =>
       warning(
@@ -49,13 +51,15 @@ export function assessAddresses(rows: readonly ServiceRow[]): Finding[] {
         escapeControls([text, ...problems].join('; ')),
         remedy ?? `see journalctl -u bramble-vip@${name} on each node`,
       );
-    if (state === 'no holder') return warn(`nobody holds ${name}`);
-    if (state === 'unknown') return warn(`the holder of ${name} is unknown, because its lock cannot be read`);
-    if (state === 'conflict') return warn(`two machines have ${name}`);
-    if (state === 'pinned') return warn(`${name} has no failover`);
-    if (state === 'stopped') return ok('address', `${name} is not in use, and its folder is still saved`);
-    if (on.length === 0) return warn(`nobody holds ${name}`);
-    const held = `${listed(on)} holds ${name}`;
+    const title = titleOf({ name, alias });
+    if (state === 'no holder') return warn(`nobody holds ${title}`);
+    if (state === 'unknown')
+      return warn(`the holder of ${title} is unknown, because its lock cannot be read`);
+    if (state === 'conflict') return warn(`two machines have ${title}`);
+    if (state === 'pinned') return warn(`${title} has no failover`);
+    if (state === 'stopped') return ok('address', `${title} is not in use, and its folder is still saved`);
+    if (on.length === 0) return warn(`nobody holds ${title}`);
+    const held = `${listed(on)} holds ${title}`;
     if (state === 'last resort') return warn(`${held} as a last resort`);
     if (state === 'no standby') return warn(`${held} without a standby, so the next failure ends it`);
     return level === 'ok' ? ok('address', `${held}; standing by: ${listed(standbys)}`) : warn(held);
@@ -66,6 +70,7 @@ export function assessAddresses(rows: readonly ServiceRow[]): Finding[] {
 export async function checkServices(
   aboutCluster: readonly Finding[],
   { servers, keyFile }: { readonly servers: readonly string[]; readonly keyFile: string | null },
+  { showsAliases = false } = {},
 ): Promise<Finding[]> {
   const findings = [...aboutCluster, ...assessUnits(await showUnits(['bramble*']))];
   if (!aboutCluster.some(({ about }) => about === 'leader')) return findings;
@@ -73,7 +78,8 @@ export async function checkServices(
     const security = keyFile === null ? { insecure: true } : { keyFile };
     const client = await connect({ servers: [...servers], timeoutMs: TIMEOUT_MS, ...security });
     const reading = client.status({ everyMember: true }).then((status) => readServices(client, status));
-    const services = assessServices(await reading.finally(() => client.close()));
+    const rows = await reading.finally(() => client.close());
+    const services = assessServices(showsAliases ? rows : rows.map(withoutAlias));
     // Without a majority, the service behind an address comes first: it can be restored at once.
     const isLeaderless = aboutCluster.some(({ about, state }) => about === 'leader' && state === 'wrong');
     return isLeaderless ? [...services, ...findings] : [...findings, ...services];

@@ -1,14 +1,14 @@
 /** Describes this node's addresses, services and workers as the variables of each node that runs them. */
 
 import process from 'node:process';
-import { readClusterAgent } from '../../host/installation/agent-view.ts';
+import { escapeControls } from '../../core/base/printable.ts';
 import { thisNode } from '../../host/installation/node-config.ts';
 import { notice } from '../../host/io/report.ts';
 import type { Context } from '../../host/parsing/command.ts';
 import type { NodeFacts } from '../../service-manager/status/facts.ts';
-import { lockOf } from '../../service-manager/status/names.ts';
+import type { ServiceRow } from '../../service-manager/status/row.ts';
 import { readServices } from '../../service-manager/status/summary.ts';
-import { lockOfUnit, unitName } from '../../service-manager/units/description.ts';
+import { type Description, type UnitId, unitName } from '../../service-manager/units/description.ts';
 import { INVENTORY_LISTS, type InventoryEntry, toEntry } from '../../service-manager/units/entry.ts';
 import { describeOwner } from '../../service-manager/units/folder-owner.ts';
 import {
@@ -27,40 +27,87 @@ export const withoutTemplates = (entry: InventoryEntry): InventoryEntry =>
     typeof value === 'string' && /\{[{%#]/.test(value) ? `{% raw %}${value}{% endraw %}` : value,
   );
 
+/** What this node's agent knows of a member. */
+type Member = Pick<NodeFacts, 'id'> & Partial<NodeFacts>;
+
+const CONSEQUENCE = 'site.yml disables a unit that it has set up if the inventory lacks its entry.';
+
+const unitsOf = ({ units = [], workers = [] }: Member): UnitId[] => [
+  ...units.map(({ kind, name }): UnitId => ({ template: kind === 'address' ? 'vip' : 'failover', name })),
+  ...workers.map((name): UnitId => ({ template: 'work', name })),
+];
+
+/** A worker that fails is missing from its queue's row, so the row decides only where the agent does not know. */
+export function hasUnit(member: Member, unit: Description, rows: readonly ServiceRow[]): boolean {
+  const isEnabled = unitsOf(member).map(unitName).includes(unitName(unit));
+  if (unit.template !== 'work') return isEnabled;
+  const queues = rows.flatMap(({ kind, name, on }) =>
+    kind === 'queue' && on.includes(member.id) ? name : [],
+  );
+  if (queues.includes(`${unit.name} of ${unit.settings.log}`))
+    return isEnabled || member.workers === undefined;
+  // A unit of the same name may work on another log.
+  return isEnabled && !queues.some((queue) => queue.startsWith(`${unit.name} of `));
+}
+
+/** Names each unit of these members that has no entry, and each member whose units are not all known. */
+export function findOmissions(members: readonly Member[], hosts: ReadonlyMap<string, Lists>): string[] {
+  return members.flatMap((member) => {
+    const { id, workers } = member;
+    const hasEntry = ({ template, name }: UnitId): boolean =>
+      hosts.get(id)?.[INVENTORY_LISTS[template]]?.some((entry) => (entry.address ?? entry.name) === name) ===
+      true;
+    const lacking = unitsOf(member).filter((unit) => !hasEntry(unit));
+    return [
+      ...lacking.map(({ name }) => `To get the entry of ${name}, run this command on ${id}.`),
+      ...(workers === undefined
+        ? [`${id} may have further units, because its agent is down or runs an earlier release.`]
+        : []),
+    ];
+  });
+}
+
 /** By member ID. `self` is this node's. */
-export async function describeUnits(context: Context, self: string): Promise<Map<string, Lists>> {
-  const hosts = new Map<string, Lists>();
+export async function describeUnits(
+  context: Context,
+  self: string,
+  members: readonly Member[],
+): Promise<Map<string, Lists>> {
   const units = enabledUnits();
-  if (units.length === 0) return hosts;
-  if (process.getuid?.() !== 0) {
+  if (units.length > 0 && process.getuid?.() !== 0) {
     notice(
       context,
-      `This inventory lacks ${units.map(unitName).join(', ')}, which site.yml will leave unchanged. For a complete inventory, run this command with sudo.`,
+      `This inventory lacks ${units.map(unitName).join(', ')}, which site.yml will leave unchanged if you have set them up by hand, and otherwise disable. For a complete inventory, run this command with sudo.`,
     );
-    return hosts;
+    return new Map();
   }
+  const others = members.filter(({ id }) => id !== self);
+  const hosts = units.length === 0 ? new Map<string, Lists>() : await copyEntries(context, self, others);
+  const omissions = findOmissions(others, hosts);
+  if (omissions.length > 0)
+    for (const line of [`Warning: ${CONSEQUENCE}`, ...omissions])
+      context.output.message(escapeControls(line));
+  return hosts;
+}
+
+/** Gives the entry of each of this node's units to every member that has the unit. */
+async function copyEntries(
+  context: Context,
+  self: string,
+  members: readonly Member[],
+): Promise<Map<string, Lists>> {
+  const hosts = new Map<string, Lists>();
   const client = await connectTo(
     context,
     thisNode.read('client')?.servers ?? [],
     thisNode.secret('client.key'),
   );
   const status = await client.status({ everyMember: true });
-  const [rows, agent] = await Promise.all([
-    readServices(client, status),
-    readClusterAgent(status, '/api/services'),
-  ]);
-  const nodes: readonly (Partial<NodeFacts> & { id: string })[] = agent?.nodes ?? [];
-  const candidates = nodes.flatMap(({ id, units = [] }) =>
-    units.map((unit) => ({ ...unit, id, lock: lockOf(unit) })),
-  );
+  const rows = await readServices(client, status);
   const versionOf = (node: string) =>
     status.servers.find((server) => server.status?.node === node)?.status?.version;
-  for (const unit of units.map(readManagedDescription)) {
-    const others =
-      unit.template === 'work'
-        ? (rows.find(({ kind, name }) => kind === 'queue' && name === `${unit.name} of ${unit.settings.log}`)
-            ?.on ?? [])
-        : candidates.filter(({ lock }) => lock === lockOfUnit(unit)).map(({ id }) => id);
+  for (const unit of enabledUnits().map(readManagedDescription)) {
+    const others = members.filter((member) => hasUnit(member, unit, rows)).map(({ id }) => id);
     const owner = unit.folder && (await describeOwner(unit.folder.path));
     const entry = withoutTemplates({
       ...toEntry(unit),
@@ -83,9 +130,6 @@ export async function describeUnits(context: Context, self: string): Promise<Map
       });
     for (const path of ownersDropIns(unit)) notice(context, `A new node also needs a copy of ${path}.`);
   }
-  for (const { id, name, lock } of candidates)
-    if (!units.map(lockOfUnit).includes(lock))
-      notice(context, `To get the entry of ${name}, run this command on ${id}.`);
   notice(
     context,
     `Each node’s entries have the settings of ${self}, including any password among them. Correct those that differ.`,

@@ -45,7 +45,9 @@ export async function inventory(context: Context): Promise<number> {
     ...(server.allowFaultInjection === true ? { bramble_fault_injection: true } : {}),
     ...backupVariables(),
   };
-  const result = describeCluster(view.nodes, server.node, vars, await describeUnits(context, server.node));
+  const services = await readAgentView(localAddress(agent), AGENT_TIMEOUT_MS, undefined, '/api/services');
+  const units = await describeUnits(context, server.node, services?.nodes ?? view.nodes);
+  const result = describeCluster(view.nodes, server.node, vars, units);
   const header = '# Prometheus and Grafana run on the hosts of the group monitoring.';
   await print(context, result, [header, ...yamlLines(result)].join('\n'));
   notice(

@@ -25,6 +25,8 @@ export interface Parts extends Pick<ProgramOptions, 'graceMs' | 'stopTimeoutMs'>
   readonly preferredNode: PreferredNode | null;
   readonly folder: Pick<FolderResourceOptions, 'store' | 'intervalMs' | 'holderWaitMs'> | null;
   readonly program: Program | null;
+  /** The name of the program, if it is a unit or a container. */
+  readonly alias?: string | undefined;
   /** Identifies the command line. */
   readonly settingsId: string;
   readonly unit: (FolderResourceOptions['unit'] & ProgramOptions['unit']) | null;
@@ -35,7 +37,7 @@ const present = <T>(...items: (T | null)[]): T[] => items.filter((item) => item 
 export function assemble(site: Site, role: Role, parts: Parts): Candidate {
   const { health, preferredNode: node, unit, graceMs, stopTimeoutMs, settingsId } = parts;
   const { address } = role;
-  const report = new StateReport(site, node);
+  const report = new StateReport(site, node, parts.alias);
   parts.program?.watchWarning?.((warning) => report.setProgramWarning(warning));
   const folder = parts.folder && new FolderResource(site, { ...parts.folder, report, unit });
   const program =

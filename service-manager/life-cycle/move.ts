@@ -68,10 +68,7 @@ export class Move {
         ({ holder, record, forMs }) => !holder || record !== null || forMs > REPORT_MS,
       );
       const { holder } = view;
-      if (holder === undefined)
-        throw this.#error(
-          'no node holds it; bramble status lists the services, each by its address if it has one',
-        );
+      if (holder === undefined) throw this.#error('no node holds it; bramble status lists the services');
       const from = this.#nameOf(holder);
       if (to !== null && this.#isNamed(holder, to)) return { from, to: from };
       const target = this.#chooseTarget(view, from);

@@ -32,10 +32,10 @@ export class StateReport implements Participant {
   #isPublishing = false;
   #retry: Promise<void> | null = null;
 
-  constructor(site: Site, preferred: PreferredNode | null) {
+  constructor(site: Site, preferred: PreferredNode | null, alias?: string) {
     this.#preferred = preferred;
     this.#site = site;
-    this.#record = { node: site.node, state: 'joining', reason: null, warning: null, newer: [] };
+    this.#record = { node: site.node, alias, state: 'joining', reason: null, warning: null, newer: [] };
   }
 
   async prepare({ lock }: Term): Promise<void> {

@@ -6,6 +6,7 @@ import { escapeControls } from '../../core/base/printable.ts';
 import type { Client } from '../../core/index.ts';
 import { notice } from '../../host/io/report.ts';
 import type { Context } from '../../host/parsing/command.ts';
+import { readContainer } from '../container/container-flags.ts';
 import { type Health, monitorHealth } from '../health/health.ts';
 import { readUnit } from '../job/unit-flag.ts';
 import { assemble, type Role } from '../life-cycle/assemble.ts';
@@ -14,6 +15,7 @@ import type { Stop } from '../life-cycle/machine.ts';
 import { readHolderMark } from '../life-cycle/precedence.ts';
 import type { Site } from '../life-cycle/resource.ts';
 import { stoppedWaiting } from '../lock/acquire.ts';
+import { aliasOf } from '../status/names.ts';
 import type { Supervisor } from '../supervisor/supervisor.ts';
 import { OwnUnit } from './own-unit.ts';
 import type { ServiceOptions } from './service-flags.ts';
@@ -113,6 +115,7 @@ export class Service {
         folder: store &&
           folder && { store, intervalMs: folder.intervalMs, holderWaitMs: options.holderWaitMs },
         program: this.program,
+        alias: aliasOf(readUnit(context) ?? readContainer(context)),
         graceMs,
         stopTimeoutMs: options.stopTimeoutMs,
         settingsId: hash('sha256', commandLine).slice(0, 4),

@@ -7,6 +7,8 @@
 export interface Unit {
   readonly kind: 'address' | 'election';
   readonly name: string;
+  /** The name of the unit or container that it runs. */
+  readonly alias?: string | undefined;
   /** `unhealthy`: it runs, but its health check fails. `unknown`: systemd did not respond. */
   readonly state: 'running' | 'unhealthy' | 'failed' | 'stopped' | 'unknown';
   /** Why it is unhealthy or has failed. It never has a program's output, because agents publish it without a token. */
@@ -34,6 +36,8 @@ export interface NodeFacts {
   /** True if nothing on the node responds. */
   readonly isDown: boolean;
   readonly units: readonly Unit[];
+  /** The enabled instances of `bramble-work@`. Absent without a report of its agent, and up to release 0.13.0. */
+  readonly workers?: readonly string[] | undefined;
 }
 
 /** A holder or waiter, with its client name and its `host:port` if the leader knows them. */
@@ -85,6 +89,8 @@ export interface CandidateFacts {
   readonly reason: string | null;
   /** What its saves leave out. */
   readonly warning: string | null;
+  /** As in Unit. Release 0.13.0 does not report it. */
+  readonly alias?: string | undefined;
 }
 
 /** A node's recent failed starts. */

@@ -6,6 +6,7 @@ import type { Output } from '../../host/io/output.ts';
 import { slowness } from '../../host/io/slowness.ts';
 import { tableUsage } from '../../host/io/tables.ts';
 import { type AgentFacts, agentProblems } from './agent-facts.ts';
+import { titleOf } from './names.ts';
 import { LEVELS, type ServiceRow } from './row.ts';
 
 /** The alert about a table has the same limit. */
@@ -46,8 +47,8 @@ export function headline(
 ): string {
   const [worst, ...others] = [
     ...clusterProblems(status),
-    ...rows.flatMap(({ kind, name, level, state }) =>
-      level === 'ok' ? [] : { level, text: `${kind} ${name}: ${state}` },
+    ...rows.flatMap(({ kind, level, state, ...names }) =>
+      level === 'ok' ? [] : { level, text: `${kind} ${titleOf(names)}: ${state}` },
     ),
     ...agentProblems(facts),
   ].sort((a, b) => LEVELS.indexOf(a.level) - LEVELS.indexOf(b.level));

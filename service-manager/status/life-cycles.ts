@@ -6,6 +6,7 @@
 import { ELECTIONS_PREFIX, hasShape, INTERNAL_PREFIX, parseValue } from '../../core/client/recipes/layout.ts';
 import type { Client, KvEntry } from '../../core/index.ts';
 import type { CandidateFacts, FailureFacts, LifeCycleFacts, NewerFilesFacts } from './facts.ts';
+import { aliasOf } from './names.ts';
 
 const RECORDS_PREFIX = `${INTERNAL_PREFIX}life-cycles/`;
 const TEXT_CHARACTERS_MAX = 400;
@@ -70,12 +71,14 @@ function factsOf(name: string, entries: readonly KvEntry[]): LifeCycleFacts {
     if (kind === 'newer') newer.push(...newerFiles(record.node, record.paths, entry.key));
     if (kind !== 'state') continue;
     newer.push(...newerFiles(record.node, record.newer, null));
+    const alias = aliasOf(record.alias);
     candidates.push({
       node: shorten(record.node),
       token: Number.parseInt(token ?? '', 10) || 0,
       state: textOrNull(record.state) ?? 'unknown',
       reason: textOrNull(record.reason),
       warning: textOrNull(record.programWarning) ?? textOrNull(record.warning),
+      ...(alias && { alias }),
     });
   }
   const distinct = new Map(newer.map((files) => [`${files.node}\0${files.path}`, files]));

@@ -8,6 +8,11 @@ export interface ServiceId {
   readonly name: string;
 }
 
+export interface NamedService extends ServiceId {
+  readonly alias?: string | undefined;
+  readonly isDisabled?: boolean;
+}
+
 const ADDRESS_PREFIX = 'vip-';
 const ADDRESS = /^\d+\.\d+\.\d+\.\d+$/;
 const ALIAS = /^[a-z\d][\w.:@-]{0,127}$/i;
@@ -29,10 +34,5 @@ export const aliasOf = (program: unknown): string | undefined =>
   typeof program === 'string' && ALIAS.test(program) ? program.replace(/\.service$/, '') : undefined;
 
 /** For people to read, such as `mosquitto (192.168.1.83)`. Two services may have the same alias. */
-export const titleOf = ({
-  name,
-  alias,
-}: {
-  readonly name: string;
-  readonly alias?: string | undefined;
-}): string => (alias === undefined || alias === name ? name : `${alias} (${name})`);
+export const titleOf = ({ name, alias }: Pick<NamedService, 'name' | 'alias'>): string =>
+  alias === undefined || alias === name ? name : `${alias} (${name})`;

@@ -27,6 +27,8 @@ export type RowState =
 export interface ServiceRow {
   readonly kind: (typeof KINDS)[number];
   readonly name: string;
+  /** The name of the unit or container that it runs. */
+  readonly alias?: string | undefined;
   readonly level: (typeof LEVELS)[number];
   readonly state: RowState;
   /** The holder, the leader, the instances, the workers, or the node of the last run. */
@@ -38,3 +40,6 @@ export interface ServiceRow {
   /** What to do about a service or a queue in trouble. Its further lines are commands. */
   readonly remedy?: string;
 }
+
+/** For output that scripts read, in which a service has only its own name. */
+export const withoutAlias = ({ alias: _, ...row }: ServiceRow): ServiceRow => row;

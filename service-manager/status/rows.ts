@@ -15,7 +15,7 @@ import type {
   Unit,
 } from './facts.ts';
 import { holderOf, isInUse, withLifeCycle } from './life-cycle-row.ts';
-import { lockOf, lockOfAddress, type ServiceId, serviceOfLock } from './names.ts';
+import { aliasOf, lockOf, lockOfAddress, type ServiceId, serviceOfLock } from './names.ts';
 import {
   adviseOnConflict,
   adviseOnNamesake,
@@ -118,7 +118,7 @@ function contestRow(
   const inKernel = candidates.filter((node) => !node.isDown && unitOn(node)?.hasAddress).map(({ id }) => id);
   const on = holder === null ? inKernel : [placeOf(holder, nodes)];
   const holderUnit = holder === null ? undefined : unitOn(nodeOf(holder, nodes));
-  const lifeCycle = facts.recipes?.lifeCycles?.find((each) => each.name === lock?.name);
+  const lifeCycle = facts.recipes?.lifeCycles?.find((each) => each.name === lockOf({ kind, name }));
   // The address is removed before the final save.
   const isSaving = ['saving', 'unsaved'].includes(holderOf(lifeCycle, lock)?.state ?? '');
   const isWithoutAddress =
@@ -136,7 +136,16 @@ function contestRow(
     ...(holder && age ? [`held for ${age.isLowerBound ? 'over ' : ''}${formatSpan(age.ms)}`] : []),
     ...(value ? [`value: ${value}`] : []),
   ];
-  return { kind, name, ...verdict(), on, standbys, details, problems };
+  // The nodes differ while a change is rolled out, so the holder comes first.
+  const alias = [
+    holderUnit,
+    holderOf(lifeCycle, lock),
+    ...candidates.map(unitOn),
+    ...(lifeCycle?.candidates ?? []),
+  ]
+    .map((each) => aliasOf(each?.alias))
+    .find(Boolean);
+  return { kind, name, ...(alias && { alias }), ...verdict(), on, standbys, details, problems };
 }
 
 /** Adds what only an address can suffer from, and the remedy. */

@@ -11,6 +11,7 @@ import { columns } from '../../host/io/record-text.ts';
 import { compactDuration } from '../../host/parsing/durations.ts';
 import { wrap } from '../../host/parsing/help.ts';
 import type { NodeFacts, RecipeFacts, Unit } from './facts.ts';
+import { titleOf } from './names.ts';
 import { lockFacts, readFormerAddresses, readRecipes } from './read.ts';
 import { describeDetails, listed, type ServiceRow, serviceRows } from './rows.ts';
 import { readUnits } from './units.ts';
@@ -124,7 +125,9 @@ export function serviceLines(
   if (rows.length === 0) return [];
   const cells = rows.slice(0, LINES_MAX).map((row) => {
     const details = [...row.problems, ...describeDetails(row)].join('; ');
-    return [row.kind, row.name, row.state, listed(row.on) || '–', details].map(escapeControls);
+    return [row.kind, isTerminal ? titleOf(row) : row.name, row.state, listed(row.on) || '–', details].map(
+      escapeControls,
+    );
   });
   const table = [['KIND', 'NAME', 'STATE', 'ON', 'DETAILS'], ...cells];
   const isNarrow = width !== null && columns(table).some(({ length }) => length > width);
@@ -135,7 +138,7 @@ export function serviceLines(
     level === 'ok' || remedy === undefined ? [] : `→ ${subject}${remedy}`.split('\n').map(escapeControls);
   // Scripts read the piped lines, where a remedy follows its row.
   const below = isTerminal
-    ? rows.slice(0, LINES_MAX).flatMap((row) => adviceOf(row, `${escapeControls(row.name)}: `))
+    ? rows.slice(0, LINES_MAX).flatMap((row) => adviceOf(row, `${escapeControls(titleOf(row))}: `))
     : [];
   return [
     header,

@@ -8,10 +8,13 @@ import { readdir, readFile } from 'node:fs/promises';
 import { BlockList, isIPv4 } from 'node:net';
 import { networkInterfaces } from 'node:os';
 import { join } from 'node:path';
+import { flagsOf, readArguments } from '../../host/installation/exec-start.ts';
 import { tryTool } from '../../host/process/system-tool.ts';
 import type { Unit } from './facts.ts';
+import { aliasOf, type NamedService } from './names.ts';
 
-export const ENABLED_UNITS = 'etc/systemd/system/multi-user.target.wants';
+const UNIT_FILES = 'etc/systemd/system';
+export const ENABLED_UNITS = `${UNIT_FILES}/multi-user.target.wants`;
 const UNIT_NAME = /^(?:bramble-vip@(?<address>[\d.]+)|bramble-failover@(?<election>.+))\.service$/;
 const SYSTEMCTL_TIMEOUT_MS = 2_000;
 const REASON_CHARACTERS_MAX = 200;
@@ -74,25 +77,51 @@ export function withAddresses(units: readonly Unit[]): Unit[] {
   return units.map((unit) => ({ ...unit, hasAddress: own.some((one) => one?.cidr === `${unit.name}/32`) }));
 }
 
+const list = (folder: string): Promise<string[]> => readdir(folder).catch(() => []);
+
+/** Any user may read the drop-ins, whether or not the unit runs. `file` is the unit's name. */
+async function readNames(root: string, file: string): Promise<NamedService> {
+  const { address, election = '' } = UNIT_NAME.exec(file)?.groups ?? {};
+  const name = address ?? election;
+  const folder = join(root, UNIT_FILES, `${file}.d`);
+  const dropIns = (await list(folder)).filter((each) => each.endsWith('.conf')).sort();
+  const texts = await Promise.all(
+    dropIns.map((each) => readFile(join(folder, each), 'utf8').catch(() => '')),
+  );
+  const flags = flagsOf(readArguments(name, texts, {}));
+  const alias = aliasOf(flags.findLast((_, at) => ['--unit', '--container'].includes(flags[at - 1] ?? '')));
+  return { kind: address === undefined ? 'election' : 'address', name, ...(alias && { alias }) };
+}
+
+/** The enabled units, and the disabled ones that have left a drop-in. */
+export async function readUnitNames(root = '/'): Promise<NamedService[]> {
+  const enabled = await list(join(root, ENABLED_UNITS));
+  const others = (await list(join(root, UNIT_FILES))).map((file) => file.replace(/\.d$/, ''));
+  const files = [...new Set([...enabled, ...others])].filter((file) => UNIT_NAME.test(file));
+  return Promise.all(
+    files.map(async (file) => ({ ...(await readNames(root, file)), isDisabled: !enabled.includes(file) })),
+  );
+}
+
+/** The names of the enabled `bramble-work@` units, whether or not they run. */
+export const readWorkers = async (root: string): Promise<string[]> =>
+  (await list(join(root, ENABLED_UNITS))).flatMap(
+    (file) => /^bramble-work@(.+)\.service$/.exec(file)?.[1] ?? [],
+  );
+
 /** The enabled units. `root` is the folder that holds the machine's /etc and /run. */
 export async function readUnits(root = '/'): Promise<Unit[]> {
-  const files = (await readdir(join(root, ENABLED_UNITS)).catch(() => [])).filter((file) =>
-    UNIT_NAME.test(file),
-  );
+  const files = (await list(join(root, ENABLED_UNITS))).filter((file) => UNIT_NAME.test(file));
   if (files.length === 0) return [];
   // This machine's systemd knows nothing about the units below another root.
   const statuses = root === '/' ? await showUnits(files) : new Map<string, UnitStatus>();
   const units = files.map(async (file): Promise<Unit> => {
-    const { address, election = '' } = UNIT_NAME.exec(file)?.groups ?? {};
-    const name = address ?? election;
+    const names = await readNames(root, file);
     // systemd removes this folder when the unit stops, which also shows on a machine without D-Bus.
-    const folder = join(root, 'run', file.split('@')[0] as string, name);
+    const folder = join(root, 'run', file.split('@')[0] as string, names.name);
     const status = statuses.get(file) ?? { state: existsSync(folder) ? 'running' : 'unknown', reason: null };
-    const basics = { name, hasAddress: false, ...status };
-    const unit: Unit =
-      address === undefined
-        ? { kind: 'election', ...basics }
-        : await withAddressFacts({ kind: 'address', ...basics }, folder);
+    const basics = { ...names, hasAddress: false, ...status };
+    const unit = names.kind === 'address' ? await withAddressFacts(basics, folder) : basics;
     const marker = join(folder, 'unhealthy');
     if (status.state !== 'running' || !existsSync(marker)) return unit;
     const text = (await readFile(marker, 'utf8').catch(() => '')).trim().slice(0, REASON_CHARACTERS_MAX);

@@ -9,7 +9,7 @@ import { type Facts, type ServiceRow, serviceRows, UNKNOWN_PLACE } from './rows.
 /** Bounds the series that an agent exports. Whatever needs attention comes first. */
 export const VERDICTS_MAX = 100;
 
-export interface Verdict extends Pick<ServiceRow, 'kind' | 'name' | 'level' | 'state'> {
+export interface Verdict extends Pick<ServiceRow, 'kind' | 'name' | 'alias' | 'level' | 'state'> {
   /** For an address or an election, the member that holds it, `other`, `unknown` or `nobody`. */
   readonly holder?: string;
 }
@@ -24,7 +24,13 @@ export interface PublicFacts {
 }
 
 const NO_RECIPES: RecipeFacts = { elections: [], instances: [], jobs: [], consumers: [] };
-const verdictOf = ({ kind, name, level, state }: ServiceRow): Verdict => ({ kind, name, level, state });
+const verdictOf = ({ kind, name, alias, level, state }: ServiceRow): Verdict => ({
+  kind,
+  name,
+  ...(alias && { alias }),
+  level,
+  state,
+});
 const isContest = ({ kind }: ServiceRow): boolean => kind === 'address' || kind === 'election';
 
 export function publicFacts(recipes: RecipeFacts, locks: readonly LockFacts[]): PublicFacts {

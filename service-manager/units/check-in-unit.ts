@@ -6,7 +6,6 @@
  */
 
 import { readFileSync, rmSync, writeFileSync } from 'node:fs';
-import { isIPv4 } from 'node:net';
 import process from 'node:process';
 import { thisNode } from '../../host/installation/node-config.ts';
 import { requireRoot } from '../../host/installation/units.ts';
@@ -14,6 +13,8 @@ import type { Context } from '../../host/parsing/command.ts';
 import { badConfiguration, CommandError, EXIT } from '../../host/process/exit.ts';
 import { onInterrupt } from '../../host/process/interrupt.ts';
 import { runTool, tryTool } from '../../host/process/system-tool.ts';
+import { resolveService } from '../status/aliases.ts';
+import { readUnitNames } from '../status/units.ts';
 
 /** What the hidden command `run-check` prints. */
 export interface CheckResult {
@@ -29,11 +30,14 @@ const CLEARED = [
   ...['RuntimeDirectory', 'PIDFile', 'RestartForceExitStatus'],
 ];
 
-/** `name` is an address, the name of a failover service, or a unit's name. */
+/** `name` is an address, the name of a failover service, its unit's name, or an alias. */
 export async function checkInUnit(context: Context, name: string): Promise<CheckResult & { unit: string }> {
   requireRoot(context);
-  const [, template, instance = ''] = /^(?:bramble-(vip|failover)@)?(.*?)(?:\.service)?$/s.exec(name) ?? [];
-  const kind = template ?? (isIPv4(instance) ? 'vip' : 'failover');
+  const [, template, word = ''] = /^(?:bramble-(vip|failover)@)?(.*?)(?:\.service)?$/s.exec(name) ?? [];
+  const isOwnName = template !== undefined || thisNode.has(`failover/${word}.env`);
+  const service = resolveService(word, isOwnName ? [] : await readUnitNames());
+  const instance = service.name;
+  const kind = template ?? (service.kind === 'address' ? 'vip' : 'failover');
   const unit = `bramble-${kind}@${instance}.service`;
   const file = `${kind}/${instance}.env` as const;
   if (!/^[\w.:-]+$/.test(instance) || (kind === 'failover' && !thisNode.has(file)))

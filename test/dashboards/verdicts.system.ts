@@ -41,6 +41,7 @@ function contest(
     const unit = {
       kind,
       name,
+      alias: 'app',
       state: 'running',
       reason: null,
       hasAddress: kind === 'address' && id === queue[0],
@@ -176,6 +177,15 @@ test('the Health tile has the level of each row, and one alert fires', async (t)
       expect(`max by (cluster) (${problems(ALERT_SCOPE)})`, (facts) =>
         serviceRows(facts)[0]!.level === 'failure' ? 2 : 1,
       ),
+      // Every problem of an address or an election names its unit.
+      {
+        expr: `group by (cluster, alias) (label_replace(${problems(ALERT_SCOPE)}, "alias", "app", "where", "app [(].+[)].*"))`,
+        eval_time: '8m',
+        exp_samples: clusters.map(({ name, facts }) => ({
+          labels: `{cluster="${name}"${facts.nodes.length > 0 ? ',alias="app"' : ''}}`,
+          value: 1,
+        })),
+      },
       expect('count by (cluster) (max_over_time(ALERTS{alertstate="firing"}[8m]))', () => 1),
     ],
   };

@@ -19,7 +19,11 @@ async function typeBlock(home: Home, block: string): Promise<string> {
   const commands: string[] = block.match(/^for .*?^done$|^[^\n]+$/gms) ?? [];
   const ansible = commands.includes('cd ansible') ? commands.splice(commands.indexOf('cd ansible')) : null;
   let output = '';
-  for (const command of commands) output += await home.laptop.type(`set -e; ${command}`);
+  // These two print a service's alias only on a terminal.
+  for (const command of commands)
+    output += await home.laptop.type(
+      `set -e; ${command.replace(/^bramble (?=status$|move )/, 'bramble_on_terminal ')}`,
+    );
   return ansible === null ? output : playSite(home, ansible.slice(0, ansible.indexOf('cd ..')));
 }
 
@@ -68,9 +72,9 @@ test('the tutorial prints what it shows, and its faults appear on the dashboard'
     [/fault clear/, () => shows('Problems', /Node is cut off pi3/)],
     [/fault clear/, () => shows('Injected faults', /partition.*pi3|pi3.*partition/)],
     [/fault clear/, resolves],
-    [/mosquitto_sub .*\nbramble status/, () => shows('Service holder', /\.83 on pi2/)],
+    [/mosquitto_sub .*\nbramble status/, () => shows('Service holder', /mosquitto \(.*\.83\) on pi2/)],
     [/mosquitto_sub .*\nbramble status/, () => unplug('pi2')],
-    [/^bramble status\n$/, () => shows('Service holder', /\.83 on pi[13]/)],
+    [/^bramble status\n$/, () => shows('Service holder', /mosquitto \(.*\.83\) on pi[13]/)],
     [/^bramble status\n$/, () => boot(home, 'pi2')],
   ];
   let block = '';

@@ -58,6 +58,7 @@ export class Laptop {
     const hosts = [...this.hosts.values()].map(({ name, address }) => `s/^${name}\\b/pi@${address}/`);
     // The test has no terminal, so -t must be doubled to give the remote command one.
     const profile = `bramble() { ${this.#program} "$@"; }
+      bramble_on_terminal() { TERM=dumb script -qec "${this.#program} $*" /dev/null; }
       resolve() { echo "$1" | sed '${hosts.join(';')}'; }
       scp() { command scp ${options} "$(resolve "$1")" "$(resolve "$2")"; }
       ssh() { t=; [ "$1" = -t ] && t=-tt && shift; host=$(resolve "$1"); shift; command ssh $t ${options} "$host" "$@"; }`;

@@ -4,6 +4,7 @@ import type { ClusterView, LinkView } from '../../../../agent/api.ts';
 import { describeFault } from '../../../../agent/faults/describe.ts';
 import { mergeSplits } from '../../../../agent/sides.ts';
 import { backupProblems } from '../../../../service-manager/status/backups.ts';
+import { titleOf } from '../../../../service-manager/status/names.ts';
 import { describeOtherServers } from '../../../../service-manager/status/other-servers.ts';
 import { adviseOnReadOnlyNode, remedyForHealth } from '../../../../service-manager/status/remedies.ts';
 import type { ServiceRow } from '../../../../service-manager/status/rows.ts';
@@ -99,11 +100,11 @@ export function problemsWithRemedies(
       byName.set(key, { ...verdict, on: [], standbys: [], details: [], problems: [] });
   }
   const ofServices = [...byName.values()].flatMap((row): ClusterProblem[] => {
-    const { kind, name, state, level, problems, remedy = 'the Services page has the details' } = row;
+    const { kind, state, level, problems, remedy = 'the Services page has the details' } = row;
     if (level === 'ok' || (state === 'unknown' && row.remedy === undefined)) return [];
     // Without a majority, the address is gone, although its row cannot say so.
     const isGone = state === 'unknown';
-    const text = `${sentence(kind)} ${name}: ${[...(isGone ? [] : [state]), ...problems].join('; ')}`;
+    const text = `${sentence(kind)} ${titleOf(row)}: ${[...(isGone ? [] : [state]), ...problems].join('; ')}`;
     return [{ level: isGone || level === 'failure' ? 'failure' : 'warning', text, remedy: sentence(remedy) }];
   });
   return [...clusterProblems(view).filter(({ remedy }) => remedy !== undefined), ...ofServices].toSorted(

@@ -3,6 +3,7 @@
 import { useMemo } from 'preact/hooks';
 import type { ServicesView } from '../../../../agent/console-api.ts';
 import type { LockFacts, RecipeFacts } from '../../../../service-manager/status/facts.ts';
+import { titleOf } from '../../../../service-manager/status/names.ts';
 import {
   describeDetails,
   listed,
@@ -33,7 +34,7 @@ const KINDS = {
 
 const COLUMNS: Column<ServiceRow>[] = [
   { title: 'State', kind: 'medium', cell: ({ level, state }) => <Badge tone={TONES[level]}>{state}</Badge> },
-  { title: 'Name', kind: 'fifth', cell: ({ name }) => <strong class="literal">{name}</strong> },
+  { title: 'Name', kind: 'fifth', cell: (row) => <strong class="literal">{titleOf(row)}</strong> },
   { title: 'Kind', kind: 'medium', cell: ({ kind }) => KINDS[kind] },
   { title: 'On', kind: 'fifth', cell: ({ on }) => <span class="literal">{listed(on) || '–'}</span> },
   {
@@ -118,8 +119,10 @@ export function ServicesPage({
   const isSignedIn = session.type === 'signed-in';
   const search = parameters.get('search') ?? '';
   const skip = wholeNumber(parameters.get('skip'));
-  const matching = rows?.filter(({ name, kind, state, on }) =>
-    [name, KINDS[kind], state, ...on].some((text) => text.toLowerCase().includes(search.toLowerCase())),
+  const matching = rows?.filter(({ kind, state, on, ...names }) =>
+    [titleOf(names), KINDS[kind], state, ...on].some((text) =>
+      text.toLowerCase().includes(search.toLowerCase()),
+    ),
   );
   return (
     <>

@@ -185,7 +185,7 @@ groups:
         labels:
           severity: critical
         annotations:
-          summary: No node of {{ $labels.cluster }} reports holding the virtual address {{ $labels.address }}; run sudo bramble doctor
+          summary: No node of {{ $labels.cluster }} reports holding the virtual address {{ with printf "bramble_service_info{cluster=%q,name=%q}" $labels.cluster $labels.address | query }}{{ . | first | label "title" }}{{ else }}{{ $labels.address }}{{ end }}; run sudo bramble doctor
           runbook: docs/operations/runbook.md#bramblevipunheld
       - alert: BrambleVipConflict
         expr: max by (cluster, address, node) (bramble_vip_conflict{}) == 1
@@ -193,7 +193,7 @@ groups:
         labels:
           severity: critical
         annotations:
-          summary: Node {{ $labels.node }} of {{ $labels.cluster }} holds {{ $labels.address }}, but another machine has it too; bramble status shows its MAC address
+          summary: Node {{ $labels.node }} of {{ $labels.cluster }} holds {{ with printf "bramble_service_info{cluster=%q,name=%q}" $labels.cluster $labels.address | query }}{{ . | first | label "title" }}{{ else }}{{ $labels.address }}{{ end }}, but another machine has it too; bramble status shows its MAC address
           runbook: docs/operations/runbook.md#bramblevipconflict
       - alert: BrambleVipPinned
         expr: max by (cluster, address, node) (bramble_vip_pinned{}) == 1 and on (cluster) (max by (cluster) (bramble_has_leader{}) or max by (cluster) (0 * up{job="bramble"})) == 1
@@ -201,7 +201,7 @@ groups:
         labels:
           severity: warning
         annotations:
-          summary: Node {{ $labels.node }} of {{ $labels.cluster }} has {{ $labels.address }} permanently, so it cannot fail over; sudo bramble doctor shows how to remove it
+          summary: Node {{ $labels.node }} of {{ $labels.cluster }} has {{ with printf "bramble_service_info{cluster=%q,name=%q}" $labels.cluster $labels.address | query }}{{ . | first | label "title" }}{{ else }}{{ $labels.address }}{{ end }} permanently, so it cannot fail over; sudo bramble doctor shows how to remove it
           runbook: docs/operations/runbook.md#bramblevippinned
       - alert: BrambleVipLastResort
         expr: (max by (cluster, address, node) (bramble_vip_held{}) == 1 and max by (cluster, address, node) (bramble_vip_unhealthy{}) == 1)
@@ -209,7 +209,7 @@ groups:
         labels:
           severity: warning
         annotations:
-          summary: No node of {{ $labels.cluster }} passes the health check of {{ $labels.address }}, so {{ $labels.node }} holds it as a last resort; run sudo bramble check-health {{ $labels.address }} there
+          summary: No node of {{ $labels.cluster }} passes the health check of {{ with printf "bramble_service_info{cluster=%q,name=%q}" $labels.cluster $labels.address | query }}{{ . | first | label "title" }}{{ else }}{{ $labels.address }}{{ end }}, so {{ $labels.node }} holds it as a last resort; run sudo bramble check-health {{ $labels.address }} there
           runbook: docs/operations/runbook.md#brambleviplastresort
       - alert: BrambleJobOverdue
         expr: min by (cluster, name) (bramble_job_overdue{}) == 1
@@ -225,7 +225,7 @@ groups:
         labels:
           severity: warning
         annotations:
-          summary: Changes to the folder of {{ $labels.name }} in {{ $labels.cluster }} are not saved, {{ if $value }}and its last save is {{ $value | humanizeDuration }} old{{ else }}and it has no save{{ end }}; bramble status shows why
+          summary: Changes to the folder of {{ with printf "bramble_service_info{cluster=%q,lock=%q}" $labels.cluster $labels.name | query }}{{ . | first | label "title" }}{{ else }}{{ $labels.name }}{{ end }} in {{ $labels.cluster }} are not saved, {{ if $value }}and its last save is {{ $value | humanizeDuration }} old{{ else }}and it has no save{{ end }}; bramble status shows why
           runbook: docs/operations/runbook.md#bramblefoldernotsaved
       - alert: BrambleServiceDown
         expr: (max by (cluster, kind, name) (max by (cluster, kind, name, state) (bramble_service_level{state!~"overdue|not saved|degraded|no standby"}) or (max by (cluster, kind, name, state) (bramble_service_level{state=~"degraded|no standby"}) unless on (cluster) ALERTS{alertname=~"BrambleNodeDown|BrambleNodeUnreachable",alertstate="firing"})) unless on (cluster, kind, name) label_replace(label_join(group by (cluster, address) (ALERTS{alertname=~"BrambleVip.+",alertstate="firing"}), "name", "", "address"), "kind", "address", "", "")) == 2
@@ -233,7 +233,7 @@ groups:
         labels:
           severity: critical
         annotations:
-          summary: The {{ $labels.kind }} {{ $labels.name }} of {{ $labels.cluster }} is not working; bramble status shows why
+          summary: The {{ $labels.kind }} {{ with printf "bramble_service_info{cluster=%q,kind=%q,name=%q}" $labels.cluster $labels.kind $labels.name | query }}{{ . | first | label "title" }}{{ else }}{{ $labels.name }}{{ end }} of {{ $labels.cluster }} is not working; bramble status shows why
           runbook: docs/operations/runbook.md#brambleservicedown
       - alert: BrambleServiceDegraded
         expr: (max by (cluster, kind, name) (max by (cluster, kind, name, state) (bramble_service_level{state!~"overdue|not saved|degraded|no standby"}) or (max by (cluster, kind, name, state) (bramble_service_level{state=~"degraded|no standby"}) unless on (cluster) ALERTS{alertname=~"BrambleNodeDown|BrambleNodeUnreachable",alertstate="firing"})) unless on (cluster, kind, name) label_replace(label_join(group by (cluster, address) (ALERTS{alertname=~"BrambleVip.+",alertstate="firing"}), "name", "", "address"), "kind", "address", "", "")) > 0 unless on (cluster, kind, name) ALERTS{alertname=~"BrambleServiceDown",alertstate="firing"}
@@ -241,7 +241,7 @@ groups:
         labels:
           severity: warning
         annotations:
-          summary: The {{ $labels.kind }} {{ $labels.name }} of {{ $labels.cluster }} needs attention; bramble status shows why
+          summary: The {{ $labels.kind }} {{ with printf "bramble_service_info{cluster=%q,kind=%q,name=%q}" $labels.cluster $labels.kind $labels.name | query }}{{ . | first | label "title" }}{{ else }}{{ $labels.name }}{{ end }} of {{ $labels.cluster }} needs attention; bramble status shows why
           runbook: docs/operations/runbook.md#brambleservicedegraded
       - alert: BrambleBackupTooOld
         expr: time() - max by (cluster, location) (bramble_backup_last_success_timestamp_seconds{}) > on (cluster) group_left () min by (cluster) (bramble_backup_max_age_seconds{})
