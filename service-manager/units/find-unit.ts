@@ -1,6 +1,7 @@
 /** Finds the address or service of this node that an owner means, also by the name of its unit or container. */
 
-import { wrongUsage } from '../../host/process/exit.ts';
+import { resolveService } from '../status/aliases.ts';
+import { aliasOf, serviceOfLock } from '../status/names.ts';
 import { listGuards } from '../systemd/guard.ts';
 import { lockOfUnit } from './description.ts';
 import type { Instance } from './drop-in.ts';
@@ -13,18 +14,18 @@ export function findUnit(typed: Instance): Instance {
   if (isSetUp({ template: 'vip', name })) return { template: 'vip', name };
   const units = unitsWithSettings();
   if (units.some((each) => each.name === name)) return typed;
-  const bare = (unit: string): string => unit.replace(/\.service$/, '');
-  const matches = units
-    .filter((each): each is Instance => each.template === 'vip' || each.template === template)
-    .filter((each) => {
+  const known = units
+    .filter((each) => each.template === 'vip' || each.template === template)
+    .map((each) => {
       const { unit, container } = readDescription(each);
-      return container === name || (unit !== null && bare(unit) === bare(name));
+      return {
+        ...serviceOfLock(lockOfUnit(each)),
+        alias: aliasOf(unit ?? container),
+        isDisabled: !isEnabled(each),
+      };
     });
-  // A former address keeps its settings.
-  const candidates = matches.some(isEnabled) ? matches.filter(isEnabled) : matches;
-  if (candidates.length > 1)
-    throw wrongUsage(
-      `${JSON.stringify(name)} is ambiguous, because it belongs to ${candidates.map((each) => each.name).join(' and ')}. Name one of them`,
-    );
-  return candidates[0] ?? typed;
+  const found = resolveService(name, known);
+  return found.name === name
+    ? typed
+    : { template: found.kind === 'address' ? 'vip' : 'failover', name: found.name };
 }
