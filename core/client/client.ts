@@ -35,7 +35,7 @@ import { Leases } from './lock/leases.ts';
 import type { LockHandle } from './lock/lock.ts';
 import { findLock, listIncidents, listLocks } from './lock/lock-list.ts';
 import { forceRelease, Locks } from './lock/locks.ts';
-import { checkLockName, checkNonNegativeInteger, formatValue } from './options/arguments.ts';
+import { checkLockName, checkNonNegativeInteger, formatValue, unlessIndex } from './options/arguments.ts';
 import type {
   CreateLogOptions,
   KeepOptions,
@@ -106,12 +106,16 @@ export class Client {
      * @throws RefusedError code 1 if there is no such log
      */
     keep(log: string, keep: KeepOptions, options?: OnceOptions): Promise<void>;
+    /** @hidden This overload lets the method be a callback. */
+    delete(log: string): Promise<void>;
     /**
      * Deletes a log and all its records.
      *
      * @throws RefusedError code 1 if there is no such log
      */
     delete(log: string, options?: OnceOptions): Promise<void>;
+    /** @hidden This overload lets the method be a callback. */
+    trim(log: string, before: number): Promise<void>;
     /**
      * Deletes the records whose offsets are below `before`. The other records keep their offsets.
      *
@@ -132,6 +136,8 @@ export class Client {
      * @throws RefusedError with reason malformed if the server runs an older release
      */
     incidents(since?: number): Promise<readonly LockIncident[]>;
+    /** @hidden This overload lets the method be a callback. */
+    forceRelease(name: string): Promise<void>;
     /**
      * Revokes a lock from its holders and grants it to the next waiter at once. A holder detects the loss at its next
      * renewal or fenced write. Until then only the fencing token protects the data.
@@ -216,7 +222,8 @@ export class Client {
         return findLock(this.#reader, name);
       },
       incidents: (since) => listIncidents(this.#reader, since),
-      forceRelease: (name, options) => forceRelease(this.#sessions, name, options),
+      forceRelease: (name: string, options?: object, collection?: unknown) =>
+        forceRelease(this.#sessions, name, unlessIndex(options, collection)),
     };
   }
 

@@ -13,6 +13,7 @@ import {
   checkSignal,
   encodeRecord,
   formatValue,
+  unlessIndex,
 } from '../options/arguments.ts';
 import { CHECK_OPTIONS } from '../options/schemas.ts';
 import type {
@@ -202,7 +203,8 @@ export class AppendLogs {
     );
   }
 
-  async delete(log: string, options: OnceOptions = {}): Promise<void> {
+  async delete(log: string, given?: OnceOptions, collection?: unknown): Promise<void> {
+    const options = unlessIndex(given, collection);
     const action = `Cannot delete log "${log}"`;
     checkLogName(log, action);
     CHECK_OPTIONS.once(options, action);
@@ -210,7 +212,8 @@ export class AppendLogs {
   }
 
   /** Deletes the records below `before`. The other records keep their offsets. */
-  async trim(log: string, before: number, options: OnceOptions = {}): Promise<void> {
+  async trim(log: string, before: number, given?: OnceOptions, collection?: unknown): Promise<void> {
+    const options = unlessIndex(given, collection);
     const action = `Cannot trim log "${log}" below ${before}`;
     checkLogName(log, action);
     checkNonNegativeInteger(before, 'before', action);

@@ -117,6 +117,16 @@ export function checkOptions(options: object, example: string, action: string): 
   );
 }
 
+/**
+ * The options of a method that had none in an earlier release. `map` and `forEach` pass an index or a key in their place,
+ * and then the collection. Without the collection the value is a mistake, which a destructive method must still refuse.
+ */
+export function unlessIndex<T extends object>(options: T | undefined, collection: unknown): Partial<T> {
+  return options === undefined || (typeof options !== 'object' && typeof collection === 'object')
+    ? {}
+    : options;
+}
+
 /** Validates a callback early. A non-function would otherwise throw later, where the caller cannot catch it. */
 export function checkFunction(value: unknown, label: string, action: string): void {
   if (value === undefined || value === null || typeof value === 'function') return;

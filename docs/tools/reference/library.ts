@@ -33,7 +33,7 @@ function isPublic(source: Source, member: Member): boolean {
   return (
     !/^(?:(?:readonly|async|get) )*\*?(?:#|static |private |protected |override |constructor\()/.test(
       textOf(source, member),
-    ) && !docOf(member).includes('@internal')
+    ) && !/@internal|@hidden/.test(docOf(member))
   );
 }
 

@@ -143,9 +143,11 @@ export class Queues {
     return new Batch(queue, options, head).wait();
   }
 
-  /** Lists the queues of one log or of all. */
-  async list(log?: string, options: QueueListOptions = {}): Promise<QueueInfo[]> {
-    checkListOptions(options, 'Cannot list the queues');
+  /** Lists the queues of one log or of all. A number in place of the options is ignored, so that the method can be passed to `map`. */
+  async list(log?: string, options: QueueListOptions | number = {}): Promise<QueueInfo[]> {
+    // Other callers of a callback add other values, such as the key of a Map.
+    const given = typeof options === 'object' && options !== null ? options : {};
+    checkListOptions(given, 'Cannot list the queues');
     if (log !== undefined) checkLogName(log, `Cannot list the queues of "${log}"`);
     const prefix = log === undefined ? QUEUES_PREFIX : `${QUEUES_PREFIX}${log}@`;
     const { entries, revision } = await this.#client.kv.snapshot(prefix);
@@ -171,9 +173,7 @@ export class Queues {
     return Promise.all(
       queues.map(
         async ({ queue, view, info }): Promise<QueueInfo> =>
-          options.detectStalls && (await isStalled(queue, view, info))
-            ? { ...info, problem: 'stalled' }
-            : info,
+          given.detectStalls && (await isStalled(queue, view, info)) ? { ...info, problem: 'stalled' } : info,
       ),
     );
   }
