@@ -4,8 +4,14 @@ import { CODES } from '../../../base/codes.ts';
 import { RefusedError } from '../../../base/errors.ts';
 import { isRefusal } from '../../request/outcome.ts';
 import { BRIEF_BYTES } from '../consumer-history.ts';
-import { type LocatedPosition, locatePosition, parseCursor } from '../consumer-position.ts';
-import type { Queue, QueueView } from './layout.ts';
+import {
+  type LocatedPosition,
+  locatePosition,
+  type Position,
+  parseCursor,
+  parsePosition,
+} from '../consumer-position.ts';
+import type { Queue } from './layout.ts';
 
 export const GAP_REMEDY = 'start a worker that skips gaps to continue';
 
@@ -19,8 +25,20 @@ export interface Backlog {
 export const noSuchQueue = ({ action }: Queue): RefusedError =>
   new RefusedError(`${action}: it does not exist`, CODES.notFound, 'no-such-key');
 
+/** Whether the log has an unclaimed record. This reads one key, however many the queue has. */
+export async function hasBacklog(queue: Queue): Promise<boolean> {
+  const entry = await queue.client.kv.get(`${queue.prefix}position`);
+  const position = entry && parsePosition(entry);
+  if (position === null) return false;
+  const { low, high } = await readBacklog(queue, { position });
+  return low < high;
+}
+
 /** A queue that does not exist yet has all records of its log before it. */
-export async function readBacklog({ client, log }: Queue, { position }: QueueView): Promise<Backlog> {
+export async function readBacklog(
+  { client, log }: Queue,
+  { position }: { readonly position: Position | null },
+): Promise<Backlog> {
   const low = parseCursor(position?.cursor ?? '').offset;
   try {
     const head = await client.read(log, { limit: 0 });

@@ -20,7 +20,7 @@ import type { Write } from '../../options/types.ts';
 import { isRefusal } from '../../request/outcome.ts';
 import { explainFullTable, releaseQuietly } from '../steps.ts';
 import { Admission } from './admission.ts';
-import { noSuchQueue, readBacklog } from './backlog.ts';
+import { hasBacklog, noSuchQueue, readBacklog } from './backlog.ts';
 import { QueueChanges } from './changes.ts';
 import {
   givenBack,
@@ -41,6 +41,10 @@ const LINGER_MS = 1_000;
 /** The pause between the reads of a client that waits for its turn. It grows with the workers, which bounds their sum. */
 const REVIEW_PAUSE_MS = 100;
 const REVIEW_PAUSE_MS_PER_WORKER = 20;
+/** The pause also doubles while the queue has a backlog, up to this many times. */
+const REVIEW_DOUBLINGS_MAX = 3;
+/** Listing up to this many jobs costs no more than finding out whether the listing is needed. */
+const FEW_JOBS = 32;
 
 /** The result of `claim`: a job, the end of `waitMs`, or with `follow: false` the end of all jobs. */
 export type ClaimResult =
@@ -205,12 +209,20 @@ export class Dispatcher {
   /** The holder may keep its turn for as long as the queue is idle, so this answers the requests that need no turn. */
   async #reviewUntil(signal: AbortSignal): Promise<void> {
     // A slot with quick jobs expects its turn soon, and an early read would only delay the turns before it.
-    const isBusy = [...this.#requests].every(({ wanted, waitMs }) => wanted > 0 && waitMs !== 0);
-    for (let workers = isBusy ? (this.memory.workerCount ?? 0) : 0; ; ) {
-      await pause(this.#queue.client.clock, REVIEW_PAUSE_MS + workers * REVIEW_PAUSE_MS_PER_WORKER, signal);
+    const isBusy = [...this.#requests].every(({ wanted, waitMs }) => (wanted ?? 0) > 0 && waitMs !== 0);
+    let mayBeLarge = isBusy || (this.memory.jobCount ?? Number.POSITIVE_INFINITY) > FEW_JOBS;
+    for (let workers = isBusy ? (this.memory.workerCount ?? 0) : 0, doublings = 0; ; ) {
+      const pauseMs = REVIEW_PAUSE_MS * 2 ** doublings + workers * REVIEW_PAUSE_MS_PER_WORKER;
+      await pause(this.#queue.client.clock, pauseMs, signal);
+      // Nobody keeps the turn while records wait, and the waiters' listings would slow a slow leader down further.
+      const isTurnComing = !signal.aborted && mayBeLarge && (await hasBacklog(this.#queue));
       if (signal.aborted) return;
+      doublings = isTurnComing ? Math.min(REVIEW_DOUBLINGS_MAX, doublings + 1) : 0;
+      workers = this.memory.workerCount ?? 0;
+      if (isTurnComing) continue;
       const { view, admission, requests } = await this.#read();
       workers = view.workers.size;
+      mayBeLarge = view.jobs.length > FEW_JOBS;
       const mayEnd = requests.some(({ isExpired, follow, confirm }) => isExpired || !follow || confirm);
       if (mayEnd && !(await this.#hasUnclaimed(view))) this.#answerIdle(admission, requests, true);
       if (!signal.aborted) await this.#changes.wait(view, null);

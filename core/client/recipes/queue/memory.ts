@@ -44,6 +44,8 @@ export class QueueMemory {
   startedAtMs = Number.NEGATIVE_INFINITY;
   /** The number of the queue's workers in the last view. */
   workerCount: number | null = null;
+  /** The number of its jobs that had a key. */
+  jobCount: number | null = null;
   readonly #workers = new Map<number, WorkerMemory>();
   #completed: number | null = null;
   #started: number | null = null;
@@ -65,6 +67,7 @@ export class QueueMemory {
   observe(view: QueueView, timed: readonly OpenJob[], nowMs: number): void {
     for (const token of this.#workers.keys()) if (!view.workers.has(token)) this.forget(token);
     this.workerCount = view.workers.size;
+    this.jobCount = view.jobs.length;
     const completed = completedCount(view);
     if (completed !== this.#completed) this.progressAtMs = nowMs;
     this.#completed = completed;

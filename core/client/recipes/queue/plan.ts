@@ -47,8 +47,8 @@ export interface Claimant {
   readonly token: number;
   readonly slot: number;
   readonly attempts: number;
-  /** How many further jobs to reserve for it. */
-  readonly wanted: number;
+  /** How many further jobs to reserve for it; null if it has not run a job yet. */
+  readonly wanted: number | null;
   readonly signal: AbortSignal;
   readonly onGap: ((error: RefusedError) => void) | undefined;
 }
@@ -101,6 +101,7 @@ export class ClaimPlan<C extends Claimant> {
   /** How many more jobs it may reserve, and how many steps of the transaction its reservations take. */
   #reservable: number;
   #reservationSteps = 0;
+  readonly #longestReservation: number;
 
   /** If the table of keys `isNearlyFull`, the plan adds at most one key. */
   constructor(queue: Queue, admission: Admission, claimants: readonly C[], isNearlyFull: boolean) {
@@ -110,7 +111,11 @@ export class ClaimPlan<C extends Claimant> {
     this.#claimants = claimants;
     this.#free = ofWorkers(claimants, (token) => !admission.isHeld(token));
     this.#room = Math.min(this.#free.length, isNearlyFull ? 1 : JOBS_PER_TURN_MAX);
-    const wanted = this.#free.reduce((sum, claimant) => sum + claimant.wanted, 0);
+    this.#longestReservation = Math.max(
+      0,
+      ...[...admission.reservations.values()].map(({ length }) => length),
+    );
+    const wanted = this.#free.reduce((sum, claimant) => sum + this.#wantedBy(claimant), 0);
     this.#reservable = isNearlyFull || admission.isThrottled ? 0 : Math.min(wanted, BATCH_WRITES_MAX);
     this.position = this.#view.position as QueuePosition;
   }
@@ -236,12 +241,17 @@ export class ClaimPlan<C extends Claimant> {
     return !this.#isFull && this.#admission.admitsStart;
   }
 
+  /** The other slots' reservations show a new slot that the jobs are quick, which saves it a turn. */
+  #wantedBy({ wanted }: C): number {
+    return wanted ?? Math.min(RESERVED_PER_SLOT_MAX, this.#longestReservation);
+  }
+
   /** The claim whose slot gets the next reservation. */
   get #reserver(): PlannedClaim<C> | undefined {
     // The position, the counter of parked jobs and the next reservation need steps too.
     const steps = STEPS_PER_JOB * (this.claims.length + this.parked.length + 2) + this.#reservationSteps;
     if (this.#reservable <= 0 || steps > BATCH_WRITES_MAX) return undefined;
-    return this.claims.find(({ claimant, reserved }) => reserved.length < claimant.wanted);
+    return this.claims.find(({ claimant, reserved }) => reserved.length < this.#wantedBy(claimant));
   }
 
   async #addOpen(job: OpenJob): Promise<void> {

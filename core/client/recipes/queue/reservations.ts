@@ -21,7 +21,6 @@ export const RESERVATION_MS = 500;
  */
 export const LOG_SEEN_MS_MAX = { claim: 500, start: 1_000 };
 const QUICK_JOB_MS = 250;
-/** Turns are serial, so many workers are slow until each has its full reservation. That takes them three turns each. */
 const RESERVED_PER_QUICK_JOB = 3;
 
 export interface ReservedJob extends JobId {
@@ -54,14 +53,14 @@ export const cancelReservation = (queue: Queue, job: OpenJob): Write => ({
 export class SlotMemory {
   reserved: ReservedJob[] = [];
   logSeenAtMs = Number.NEGATIVE_INFINITY;
-  #wanted = 0;
+  #wanted: number | null = null;
   #state:
     | { readonly type: 'unknown' }
     | { readonly type: 'running'; readonly claim: string; readonly sinceMs: number }
     | { readonly type: 'free'; readonly sinceMs: number } = { type: 'unknown' };
 
-  /** How many jobs its next turn should reserve. This quadruples with each turn while the jobs are quick. */
-  get wanted(): number {
+  /** How many jobs its next turn should reserve. This grows with each quick job, and halves with any other. Null until its first job has ended. */
+  get wanted(): number | null {
     return this.#wanted;
   }
 
@@ -69,7 +68,7 @@ export class SlotMemory {
   takeReserved(nowMs: number): ReservedJob | undefined {
     const state = this.#state;
     this.#state = { type: 'unknown' };
-    if (state.type === 'running') this.#wanted >>= 1;
+    if (state.type === 'running') this.#wanted = (this.#wanted ?? 0) >> 1;
     if (state.type !== 'free' || nowMs - state.sinceMs >= RESERVATION_MS) this.reserved = [];
     return this.reserved.shift();
   }
@@ -84,7 +83,13 @@ export class SlotMemory {
     const state = this.#state;
     if (state.type !== 'running' || state.claim !== claim || finishedAtMs - state.sinceMs >= QUICK_JOB_MS)
       return;
-    this.#wanted = Math.min(RESERVED_PER_SLOT_MAX, this.#wanted + RESERVED_PER_QUICK_JOB);
+    // Turns are serial, so many new workers would be slow until each had taken several. The first job's time is a guess.
+    const fitting =
+      this.#wanted === null ? Math.floor(RESERVATION_MS / Math.max(1, finishedAtMs - state.sinceMs)) : 0;
+    this.#wanted = Math.min(
+      RESERVED_PER_SLOT_MAX,
+      Math.max(fitting, (this.#wanted ?? 0) + RESERVED_PER_QUICK_JOB),
+    );
     this.#state = { type: 'free', sinceMs: nowMs };
   }
 }

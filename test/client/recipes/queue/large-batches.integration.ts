@@ -35,3 +35,24 @@ test('workers with many slots share quick and flaky jobs, and commit each once',
     t.deepEqual(await results(a), numbers(1_500));
   });
 });
+
+test('new workers of a slow cluster list the keys a few times each, and not while they wait for their turns', async (t) => {
+  await inCluster(
+    async ({ cluster, a }) => {
+      await createLogs(a, numbers(4_000));
+      let [listings, starts] = [0, 0];
+      for (const _ of numbers(16)) {
+        const { client } = cluster.connect();
+        const snapshot = client.kv.snapshot.bind(client.kv);
+        client.kv.snapshot = (...args) => {
+          listings += 1;
+          return snapshot(...args);
+        };
+        startWorker(client, () => (starts += 1));
+      }
+      await cluster.until(() => starts >= 400);
+      t.true(listings <= 3 * 16, `${listings} listings`);
+    },
+    { syncMs: [50, 50] },
+  );
+});
