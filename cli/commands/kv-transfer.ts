@@ -48,7 +48,7 @@ export const KV_IMPORT: Command = {
   details: [
     'Each line is {"key":KEY,"value":TEXT}. "ttlMs":N gives the key a TTL, and the value null deletes it. "revision", as printed by kv list --json, is accepted, but keys get new revisions. Existing keys are overwritten, and other keys remain.',
     'Existing keys under _bramble/ are skipped and reported, because older values would make consumers and periodic jobs repeat their work.',
-    'Lines are applied in order, in several transactions. After a failure, earlier lines remain applied, and the import can be repeated. FILE is validated before anything is written; stdin is applied as it arrives.',
+    'Lines are applied in order, in several transactions. After a failure, earlier lines remain applied, and the import can be repeated. A regular file, also on stdin, is validated before anything is written; a pipe is applied as it arrives.',
     FENCE_HELP,
   ],
   positionals: [{ name: 'FILE', optional: true }],

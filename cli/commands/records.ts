@@ -12,6 +12,7 @@ import {
   outageReporter,
   withClient,
 } from '../../host/connection/client.ts';
+import { checkedInput } from '../../host/io/checked-input.ts';
 import { interactiveStdin, readInput } from '../../host/io/input.ts';
 import type { Line } from '../../host/io/json-lines.ts';
 import { splitLines } from '../../host/io/lines.ts';
@@ -39,8 +40,9 @@ export const APPEND: Command = {
   details: [
     'The record is TEXT, or all of stdin if TEXT is omitted. No newline is added. A record is 1 byte to 1 MiB of arbitrary data.',
     'With --lines, each line of stdin is appended as it arrives, including its newline, and each offset is printed. The command waits out outages. If the outcome of a line is unknown, it exits with 3. With --idempotency-key it retries that line instead, and rerunning the command within ten minutes appends no duplicates. If an outage lasts longer than that, the command reports the line that may be duplicated, continues, and exits with 3 at the end.',
-    'With --text, stdin is a list from any editor or system: UTF-8, or UTF-16 with a byte order mark, with any line ending. Each line that is not blank becomes a record in UTF-8 that ends with one newline, and keeps its spaces. The command exits with 2 at the first line in another encoding. Outages are handled as with --lines.',
+    'With --text, stdin is a list from any editor or system: UTF-8, or UTF-16 with a byte order mark, with any line ending. Each line that is not blank becomes a record in UTF-8 that ends with one newline, and keeps its spaces. A line in another encoding is invalid. Outages are handled as with --lines.',
     'With --from-json, stdin has the lines of read --json, and each becomes a record with the same bytes and a new offset. Outages are handled as with --lines.',
+    'An invalid or overlong line ends the command with exit code 2. If stdin is a regular file, it is checked first, so nothing is appended. From a pipe, the earlier lines have been appended by then.',
     'A guarded log accepts only the fencing token of the current exclusive holder of its lock.',
     FENCE_HELP,
   ],
@@ -80,16 +82,20 @@ export const APPEND: Command = {
           'bramble append: --text reads lines from stdin, so it takes neither TEXT nor --from-json',
         );
       const { readTextLines } = await import('../../host/io/text-lines.ts');
-      return appendLines(context, log, fence, readTextLines(interactiveStdin(context), RECORD_BYTES_MAX));
+      const input = await checkedInput(interactiveStdin(context), (file) =>
+        readTextLines(file, RECORD_BYTES_MAX, { isCheck: true }),
+      );
+      return appendLines(context, log, fence, readTextLines(input, RECORD_BYTES_MAX));
     }
     if (settings.switch('from-json')) {
       if (positionals[1] !== undefined || settings.source('lines') === 'flag')
         throw wrongUsage('bramble append: --from-json, --lines and TEXT are mutually exclusive');
-      return appendLines(context, log, fence, jsonRecords(context));
+      const input = await checkedInput(interactiveStdin(context), jsonRecords);
+      return appendLines(context, log, fence, jsonRecords(input));
     }
     // TEXT takes precedence over BRAMBLE_LINES in the environment. Only --lines on the command line conflicts with it.
     if (settings.switch('lines') && positionals[1] === undefined)
-      return appendLines(context, log, fence, exactLines(context));
+      return appendLines(context, log, fence, exactLines(await checkedInput(context.stdin(), exactLines)));
     if (settings.source('lines') === 'flag') {
       throw wrongUsage('bramble append: --lines and TEXT are mutually exclusive');
     }
@@ -110,15 +116,15 @@ export const APPEND: Command = {
   },
 };
 
-async function* exactLines({ stdin }: Context): AsyncGenerator<Line<Uint8Array>, void, undefined> {
+async function* exactLines(input: NodeJS.ReadableStream): AsyncGenerator<Line<Uint8Array>, void, undefined> {
   let number = 0;
-  for await (const item of splitLines(stdin(), RECORD_BYTES_MAX)) yield { number: ++number, item };
+  for await (const item of splitLines(input, RECORD_BYTES_MAX)) yield { number: ++number, item };
 }
 
-async function* jsonRecords(context: Context): AsyncGenerator<Line<Uint8Array>, void, undefined> {
+async function* jsonRecords(input: NodeJS.ReadableStream): AsyncGenerator<Line<Uint8Array>, void, undefined> {
   const { readJsonLines } = await import('../../host/io/json-lines.ts');
   const { RECORD_LINE_FORMAT } = await import('../transfer/formats.ts');
-  for await (const lines of readJsonLines(interactiveStdin(context), RECORD_LINE_FORMAT)) yield* lines;
+  for await (const lines of readJsonLines(input, RECORD_LINE_FORMAT)) yield* lines;
 }
 
 /** Appends one record per line of stdin, sequentially, so that the log preserves their order. */

@@ -5,6 +5,7 @@ import { escapeControls } from '../../core/base/printable.ts';
 import type { ScannedKey } from '../../core/client/data/listing.ts';
 import { INTERNAL_PREFIX } from '../../core/client/recipes/layout.ts';
 import { withClient } from '../../host/connection/client.ts';
+import { checkedInput } from '../../host/io/checked-input.ts';
 import { interactiveStdin } from '../../host/io/input.ts';
 import { readJsonLines } from '../../host/io/json-lines.ts';
 import { confirm, notice } from '../../host/io/report.ts';
@@ -65,8 +66,9 @@ export async function importKeys(context: Context, file: string): Promise<number
   const fence = readFence(context);
   const path = file === '-' ? null : fromFolder(context.folder, file);
   const format = keyLineFormat(path === null ? 'stdin' : file);
-  const read = () =>
-    readJsonLines(path === null ? interactiveStdin(context) : createReadStream(path), format);
+  const parse = (stream: NodeJS.ReadableStream) => readJsonLines(stream, format);
+  const source = path ?? (await checkedInput(interactiveStdin(context), parse));
+  const read = () => parse(typeof source === 'string' ? createReadStream(source) : source);
   // A regular file can be read twice, so validate all of it before writing anything.
   let total: number | null = null;
   if (path !== null && (!existsSync(path) || statSync(path).isFile())) {

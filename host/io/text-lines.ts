@@ -7,16 +7,18 @@ import { readChunks } from './lines.ts';
 
 /**
  * Yields each line that is not blank, in UTF-8 and with one newline. Its spaces stay, since a file's name may have them.
+ * With `isCheck`, the caller appends nothing.
  *
  * @throws CommandError (usage error) at the first line that is not text, or exceeds `bytesMax`
  */
 export async function* readTextLines(
   stream: NodeJS.ReadableStream,
   bytesMax: number,
+  { isCheck = false } = {},
 ): AsyncGenerator<Line<Uint8Array>, void, undefined> {
   let number = 0;
   const invalid = (problem: string): Error => {
-    const effect = number > 1 ? '. The lines before it were appended' : '';
+    const effect = isCheck || number === 1 ? '' : '. The lines before it were appended';
     return wrongUsage(`Line ${number} of stdin ${problem}${effect}`);
   };
   for await (const rawLines of splitRawLines(asUtf8(readChunks(stream), 'stdin'))) {
