@@ -15,6 +15,7 @@ import { join } from 'node:path';
 import process from 'node:process';
 import { nodeClock } from '../../core/node/clock.ts';
 import { type JobIdentity, type JobProcess, listJobProcesses, runsAsOtherUser } from './job-processes.ts';
+import { arePidsAscending, readPidCounters } from './pid-order.ts';
 import { type JobLease, type StopState, stopTimes, withStopTimeout } from './watch-protocol.ts';
 
 /** How often to poll for remaining processes while a job is terminating. */
@@ -38,7 +39,10 @@ export class JobGuard {
    */
   readonly done: Promise<void>;
   readonly #options: GuardOptions;
+  readonly #countersAtStart = readPidCounters();
   #job: JobIdentity;
+  /** The pid that CMD had; 0 if it has not started. */
+  #startedPid = 0;
   #state: StopState;
   #timer: NodeJS.Timeout | null = null;
   /** True if the whole job must be terminated, not only the processes left in CMD's session. */
@@ -102,6 +106,7 @@ export class JobGuard {
   }
 
   onStarted(pid: number): void {
+    this.#startedPid = pid;
     this.#job = { ...this.#job, pid };
   }
 
@@ -142,9 +147,7 @@ export class JobGuard {
     if (now < terminateAtMs) return this.#scheduleCheck(terminateAtMs - now);
     if (!this.#isTerminating) this.#options.onTerminate?.();
     this.#mustStopWholeJob ||= this.#job.pid !== null;
-    const remaining = this.processes().filter(
-      (jobProcess) => this.#mustStopWholeJob || jobProcess.scope !== 'detached',
-    );
+    const remaining = this.#mustStopWholeJob ? this.processes() : this.#leftInSession();
     if (remaining.length === 0 || (this.#isStuck && this.#job.pid === null)) return this.#finish();
     this.#stopped ||= this.#job.pid !== null;
     if (!this.#isTerminating) this.#signalledNames = remaining.map(({ name }) => name);
@@ -156,6 +159,13 @@ export class JobGuard {
     } else if (!this.#isTermSent) this.#signal(remaining);
     this.#isTerminating = true;
     this.#scheduleCheck(this.#isStuck ? EXIT_AFTER_KILL_MS_MAX : POLL_MS);
+  }
+
+  /** What CMD has left behind is younger than CMD, so after a short run the older processes need not be read. */
+  #leftInSession(): JobProcess[] {
+    const pidMin = (): number =>
+      arePidsAscending(this.#startedPid, this.#countersAtStart, readPidCounters()) ? this.#startedPid : 1;
+    return listJobProcesses(this.#job, pidMin).filter(({ scope }) => scope !== 'detached');
   }
 
   #signal(remaining: readonly JobProcess[]): void {

@@ -39,9 +39,9 @@ export interface JobIdentity {
   readonly wrapper: number;
 }
 
-/** Returns the job's running processes, excluding zombies. */
-export function listJobProcesses(job: JobIdentity): JobProcess[] {
-  const candidates = process.platform === 'linux' ? scanProc(job) : scanWithPs(job);
+/** Returns the job's running processes, excluding zombies. It may skip those whose id is below `pidMin`. */
+export function listJobProcesses(job: JobIdentity, pidMin = (): number => 1): JobProcess[] {
+  const candidates = process.platform === 'linux' ? scanProc(job, pidMin) : scanWithPs(job);
   // If the system shows no processes (a chroot without /proc), only CMD itself is known.
   if (candidates.length === 0 && isAlive(job.pid))
     return [{ pid: job.pid, parent: job.wrapper, name: 'CMD', scope: 'group' }];
@@ -133,7 +133,7 @@ interface Stat {
   readonly startedAtTicks: number;
 }
 
-function scanProc({ jobId, wrapper }: JobIdentity): ProcessInfo[] {
+function scanProc({ jobId, wrapper }: JobIdentity, pidMin: () => number): ProcessInfo[] {
   const wrapperStat = readStat(wrapper);
   // If the wrapper has exited, the caller is the watcher, which is also older than CMD.
   const earliestStartTicks = (wrapperStat ?? readStat(process.pid))?.startedAtTicks ?? 0;
@@ -142,9 +142,12 @@ function scanProc({ jobId, wrapper }: JobIdentity): ProcessInfo[] {
     return session === wrapperStat?.session ? 'session' : 'detached';
   };
   const candidates: ProcessInfo[] = [];
-  for (const name of existsSync('/proc') ? readdirSync('/proc') : []) {
+  const names = existsSync('/proc') ? readdirSync('/proc') : [];
+  // The ids may have wrapped around during the listing.
+  const firstPid = pidMin();
+  for (const name of names) {
     const pid = Number(name);
-    if (!(pid > 0)) continue;
+    if (!(pid >= firstPid)) continue;
     const stat = readStat(pid);
     if (stat === null || stat.startedAtTicks < earliestStartTicks) continue;
     const hasJobId =

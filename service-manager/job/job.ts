@@ -125,9 +125,9 @@ export class Job {
     });
     const program = this.#options.command[0] as string;
     if (changesUser(program, this.#cgroup)) this.#reportOtherUser(basename(program));
-    this.#send({ type: 'run', ...run });
-    // CMD may run from now on. The wrapper may be stopped or killed before it can report that.
+    // The guard comes first, because the wrapper may be stopped or killed before it can report that CMD runs.
     this.#watch(run);
+    this.#send({ type: 'run', ...run });
     return new Promise((resolve) => {
       this.#settle = resolve;
     });
