@@ -59,9 +59,9 @@ export const RECIPES: readonly Mutation[] = [
   {
     ...SEEDS,
     title: 'a failed job waits for another worker without a deadline',
-    file: `${FOLDER}/queue/worker-health.ts`,
-    from: 'return dueAtMs + PREFERENCE_MS;',
-    to: 'return Number.POSITIVE_INFINITY;',
+    file: `${FOLDER}/queue/admission.ts`,
+    from: 'return this.#hasPassed(dueAtMs + PREFERENCE_MS);',
+    to: 'return false;',
   },
   {
     ...SEEDS,
