@@ -58,6 +58,8 @@
   become: true
   any_errors_fatal: true
   gather_facts: false
+  vars:
+    bramble_reports_last: true
   roles:
     - bramble
   tasks:
@@ -73,3 +75,14 @@
   gather_facts: false
   roles:
     - monitoring
+
+- name: Report the services
+  hosts: bramble
+  become: true
+  gather_facts: false
+  tasks:
+    - name: Report the services
+      ansible.builtin.include_role:
+        name: bramble
+        tasks_from: services-report
+      when: bramble_plan.turns is defined

@@ -2,9 +2,9 @@
 
 import type { Command, Context, Flag } from '../../host/parsing/command.ts';
 import { EXIT } from '../../host/process/exit.ts';
-import type { Declaration } from '../../service-manager/units/apply.ts';
 import type { Instance } from '../../service-manager/units/drop-in.ts';
 import { VIP_FLAGS } from '../../service-manager/vip/vip-flags.ts';
+import { PLAYBOOK_COMMANDS } from './playbooks.ts';
 import { changeFlags, DRY_RUN_FLAG, JSON_FLAGS } from './unit-flags.ts';
 
 /** They have no defaults, because an omitted setting stays as it is. */
@@ -87,48 +87,8 @@ function commandsOf(template: 'vip' | 'failover', positional: string, example: s
   ];
 }
 
-const APPLY_UNITS: Command = {
-  words: ['apply-units'],
-  family: 'local',
-  hidden: true,
-  summary: 'Set up the units that an inventory declares',
-  details: ['site.yml runs this command, and passes the node’s entries as JSON on stdin.'],
-  positionals: [],
-  flags: [],
-  examples: ['bramble apply-units'],
-  async run(context) {
-    (await import('../../host/installation/units.ts')).requireRoot(context);
-    const declaration = (await (await import('node:stream/consumers')).json(context.stdin())) as Declaration;
-    await context.output.json(
-      await (await import('../../service-manager/units/apply.ts')).applyDeclaration(context, declaration),
-    );
-    return EXIT.fine;
-  },
-};
-
-const RELEASE_UNITS: Command = {
-  words: ['release-units'],
-  family: 'local',
-  hidden: true,
-  summary: 'Remove the guards of adopted units that bramble no longer runs',
-  details: [
-    'site.yml runs this command for the lock of each unit that it has changed, and the package’s removal for all locks.',
-  ],
-  positionals: [{ name: 'LOCK', optional: true }],
-  flags: [],
-  examples: ['bramble release-units'],
-  async run(context) {
-    (await import('../../host/installation/units.ts')).requireRoot(context);
-    const { releaseUnits } = await import('../../service-manager/units/unit-adoption.ts');
-    const notes = await releaseUnits(context, context.positionals[0] ?? null);
-    for (const note of notes) context.output.message(note);
-    return EXIT.fine;
-  },
-};
-
 export const UNIT_COMMANDS = [
   ...commandsOf('vip', 'ADDRESS', '192.168.1.53'),
   ...commandsOf('failover', 'NAME', 'notes'),
-  APPLY_UNITS,
-  RELEASE_UNITS,
+  ...PLAYBOOK_COMMANDS,
 ];

@@ -17,7 +17,7 @@ const TROUBLES: ReadonlyMap<string, string> = new Map([
   ['unsaved', 'has stopped the service, and keeps the lock for its final save'],
 ]);
 
-const countStarts = (failures: readonly FailureFacts[]): number =>
+export const countStarts = (failures: readonly FailureFacts[]): number =>
   failures.reduce((sum, { count }) => sum + count, 0);
 
 /** Whether the service is meant to run, even if it has no holder and no known unit. */

@@ -13,7 +13,7 @@ import { wrap } from '../../host/parsing/help.ts';
 import type { NodeFacts, RecipeFacts, Unit } from './facts.ts';
 import { titleOf } from './names.ts';
 import { lockFacts, readFormerAddresses, readRecipes } from './read.ts';
-import { describeDetails, listed, type ServiceRow, serviceRows } from './rows.ts';
+import { describeDetails, type Facts, listed, type ServiceRow, serviceRows } from './rows.ts';
 import { readUnits } from './units.ts';
 
 /** The command must respond even if the leader has just lost its quorum, or has very many locks to list. */
@@ -91,11 +91,11 @@ export async function readNodes(
   return { nodes: nodeFacts(status, units, agent?.nodes ?? []), hasAgent: agent !== null };
 }
 
-export async function readServices(
+export async function readServiceFacts(
   client: Client,
   status: ClusterStatus,
   handshakeMs?: number,
-): Promise<ServiceRow[]> {
+): Promise<Facts> {
   const hasLeader = status.leader !== null;
   const [locks, recipes, formerAddresses, { nodes, hasAgent }] = await Promise.all([
     hasLeader ? attempt(client.locks.list()) : null,
@@ -103,14 +103,22 @@ export async function readServices(
     hasLeader ? attempt(readFormerAddresses(client)) : null,
     readNodes(status, handshakeMs),
   ]);
-  return serviceRows({
+  return {
     nodes,
     locks: locks?.map(lockFacts) ?? null,
     recipes,
     isLeaderless: !hasLeader,
     formerAddresses: (!hasAgent && formerAddresses) || [],
     formatSpan: compactDuration,
-  });
+  };
+}
+
+export async function readServices(
+  client: Client,
+  status: ClusterStatus,
+  handshakeMs?: number,
+): Promise<ServiceRow[]> {
+  return serviceRows(await readServiceFacts(client, status, handshakeMs));
 }
 
 /** A table of the first rows; empty without any. On a terminal that is too narrow, the details follow their row. */

@@ -103,6 +103,8 @@ const FINITE: readonly Step[] = [
     'failover enable web --container web',
     'failover disable web',
     'failover show web',
+    'unit-facts',
+    'plan-units',
     'apply-units',
     'release-units',
     'auto-backup enable',

@@ -15,17 +15,22 @@ import { eventually, shared, temporaryFolder } from '../support/processes.ts';
 const setUp = shared(test, async (scope) => {
   const bed = await Bed.open(scope);
   const node = bed.node(1);
-  const files = [
-    await packageFor(temporaryFolder(scope)),
-    join(ROOT, 'ansible/roles/bramble/files/units.py'),
-  ];
+  const files = [await packageFor(temporaryFolder(scope)), join(ROOT, 'ansible/roles/bramble/files/units')];
   await bed.start(node);
-  execFileSync('scp', ['-q', ...bed.sshOptions, ...files, `pi@${node.address}:`]);
+  execFileSync('scp', ['-qr', ...bed.sshOptions, ...files, `pi@${node.address}:`]);
   await bed.on(node, 'dpkg --install ~pi/*.deb && bramble init');
   return { bed, node };
 });
 
 type Entry = { readonly name: string; readonly [field: string]: unknown };
+
+interface Result {
+  readonly problems: string[];
+  readonly notes: string[];
+  readonly changed: string[];
+  readonly survey: object;
+  readonly turns: { action: string }[];
+}
 
 const SETTINGS = '/etc/bramble/failover';
 const NOTES = { name: 'notes', command: 'sleep infinity', folder: '/srv/notes', owner: 'pi', first: 'pi1' };
@@ -44,17 +49,23 @@ const apply = async (...entries: Entry[]): Promise<Outcome[]> =>
     ),
   );
 
-async function guard(
-  action: string,
-  entries: Entry[],
-  more = {},
-): Promise<{ problems: string[]; changed: string[] }> {
-  const declared = entries.map(({ name }) => unitOf(name));
-  const defaults = { node: 'pi1', patience: 120, force: false, all: false };
-  const request = { ...defaults, action, declared, start: declared, declaration: declare(entries), ...more };
+async function guard(action: string, entries: Entry[], more = {}): Promise<Result> {
+  const defaults = { host: 'pi1', node: 'pi1', patience: 120, force: false, all: false, is_check: false };
+  const request = { ...defaults, action, declaration: { ...declare(entries), variables: [] }, ...more };
+  const script = 'import json, main, sys; main.main(json.loads(sys.argv[1]))';
   return JSON.parse(
-    await run(`cd ~pi && python3 -c 'import units; units.main("${btoa(JSON.stringify(request))}")'`),
+    await run(`cd ~pi/units && python3 -c '${script}' ${shellWord(JSON.stringify(request))}`),
   );
+}
+
+/** Plans the entries, and takes the turns that start or restart their units. */
+async function start(entries: Entry[], more = {}): Promise<Pick<Result, 'problems' | 'notes' | 'changed'>> {
+  const plan = await guard('schedule', entries, { surveys: [(await guard('survey', entries)).survey] });
+  const results = [plan];
+  for (const turn of plan.turns) results.push(await guard(turn.action, entries, { turn, ...more }));
+  const all = (field: 'problems' | 'notes' | 'changed'): string[] =>
+    results.flatMap((result) => result[field]);
+  return { problems: all('problems'), notes: all('notes'), changed: all('changed') };
 }
 
 const succeeds = (line: string) =>
@@ -65,13 +76,13 @@ const hasSaved = (name: string) =>
 test.serial('a refused entry disables nothing and creates nothing', async (t) => {
   await apply(NOTES);
   await run('runuser -u pi -- sh -c "echo milk >/srv/notes/list"');
-  t.deepEqual(await guard('restart', [NOTES]), { problems: [], notes: [], changed: [unitOf('notes')] });
+  t.deepEqual(await start([NOTES]), { problems: [], notes: [], changed: [unitOf('notes')] });
   await hasSaved('notes');
   const entries = [
     { ...NOTES, name: 'other', folder: '/srv/other' },
     { ...DIARY, command: 'missing' },
   ];
-  for (const action of ['check', 'remove'])
+  for (const action of ['check', 'survey'])
     t.regex((await guard(action, entries)).problems.join(), /diary of bramble_services.*"missing"/);
   t.is(
     await run(`systemctl is-active ${unitOf('notes')}; ls /srv; ls ${SETTINGS}`),
@@ -89,14 +100,14 @@ test.serial('the saves follow a new name', async (t) => {
   t.deepEqual((await guard('remove', [DIARY])).changed, [unitOf('notes')]);
   await apply(DIARY);
   await hasSaved('diary');
-  t.deepEqual(await guard('restart', [DIARY]), { problems: [], notes: [], changed: [unitOf('diary')] });
+  t.deepEqual(await start([DIARY]), { problems: [], notes: [], changed: [unitOf('diary')] });
   await succeeds('pgrep -u pi -x sleep');
 });
 
 test.serial('the entries that bramble inventory prints restart nothing', async (t) => {
   const entries = parse(await run('bramble inventory')).all.children.bramble.hosts.pi1.bramble_services;
   t.like(await apply(...entries), [{ isChanged: false }]);
-  t.deepEqual((await guard('restart', entries)).changed, []);
+  t.deepEqual((await start(entries)).changed, []);
 });
 
 test.serial('first does not declare a used folder the first after its saves are lost', async (t) => {
@@ -133,10 +144,13 @@ test.serial('an entry keeps a hand-made folder, and a copy of the hand-made sett
 test.serial('a service that cannot start stops the play, and is a failure in the metric', async (t) => {
   const entry = { name: 'heating', command: 'sleep infinity' };
   await apply(entry);
-  await guard('restart', [entry]);
+  await start([entry]);
   await succeeds('bramble elect heating --leader');
   await apply({ ...entry, command: 'false' });
-  t.regex((await guard('restart', [entry], { patience: 1 })).problems.join(), /heating\.service: .*journal/);
+  t.regex(
+    (await start([{ ...entry, command: 'false' }], { patience: 1 })).problems.join(),
+    /heating\.service: .*journal/,
+  );
   const metrics = async () => (await fetch(`http://${setUp().node.address}:7710/metrics`)).text();
   await eventually(
     async () => /^bramble_service_level.*"heating".* 2$/m.test(await metrics()),

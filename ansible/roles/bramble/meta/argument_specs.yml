@@ -138,8 +138,8 @@ argument_specs:
           environment: { type: dict, description: Further variables for the unit. }
       bramble_force_restart:
         description: >-
-          Only warn if a playbook stops a service whose saves fail, installs a release that cannot run a unit, or leaves a service
-          less healthy than it was.
+          Only warn if a playbook stops a service whose saves fail or that no node could then start, installs a release that cannot
+          run a unit, or leaves a service less healthy than it was. A change that fails is then not undone.
         type: bool
       bramble_backup:
         description: Back up the cluster on this node with a systemd timer.

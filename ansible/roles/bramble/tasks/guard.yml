@@ -11,5 +11,4 @@
       version: "{{ bramble_target | default('') | string }}"
       package: "{{ bramble_cache ~ '/' ~ bramble_target_file if bramble_target_file is defined else '' }}"
       declaration: "{{ bramble_declaration }}"
-      declared: "{{ bramble_declared }}"
   when: bramble_found.unsaved | default(false) or (bramble_target is defined and bramble_found.units | default(false))

@@ -108,8 +108,8 @@
     - name: Set up or remove the backup timer
       ansible.builtin.include_tasks: "{{ 'backup.yml' if bramble_backup | bool else 'backup-remove.yml' }}"
 
-    - name: Set up or remove addresses, services and workers
-      ansible.builtin.include_tasks: services.yml
+- name: Set up or remove addresses, services and workers
+  ansible.builtin.include_tasks: services.yml
 
 - name: Make the changes durable
   ansible.builtin.include_role:

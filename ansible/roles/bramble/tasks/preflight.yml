@@ -103,9 +103,9 @@
           If the node's key is right, move the folder away and run: {{ bramble_fetch }}. If the node belonged to another cluster,
           erase it with apt purge bramble. That deletes its keys, tokens, settings and replica, so data that no other node of that
           cluster has is lost. To keep it, first run sudo bramble backup FILE there.
-      - ok: "{{ bramble_vips | map(attribute='address') | map('string') | reject('match', '[0-9]+([.][0-9]+){3}$') | list | length == 0 }}"
+      - ok: "{{ bramble_declaration.vip | map(attribute='address') | map('string') | reject('match', '[0-9]+([.][0-9]+){3}$') | list | length == 0 }}"
         otherwise: Each address in bramble_vips must be an IPv4 address without a prefix length, such as 192.168.1.53.
-      - ok: "{{ bramble_ip not in bramble_vips | map(attribute='address') }}"
+      - ok: "{{ bramble_ip not in bramble_declaration.vip | map(attribute='address') }}"
         otherwise: bramble_vips has {{ bramble_ip }}, which is the address of {{ inventory_hostname }}. Choose an unused address.
       - ok: "{{ bramble_unit_names | reject('match', '[A-Za-z0-9_.][A-Za-z0-9_.-]{0,63}$') | list | length == 0 }}"
         otherwise: Each name in bramble_services and bramble_workers must be up to 64 letters, digits, dots, dashes and underscores.
@@ -128,7 +128,7 @@
       - ok: "{{ bramble_backup_target is match('$|[A-Za-z0-9_][^@: ]*@[^@:/ ]+:[^\"]*$') }}"
         otherwise: bramble_backup_copy_to is "{{ bramble_backup_target }}"; it must be USER@HOST:FOLDER, such as backup@nas.local:bramble.
     bramble_has_identity: "{{ bramble_found.begun and not bramble_replaces_data | default(false) }}"
-    bramble_unit_names: "{{ (bramble_services + bramble_workers) | map(attribute='name') | map('string') | list }}"
+    bramble_unit_names: "{{ (bramble_declaration.failover + bramble_declaration.work) | map(attribute='name') | map('string') | list }}"
     bramble_movers: "{{ bramble_surveyed | map('extract', hostvars) | selectattr('bramble_moved') | map(attribute='inventory_hostname') }}"
     bramble_peers: >-
       {% set peers = [] %}{% for host in bramble_surveyed if host != inventory_hostname %}{% set _ = peers.append(

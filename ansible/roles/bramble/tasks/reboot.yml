@@ -62,5 +62,5 @@
 - name: Wait for the services
   ansible.builtin.include_tasks: units.yml
   vars:
-    bramble_request: { action: restart, start: [], rows: "{{ (bramble_units.stdout | from_json).rows | default([]) }}" }
+    bramble_request: { action: restart, rows: "{{ bramble_result.rows | default({}) }}" }
   when: bramble_found.units and not ansible_check_mode

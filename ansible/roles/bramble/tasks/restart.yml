@@ -29,5 +29,5 @@
 - name: Restart the outdated units, and wait for the services
   ansible.builtin.include_tasks: units.yml
   vars:
-    bramble_request: { action: restart, start: [], rows: "{{ (bramble_units.stdout | from_json).rows | default([]) }}" }
+    bramble_request: { action: restart, rows: "{{ bramble_result.rows | default({}) }}" }
   when: hostvars[bramble_node | default(inventory_hostname)].bramble_found.units | default(false)

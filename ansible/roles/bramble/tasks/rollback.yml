@@ -51,5 +51,5 @@
 - name: Restart the units that an interrupted run has left on the other program
   ansible.builtin.include_tasks: units.yml
   vars:
-    bramble_request: { action: restart, start: [] }
+    bramble_request: { action: restart }
   when: bramble_back == '' and bramble_found.units | default(false)

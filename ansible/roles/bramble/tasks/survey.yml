@@ -48,7 +48,7 @@
       PATH=$PATH:/usr/sbin:/sbin
       missing=$(for tool in nft:nftables tc:iproute2 {{ 'sftp:openssh-client' if bramble_backup_target else '' }} \
         {{ 'arping:iputils-arping' if bramble_vips else '' }} \
-        {{ 'host:bind9-host' if bramble_vips | map(attribute='check', default='') | map('string') | select('match', 'host ') | list else '' }}; do
+        {{ 'host:bind9-host' if (bramble_vips or []) | map(attribute='check', default='') | map('string') | select('match', 'host ') | list else '' }}; do
         command -v ${tool%:*} >/dev/null || printf '%s ' ${tool#*:}; done)
       if grep -qs '^ENABLED=yes' /etc/ufw/ufw.conf; then firewall=ufw
       elif nft list ruleset 2>/dev/null | sed '/^table inet bramble/,/^}/d' | grep -qw -e drop -e reject; then firewall=nftables
@@ -58,7 +58,7 @@
         && systemd-analyze timespan {{ bramble_backup_jitter | quote }} >/dev/null 2>&1 && echo true || echo false)
       # `bramble init` and `bramble join` set this variable. gateway.yml removes it, so the inventory then defines the members.
       adoptable=$(grep -qs ^BRAMBLE_MEMBERS_FILE= /etc/bramble/agent.env && echo true || echo false)
-      managed=$(grep -ls '^# Written by Ansible' /etc/bramble/*/*.env | sed -E 's|.*/(.*)/(.*)env$|bramble-\1@\2service|' | xargs)
+      unit_settings=$(ls /etc/bramble/*/*.env >/dev/null 2>&1 && echo true || echo false)
       units=$({ ls /etc/systemd/system/*.wants; systemctl list-units --plain 'bramble-*@*'; } 2>/dev/null \
         | grep -Eq 'bramble-(vip|failover|work)@' && test -n "$version" && echo true || echo false)
       unsaved=$(ls /run/bramble-*/*/unsaved >/dev/null 2>&1 && echo true || echo false)
@@ -68,7 +68,7 @@
       printf '"begun":%s,"current":"%s","next":"%s","second":"%s",' "$begun" "$current" "${next%% *}" "${second%% *}"
       printf '"addresses":"%s","active":"%s","missing":"%s",' "$(hostname -I)" "$active" "$missing"
       printf '"firewall":"%s","schedule":%s,"root":%s,' "$firewall" "$schedule" "$root"
-      printf '"adoptable":%s,"managed":"%s","backup":%s,' "$adoptable" "$managed" "$backup_config"
+      printf '"adoptable":%s,"unit_settings":%s,"backup":%s,' "$adoptable" "$unit_settings" "$backup_config"
       printf '"units":%s,"unsaved":%s,"client":%s,' "$units" "$unsaved" "$(settings /etc/bramble/client.json 2>/dev/null)"
       printf '"outdated":{"server":%s,"agent":%s},"config":%s,"agent":%s}' "$server" "$agent" "$config" "$agent_config"
   register: bramble_survey

@@ -46,5 +46,5 @@
 - name: Restart the units that an interrupted run has left on the other program
   ansible.builtin.include_tasks: units.yml
   vars:
-    bramble_request: { action: restart, start: [] }
+    bramble_request: { action: restart }
   when: bramble_found.build == bramble_build and bramble_found.units | default(false)

@@ -75,14 +75,27 @@ bramble_gateway_port: "{{ bramble_gateway_at.rsplit(':', 1)[1] }}"
 bramble_backup_target: "{{ bramble_backup_copy_to | default('', true) | trim }}"
 bramble_backup_state: /var/lib/bramble-backup
 
+# A list may be null, as when all its entries are commented out.
 bramble_declaration:
   host: "{{ inventory_hostname }}"
-  vip: "{{ bramble_vips }}"
-  failover: "{{ bramble_services }}"
-  work: "{{ bramble_workers }}"
+  vip: "{{ bramble_vips or [] }}"
+  failover: "{{ bramble_services or [] }}"
+  work: "{{ bramble_workers or [] }}"
+  # One of these may be a misspelt list. Owners also keep a single address or name in a variable such as bramble_vip.
+  variables: "{{ query('ansible.builtin.varnames', '^.{10,18}$') | difference(bramble_single_values) }}"
+bramble_single_values: >-
+  {% set names = [] %}{% for name in query('ansible.builtin.varnames', '^bramble_(vip|service|worker)[0-9]?$')
+  if query('ansible.builtin.vars', name, default=[])[0] is string %}{% set _ = names.append(name) %}{% endfor %}{{ names }}
 # The names of those entries' units.
 bramble_declared: >-
   {% set units = [] %}{% for template in ['vip', 'failover', 'work'] %}{% for entry in bramble_declaration[template] %}{%
   set _ = units.append('bramble-' ~ template ~ '@' ~ entry['address' if template == 'vip' else 'name'] ~ '.service')
   %}{% endfor %}{% endfor %}{{ units }}
 bramble_only_warns: "{{ bramble_force_restart | bool or bramble_recovers | default(false) }}"
+# `bramble_lines` as a message. The YAML output would break a list's long lines, and with them the commands in them.
+bramble_message: >-
+  {{ bramble_lines | join(bramble_newline) ~ bramble_newline if lookup('ansible.builtin.config', 'result_format',
+     plugin_type='callback', plugin_name='default', errors='ignore') == 'yaml' else bramble_lines }}
+bramble_newline: "\n"
+# The result of the last units-call.yml, which is empty if that was skipped.
+bramble_result: "{{ bramble_units.stdout | default('{}', true) | from_json }}"

@@ -1,0 +1,123 @@
+"""Guards a node's units while a playbook restarts them for another program, key or list of servers, or reboots the node."""
+
+from __future__ import annotations
+
+import time
+
+import node
+import released
+from inventory import find_leaving, read_entries
+from model import Json, Refusal, Row, Unit, can_take_over, describe_row, is_running, is_served, nodes_of, run
+
+# A service that fails at its start looks well for a moment.
+GOOD_POLLS = 3
+
+
+def is_in_use(unit: Unit) -> bool:
+    return is_running(unit) or unit["isEnabled"]
+
+
+def is_due(unit: Unit) -> bool:
+    """systemd does not retry a unit that has refused its settings, although another release may accept them."""
+    return unit["process"] != "stopped" and unit["isOutdated"]
+
+
+def describe_unsaved(units: list[Unit]) -> list[str]:
+    return [
+        f"{unit['id']} cannot save its folder, so stopping it may return the service to its last save. bramble status shows the cause."
+        for unit in units
+        if unit["isUnsaved"]
+    ]
+
+
+def check(request: Json) -> Json:
+    """Finds what forbids a change. It stops `all` units, or those that `declaration` changes, and may install `version`."""
+    stopped = units = node.read_units(with_rows=False)
+    if not request["all"]:
+        declaration = request["declaration"]
+        try:
+            plans = node.plan(declaration["host"], list(read_entries(declaration).values()))
+        except Refusal as refusal:
+            # Unlike the refusal itself, this does not hold up a restore.
+            return {"problems": [str(refusal)]}
+        changed = [name for name, plan in plans.items() if plan.get("needsRestart")]
+        leaving = find_leaving(units, declaration)
+        stopped = [unit for unit in units if unit["id"] in changed or unit in leaving or unit["isOutdated"]]
+    problems = describe_unsaved(stopped)
+    version, package = request.get("version", ""), request.get("package", "")
+    for unit in units if version else []:
+        feature = released.missing_feature(unit["template"], unit["needs"], version, package)
+        if feature and is_in_use(unit):
+            problems.append(f"Release {version} cannot run {unit['id']}, because it lacks {feature}. Disable that unit first.")
+    for guard in node.list_guards() if version and released.lacks_unit_and_tag(version, package) else []:
+        problems.append(f"Release {version} lacks --unit. First run the disable command that is in {guard}.")
+    return {"problems": problems}
+
+
+def record(_: Json) -> Json:
+    """The rows, by unit, with which a later restart compares its result."""
+    return {"rows": {unit["id"]: unit["row"] for unit in node.read_baseline() if unit["row"]}}
+
+
+def regression(before: Row | None, after: Row | None, member: str, has_new_settings: bool) -> str | None:
+    """Says how a service is worse than before. While new settings reach one node after another, it only has to run."""
+    if before is None or not is_served(before):
+        return None
+    if after is None:
+        return "bramble status no longer lists it"
+    verdict = describe_row(after)
+    if not is_served(after) or after["state"] in ("starting", "stopping", "saving"):
+        return verdict
+    if has_new_settings or before["state"] == "last resort":
+        return None
+    if member in nodes_of(before) and member not in nodes_of(after):
+        return f"{member} has not rejoined it, and {verdict}"
+    # A queue may park a job at any time.
+    return verdict if before["level"] == "ok" and after["level"] != "ok" and after["kind"] != "queue" else None
+
+
+def await_services(request: Json, before: dict[str, Row], units: list[Unit], reconfigured: list[str]) -> list[str]:
+    """Waits until each unit's service is as well as `before`. Returns the problems that remain."""
+    member, version, has_rows = request["node"], released.installed_version(), released.has_rows()
+    names = [unit["id"] for unit in units if released.missing_feature(unit["template"], unit["needs"], version) is None]
+    deadline = time.monotonic() + int(request["patience"])
+    good_polls = 0
+    runs: dict[str, str] = {}
+    while names and good_polls < GOOD_POLLS:
+        time.sleep(1)
+        watched = {unit["id"]: unit for unit in node.read_units() if unit["id"] in names}
+        problems = {}
+        for name, unit in watched.items():
+            row, is_new = before.get(name), name in reconfigured
+            is_up = unit["process"] == "active" and runs.get(name, unit["invocation"]) == unit["invocation"]
+            runs[name] = unit["invocation"]
+            # A new worker restarts until its log exists.
+            must_be_up = (is_new and unit["template"] != "work") or member in nodes_of(row)
+            if (must_be_up and not is_up) or (is_new and unit["process"] == "refused"):
+                problems[name] = "it has exited"
+            elif has_rows and (problem := regression(row, unit["row"], member, is_new)):
+                problems[name] = problem
+            elif has_rows and is_new and member in nodes_of(row) and unit["state"] != "waiting" and not can_take_over(unit, member):
+                problems[name] = f"this node can no longer take over, and {describe_row(unit['row'])}"
+        good_polls = 0 if problems else good_polls + 1
+        if problems and (time.monotonic() > deadline or any(watched[name]["process"] == "refused" for name in problems)):
+            return [node.with_journal(name, problem) for name, problem in problems.items()]
+    return []
+
+
+def restart(request: Json) -> Json:
+    """Restarts the outdated units, and waits for their services, or with `rows` for all services."""
+    units = node.read_units(with_rows=False)
+    due = [unit for unit in units if is_due(unit)]
+    unsaved = describe_unsaved(due)
+    if unsaved and not request["force"]:
+        return {"problems": unsaved}
+    reconfigured = [unit for unit in due if unit["hasNewSettings"]]
+    changed = [unit["id"] for unit in due]
+    before = request.get("rows") or (record(request)["rows"] if due else {})
+    if changed:
+        run("systemctl", "restart", "--", *changed)
+    notes = node.release_adopted(reconfigured)
+    watched = [unit for unit in units if unit in due or (request.get("rows") and is_in_use(unit))]
+    problems = await_services(request, before, watched, [unit["id"] for unit in reconfigured])
+    return {"problems": unsaved + problems, "changed": changed, "notes": notes}

@@ -1,0 +1,83 @@
+"""Reads and changes this node's units through the installed program, or through released.py if that lacks the command."""
+
+from __future__ import annotations
+
+import json
+import time
+from contextlib import suppress
+from pathlib import Path
+from typing import Any
+
+import released
+from inventory import Entry, declare
+from model import WRONG_USAGE, Plan, Refusal, Unit, call, is_running, run
+
+BASELINE_SECONDS = 20
+
+
+def call_program(*arguments: str, request: object = None) -> tuple[Any, list[str]]:
+    """The command's result, which is None if this release lacks it, and its messages."""
+    result = call("bramble", *arguments, stdin=json.dumps(request))
+    if result.returncode == WRONG_USAGE:
+        return None, []
+    if result.returncode != 0:
+        raise Refusal(result.stderr.strip())
+    return json.loads(result.stdout), result.stderr.splitlines()
+
+
+def read_units(with_rows: bool = True) -> list[Unit]:
+    """The units that are loaded or enabled, and those that have settings."""
+    units, _ = call_program("unit-facts", *(["--rows"] if with_rows else []))
+    return released.read_units(with_rows) if units is None else units
+
+
+def read_baseline() -> list[Unit]:
+    """Retries, because a restart is unguarded without rows. Then it gives up, because that restart may be the repair."""
+    deadline = time.monotonic() + BASELINE_SECONDS
+    while True:
+        units = read_units()
+        lacks_rows = any(map(is_running, units)) and not any(unit["row"] for unit in units)
+        if not lacks_rows or not released.has_rows() or time.monotonic() > deadline:
+            return units
+        time.sleep(1)
+
+
+def plan(host: str, entries: list[Entry]) -> dict[str, Plan]:
+    plans, _ = call_program("plan-units", request=declare(host, entries))
+    return {each["unit"]: each for each in (released.plan(host, entries) if plans is None else plans)}
+
+
+def apply(host: str, entries: list[Entry]) -> tuple[list[str], list[str]]:
+    """Writes the settings, and starts nothing. Returns the changed units, and the program's messages."""
+    outcomes, messages = call_program("apply-units", request=declare(host, entries))
+    if outcomes is None:
+        return [entry.id for entry in entries if released.apply_address(entry)], []
+    return [outcome["unit"] for outcome in outcomes if outcome["isChanged"]], messages
+
+
+def disable(unit: str) -> None:
+    run("systemctl", "disable", "--now", unit)
+    run("systemctl", "reset-failed", unit)
+
+
+def delete_file(path: str) -> None:
+    """Also deletes a folder of drop-ins that has become empty."""
+    Path(path).unlink(missing_ok=True)
+    if path.endswith(".conf"):
+        with suppress(OSError):
+            Path(path).parent.rmdir()
+
+
+def list_guards(unit: str = "*.service") -> list[str]:
+    return [str(path) for path in Path("/etc/systemd/system").glob(f"{unit}.d/zz-bramble-guard.conf")]
+
+
+def release_adopted(units: list[Unit]) -> list[str]:
+    """Removes the guards of the installed services that these units no longer run. Returns what the owner must know."""
+    locks = [unit["lock"] for unit in units if unit["lock"]] if list_guards() else []
+    return [line for lock in locks for line in call("bramble", "release-units", lock).stderr.splitlines()]
+
+
+def with_journal(unit: str, problem: str) -> str:
+    journal = run("journalctl", "--quiet", "--lines=4", "--output=cat", f"_SYSTEMD_UNIT={unit}")
+    return f"{unit}: {problem}. Its journal ends with: {' | '.join(journal.splitlines())}"

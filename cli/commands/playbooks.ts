@@ -1,0 +1,130 @@
+/** The hidden commands that the playbooks run on a node. */
+
+import { CLIENT_COMMAND, withClient } from '../../host/connection/client.ts';
+import type { Command, Context } from '../../host/parsing/command.ts';
+import { EXIT } from '../../host/process/exit.ts';
+import type { Facts } from '../../service-manager/status/rows.ts';
+import type { Declaration } from '../../service-manager/units/apply.ts';
+
+async function requireRoot(context: Context): Promise<void> {
+  (await import('../../host/installation/units.ts')).requireRoot(context);
+}
+
+/** An integer that a number cannot hold stays a string, such as an ID in `environment`. */
+export const parseDeclaration = (text: string): Declaration =>
+  JSON.parse(text, (_key, value: unknown, { source = '' }: { source?: string } = {}) =>
+    /^-?\d+$/.test(source) && !Number.isSafeInteger(value) ? source : value,
+  );
+
+async function readDeclaration(context: Context): Promise<Declaration> {
+  await requireRoot(context);
+  return parseDeclaration(await (await import('node:stream/consumers')).text(context.stdin()));
+}
+
+const UNIT_FACTS: Command = {
+  ...CLIENT_COMMAND,
+  words: ['unit-facts'],
+  hidden: true,
+  summary: 'Print the state of this node’s addresses, services and workers as JSON',
+  details: ['The playbooks run this command before and after they restart a unit.'],
+  flags: [
+    {
+      name: 'rows',
+      type: 'switch',
+      help: 'add each service’s row in status, if the cluster responds',
+      isFlagOnly: true,
+    },
+    ...CLIENT_COMMAND.flags,
+  ],
+  examples: ['bramble unit-facts --rows'],
+  async run(context) {
+    await requireRoot(context);
+    const { readServiceFacts } = await import('../../service-manager/status/summary.ts');
+    const { readUnitFacts } = await import('../../service-manager/units/unit-facts.ts');
+    let cluster: Facts | null = null;
+    // A playbook also needs the node's own facts when it repairs the cluster.
+    if (context.settings.switch('rows'))
+      await withClient(context, async (client) => {
+        cluster = await readServiceFacts(client, await client.status());
+      }).catch(({ message }: Error) => context.output.message(message));
+    await context.output.json(await readUnitFacts(cluster));
+    return EXIT.fine;
+  },
+};
+
+/** Why the unit of this address would exit at its start on this node, or null. */
+async function findObstacle({ vip }: Declaration, address: string): Promise<string | null> {
+  const { textOf } = await import('../../service-manager/units/entry.ts');
+  const { chooseInterface, listLinks } = await import('../../service-manager/vip/network.ts');
+  const entry = vip.find((each) => textOf(each.address) === address);
+  if (entry === undefined) return null;
+  const [links, device] = [await listLinks(), textOf(entry.interface) || null];
+  try {
+    if (chooseInterface(links, address, device) !== null) return null;
+    return `${device === null ? 'No interface is' : `The interface ${device} is not`} connected to the subnet of ${address}.`;
+  } catch (error) {
+    return `${(error as Error).message}.`;
+  }
+}
+
+const PLAN_UNITS: Command = {
+  words: ['plan-units'],
+  family: 'local',
+  hidden: true,
+  summary: 'Print what an inventory would change on this node as JSON',
+  details: ['site.yml runs this command, and passes all the node’s entries as JSON on stdin.'],
+  positionals: [],
+  flags: [],
+  examples: ['bramble plan-units'],
+  async run(context) {
+    const declaration = { ...(await readDeclaration(context)), isDryRun: true, listsRemovals: true };
+    const { applyDeclaration } = await import('../../service-manager/units/apply.ts');
+    // The changed values may be passwords, and Ansible may log this output.
+    const plans = (await applyDeclaration(context, declaration)).map(async ({ changes, ...plan }) => ({
+      ...plan,
+      obstacle: plan.template === 'vip' ? await findObstacle(declaration, plan.name) : null,
+    }));
+    await context.output.json(await Promise.all(plans));
+    return EXIT.fine;
+  },
+};
+
+const APPLY_UNITS: Command = {
+  words: ['apply-units'],
+  family: 'local',
+  hidden: true,
+  summary: 'Set up the units that an inventory declares',
+  details: ['site.yml runs this command, and passes the node’s entries as JSON on stdin.'],
+  positionals: [],
+  flags: [],
+  examples: ['bramble apply-units'],
+  async run(context) {
+    const declaration = await readDeclaration(context);
+    await context.output.json(
+      await (await import('../../service-manager/units/apply.ts')).applyDeclaration(context, declaration),
+    );
+    return EXIT.fine;
+  },
+};
+
+const RELEASE_UNITS: Command = {
+  words: ['release-units'],
+  family: 'local',
+  hidden: true,
+  summary: 'Remove the guards of adopted units that bramble no longer runs',
+  details: [
+    'site.yml runs this command for the lock of each unit that it has changed, and the package’s removal for all locks.',
+  ],
+  positionals: [{ name: 'LOCK', optional: true }],
+  flags: [],
+  examples: ['bramble release-units'],
+  async run(context) {
+    await requireRoot(context);
+    const { releaseUnits } = await import('../../service-manager/units/unit-adoption.ts');
+    const notes = await releaseUnits(context, context.positionals[0] ?? null);
+    for (const note of notes) context.output.message(note);
+    return EXIT.fine;
+  },
+};
+
+export const PLAYBOOK_COMMANDS = [UNIT_FACTS, PLAN_UNITS, APPLY_UNITS, RELEASE_UNITS];

@@ -1,0 +1,347 @@
+// The logic with which the role bramble plans, proves and guards changes to units. changes.system-soak.ts has real nodes.
+
+import { execFileSync } from 'node:child_process';
+import { globSync, readFileSync } from 'node:fs';
+import { join } from 'node:path';
+import test from 'ava';
+import { ROOT } from '../../deploy/build/places.ts';
+
+const MODULES = join(ROOT, 'ansible/roles/bramble/files/units');
+const UNIT = 'bramble-failover@app.service';
+
+/** Evaluates a Python expression once for each list of `args`. */
+function evaluate<Result>(expression: string, cases: readonly unknown[][]): Result[] {
+  const script = `import json, sys, guard, inventory, node, play, released, schedule, scripted_node
+print(json.dumps([${expression} for args in json.load(sys.stdin)]))`;
+  const env = { PYTHONPATH: `${MODULES}:${import.meta.dirname}` };
+  return JSON.parse(
+    execFileSync('/usr/bin/python3', ['-Bc', script], {
+      input: JSON.stringify(cases),
+      env,
+      encoding: 'utf8',
+    }),
+  );
+}
+
+/** Plans the service `app` on pi1, pi2 and so on. A null stands for a node that removes it. */
+function schedule(...nodes: (Record<string, unknown> | null)[]) {
+  const surveys = nodes.map((facts, at) => {
+    const host = `pi${at + 1}`;
+    const plan = { unit: UNIT, files: facts?.files ?? null, obstacle: facts?.obstacle ?? null };
+    const usual = {
+      is_due: true,
+      is_served: true,
+      is_holder: false,
+      runs_unadopted: false,
+      is_renamed: false,
+      gains_folder: false,
+    };
+    const candidates =
+      facts === null
+        ? []
+        : [{ host, member: host, name: 'app', first: '', impediment: null, plan, ...usual, ...facts }];
+    return {
+      host,
+      candidates,
+      ending: facts === null ? [UNIT] : [],
+      is_planned: true,
+      has_outdated: false,
+      lines: [],
+      warnings: [],
+      problems: [],
+    };
+  });
+  type Schedule = { turns: { host: string }[]; problems: string[]; warnings: string[] };
+  const { turns, problems, warnings } = evaluate<Schedule>('schedule.schedule(args[0])', [[{ surveys }]])[0]!;
+  return {
+    order: turns.map(({ host }) => host).join(' '),
+    problems: problems.join(),
+    warnings: warnings.join(),
+  };
+}
+
+test('schedule: standbys go first, except for the node whose files are the first', (t) => {
+  t.is(schedule({ is_holder: true }, {}, { is_due: false }).order, 'pi2 pi1');
+  t.is(schedule({ runs_unadopted: true }, {}).order, 'pi2 pi1');
+  t.like(schedule({ files: 'none' }, { files: 'first', is_holder: true }), {
+    order: 'pi2 pi1',
+    problems: '',
+  });
+  t.is(
+    schedule({ files: 'own', first: 'pi1', is_holder: true }, { files: 'save', first: 'pi1' }).order,
+    'pi2 pi1',
+  );
+});
+
+test('schedule: after an undone adoption, the node that has continued with the saved files goes first', (t) => {
+  const installed = { is_served: false, runs_unadopted: true, gains_folder: true };
+  t.is(schedule({ ...installed, files: 'save' }, { ...installed, files: 'own' }).order, 'pi2 pi1');
+  t.is(schedule({ files: 'first', first: 'pi2' }, { files: 'first', first: 'pi2' }).order, 'pi2 pi1');
+});
+
+test('schedule: a new board does not become the first before the saves have followed a new name', (t) => {
+  t.is(
+    schedule({ files: 'first', first: 'pi1' }, { files: 'own', first: 'pi1', is_renamed: true }).order,
+    'pi2 pi1',
+  );
+});
+
+test('schedule: refuses to stop a running service that no node could start', (t) => {
+  const installed = { files: 'none', is_served: false, runs_unadopted: true };
+  t.regex(schedule(installed, installed).problems, /would stop app.* no "first".*pi1 or pi2/);
+  t.regex(schedule({ files: 'none', first: 'p1' }).problems, /"first: p1" names no host/);
+  t.regex(
+    schedule({ files: 'other-lock' }, { obstacle: 'No interface.' }).problems,
+    /another service.*No interface/,
+  );
+  t.regex(schedule(null, { is_due: false, impediment: 'unhealthy' }).problems, /pi2: The node is unhealthy/);
+});
+
+test('schedule: only warns if the service does not run, can start elsewhere, or is removed', (t) => {
+  const cases = [
+    [schedule({ files: 'none', is_served: false }), /No node can start app/],
+    [schedule({ files: 'save', first: 'p1' }), /"first: p1" names no host/],
+    [schedule({ obstacle: 'No interface.' }, {}), /^$/],
+    [schedule({ files: 'unknown' }), /^$/],
+    [schedule(null, { is_due: false }), /^$/],
+    [schedule(null, null), /stops on all of them/],
+  ] as const;
+  for (const [{ problems, warnings }, expected] of cases) {
+    t.is(problems, '');
+    t.regex(warnings, expected);
+  }
+});
+
+/** The facts of pi1's unit in this state, while the first of `nodes` holds the service and the others stand by. */
+const facts = (state: string | null, nodes: string[], more = {}) => ({
+  id: UNIT,
+  state,
+  process: state === null ? 'stopped' : 'active',
+  invocation: 'run',
+  isUnsaved: false,
+  isLastResort: false,
+  row: { level: 'ok', state: 'ok', on: nodes.slice(0, 1), standbys: nodes.slice(1), problems: [] },
+  term: nodes[0] ?? null,
+  failedStarts: 0,
+  ...more,
+});
+const HOLDER = facts('holding', ['pi1', 'pi2']);
+const STANDBY = facts('standby', ['pi2', 'pi1']);
+const UNHEALTHY = facts('unhealthy', ['pi2']);
+const EARLY = { later: ['pi2'], undo_on: ['pi3', 'pi1'] };
+
+/** The scene for scripted_node.py, the steps of pi1, and the other nodes that must undo their turns. */
+const TURNS: Readonly<Record<string, [{ turn?: object; [step: string]: unknown }, string, string[]?]>> = {
+  'a standby that can no longer take over gets its settings back': [
+    { turn: EARLY, before: STANDBY, restart: UNHEALTHY },
+    'apply restart restore',
+    ['pi3'],
+  ],
+  'a standby may stay as unfit as it was': [{ turn: EARLY, before: UNHEALTHY }, 'apply restart'],
+  'an unhealthy standby can still be the last resort': [
+    { turn: EARLY, before: STANDBY, restart: { ...UNHEALTHY, isLastResort: true } },
+    'apply restart',
+  ],
+  'a standby may wait for the first files': [
+    { turn: { ...EARLY, may_wait: true }, before: STANDBY, restart: facts('waiting', ['pi2']) },
+    'apply restart',
+  ],
+  'the holder changes once the service runs on a changed node': [
+    { before: HOLDER, stop: facts(null, ['pi2']), restart: STANDBY },
+    'stop apply restart',
+  ],
+  'the holder resumes if no changed node takes over': [
+    { before: HOLDER, stop: facts(null, []) },
+    'stop restore',
+    ['pi2'],
+  ],
+  'the holder resumes if the service runs only for some seconds': [
+    { before: HOLDER, stop: [...Array(5).fill(facts(null, ['pi2'])), facts(null, [])] },
+    'stop restore',
+    ['pi2'],
+  ],
+  'a proven change stays although the former holder cannot take it': [
+    { before: HOLDER, stop: facts(null, ['pi2']), restart: UNHEALTHY },
+    'stop apply restart restore',
+  ],
+  'a holder without a standby changes in place': [{ before: facts('holding', ['pi1']) }, 'apply restart'],
+  'a holder without a standby gets its settings back': [
+    { before: facts('holding', ['pi1']), restart: facts('unhealthy', []) },
+    'apply restart restore',
+    ['pi2'],
+  ],
+  'a holder with the first files takes the service back': [
+    { turn: { ...EARLY, is_first: true }, before: HOLDER, restart: STANDBY, move: HOLDER },
+    'apply restart move',
+  ],
+  'a holder whose saves fail is not stopped': [{ before: { ...HOLDER, isUnsaved: true } }, '', ['pi2']],
+  'a forced change stays although it fails': [
+    { force: true, before: HOLDER, restart: UNHEALTHY },
+    'apply restart',
+  ],
+};
+
+for (const [title, [scene, steps, others = []]] of Object.entries(TURNS))
+  test(`turn: ${title}`, (t) => {
+    const last = {
+      host: 'pi1',
+      unit: UNIT,
+      must_run: true,
+      is_first: false,
+      may_wait: false,
+      later: [],
+      undo_on: ['pi2', 'pi1'],
+    };
+    const [result] = evaluate<{ problems: string[]; undo_on: string[] }>('scripted_node.run_turn(args[0])', [
+      [{ ...scene, turn: { ...last, ...scene.turn } }],
+    ]);
+    t.like(result, { steps, ran_out_of_patience: false });
+    t.deepEqual(result?.undo_on, others);
+    t.is(result?.problems.length, /restore|^$/.test(steps) || scene.force ? 1 : 0);
+  });
+
+test('inventory: removes nothing beside a misspelt list, but does beside other variables', (t) => {
+  const typos = [
+    'bramble_service',
+    'bramble_vip',
+    'bramble_worker',
+    'bramble_serivces',
+    'brambel_vips',
+    'Bramble_Workers',
+    'bramble-services',
+  ];
+  const own = globSync(join(ROOT, 'ansible/**/*.yml')).flatMap(
+    (path) => readFileSync(path, 'utf8').match(/\bbramble_\w+(?=:)|(?<=register: )\w+/g) ?? [],
+  );
+  const leaving = (lists: string[][]) =>
+    evaluate(
+      'len(inventory.find_leaving([{"id": "a", "isDeclared": True}], {"vip": [], "failover": [], "work": [], "variables": args}))',
+      lists,
+    );
+  t.deepEqual(
+    leaving(typos.map((name) => [name])),
+    typos.map(() => 0),
+  );
+  t.deepEqual(
+    leaving([
+      own,
+      ['bramble_services_a', 'bramble_vips2', '_bramble_vips', 'bramble_devices', 'my_services'],
+    ]),
+    [1, 1],
+  );
+});
+
+test('inventory: passes a long integer on exactly, and other values as they are', (t) => {
+  const [fields] = evaluate(
+    'inventory.with_exact_numbers({"environment": {"ID": 1234567890123456789, "ON": True, "NO": None}})',
+    [[]],
+  );
+  t.deepEqual(fields, { environment: { ID: '1234567890123456789', ON: true, NO: null } });
+});
+
+test('report: warns of a service or a worker that runs nowhere', (t) => {
+  const row = { ...HOLDER.row, kind: 'election', name: 'app', details: [] };
+  const [well, vacant, failing, worker] = evaluate<string>(
+    '"|".join(play.describe_outcome(inventory.Entry(args[0], {"name": "app", "log": "jobs"}), args[1]))',
+    [
+      ['failover', row],
+      ['failover', { ...row, on: [] }],
+      ['failover', { ...row, state: 'failing' }],
+      ['work', null],
+    ],
+  );
+  t.is(well, 'election  app  ok  pi1  standbys: pi2');
+  for (const text of [vacant, failing, worker]) t.regex(text!, /Warning: app runs nowhere/);
+});
+
+test('released: writes an address for 0.12.0 as its own playbooks did', (t) => {
+  const stub = 'setattr(released, "read_text", lambda _: "$VIP_COMMAND")';
+  const entry = { address: '10.0.0.9', last_resort: true, command: 'sleep 1d', ttl: null };
+  t.deepEqual(evaluate(`${stub} or released.format_address(inventory.Entry("vip", args[0]))`, [[entry]]), [
+    "# Written by Ansible from bramble_vips.\nVIP_COMMAND='sleep 1d'\nBRAMBLE_LAST_RESORT=True\n",
+  ]);
+});
+
+test('released: names what an earlier release lacks for a unit', (t) => {
+  const cases = [
+    ['vip', 'bramble vip a --folder /a -- app', '0.11.0', '--folder'],
+    ['failover', 'bramble elect a --container a', '0.9.0', '--container'],
+    ['failover', 'bramble elect a -- app --folder /a', '0.9.0', null],
+    ['vip', 'bramble vip a --folder /a -- app', '1.0.0', null],
+    ['vip', '', '0.9.0', 'bramble-vip@'],
+    ['work', '', '0.11.0', 'bramble-work@'],
+  ];
+  t.deepEqual(
+    evaluate('released.missing_feature(args[0], released.find_needs(args[1], ""), args[2])', cases),
+    cases.map((each) => each[3]),
+  );
+});
+
+test('released: release 0.12.0 cannot run a worker with --tag', (t) => {
+  const stubs = 'setattr(released, "installed_version", lambda: "0.13.0")';
+  const cases = [
+    ['WORK_FLAGS=--tag --results a', '0.12.0', '--tag'],
+    ['WORK_LOG=a\nWORK_FLAGS="--results b --tag"', '0.12.0', '--tag'],
+    ['WORK_FLAGS=--tag --results a', '0.13.0', null],
+    ['WORK_FLAGS=\nWORK_COMMAND=sha256sum --tag', '0.12.0', null],
+  ];
+  t.deepEqual(
+    evaluate(
+      `${stubs} or released.missing_feature("work", released.find_needs("", args[0]), args[1])`,
+      cases,
+    ),
+    cases.map((each) => each[2]),
+  );
+});
+
+test('guard: a service must be as well after a restart as before it', (t) => {
+  const well = { kind: 'election', level: 'ok', state: 'ok', on: ['a'], standbys: ['b'], problems: [] };
+  const degraded = { ...well, level: 'warning', state: 'degraded', problems: ['c is down'] };
+  const dead = { ...well, level: 'failure', state: 'failing' };
+  const cases = [
+    [well, { ...well, on: ['b'], standbys: ['a'] }, false, null],
+    [well, { ...well, on: ['c'] }, false, 'a has not rejoined it, and its state is ok'],
+    [well, degraded, false, 'its state is degraded; c is down'],
+    [well, degraded, true, null],
+    [well, null, false, 'bramble status no longer lists it'],
+    [degraded, degraded, false, null],
+    [degraded, dead, true, 'its state is failing'],
+    [dead, dead, false, null],
+  ];
+  t.deepEqual(
+    evaluate('guard.regression(args[0], args[1], "a", args[2])', cases),
+    cases.map((each) => each[3]),
+  );
+});
+
+test('released: removes only what the inventory has written', (t) => {
+  const files = [
+    ['vip', ''],
+    ['failover', ''],
+    ['work', ''],
+    ['failover', ' from bramble_services.'],
+    ['work', ' from bramble_workers.'],
+  ];
+  const count = 'int(released.is_declared(args[0], "# Written by Ansible" + args[1]))';
+  t.deepEqual(evaluate(count, files), [1, 0, 0, 1, 1]);
+  const dropIns = [
+    ['stop_signal', ''],
+    ['stop_signal', 'a --folder /a'],
+    ['folder', 'a --folder /a'],
+  ];
+  t.deepEqual(evaluate('released.is_declared_drop_in("# The entry has: " + args[0], args[1])', dropIns), [
+    true,
+    false,
+    true,
+  ]);
+});
+
+test('node: retries for the rows if status fails', (t) => {
+  const stubs =
+    'setattr(node, "read_units", iter(args[1:]).__next__) or setattr(released, "installed_version", lambda: args[0])';
+  const cases = ['0.12.0', '0.10.0'].map((version) => [
+    version,
+    ...[null, 'row'].map((row) => [{ process: 'active', row }]),
+  ]);
+  t.deepEqual(evaluate(`${stubs} or node.read_baseline()[0]["row"]`, cases), ['row', null]);
+});
