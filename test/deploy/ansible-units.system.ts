@@ -345,3 +345,15 @@ test('node: retries for the rows if status fails', (t) => {
   ]);
   t.deepEqual(evaluate(`${stubs} or node.read_baseline()[0]["row"]`, cases), ['row', null]);
 });
+
+test('node: reads the units without the program if that is broken', (t) => {
+  const program = 'setattr(node, "call", lambda *_, stdin: released.call("/bin/sh", "-c", args[0]))';
+  const files = 'setattr(released, "read_units", lambda _: "files")';
+  const cases = [['exit 1'], ['exit 2'], ['echo garbage'], ['echo []']];
+  t.deepEqual(evaluate(`${program} or ${files} or node.read_units()`, cases), [
+    'files',
+    'files',
+    'files',
+    [],
+  ]);
+});

@@ -40,7 +40,7 @@ def check(request: Json) -> Json:
         except Refusal as refusal:
             # Unlike the refusal itself, this does not hold up a restore.
             return {"problems": [str(refusal)]}
-        changed = [name for name, plan in plans.items() if plan.get("needsRestart")]
+        changed = [name for name, plan in plans.items() if plan["needsRestart"]]
         leaving = find_leaving(units, declaration)
         stopped = [unit for unit in units if unit["id"] in changed or unit in leaving or unit["isOutdated"]]
     problems = describe_unsaved(stopped)

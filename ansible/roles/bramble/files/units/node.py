@@ -27,7 +27,10 @@ def call_program(*arguments: str, request: object = None) -> tuple[Any, list[str
 
 def read_units(with_rows: bool = True) -> list[Unit]:
     """The units that are loaded or enabled, and those that have settings."""
-    units, _ = call_program("unit-facts", *(["--rows"] if with_rows else []))
+    units = None
+    # A rollback must also work if the installed program is broken.
+    with suppress(Refusal, OSError, ValueError):
+        units, _ = call_program("unit-facts", *(["--rows"] if with_rows else []))
     return released.read_units(with_rows) if units is None else units
 
 

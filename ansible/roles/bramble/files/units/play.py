@@ -114,12 +114,12 @@ def finish(request: Json) -> Json:
 
 
 def describe_outcome(entry: Entry, row: Row | None) -> list[str]:
-    lines = []
+    adopted = entry.text("unit") or entry.text("container")
+    alias = "" if adopted in ("", entry.name) else f" ({adopted})"
+    label, lines = entry.name + alias, []
     if row is not None:
         details = [*row["problems"], *row["details"], *([f"standbys: {', '.join(row['standbys'])}"] if row["standbys"] else [])]
-        lines.append("  ".join([row["kind"], row["name"], row["state"], ", ".join(row["on"]) or "-", "; ".join(details)]).strip())
-    adopted = entry.text("unit") or entry.text("container")
-    label = f"{entry.name} ({adopted})" if adopted not in ("", entry.name) else entry.name
+        lines.append("  ".join([row["kind"], row["name"] + alias, row["state"], ", ".join(row["on"]) or "-", "; ".join(details)]).strip())
     if row is None and entry.template == "work":
         lines.append(f"Warning: {label} runs nowhere. A worker starts only once its log, {entry.text('log')}, exists.")
     elif row is None or not row["on"] or row["state"] == "failing":

@@ -15,6 +15,7 @@ from inventory import Entry, declare
 from model import LISTS, WRONG_USAGE, Plan, Refusal, Row, Template, Unit, call, is_served, run, settings_files, unit_id
 
 CONFIG = Path("/etc/bramble")
+PROGRAM = Path("/usr/bin/bramble")
 SYSTEM = Path("/etc/systemd/system")
 KINDS = {"vip": "address", "failover": "election", "work": "queue"}
 PROPERTIES = "Id,ActiveState,UnitFileState,InvocationID,ExecMainStatus,ExecMainStartTimestampMonotonic,ExecStart"
@@ -102,7 +103,7 @@ def read_unit(template: Template, name: str, properties: dict[str, str], rows: l
         return any(0 <= time.time() - path.stat().st_mtime < age for path in paths if path.exists())
 
     # dpkg gives the program the modification time of its build.
-    has_new_program = 0 <= time.time() - Path("/usr/bin/bramble").stat().st_ctime < age
+    has_new_program = PROGRAM.exists() and 0 <= time.time() - PROGRAM.stat().st_ctime < age
     has_new_settings = predates(*map(Path, files))
     active, is_enabled = properties["ActiveState"], properties["UnitFileState"] == "enabled"
     has_refused = is_enabled and (active, properties["ExecMainStatus"]) == ("failed", "2")
