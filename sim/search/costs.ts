@@ -66,6 +66,30 @@ const CALL_COSTS: readonly Cost<CallSituation>[] = [
     appliesTo: (situation) => isHeavy(situation) && has(situation, 'slow-servers', 'low-rate'),
     limitsIn: () => ({ writeWaitMs: plus(500), loadWaitMs: moderately }),
   },
+  {
+    cause:
+      'A delay that builds up to half a second could be the client’s own queue, so it first tries a smaller window.',
+    releases: ['0.12.0'],
+    appliesTo: (situation) =>
+      roundTripOf(situation) >= 500 &&
+      situation.changes.some((change) => 'shape' in change && change.shape === 'ramp'),
+    limitsIn: (situation) => ({ loadWaitMs: plus(3 * roundTripOf(situation)) }),
+  },
+  {
+    cause:
+      'When the server of stale reads fails, only the oldest read tries the others, which takes long on a slow link.',
+    releases: ['0.12.0'],
+    appliesTo: (situation) => {
+      const { load } = situation;
+      return (
+        load.type === 'steady' &&
+        load.call === 'stale-read' &&
+        has(situation, 'delay') &&
+        has(situation, 'leader-off', 'near-follower-off', 'fault')
+      );
+    },
+    limitsIn: () => ({ loadWaitMs: moderately, callsPerSecond: times(0.4) }),
+  },
 ];
 
 // --- batches ---------------------------------------------------------------------------------------------------------
@@ -146,6 +170,20 @@ const BATCH_COSTS: readonly Cost<BatchSituation>[] = [
     releases: ['0.12.0'],
     appliesTo: (situation) => situation.workers.attempts === 1 && failuresOf(situation).length > 0,
     limitsIn: (situation) => ({ parkedGoodJobs: plus(FAILURES_AT_FULL_SPEED + slotsOf(situation)) }),
+  },
+  {
+    cause:
+      'While the others are busy, a broken worker retries one job after 10 s and at doubling intervals, and may park it.',
+    releases: ['0.12.0'],
+    appliesTo: (situation) =>
+      situation.workers.count > 1 && failuresOf(situation).length > 0 && longestJobOf(situation) > 10_000,
+    limitsIn: () => ({ parkedGoodJobs: plus(2) }),
+  },
+  {
+    cause: 'A worker may start its reserved jobs for up to a second after their log was deleted.',
+    releases: ['0.12.0', '0.13.0'],
+    appliesTo: ({ jobs }) => jobs.ms < 1_000,
+    limitsIn: (situation) => ({ cancelledStarts: () => (slotsOf(situation) * 1_000) / situation.jobs.ms }),
   },
 ];
 

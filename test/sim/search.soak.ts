@@ -6,9 +6,9 @@ import { samplerOf, TODAY } from '#sim/cli/grid-results.ts';
 import { search } from '#sim/search/search.ts';
 import { drawSituation } from '#sim/search/situations.ts';
 
-const SITUATIONS = 100;
+const [FIRST, COUNT] = [1_001, 100];
 
-for (let number = 1; number <= SITUATIONS; number++)
+for (let number = FIRST; number < FIRST + COUNT; number++)
   test.serial(`search: situation ${number} is no worse than in the last two releases`, async (t) => {
     const situation = drawSituation(number);
     const findings = await search(situation, samplerOf(situation), {

@@ -31,6 +31,11 @@ for (const [cause, load, change, waitMsMax] of FOREIGN_DELAYS)
     t.true(loadWaitMs! <= waitMsMax, `${loadWaitMs} ms`);
   });
 
+test.serial('no call fails while a client finds out that a long delay is not its own', async (t) => {
+  const change = { ...DELAY, shape: 'ramp', roundTripMs: 500, atMs: 300 } as const;
+  t.like(await run({ ...READS, perSecond: 50 }, change), { failedCalls: 0 });
+});
+
 const LOST_CAPACITIES: readonly [string, Change][] = [
   ['link', { type: 'low-rate', of: 'clients', bytesPerMs: 10, atMs: 1_500 }],
   ['leader', { type: 'slow-servers', datagramMs: 4, atMs: 1_500 }],

@@ -83,6 +83,8 @@ export class RequestWindow {
   #baseMs = { echo: Infinity, read: Infinity };
   #lateAt = Number.NEGATIVE_INFINITY;
   #promptAt = Number.NEGATIVE_INFINITY;
+  /** When a response last had less than the target delay. */
+  #belowTargetAt = Number.NEGATIVE_INFINITY;
   #timedOutAt = Number.NEGATIVE_INFINITY;
   /** The last decrease, with the response time and the load that caused it. */
   #shrunk = { at: Number.NEGATIVE_INFINITY, ms: 0, load: 0 };
@@ -227,8 +229,11 @@ export class RequestWindow {
     }
     this.#promptAt = now;
     this.#usual.onPrompt(ms);
-    if (kind !== 'echo' && this.#held.size === 0 && ms < expectedMs + TARGET_DELAY_MS)
-      this.#usual.count(WEIGHTS[kind], gapMs);
+    if (ms < expectedMs + TARGET_DELAY_MS) {
+      this.#belowTargetAt = now;
+      if (kind !== 'echo' && this.#held.size === 0) this.#usual.count(WEIGHTS[kind], gapMs);
+    } else if (kind === 'read' && this.#held.size > 0 && this.#isDelayLasting(now))
+      this.#raiseBase(kind, ms / 2);
     // By Little's law, the response time is proportional to the load once a queue has formed.
     const growth = ms < baseMs + UNQUEUED_MS ? GROWTH_MAX : (expectedMs + TARGET_DELAY_MS) / ms;
     if (this.#held.size === 0) return;
@@ -251,6 +256,11 @@ export class RequestWindow {
     else if (this.#size === SIZE_MIN && now - this.#promptAt > LASTING_DELAY_MS)
       this.#raiseBase(kind, ms / 2);
     else this.#size = Math.max(SIZE_MIN, Math.min(this.#size, this.#load) / 2);
+  }
+
+  /** True if the smallest window has long failed to bring the delay below the target, at which it could grow again. */
+  #isDelayLasting(now: number): boolean {
+    return this.#size === SIZE_MIN && now - this.#belowTargetAt > LASTING_DELAY_MS;
   }
 
   #raiseBase(kind: 'read' | 'echo', ms: number): void {

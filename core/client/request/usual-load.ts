@@ -24,6 +24,8 @@ const SUDDEN_FACTOR = 1.8;
 const LEVEL_SLOPE = 0.15;
 /** Loads that differ by this factor would meet clearly different delays in a queue of their own. */
 const LOAD_FACTOR = 3;
+/** Few clients can each have a load of this size in one queue. */
+const LARGE_LOAD = 12;
 /** A delay has remained if it is still this fraction of the longest one. */
 const REMAINING_FRACTION = 0.9;
 
@@ -87,9 +89,12 @@ export class UsualLoad {
     if (withdrawn === null) return;
     withdrawn.load = Math.max(withdrawn.load, load);
     withdrawn.ms = Math.max(withdrawn.ms, ms);
-    // Other clients in the same queue need a round trip to reduce their loads too.
-    const isReduced = sentAt > withdrawn.at + ms && load <= Math.max(1, withdrawn.load / LOAD_FACTOR);
+    // A small load may be part of a shared queue, whose other clients need a round trip to reduce theirs too.
+    const isLarge = withdrawn.load >= LARGE_LOAD;
+    const isReduced =
+      sentAt > withdrawn.at + (isLarge ? ms / 2 : ms) && load <= Math.max(1, withdrawn.load / LOAD_FACTOR);
     if (!isReduced || ms < REMAINING_FRACTION * withdrawn.ms) return;
+    if (isLarge) this.#readsPerMs = Math.max(this.#readsPerMs, withdrawn.load / withdrawn.ms);
     this.#withdrawn = null;
     this.#onset = null;
   }
