@@ -1,11 +1,13 @@
 // The templates under systemd and `bramble once` under cron and a timer, on three nodes with the package.
+// They are configured by hand and have no client.json, unlike the cached cluster, so their clients use loopback.
 
+import { execFileSync } from 'node:child_process';
 import { readFileSync } from 'node:fs';
 import { setTimeout as pause } from 'node:timers/promises';
 import test from 'ava';
-import type { Bed, TestNode } from '../support/nodes/bed.ts';
-import { deployedCluster } from '../support/nodes/deployed-cluster.ts';
-import { eventually, Scope, WAIT_TIMEOUT_MS } from '../support/processes.ts';
+import { packageFor } from '../support/build.ts';
+import { Bed, type TestNode } from '../support/nodes/bed.ts';
+import { eventually, temporaryFolder, WAIT_TIMEOUT_MS } from '../support/processes.ts';
 
 const UNIT = 'bramble-failover@web';
 const CLIENT = 'BRAMBLE_KEY_FILE=/etc/bramble/client.key bramble';
@@ -33,9 +35,9 @@ END
 chmod +x /usr/local/bin/invoices; touch /var/tmp/attempts
 systemd-run --unit=invoices --on-calendar='*:*:0/5' --timer-property=AccuracySec=1ms --setenv=${CLIENT} once invoices --every 1mo -- /usr/local/bin/invoices`;
 
-const scope = new Scope();
+const undos: (() => Promise<void> | void)[] = [];
 let bed: Bed;
-let nodes: readonly TestNode[];
+let nodes: TestNode[];
 
 const onAll = (line: string): Promise<string[]> => Promise.all(nodes.map((node) => bed.on(node, line)));
 
@@ -73,12 +75,30 @@ async function twoStandbys(): Promise<void> {
 }
 
 test.before(async (t) => {
-  t.timeout(20 * 60_000, 'the cluster may have to be deployed first');
-  ({ bed, nodes } = await deployedCluster(scope));
+  t.timeout(20 * 60_000, 'the image may have to be built first');
+  const scope = { teardown: (undo: () => Promise<void> | void) => void undos.push(undo) };
+  bed = await Bed.open(scope);
+  nodes = [1, 2, 3].map((index) => bed.node(index));
+  await Promise.all(nodes.map((node) => bed.start(node)));
+  const packaged = await packageFor(temporaryFolder(scope));
+  for (const { address } of nodes)
+    execFileSync('scp', ['-q', ...bed.sshOptions, packaged, `pi@${address}:bramble.deb`]);
+  await onAll('dpkg --install ~pi/bramble.deb');
+  const key = await bed.on(nodes[0]!, 'bramble key new new.key >/dev/null 2>&1; cat new.key');
+  const peers = nodes.map(({ name, address }) => `${name}=${address}:7700`);
+  const server = { listen: '0.0.0.0:7700', peers, keyFile: '/etc/bramble/cluster.key' };
+  const configure = (node: TestNode): string => `set -e; cd /etc/bramble
+    echo '${JSON.stringify({ ...server, node: node.name, advertise: `${node.address}:7700` })}' >server.json
+    umask 077; printf %s '${key}' >cluster.key; chown bramble: cluster.key
+    bramble key derive cluster.key client.key --role client
+    systemctl enable --now bramble`;
+  await Promise.all(nodes.map((node) => bed.on(node, configure(node))));
   await onAll(INSTALL_CRON_JOB);
 });
 
-test.after.always(scope.close);
+test.after.always(async () => {
+  for (const undo of undos.reverse()) await undo();
+});
 
 test.serial('the template: the recipe’s commands run the service on one node, without root', async (t) => {
   const page = readFileSync(new URL('../../docs/recipes/failover-service.md', import.meta.url), 'utf8');
