@@ -163,9 +163,12 @@ export class JobGuard {
 
   /** What CMD has left behind is younger than CMD, so after a short run the older processes need not be read. */
   #leftInSession(): JobProcess[] {
-    const pidMin = (): number =>
-      arePidsAscending(this.#startedPid, this.#countersAtStart, readPidCounters()) ? this.#startedPid : 1;
-    return listJobProcesses(this.#job, pidMin).filter(({ scope }) => scope !== 'detached');
+    const younger = (pids: number[]): number[] => {
+      const counters = readPidCounters();
+      if (!arePidsAscending(this.#startedPid, this.#countersAtStart, counters)) return pids;
+      return pids.filter((pid) => pid >= this.#startedPid && pid <= counters.lastPid);
+    };
+    return listJobProcesses(this.#job, younger).filter(({ scope }) => scope !== 'detached');
   }
 
   #signal(remaining: readonly JobProcess[]): void {

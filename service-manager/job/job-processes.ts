@@ -39,9 +39,11 @@ export interface JobIdentity {
   readonly wrapper: number;
 }
 
-/** Returns the job's running processes, excluding zombies. It may skip those whose id is below `pidMin`. */
-export function listJobProcesses(job: JobIdentity, pidMin = (): number => 1): JobProcess[] {
-  const candidates = process.platform === 'linux' ? scanProc(job, pidMin) : scanWithPs(job);
+type PidFilter = (pids: number[]) => number[];
+
+/** Returns the job's running processes, excluding zombies. On Linux, `narrow` chooses the ids that are worth reading. */
+export function listJobProcesses(job: JobIdentity, narrow: PidFilter = (pids) => pids): JobProcess[] {
+  const candidates = process.platform === 'linux' ? scanProc(job, narrow) : scanWithPs(job);
   // If the system shows no processes (a chroot without /proc), only CMD itself is known.
   if (candidates.length === 0 && isAlive(job.pid))
     return [{ pid: job.pid, parent: job.wrapper, name: 'CMD', scope: 'group' }];
@@ -133,7 +135,7 @@ interface Stat {
   readonly startedAtTicks: number;
 }
 
-function scanProc({ jobId, wrapper }: JobIdentity, pidMin: () => number): ProcessInfo[] {
+function scanProc({ jobId, wrapper }: JobIdentity, narrow: PidFilter): ProcessInfo[] {
   const wrapperStat = readStat(wrapper);
   // If the wrapper has exited, the caller is the watcher, which is also older than CMD.
   const earliestStartTicks = (wrapperStat ?? readStat(process.pid))?.startedAtTicks ?? 0;
@@ -143,11 +145,7 @@ function scanProc({ jobId, wrapper }: JobIdentity, pidMin: () => number): Proces
   };
   const candidates: ProcessInfo[] = [];
   const names = existsSync('/proc') ? readdirSync('/proc') : [];
-  // The ids may have wrapped around during the listing.
-  const firstPid = pidMin();
-  for (const name of names) {
-    const pid = Number(name);
-    if (!(pid >= firstPid)) continue;
+  for (const pid of narrow(names.map(Number).filter((each) => each > 0))) {
     const stat = readStat(pid);
     if (stat === null || stat.startedAtTicks < earliestStartTicks) continue;
     const hasJobId =
