@@ -598,47 +598,6 @@ export const ALERT_CASES: readonly AlertCase[] = [
     at: '2m',
     expectedAlerts: [],
   },
-  ...(
-    [
-      {
-        alert: 'BrambleVipUnheld',
-        series: each('bramble_vip_held', [always(0)], ',address="10.0.0.83"'),
-        labels: { address: '10.0.0.83' },
-        summary:
-          'No node of c reports holding the virtual address mosquitto (10.0.0.83); run sudo bramble doctor',
-      },
-      {
-        alert: 'BrambleServiceDown',
-        series: each(
-          'bramble_service_level',
-          [always(2)],
-          ',kind="address",name="10.0.0.83",state="failing"',
-        ),
-        labels: { kind: 'address', name: '10.0.0.83' },
-        summary: 'The address mosquitto (10.0.0.83) of c is not working; bramble status shows why',
-      },
-      {
-        alert: 'BrambleFolderNotSaved',
-        series: each('bramble_folder_unsaved', [always(1)], ',name="vip-10.0.0.83"'),
-        labels: { name: 'vip-10.0.0.83' },
-        summary:
-          'Changes to the folder of mosquitto (10.0.0.83) in c are not saved, and it has no save; bramble status shows why',
-      },
-    ] as const
-  ).map(({ alert, series, labels, summary }) => ({
-    alert,
-    when: 'the service runs a unit, which the text names and the labels do not',
-    series: {
-      ...series,
-      ...each(
-        'bramble_service_info',
-        [always(1), always(1)],
-        ',kind="address",name="10.0.0.83",lock="vip-10.0.0.83",title="mosquitto (10.0.0.83)"',
-      ),
-    },
-    at: '3m',
-    expectedAlerts: [{ labels: { ...cluster, ...labels }, summary }],
-  })),
   {
     alert: 'BrambleFolderNotSaved',
     when: 'the saves of two folders fail, of which one has none, and a third is only unchanged',

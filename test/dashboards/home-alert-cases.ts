@@ -114,4 +114,40 @@ export const HOME_ALERT_CASES: readonly AlertCase[] = [
       'all links and disks work': { ...threeServers(), ...readOnly('0x60') },
     },
   ),
+  ...(
+    [
+      {
+        alert: 'BrambleVipUnheld',
+        series: { [`bramble_vip_held${on('n1', ',address="10.0.0.83"')}`]: '0x60' },
+        labels: { address: '10.0.0.83' },
+        summary:
+          'No node of c reports holding the virtual address mosquitto (10.0.0.83); run sudo bramble doctor',
+      },
+      {
+        alert: 'BrambleServiceDown',
+        series: {
+          [`bramble_service_level${on('n1', ',kind="address",name="10.0.0.83",state="failing"')}`]: '2x60',
+        },
+        labels: { kind: 'address', name: '10.0.0.83' },
+        summary: 'The address mosquitto (10.0.0.83) of c is not working; bramble status shows why',
+      },
+      {
+        alert: 'BrambleFolderNotSaved',
+        series: { [`bramble_folder_unsaved${on('n1', ',name="vip-10.0.0.83"')}`]: '1x60' },
+        labels: { name: 'vip-10.0.0.83' },
+        summary:
+          'Changes to the folder of mosquitto (10.0.0.83) in c are not saved, and it has no save; bramble status shows why',
+      },
+    ] as const
+  ).map(({ alert, series, labels, summary }) => ({
+    alert,
+    when: 'the service runs a unit, which the text names and the labels do not',
+    series: {
+      ...series,
+      [`bramble_service_info${on('n1', ',kind="address",name="10.0.0.83",lock="vip-10.0.0.83",title="mosquitto (10.0.0.83)"')}`]:
+        '1x60',
+    },
+    at: '3m',
+    expectedAlerts: [{ labels: { cluster: 'c', ...labels }, summary }],
+  })),
 ];
