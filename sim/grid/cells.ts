@@ -46,15 +46,8 @@ export interface Exception {
 
 export const EXCEPTIONS: readonly Exception[] = [
   {
-    cell: ['distance', 'loss', 'holders', 'stalling-disks'],
-    releases: ['0.11.0'],
-    limits: { writeWaitMs: 900, callsPerSecond: 3.5 },
-    reason:
-      'A lost write is retransmitted only after its usual response time, so that slow disks cause no retries.',
-  },
-  {
     cell: ['distance', 'distance', 'parallel-reads', 'none'],
-    releases: ['0.11.0', '0.12.0'],
+    releases: ['0.12.0'],
     limits: { loadWaitMs: 320 },
     reason:
       'The first burst needs a second round trip, because the client cannot yet know that its link carries 300 responses at once.',
