@@ -90,6 +90,15 @@ const CALL_COSTS: readonly Cost<CallSituation>[] = [
     },
     limitsIn: () => ({ loadWaitMs: moderately, callsPerSecond: times(0.4) }),
   },
+  {
+    cause:
+      'An overloaded leader whose disk stalls hands over, as it should. In 0.12.0 it stays, and the locks are lost.',
+    releases: ['0.12.0'],
+    appliesTo: (situation) =>
+      isHeavy(situation) &&
+      situation.changes.some((change) => 'name' in change && change.name === 'stalling-disks'),
+    limitsIn: () => ({ elections: plus(1.2) }),
+  },
 ];
 
 // --- batches ---------------------------------------------------------------------------------------------------------
@@ -101,6 +110,9 @@ const slotsOf = ({ workers }: BatchSituation): number => workers.count * workers
 const longestJobOf = ({ jobs }: BatchSituation): number => 1.5 * jobs.ms + (jobs.slow > 0 ? SLOW_JOB_MS : 0);
 const canThrottle = ({ workers }: BatchSituation): boolean =>
   workers.attempts > 1 && workers.retryDelayMs > 0;
+/** A throttled batch may last into a delay that the release has escaped. An attempt takes about four round trips. */
+const throttledJobOf = (situation: BatchSituation): number =>
+  1_200 + 4 * situation.workers.attempts * roundTripOf(situation);
 const endsLaterBy = (ms: number): Limits => ({ goodJobsMs: plus(ms), batchMs: plus(ms) });
 
 const failuresOf = ({ incidents }: BatchSituation) =>
@@ -128,14 +140,18 @@ const BATCH_COSTS: readonly Cost<BatchSituation>[] = [
     cause: 'After 20 failed first attempts, a queue starts one job per second, even if the jobs are bad.',
     releases: ['0.12.0', '0.13.0'],
     appliesTo: (situation) => canThrottle(situation) && situation.jobs.bad >= FAILURES_AT_FULL_SPEED,
-    limitsIn: ({ jobs }) => endsLaterBy(1_200 * (jobs.bad - FAILURES_AT_FULL_SPEED)),
+    limitsIn: (situation) =>
+      endsLaterBy(throttledJobOf(situation) * (situation.jobs.bad - FAILURES_AT_FULL_SPEED)),
   },
   {
     cause: 'A queue slows down during an outage, and then runs the jobs that the release has parked.',
     releases: ['0.12.0', '0.13.0'],
     appliesTo: (situation) => canThrottle(situation) && outageSecondsOf(situation) > 0,
     limitsIn: (situation) =>
-      endsLaterBy(1_200 * Math.min(outageSecondsOf(situation), situation.jobs.count) + workOf(situation)),
+      endsLaterBy(
+        throttledJobOf(situation) * Math.min(outageSecondsOf(situation), situation.jobs.count) +
+          workOf(situation),
+      ),
   },
   {
     cause:

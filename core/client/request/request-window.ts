@@ -186,11 +186,14 @@ export class RequestWindow {
    * it may be in a queue. As in TCP, each response then restarts the timeout, and only the oldest request is
    * retransmitted (RFC 6298, section 5).
    */
-  patienceMs(request: Entrant, { order, sentAt }: Transmission, timeoutMs: number): number {
+  patienceMs(request: Entrant, { order, sentAt, to }: Transmission, timeoutMs: number): number {
     if (order <= this.#answeredOrder || !this.#inFlight.has(request)) return 0;
     const now = this.#host.clock.now();
-    if (this.#isOldest(request)) return this.#answeredAt + timeoutMs - now;
-    return Math.max(RESEND_FLOOR_MS, (now - sentAt) * RECHECK_FRACTION);
+    const recheckMs = Math.max(RESEND_FLOOR_MS, (now - sentAt) * RECHECK_FRACTION);
+    if (!this.#isOldest(request)) return recheckMs;
+    const remainingMs = this.#answeredAt + timeoutMs - now;
+    // If another server responds, this attempt has probably gone astray, and will soon be overtaken.
+    return to === this.#server ? remainingMs : Math.min(remainingMs, recheckMs);
   }
 
   #isOldest(request: Entrant): boolean {
