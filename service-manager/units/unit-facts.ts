@@ -1,8 +1,6 @@
 /** What the playbooks must know about this node's addresses, services and workers, as data. It changes nothing. */
 
-import { statSync } from 'node:fs';
 import { readFile } from 'node:fs/promises';
-import process from 'node:process';
 import { splitCommandLine } from '../../host/installation/environment-file.ts';
 import { thisNode } from '../../host/installation/node-config.ts';
 import { runTool } from '../../host/process/system-tool.ts';
@@ -20,6 +18,7 @@ import {
   settingsFile,
   unitsWithSettings,
 } from './installed.ts';
+import { hasChangedSince, hasNewSettingsSince } from './unit-start.ts';
 
 const PROPERTIES = [
   'Id',
@@ -110,15 +109,8 @@ function processOf({ ActiveState, ExecMainStatus, UnitFileState }: Properties): 
 async function factsOf(id: UnitId, properties: Properties, cluster: Facts | null): Promise<UnitFacts> {
   const unit = readDescription(id);
   const files = [thisNode.path(settingsFile(id)), dropInPath(id)];
-  // This uses the uptime, because a board without a real-time clock may have had a wrong time at the unit's start.
-  const ageMs =
-    Number(process.hrtime.bigint()) / 1e6 - Number(properties.ExecMainStartTimestampMonotonic) / 1e3;
-  const nowMs = Date.now();
-  const isNewer = (path: string, time: 'mtimeMs' | 'ctimeMs' = 'mtimeMs'): boolean => {
-    const changedAtMs = statSync(path, { throwIfNoEntry: false })?.[time] ?? 0;
-    return nowMs - ageMs < changedAtMs && changedAtMs <= nowMs;
-  };
-  const hasNewSettings = files.some((path) => isNewer(path));
+  const startUs = Number(properties.ExecMainStartTimestampMonotonic);
+  const hasNewSettings = hasNewSettingsSince(startUs, id);
   const declared = declaredFields(thisNode.unitSettings(settingsFile(id)) ?? '');
   const state = await readFile(`/run/bramble-${id.template}/${id.name}/state`, 'utf8').catch(() => '');
   return {
@@ -140,8 +132,8 @@ async function factsOf(id: UnitId, properties: Properties, cluster: Facts | null
     // dpkg gives the program the modification time of its build.
     isOutdated:
       hasNewSettings ||
-      isNewer('/usr/bin/bramble', 'ctimeMs') ||
-      CLIENT_FILES.some((file) => isNewer(thisNode.path(file))),
+      hasChangedSince(startUs, '/usr/bin/bramble', 'ctimeMs') ||
+      CLIENT_FILES.some((file) => hasChangedSince(startUs, thisNode.path(file))),
     ...serviceFactsOf(unit, cluster),
   };
 }
