@@ -157,10 +157,10 @@ function unreachedVariables({ name, environment, settings, unit, container }: De
 }
 
 function checkOfOwnJob({ name, settings, unit }: Description): string[] {
-  const words = splitCommandLine(settings.check ?? '').map(aliasOf);
+  const words = splitCommandLine(settings.check ?? '');
   const needsUnit =
     unit !== null &&
-    words.includes(aliasOf(unit)) &&
+    words.some((word) => aliasOf(word) === (aliasOf(unit) ?? unit)) &&
     words.some((word) => /^(is-active|status|pidof|pgrep)$/.test(word)) &&
     !words.includes('||');
   if (!needsUnit) return [];

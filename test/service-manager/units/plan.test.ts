@@ -3,7 +3,7 @@
 import test from 'ava';
 import { VIP_ENABLE } from '#cli/commands/vip.ts';
 import { parseArguments } from '#host/parsing/arguments.ts';
-import type { Held, Situation } from '#service-manager/folder/decision.ts';
+import type { Held, Setting, Situation } from '#service-manager/folder/decision.ts';
 import type { Forecast } from '#service-manager/folder/forecast.ts';
 import { type Description, parseDescription, withValues } from '#service-manager/units/description.ts';
 import { type Plan, planChange } from '#service-manager/units/plan.ts';
@@ -28,7 +28,14 @@ const FACTS: Facts = {
   findings: [],
 };
 const HEAD = { token: 5, number: 2, firstToken: 1 };
-const HELD: Held = { ...HEAD, name: 'notes', phase: 'held', clusterId: 'c', base: null, fingerprint: 'f' };
+const HELD: Held & Setting = {
+  ...HEAD,
+  name: 'notes',
+  phase: 'held',
+  clusterId: 'c',
+  base: null,
+  fingerprint: 'f',
+};
 const [WRONG, RIGHT] = [{ folder: '/etc/notes' }, { folder: '/srv/notes' }];
 
 const describe = (values: Values, file = ''): Description =>
@@ -117,7 +124,8 @@ test('a check that needs the adopted unit gets a warning', (t) => {
     warningsOf(null, { unit: 'app', check: 'systemctl is-active app.service' }),
     /only after its check/,
   );
-  t.is(warningsOf(null, { unit: 'app', check: 'systemctl is-active unbound' }), '');
+  for (const check of ['systemctl is-active unbound', '! pidof app || app-ping'])
+    t.is(warningsOf(null, { unit: 'app', check }), '');
 });
 
 test('a change that the owner’s drop-in overrides gets a warning', (t) => {
