@@ -1,12 +1,15 @@
 // Mistakes in an inventory, on three nodes with an installed web server. Most steps run only the role's tasks for
 // services, because a whole site.yml takes a minute longer.
 
-import { writeFileSync } from 'node:fs';
+import { execFileSync } from 'node:child_process';
+import { globSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import test, { type ExecutionContext } from 'ava';
 import { stringify } from 'yaml';
+import { PREVIOUS_RELEASE } from '#sim/release-list.ts';
 import { deployedCluster } from '../support/nodes/deployed-cluster.ts';
 import { type Played, problems } from '../support/nodes/deployment.ts';
+import { buildRelease } from '../support/nodes/release-package.ts';
 import { eventually, shared } from '../support/processes.ts';
 
 const INSTALL = `set -e; mkdir /srv/notes /etc/notes; echo precious >/srv/notes/index.html; echo blue >/etc/notes/colour
@@ -18,6 +21,7 @@ const APP = { name: 'app', command: 'sleep 1d', environment: { ID: 1234567890123
 const UNCHANGED = { pi1: 0, pi2: 0, pi3: 0 };
 
 const setUp = shared(test, async (scope) => {
+  const [released] = globSync(join(await buildRelease(PREVIOUS_RELEASE.commit), 'dist/*.deb'));
   const cluster = await deployedCluster(scope);
   await Promise.all(cluster.nodes.map((node) => cluster.bed.on(node, INSTALL)));
   const shortPlay = join(cluster.deployment.folder, 'services.yml');
@@ -28,7 +32,7 @@ const setUp = shared(test, async (scope) => {
     shortPlay,
     stringify([{ hosts: 'bramble', become: true, any_errors_fatal: true, gather_facts: false, tasks }]),
   );
-  return { ...cluster, shortPlay };
+  return { ...cluster, shortPlay, released };
 });
 
 function play(variables: object, playbook = setUp().shortPlay, ...flags: string[]): Promise<Played> {
@@ -81,7 +85,7 @@ step('an entry without first is refused before it stops the installed service', 
 step('an adoption that fails returns the installed service to its owner', async (t) => {
   ends(t, await declare({ ...NOTES, check: 'systemctl is-active notes' }), 'failed', /Stopped at pi2/);
   const states = await onAll(
-    'systemctl is-active notes; systemctl is-enabled notes; find /etc/systemd -name "*bramble*conf"',
+    'systemctl is-active notes; systemctl is-enabled notes; find /etc/systemd -path "*notes.service.d*"',
   );
   t.deepEqual(states, Array(3).fill('active\nenabled\n'));
 });
@@ -91,7 +95,7 @@ step('correct entries start, and the play ends with their rows', async (t) => {
     t,
     await declare(NOTES, APP),
     'passed',
-    /election {2}notes {2}ok {2}pi2.*\n.*election {2}app {2}ok/,
+    /election {2}app {2}ok.*\n.*election {2}notes {2}ok {2}pi2/,
   );
   t.notRegex(output, /Warning|1234567890/);
   for (const text of await settings()) t.regex(text, /^ID=1234567890123456789$/m);
@@ -113,7 +117,7 @@ step('after a command that fails at its start, all nodes have their old settings
   ends(t, await declare(NOTES, { ...APP, command: 'sleep 1day' }), 'failed', /does not keep running/);
   t.deepEqual(await settings(), before);
   await eventually(
-    async () => (await onAll('pgrep -fx "sleep 1d" || true')).join('') !== '',
+    async () => (await onAll('pgrep -fx "[/a-z]*sleep 1d" || true')).join('') !== '',
     'the old command runs',
   );
 });
@@ -167,3 +171,24 @@ step('the next play repairs a service that runs nowhere', async (t) => {
   ends(t, await declare({ ...NOTES, folder: '/srv/notes' }), 'passed', /election {2}notes {2}ok/);
   await isServed();
 });
+
+step(
+  `a rollback to ${PREVIOUS_RELEASE.version} keeps the service running, and its entry unchanged`,
+  async (t) => {
+    const { bed, nodes, deployment, released } = setUp();
+    for (const { address } of nodes)
+      execFileSync('scp', ['-q', ...bed.sshOptions, released!, `pi@${address}:previous.deb`]);
+    await onAll('cp ~pi/previous.deb /var/cache/bramble');
+    const [program] = await onAll('cksum /usr/bin/bramble');
+    await deployment.succeed('rollback.yml');
+    t.false((await onAll('cksum /usr/bin/bramble')).includes(program!));
+    await isServed();
+    const { changed } = ends(
+      t,
+      await declare({ ...NOTES, folder: '/srv/notes' }),
+      'passed',
+      /election {2}notes {2}ok/,
+    );
+    t.deepEqual(changed, UNCHANGED);
+  },
+);
