@@ -3,7 +3,7 @@
 import { spawnSync } from 'node:child_process';
 import { existsSync, globSync, readFileSync, statSync } from 'node:fs';
 import { release } from 'node:os';
-import { delimiter, join } from 'node:path';
+import { basename, delimiter, join } from 'node:path';
 import { ROOT } from './compile-cache.ts';
 import { digestOf } from './source-tree.ts';
 
@@ -27,7 +27,8 @@ export function conditionsDigest(): string {
   return digestOf({
     machine: [process.version, process.platform, process.arch, release(), process.getuid?.()],
     packages: PACKAGE_LISTS.filter(existsSync).map((path) => readFileSync(path, 'utf8')),
-    programs: programs.map((path) => [path, sizeAndTime(path)]),
+    // Only the first program of a name is ever started, so another shell's PATH is often equivalent.
+    programs: [...new Map(programs.toReversed().map((path) => [basename(path), sizeAndTime(path)]))].sort(),
     // A version manager changes this without changing a program on the PATH.
     python: spawnSync('python3', ['-VV'], { encoding: 'utf8' }).stdout,
     settings: Object.entries(process.env)

@@ -13,7 +13,7 @@ export const ENTRY_POINTS = [
   'core/testing/index.ts',
 ];
 
-const isPage = (path: string): boolean => posix.extname(path) === '.md';
+const isPage = (path: string): boolean => /\.md$/.test(path);
 const isTest = (path: string): boolean => path.startsWith('test/') && kindOf(path) !== undefined;
 export const isSource = (path: string): boolean => !isPage(path) && !isTest(path);
 
@@ -21,9 +21,10 @@ export const isSource = (path: string): boolean => !isPage(path) && !isTest(path
 export function commonInputs(tree: SourceTree, test: string): string[] {
   const source = tree.paths.filter(isSource);
   if (!test.startsWith('test/harness/')) return source;
-  return source.filter((path) => /^(?:sim\/|test\/runner\/|[^/]+$)/.test(path));
+  return source.filter((path) => /^(?:sim\/|core\/base\/|test\/runner\/|[^/]+$)/.test(path));
 }
 
+const PACKAGE_TESTS = /^test\/deploy\/(?:build-deb|lintian|npm|release)\./;
 const COMMENTS_AND_TYPES = /^\s*(?:\/\/|\/?\*).*|^import type [^;]*;/gm;
 const FILE_NAME = /[\w#$./{},*-]+\.[a-z]+\b(?=['"`\s])/g;
 
@@ -49,11 +50,15 @@ export function ownInputs(tree: SourceTree, test: string): string[] {
     if (!/^test\/.*\.ts$/.test(path) || !tree.has(path)) continue;
     const code = tree.read(path).replace(COMMENTS_AND_TYPES, '');
     const named = (code.match(FILE_NAME) ?? []).flatMap((name) => filesNamed(tree, path, name));
+    // A bare extension selects pages from a listing.
+    if (/['"`]\.md['"`]/.test(code)) named.push(...tree.paths.filter(isPage));
     if (/\bfixtures\b/.test(code))
       named.push(...tree.paths.filter((each) => each.startsWith('test/fixtures/') && !isPage(each)));
     for (const each of named) if (!ENTRY_POINTS.includes(each)) found.add(each);
   }
-  // The manual's own tools choose the pages for these tests.
-  if (test.startsWith('test/docs/')) for (const page of tree.paths.filter(isPage)) found.add(page);
+  // The manual's tools choose their pages themselves, and the build packs the changelog and some READMEs.
+  for (const page of tree.paths.filter(isPage))
+    if (test.startsWith('test/docs/') || (PACKAGE_TESTS.test(test) && !page.startsWith('docs/')))
+      found.add(page);
   return [...found].sort();
 }

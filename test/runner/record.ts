@@ -67,7 +67,9 @@ export class ResultRecord {
     const outcome = await execute();
     this.#checkout = new SourceTree(ROOT);
     const { path, lastChangeMs } = this.#entry(file, release);
-    const isWholePass = outcome.passed > 0 && outcome.failed + outcome.skipped === 0;
+    const isFocused =
+      this.#checkout.has(file) && /^\s*test(?:\.serial)?\.only\(/m.test(this.#checkout.read(file));
+    const isWholePass = !isFocused && outcome.passed > 0 && outcome.failed + outcome.skipped === 0;
     if (isWholePass && path === before.path && lastChangeMs === before.lastChangeMs) {
       const seconds = Math.round((performance.now() - startMs) / 1_000);
       const result: Result = { file, ...outcome, seconds, endedAtMs: Date.now() };

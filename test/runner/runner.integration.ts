@@ -119,7 +119,7 @@ test.serial(
 test.serial('runner: repeats a passed file on request, and with other settings or tools', async (t) => {
   const { run } = clone(t, { 'a/good.soak.ts': PASSING });
   const tools = temporaryFolder(t);
-  const environment = { PATH: `${tools}:${process.env.PATH}` };
+  const environment = { PATH: `${tools}:${process.env.PATH}:${process.env.PATH}` };
   t.is(await run(['-m', 'works']), 'good');
   t.is(await run(), 'good', 'a run of selected titles is not a whole pass');
   t.is(await run([], environment), '');
@@ -134,12 +134,13 @@ test.serial('runner: keeps neither a skip, nor a pass that a failure has followe
   const { run } = clone(t, {
     // The skip is what this test is about.
     'a/partial.soak.ts': `${PASSING} test.skip('other', () => {});`,
+    'a/focused.soak.ts': "test.only('works', (t) => t.pass()); test('other', (t) => t.fail());",
     'a/flaky.soak.ts': "test('works', (t) => t.falsy(process.env.FAILS));",
   });
   await run();
-  t.is(await run(), 'partial');
+  t.is(await run(), 'focused partial');
   await run(['--fresh'], { FAILS: '1' });
-  t.is(await run(), 'flaky partial');
+  t.is(await run(), 'flaky focused partial');
 });
 
 test.serial('runner: keeps no result if the source was touched during the test', async (t) => {

@@ -15,7 +15,7 @@ export const SMALL_TWINS: Readonly<Record<string, string>> = {
 /** The files that another of `files` covers. */
 export function smallTwins(files: readonly string[], read: (path: string) => string): string[] {
   return files.flatMap((file) => {
-    const imported = /^import '\.\/(.+)';$/m.exec(read(file))?.[1];
+    const imported = /^import '\.\/(.+)';$/m.exec(read(file).replace(/^\/\*.*?\*\//gms, ''))?.[1];
     return SMALL_TWINS[file] ?? (imported === undefined ? [] : file.replace(/[^/]+$/, imported));
   });
 }
