@@ -62,6 +62,16 @@ export const WAITING = [
   'test/server/idle.soak.ts',
 ];
 
+/** These wait too, but their idle nodes take about a fifth of a core, so they book half of one. */
+export const IDLE_NODES = [
+  'test/deploy/dns-filter.system-weekly.ts',
+  'test/deploy/folder-databases.system-soak.ts',
+  'test/deploy/folder-releases.system-soak.ts',
+  'test/deploy/recipes.system-soak.ts',
+  'test/deploy/unit-guard.system-soak.ts',
+  'test/deploy/unit-states.system-soak.ts',
+];
+
 /** The simulator has no real clock, so these use the time that the other tests leave, even beside one that runs alone. */
 const SIMULATED = /^test\/(?:sim\/.*|harness\/(?:grid|search))\.(?:sim|soak|weekly)\.ts$/;
 
@@ -107,6 +117,7 @@ export function jobOf({ name, kind, files }: Group, titles: readonly string[]): 
   };
   if (ALONE.includes(name)) return { ...job, weight: Number.POSITIVE_INFINITY };
   if (WAITING.includes(name)) return { ...job, weight: CAPACITY_PER_CORE / 4 };
+  if (IDLE_NODES.includes(name)) return { ...job, weight: CAPACITY_PER_CORE / 2 };
   if (SIMULATED.test(name)) return { ...job, weight: 0, lane: 'sim', isBackground: true };
   return RELEASED_SUITES.test(name) ? { ...job, after: /\.(?:test|integration)\.ts$/ } : job;
 }

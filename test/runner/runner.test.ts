@@ -4,7 +4,7 @@ import { setImmediate as nextTurn } from 'node:timers/promises';
 import test from 'ava';
 import { repositoryPaths } from '../tidy/source.ts';
 import { coverageTable } from './coverage-table.ts';
-import { ALONE, jobOf, LONGEST, WAITING } from './jobs.ts';
+import { ALONE, IDLE_NODES, jobOf, LONGEST, WAITING } from './jobs.ts';
 import { ALL_KINDS, kindOf, kindsNamed } from './kinds.ts';
 import { outcomeOf } from './outcome.ts';
 import { type Schedulable, schedule } from './schedule.ts';
@@ -32,7 +32,7 @@ test('repository: a file with a suffix in test/ is of a known kind, so that no t
 
 test('repository: each file that the runner lists exists', (t) => {
   const paths = repositoryPaths();
-  const listed = [...ALONE, ...LONGEST, ...WAITING, ...Object.entries(SMALL_TWINS).flat()];
+  const listed = [...ALONE, ...IDLE_NODES, ...LONGEST, ...WAITING, ...Object.entries(SMALL_TWINS).flat()];
   t.deepEqual(
     listed.filter((name) => name.endsWith('.ts') && !paths.includes(name)),
     [],
