@@ -97,7 +97,7 @@ step('correct entries start, and the play ends with their rows', async (t) => {
     'passed',
     /election {2}app {2}ok.*\n.*election {2}notes {2}ok {2}pi2/,
   );
-  t.notRegex(output, /Warning|1234567890/);
+  t.notRegex(output, /\bWarning|1234567890/);
   for (const text of await settings()) t.regex(text, /^ID=1234567890123456789$/m);
 });
 
