@@ -4,7 +4,7 @@ import { escapeControls } from '../../core/base/printable.ts';
 import type { ParkedJob } from '../../core/index.ts';
 import { CLIENT_COMMAND, CONNECTION_EXITS, withClient } from '../../host/connection/client.ts';
 import { CLIENT_NAME_FLAG } from '../../host/connection/holder-name.ts';
-import { confirm, printList } from '../../host/io/report.ts';
+import { confirm, notice, printList } from '../../host/io/report.ts';
 import { commandName } from '../../host/parsing/arguments.ts';
 import type { Command, Context, Flag } from '../../host/parsing/command.ts';
 import { CLIENT_FLAGS } from '../../host/parsing/flags.ts';
@@ -173,14 +173,15 @@ const WORK_LIST: Command = {
   summary: 'List the queues of all logs or of LOG, with their jobs',
   details: [
     'WAITING includes the failed jobs that wait for their retry. STATE is ok, a gap (trimmed, log-replaced or log-deleted), or a problem. too-many-delayed means that 1,000 jobs wait for their retry, so no new one starts. stalled means that a job is due and a worker has none, but nothing happened during the 3 s for which this command then watches.',
-    'With --json, each line is {"log","queue","lock","offset","waiting","delayed","running","suspects","parked","state","problem","workers"}. Each worker has its name and its jobs.',
+    'With --json, each line is {"log","queue","lock","offset","waiting","delayed","running","suspects","parked","state","problem","workers"}, plus "throttled" while the queue starts one job per second because its jobs fail. Each worker has its name and its jobs.',
   ],
   positionals: [{ name: 'LOG', optional: true }],
   examples: ['bramble work list frames'],
   async run(context) {
     const [logFilter] = context.positionals;
     return withClient(context, async (client) => {
-      await printList(context, await client.queues.list(logFilter, { detectStalls: true }), {
+      const queues = await client.queues.list(logFilter, { detectStalls: true });
+      await printList(context, queues, {
         header: ['LOG', 'QUEUE', 'WAITING', 'RUNNING', 'PARKED', 'WORKERS', 'STATE'],
         row: ({ log, name, waiting, running, parked, workers, state, problem }) =>
           [
@@ -195,6 +196,8 @@ const WORK_LIST: Command = {
         json: ({ log, name, ...rest }) => ({ log, queue: name, ...rest }),
         empty: logFilter === undefined ? 'No log has queues.' : `Log "${logFilter}" has no queues.`,
       });
+      for (const { log, name } of queues.filter(({ throttled }) => throttled))
+        notice(context, `Queue "${name}" of "${log}" starts one job per second because its jobs fail.`);
     });
   },
 };

@@ -40,6 +40,10 @@ export const Queue = z
       .describe(
         '`too-many-delayed` if no new job starts for that reason. `/v1/services` also reports `stalled`.',
       ),
+    throttled: z
+      .boolean()
+      .optional()
+      .describe('Present and true while it starts one job per second because its jobs fail.'),
     waiting: int64,
     delayed: int64.describe('The waiting jobs whose retry is not due yet.'),
     running: int64,

@@ -128,6 +128,7 @@ export interface QueueFacts {
   readonly parked: number;
   /** A gateway of release 0.12.0 omits these two. */
   readonly problem?: 'too-many-delayed' | 'stalled' | null | undefined;
+  readonly throttled?: boolean | undefined;
   readonly suspects?: number | undefined;
   readonly workers: readonly {
     /** It may end with `@` and the name of the worker's machine. */

@@ -259,7 +259,7 @@ function consumerRow(
 }
 
 function queueRow({ nodes }: Facts, queue: QueueFacts): ServiceRow {
-  const { log, name, state, waiting, running, parked, workers, problem, suspects } = queue;
+  const { log, name, state, waiting, running, parked, workers, problem, suspects, throttled } = queue;
   const placeOfWorker = (worker: string): string =>
     nodeOf({ client: worker.slice(worker.lastIndexOf('@') + 1) }, nodes)?.id ?? (worker || 'unknown');
   const jobs = workers.flatMap((worker) =>
@@ -280,6 +280,7 @@ function queueRow({ nodes }: Facts, queue: QueueFacts): ServiceRow {
     counts.map(([word, count]) => `${count.toLocaleString('en')} ${word}`).join(', '),
     `${workers.length} ${workers.length === 1 ? 'worker' : 'workers'}`,
     ...(jobs.length === 0 ? [] : [listed(jobs)]),
+    ...(throttled ? ['starts one job per second because its jobs fail'] : []),
     ...(suspects ? [`${suspects} must run alone after a crash`] : []),
   ];
   const on = [...new Set(workers.map((worker) => placeOfWorker(worker.name)))].sort();

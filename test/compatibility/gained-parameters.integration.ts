@@ -73,11 +73,23 @@ test('every released function still exists, and each that has gained a parameter
 
 test('a destructive method still refuses a bare value in place of its options', async (t) => {
   await inCluster(async ({ a: { locks, logs } }) => {
-    const value = 7 as never;
-    const refusal = { message: /the options are 7/ };
-    await t.throwsAsync(locks.forceRelease('a', value), refusal);
-    await t.throwsAsync(logs.delete('a', value), refusal);
-    await t.throwsAsync(logs.trim('a', 1, value), refusal);
+    const [token, key] = [7 as never, 'key' as never];
+    const refusal = { message: /the options are (7|key)/ };
+    await t.throwsAsync(locks.forceRelease('a', token), refusal);
+    await t.throwsAsync(logs.delete('a', key), refusal);
+    await t.throwsAsync(logs.trim('a', 1, key), refusal);
+  });
+});
+
+test('logs.trim and logs.delete accept an index that comes without its collection', async (t) => {
+  await inCluster(async ({ a }) => {
+    const { logs } = a;
+    for (const name of NAMES) await logs.create(name).then(() => a.append(name, 'record'));
+    const trimFirst: (before: number) => Promise<void> = logs.trim.bind(logs, 'a');
+    await Promise.all(Array.from([0, 1], trimFirst));
+    t.deepEqual((await a.read('a')).records, []);
+    await Promise.all(Array.from(NAMES, logs.delete.bind(logs)));
+    for (const name of NAMES) t.is(await reasonOf(a.read(name)), 'no-such-log');
   });
 });
 

@@ -204,7 +204,7 @@ export class AppendLogs {
   }
 
   async delete(log: string, given?: OnceOptions, collection?: unknown): Promise<void> {
-    const options = unlessIndex(given, collection);
+    const options = onceUnlessIndex(given, collection);
     const action = `Cannot delete log "${log}"`;
     checkLogName(log, action);
     CHECK_OPTIONS.once(options, action);
@@ -213,7 +213,7 @@ export class AppendLogs {
 
   /** Deletes the records below `before`. The other records keep their offsets. */
   async trim(log: string, before: number, given?: OnceOptions, collection?: unknown): Promise<void> {
-    const options = unlessIndex(given, collection);
+    const options = onceUnlessIndex(given, collection);
     const action = `Cannot trim log "${log}" below ${before}`;
     checkLogName(log, action);
     checkNonNegativeInteger(before, 'before', action);
@@ -253,4 +253,9 @@ function parseRetention(keep: KeepOptions, action: string): Retention {
     throw new UsageError(`${action}: ${label} is ${formatValue(limit)}, not a positive integer`, 'bad-keep');
   }
   return { ...(bytes === undefined ? {} : { bytes }), ...(ageMs === undefined ? {} : { ageMs }) };
+}
+
+/** `Array.from` and iterators pass an index without the collection. These options have no condition that it could mean. */
+function onceUnlessIndex(given: OnceOptions | undefined, collection: unknown): OnceOptions {
+  return typeof given === 'number' ? {} : unlessIndex(given, collection);
 }

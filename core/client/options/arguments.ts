@@ -119,7 +119,7 @@ export function checkOptions(options: object, example: string, action: string): 
 
 /**
  * The options of a method that had none in an earlier release. `map` and `forEach` pass an index or a key in their place,
- * and then the collection. Without the collection the value is a mistake, which a destructive method must still refuse.
+ * and then the collection. Without the collection the value may be a misplaced option, which must still be refused.
  */
 export function unlessIndex<T extends object>(options: T | undefined, collection: unknown): Partial<T> {
   return options === undefined || (typeof options !== 'object' && typeof collection === 'object')

@@ -184,3 +184,16 @@ test.serial('a restored queue runs the jobs that had not ended, and keeps its pa
   await restored.run([...'work f --name q --results f.out --no-follow -- sh -c'.split(' '), 'cat']);
   t.is((await restored.run(['read', 'f.out'])).stdout.toString(), 'done\nrunning\nbad\nwaiting\n');
 });
+
+test.serial('work list explains a throttled queue, whose state stays ok', async (t) => {
+  await createLog('throttled', ...Array(300).fill('job'));
+  const worker = work('throttled', 'exit 1', '--retry-delay', '50s');
+  const list = () => run('work list throttled');
+  await eventually(
+    async () => /starts one job per second because its jobs fail/.test((await list()).stderr),
+    'the queue is throttled',
+  );
+  t.regex((await list()).stdout, / ok\n$/);
+  worker.kill('SIGTERM');
+  await worker.ended;
+});

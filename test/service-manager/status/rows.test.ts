@@ -232,6 +232,11 @@ test('serviceRows: a queue shows its jobs and where they run, and warns of parke
     return rowsOf({ nodes, recipes: { ...NO_RECIPES, queues: [queue] } })[0];
   };
   const held = { waiting: 5, parked: 1, workers: [{ name: 'a.sh@pi1', jobs: [] }] };
+  const throttled = rowOf({ ...held, parked: 0, throttled: true });
+  t.deepEqual(
+    [throttled?.state, throttled?.details.at(-1)],
+    ['ok', 'starts one job per second because its jobs fail'],
+  );
   t.is(rowOf({ ...held, problem: 'stalled' })?.state, 'stalled');
   t.regex(rowOf({ ...held, problem: 'too-many-delayed' })?.remedy ?? '', /^no new job starts/);
   const workers = [

@@ -1,6 +1,11 @@
 /** Decides, for one view of a queue, which jobs are due, and which worker may take which. */
 
-import { FAILURES_BEFORE_THROTTLE, streakOf, THROTTLE_INTERVAL_MS } from './failure-streak.ts';
+import {
+  FAILURES_BEFORE_THROTTLE,
+  STREAK_EXPIRY_MS,
+  streakOf,
+  THROTTLE_INTERVAL_MS,
+} from './failure-streak.ts';
 import { type FailureStreak, isUnstarted, type OpenJob, type QueueView } from './layout.ts';
 import type { QueueMemory } from './memory.ts';
 import { RESERVATION_MS, reservationsOf } from './reservations.ts';
@@ -29,7 +34,6 @@ export class Admission {
 
   constructor(view: QueueView, memory: QueueMemory, nowMs: number, hasSingleAttempt: boolean) {
     this.view = view;
-    this.streak = streakOf(view, hasSingleAttempt);
     this.#memory = memory;
     this.#nowMs = nowMs;
     this.reservations = reservationsOf(view);
@@ -39,6 +43,8 @@ export class Admission {
     const timed = waiting.filter((job) => !job.isDelayed && !reserved.has(job));
     const isolated = view.jobs.filter((job) => job.isRunning && isSuspect(job));
     memory.observe(view, [...timed, ...isolated, ...slots.map(([first]) => first)], nowMs);
+    const isNewBatch = view.jobs.length === 0 && nowMs >= memory.startedAtMs + STREAK_EXPIRY_MS;
+    this.streak = streakOf(view, hasSingleAttempt || isNewBatch);
     this.due = timed.filter((job) => this.#hasPassed(this.#dueAtMs(job)));
     this.#delayedCount = waiting.length - reserved.size - this.due.length;
   }

@@ -4,7 +4,8 @@ import { parseCursor } from '../consumer-position.ts';
 import { DELAYED_JOBS_MAX } from './admission.ts';
 import { readBacklog } from './backlog.ts';
 import { QueueChanges } from './changes.ts';
-import { type Queue, type QueueView, readView } from './layout.ts';
+import { FAILURES_BEFORE_THROTTLE, streakOf } from './failure-streak.ts';
+import { isUnstarted, type OpenJob, type Queue, type QueueView, readView } from './layout.ts';
 import { countParked } from './parked-log.ts';
 import { isSuspect } from './suspects.ts';
 import { PREFERENCE_MS } from './worker-health.ts';
@@ -39,6 +40,8 @@ export interface QueueInfo {
    * none, but nothing happens.
    */
   readonly problem: 'too-many-delayed' | 'stalled' | null;
+  /** Present while the queue starts only one new job per second, because its jobs fail. */
+  readonly throttled?: true;
   /** Its workers, in the order in which they acquired the lock. */
   readonly workers: readonly QueueWorker[];
 }
@@ -62,6 +65,8 @@ export async function describe(queue: Queue, view: QueueView): Promise<QueueInfo
     running.flatMap(({ offset, value }) =>
       value.token === token ? [{ offset, attempt: value.attempts }] : [],
     );
+  const hasUnstarted = low < high || view.pendingRetries > 0 || view.jobs.some(isUnstarted);
+  const startsJobs = hasUnstarted && state === 'ok' && view.workers.size > 0 && delayed < DELAYED_JOBS_MAX;
   return {
     log: queue.log,
     name: queue.name,
@@ -77,10 +82,21 @@ export async function describe(queue: Queue, view: QueueView): Promise<QueueInfo
     parked: await countParked(queue, view),
     state,
     problem: delayed >= DELAYED_JOBS_MAX ? 'too-many-delayed' : null,
+    ...(startsJobs && streakOf(view).failures >= FAILURES_BEFORE_THROTTLE && { throttled: true }),
     workers: [...view.workers]
       .sort(([a], [b]) => a - b)
       .map(([token, name]) => ({ token, name, jobs: jobsOf(token) })),
   };
+}
+
+/** Whether a due job is left to workers that have not tried it, all of which are running other jobs. */
+function awaitsBusyWorker(
+  { isRunning, isDelayed, value }: OpenJob,
+  workers: readonly QueueWorker[],
+): boolean {
+  if (isRunning || isDelayed || value.delayMs || !value.failedOnHealthy) return false;
+  const untried = workers.filter(({ token }) => !value.failedOn.includes(token));
+  return untried.length > 0 && untried.every(({ jobs }) => jobs.length > 0);
 }
 
 /** One view cannot show a stall, so this watches a queue that has a due job and a free worker until a key changes. */
@@ -89,7 +105,7 @@ export async function isStalled(queue: Queue, view: QueueView, info: QueueInfo):
   if (
     state !== 'ok' ||
     problem !== null ||
-    waiting <= delayed ||
+    waiting <= delayed + view.jobs.filter((job) => awaitsBusyWorker(job, workers)).length ||
     workers.every(({ jobs }) => jobs.length > 0)
   )
     return false;

@@ -63,8 +63,9 @@ export interface QueuePosition extends Position {
 /** The first attempts that have failed since the queue's last success. */
 export interface FailureStreak {
   readonly failures: number;
-  /** The `completedCount` and the revision of the view in which they were counted. */
+  /** The `completedCount`, the requested retries and the revision of the view in which they were counted. */
   readonly completed: number;
+  readonly requested: number;
   readonly revision: number;
 }
 
@@ -93,6 +94,8 @@ export interface JobValue {
   readonly worker: string;
   /** The fencing tokens of the last workers on which it has failed. */
   readonly failedOn: readonly number[];
+  /** Whether one of them seemed healthy. The job's wait for a busy worker is then no stall. */
+  readonly failedOnHealthy?: true | undefined;
   /** The fencing token of the worker whose `slot` intends to start this job soon. */
   readonly reservedFor?: number;
   /** How many consecutive attempts have lost their worker. */

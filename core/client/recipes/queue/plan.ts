@@ -331,6 +331,7 @@ export class ClaimPlan<C extends Claimant> {
       slot,
       worker: this.#view.workers.get(token) ?? '',
       failedOn: job?.value.failedOn ?? [],
+      failedOnHealthy: job?.value.failedOnHealthy,
       losses: job?.value.losses,
       wasSuspect: job?.value.wasSuspect,
       excused: job?.value.excused,

@@ -393,6 +393,7 @@ export class QueueSteps {
     const value = {
       ...job,
       failedOn: failedOn.slice(-FAILED_WORKERS_KEPT),
+      ...(!this.#memory.worker(claim.token).health.isFailing && { failedOnHealthy: true as const }),
       ...(attempt === 1 && { firstDelayMs }),
     };
     if (firstDelayMs === 0) return this.#end(claim, value);

@@ -76,15 +76,53 @@ for (const [workers, concurrency, jobMs] of [
 test('a throttled queue is drained only at its end, and so are the retries of its parked jobs', async (t) => {
   await inCluster(async ({ a, b, pause }) => {
     await createLogs(a, numbers(30));
-    for (const expected of [25, 5]) {
+    for (const _ of ['batch', 'retries']) {
       const workers = [a, b].map((client) => drain(client, failing, { retryDelayMs: 10, concurrency: 2 }));
       await pause(5_000);
-      t.true(Math.abs((await parked(a)).length - expected) <= 3);
+      t.true(Math.abs((await parked(a)).length - 25) <= 3);
       await Promise.race(workers);
       t.is(await counts(a), '0 0 30 ok');
       await Promise.all(workers);
       await a.queues.retry('jobs', 'render', 'all');
     }
+  });
+});
+
+for (const cause of ['a retry', 'a new worker', 'a pause'] as const) {
+  test(`the throttle of a failed batch ends with ${cause}`, async (t) => {
+    await inCluster(async ({ a, b, pause }) => {
+      await createLogs(a, numbers(32));
+      await drain(a, failing, { concurrency: 32 });
+      if (cause === 'a pause') await pause(20_000);
+      await (cause === 'a retry' ? a.queues.retry('jobs', 'render', 'all') : submit(a, numbers(32)));
+      startWorker(cause === 'a new worker' ? b : a, forever, { concurrency: 32 });
+      await pause(2_000);
+      t.like(await a.queues.list(), [{ running: 32, throttled: undefined }]);
+    });
+  });
+}
+
+test('jobs that trickle in during an outage are throttled, which is listed while some wait', async (t) => {
+  await inCluster(async ({ a, pause }) => {
+    await createLogs(a, []);
+    startWorker(a, failing, { retryDelayMs: 10 });
+    for (const _ of numbers(5)) await submit(a, numbers(4)).then(() => pause(5_000));
+    t.like(await a.queues.list(), [{ parked: 20, throttled: undefined }]);
+    await submit(a, numbers(15)).then(() => pause(2_800));
+    t.like(await a.queues.list(), [{ parked: 23, state: 'ok', problem: null, throttled: true }]);
+  });
+});
+
+test('a success of a job that began before an outage lets 20 more jobs fail', async (t) => {
+  await inCluster(async ({ a, pause }) => {
+    await createLogs(a, numbers(100));
+    const failed = new Set<number>();
+    startWorker(a, (...job) => (job[0].offset === 0 ? pause(3_000) : failing(...job)), {
+      concurrency: 2,
+      onFailure: ({ offset }) => failed.add(offset),
+    });
+    await pause(6_000);
+    t.true(failed.size >= 40 && failed.size <= 48, `${failed.size} jobs have failed`);
   });
 });
 

@@ -67,6 +67,20 @@ test('a worker that fails every job parks none while the good worker is busy, an
   });
 });
 
+test('a job that a healthy worker leaves to a busy one is no stall, unless an idle worker has not tried it', async (t) => {
+  await inCluster(async ({ a, b, pause }) => {
+    await createLogs(a, ['endless']);
+    startWorker(a, forever);
+    await pause(500);
+    await submit(a, ['good', 'bad']);
+    startWorker(b, (...job) => (job[0].text === 'bad' ? failing : copy)(...job));
+    await pause(15_000);
+    t.like(await a.queues.list('jobs', { detectStalls: true }), [{ waiting: 1, delayed: 0, problem: null }]);
+    await joinSteps(a);
+    t.like(await a.queues.list('jobs', { detectStalls: true }), [{ problem: 'stalled' }]);
+  });
+});
+
 test('a queue is stalled only while a job is due and a worker without one takes none', async (t) => {
   await inCluster(async ({ a, pause }) => {
     const problem = async () => (await a.queues.list('jobs', { detectStalls: true }))[0]?.problem;
