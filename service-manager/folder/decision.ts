@@ -42,7 +42,7 @@ export interface Held extends SaveId {
   readonly fingerprint: string | null;
   /** The files have changes that no save has, beyond what a crash may lose. */
   readonly isAhead?: true | undefined;
-  /** The owner has since declared the files the first, although the cluster had a save. */
+  /** The owner has since declared the files the first or chosen their folder, although the cluster had a save. */
   readonly wasDeclared?: true | undefined;
 }
 

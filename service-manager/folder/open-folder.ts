@@ -23,7 +23,7 @@ export function openFolder(context: Context, { path, patterns }: Place, owners?:
     folder = new LocalFolder(path, patterns, owners);
   } catch (error) {
     const reasons: Readonly<Record<string, string>> = {
-      ENOENT: 'it does not exist; create it, or mount its disk',
+      ENOENT: 'it does not exist; check its spelling, and then create it or mount its disk',
       EACCES: 'this user may not read and change it',
       EROFS: 'it is read-only',
     };

@@ -38,6 +38,7 @@ import {
   settingsFile,
   unitsWithSettings,
 } from './installed.ts';
+import { keepLosingFiles } from './losing-files.ts';
 import { type Plan, planChange } from './plan.ts';
 import { readFacts } from './plan-facts.ts';
 import { afterEntry, describeResult, type Target } from './rules.ts';
@@ -110,10 +111,12 @@ async function applyEntry(
     // Before a real run, the play has disabled them.
     leaving: isDryRun ? leavingUnits(declaration) : [],
   });
-  const plan = planChange(isSetUp(unit) ? installed.present : null, describeResult(installed, target), {
+  const present = isSetUp(unit) ? installed.present : null;
+  const plan = planChange(present, describeResult(installed, target), {
     ...(await readFacts(unit, 'inventory', target)),
     isFirst,
     folder,
+    runsWithoutFolder: newFolder !== null && inspection?.isRunning === true,
     findings: [...(inspection?.findings ?? []), ...findings],
     hasOtherChange: needsRestart,
   });
@@ -133,6 +136,7 @@ async function applyEntry(
     );
     inspection = await inspect();
   }
+  await keepLosingFiles(context, present, wanted, folder);
   const { template, name } = unit;
   if (inspection !== null && template !== 'work') await setDropIn({ template, name }, inspection.grants);
   if (clearsPolicy) await adoptContainer(context, wanted);
@@ -196,7 +200,7 @@ async function inspectEntry(
   const missing = findMissingFolder(wanted);
   if (missing !== null && owner === '')
     throw new Error(
-      `${missing} does not exist. Mount its disk, or give the entry an owner, for whom it is then created`,
+      `${missing} does not exist. Check its spelling. If that is right, mount its disk, or give the entry an owner, for whom it is then created`,
     );
   return inspectService(own, instance, missing === null ? options : { ...options, folder: null });
 }

@@ -19,6 +19,7 @@ import { dropInText, type Instance, setDropIn } from './drop-in.ts';
 import { INVENTORY_LISTS } from './entry.ts';
 import { inspectService, type UnitOptions } from './inspection.ts';
 import { hasUnsavedFiles, isFromInventory, isSetUp, settingsFile } from './installed.ts';
+import { keepLosingFiles } from './losing-files.ts';
 import { type Plan, planChange } from './plan.ts';
 import { readFacts, readFolderFacts, readProperty, withFirstMark } from './plan-facts.ts';
 import { describeResult, type Installed, type Target } from './rules.ts';
@@ -96,7 +97,8 @@ export async function changeUnit(context: Context, change: Change): Promise<numb
   const folder = wanted.folder && (await readFolderFacts(lock, wanted.folder));
   const hasNewFile = target.file !== installed.file || !thisNode.has(settingsFile(instance));
   const hasNewDropIn = !target.keepsDropIn && dropInText(instance, grants) !== installed.dropIn;
-  const plan = planChange(isSetUp(instance) ? installed.present : null, wanted, {
+  const present = isSetUp(instance) ? installed.present : null;
+  const plan = planChange(present, wanted, {
     ...(await readFacts(instance, origin, target)),
     named,
     isFirst,
@@ -107,6 +109,7 @@ export async function changeUnit(context: Context, change: Change): Promise<numb
   if (!(await announce(context, plan))) return EXIT.fine;
 
   await change.installTools?.();
+  await keepLosingFiles(context, present, wanted, folder);
   if (firstPlace !== null) await declareFirst(context, lock, firstPlace, mayBeEmpty);
   if (hasNewFile) thisNode.setUnitSettings(settingsFile(instance), target.file);
   if (!target.keepsDropIn) await setDropIn(instance, grants);

@@ -38,10 +38,15 @@ export async function forecastEntryFolder(
   const folder = await readFolderFacts(lock, wanted.folder, { former, timeoutMs: TIMEOUT_MS });
   // systemd creates a state directory only when the unit starts.
   if (isFirst && !isCreated && !existsSync(path))
-    return { folder, findings: [`${path} does not exist. Run site.yml again once it does.`] };
+    return {
+      folder,
+      findings: [`${path} does not exist. Check its spelling, and run site.yml again once it exists.`],
+    };
   if (!isFirst || !folder?.isSaveKnown || (folder.situation.first ?? folder.situation.head) !== null)
     return { folder, findings: [] };
   if (folder.situation.marker === null) return { folder: withFirstMark(folder), findings: [] };
+  // The plan warns that the folder follows another service, whose files must not be declared this one's.
+  if (folder.situation.marker.name !== former) return { folder, findings: [] };
   const finding = `the cluster has no save of ${wanted.name}, but ${path} has been in use, so "first" is ignored. On the node with the newest files, run: sudo bramble folder init ${shellWord(lock)} ${shellWord(path)}`;
   return { folder, findings: [finding] };
 }

@@ -54,6 +54,8 @@ export interface Inspection {
   readonly unit: string | null;
   /** Whether an empty folder may be the first, because a running service may write its first file only when it stops. */
   readonly mayBeEmpty: boolean;
+  /** Whether the adopted unit or the container runs on this node. */
+  readonly isRunning: boolean;
 }
 
 export async function inspectService(
@@ -73,6 +75,7 @@ export async function inspectService(
       findings: [...findings, ...describeDependents(adopted)],
       unit,
       mayBeEmpty: adopted.isRunning,
+      isRunning: adopted.isRunning,
     };
   }
   const name = readContainer(context);
@@ -85,6 +88,7 @@ export async function inspectService(
     findings: [...(container?.warnings ?? []), ...ofFolder.findings],
     unit: null,
     mayBeEmpty: false,
+    isRunning: container?.isRunning ?? false,
   };
 }
 

@@ -34,6 +34,8 @@ export interface Facts {
   readonly override: { readonly path: string; readonly description: Description } | null;
   readonly preference: { readonly node: PreferredNode; readonly members: AgentView['nodes'] } | null;
   readonly folder: Forecast | null;
+  /** Whether the folder has yet to be created, although the adopted unit or the container runs on this node. */
+  readonly runsWithoutFolder: boolean;
   /** The warnings from the inspection of the unit, the container and the folder. */
   readonly findings: readonly string[];
 }
@@ -61,6 +63,7 @@ export async function readFacts(id: UnitId, origin: Facts['origin'], target?: Ta
       ? { node: preferredNode(prefer.trim(), clientName, 0), members: await readMembers() }
       : null,
     folder: null,
+    runsWithoutFolder: false,
     findings: [],
   };
 }

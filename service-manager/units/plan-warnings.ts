@@ -9,7 +9,7 @@ import { parseEnvironmentFile, splitCommandLine } from '../../host/installation/
 import { shellWord } from '../../host/parsing/paths.ts';
 import { decide } from '../folder/decision.ts';
 import { STATE_FOLDER } from '../folder/exclusions.ts';
-import { predictCopy } from '../folder/forecast.ts';
+import { predictLastingCopy } from '../folder/lasting-copy.ts';
 import { type PreferredNode, shortName } from '../life-cycle/preference.ts';
 import { aliasOf } from '../status/names.ts';
 import { type Description, formatFlags, unitName, valuesOf } from './description.ts';
@@ -40,6 +40,8 @@ export function warnOfChange(change: Change): string[] {
   );
   return [
     ...droppedSettings(change),
+    ...replacedJob(change),
+    ...doubtfulFolder(change),
     ...endangeredFiles(change),
     ...overriddenSettings(change),
     ...unreachedVariables(wanted),
@@ -93,13 +95,35 @@ function restoringFlags(before: Values, after: Values, dropped: readonly Setting
   ];
 }
 
+/** A job that gives way to one of another kind is a dropped setting. */
+function replacedJob({ present, wanted }: Change): string[] {
+  return (['unit', 'container'] as const).flatMap((job) => {
+    const [from, to] = [present?.[job], wanted[job]].map((name) => aliasOf(name) ?? name);
+    if (!from || !to || from === to) return [];
+    return [`${unitName(wanted)} gets the ${job} ${to} instead, so ${from} no longer runs on this node.`];
+  });
+}
+
+/** bramble cannot tell where a service writes, and saves a mistyped folder without an error. */
+function doubtfulFolder({ present, wanted, facts }: Change): string[] {
+  const [from, to] = [present?.folder?.path, wanted.folder?.path];
+  if (to === undefined) return [];
+  const job = wanted.unit ?? wanted.container ?? `the command of ${wanted.name}`;
+  const advice = `Check the spelling: ${job} itself must keep its data in ${to}, and bramble does not configure that.`;
+  if (from !== undefined && from !== to) return [`${from} is no longer saved. ${advice}`];
+  // A new standby gets its files from the save.
+  return facts.runsWithoutFolder && (facts.isFirst || !facts.folder?.situation.head)
+    ? [`${to} is created empty, although ${job} already runs. ${advice}`]
+    : [];
+}
+
 /** Null unless the folder has files that lose to the save. */
 export function describeLosingFiles({ present, wanted: { name, folder }, facts }: Change): string | null {
   if (folder === null || facts.folder === null) return null;
   const { isSaveKnown, situation } = facts.folder;
   // After a rename, a former holder's files are merely outdated.
   if (situation.isEmpty || (present === null && situation.marker !== null)) return null;
-  const copy = predictCopy(facts.folder);
+  const copy = predictLastingCopy(facts.folder);
   if (copy === null)
     return isSaveKnown
       ? null

@@ -14,7 +14,8 @@ import {
 } from '../systemd/guard.ts';
 import { readUnitState, UnitError, unitList } from '../systemd/unit-state.ts';
 import { lockOfUnit, type UnitId } from './description.ts';
-import { enabledUnits, readDescription } from './installed.ts';
+import { INVENTORY_LISTS } from './entry.ts';
+import { enabledUnits, isFromInventory, readDescription } from './installed.ts';
 
 export const verifyUnit = (name: string): Promise<AdoptedUnit> =>
   AdoptedUnit.open(name).catch((error: unknown) => refuseUnit(name, error));
@@ -33,9 +34,19 @@ async function isInUse({ id, lock }: Guard): Promise<boolean> {
 export async function requireUnadopted(instance: UnitId, name: string | null): Promise<void> {
   if (name === null) return;
   const { id } = await verifyUnit(name);
-  for (const lock of enabledUnits().map(lockOfUnit))
-    if (lock !== lockOfUnit(instance) && (await isInUse({ id, lock })))
-      refuseUnit(name, new UnitError(`it already runs under "${lock}". First run: ${disableCommand(lock)}`));
+  for (const owner of enabledUnits()) {
+    const lock = lockOfUnit(owner);
+    if (lock === lockOfUnit(instance) || !(await isInUse({ id, lock }))) continue;
+    const remedy = isFromInventory(owner)
+      ? `remove ${owner.name} from ${INVENTORY_LISTS[owner.template]}`
+      : `run: ${disableCommand(lock)}`;
+    refuseUnit(
+      name,
+      new UnitError(
+        `it already runs under "${lock}". If you mean to stop and replace that service, first ${remedy}`,
+      ),
+    );
+  }
 }
 
 /** Empty once the unit is adopted, so that the owner is warned only before that. */

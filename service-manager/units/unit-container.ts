@@ -23,14 +23,18 @@ export async function verifyContainer(
   unit: UnitId,
   name: string,
   { folder, adopts = context.settings.switch('adopt') }: { folder: Place | null; adopts?: boolean },
-): Promise<{ stopTimeoutMs: number; warnings: string[] }> {
+): Promise<{ stopTimeoutMs: number; isRunning: boolean; warnings: string[] }> {
   const container = new Container(name, readDescription(unit).environment.DOCKER_HOST);
   try {
     const state = await container.verify();
     container.requireSuitable(adopts ? { ...state, restartPolicy: null } : state);
     const review = folder && (await reviewMounts(container, state.mounts, folder.path));
     const warning = review?.problem ?? review?.leftBehind;
-    return { stopTimeoutMs: state.stopTimeoutMs, warnings: warning ? [warning] : [] };
+    return {
+      stopTimeoutMs: state.stopTimeoutMs,
+      isRunning: state.pid !== null,
+      warnings: warning ? [warning] : [],
+    };
   } catch (error) {
     return container.refuse(error);
   }

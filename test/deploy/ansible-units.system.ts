@@ -33,7 +33,7 @@ function schedule(...nodes: (Record<string, unknown> | null)[]) {
       is_served: true,
       is_holder: false,
       runs_unadopted: false,
-      is_renamed: false,
+      former_name: null,
       gains_folder: false,
     };
     const candidates =
@@ -81,7 +81,7 @@ test('schedule: after an undone adoption, the node that has continued with the s
 
 test('schedule: a new board does not become the first before the saves have followed a new name', (t) => {
   t.is(
-    schedule({ files: 'first', first: 'pi1' }, { files: 'own', first: 'pi1', is_renamed: true }).order,
+    schedule({ files: 'first', first: 'pi1' }, { files: 'own', first: 'pi1', former_name: 'old' }).order,
     'pi2 pi1',
   );
 });
@@ -94,6 +94,7 @@ test('schedule: refuses to stop a running service that no node could start', (t)
     schedule({ files: 'other-lock' }, { obstacle: 'No interface.' }).problems,
     /another service.*No interface/,
   );
+  t.regex(schedule({ former_name: 'old', obstacle: 'No interface.' }).problems, /stop old, .* it as app\./);
   t.regex(schedule(null, { is_due: false, impediment: 'unhealthy' }).problems, /pi2: The node is unhealthy/);
 });
 
@@ -129,6 +130,63 @@ const HOLDER = facts('holding', ['pi1', 'pi2']);
 const STANDBY = facts('standby', ['pi2', 'pi1']);
 const UNHEALTHY = facts('unhealthy', ['pi2']);
 const EARLY = { later: ['pi2'], undo_on: ['pi3', 'pi1'] };
+
+test('plan: names what a removal or a rename stops, and what two services share', (t) => {
+  const app = { name: 'app', unit: 'mqtt', folder: '/srv/a' };
+  const [renamed, container] = [
+    { ...app, name: 'new' },
+    { unit: null, container: 'mqtt' },
+  ];
+  const running = {
+    ...HOLDER,
+    template: 'failover',
+    name: 'app',
+    job: 'mqtt',
+    folder: '/srv/a',
+    needs: ['--unit'],
+    isDeclared: true,
+    isEnabled: true,
+    isOutdated: false,
+    hasNewSettings: false,
+  };
+  const stops = /^Warning: pi1: new replaces app .* mqtt no longer runs on this node\.$/;
+  const cases: [object, object[], RegExp][] = [
+    [{}, [app, { name: 'new', container: 'mqtt', folder: '/srv/b' }], /^$/],
+    [{}, [], /^Warning: .* stops on all of them/],
+    [{ row: null }, [], /^Warning: .* stops on all of them/],
+    [{}, [{ name: 'new', unit: 'other' }], /^Warning: .* stops on all of them/],
+    [{}, [{ ...renamed, unit: 'mqtt.service', folder: '/srv/a/' }], /^$/],
+    [{}, [{ ...renamed, unit: 'other' }], stops],
+    [{}, [{ ...renamed, ...container }], stops],
+    [{}, [{ ...renamed, unit: null, command: 'mqtt' }], stops],
+    [{ needs: ['--container'] }, [{ ...renamed, ...container, container: 'other' }], stops],
+    [{ needs: ['command'], job: 'app password' }, [renamed], /^$/],
+    [{}, [{ ...renamed, folder: '/srv/b' }], /^Warning: .*\/srv\/a is no longer saved.*data in \/srv\/b/],
+    [{}, [{ ...renamed, folder: null }], /^Warning: .*\/srv\/a is no longer saved\.$/],
+    [
+      {},
+      [app, renamed],
+      /^pi1: app of bramble_services and new of .* the unit mqtt and the folder \/srv\/a,/,
+    ],
+    [{ isDeclared: false }, [renamed], /^pi1: new of .* app, which is enabled without an entry/],
+    [{ isDeclared: false, isEnabled: false }, [renamed], /^$/],
+    [{}, [app, { ...renamed, unit: 'other' }], /^Warning: .* both have the folder \/srv\/a,/],
+    [
+      {},
+      [
+        { ...app, ...container },
+        { name: 'new', ...container },
+      ],
+      /^Warning: .* both have the container mqtt,/,
+    ],
+  ];
+  const plans = evaluate<{ problems: string[]; warnings: string[] }>(
+    'scripted_node.run_plan(*args)',
+    cases.map(([unit, entries]) => [[{ ...running, ...unit }], entries]),
+  );
+  for (const [at, { problems, warnings }] of plans.entries())
+    t.regex([...problems, ...warnings].join('\n'), cases[at]![2], JSON.stringify(cases[at]));
+});
 
 /** The scene for scripted_node.py, the steps of pi1, and the other nodes that must undo their turns. */
 const TURNS: Readonly<Record<string, [{ turn?: object; [step: string]: unknown }, string, string[]?]>> = {
@@ -356,4 +414,15 @@ test('node: reads the units without the program if that is broken', (t) => {
     'files',
     [],
   ]);
+});
+
+test('the script for a node has each module, after those that it imports', (t) => {
+  const script = readFileSync(join(MODULES, '../../templates/units.py.j2'), 'utf8');
+  const sent: string[] = /for name in \[(.*)\]/.exec(script)![1]!.match(/\w+/g)!;
+  t.deepEqual(sent.map((name) => `${name}.py`).sort(), globSync('*.py', { cwd: MODULES }).sort());
+  for (const [at, name] of sent.entries())
+    t.notRegex(
+      readFileSync(join(MODULES, `${name}.py`), 'utf8'),
+      new RegExp(`^(from|import) (${sent.slice(at).join('|')})\\b`, 'm'),
+    );
 });

@@ -1,14 +1,31 @@
-"""Runs a turn of the role bramble on the node pi1 of a scripted cluster, whose clock advances only by sleeping."""
+"""Runs a survey or a turn of the role bramble on the node pi1 of a scripted cluster, whose clock advances only by sleeping."""
 
 from __future__ import annotations
 
 import time
 from typing import Any
 
+import inventory
 import node
+import play
 import released
+import schedule
 import snapshot
 import turn
+
+
+def run_plan(units: list[Any], entries: list[Any]) -> dict[str, Any]:
+    """Plans these entries of bramble_services. The program reports only which of them are new."""
+
+    def plan_entry(entry: inventory.Entry) -> dict[str, Any]:
+        is_new = all(unit["id"] != entry.id for unit in units)
+        return {"unit": entry.id, "needsRestart": is_new, "files": None, "obstacle": None, "lines": [], "warnings": []}
+
+    node.read_units = lambda: units
+    node.plan = lambda _, declared: {entry.id: plan_entry(entry) for entry in declared}
+    snapshot.find_unadopted = lambda *_: None
+    declaration = {"host": "pi1", "vip": [], "failover": entries, "work": [], "variables": []}
+    return schedule.schedule({"surveys": [play.survey({"node": "pi1", "is_check": False, "declaration": declaration})["survey"]]})
 
 
 def run_turn(scene: dict[str, Any]) -> dict[str, Any]:

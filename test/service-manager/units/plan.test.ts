@@ -1,10 +1,16 @@
 // The plan of a change: its warnings, and whose files win. series.system.ts compares plans with their outcomes.
 
+import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
 import test from 'ava';
 import { VIP_ENABLE } from '#cli/commands/vip.ts';
 import { parseArguments } from '#host/parsing/arguments.ts';
 import type { Held, Setting, Situation } from '#service-manager/folder/decision.ts';
-import type { Forecast } from '#service-manager/folder/forecast.ts';
+import { type Forecast, predictCopy, readForecast } from '#service-manager/folder/forecast.ts';
+import { makeCopyLast } from '#service-manager/folder/lasting-copy.ts';
+import { fingerprintOf, LocalFolder } from '#service-manager/folder/local-folder.ts';
+import { makeStateFolder, writeMarker } from '#service-manager/folder/markers.ts';
 import { type Description, parseDescription, withValues } from '#service-manager/units/description.ts';
 import { type Plan, planChange } from '#service-manager/units/plan.ts';
 import type { Facts } from '#service-manager/units/plan-facts.ts';
@@ -25,6 +31,7 @@ const FACTS: Facts = {
   override: null,
   preference: null,
   folder: null,
+  runsWithoutFolder: false,
   findings: [],
 };
 const HEAD = { token: 5, number: 2, firstToken: 1 };
@@ -58,10 +65,10 @@ const forecast = (situation: Partial<Situation> = {}): Forecast => ({
   copies: [{ name: 'original-3', path: '', kind: 'original', number: 3, madeAt: 0 }],
 });
 
-test('a changed folder gets a warning unless its files win or it has none', (t) => {
+test('a changed folder gets a warning, and a second unless its files win or it has none', (t) => {
   for (const [situation, files, warning] of [
     [{}, 'save', /sudo bramble folder restore notes \/srv\/notes\/\.bramble\/original-4$/],
-    [{ marker: { ...HELD, token: 4 } }, 'save', /previous-1$/],
+    [{ marker: { ...HELD, token: 4 } }, 'save', /original-4$/],
     [{ isEmpty: true }, 'save', /^$/],
     [{ marker: HELD }, 'own', /^$/],
     [{ marker: { ...HELD, name: 'wiki' } }, 'other-lock', /follows "wiki"/],
@@ -70,13 +77,50 @@ test('a changed folder gets a warning unless its files win or it has none', (t) 
   ] as const) {
     const result = plan(WRONG, RIGHT, { folder: forecast(situation) });
     t.is(result.files, files);
-    t.regex(result.warnings.join(), warning);
+    const [ofPath = '', ...others] = result.warnings;
+    t.regex(ofPath, /^\/etc\/notes is no longer saved.* itself must keep its data in \/srv\/notes/);
+    t.regex(others.join(), warning);
   }
   for (const marker of [null, HELD])
     t.regex(
       warningsOf(WRONG, RIGHT, { folder: { ...forecast({ marker, head: null }), isSaveKnown: false } }),
       /did not respond/,
     );
+});
+
+test('the copy has the name in the warning, whether or not the service still writes to the folder', async (t) => {
+  const place = { path: mkdtempSync(join(tmpdir(), 'bramble-plan-')), patterns: [] };
+  t.teardown(() => rmSync(place.path, { recursive: true }));
+  const folder = new LocalFolder(place.path, []);
+  const read = () => readForecast('notes', place, { clusterId: 'c', head: HEAD });
+  writeFileSync(join(place.path, 'list'), 'milk');
+  await makeStateFolder(folder);
+  await writeMarker(folder, { ...HELD, token: 4, fingerprint: fingerprintOf(await folder.list()) });
+  const planned = await read();
+  t.is(predictCopy(planned), 'previous-1');
+  t.regex(warningsOf(WRONG, { folder: place.path }, { folder: planned }), /original-1$/);
+  await makeCopyLast(place, planned);
+  t.is(predictCopy(await read()), 'original-1');
+  writeFileSync(join(place.path, 'list'), 'milk and eggs');
+  t.is(predictCopy(await read()), 'original-1');
+});
+
+test('a missing folder of a running service gets a warning, except on a new standby', (t) => {
+  const warnings = (facts: Partial<Facts>): string =>
+    warningsOf(null, { unit: 'app', ...RIGHT }, { origin: 'inventory', runsWithoutFolder: true, ...facts });
+  const folder = forecast({ isEmpty: true, head: null });
+  for (const isFirst of [true, false])
+    t.regex(warnings({ folder, isFirst }), /created empty, although app already runs\. Check the spelling/);
+  t.is(warnings({ folder, isFirst: true, runsWithoutFolder: false }), '');
+  t.is(warnings({ folder: forecast({ isEmpty: true }) }), '');
+});
+
+test('a replaced unit or container gets one warning', (t) => {
+  for (const origin of ['inventory', 'enable', 'set'] as const)
+    for (const present of [{ unit: 'app' }, { container: 'app' }])
+      for (const wanted of [{ unit: 'other' }, { container: 'other' }, { command: 'other' }])
+        t.regex(warningsOf(present, wanted, { origin }), /^.*, so app no longer runs on this node.*$/);
+  t.is(warningsOf({ unit: 'app' }, { unit: 'app.service' }), '');
 });
 
 test('a standby’s files lose without a warning, unless they were meant to be the first', (t) => {

@@ -8,6 +8,7 @@ from pathlib import PurePath
 import node
 import released
 import snapshot
+from claims import find_duplicates, warn_of_rename
 from guard import describe_unsaved, is_due
 from inventory import Entry, find_leaving, find_mistakes, read_entries
 from model import Json, Plan, Refusal, Row, Unit, can_take_over, describe_row, is_holder, is_running, is_served, run
@@ -25,6 +26,11 @@ def find_former(entry: Entry, leaving: list[Unit]) -> Unit | None:
     return next(iter(matches), None)
 
 
+def has_holder(unit: Unit) -> bool:
+    """Without a row, only the holder knows."""
+    return is_served(unit["row"]) if unit["row"] else unit["state"] == "holding"
+
+
 def describe_candidate(request: Json, entry: Entry, plan: Plan, unit: Unit | None, former: Unit | None) -> Candidate:
     member = request["node"]
     is_impeded = unit is not None and unit["state"] in ("unhealthy", "not-ready") and not can_take_over(unit, member)
@@ -37,8 +43,8 @@ def describe_candidate(request: Json, entry: Entry, plan: Plan, unit: Unit | Non
         "is_due": plan["needsRestart"] or unit is None or not is_running(unit) or unit["hasNewSettings"],
         "is_holder": unit is not None and is_holder(unit, member),
         "runs_unadopted": snapshot.find_unadopted(entry, unit) is not None,
-        "is_served": any(each and (is_served(each["row"]) if each["row"] else each["state"] == "holding") for each in (unit, former)),
-        "is_renamed": former is not None,
+        "is_served": any(each and has_holder(each) for each in (unit, former)),
+        "former_name": former["name"] if former else None,
         "gains_folder": unit is None or unit["folder"] is None,
         "impediment": unit["state"] if unit and is_impeded else None,
     }
@@ -82,8 +88,12 @@ def survey(request: Json) -> Json:
             found["lines"].append(line)
         found["warnings"] += plans[name]["warnings"] if name in plans else []
     found["lines"] += [f"Restart {unit['id']}, because its program, its key, its servers or its files have changed." for unit in outdated]
-    found["problems"] = describe_unsaved(leaving + outdated + [units[name] for name in due if name in units])
-    found["ending"] = [unit["id"] for unit in leaving if is_served(unit["row"]) and unit not in formers.values()]
+    found["warnings"] += [line for name, former in formers.items() if former for line in warn_of_rename(former, entries[name])]
+    undeclared = [unit for name, unit in units.items() if unit["isEnabled"] and name not in entries and unit not in leaving]
+    conflicts, duplicates = find_duplicates(list(entries.values()), undeclared, [name for name in entries if plans[name]["needsRestart"]])
+    found["warnings"] += duplicates
+    found["problems"] = conflicts + describe_unsaved(leaving + outdated + [units[name] for name in due if name in units])
+    found["ending"] = [unit["id"] for unit in leaving if has_holder(unit) and unit not in formers.values()]
     found.update({"candidates": candidates, "has_removals": bool(leaving), "has_outdated": bool(outdated), "is_planned": True})
     return {"survey": found, "changed": due + [unit["id"] for unit in leaving + outdated] if request["is_check"] else []}
 

@@ -23,7 +23,8 @@ class Candidate(TypedDict):
     runs_unadopted: bool
     # Whether the service runs on any node under bramble, perhaps under its former name.
     is_served: bool
-    is_renamed: bool
+    # The address or the name that the entry replaces on this node.
+    former_name: str | None
     # Whether no folder follows the service on this node yet.
     gains_folder: bool
     # The state in which its running unit cannot take over, such as "unhealthy".
@@ -79,7 +80,7 @@ def find_obstacle(candidate: Candidate, candidates: list[Candidate]) -> str | No
 
 
 def order_turns(unit: str, candidates: list[Candidate], must_run: bool) -> list[Turn]:
-    is_renamed = any(each["is_renamed"] for each in candidates)
+    is_renamed = any(each["former_name"] for each in candidates)
     # Only a node that has used the folder knows its former name. Until it has moved the saves, nothing seems saved.
     moves_saves = is_renamed and any(each["plan"]["files"] in ("own", "save", "unknown") for each in candidates)
 
@@ -142,7 +143,9 @@ def schedule(request: Json) -> Json:
             strangers = sorted({each["first"] for each in candidates} - {"", *hosts}) if is_complete else []
             warnings += [f'{name}: "first: {first}" names no host that has the entry.' for first in strangers]
         elif must_run and (own_turns or unit in ending):
-            problems.append(f"The play would stop {name}, and no node could then start it. {' '.join(by_hosts(obstacles))}")
+            running = next((each["former_name"] for each in candidates if each["former_name"]), name)
+            successor = "it" if running == name else f"it as {name}"
+            problems.append(f"The play would stop {running}, and no node could then start {successor}. {' '.join(by_hosts(obstacles))}")
         else:
             warnings.append(f"No node can start {name}. {' '.join(by_hosts(obstacles))}")
     if is_complete:
