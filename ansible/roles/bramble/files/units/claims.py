@@ -25,8 +25,12 @@ def of_unit(unit: Unit) -> dict[str, str]:
     return normalize(adopted, container, unit["folder"])
 
 
-def find_duplicates(entries: list[Entry], undeclared: list[Unit], changing: list[str]) -> tuple[list[str], list[str]]:
-    """Returns the problems and the warnings. Only a unit's second adoption is a problem, because every release fails at that."""
+def find_duplicates(entries: list[Entry], undeclared: list[Unit], added: list[str]) -> tuple[list[str], list[str]]:
+    """Returns the problems and the warnings.
+
+    Only a unit's second adoption by a new service is a problem, because every release fails at that. In an existing
+    service, the owner's drop-in may override the entry.
+    """
     services = [(entry.id, f"{entry.name} of {LISTS[entry.template]}", of_entry(entry)) for entry in entries]
     services += [(unit["id"], f"{unit['name']}, which is enabled without an entry,", of_unit(unit)) for unit in undeclared]
     declared = [entry.id for entry in entries]
@@ -35,7 +39,7 @@ def find_duplicates(entries: list[Entry], undeclared: list[Unit], changing: list
     for (one, label, claims), (other, other_label, other_claims) in combinations(services, 2):
         shared = {field: f"the {field} {value}" for field, value in claims.items() if other_claims.get(field) == value}
         if shared and one in declared:
-            must_fail = "unit" in shared and (one in changing or other in changing)
+            must_fail = "unit" in shared and (one in added or other in added)
             (problems if must_fail else warnings).append(
                 f"{label} and {other_label} both have {' and '.join(shared.values())}, which only one service can use. "
                 "Correct or remove the entry that you have added or changed."

@@ -90,7 +90,7 @@ def survey(request: Json) -> Json:
     found["lines"] += [f"Restart {unit['id']}, because its program, its key, its servers or its files have changed." for unit in outdated]
     found["warnings"] += [line for name, former in formers.items() if former for line in warn_of_rename(former, entries[name])]
     undeclared = [unit for name, unit in units.items() if unit["isEnabled"] and name not in entries and unit not in leaving]
-    conflicts, duplicates = find_duplicates(list(entries.values()), undeclared, [name for name in entries if plans[name]["needsRestart"]])
+    conflicts, duplicates = find_duplicates(list(entries.values()), undeclared, [name for name in entries if name not in units])
     found["warnings"] += duplicates
     found["problems"] = conflicts + describe_unsaved(leaving + outdated + [units[name] for name in due if name in units])
     found["ending"] = [unit["id"] for unit in leaving if has_holder(unit) and unit not in formers.values()]
