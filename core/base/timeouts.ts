@@ -285,7 +285,7 @@ export const OUTAGE_POLL_MS = 50;
 export const LOSS_REMEMBERED_MS = 5_000;
 /** The delay that a client's requests may meet in queues before it sends fewer at once. Renewals wait as long. */
 export const REQUEST_QUEUE_DELAY_MS = 100;
-/** A client keeps sending at its usual rate until the delay of its late responses is about to grow by this much. */
+/** A client keeps its usual rate under a delay that seems foreign, until that is about to grow by this much. */
 export const USUAL_LOAD_DELAY_MS = 400;
 /** While a client's requests time out, it sends a waiting one only if that has this much time to spare. */
 export const DEADLINE_MARGIN_MS = 3 * REQUEST_QUEUE_DELAY_MS;

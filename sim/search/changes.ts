@@ -25,7 +25,7 @@ export type Change = Period &
   (
     | { type: 'delay'; of: Ends; roundTripMs: number; shape: keyof typeof DELAY_SHAPES }
     | { type: 'loss'; of: Ends; fraction: number }
-    | { type: 'low-rate'; of: Ends; bytesPerMs: number }
+    | { type: 'low-rate'; of: Ends; bytesPerMs: number; queueMs?: number }
     | { type: 'slow-servers'; datagramMs: number }
     | { type: 'leader-off' }
     | { type: 'near-follower-off'; roundTripMs: number }
@@ -82,7 +82,7 @@ async function prepare(scene: Scene, change: Change): Promise<() => unknown> {
     case 'low-rate':
       return adjusting(
         change.of,
-        { bytesPerMs: change.bytesPerMs, queueMs: DEEP_QUEUE_MS },
+        { bytesPerMs: change.bytesPerMs, queueMs: change.queueMs ?? DEEP_QUEUE_MS },
         { bytesPerMs: Infinity },
       );
     case 'slow-servers':

@@ -9,6 +9,8 @@ export type Situation = CallSituation | BatchSituation;
 
 /** A healthy batch has about this much work for each worker at most. */
 const WORK_MS_MAX = 100_000;
+/** The approximate size of a small read on a link, in each direction. */
+const READ_BYTES = 60;
 
 /** Draws up to `count` items of different types, because the end of one would also end the other of its type. */
 function drawSome<T extends { readonly type: string }>(count: number, draw: () => T): T[] {
@@ -105,14 +107,26 @@ function drawBatch(prng: Prng): BatchSituation {
   };
 }
 
+/** The clients' link becomes slightly or far too slow for their reads. A short queue then drops datagrams. */
+function drawBandwidthDrop(prng: Prng): CallSituation {
+  const perSecond = prng.pick([100, 200]);
+  const bytesPerMs = (perSecond * READ_BYTES * prng.pick([40, 60, 80, 100])) / 100 / 1_000;
+  const queueMs = prng.pick([150, 200, 400, 2_000]);
+  const atMs = 100 * prng.between(10, 20);
+  const period = prng.chance(0.6) ? { atMs } : { atMs, forMs: 3_000 };
+  return {
+    type: 'calls',
+    load: { type: 'steady', call: 'read', clients: prng.pick([1, 1, 5, 30]), perSecond, timeoutMs: 10_000 },
+    changes: [{ type: 'low-rate', of: 'clients', bytesPerMs, queueMs, ...period }],
+  };
+}
+
 export function drawSituation(number: number): Situation {
   const prng = new Prng(number);
   if (prng.chance(0.4)) return drawBatch(prng);
-  return {
-    type: 'calls',
-    load: drawLoad(prng),
-    changes: drawSome(prng.pick([1, 1, 2]), () => drawChange(prng, 3)),
-  };
+  const load = drawLoad(prng);
+  const changes = drawSome(prng.pick([1, 1, 2]), () => drawChange(prng, 3));
+  return prng.chance(0.1) ? drawBandwidthDrop(prng) : { type: 'calls', load, changes };
 }
 
 /** For example: `calls: holders; loss of=clients fraction=0.2 atMs=900`. */

@@ -17,7 +17,7 @@ async function run(load: Load, change: Change) {
 // biome-ignore format: one row for each situation
 const FOREIGN_DELAYS: readonly [string, Load, Change, waitMsMax: number][] = [
   ['a varying delay', READS, DELAY, 700],
-  ['a delay that builds up', READS, { ...DELAY, shape: 'ramp' }, 400],
+  ['a delay that builds up', READS, { ...DELAY, shape: 'ramp' }, 700],
   ['a delay that begins with the load', READS, { ...DELAY, shape: 'step', atMs: 0 }, 1_000],
   ['a delay of writes', { ...READS, call: 'write', perSecond: 40 }, { ...DELAY, shape: 'ramp' }, 400],
   ['a delay between the servers', { ...READS, perSecond: 100 }, { ...DELAY, of: 'servers', shape: 'ramp' }, 700],
@@ -46,4 +46,19 @@ for (const [part, change] of LOST_CAPACITIES)
   test.serial(`a usual load that the ${part} can no longer carry stops no job under a lock`, async (t) => {
     const load = { ...READS, clients: 5, perSecond: 300, timeoutMs: 10_000 };
     t.like(await run(load, change), { stoppedJobs: 0, elections: 0 });
+  });
+
+// biome-ignore format: one row for each situation
+const BANDWIDTH_DROPS: readonly [string, clients: number, perSecond: number, bytesPerMs: number, queueMs: number][] = [
+  ['far below one client’s load', 1, 100, 4, 200],
+  ['slightly below one client’s load', 1, 100, 6, 200],
+  ['below the load of 30 clients', 30, 200, 12, 200],
+];
+
+for (const [extent, clients, perSecond, bytesPerMs, queueMs] of BANDWIDTH_DROPS)
+  test.serial(`the holders on a link keep their locks if its bandwidth drops ${extent}`, async (t) => {
+    const load = { ...READS, clients, perSecond, timeoutMs: 10_000 };
+    const changes = [{ type: 'low-rate', of: 'clients', bytesPerMs, queueMs, atMs: 1_500 }] as const;
+    for (const result of await samplerOf({ type: 'calls', load, changes })(TODAY, 3))
+      t.like(result, { lostLocks: 0, stoppedJobs: 0 });
   });

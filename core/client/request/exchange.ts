@@ -135,6 +135,10 @@ export class Exchange {
     return this.#attempts.count === 0 && this.#policy.windowedKind === 'read';
   }
 
+  get firstAttempt(): Transmission | undefined {
+    return this.#attempts.get(1);
+  }
+
   get isNearDeadline(): boolean {
     return this.#policy.isNearDeadline;
   }

@@ -43,6 +43,8 @@ const GROWTH_MAX = 4;
 const SPARE_GROWTH = 1.5;
 /** A response with less delay than this has met no queue. */
 const UNQUEUED_MS = TARGET_DELAY_MS / 10;
+/** Jitter rarely reorders requests that were sent further apart than this. */
+const REORDERED_MS_MAX = REQUEST_QUEUE_DELAY_MS / 4;
 /** A request behind the oldest one checks again after this fraction of the time that it has waited. */
 const RECHECK_FRACTION = 1 / 16;
 
@@ -55,6 +57,7 @@ export interface Entrant {
   readonly isBlocking: boolean;
   /** True if a response would probably come too late. */
   readonly isNearDeadline: boolean;
+  readonly firstAttempt: Transmission | undefined;
   /** Sends the first attempt. */
   admit(): void;
 }
@@ -224,11 +227,14 @@ export class RequestWindow {
     // A read may arrive just after the leader has begun a round of heartbeats, and then takes two.
     const expectedMs = 2 * baseMs;
     if (ms > expectedMs + REQUEST_QUEUE_DELAY_MS) {
-      if (!isFragment && !isOvertaken && load > 0) this.#usual.onLate({ ms, sentAt, load });
       // Unlike jitter, a queue keeps the order and delays every response.
-      if (isFragment || isOvertaken || now - this.#promptAt < REQUEST_QUEUE_DELAY_MS) return;
+      if (isFragment || isOvertaken) return;
+      const followsLoss = this.#followsLoss(kind, transmission);
+      if (load > 0) this.#usual.onLate({ ms, sentAt, load });
+      if (followsLoss) this.#usual.onLoss({ ms, sentAt, load: this.#load });
+      if (now - this.#promptAt < REQUEST_QUEUE_DELAY_MS) return;
       if (this.#load < this.#usualRoom) return;
-      return kind === 'write' ? this.#ping(to) : this.#shrink(kind, sentAt);
+      return kind === 'write' ? this.#ping(to) : this.#shrink(kind, sentAt, followsLoss);
     }
     this.#promptAt = now;
     this.#usual.onPrompt(ms);
@@ -244,7 +250,18 @@ export class RequestWindow {
     if (growth >= SPARE_GROWTH) this.#growingMs += Math.min(gapMs, now - sentAt);
   }
 
-  #shrink(kind: 'read' | 'echo', sentAt: number): void {
+  /** True if an answered attempt has overtaken a request of its own kind to the same server. */
+  #followsLoss(kind: SampleKind, { to, sentAt }: Transmission): boolean {
+    if (kind === 'echo') return false;
+    for (const [{ isBlocking, firstAttempt }, weight] of this.#inFlight) {
+      if (isBlocking || firstAttempt === undefined) continue;
+      if (firstAttempt.sentAt >= sentAt - REORDERED_MS_MAX) break;
+      if (weight === WEIGHTS[kind] && firstAttempt.to === to) return true;
+    }
+    return false;
+  }
+
+  #shrink(kind: 'read' | 'echo', sentAt: number, followsLoss: boolean): void {
     const now = this.#host.clock.now();
     const [ms, before] = [now - sentAt, this.#shrunk];
     this.#lateAt = now;
@@ -252,10 +269,10 @@ export class RequestWindow {
     if (sentAt < before.at) return;
     // A decrease shows nothing about the path if the usual load keeps it from taking effect.
     this.#shrunk = { at: now, ms, load: this.#usualRoom > this.#load / 2 ? 0 : this.#load };
-    // A delay that does not depend on the load has another cause, such as a longer path.
+    // A delay that does not depend on the load has another cause, such as a longer path, unless a queue overflows.
     const isUnchanged =
       before.at > this.#promptAt && before.load >= MEASURABLE_LOAD && Math.abs(ms - before.ms) < UNQUEUED_MS;
-    if (isUnchanged) this.#raiseBase(kind, ms);
+    if (isUnchanged && !followsLoss) this.#raiseBase(kind, ms);
     else if (this.#size === SIZE_MIN && now - this.#promptAt > LASTING_DELAY_MS)
       this.#raiseBase(kind, ms / 2);
     else this.#size = Math.max(SIZE_MIN, Math.min(this.#size, this.#load) / 2);

@@ -4,8 +4,9 @@
  * A rate that was served promptly is rarely the cause of a later delay. More often another program fills the link, or
  * the majority has become more distant. A smaller window cannot shorten such a delay, and would only make calls wait.
  *
- * The capacity may also have fallen below the usual rate. The delay then keeps growing, so the room is withdrawn before
- * that growth endangers a renewal. It returns if the smaller window does not help.
+ * The capacity may also have fallen below the usual rate. The delay then keeps growing until the queue overflows, and
+ * both endanger renewals. A delay therefore gets room only once it has proved steady. The room is withdrawn if the
+ * delay keeps growing, or if requests are lost. It returns if the smaller window does not help.
  */
 
 import { REQUEST_QUEUE_DELAY_MS, USUAL_LOAD_DELAY_MS } from '../../base/timeouts.ts';
@@ -20,6 +21,10 @@ const READS_PER_MS_MAX = 0.2;
 const SILENT_ROOM_MAX = 8;
 /** A delay is sudden if the response time rises by this factor from one response to the next. */
 const SUDDEN_FACTOR = 1.8;
+/** A steady delay grows by less than this fraction of the time that passes. */
+const STEADY_SLOPE = 0.4;
+/** Smaller differences of time say nothing about a slope. */
+const NOISE_MS = 40;
 /** A level delay changes by less than this fraction of the time that passes. */
 const LEVEL_SLOPE = 0.15;
 /** Loads that differ by this factor would meet clearly different delays in a queue of their own. */
@@ -41,12 +46,15 @@ export class UsualLoad {
   #latestMs = 0;
   /** The first late response since the last prompt one. */
   #onset: (Sample & { readonly isSudden: boolean; readonly noticedAt: number }) | null = null;
+  /** What the late responses have shown. A delay is foreign if a smaller load has met it too. */
+  #evidence: 'none' | 'steady' | 'foreign' = 'none';
   /** When the room was withdrawn, and the highest load and response time since then. */
   #withdrawn: { readonly at: number; load: number; ms: number } | null = null;
 
   /** The load for which the window must have room, when the last response is `silentMs` old. */
   roomAfter(silentMs: number): number {
-    if (this.#withdrawn !== null || this.#readsPerMs === 0) return 0;
+    const isInDoubt = this.#onset !== null && this.#evidence === 'none';
+    if (isInDoubt || this.#withdrawn !== null || this.#readsPerMs === 0) return 0;
     const rate = HEADROOM * this.#readsPerMs;
     return Math.max(rate * this.#latestMs, Math.min(rate * silentMs, SILENT_ROOM_MAX));
   }
@@ -61,6 +69,7 @@ export class UsualLoad {
   onPrompt(ms: number): void {
     this.#latestMs = ms;
     this.#onset = null;
+    this.#evidence = 'none';
   }
 
   onLate(sample: Sample): void {
@@ -73,15 +82,26 @@ export class UsualLoad {
     this.#latestMs = ms;
     const onset = this.#onset;
     const [grownMs, apartMs] = [ms - onset.ms, sentAt - onset.sentAt];
+    const isSteady = apartMs >= NOISE_MS && grownMs < STEADY_SLOPE * apartMs;
+    if (isSteady && this.#evidence === 'none') this.#evidence = 'steady';
     // A response shows the queue as it was a round trip ago.
     const unseenMs = (ms * grownMs) / Math.max(apartMs, onset.ms);
-    if (grownMs + unseenMs > USUAL_LOAD_DELAY_MS) this.#withdrawn ??= { at: sentAt + ms, load, ms };
+    const isSteep = grownMs > Math.max(NOISE_MS, STEADY_SLOPE * apartMs);
+    // A slight overload looks like any other delay that builds up, so a smaller window has to tell them apart.
+    const growthMsMax = onset.isSudden || this.#evidence === 'foreign' ? USUAL_LOAD_DELAY_MS : NOISE_MS;
+    if (isSteep || grownMs + unseenMs > growthMsMax) this.#withdrawn ??= { at: sentAt + ms, load, ms };
     // If a sudden delay stays level while requests add up, they form no queue, even if their rate is new.
     const spanMs = Math.min(apartMs, ms);
     const isLevel = spanMs >= REQUEST_QUEUE_DELAY_MS && Math.abs(grownMs) < LEVEL_SLOPE * spanMs;
     if (onset.isSudden && isLevel && load >= LOAD_FACTOR * onset.load)
       this.#readsPerMs = Math.max(this.#readsPerMs, (load - onset.load) / spanMs);
     this.#reviewWithdrawal(sample);
+  }
+
+  /** A shared queue that overflows may stay full at a smaller load too, so the usual rate has to be proved again. */
+  onLoss({ ms, sentAt, load }: Sample): void {
+    this.#readsPerMs = 0;
+    this.#withdrawn ??= { at: sentAt + ms, load, ms };
   }
 
   #reviewWithdrawal({ ms, sentAt, load }: Sample): void {
@@ -97,5 +117,6 @@ export class UsualLoad {
     if (isLarge) this.#readsPerMs = Math.max(this.#readsPerMs, withdrawn.load / withdrawn.ms);
     this.#withdrawn = null;
     this.#onset = null;
+    this.#evidence = 'foreign';
   }
 }
