@@ -12,7 +12,7 @@ import os
 import re
 import socket
 import ssl
-from typing import Any
+from typing import Any, ClassVar
 
 from .._base._interrupts import CURRENT_STOP, STOP_CHECK_S, check_stop, is_from_signal_handler
 from .._base._runtime import Runtime, now
@@ -29,6 +29,9 @@ _WOULD_BLOCK = (BlockingIOError, ssl.SSLWantReadError, ssl.SSLWantWriteError)
 
 
 class Connection:
+    # In a reference cycle, the collector might otherwise finalize a socket first, which warns that it is unclosed.
+    _open_sockets: ClassVar[dict[int, socket.socket]] = {}
+
     def __init__(self, runtime: Runtime) -> None:
         self._runtime = runtime
         self._socket: socket.socket | None = None
@@ -52,6 +55,7 @@ class Connection:
         if self._socket is not None:
             self._socket.close()
         self._socket = None
+        self._open_sockets.pop(id(self), None)
 
     __del__ = close
 
@@ -87,7 +91,7 @@ class Connection:
             await self._connect_to(last, share=1)
         if address.is_tls and tls is not None:
             secure = tls.wrap_socket(self._open_socket(), server_hostname=address.host, do_handshake_on_connect=False)
-            self._socket = secure
+            self._socket = self._open_sockets[id(self)] = secure
             while True:
                 try:
                     return secure.do_handshake()
@@ -96,7 +100,7 @@ class Connection:
 
     async def _connect_to(self, candidate: Any, share: float) -> None:
         family, kind, protocol, _, target = candidate
-        self._socket = sock = socket.socket(family, kind, protocol)
+        self._socket = self._open_sockets[id(self)] = sock = socket.socket(family, kind, protocol)
         sock.setblocking(False)
         sock.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
         code = sock.connect_ex(target)
