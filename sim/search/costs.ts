@@ -61,14 +61,18 @@ const CALL_COSTS: readonly Cost<CallSituation>[] = [
   },
   {
     cause:
-      'If the capacity falls below a client’s usual load, the window closes only once the delay has grown further.',
-    releases: ['0.13.0'],
-    appliesTo: (situation) => isHeavy(situation) && has(situation, 'slow-servers', 'low-rate'),
-    limitsIn: () => ({ writeWaitMs: plus(500), loadWaitMs: moderately }),
+      'A new delay with loss looks like an overflowing queue, so the window closes to protect the renewals, as in 0.13.0.',
+    releases: ['0.12.0'],
+    appliesTo: (situation) =>
+      roundTripOf(situation) > 0 &&
+      situation.changes.some(
+        (change) => change.type === 'loss' && change.of === 'clients' && change.fraction < 1,
+      ),
+    limitsIn: () => ({ loadWaitMs: plus(3_000) }),
   },
   {
     cause:
-      'A delay that builds up to half a second could be the client’s own queue, so it first tries a smaller window.',
+      'A delay that builds up to half a second could be the client’s own queue, so it tries a smaller window twice.',
     releases: ['0.12.0'],
     appliesTo: (situation) =>
       roundTripOf(situation) >= 500 &&
