@@ -192,6 +192,12 @@ const BATCH_COSTS: readonly Cost<BatchSituation>[] = [
     limitsIn: (situation) => ({ parkedGoodJobs: plus(FAILURES_AT_FULL_SPEED + slotsOf(situation)) }),
   },
   {
+    cause: 'A worker that breaks fails up to 20 jobs, and on a slow link each retry takes four round trips.',
+    releases: ['0.12.0', '0.13.0'],
+    appliesTo: ({ incidents }) => incidents.some(({ type }) => type === 'broken-worker'),
+    limitsIn: (situation) => endsLaterBy(FAILURES_AT_FULL_SPEED * 4 * roundTripOf(situation)),
+  },
+  {
     cause:
       'While the others are busy, a broken worker retries one job after 10 s and at doubling intervals, and may park it.',
     releases: ['0.12.0'],
