@@ -11,15 +11,15 @@ import { startProgram } from '../support/processes.ts';
 
 const SIM = fileURLToPath(new URL('../../sim/cli/main.ts', import.meta.url));
 
-/** `seeds` is more than one core of a quiet machine runs in a minute. A busy machine takes longer, and tests as much. */
+/** `seeds` is about a fifth or more above what a quiet 2 GHz Xeon core runs in a minute, from samples of 20 s. */
 const MODES = [
-  { title: 'simulate', flags: [], seeds: 80 },
-  { title: 'api simulation', flags: ['--api'], seeds: 400 },
-  { title: 'recipe simulation', flags: ['--recipes'], seeds: 50 },
-  { title: 'simulation with earlier releases', flags: ['--scenario', 'mixed-releases'], seeds: 70 },
-  { title: 'liveness simulation', flags: ['--liveness'], seeds: 60 },
-  { title: 'load simulation', flags: ['--load'], seeds: 20 },
-  { title: 'service simulation', flags: ['--services'], seeds: 80 },
+  { title: 'simulate', flags: [], seeds: 70 },
+  { title: 'api simulation', flags: ['--api'], seeds: 650 },
+  { title: 'recipe simulation', flags: ['--recipes'], seeds: 30 },
+  { title: 'simulation with earlier releases', flags: ['--scenario', 'mixed-releases'], seeds: 55 },
+  { title: 'liveness simulation', flags: ['--liveness'], seeds: 140 },
+  { title: 'load simulation', flags: ['--load'], seeds: 45 },
+  { title: 'service simulation', flags: ['--services'], seeds: 110 },
 ];
 
 async function simulate(t: ExecutionContext, args: readonly string[]): Promise<Outcome> {
