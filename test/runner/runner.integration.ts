@@ -132,8 +132,9 @@ test.serial('runner: repeats a passed file on request, and with other settings o
 
 test.serial('runner: keeps neither a skip, nor a pass that a failure has followed', async (t) => {
   const { run } = clone(t, {
-    // The skip is what this test is about.
+    // The runner must not keep a pass of this sample file, because it skips a test.
     'a/partial.soak.ts': `${PASSING} test.skip('other', () => {});`,
+    // Nor of this one, because its focused test hides a failing one.
     'a/focused.soak.ts': "test.only('works', (t) => t.pass()); test('other', (t) => t.fail());",
     'a/flaky.soak.ts': "test('works', (t) => t.falsy(process.env.FAILS));",
   });
