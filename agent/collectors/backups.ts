@@ -3,8 +3,9 @@
  * copies may be replaced, and nothing else would then show that they have ended.
  */
 
-import { existsSync, readFileSync, renameSync, rmSync, writeFileSync } from 'node:fs';
+import { existsSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
+import { removeFile, replaceFile } from '../../core/node/durable-files.ts';
 import { fileAgeMs, readFailure, TIMER } from '../../host/installation/backups.ts';
 import type { NodeConfig } from '../../host/installation/node-config.ts';
 import {
@@ -80,9 +81,8 @@ export class Backups {
     if (next && known ? Math.abs(next.atMs - known.atMs) < SAME_COPY_MS : next === known) return;
     this.#known = next;
     try {
-      if (next === null) return rmSync(this.#path, { force: true });
-      writeFileSync(`${this.#path}.new`, JSON.stringify(next), { flush: true });
-      renameSync(`${this.#path}.new`, this.#path);
+      if (next === null) removeFile(this.#path);
+      else replaceFile(this.#path, JSON.stringify(next));
     } catch {
       // The other agents remember the copy too.
     }

@@ -1,7 +1,7 @@
 /** Records the members' addresses in a file. On a node that `bramble init` or `join` has set up, systemd watches it. */
 
-import { renameSync, writeFileSync } from 'node:fs';
 import type { Logger } from 'bramble';
+import { replaceFile } from '../../core/node/durable-files.ts';
 import type { LocalServer } from './local-server.ts';
 
 const INTERVAL_MS = 1_000;
@@ -25,8 +25,7 @@ export function recordMembers(path: string, server: Pick<LocalServer, 'status'>,
     unchangedIntervals = text === written ? unchangedIntervals + 1 : 0;
     if (text === written && unchangedIntervals !== REPEAT_AFTER_INTERVALS) return;
     try {
-      writeFileSync(`${path}.new`, text);
-      renameSync(`${path}.new`, path);
+      replaceFile(path, text);
       written = text;
     } catch (error) {
       if (!hasWarned) logger.log('warn', `Cannot record the members: ${(error as Error).message}`);

@@ -7,7 +7,6 @@
  * - One fenced transaction commits the new save. An interruption therefore leaves the old files or the new ones.
  */
 
-import { rename } from 'node:fs/promises';
 import { join } from 'node:path';
 import { RefusedError } from '../../core/base/errors.ts';
 import type { Client, LockHandle } from '../../core/index.ts';
@@ -112,7 +111,6 @@ async function hasSave(path: string, save: Entries): Promise<boolean> {
 /** Makes `path` the next copy of this kind, and resolves to its name. */
 export async function nameCopy(home: LocalFolder, path: string, kind: Copy['kind']): Promise<string> {
   const name = await nextAsideName(home, kind);
-  await rename(home.at(path), home.at(`${STATE_FOLDER}/${name}`));
-  await home.sync([STATE_FOLDER]);
+  await home.rename(path, `${STATE_FOLDER}/${name}`);
   return name;
 }

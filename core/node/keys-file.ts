@@ -4,8 +4,8 @@
  */
 
 import { closeSync, constants, fstatSync, openSync, readFileSync, statSync } from 'node:fs';
-import { open, unlink } from 'node:fs/promises';
 import { formatKeyFile, type Key, type KeyRole, parseKeyFile } from '../wire/keys.ts';
+import { createFile } from './durable-files.ts';
 import { readUserText } from './user-file.ts';
 
 /** A key file cannot be used. The message says which file, why, and what to do. */
@@ -18,23 +18,12 @@ const KEY_FILE_BYTES_MAX = 4_096;
 
 /** Writes a new file of mode 0600. Throws KeyFileError if the file exists or cannot be written. */
 export async function writeKeyFile(path: string, key: Key): Promise<void> {
-  // `wx` fails if anything exists at the path, even a dangling link. So no other user can choose where the key goes.
-  const file = await open(path, 'wx', 0o600).catch((error: NodeJS.ErrnoException) => {
-    if (error.code === 'EEXIST') {
-      throw new KeyFileError(`Cannot write key file ${path}: it exists; remove it or choose another name`);
-    }
-    throw new KeyFileError(`Cannot write key file ${path}: ${error.message}`, { cause: error });
-  });
   try {
-    // The process's umask reduces the mode that `open` gets. `chmod` sets the exact mode.
-    await file.chmod(0o600);
-    await file.writeFile(formatKeyFile(key));
-    await file.sync();
+    createFile(path, formatKeyFile(key), { mode: 0o600 });
   } catch (error) {
-    await unlink(path).catch(() => {});
-    throw new KeyFileError(`Cannot write key file ${path}: ${(error as Error).message}`, { cause: error });
-  } finally {
-    await file.close();
+    const { code, message } = error as NodeJS.ErrnoException;
+    const problem = code === 'EEXIST' ? 'it exists; remove it or choose another name' : message;
+    throw new KeyFileError(`Cannot write key file ${path}: ${problem}`, { cause: error });
   }
 }
 

@@ -36,7 +36,7 @@ const LIBRARIES = 'libc.so.6 libdl.so.2 libm.so.6 libpthread.so.0 libresolv.so.2
 const PROGRAMS = ['bin/busybox', 'usr/bin/flock', 'usr/bin/getent', 'usr/bin/tini'];
 /** For the health checks, the key script, `bramble lock`, `kubectl cp` and a look around. */
 const APPLETS =
-  'cat chmod cp date df du echo env grep id kill ls mkdir mv nslookup ps rm sh sleep tar test true wget';
+  'cat chmod cp date df du echo env grep id kill ls mkdir mv nslookup ps rm sh sleep sync tar test true wget';
 
 /** mmdebstrap refuses this mode for root, since package scripts could change the host. Extracting runs none. */
 export const EXTRACT_FLAGS = ['--variant=extract', '--mode=chrootless', '--skip=check/chrootless'];

@@ -24,4 +24,5 @@ for role in client gateway observer; do
   rm -f "$role/$role.key.new"
   bramble key derive cluster/cluster.key "$role/$role.key.new" --role "$role" --quiet
   mv -f "$role/$role.key.new" "$role/$role.key"
+  sync "$role" || true
 done

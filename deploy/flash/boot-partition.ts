@@ -1,16 +1,9 @@
 // Access to the files of a boot partition: either mounted as a folder, or as a FAT image that mtools edits in place.
 
 import { spawnSync } from 'node:child_process';
-import {
-  readdirSync,
-  readFileSync,
-  realpathSync,
-  renameSync,
-  rmSync,
-  statSync,
-  writeFileSync,
-} from 'node:fs';
+import { readdirSync, readFileSync, realpathSync, rmSync, statSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
+import { commitDraft } from '../../core/node/durable-files.ts';
 import type { Files } from './seed.ts';
 
 export interface BootPartition {
@@ -52,7 +45,7 @@ export class MountedPartition implements BootPartition {
     try {
       for (const [name, content] of Object.entries(files))
         writeFileSync(staged(name), content, { flush: true });
-      for (const name of Object.keys(files)) renameSync(staged(name), join(this.label, name));
+      for (const name of Object.keys(files)) commitDraft(staged(name), join(this.label, name));
     } catch (error) {
       for (const name of this.list().filter((name) => name.endsWith('.bramble-new'))) {
         rmSync(join(this.label, name), { force: true });

@@ -5,6 +5,7 @@ import * as fs from 'node:fs';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { USER_FILE_BYTES_MAX } from '../../core/base/limits.ts';
 import { escapeControls } from '../../core/base/printable.ts';
+import { commitDraft, removeFile } from '../../core/node/durable-files.ts';
 import { type Warn, withJsonField } from '../../core/node/user-file.ts';
 import { withClient } from '../../host/connection/client.ts';
 import { columns } from '../../host/io/record-text.ts';
@@ -114,7 +115,7 @@ export async function limitToken(context: Context): Promise<number> {
     throw new CommandError(`Cannot limit "${name}": ${tokensPath} has no such token`, EXIT.no);
   let limits: Limits = {};
   // The file has no secrets, and the gateway may run as another user.
-  await replaceFile(path, { subject: 'limits', mode: 0o644 }, (oldBytes) => {
+  await editFile(path, { subject: 'limits', mode: 0o644 }, (oldBytes) => {
     const previous = readLimits(path, oldBytes).get(name);
     limits = { ...(settings.switch('clear') ? {} : previous), ...changes };
     return withJsonField(oldBytes, name, hasChanges ? limits : undefined);
@@ -196,7 +197,7 @@ export async function revokeToken(context: Context): Promise<number> {
 /** Sets the token `name`, or without `entry` revokes it. All other entries stay as they were written. */
 function edit(context: Context, name: string, entry?: TokenEntry): Promise<void> {
   const path = pathOf(context);
-  return replaceFile(path, { subject: 'tokens', mode: 0o600 }, (oldBytes) => {
+  return editFile(path, { subject: 'tokens', mode: 0o600 }, (oldBytes) => {
     const entries = parseEntries(oldBytes, path, context.output.message);
     if (entry === undefined && !entries.has(name))
       throw new CommandError(`Cannot revoke "${name}": ${path} has no such token`, EXIT.no);
@@ -211,7 +212,7 @@ function edit(context: Context, name: string, entry?: TokenEntry): Promise<void>
  * undo a revocation. It inherits the old file's owner and mode, so that a gateway running as another user can read it.
  * `mode` is that of a new file.
  */
-async function replaceFile(
+async function editFile(
   configuredPath: string,
   { subject, mode }: { readonly subject: string; readonly mode: number },
   change: (oldBytes: Buffer) => Buffer,
@@ -223,6 +224,7 @@ async function replaceFile(
     const oldStats = fs.statSync(path, { throwIfNoEntry: false });
     const bytes = change(oldStats === undefined ? Buffer.from('{}') : readTokensFile(path, subject));
     if (bytes.length > USER_FILE_BYTES_MAX) throw badConfiguration(`Cannot add a token: ${path} is full`);
+    // biome-ignore lint/plugin: this fills the draft, which is synced and committed below.
     fs.writeFileSync(file, bytes);
     if (oldStats !== undefined) {
       if (process.getuid?.() === 0) fs.fchownSync(file, oldStats.uid, oldStats.gid);
@@ -230,12 +232,12 @@ async function replaceFile(
     } else if (mode !== 0o600) fs.fchmodSync(file, mode);
     fs.fsyncSync(file);
   } catch (error) {
-    fs.rmSync(temporaryPath);
+    removeFile(temporaryPath);
     throw error;
   } finally {
     fs.closeSync(file);
   }
-  fs.renameSync(temporaryPath, path);
+  commitDraft(temporaryPath, path);
 }
 
 async function openExclusively(path: string, subject: string): Promise<number> {

@@ -4,14 +4,10 @@ import * as fs from 'node:fs';
 import { dirname } from 'node:path';
 import process from 'node:process';
 import { nodeCrypto } from '../../core/node/crypto.ts';
+import { type Access, createFolder, replaceFile } from '../../core/node/durable-files.ts';
 import { readUserJson, readUserText } from '../../core/node/user-file.ts';
 import { deriveKey, formatKeyFile, type KeyRole, parseKeyFile } from '../../core/wire/keys.ts';
 import { badConfiguration, CommandError, EXIT } from '../process/exit.ts';
-
-export interface Access {
-  readonly mode: number;
-  readonly owner?: readonly [uid: number, gid: number];
-}
 
 export function readText(path: string): string {
   try {
@@ -42,29 +38,12 @@ export function readJson<T extends object>(path: string, warn = warnOnce): Parti
   }
 }
 
-export function writeFile(path: string, text: string, { mode, owner }: Access = { mode: 0o644 }): void {
-  const draft = `${path}.new`;
+export function writeFile(path: string, text: string, access: Access = { mode: 0o644 }): void {
   try {
-    fs.mkdirSync(dirname(path), { recursive: true });
-    fs.rmSync(draft, { force: true });
-    withSync(fs.openSync(draft, 'wx', mode), (file) => {
-      fs.fchmodSync(file, mode);
-      if (owner !== undefined) fs.fchownSync(file, ...owner);
-      fs.writeFileSync(file, text);
-    });
-    fs.renameSync(draft, path);
-    if (process.platform !== 'win32') withSync(fs.openSync(dirname(path), 'r'), () => {});
+    createFolder(dirname(path));
+    replaceFile(path, text, access);
   } catch (error) {
     throw new CommandError(`Cannot write ${path}: ${(error as Error).message}`, EXIT.no);
-  }
-}
-
-function withSync(file: number, use: (file: number) => void): void {
-  try {
-    use(file);
-    fs.fsyncSync(file);
-  } finally {
-    fs.closeSync(file);
   }
 }
 

@@ -9,9 +9,10 @@
  * - Each change is idempotent, and keeps the fields that the owner has added.
  */
 
-import { existsSync, readdirSync, readFileSync, rmSync, utimesSync } from 'node:fs';
+import { existsSync, readdirSync, readFileSync } from 'node:fs';
 import { hostname } from 'node:os';
 import { join } from 'node:path';
+import { removeFile, setFileTime } from '../../core/node/durable-files.ts';
 import { parseServerAddress } from '../parsing/addresses.ts';
 import { badConfiguration } from '../process/exit.ts';
 import { runTool } from '../process/system-tool.ts';
@@ -219,9 +220,8 @@ export class NodeConfig {
     writeFile(this.path('moving'), `${formerAddress}\n`);
   }
 
-  async endMove(): Promise<void> {
-    rmSync(this.path('moving'), { force: true });
-    await runTool('sync', this.folder);
+  endMove(): void {
+    removeFile(this.path('moving'));
   }
 
   formerCluster(): FormerCluster | null {
@@ -250,7 +250,7 @@ export class NodeConfig {
   /** The file's time shows when the owner has last declined copies, which ends the warning that none are made. */
   setBackupSettings(changes: Partial<BackupSettings>): void {
     updateJson(this.path('backup.json'), changes);
-    if (changes.copy_to === '') utimesSync(this.path('backup.json'), new Date(), new Date());
+    if (changes.copy_to === '') setFileTime(this.path('backup.json'), new Date());
   }
 
   /** The text of a unit's environment file, or null if there is none. */

@@ -7,6 +7,7 @@ import { commandName } from '../parsing/arguments.ts';
 import type { Context } from '../parsing/command.ts';
 import { badConfiguration, CommandError, EXIT } from '../process/exit.ts';
 import { runTool, tryTool } from '../process/system-tool.ts';
+import { changeUnitLinks } from './unit-links.ts';
 
 export const SETUP_LOCK = '/run/bramble-setup.lock';
 
@@ -33,8 +34,7 @@ export async function isRunning(unit: string): Promise<boolean> {
 /** Enables and starts the node's units, and returns when they are ready. All files must be durable first. */
 export async function startUnits(): Promise<void> {
   const units = ['bramble-members.path', 'bramble', 'bramble-gateway', 'bramble-agent'];
-  await runTool('systemctl', 'enable', ...units);
-  await runTool('sync', '/etc/systemd/system/multi-user.target.wants');
+  await changeUnitLinks(['enable', ...units]);
   for (const unit of units) {
     if ((await tryTool('systemctl', ['start', unit])).problem === null) continue;
     const { stdout } = await tryTool('journalctl', [

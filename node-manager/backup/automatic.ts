@@ -3,8 +3,9 @@
  * these settings instead of adding to them.
  */
 
-import { existsSync, rmdirSync, rmSync, statfsSync, statSync } from 'node:fs';
+import { existsSync, statfsSync, statSync } from 'node:fs';
 import { dirname, join } from 'node:path';
+import { makeDurable, removeEmptyFolder, removeFile } from '../../core/node/durable-files.ts';
 import { findProgram } from '../../core/node/programs.ts';
 import {
   type BackupStep,
@@ -16,6 +17,7 @@ import {
 import { readText, writeFile } from '../../host/installation/files.ts';
 import { thisNode } from '../../host/installation/node-config.ts';
 import { BACKUP_DEFAULTS, type BackupSettings } from '../../host/installation/schema.ts';
+import { changeUnitLinks } from '../../host/installation/unit-links.ts';
 import { requireRoot } from '../../host/installation/units.ts';
 import { confirm, notice } from '../../host/io/report.ts';
 import type { Context } from '../../host/parsing/command.ts';
@@ -57,8 +59,7 @@ export function warnOfEarlierBackups({ output }: Context, server: { cluster: str
 }
 
 async function enableTimer(): Promise<void> {
-  await runTool('systemctl', 'enable', '--now', TIMER);
-  await tryTool('sync', ['/etc/systemd/system/timers.target.wants']);
+  await changeUnitLinks(['enable', '--now', TIMER]);
   if (!existsSync(PYTHON)) throw badConfiguration('Backups need Python: run sudo apt install python3');
 }
 
@@ -79,7 +80,7 @@ export async function enableCommand(context: Context): Promise<number> {
   const restoreFolder = changes.folder === undefined ? null : allowFolder(folder, previous.folder);
   if (schedule !== null) writeFile(dropInOf(TIMER), `[Timer]\nOnCalendar=\nOnCalendar=${schedule}\n`);
   // Otherwise the last copy to the former destination would count for this one.
-  if (copyTo !== previous.copy_to) rmSync(join(settings.state, 'remote'), { force: true });
+  if (copyTo !== previous.copy_to) removeFile(join(settings.state, 'remote'));
   thisNode.setBackupSettings(changes);
   await runTool('systemctl', 'daemon-reload');
   await enableTimer();
@@ -105,7 +106,7 @@ function allowFolder(folder: string, former: string): () => Promise<void> {
   const dropIn = existsSync(path) ? readText(path) : null;
   writeFile(path, `[Unit]\nRequiresMountsFor="${folder}"\n[Service]\nReadWritePaths="${folder}"\n`);
   return async () => {
-    if (dropIn === null) rmSync(path);
+    if (dropIn === null) removeFile(path);
     else writeFile(path, dropIn);
     thisNode.setBackupSettings({ folder: former });
     await runTool('systemctl', 'daemon-reload');
@@ -128,6 +129,7 @@ async function prepareFolder(folder: string): Promise<void> {
       folder,
     ]);
     if (!existsSync(folder)) throw new CommandError(`Cannot create ${folder}: ${problem}`, EXIT.no);
+    makeDurable(folder);
   }
   const user = ['--reuid=bramble', '--regid=bramble', '--init-groups'];
   const passes = async (...test: string[]) =>
@@ -137,7 +139,7 @@ async function prepareFolder(folder: string): Promise<void> {
     ? `Choose a new folder with --folder. If nothing else uses this one, run instead: sudo chown bramble: ${shellWord(folder)}`
     : `It is not a folder, or that user may not enter ${dirname(folder)}. Choose another with --folder`;
   const hasNoOwners = FILE_SYSTEMS_WITHOUT_OWNERS.includes(statfsSync(folder).type);
-  if (isNew) rmdirSync(folder);
+  if (isNew) removeEmptyFolder(folder);
   throw badConfiguration(
     `The user bramble cannot write to ${folder}, so no setting was changed. ${hasNoOwners ? MOUNT_ADVICE : remedy}`,
   );
@@ -212,7 +214,8 @@ async function createSshKey({ ssh_key: path }: BackupSettings): Promise<void> {
   if (!existsSync(path))
     await runTool('ssh-keygen', '-q', '-t', 'ed25519', '-N', '', '-C', 'bramble-backup', '-f', path);
   await runTool('chown', 'bramble:', path);
-  await runTool('sync', path);
+  makeDurable(path);
+  if (existsSync(`${path}.pub`)) makeDurable(`${path}.pub`);
 }
 
 /** `said` is what the script has printed. */
@@ -240,12 +243,12 @@ async function keyAdvice({ copy_to: copyTo, ssh_key: key }: BackupSettings): Pro
 
 export async function disableCommand(context: Context): Promise<number> {
   requireRoot(context);
-  await runTool('systemctl', 'disable', '--now', TIMER);
+  await changeUnitLinks(['disable', '--now', TIMER]);
   await runTool('systemctl', 'stop', SERVICE);
   await tryTool('systemctl', ['reset-failed', SERVICE]);
   const environment = await runTool('systemctl', 'show', '--property=Environment', '--value', SERVICE);
   const metrics = /METRICS_FOLDER=([^"\n]+?)(?:"| \w+=|$)/m.exec(environment)?.[1];
-  if (metrics !== undefined) rmSync(join(metrics, 'bramble-backup.prom'), { force: true });
+  if (metrics !== undefined) removeFile(join(metrics, 'bramble-backup.prom'));
   const text = `This node takes no more backups. Those in ${thisNode.backupSettings().folder} stay.`;
   await confirm(context, { enabled: false }, text);
   return EXIT.fine;

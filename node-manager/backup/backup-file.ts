@@ -14,14 +14,15 @@
  * backup interrupted by a signal removes its temporary file. After kill -9, the next backup to that path removes it.
  */
 
-import { createReadStream, fstatSync, lstatSync, rmSync, statSync } from 'node:fs';
-import { type FileHandle, open, rename, rm } from 'node:fs/promises';
+import { createReadStream, fstatSync, lstatSync, statSync } from 'node:fs';
+import { type FileHandle, open } from 'node:fs/promises';
 import process from 'node:process';
 import { buffer as readAll } from 'node:stream/consumers';
 import { StreamReader } from '../../core/base/byte-streams.ts';
 import { Reader, utf8, Writer } from '../../core/base/bytes.ts';
 import { crc32c } from '../../core/base/crc32c.ts';
 import type { Steps } from '../../core/base/steps.ts';
+import { commitDraft, removeFile } from '../../core/node/durable-files.ts';
 import { writeAll } from '../../core/storage/fs/descriptors.ts';
 import type { SnapshotBytes } from '../../core/wire/peer-codec.ts';
 import { CommandError, EXIT, wrongUsage } from '../../host/process/exit.ts';
@@ -71,11 +72,13 @@ export async function writeBackup(
   await checkReplaceable(path, path);
   await checkReplaceable(temporary, path);
   // The temporary name may belong to a backup that was killed, or to one that is still running.
-  const opening = rm(temporary, { force: true }).then(() => open(temporary, 'wx', 0o600));
+  const opening = Promise.resolve(temporary)
+    .then(removeFile)
+    .then(() => open(temporary, 'wx', 0o600));
   const ownsTemporaryName = ({ fd }: FileHandle): boolean =>
     statSync(temporary, { throwIfNoEntry: false })?.ino === fstatSync(fd).ino;
   const removeTemporary = (file: FileHandle): void => {
-    if (ownsTemporaryName(file)) rmSync(temporary, { force: true });
+    if (ownsTemporaryName(file)) removeFile(temporary);
   };
   const onSignal = async (signal: NodeJS.Signals): Promise<void> => {
     await opening.then(removeTemporary).catch(() => {});
@@ -122,7 +125,7 @@ export async function writeBackup(
       const problem = 'another backup to this file has started';
       throw new CommandError(`Cannot write ${path}: ${problem}; run one at a time`, EXIT.refused);
     }
-    await rename(temporary, path);
+    commitDraft(temporary, path);
   } catch (error) {
     removeTemporary(file);
     // Wrap only file system errors, such as a full disk. Other errors already have a clear message.

@@ -1,7 +1,7 @@
 /** Implements `bramble restore`: fills an empty data directory from a backup, as a new single-server cluster. */
 
 import { existsSync } from 'node:fs';
-import { readdir, rm, stat, writeFile } from 'node:fs/promises';
+import { readdir, stat } from 'node:fs/promises';
 import { join } from 'node:path';
 import type { StreamReader } from '../../core/base/byte-streams.ts';
 import { hex } from '../../core/base/bytes.ts';
@@ -12,6 +12,7 @@ import { escapeControls } from '../../core/base/printable.ts';
 import { atOnce, type Steps } from '../../core/base/steps.ts';
 import { nodeClock } from '../../core/node/clock.ts';
 import { nodeEntropy } from '../../core/node/crypto.ts';
+import { createFile, removeFile } from '../../core/node/durable-files.ts';
 import { readKeyFile } from '../../core/node/keys-file.ts';
 import { createLogger } from '../../core/node/logger.ts';
 import { decodeConfiguration, encodeConfiguration } from '../../core/raft/configuration.ts';
@@ -69,7 +70,7 @@ export async function restore(context: Context): Promise<number> {
   const directory = fromFolder(folder, settings.text('data') as string);
   const path = fromFolder(folder, positionals[0] as string);
   const summary = await restoreInto(context, { path, directory, ...readIdentity(settings) });
-  await rm(join(directory, RESTORE_MARKER));
+  removeFile(join(directory, RESTORE_MARKER));
   await report(context, summary);
   return EXIT.fine;
 }
@@ -94,8 +95,7 @@ export async function restoreInto(
       throw badConfiguration(`${directory} already contains data; set --data to an empty directory`);
     }
     // Without this marker, a server that starts during the restore would treat the directory as empty.
-    await writeFile(join(directory, RESTORE_MARKER), '');
-    await realFileSystem.syncDirectory(directory);
+    if (!existsSync(join(directory, RESTORE_MARKER))) createFile(join(directory, RESTORE_MARKER), '');
     const self = { node, storageId: storage.recovered.storageId, address, voter: true };
     const { payload, image, floor } = await restoredState(file, {
       requestedFloor,
@@ -145,7 +145,7 @@ export async function restoreInto(
     // A server would treat a partial restore as a new, empty cluster, so remove whatever was written.
     if (!isComplete && storage.recovered.fresh) {
       for (const name of await listDirectory(directory))
-        if (!existingNames.includes(name)) await rm(join(directory, name), { recursive: true, force: true });
+        if (!existingNames.includes(name)) removeFile(join(directory, name), { recursive: true });
     }
   }
 }

@@ -141,7 +141,7 @@ async function pursueMove(
     await runTool('systemctl', 'stop', ...NODE_UNITS);
     thisNode.setAddress(identity, thisNode.formerAddress(), contacts);
   }
-  await thisNode.endMove();
+  thisNode.endMove();
   if (progress.type === 'clone') throw cloneError(node, progress.evidence);
   if (progress.type === 'recorded') return progress;
   throw new CommandError(

@@ -5,9 +5,10 @@
  * interruption leaves a node that would start an empty cluster.
  */
 
-import { existsSync, rmSync } from 'node:fs';
+import { existsSync } from 'node:fs';
 import { join } from 'node:path';
 import { escapeControls } from '../../core/base/printable.ts';
+import { removeFile } from '../../core/node/durable-files.ts';
 import { SET_DATA_ASIDE } from '../../host/installation/advice.ts';
 import { thisNode } from '../../host/installation/node-config.ts';
 import { DATA_FOLDER } from '../../host/installation/paths.ts';
@@ -36,8 +37,8 @@ export async function prepareRestore({ settings }: Context): Promise<void> {
   }
   if (wasInterrupted) {
     for (const name of dataFiles().filter((each) => each !== RESTORE_MARKER))
-      rmSync(join(DATA_FOLDER, name), { recursive: true });
-    rmSync(MARKER);
+      removeFile(join(DATA_FOLDER, name), { recursive: true });
+    removeFile(MARKER);
   }
   if (dataFiles().length === 0 && !(await isRunning('bramble'))) return;
   throw new CommandError(
@@ -97,7 +98,7 @@ export async function restoreNode(
   const members = [...former.members, ...later.map((address) => ({ id: '', address }))];
   thisNode.setFormerCluster({ ...former, members });
   await configure();
-  rmSync(MARKER);
+  removeFile(MARKER);
   notice(context, `Restored ${path}. Fencing tokens, revisions and ids continue above ${floor}.`);
   if (!hadKey)
     notice(

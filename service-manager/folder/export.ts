@@ -1,6 +1,7 @@
 /** Copies a version of a service's files into a new folder. */
 
-import { mkdir, readdir, rmdir } from 'node:fs/promises';
+import { readdir, rmdir } from 'node:fs/promises';
+import { createFolder } from '../../core/node/durable-files.ts';
 import { STATE_FOLDER } from './exclusions.ts';
 import { ROOT } from './format.ts';
 import { LocalFolder } from './local-folder.ts';
@@ -16,7 +17,7 @@ export async function exportFolder(
   path: string,
   { keepsJournals = false, owners = readOwners() } = {},
 ): Promise<{ savedAt: number; files: number }> {
-  const isNew = (await mkdir(path, { recursive: true, mode: 0o700 })) !== undefined;
+  const isNew = createFolder(path, 0o700);
   if ((await readdir(path)).some((entry) => entry !== 'lost+found')) throw new Error('it is not empty');
   const folder = new LocalFolder(path, [], owners);
   const staging = new Staging(folder);
@@ -29,7 +30,9 @@ export async function exportFolder(
     return { savedAt, files: new Totals(included.values()).files };
   } finally {
     await staging.discard();
-    await rmdir(folder.at(STATE_FOLDER)).catch(() => {});
+    await rmdir(folder.at(STATE_FOLDER))
+      .then(() => folder.sync([ROOT]))
+      .catch(() => {});
     if (isNew && !isComplete) await rmdir(path).catch(() => {});
   }
 }

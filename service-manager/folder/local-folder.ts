@@ -7,7 +7,7 @@
 
 import { createHash, hash } from 'node:crypto';
 import * as fs from 'node:fs';
-import { access, open, readdir, readlink } from 'node:fs/promises';
+import { access, open, readdir, readlink, rename, rm } from 'node:fs/promises';
 import process from 'node:process';
 import { promisify } from 'node:util';
 import { escapeControls } from '../../core/base/printable.ts';
@@ -286,6 +286,18 @@ export class LocalFolder {
   chownCommand(): string {
     const user = process.geteuid?.() ?? 0;
     return `sudo chown -R ${this.owners.users.nameOf(user) ?? user} ${shellWord(this.path)}`;
+  }
+
+  /** Renames a file or folder durably. */
+  async rename(from: string, to: string): Promise<void> {
+    await rename(this.at(from), this.at(to));
+    await this.sync([...new Set([from, to].map(parentOf))]);
+  }
+
+  /** Removes a file durably. */
+  async remove(path: string): Promise<void> {
+    await rm(this.at(path));
+    await this.sync([parentOf(path)]);
   }
 
   /** Makes these files and folders durable. One that is gone needs no sync. */

@@ -7,7 +7,7 @@
  */
 
 import { constants } from 'node:fs';
-import { lchown, mkdir, open, rm } from 'node:fs/promises';
+import { lchown, mkdir, open } from 'node:fs/promises';
 import { hasShape, type Shape } from '../../core/client/recipes/layout.ts';
 import type { FirstMark, Marker } from './decision.ts';
 import { STATE_FOLDER } from './exclusions.ts';
@@ -80,8 +80,7 @@ async function overwrite(folder: LocalFolder, path: string, value: object, flags
 
 async function remove(folder: LocalFolder, path: string): Promise<void> {
   if (!(await hasStateFolder(folder)) || (await folder.stat(path)) === null) return;
-  await rm(folder.at(path));
-  await folder.sync([STATE_FOLDER]);
+  await folder.remove(path);
 }
 
 export async function readMarker(folder: LocalFolder): Promise<Marker | null> {

@@ -12,7 +12,7 @@
  * - A copy loses its name before its first file, so that no half-deleted copy can be restored.
  */
 
-import { rename, statfs } from 'node:fs/promises';
+import { statfs } from 'node:fs/promises';
 import { STATE_FOLDER } from './exclusions.ts';
 import type { LocalFolder } from './local-folder.ts';
 import { type Copy, listCopies } from './set-aside.ts';
@@ -70,7 +70,7 @@ export const listSpareCopies = async (folder: LocalFolder): Promise<Copy[]> =>
 export async function deleteCopy(folder: LocalFolder, { path }: Copy): Promise<void> {
   // Each copy has its own name there, so that one which resists does not keep the others.
   const trash = path.replace(`${STATE_FOLDER}/`, `${TRASH}.`);
-  await rename(folder.at(path), folder.at(trash));
+  await folder.rename(path, trash);
   await removeTree(folder, trash);
 }
 

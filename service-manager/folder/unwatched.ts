@@ -1,6 +1,5 @@
 /** Records that a service has changed its files while no process could save them. */
 
-import { rm } from 'node:fs/promises';
 import { STATE_FOLDER } from './exclusions.ts';
 import type { LocalFolder } from './local-folder.ts';
 import { updateMarker } from './markers.ts';
@@ -18,5 +17,5 @@ export async function markIfUnwatched(folder: LocalFolder): Promise<void> {
   const hasChanged = listing === null || [...listing.values()].some(({ entry }) => entry.mtimeUs > savedAtUs);
   if (marker?.phase === 'held' && marker.fingerprint === null && hasChanged)
     await updateMarker(folder, { ...marker, isAhead: true });
-  await rm(folder.at(UNWATCHED_FILE));
+  await folder.remove(UNWATCHED_FILE);
 }

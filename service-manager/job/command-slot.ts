@@ -4,10 +4,10 @@
  */
 
 import type { ChildProcess } from 'node:child_process';
-import { writeFileSync } from 'node:fs';
 import process from 'node:process';
 import { unreachable } from '../../core/base/assert.ts';
 import { nodeClock } from '../../core/node/clock.ts';
+import { createFile } from '../../core/node/durable-files.ts';
 import type { Output } from '../../host/io/output.ts';
 import { isUnderNohup } from '../../host/process/nohup.ts';
 import { STOP_SIGNALS } from '../../host/process/signals.ts';
@@ -134,7 +134,7 @@ export class CommandSlot {
   /** Records that the job has run without its watcher, which alone saves its folder. */
   markUnwatched(): void {
     try {
-      if (this.#lease?.unwatchedFile) writeFileSync(this.#lease.unwatchedFile, '', { flag: 'wx' });
+      if (this.#lease?.unwatchedFile) createFile(this.#lease.unwatchedFile, '');
     } catch {
       // The folder's files then count as after a crash.
     }

@@ -1,9 +1,10 @@
 /** Keeps a unit that bramble no longer runs from starting by itself, and undoes that if bramble adopts it again. */
 
-import { existsSync, globSync, mkdirSync, readFileSync, realpathSync, rmSync, symlinkSync } from 'node:fs';
+import { existsSync, globSync, readFileSync, realpathSync } from 'node:fs';
 import { basename, dirname } from 'node:path';
+import { createFolder, removeFile, replaceWithLink } from '../../core/node/durable-files.ts';
 import { writeFile } from '../../host/installation/files.ts';
-import { runTool } from '../../host/process/system-tool.ts';
+import { changeUnitLinks } from '../../host/installation/unit-links.ts';
 import { readUnitState, systemctl, type UnitState, unitList } from './unit-state.ts';
 
 export const UNITS = '/etc/systemd/system';
@@ -31,15 +32,14 @@ export async function turnOff(state: UnitState): Promise<string> {
   const masks = isInitScript ? [] : links.map((link) => `${UNITS}/${basename(dirname(link))}/${id}`);
   const file = existsSync(FragmentPath) ? realpathSync(FragmentPath) : null;
   if (triggers.length > 0) await systemctl('stop', '--', ...triggers);
-  if (disabled.length > 0) await systemctl('disable', '--', ...disabled);
+  if (disabled.length > 0) await changeUnitLinks(['disable', '--', ...disabled], systemctl);
   // `disable` also removes the link to a unit file outside systemd's folders.
-  if (file !== null && (await readUnitState(id)).LoadState === 'not-found') await systemctl('link', file);
+  if (file !== null && (await readUnitState(id)).LoadState === 'not-found')
+    await changeUnitLinks(['link', file], systemctl);
   for (const mask of masks) {
-    mkdirSync(dirname(mask), { recursive: true });
-    rmSync(mask, { force: true });
-    symlinkSync('/dev/null', mask);
+    createFolder(dirname(mask));
+    replaceWithLink(mask, '/dev/null');
   }
-  await runTool('sync', '--file-system', UNITS);
   writeFile(recordOf(id), JSON.stringify({ disabled, masks } satisfies Changes));
   const commands = [
     ...(masks.length > 0 ? [`rm -f ${masks.join(' ')}`, 'systemctl daemon-reload'] : []),
@@ -52,6 +52,7 @@ export async function turnOff(state: UnitState): Promise<string> {
 export async function turnBackOn(id: string): Promise<void> {
   if (!existsSync(recordOf(id))) return;
   const { disabled, masks } = JSON.parse(readFileSync(recordOf(id), 'utf8')) as Changes;
-  for (const path of [...masks, recordOf(id)]) rmSync(path, { force: true });
-  if (disabled.length > 0) await systemctl('enable', '--now', '--no-block', '--', ...disabled);
+  for (const path of [...masks, recordOf(id)]) removeFile(path);
+  if (disabled.length > 0)
+    await changeUnitLinks(['enable', '--now', '--no-block', '--', ...disabled], systemctl);
 }

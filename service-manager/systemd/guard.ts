@@ -3,8 +3,9 @@
  * works during a boot and after a rollback. The unit stays enabled, because packages restart only enabled units.
  */
 
-import { existsSync, globSync, readdirSync, readFileSync, rmdirSync, rmSync } from 'node:fs';
+import { existsSync, globSync, readdirSync, readFileSync } from 'node:fs';
 import { basename, dirname } from 'node:path';
+import { makeDurable, removeEmptyFolder, removeFile } from '../../core/node/durable-files.ts';
 import { writeFile } from '../../host/installation/files.ts';
 import { runTool } from '../../host/process/system-tool.ts';
 import { serviceOfLock } from '../status/names.ts';
@@ -52,7 +53,7 @@ export async function installGuard({ Id: id, ExecCondition }: UnitState, lock: s
   // With the umask of bramble's unit, only root could read the folder, and `systemctl cat` would hide the guard.
   await runTool('install', '--directory', dirname(pathOf(id)));
   if (!isWritten) writeFile(pathOf(id), text);
-  await runTool('sync', UNITS);
+  makeDurable(pathOf(id));
   await systemctl('daemon-reload');
   if (!requiresLease(id, (await readUnitState(id)).ExecCondition))
     throw new UnitError(`another drop-in clears the conditions of ${pathOf(id)}`);
@@ -64,8 +65,8 @@ export async function installGuard({ Id: id, ExecCondition }: UnitState, lock: s
 export async function removeGuard(state: UnitState): Promise<string[]> {
   const { Id: id } = state;
   const undo = state.LoadState === 'loaded' ? await turnOff(state) : null;
-  rmSync(pathOf(id));
-  if (readdirSync(dirname(pathOf(id))).length === 0) rmdirSync(dirname(pathOf(id)));
+  removeFile(pathOf(id));
+  if (readdirSync(dirname(pathOf(id))).length === 0) removeEmptyFolder(dirname(pathOf(id)));
   await systemctl('daemon-reload');
   if (undo === null) return [];
   const { WantedBy, RequiredBy, BoundBy, UpheldBy } = await readUnitState(id);

@@ -40,7 +40,7 @@ const FUSE = `${CLOCK}
 while [ -d /proc/$HOLDER ] && left_until stop_at; do timeout $left tail --pid=$HOLDER -f /dev/null; done
 rm -f ${HELD}
 echo "Stopping $UNIT, because bramble has not renewed its lease."
-[ -z "$UNWATCHED" ] || dd if=/dev/null of="$UNWATCHED" conv=excl 2>/dev/null &
+[ -z "$UNWATCHED" ] || dd if=/dev/null of="$UNWATCHED" conv=excl,fsync 2>/dev/null &
 processes() { find "$CGROUP" -name cgroup.procs -exec cat {} + 2>/dev/null; }
 stop_within() { timeout $1 systemctl stop --quiet --job-mode=ignore-dependencies "$UNIT"; }
 kill -CONT $(processes) 2>/dev/null

@@ -3,11 +3,13 @@
  * nothing: the playbook's guarded restart does that, for each unit whose files are newer than its process.
  */
 
-import { existsSync, statSync, utimesSync } from 'node:fs';
+import { existsSync, statSync } from 'node:fs';
 import { isDeepStrictEqual } from 'node:util';
+import { makeDurable, setFileTime } from '../../core/node/durable-files.ts';
 import { splitCommandLine } from '../../host/installation/environment-file.ts';
 import { writeFile } from '../../host/installation/files.ts';
 import { thisNode } from '../../host/installation/node-config.ts';
+import { changeUnitLinks } from '../../host/installation/unit-links.ts';
 import { findCommand } from '../../host/parsing/arguments.ts';
 import type { Command, Context } from '../../host/parsing/command.ts';
 import { readSettings } from '../../host/parsing/read-settings.ts';
@@ -134,6 +136,7 @@ async function applyEntry(
       ...(group ? [`--group=${group}`] : []),
       newFolder,
     );
+    makeDurable(newFolder);
     inspection = await inspect();
   }
   await keepLosingFiles(context, present, wanted, folder);
@@ -142,7 +145,7 @@ async function applyEntry(
   if (clearsPolicy) await adoptContainer(context, wanted);
   const hasNewMark = await markFolder(context, wanted, isFirst);
   writeSettings(unit, installed.file, target.file, needsRestart);
-  if (!isEnabled(unit)) await runTool('systemctl', 'enable', unitName(unit));
+  if (!isEnabled(unit)) await changeUnitLinks(['enable', unitName(unit)]);
   return { ...plan, needsRestart, isChanged: isChanged || hasNewMark };
 }
 
@@ -154,8 +157,8 @@ function writeSettings(unit: UnitId, former: string, text: string, needsRestart:
       writeFile(`${path}.bak`, former, { mode: 0o600 });
     thisNode.setUnitSettings(settingsFile(unit), text);
     // Another spelling of the same settings must not restart the unit.
-    if (!needsRestart) utimesSync(path, writtenAt, writtenAt);
-  } else if (needsRestart) utimesSync(path, new Date(), new Date());
+    if (!needsRestart) setFileTime(path, writtenAt);
+  } else if (needsRestart) setFileTime(path, new Date());
 }
 
 /** systemd creates a state directory by itself. */

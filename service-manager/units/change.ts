@@ -6,6 +6,7 @@
 
 import { setTimeout as sleep } from 'node:timers/promises';
 import { thisNode } from '../../host/installation/node-config.ts';
+import { changeUnitLinks } from '../../host/installation/unit-links.ts';
 import { print } from '../../host/io/report.ts';
 import type { Context } from '../../host/parsing/command.ts';
 import { badConfiguration, CommandError, EXIT } from '../../host/process/exit.ts';
@@ -128,8 +129,7 @@ async function activate(
   const notes = [...grantNotes, ...(starts ? await adoptUnit(context, instance) : [])];
   await adoptIfRequested(context, instance);
   if (origin === 'enable') {
-    await runTool('systemctl', 'enable', unit);
-    await runTool('sync', '/etc/systemd/system/multi-user.target.wants');
+    await changeUnitLinks(['enable', unit]);
   }
   if (starts) await runTool('systemctl', action === 'none' ? 'start' : 'restart', unit);
   const { messages, hasExited } = starts ? await awaitStart(instance) : { messages: [], hasExited: false };

@@ -1,11 +1,12 @@
 /** `bramble vip disable` and `bramble failover disable`. They keep the unit's settings and its folder. */
 
 import { existsSync } from 'node:fs';
+import { changeUnitLinks } from '../../host/installation/unit-links.ts';
 import { requireRoot } from '../../host/installation/units.ts';
 import { print } from '../../host/io/report.ts';
 import type { Context } from '../../host/parsing/command.ts';
 import { CommandError, EXIT } from '../../host/process/exit.ts';
-import { runTool, tryTool } from '../../host/process/system-tool.ts';
+import { tryTool } from '../../host/process/system-tool.ts';
 import { LocalFolder, type Place } from '../folder/local-folder.ts';
 import { readFirstMark, readMarker } from '../folder/markers.ts';
 import { listGuards } from '../systemd/guard.ts';
@@ -41,9 +42,8 @@ export async function disableUnit(context: Context, id: UnitId): Promise<number>
       EXIT.no,
     );
   if (!(await announce(context, planChange(present, null, await readFacts(id, 'disable'))))) return EXIT.fine;
-  await runTool('systemctl', 'disable', '--now', unit);
+  await changeUnitLinks(['disable', '--now', unit]);
   await tryTool('systemctl', ['reset-failed', unit]);
-  await runTool('sync', '/etc/systemd/system/multi-user.target.wants');
   const hasNewestFiles = folder !== null && (wasUnsaved || (await isAhead(folder)));
   const lines = [
     `Disabled ${unit}. Its settings stay; to start it again, run: sudo systemctl enable --now ${unit}`,

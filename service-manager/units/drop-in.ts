@@ -5,7 +5,8 @@
  * The flags are on the command line, not in a variable, so that a release which lacks them refuses to start.
  */
 
-import { existsSync, readFileSync, rmSync, statSync } from 'node:fs';
+import { existsSync, readFileSync, statSync } from 'node:fs';
+import { removeFile } from '../../core/node/durable-files.ts';
 import { writeFile } from '../../host/installation/files.ts';
 import { formatDuration } from '../../host/parsing/durations.ts';
 import { wrongUsage } from '../../host/process/exit.ts';
@@ -194,7 +195,7 @@ export async function setDropIn(instance: Instance, grants: Grants): Promise<voi
   const path = dropInPath(instance);
   const previous = existsSync(path) ? readFileSync(path, 'utf8') : null;
   const text = dropInText(instance, grants);
-  if (text === '') rmSync(path, { force: true });
+  if (text === '') removeFile(path);
   else if (text !== previous) writeFile(path, text);
   // An interrupted run may have written the file without this.
   if (previous !== null || text !== '') await runTool('systemctl', 'daemon-reload');

@@ -8,6 +8,7 @@
 import { thisNode } from '../../host/installation/node-config.ts';
 import { notice } from '../../host/io/report.ts';
 import type { Context } from '../../host/parsing/command.ts';
+import { tryTool } from '../../host/process/system-tool.ts';
 import { Container } from '../container/container.ts';
 import { Engine } from '../container/engine.ts';
 import { reviewMounts } from '../container/mounts.ts';
@@ -54,6 +55,8 @@ export async function adoptContainer(
   if (isDryRun) return true;
   thisNode.setAdoption(name, { restartPolicy, composeFiles });
   await container.engine.clearRestartPolicy(id).catch(refuse);
+  // If a power cut brought the policy back, the container would start at boot without the lock.
+  await tryTool('sync', ['--file-system', '/var/lib/docker']);
   const advice =
     composeFiles &&
     ` Give its service restart: "no" in ${composeFiles}, or the policy returns when Compose recreates it.`;

@@ -29,6 +29,16 @@ const CASES: readonly (readonly [string, string, string | null])[] = [
   ['core/node/clock.ts', 'export const a = Date.now();', null],
   ['core/wire/timer.ts', 'export const a = setTimeout(() => {}, 1);', 'noRestrictedGlobals'],
   ['core/wire/await.ts', 'export const a = await 1;', 'plugin'],
+  [
+    'cli/rename.ts',
+    "/** Purpose. */\n\nimport { renameSync } from 'node:fs'; renameSync('a', 'b');",
+    'plugin',
+  ],
+  ['host/remove.ts', "import {\n  rm as drop,\n} from 'node:fs/promises'; await drop('a');", 'plugin'],
+  ['gateway/write.ts', "import * as fs from 'node:fs';\n// Why.\nfs.writeFileSync('a', '');", 'plugin'],
+  ['host/read.ts', "import { readlink } from 'node:fs/promises'; await readlink('a');", null],
+  ['node-manager/enable.ts', "await runTool('systemctl', 'enable', 'a');", 'plugin'],
+  ['node-manager/start.ts', "await runTool('systemctl', 'start', 'a');", null],
   ['agent/print.ts', 'console.log(1);', 'noConsole'],
   ['lab/first.ts', "import type { B } from './second.ts'; export type A = B[];", 'noImportCycles'],
   ['lab/second.ts', "import type { A } from './first.ts'; export type B = A[];", 'noImportCycles'],
@@ -39,7 +49,7 @@ const CASES: readonly (readonly [string, string, string | null])[] = [
   ],
 ];
 
-test('lint: enforces the layers, determinism, lengths and the absence of import cycles', (t) => {
+test('lint: enforces the layers, determinism, durability, lengths and the absence of import cycles', (t) => {
   const folder = mkdtempSync(join(tmpdir(), 'bramble-test-'));
   t.teardown(() => rmSync(folder, { recursive: true }));
   for (const [path, code] of CASES) {

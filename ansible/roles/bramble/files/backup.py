@@ -83,6 +83,17 @@ def run(action: str, command: list[str], stdin: str = "") -> str:
     return done.stdout
 
 
+def sync(*paths: Path) -> None:
+    """Makes these files and folders durable, as far as their file system allows."""
+    for path in paths:
+        with suppress(OSError):
+            descriptor = os.open(path, os.O_RDONLY)
+            try:
+                os.fsync(descriptor)
+            finally:
+                os.close(descriptor)
+
+
 def newest_first(config: Config, names: list[str]) -> list[str]:
     """The backups of this cluster and node among `names`."""
     own = re.compile(re.escape(config.prefix) + r"-\d{8}T\d{6}Z\.backup")
@@ -166,6 +177,7 @@ def back_up(config: Config) -> Path:
     os.sync()
     for old in expired(config, os.listdir(folder), name):
         (folder / old).unlink()
+    sync(folder)
     return folder / name
 
 
@@ -184,7 +196,8 @@ def copy(config: Config, backup: Path) -> None:
         return run(f"copy the backup to {config.copy_to}", command, script)
 
     draft = f"{config.prefix}.part"
-    names = sftp(f'put "{backup}" {draft}', f"rename {draft} {backup.name}", "ls -1").splitlines()
+    # With -f, the destination syncs the file before older ones are deleted. A server that cannot do so ignores it.
+    names = sftp(f'put -f "{backup}" {draft}', f"rename {draft} {backup.name}", "ls -1").splitlines()
     if old := expired(config, [name.strip() for name in names], backup.name):
         sftp(*(f"rm {name}" for name in old))
 
@@ -244,6 +257,7 @@ def main() -> None:
             print(f"Copied it to {config.copy_to}")
     finally:
         write_metrics(config)
+        sync(*Path(config.state).iterdir(), Path(config.state))
 
 
 if __name__ == "__main__":

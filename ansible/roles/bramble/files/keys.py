@@ -65,6 +65,8 @@ def create(folder: Path) -> None:
             print(name)
 
     folder.mkdir(mode=0o700, parents=True, exist_ok=True)
+    with contextlib.suppress(PermissionError):
+        sync(folder.parent)
     ensure("cluster.key", key_file("cluster", secrets.token_bytes(32)))
     cluster_key = read_cluster_key(folder / "cluster.key")
     for role in DERIVED_ROLES:

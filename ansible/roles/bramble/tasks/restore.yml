@@ -73,6 +73,7 @@
           aside=/var/lib/bramble-before-restore/$(date --utc +%Y%m%dT%H%M%SZ)
           install -d -m 0700 "$aside"
           find /var/lib/bramble -mindepth 1 -maxdepth 1 ! -name lost+found -exec mv -t "$aside" {} +
+          sync --file-system "$aside" /var/lib/bramble
           echo "$aside"
       register: bramble_aside
       changed_when: bramble_aside.stdout != ''

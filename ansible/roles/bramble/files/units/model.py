@@ -1,4 +1,4 @@
-"""The data that the modules of this folder exchange, and how they run a program.
+"""The data that the modules of this folder exchange, and how they run a program and change a file.
 
 `Unit` and `Plan` are the output of `bramble unit-facts` and `bramble plan-units`, whose source documents each field.
 """
@@ -6,6 +6,7 @@
 from __future__ import annotations
 
 import subprocess
+from pathlib import Path
 from typing import Any, Literal, TypedDict
 
 Json = dict[str, Any]
@@ -74,6 +75,18 @@ def call(*command: str, stdin: str = "") -> subprocess.CompletedProcess[str]:
 
 def run(*command: str) -> str:
     return call(*command).stdout
+
+
+def sync_settings() -> None:
+    """Makes all changes in /etc durable, including those of systemctl."""
+    run("sync", "--file-system", "/etc")
+
+
+def commit_draft(draft: Path, path: Path) -> None:
+    """After a power cut, `path` has its old content or that of the draft."""
+    run("sync", str(draft))
+    draft.replace(path)
+    run("sync", str(path.parent))
 
 
 def unit_id(template: Template, name: str) -> str:

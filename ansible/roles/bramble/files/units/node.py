@@ -10,7 +10,7 @@ from typing import Any
 
 import released
 from inventory import Entry, declare
-from model import WRONG_USAGE, Plan, Refusal, Unit, call, is_running, run
+from model import WRONG_USAGE, Plan, Refusal, Unit, call, is_running, run, sync_settings
 
 BASELINE_SECONDS = 20
 
@@ -61,6 +61,7 @@ def apply(host: str, entries: list[Entry]) -> tuple[list[str], list[str]]:
 def disable(unit: str) -> None:
     run("systemctl", "disable", "--now", unit)
     run("systemctl", "reset-failed", unit)
+    sync_settings()
 
 
 def delete_file(path: str) -> None:
@@ -69,6 +70,7 @@ def delete_file(path: str) -> None:
     if path.endswith(".conf"):
         with suppress(OSError):
             Path(path).parent.rmdir()
+    sync_settings()
 
 
 def list_guards(unit: str = "*.service") -> list[str]:

@@ -12,7 +12,22 @@ import time
 from pathlib import Path
 
 from inventory import Entry, declare
-from model import LISTS, WRONG_USAGE, Plan, Refusal, Row, Template, Unit, call, is_served, run, settings_files, unit_id
+from model import (
+    LISTS,
+    WRONG_USAGE,
+    Plan,
+    Refusal,
+    Row,
+    Template,
+    Unit,
+    call,
+    commit_draft,
+    is_served,
+    run,
+    settings_files,
+    sync_settings,
+    unit_id,
+)
 
 CONFIG = Path("/etc/bramble")
 PROGRAM = Path("/usr/bin/bramble")
@@ -180,9 +195,10 @@ def apply_address(entry: Entry) -> bool:
         # A check may contain a password.
         draft.touch(0o600)
         draft.write_text(format_address(entry))
-        draft.replace(draft.with_suffix(".env"))
+        commit_draft(draft, draft.with_suffix(".env"))
     if not was_enabled:
         run("systemctl", "enable", entry.id)
+        sync_settings()
     return is_new or not was_enabled
 
 

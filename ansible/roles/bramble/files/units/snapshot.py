@@ -8,7 +8,7 @@ from pathlib import Path
 
 import node
 from inventory import Entry
-from model import Json, Unit, call, is_running, run, settings_files
+from model import Json, Unit, call, commit_draft, is_running, run, settings_files, sync_settings
 
 # Only root may read it, because settings may contain a password.
 FOLDER = Path("/run/bramble-play")
@@ -56,8 +56,7 @@ def restore(entry: Entry) -> list[str]:
         copy = folder / Path(path).name
         if copy.exists():
             shutil.copy(copy, f"{path}.new")
-            run("sync", f"{path}.new")
-            Path(f"{path}.new").replace(path)
+            commit_draft(Path(f"{path}.new"), Path(path))
         else:
             node.delete_file(path)
     for guard in node.list_guards(state["unguarded"]) if state.get("unguarded") else []:
@@ -65,7 +64,7 @@ def restore(entry: Entry) -> list[str]:
     run("systemctl", "daemon-reload")
     commands = state.get("commands", []) + ([["systemctl", "start", entry.id]] if state["is_running"] else [])
     errors = [f"Warning: {result.stderr.strip()}" for command in commands if (result := call(*command)).returncode != 0]
-    run("sync", "--file-system", "/etc")
+    sync_settings()
     shutil.rmtree(folder)
     return [f"{entry.name} is set up as before the play.", *errors, *node.release_adopted(units)]
 
