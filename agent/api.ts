@@ -19,7 +19,7 @@
 import type { FaultKind } from '../core/base/fault-kinds.ts';
 import type { OtherServer } from '../core/base/other-cluster.ts';
 import type { BackupFacts, ClusterBackups } from '../service-manager/status/backups.ts';
-import type { Unit } from '../service-manager/status/facts.ts';
+import type { FailedWorker, Unit } from '../service-manager/status/facts.ts';
 
 export type { FaultKind };
 
@@ -238,7 +238,7 @@ export interface ClusterView {
   readonly otherServers?: readonly OtherServer[];
   /** Absent if no node is known to take automatic backups. */
   readonly backups?: ClusterBackups;
-  /** Present if a node has units, which `GET /api/services` lists. */
+  /** Present if a node has units or a failed worker, which `GET /api/services` lists. */
   readonly hasUnits?: true;
 }
 
@@ -308,6 +308,7 @@ export interface NodeReport {
   readonly vitals?: NodeVitals;
   /** The names of the enabled units of workers. */
   readonly workers?: readonly string[] | undefined;
+  readonly failedWorkers?: readonly FailedWorker[];
   /** The enabled units of virtual addresses and failover services, and the name under which they take locks. */
   readonly units?: readonly Unit[];
   readonly hostName?: string;

@@ -64,7 +64,9 @@ export function clusterView(own: NodeReport, otherReports: readonly AgedReport[]
     ...(own.origin === undefined ? {} : { clusterId: own.origin.clusterId }),
     ...(otherServers.size === 0 ? {} : { otherServers: [...otherServers.values()] }),
     ...(backups === null ? {} : { backups }),
-    ...(reports.some(({ report }) => report.units?.length) ? { hasUnits: true } : {}),
+    ...(reports.some(({ report }) => report.units?.length || report.failedWorkers?.length)
+      ? { hasUnits: true }
+      : {}),
   };
 }
 

@@ -161,7 +161,7 @@ export class Watch {
 
   report(): NodeReport {
     const { node, server, otherAgents, url, pi } = this.#options;
-    const units = this.#options.units?.latest ?? [];
+    const { latest: units = [], workers, failedWorkers = [] } = this.#options.units ?? {};
     const measured = nodeReport({
       node,
       serverAddress: server.address,
@@ -186,8 +186,10 @@ export class Watch {
     const report = {
       ...measured,
       ...(this.#steadiness.isSteady ? { notifies: otherAgents.responsiveNodes } : {}),
-      ...(units.length === 0 ? {} : { units, hostName: hostname() }),
-      workers: this.#options.units?.workers,
+      ...(units.length === 0 ? {} : { units }),
+      hostName: hostname(),
+      workers,
+      ...(failedWorkers.length === 0 ? {} : { failedWorkers }),
       ...(otherServers.length === 0 ? {} : { otherServers }),
       ...(backups?.latest === undefined ? {} : { backup: backups.latest }),
     };

@@ -98,7 +98,16 @@ export class Inventory {
             },
       );
       const isDown = !isFresh && (heardMsAgo ?? FRESH_MS) >= FRESH_MS;
-      return { id, address, hostName: report?.hostName, isDown, units, workers: report?.workers };
+      return {
+        id,
+        address,
+        hostName: report?.hostName,
+        isDown,
+        units,
+        workers: report?.workers,
+        ...(isDown && report && { silentMs: Math.min(msAgo, heardMsAgo ?? msAgo) }),
+        ...(isFresh && report?.failedWorkers && { failedWorkers: report.failedWorkers }),
+      };
     });
     const { clusterId } = watch.view();
     if (all === null || all instanceof BrambleError) return { clusterId, nodes, locks: null };

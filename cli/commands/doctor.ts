@@ -38,7 +38,7 @@ export const DOCTOR: Command = {
   details: [
     `CONFIG is the server’s configuration file; the default is ${INSTALLED_PATHS.config}, if it exists. Variables such as BRAMBLE_DATA apply as they do to the server.`,
     'On a machine without a server, doctor checks the cluster that bramble join has saved, or the one in BRAMBLE_SERVERS with BRAMBLE_KEY_FILE or BRAMBLE_INSECURE.',
-    'Checks the configuration, the encryption keys, the disk (with a few small writes), the backups, the clock, system limits, the server, the other members, and the units’ .env files for lines without effect. It also reports a bramble unit that has failed or still runs the program from before an upgrade, a port that ufw blocks, a cloned disk, an injected fault, and a virtual address that lacks a holder or standby or that two machines have. With --json, each line is {"about","state","text","remedy"}.',
+    'Checks the configuration, the encryption keys, the disk (with a few small writes), the backups, the clock, system limits, the server, the other members, and the units’ .env files for lines without effect. It also reports a bramble unit that has failed or still runs the program from before an upgrade, a port that ufw blocks, a cloned disk, an injected fault, a service whose nodes differ in its settings, package, image or files in /etc, and a virtual address that lacks a holder or standby or that two machines have. With --json, each line is {"about","state","text","remedy"}.',
   ],
   positionals: [{ name: 'CONFIG', optional: true }],
   flags: [JSON_FLAG],

@@ -11,7 +11,7 @@ export const MOVE: Command = {
   words: ['move'],
   summary: 'Move a service or a virtual address to another node',
   details: [
-    'NAME is the address of a bramble vip, the name of a bramble elect or a failover unit, or that of the unit or container which it runs. NODE is a standby, by its member name, its IP address or its --client-name; the default is the next standby. It works from any client.',
+    'NAME is the address of a bramble vip, the name of a bramble elect or a failover unit, or that of the unit or container which it runs. NODE is a standby, by its member name, its IP address or its --client-name; the default is the next standby. It works from any client, and warns if the two nodes are set up differently.',
     'The holder stops the service, makes the final save of its folder, and stands by. The command waits until the service has run on the new node for a second. With --json, it prints {"name","from","to"}.',
     'It changes nothing if the holder’s saves fail, if --prefer would return the service at once, if the holder runs an earlier release, or if NODE is not standing by.',
   ],
@@ -26,6 +26,7 @@ export const MOVE: Command = {
       import('../../service-manager/status/summary.ts'),
       import('../../service-manager/status/aliases.ts'),
     ]);
+    const { readSetUps } = await import('../../service-manager/status/set-ups.ts');
     return withClient(
       context,
       async (client) => {
@@ -45,6 +46,7 @@ export const MOVE: Command = {
           label,
           to,
           nodes,
+          setUps: await readSetUps(client, name),
           report: (text) => notice(context, text),
         }).run();
         await confirm(context, { name: service.name, ...moved }, `${label} runs on ${moved.to}.`);

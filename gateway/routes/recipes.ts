@@ -70,12 +70,15 @@ const LifeCycle = z
   })
   .meta({ id: 'LifeCycle' });
 
+const SetUp = z.object({ name: text, node: text, unit: text, parts: z.array(text) }).meta({ id: 'SetUp' });
+
 const ServiceVerdicts = z
   .object({
     verdicts: z.array(z.object({ kind: text, name: text, level: text, state: text }).meta({ id: 'Verdict' })),
     elections: z.array(z.object({ name: text, hasConflict: z.boolean() }).meta({ id: 'ElectionName' })),
     unsavedFolders: z.array(text),
     lifeCycles: z.array(LifeCycle),
+    setUps: z.array(SetUp),
   })
   .meta({ id: 'ServiceVerdicts' });
 
@@ -117,6 +120,7 @@ const Services = z
     consumers: z.array(z.object({ ...lag, lock: text, state: text }).meta({ id: 'ConsumerLock' })),
     folders: z.array(z.object({ ...folder, problem: text.nullable() }).meta({ id: 'Folder' })),
     lifeCycles: z.array(LifeCycle),
+    setUps: z.array(SetUp),
     queues: z.array(Queue),
     locks: z.array(
       z
@@ -142,6 +146,7 @@ async function listServices({ client, principal }: Call): Promise<Reply> {
     jobs: all.jobs.filter(isVisible),
     folders: all.folders.filter(isVisible),
     lifeCycles: all.lifeCycles.filter(isVisible),
+    setUps: all.setUps.filter(isVisible),
     consumers: all.consumers.filter(({ log }) => isInScope(principal, log)),
     queues: all.queues.filter(({ log }) => isInScope(principal, log)),
   };

@@ -2,11 +2,15 @@
 
 import { BrambleError } from '../../core/base/errors.ts';
 import { escapeControls } from '../../core/base/printable.ts';
-import { connect } from '../../core/index.ts';
-import { titleOf } from '../../service-manager/status/names.ts';
+import { type Client, connect } from '../../core/index.ts';
+import { describeDifferences } from '../../service-manager/status/differences.ts';
+import { lockOf, titleOf } from '../../service-manager/status/names.ts';
+import { remedyForDifferences } from '../../service-manager/status/remedies.ts';
 import { withoutAlias } from '../../service-manager/status/row.ts';
-import { listed, type ServiceRow } from '../../service-manager/status/rows.ts';
-import { readServices } from '../../service-manager/status/summary.ts';
+import { type Facts, listed, type ServiceRow, serviceRows } from '../../service-manager/status/rows.ts';
+import { partiesOf, placeSetUps } from '../../service-manager/status/set-up-row.ts';
+import { readSetUps, type SetUp } from '../../service-manager/status/set-ups.ts';
+import { attempt, readServiceFacts } from '../../service-manager/status/summary.ts';
 import { showUnits, type UnitStatus } from '../../service-manager/status/units.ts';
 import { type Finding, ok, warning } from './finding.ts';
 
@@ -66,6 +70,31 @@ export function assessAddresses(rows: readonly ServiceRow[]): Finding[] {
   });
 }
 
+/** A finding for each of the first services whose nodes differ. */
+export function assessSetUps(
+  rows: readonly ServiceRow[],
+  setUps: readonly SetUp[],
+  { nodes, locks }: Facts,
+): Finding[] {
+  const byLock = Map.groupBy(setUps, ({ name }) => name);
+  const findings = rows.flatMap((row) => {
+    if (row.kind !== 'address' && row.kind !== 'election') return [];
+    const lock = lockOf({ kind: row.kind, name: row.name });
+    const parties = partiesOf(locks?.find(({ name }) => name === lock));
+    const differences = describeDifferences(placeSetUps(byLock.get(lock) ?? [], parties, nodes));
+    const text = `the nodes of ${escapeControls(titleOf(row))} differ: ${differences.join('; ')}`;
+    return differences.length === 0 ? [] : warning('set-up', text, remedyForDifferences(row));
+  });
+  return findings.slice(0, FINDINGS_MAX);
+}
+
+async function readFindings(client: Client, showsAliases: boolean): Promise<Finding[]> {
+  const facts = await readServiceFacts(client, await client.status({ everyMember: true }));
+  const rows = showsAliases ? serviceRows(facts) : serviceRows(facts).map(withoutAlias);
+  const setUps = facts.recipes?.setUps?.length ? await attempt(readSetUps(client)) : null;
+  return [...assessServices(rows), ...assessSetUps(rows, setUps ?? [], facts)];
+}
+
 /** Appends to the findings about the cluster, which show whether a server responds. `keyFile` is null if insecure. */
 export async function checkServices(
   aboutCluster: readonly Finding[],
@@ -77,9 +106,7 @@ export async function checkServices(
   try {
     const security = keyFile === null ? { insecure: true } : { keyFile };
     const client = await connect({ servers: [...servers], timeoutMs: TIMEOUT_MS, ...security });
-    const reading = client.status({ everyMember: true }).then((status) => readServices(client, status));
-    const rows = await reading.finally(() => client.close());
-    const services = assessServices(showsAliases ? rows : rows.map(withoutAlias));
+    const services = await readFindings(client, showsAliases).finally(() => client.close());
     // Without a majority, the service behind an address comes first: it can be restored at once.
     const isLeaderless = aboutCluster.some(({ about, state }) => about === 'leader' && state === 'wrong');
     return isLeaderless ? [...services, ...findings] : [...findings, ...services];

@@ -29,6 +29,7 @@ export interface Mount {
 
 export interface ContainerState {
   readonly id: string;
+  readonly imageId: string;
   /** The pid of its first process; null unless it runs. */
   readonly pid: number | null;
   readonly exitCode: number;
@@ -45,6 +46,7 @@ export interface ContainerState {
 
 interface Inspected {
   readonly Id: string;
+  readonly Image?: string;
   readonly Name: string;
   readonly State: { readonly Running: boolean; readonly Pid: number; readonly ExitCode: number };
   readonly Config?: {
@@ -108,6 +110,7 @@ export class Engine {
     const stopSeconds = Config?.StopTimeout ?? 0;
     return {
       id,
+      imageId: found.Image?.replace('sha256:', '') ?? '',
       pid: State.Running ? State.Pid : null,
       exitCode: State.ExitCode,
       restartPolicy: policy === 'no' ? null : policy + (retries ? `:${retries}` : ''),

@@ -56,6 +56,14 @@ export class Candidate {
 
   /** Campaigns and serves until the process must end. Resolves to the last stop. */
   async run(): Promise<Stop> {
+    try {
+      return await this.#campaignAndServe();
+    } finally {
+      for (const participant of this.#participants) if (participant.leave) await participant.leave();
+    }
+  }
+
+  async #campaignAndServe(): Promise<Stop> {
     while (!('stop' in this.#state)) {
       const { signal } = this.#phase;
       const campaign = new Campaign(

@@ -6,7 +6,7 @@ import type { Client, LockHandle, LockInfo } from '../../core/index.ts';
 import { CommandError, EXIT } from '../../host/process/exit.ts';
 import { reportKey } from '../status/folders.ts';
 import { recordKey, stateKey } from '../status/life-cycles.ts';
-import { placeOf } from '../status/rows.ts';
+import { placeOf } from '../status/places.ts';
 import { type ClaimKind, companionLock, findClaim } from './claim.ts';
 import { pause, scoped } from './pause.ts';
 

@@ -6,10 +6,12 @@ import { parseValue } from '../../core/client/recipes/layout.ts';
 import { isRefusal } from '../../core/client/request/outcome.ts';
 import type { Client, LockHandle, LockInfo } from '../../core/index.ts';
 import { CommandError, EXIT } from '../../host/process/exit.ts';
+import { compareForMove } from '../status/differences.ts';
 import type { NodeFacts, Party } from '../status/facts.ts';
 import { reportKey } from '../status/folders.ts';
 import { type StateRecord, stateKey } from '../status/life-cycles.ts';
-import { nodeOf, placeOf } from '../status/rows.ts';
+import { nodeOf, placeOf } from '../status/places.ts';
+import type { SetUp } from '../status/set-ups.ts';
 import { MOVE_POLL_MS, type MoveRequest, moveKey, moveLock } from './move-request.ts';
 import { shortName } from './preference.ts';
 
@@ -31,6 +33,7 @@ export interface MoveOptions {
   /** A member's name, a client name or an IP address; null for the next standby. */
   readonly to: string | null;
   readonly nodes: readonly NodeFacts[];
+  readonly setUps?: readonly SetUp[];
   report(text: string): void;
 }
 
@@ -82,8 +85,8 @@ export class Move {
     }
   }
 
-  #chooseTarget({ waiters, record, problem }: View, from: string): LockInfo['waiters'][number] {
-    const { to, nodes } = this.#options;
+  #chooseTarget({ holder, waiters, record, problem }: View, from: string): LockInfo['waiters'][number] {
+    const { to, nodes, setUps = [] } = this.#options;
     if (record === null)
       throw this.#error(
         `its holder ${from} runs an earlier release, or neither bramble elect nor bramble vip. Restart its unit there instead`,
@@ -98,8 +101,15 @@ export class Move {
       );
     // A dead client stays in the queue until its session expires.
     const living = waiters.filter((waiter) => nodeOf(waiter, nodes)?.isDown !== true);
-    const target = living.find((waiter) => to === null || this.#isNamed(waiter, to));
-    if (target !== undefined) return target;
+    const compare = (waiter: Party) => compareForMove(setUps, [holder as Party, waiter], nodes);
+    const named = living.filter((waiter) => to === null || this.#isNamed(waiter, to));
+    const target = named.find((waiter) => !compare(waiter).lacksPart) ?? named[0];
+    if (target !== undefined) {
+      const { differences } = compare(target);
+      if (differences.length > 0)
+        this.#options.report(`Warning: the nodes differ: ${differences.join('; ')}.`);
+      return target;
+    }
     const others =
       living.length === 0 ? '' : `, only ${living.map((waiter) => this.#nameOf(waiter)).join(' and ')}`;
     throw this.#error(

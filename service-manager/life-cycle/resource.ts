@@ -44,6 +44,8 @@ export interface Participant {
   prepare?(term: Term, signal: AbortSignal): Promise<void>;
   /** Runs before the release, in reverse order. It must not reject. */
   finish?(term: Term, stop: Stop): Promise<void>;
+  /** Runs before the process ends. It must not reject. */
+  leave?(): Promise<void>;
   /** Called after every transition. */
   onChange?(state: State): void;
 }

@@ -9,16 +9,16 @@ const SYSTEMCTL_TIMEOUT_MS = 5_000;
 
 export class OwnUnit {
   readonly #name: string;
-  readonly #wasEnabled: boolean;
+  readonly wasEnabled: boolean;
 
   constructor(name: string) {
     this.#name = name;
-    this.#wasEnabled = this.#isEnabled();
+    this.wasEnabled = this.#isEnabled();
   }
 
   /** `systemctl disable --now` removes the link before it stops the unit. */
   get isDisabled(): boolean {
-    return this.#wasEnabled && !this.#isEnabled();
+    return this.wasEnabled && !this.#isEnabled();
   }
 
   /** Null if systemd does not respond. */

@@ -15,6 +15,7 @@ import type { Stop } from '../life-cycle/machine.ts';
 import { readHolderMark } from '../life-cycle/precedence.ts';
 import type { Site } from '../life-cycle/resource.ts';
 import { stoppedWaiting } from '../lock/acquire.ts';
+import { reportSetUp } from '../set-up/local-set-up.ts';
 import { aliasOf } from '../status/names.ts';
 import type { Supervisor } from '../supervisor/supervisor.ts';
 import { OwnUnit } from './own-unit.ts';
@@ -100,11 +101,13 @@ export class Service {
       supervisor &&
       new SupervisedProgram({ context, client, supervisor, folder: folder?.path ?? null, runOptions });
     const unitName = context.environment.BRAMBLE_UNIT;
+    const unit = unitName === undefined ? null : new OwnUnit(unitName);
     const commandLine = JSON.stringify([context.child, supervisor?.program, folder]);
     const observers = [
       ...role.observers,
       ...(this.program === null ? [] : [this.program]),
       new StateLog(context),
+      reportSetUp(context, site, unit),
     ];
     const candidate = assemble(
       site,
@@ -119,7 +122,7 @@ export class Service {
         graceMs,
         stopTimeoutMs: options.stopTimeoutMs,
         settingsId: hash('sha256', commandLine).slice(0, 4),
-        unit: unitName === undefined ? null : new OwnUnit(unitName),
+        unit,
       },
     );
     supervisor?.allSignals.setHandler((signal) => candidate.signal(signal));

@@ -13,6 +13,8 @@ export interface Unit {
   readonly state: 'running' | 'unhealthy' | 'failed' | 'stopped' | 'unknown';
   /** Why it is unhealthy or has failed. It never has a program's output, because agents publish it without a token. */
   readonly reason: string | null;
+  /** True if it runs, but systemd has restarted it several times, and last a moment ago. */
+  readonly isRestarting?: boolean | undefined;
   /** Whether the node's kernel has the virtual address. */
   readonly hasAddress: boolean;
   /** The node's interface in the address's subnet, if it has one. */
@@ -29,15 +31,24 @@ export interface Advice {
   readonly remedy: string;
 }
 
+/** An enabled instance of `bramble-work@` that has failed, or keeps restarting. */
+export interface FailedWorker {
+  readonly name: string;
+  readonly reason: string;
+}
+
 export interface NodeFacts {
   readonly id: string;
   readonly address: string;
   readonly hostName?: string | undefined;
   /** True if nothing on the node responds. */
   readonly isDown: boolean;
+  /** For how long it has been down, if an agent has seen it before. */
+  readonly silentMs?: number | undefined;
   readonly units: readonly Unit[];
   /** The enabled instances of `bramble-work@`. Absent without a report of its agent, and up to release 0.13.0. */
   readonly workers?: readonly string[] | undefined;
+  readonly failedWorkers?: readonly FailedWorker[] | undefined;
 }
 
 /** A holder or waiter, with its client name and its `host:port` if the leader knows them. */
@@ -49,7 +60,7 @@ export interface Party {
 export interface LockFacts {
   readonly name: string;
   /** Null if the lock is free or its lease has expired. */
-  readonly holder: (Party & { readonly token: number }) | null;
+  readonly holder: (Party & { readonly token: number; readonly renewedMsAgo?: number }) | null;
   /** How long the holder has had the lock. Only an agent knows that. */
   readonly age?: { readonly ms: number; readonly isLowerBound: boolean } | null | undefined;
   /** The head of the queue. */
@@ -116,6 +127,18 @@ export interface LifeCycleFacts {
   readonly newerFiles: readonly NewerFilesFacts[];
 }
 
+export const PARTS = ['unit', 'container', 'command', 'folder'] as const;
+export type Part = (typeof PARTS)[number];
+
+/** How a node has set up the service that runs under the lock `name`. It has nothing private. */
+export interface SetUpFacts {
+  readonly name: string;
+  readonly node: string;
+  /** The state of bramble's own unit; `none` for a process that was started in another way. */
+  readonly unit: 'enabled' | 'disabled' | 'none';
+  readonly parts: readonly Part[];
+}
+
 /** Whether the position of a consumer or a queue is still in its log. */
 type PositionState = 'ok' | 'trimmed' | 'log-replaced' | 'log-deleted';
 
@@ -159,6 +182,7 @@ export interface RecipeFacts {
   /** Likewise. */
   readonly queues?: readonly QueueFacts[];
   readonly lifeCycles?: readonly LifeCycleFacts[];
+  readonly setUps?: readonly SetUpFacts[];
 }
 
 /** The locks that show who runs these recipes. */

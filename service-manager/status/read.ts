@@ -6,6 +6,7 @@ import type { Client, JobInfo, LockInfo } from '../../core/index.ts';
 import type { JobFacts, LockFacts, Party, RecipeFacts } from './facts.ts';
 import { readFolders } from './folders.ts';
 import { readLifeCycles } from './life-cycles.ts';
+import { readSetUps } from './set-ups.ts';
 
 const WAITERS_MAX = 64;
 /** A leader's value and an instance's address may have 64 kB. */
@@ -20,7 +21,10 @@ export function lockFacts({ lock, grants, waiters }: LockInfo): LockFacts {
   const grant = grants.find(({ remainingMs }) => remainingMs > 0);
   return {
     name: lock,
-    holder: grant === undefined ? null : { ...partyOf(grant), token: grant.token },
+    holder:
+      grant === undefined
+        ? null
+        : { ...partyOf(grant), token: grant.token, renewedMsAgo: grant.ttlMs - grant.remainingMs },
     waiters: waiters.slice(0, WAITERS_MAX).map(partyOf),
   };
 }
@@ -52,13 +56,14 @@ export async function readRecipes(
   client: Client,
   { detectStalls = false, listing = client.jobs.list() } = {},
 ): Promise<Required<RecipeFacts>> {
-  const [{ entries }, instances, jobs, consumers, queues] = await Promise.all([
+  const [{ entries }, instances, jobs, consumers, queues, setUps] = await Promise.all([
     // Unlike `elections.list`, this includes the leaders without a value.
     client.kv.snapshot(ELECTIONS_PREFIX),
     client.services.list(),
     listing,
     client.consumers.list(),
     client.queues.list(undefined, { detectStalls }),
+    readSetUps(client),
   ]);
   return {
     elections: entries.flatMap((entry) => {
@@ -72,6 +77,7 @@ export async function readRecipes(
     consumers: consumers.map(({ log, name, lock, lag, state }) => ({ log, name, lock, lag, state })),
     folders: await readFolders(client, entries),
     lifeCycles: await readLifeCycles(client, entries),
+    setUps: setUps.map(({ name, node, unit, parts }) => ({ name, node, unit, parts })),
     queues: queues.map((queue) => ({
       ...queue,
       workers: queue.workers.map((worker) => ({ ...worker, name: shorten(worker.name) })),

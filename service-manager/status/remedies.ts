@@ -124,3 +124,22 @@ export function remedyForHeldQueue(queue: string, problem: string): string {
       : 'no new job starts until fewer failed ones wait for their retry';
   return `${cause}. See the workers' output; for a unit, that is:\n  journalctl -u bramble-work@${word(queue, 'NAME')}`;
 }
+
+export const remedyForFailedWorker = (queue: string, node: string): string =>
+  `a worker exits if its log does not exist, or if its settings are wrong. To see its error, run on ${word(node, 'that node')}:\n  sudo journalctl -u bramble-work@${word(queue, 'NAME')}`;
+
+export const adviseOnDeadHolder = (node: string, hasStandby: boolean): Advice => ({
+  text: `its holder ${node} is down`,
+  remedy: hasStandby
+    ? 'wait until its lease has ended and a standby has taken over'
+    : `switch ${word(node, 'that node')} on, because no other node is ready to take over`,
+});
+
+const showCommand = ({ kind, name }: { readonly kind: string; readonly name: string }): string =>
+  `sudo bramble ${kind === 'address' ? 'vip' : 'failover'} show ${word(name, 'NAME')}`;
+
+export const remedyForMissingPart = (service: Parameters<typeof showCommand>[0], model: string): string =>
+  `set the service up alike on every node, because a node takes over even without that part. To print the commands, run on ${word(model, 'a node that has it')}:\n  ${showCommand(service)}`;
+
+export const remedyForDifferences = (service: Parameters<typeof showCommand>[0]): string =>
+  `unless you intend this, make the nodes alike, or the service may behave differently after a failover. To see a node’s settings, run there:\n  ${showCommand(service)}`;

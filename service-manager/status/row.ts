@@ -6,12 +6,12 @@ export const KINDS = ['address', 'election', 'service', 'job', 'consumer', 'queu
 /** The states of a holder that pass by themselves. */
 export const TRANSITIONS = ['starting', 'stopping', 'saving'] as const;
 
-type HolderState = 'no holder' | 'no leader' | 'no standby' | 'degraded' | 'stopped';
+type HolderState = 'no holder' | 'no leader' | 'no standby' | 'degraded' | 'incomplete' | 'stopped';
 type AddressState = 'last resort' | 'pinned' | 'conflict';
 type LifeCycleState = 'failing' | 'waiting' | 'not saved' | 'newer files' | (typeof TRANSITIONS)[number];
 type JobState = 'failed' | 'lost' | 'overdue';
 type ReaderState = 'idle' | 'not running' | 'trimmed' | 'log replaced' | 'log deleted';
-type QueueState = 'no workers' | 'parked jobs' | 'stalled' | 'too many delayed';
+type QueueState = 'no workers' | 'worker fails' | 'parked jobs' | 'stalled' | 'too many delayed';
 
 /** Scripts, playbooks and alert rules compare these words. */
 export type RowState =

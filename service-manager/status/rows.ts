@@ -7,17 +7,19 @@ import type {
   Advice,
   FolderFacts,
   JobFacts,
+  LifeCycleFacts,
   LockFacts,
   NodeFacts,
-  Party,
   QueueFacts,
   RecipeFacts,
   Unit,
 } from './facts.ts';
 import { holderOf, isInUse, withLifeCycle } from './life-cycle-row.ts';
 import { aliasOf, lockOf, lockOfAddress, type ServiceId, serviceOfLock } from './names.ts';
+import { hasDied, hostOf, nodeOf, placeOf } from './places.ts';
 import {
   adviseOnConflict,
+  adviseOnDeadHolder,
   adviseOnNamesake,
   adviseOnPinnedAddress,
   adviseWithoutMajority,
@@ -30,6 +32,8 @@ import {
   remedyForVacancy,
 } from './remedies.ts';
 import { KINDS, LEVELS, type RowState, type ServiceRow } from './row.ts';
+import { isDisabled, partiesOf, placeSetUps, withSetUps } from './set-up-row.ts';
+import { withFailedWorkers } from './worker-rows.ts';
 
 export type { ServiceRow };
 
@@ -45,6 +49,8 @@ export interface Facts {
   readonly isLeaderless?: boolean;
   /** Addresses that have had a holder. They count as in use if nothing is known about the nodes’ units. */
   readonly formerAddresses?: readonly string[];
+  /** A playbook changes one node after another, so a node that differs or a worker that restarts changes no verdict. */
+  readonly isRollout?: boolean;
   readonly formatSpan: (ms: number) => string;
 }
 
@@ -63,37 +69,33 @@ export function listed(items: readonly string[]): string {
   return items.slice(0, LISTED_MAX).join(', ') + more;
 }
 
-const hostOf = (address = ''): string => address.replace(/:\d+$/, '');
-
-/** The member on whose machine a client runs, if that is unambiguous. */
-export function nodeOf({ client, address }: Party, nodes: readonly NodeFacts[]): NodeFacts | undefined {
-  return [
-    nodes.filter(({ id }) => id === client),
-    nodes.filter((node) => hostOf(node.address) === hostOf(address)),
-    nodes.filter(({ hostName }) => hostName !== undefined && hostName === client),
-  ].find(({ length }) => length === 1)?.[0];
-}
-
-export const UNKNOWN_PLACE = 'unknown';
-
-export function placeOf(party: Party, nodes: readonly NodeFacts[]): string {
-  const { client, address } = party;
-  const host = hostOf(address);
-  return (
-    nodeOf(party, nodes)?.id ?? (client && host ? `${client} (${host})` : client || host || UNKNOWN_PLACE)
-  );
-}
-
 const UNIT_PROBLEMS = {
   unhealthy: 'is unhealthy',
   failed: 'has a failed unit',
   stopped: 'has a stopped unit',
 } as const;
 
-function unitProblem({ id, isDown }: NodeFacts, { state, reason }: Unit): string[] {
+function unitProblem(
+  { id, isDown }: NodeFacts,
+  { state, reason, isRestarting }: Unit,
+  hasJoined: boolean,
+): string[] {
   if (isDown) return [`${id} is down`];
+  if (state === 'running' && isRestarting && !hasJoined) return [`${id} has a unit that keeps restarting`];
   if (state === 'running' || state === 'unknown') return [];
   return [`${id} ${UNIT_PROBLEMS[state]}${reason === null ? '' : `: ${reason}`}`];
+}
+
+/** A new leader learns who holds a lock from its renewals, so it cannot name a holder that died with the old leader. */
+function namedHolder(
+  lock: LockFacts | undefined,
+  lifeCycle: LifeCycleFacts | undefined,
+  notWaiting: readonly NodeFacts[],
+): LockFacts['holder'] {
+  const holder = lock?.holder ?? null;
+  if (holder === null || holder.client || holder.address) return holder;
+  const onlyOther = notWaiting.length === 1 ? notWaiting[0]?.id : undefined;
+  return { ...holder, client: holderOf(lifeCycle, lock)?.node ?? onlyOther };
 }
 
 /** A virtual address or an election: one holder, and standbys that wait for its lock. */
@@ -106,7 +108,16 @@ function contestRow(
   const unitOn = (node: NodeFacts | undefined): Unit | undefined =>
     node?.units.find((unit) => unit.kind === kind && unit.name === name);
   const candidates = nodes.filter(unitOn);
-  const problems = candidates.flatMap((node) => unitProblem(node, unitOn(node)!));
+  const lifeCycle = facts.recipes?.lifeCycles?.find((each) => each.name === lockOf({ kind, name }));
+  const notWaiting = candidates.filter(
+    (node) => !lock?.waiters.some((waiter) => nodeOf(waiter, nodes) === node),
+  );
+  const [holder, age] = [namedHolder(lock, lifeCycle, notWaiting), lock?.age];
+  const holderNode = holder === null ? undefined : nodeOf(holder, nodes);
+  const isDead = holder !== null && hasDied(holder, holderNode);
+  const problems = candidates
+    .filter((node) => !(isDead && node === holderNode))
+    .flatMap((node) => unitProblem(node, unitOn(node)!, node === holderNode || !notWaiting.includes(node)));
   // A dead client stays in the queue until its session expires.
   const standbys = (lock?.waiters ?? [])
     .filter((waiter) => {
@@ -114,11 +125,9 @@ function contestRow(
       return !node?.isDown && !((unitOn(node)?.state ?? '') in UNIT_PROBLEMS);
     })
     .map((waiter) => placeOf(waiter, nodes));
-  const { holder = null, age = null } = lock ?? {};
   const inKernel = candidates.filter((node) => !node.isDown && unitOn(node)?.hasAddress).map(({ id }) => id);
   const on = holder === null ? inKernel : [placeOf(holder, nodes)];
-  const holderUnit = holder === null ? undefined : unitOn(nodeOf(holder, nodes));
-  const lifeCycle = facts.recipes?.lifeCycles?.find((each) => each.name === lockOf({ kind, name }));
+  const holderUnit = unitOn(holderNode);
   // The address is removed before the final save.
   const isSaving = ['saving', 'unsaved'].includes(holderOf(lifeCycle, lock)?.state ?? '');
   const isWithoutAddress =
@@ -126,7 +135,8 @@ function contestRow(
   if (isWithoutAddress) problems.push(`${on[0]} has the lock, but not the address`);
   const verdict = (): Verdict => {
     if (locks === null) return warning('unknown');
-    if (on.length === 0 || isWithoutAddress) return failure(kind === 'address' ? 'no holder' : 'no leader');
+    if (on.length === 0 || isWithoutAddress || isDead)
+      return failure(kind === 'address' ? 'no holder' : 'no leader');
     if (kind === 'address' && holderUnit?.state === 'unhealthy') return warning('last resort');
     // Without units, nothing says that an election should have a second candidate.
     if (standbys.length === 0 && (kind === 'address' || candidates.length > 0)) return warning('no standby');
@@ -145,7 +155,10 @@ function contestRow(
   ]
     .map((each) => aliasOf(each?.alias))
     .find(Boolean);
-  return { kind, name, ...(alias && { alias }), ...verdict(), on, standbys, details, problems };
+  const row = { kind, name, ...(alias && { alias }), ...verdict(), on, standbys, details, problems };
+  if (!isDead) return row;
+  const { text, remedy } = adviseOnDeadHolder(listed(on), standbys.length > 0);
+  return { ...row, problems: [text, ...problems], remedy };
 }
 
 /** Adds what only an address can suffer from, and the remedy. */
@@ -193,7 +206,7 @@ function addressRow(facts: Facts, row: ServiceRow): ServiceRow {
   // A node that is down may have the unit too.
   if (state === 'no standby' && units.length === 1 && nodes.length > 1 && !nodes.some(({ isDown }) => isDown))
     return { ...row, remedy: remedyForLoneHolder(name, units[0]?.id ?? '') };
-  if (state !== 'no holder') return row;
+  if (state !== 'no holder' || row.remedy !== undefined) return row;
   const { client, address } = locks?.find((lock) => lock.name === lockOfAddress(name))?.holder ?? {};
   const namesake = nodes.find(({ id }) => id === client);
   if (namesake && address && !nodes.some((node) => hostOf(node.address) === hostOf(address)))
@@ -295,12 +308,34 @@ function queueRow({ nodes }: Facts, queue: QueueFacts): ServiceRow {
   return { ...BLANK, kind: 'queue', name: `${name} of ${log}`, ...verdict(), on, details, ...remedy };
 }
 
-/** Whatever needs attention comes first. */
-export function serviceRows(facts: Facts): ServiceRow[] {
-  const { elections = [], instances = [], jobs = [], consumers = [], queues = [] } = facts.recipes ?? {};
+/** The locks of the services that every node has disabled. Their records and expired leases remain for a while. */
+function findRetired({ nodes, locks, recipes }: Facts): Set<string> {
+  const inUse = new Set([
+    ...nodes.flatMap(({ units }) => units.map(lockOf)),
+    ...(locks ?? []).flatMap((lock) => (partiesOf(lock).length > 0 ? lock.name : [])),
+    ...(recipes?.setUps ?? []).flatMap((setUp) => (isDisabled(setUp, nodes) ? [] : setUp.name)),
+  ]);
+  return new Set(recipes?.setUps?.flatMap(({ name }) => (inUse.has(name) ? [] : name)));
+}
+
+/** A node that has disabled the service no longer fails at it. */
+function withoutDisabledNodes({ nodes, recipes }: Facts, lifeCycle: LifeCycleFacts): LifeCycleFacts {
+  const disabled = recipes?.setUps?.filter(
+    (setUp) => setUp.name === lifeCycle.name && isDisabled(setUp, nodes),
+  );
+  const remains = ({ node }: { readonly node: string }): boolean =>
+    !disabled?.some((setUp) => setUp.node === node);
+  return { ...lifeCycle, failures: lifeCycle.failures.filter(remains) };
+}
+
+/** The rows of the addresses and the elections. */
+function contestRows(facts: Facts): ServiceRow[] {
+  const { elections = [], setUps = [] } = facts.recipes ?? {};
   const locks = new Map(facts.locks?.map((lock) => [lock.name, lock]));
   const contests = new Map<string, Parameters<typeof contestRow>[1]>();
-  const lifeCycles = new Map(facts.recipes?.lifeCycles?.map((lifeCycle) => [lifeCycle.name, lifeCycle]));
+  const lifeCycles = new Map(
+    facts.recipes?.lifeCycles?.map((lifeCycle) => [lifeCycle.name, withoutDisabledNodes(facts, lifeCycle)]),
+  );
   for (const [name, lifeCycle] of lifeCycles)
     if (isInUse(lifeCycle)) contests.set(name, { kind: 'election', name });
   for (const unit of facts.nodes.flatMap(({ units }) => units)) contests.set(lockOf(unit), unit);
@@ -310,34 +345,51 @@ export function serviceRows(facts: Facts): ServiceRow[] {
     const service = serviceOfLock(lock);
     if (service.kind === 'address') contests.set(lock, service);
   }
+  for (const lock of findRetired(facts)) contests.delete(lock);
   const folders = new Map(facts.recipes?.folders?.map((folder) => [folder.name, folder]));
+  const kept = [...lifeCycles.values()].filter(({ newerFiles }) => newerFiles.length > 0);
+  const stopped = new Set([...folders.keys(), ...kept.map(({ name }) => name)]);
+  const setUpsOf = Map.groupBy(setUps, ({ name }) => name);
+  return [...contests]
+    .map(([lock, contest]) => contestRow(facts, contest, locks.get(lock)))
+    .map((row) => (row.kind === 'address' ? addressRow(facts, row) : row))
+    .concat([...stopped].filter((lock) => !contests.has(lock)).map(stoppedRow))
+    .map((row) => {
+      const lock = lockOf(row as ServiceId);
+      const nameOf = (node: string): string => nodeOf({ client: node }, facts.nodes)?.id ?? node;
+      const known = withLifeCycle(
+        withFolder(facts, row, folders.get(lock)),
+        lifeCycles.get(lock),
+        locks.get(lock),
+        nameOf,
+      );
+      const compared = withSetUps(
+        known,
+        placeSetUps(setUpsOf.get(lock) ?? [], partiesOf(locks.get(lock)), facts.nodes),
+      );
+      return facts.isRollout ? { ...known, problems: compared.problems } : compared;
+    });
+}
+
+/** Whatever needs attention comes first. */
+export function serviceRows(facts: Facts): ServiceRow[] {
+  const { instances = [], jobs = [], consumers = [], queues = [] } = facts.recipes ?? {};
+  const locks = new Map(facts.locks?.map((lock) => [lock.name, lock]));
   const services = new Map<string, string[]>();
   for (const { name, address } of instances)
     (services.get(name) ?? services.set(name, []).get(name))?.push(address);
-  const kept = [...lifeCycles.values()].filter(({ newerFiles }) => newerFiles.length > 0);
-  const stopped = new Set([...folders.keys(), ...kept.map(({ name }) => name)]);
   const rows = [
-    ...[...contests]
-      .map(([lock, contest]) => contestRow(facts, contest, locks.get(lock)))
-      .map((row) => (row.kind === 'address' ? addressRow(facts, row) : row))
-      .concat([...stopped].filter((lock) => !contests.has(lock)).map(stoppedRow))
-      .map((row) => {
-        const lock = lockOf(row as ServiceId);
-        const nameOf = (node: string): string => nodeOf({ client: node }, facts.nodes)?.id ?? node;
-        return withLifeCycle(
-          withFolder(facts, row, folders.get(lock)),
-          lifeCycles.get(lock),
-          locks.get(lock),
-          nameOf,
-        );
-      }),
+    ...contestRows(facts),
     ...[...services].map(([name, on]): ServiceRow => {
       const details = [`${on.length} ${on.length === 1 ? 'instance' : 'instances'}`];
       return { ...BLANK, kind: 'service', name, ...ok('ok'), on, details };
     }),
     ...jobs.map((job) => jobRow(facts, job)),
     ...consumers.map((consumer) => consumerRow(facts, consumer, locks.get(consumer.lock))),
-    ...queues.map((queue) => queueRow(facts, queue)),
+    ...withFailedWorkers(
+      queues.map((queue) => queueRow(facts, queue)),
+      facts.isRollout ? [] : facts.nodes,
+    ),
   ];
   const rank = ({ level, kind }: ServiceRow): number =>
     LEVELS.indexOf(level) * KINDS.length + KINDS.indexOf(kind);

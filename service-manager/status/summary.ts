@@ -14,7 +14,7 @@ import type { NodeFacts, RecipeFacts, Unit } from './facts.ts';
 import { titleOf } from './names.ts';
 import { lockFacts, readFormerAddresses, readRecipes } from './read.ts';
 import { describeDetails, type Facts, listed, type ServiceRow, serviceRows } from './rows.ts';
-import { readUnits } from './units.ts';
+import { type NodeUnits, readNodeUnits } from './units.ts';
 
 /** The command must respond even if the leader has just lost its quorum, or has very many locks to list. */
 const READ_MS_MAX = 3_000;
@@ -22,7 +22,7 @@ const LINES_MAX = 10;
 const COLOURS = { ok: 'green', warning: 'yellow', failure: 'red' } as const;
 
 /** Resolves to null if the read fails or takes too long. An observer key, for one, may not read keys. */
-async function attempt<T>(read: Promise<T>, waitMs = READ_MS_MAX): Promise<T | null> {
+export async function attempt<T>(read: Promise<T>, waitMs = READ_MS_MAX): Promise<T | null> {
   const timeout = new Promise<null>((resolve) => setTimeout(resolve, waitMs, null).unref());
   return Promise.race([read, timeout]).catch((error: unknown) => {
     if (error instanceof BrambleError) return null;
@@ -40,30 +40,43 @@ function otherNode(
   { id, address, reachable }: ClusterStatus['members'][number],
   reported: readonly (Partial<NodeFacts> | null)[],
 ): NodeFacts {
-  const { units, isDown = true, hostName } = reported.find((node) => node?.id === id) ?? {};
+  const {
+    units,
+    isDown = true,
+    hostName,
+    silentMs,
+    workers,
+    failedWorkers,
+  } = reported.find((node) => node?.id === id) ?? {};
   return {
     id,
     address,
     hostName,
     isDown: !reachable && isDown,
     units: Array.isArray(units) ? units.filter(isUnit) : [],
+    silentMs,
+    workers: Array.isArray(workers) ? workers : undefined,
+    failedWorkers: Array.isArray(failedWorkers)
+      ? failedWorkers.filter((unit) => typeof unit?.name === 'string')
+      : [],
   };
 }
 
 function nodeFacts(
   { members }: ClusterStatus,
-  units: readonly Unit[],
+  units: NodeUnits,
   reported: readonly Partial<NodeFacts>[],
 ): NodeFacts[] {
   const own = Object.values(networkInterfaces()).flat();
   const local = members.filter(({ address }) => own.some((one) => address.startsWith(`${one?.address}:`)));
   const self = local.length === 1 ? local[0] : members.find(({ id }) => id === hostname());
-  const here = { isDown: false, hostName: hostname(), units };
+  const here = { isDown: false, hostName: hostname(), ...units };
+  const hasUnits = here.units.length + here.failedWorkers.length > 0;
   return [
     ...members.map((member) =>
       member === self ? { id: member.id, address: member.address, ...here } : otherNode(member, reported),
     ),
-    ...(self === undefined && units.length > 0 ? [{ id: hostname(), address: hostname(), ...here }] : []),
+    ...(self === undefined && hasUnits ? [{ id: hostname(), address: hostname(), ...here }] : []),
   ];
 }
 
@@ -85,7 +98,7 @@ export async function readNodes(
   handshakeMs?: number,
 ): Promise<{ nodes: NodeFacts[]; hasAgent: boolean }> {
   const [units, agent] = await Promise.all([
-    readUnits(),
+    readNodeUnits(),
     readClusterAgent(status, '/api/services', handshakeMs),
   ]);
   return { nodes: nodeFacts(status, units, agent?.nodes ?? []), hasAgent: agent !== null };

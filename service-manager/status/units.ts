@@ -1,6 +1,6 @@
 /**
- * Reads the state of this machine's `bramble-vip@` and `bramble-failover@` units. That needs neither a quorum nor a
- * running unit, whose absence is what must show.
+ * Reads the state of this machine's `bramble-vip@`, `bramble-failover@` and `bramble-work@` units. That needs neither a
+ * quorum nor a running unit, whose absence is what must show.
  */
 
 import { existsSync } from 'node:fs';
@@ -8,9 +8,10 @@ import { readdir, readFile } from 'node:fs/promises';
 import { BlockList, isIPv4 } from 'node:net';
 import { networkInterfaces } from 'node:os';
 import { join } from 'node:path';
+import process from 'node:process';
 import { flagsOf, readArguments } from '../../host/installation/exec-start.ts';
 import { tryTool } from '../../host/process/system-tool.ts';
-import type { Unit } from './facts.ts';
+import type { FailedWorker, Unit } from './facts.ts';
 import { aliasOf, type NamedService } from './names.ts';
 
 const UNIT_FILES = 'etc/systemd/system';
@@ -18,11 +19,18 @@ export const ENABLED_UNITS = `${UNIT_FILES}/multi-user.target.wants`;
 const UNIT_NAME = /^(?:bramble-vip@(?<address>[\d.]+)|bramble-failover@(?<election>.+))\.service$/;
 const SYSTEMCTL_TIMEOUT_MS = 2_000;
 const REASON_CHARACTERS_MAX = 200;
+/** A unit that keeps failing runs for a moment after each restart, which must not end its alert. */
+const RESTARTS_MIN = 2;
+const RESTARTED_US = 15_000_000;
+const PROPERTIES = 'Id,ActiveState,SubState,Result,ExecMainStatus,NRestarts,ExecMainStartTimestampMonotonic';
 
-export type UnitStatus = Pick<Unit, 'state' | 'reason'>;
+export type UnitStatus = Pick<Unit, 'state' | 'reason' | 'isRestarting'>;
 
 /** Parses the output of `systemctl show`, by unit. A unit that waits for its restart after an error has failed. */
-export function parseUnits(text: string): Map<string, UnitStatus> {
+export function parseUnits(
+  text: string,
+  nowUs = Number(process.hrtime.bigint() / 1_000n),
+): Map<string, UnitStatus> {
   const units = new Map<string, UnitStatus>();
   for (const block of text.split('\n\n')) {
     const properties = Object.fromEntries(block.split('\n').map((line) => line.split('=')));
@@ -35,7 +43,14 @@ export function parseUnits(text: string): Map<string, UnitStatus> {
     };
     const isRestarting = SubState.includes('auto-restart') && Result !== 'success';
     const reason = `${causes[Result] ?? Result}${isRestarting ? ', and is restarting' : ''}`;
+    const ranUs = nowUs - Number(properties.ExecMainStartTimestampMonotonic);
     if (ActiveState === 'failed' || isRestarting) units.set(Id, { state: 'failed', reason });
+    else if (
+      ActiveState !== 'inactive' &&
+      Number(properties.NRestarts) >= RESTARTS_MIN &&
+      ranUs < RESTARTED_US
+    )
+      units.set(Id, { state: 'running', reason: null, isRestarting: true });
     else units.set(Id, { state: ActiveState === 'inactive' ? 'stopped' : 'running', reason: null });
   }
   return units;
@@ -43,7 +58,7 @@ export function parseUnits(text: string): Map<string, UnitStatus> {
 
 /** `names` may be patterns. The result is empty if systemd does not respond. */
 export async function showUnits(names: readonly string[]): Promise<Map<string, UnitStatus>> {
-  const args = ['show', '--property=Id,ActiveState,SubState,Result,ExecMainStatus', '--', ...names];
+  const args = ['show', `--property=${PROPERTIES}`, '--', ...names];
   const { stdout, problem } = await tryTool('systemctl', args, SYSTEMCTL_TIMEOUT_MS);
   return parseUnits(problem === null ? stdout : '');
 }
@@ -109,12 +124,26 @@ export const readWorkers = async (root: string): Promise<string[]> =>
     (file) => /^bramble-work@(.+)\.service$/.exec(file)?.[1] ?? [],
   );
 
+export interface NodeUnits {
+  readonly units: Unit[];
+  readonly workers: string[];
+  readonly failedWorkers: FailedWorker[];
+}
+
+export const readUnits = async (root = '/'): Promise<Unit[]> => (await readNodeUnits(root)).units;
+
 /** The enabled units. `root` is the folder that holds the machine's /etc and /run. */
-export async function readUnits(root = '/'): Promise<Unit[]> {
+export async function readNodeUnits(root = '/'): Promise<NodeUnits> {
   const files = (await list(join(root, ENABLED_UNITS))).filter((file) => UNIT_NAME.test(file));
-  if (files.length === 0) return [];
+  const workers = await readWorkers(root);
+  const fileOf = (worker: string): string => `bramble-work@${worker}.service`;
+  const all = [...files, ...workers.map(fileOf)];
   // This machine's systemd knows nothing about the units below another root.
-  const statuses = root === '/' ? await showUnits(files) : new Map<string, UnitStatus>();
+  const statuses = root === '/' && all.length > 0 ? await showUnits(all) : new Map<string, UnitStatus>();
+  const failedWorkers = workers.flatMap((name) => {
+    const { state, reason, isRestarting } = statuses.get(fileOf(name)) ?? {};
+    return state === 'failed' || isRestarting ? { name, reason: reason ?? 'it keeps restarting' } : [];
+  });
   const units = files.map(async (file): Promise<Unit> => {
     const names = await readNames(root, file);
     // systemd removes this folder when the unit stops, which also shows on a machine without D-Bus.
@@ -127,5 +156,5 @@ export async function readUnits(root = '/'): Promise<Unit[]> {
     const text = (await readFile(marker, 'utf8').catch(() => '')).trim().slice(0, REASON_CHARACTERS_MAX);
     return { ...unit, state: 'unhealthy', reason: `the check ${text || 'fails'}` };
   });
-  return withAddresses(await Promise.all(units));
+  return { units: withAddresses(await Promise.all(units)), workers, failedWorkers };
 }

@@ -3,8 +3,11 @@
  * all the facts: only the gateway may read keys, and only the agent knows the units. No IO.
  */
 
-import type { LifeCycleFacts, LockFacts, RecipeFacts } from './facts.ts';
-import { type Facts, type ServiceRow, serviceRows, UNKNOWN_PLACE } from './rows.ts';
+import type { LifeCycleFacts, LockFacts, RecipeFacts, SetUpFacts } from './facts.ts';
+import { UNKNOWN_PLACE } from './places.ts';
+import { LEVELS } from './row.ts';
+import { type Facts, type ServiceRow, serviceRows } from './rows.ts';
+import { withFailedWorkers } from './worker-rows.ts';
 
 /** Bounds the series that an agent exports. Whatever needs attention comes first. */
 export const VERDICTS_MAX = 100;
@@ -21,6 +24,8 @@ export interface PublicFacts {
   readonly elections: readonly { readonly name: string; readonly hasConflict: boolean }[];
   readonly unsavedFolders: readonly string[];
   readonly lifeCycles: readonly LifeCycleFacts[];
+  /** A gateway of release 0.13.0 omits them. */
+  readonly setUps?: readonly SetUpFacts[];
 }
 
 const NO_RECIPES: RecipeFacts = { elections: [], instances: [], jobs: [], consumers: [] };
@@ -31,14 +36,22 @@ const verdictOf = ({ kind, name, alias, level, state }: ServiceRow): Verdict => 
   level,
   state,
 });
+export const rowOf = (verdict: Verdict): ServiceRow => ({
+  ...verdict,
+  on: [],
+  standbys: [],
+  details: [],
+  problems: [],
+});
 const isContest = ({ kind }: ServiceRow): boolean => kind === 'address' || kind === 'election';
 
 export function publicFacts(recipes: RecipeFacts, locks: readonly LockFacts[]): PublicFacts {
-  const { elections, folders = [], lifeCycles = [] } = recipes;
+  const { elections, folders = [], lifeCycles = [], setUps = [] } = recipes;
   const rows = serviceRows({ nodes: [], locks, recipes, formatSpan: String });
   return {
     verdicts: rows.flatMap((row) => (isContest(row) ? [] : verdictOf(row))).slice(0, VERDICTS_MAX),
     elections: elections.map(({ name, conflict }) => ({ name, hasConflict: conflict !== undefined })),
+    setUps,
     unsavedFolders: folders.flatMap(({ name, problem }) => (problem === null ? [] : name)),
     lifeCycles: lifeCycles.map(({ candidates, newerFiles, ...rest }) => ({
       ...rest,
@@ -59,12 +72,17 @@ export function verdicts(facts: Pick<Facts, 'nodes' | 'locks'>, known: PublicFac
       .map(({ name, hasConflict }) => ({ name, value: null, ...(hasConflict && { conflict: '' }) })),
     folders: known.unsavedFolders.map((name) => ({ name, savedMsAgo: null, problem: '' })),
     lifeCycles: known.lifeCycles,
+    setUps: known.setUps ?? [],
   };
-  const contests = serviceRows({ ...facts, recipes, formatSpan: String }).map((row): Verdict => {
-    const [place] = row.on;
-    // A new leader learns who holds a lock from its renewals, so it cannot name a holder that died with the old leader.
-    const isPublic = place === UNKNOWN_PLACE || facts.nodes.some(({ id }) => id === place);
-    return { ...verdictOf(row), holder: place === undefined ? 'nobody' : isPublic ? place : 'other' };
-  });
-  return [...contests.slice(0, VERDICTS_MAX), ...(known?.verdicts ?? [])];
+  const contests = serviceRows({ ...facts, recipes, formatSpan: String })
+    .filter(isContest)
+    .map((row): Verdict => {
+      const [place] = row.on;
+      const isPublic = place === UNKNOWN_PLACE || facts.nodes.some(({ id }) => id === place);
+      return { ...verdictOf(row), holder: place === undefined ? 'nobody' : isPublic ? place : 'other' };
+    });
+  const others = withFailedWorkers(known?.verdicts.map(rowOf) ?? [], facts.nodes).sort(
+    (a, b) => LEVELS.indexOf(a.level) - LEVELS.indexOf(b.level),
+  );
+  return [...contests.slice(0, VERDICTS_MAX), ...others.slice(0, VERDICTS_MAX).map(verdictOf)];
 }

@@ -74,7 +74,7 @@ export interface UnitFacts extends UnitId, ServiceFacts {
 export function serviceFactsOf(unit: Description, cluster: Facts | null): ServiceFacts {
   const { template, name, settings } = unit;
   const label = template === 'work' ? `${name} of ${settings.log}` : name;
-  const rows = cluster === null ? [] : serviceRows(cluster);
+  const rows = cluster === null ? [] : serviceRows({ ...cluster, isRollout: true });
   const row = rows.find((each) => each.kind === KINDS[template] && each.name === label) ?? null;
   if (template === 'work') return { row, term: null, failedStarts: 0 };
   const lock = cluster?.locks?.find((each) => each.name === lockOfUnit(unit));

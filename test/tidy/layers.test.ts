@@ -64,6 +64,7 @@ const ORDERS: Readonly<Record<string, readonly string[]>> = {
     'container systemd',
     'supervisor',
     'lock folder',
+    'set-up',
     'service',
     'units',
     'vip',

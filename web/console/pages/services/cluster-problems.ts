@@ -8,7 +8,8 @@ import { titleOf } from '../../../../service-manager/status/names.ts';
 import { describeOtherServers } from '../../../../service-manager/status/other-servers.ts';
 import { adviseOnReadOnlyNode, remedyForHealth } from '../../../../service-manager/status/remedies.ts';
 import type { ServiceRow } from '../../../../service-manager/status/rows.ts';
-import type { Verdict } from '../../../../service-manager/status/verdicts.ts';
+import { rowOf, type Verdict } from '../../../../service-manager/status/verdicts.ts';
+import { isQueueOf } from '../../../../service-manager/status/worker-rows.ts';
 import { formatDuration, formatSpan, percent } from '../../format.ts';
 import { effectiveLeader, healthProblem, isStopped, serverState, summarize } from '../../panels/summary.ts';
 
@@ -93,11 +94,16 @@ export function problemsWithRemedies(
   verdicts: readonly Verdict[] = [],
 ): ClusterProblem[] {
   // The rows lack what only the gateway knows, and the verdicts lack the texts.
-  const byName = new Map(rows.map((row) => [`${row.kind} ${row.name}`, row]));
+  const byName = new Map(
+    rows.map((row) => {
+      const { name } =
+        verdicts.find((verdict) => row.kind === 'queue' && isQueueOf(verdict, row.name)) ?? row;
+      return [`${row.kind} ${name}`, { ...row, name }];
+    }),
+  );
   for (const verdict of verdicts) {
     const key = `${verdict.kind} ${verdict.name}`;
-    if (![verdict.state, 'unknown'].includes(byName.get(key)?.state ?? ''))
-      byName.set(key, { ...verdict, on: [], standbys: [], details: [], problems: [] });
+    if (![verdict.state, 'unknown'].includes(byName.get(key)?.state ?? '')) byName.set(key, rowOf(verdict));
   }
   const ofServices = [...byName.values()].flatMap((row): ClusterProblem[] => {
     const { kind, state, level, problems, remedy = 'the Services page has the details' } = row;

@@ -1,0 +1,88 @@
+/** Finds an adopted unit's package and its settings in /etc. It starts programs only after dpkg has changed something. */
+
+import { tryTool } from '../../host/process/system-tool.ts';
+import type { Installation } from '../status/set-ups.ts';
+import { programOf, readUnitState, UnitError } from '../systemd/unit-state.ts';
+import { type Digest, FileDigests, stampOf, statOrNull } from './file-digests.ts';
+import type { Inspector } from './set-up-report.ts';
+
+const DPKG_STATUS = '/var/lib/dpkg/status';
+const DPKG_TIMEOUT_MS = 60_000;
+/** A large folder is inspected less often, so that it costs no more than a small one. */
+const INTERVAL_MS_MIN = 10_000;
+const INTERVAL_MS_PER_ENTRY = 250;
+
+/** The folders in /etc to which many packages add a file. Their owners in dpkg would differ from node to node. */
+const SHARED_FOLDER =
+  /^(.+\.d|cron\..+|alternatives|apache2|apm|apparmor|apt|avahi|dbus-1|default|dhcp|init|kernel|lighttpd|logcheck|monit|munin|network|NetworkManager|nginx|polkit-1|ppp|resolvconf|runit|security|skel|ssl|sv|systemd|udev|ufw|X11|xdg)$/;
+
+/** `listed` has the package's paths. An installation script may create more, which have the package's or unit's name. */
+export function ownPaths(unit: string, packageName: string | null, listed: readonly string[]): string[] {
+  const names = [unit.replace(/(@.*)?\.service$/, ''), ...(packageName === null ? [] : [packageName])];
+  const words = names.flatMap((name) => [name, ...name.split('-')]);
+  const inEtc = listed.filter((path) => path.startsWith('/etc/'));
+  const ofPackage = inEtc.flatMap((path) => {
+    const top = path.split('/')[2] as string;
+    if (!SHARED_FOLDER.test(top) || words.includes(top.replace(/\.d$/, ''))) return `/etc/${top}`;
+    // Its other files there configure other programs, such as logrotate.
+    return /^\/etc\/(default|init\.d)\/./.test(path) ? path : [];
+  });
+  const byName = names.flatMap((name) => [`/etc/${name}`, `/etc/${name}.conf`, `/etc/default/${name}`]);
+  const ofUnit = [unit, unit.replace(/@.*\./, '@.')].flatMap((file) => [file, `${file}.d`]);
+  return [
+    ...new Set([...ofPackage, ...byName, ...ofUnit.map((file) => `/etc/systemd/system/${file}`)]),
+  ].sort();
+}
+
+/** Empty if nothing matches, or if this machine has no dpkg. */
+async function queryDpkg(...args: readonly string[]): Promise<string> {
+  const { stdout, isLate } = await tryTool('dpkg-query', args, DPKG_TIMEOUT_MS);
+  if (isLate) throw new UnitError('dpkg-query does not respond');
+  return stdout;
+}
+
+/** The package of the unit's file, or else that of its program. */
+async function findPackage(unit: string): Promise<{ version: string; roots: string[] }> {
+  const state = await readUnitState(unit);
+  // dpkg knows only one of the two names that a file has with a merged /usr.
+  const paths = [state.SourcePath, state.FragmentPath, programOf(state)]
+    .filter((path) => path.startsWith('/'))
+    .flatMap((path) => [path, path.startsWith('/usr/') ? path.slice('/usr'.length) : `/usr${path}`]);
+  const owners = paths.length === 0 ? '' : await queryDpkg('--search', ...paths);
+  const [, fullName, name = ''] = /^(([a-z\d][a-z\d+.-]+)(?::\w+)?)[:,] /m.exec(owners) ?? [];
+  if (fullName === undefined) return { version: '', roots: ownPaths(state.Id, null, []) };
+  const version = (await queryDpkg('--show', fullName)).trim().split('\t')[1];
+  const listed = (await queryDpkg('--listfiles', fullName)).split('\n');
+  return { version: `package ${name} ${version}`, roots: ownPaths(state.Id, name, listed) };
+}
+
+export class UnitInspector implements Inspector {
+  readonly #unit: string;
+  readonly #folder: string | null;
+  readonly #files: FileDigests;
+  #package: { readonly stamp: string; readonly version: string; readonly roots: string[] } | null = null;
+
+  constructor(unit: string, folder: string | null, digest: Digest) {
+    this.#unit = unit;
+    this.#folder = folder;
+    this.#files = new FileDigests(digest);
+  }
+
+  get intervalMs(): number {
+    return Math.max(INTERVAL_MS_MIN, this.#files.entries * INTERVAL_MS_PER_ENTRY);
+  }
+
+  async inspect(): Promise<Installation | null> {
+    // A unit of the owner's own may be written or changed at any time, and then run another package's program.
+    const sources = [DPKG_STATUS, `/etc/systemd/system/${this.#unit.replace(/\.service$/, '')}.service`];
+    const stamp = (await Promise.all(sources.map(statOrNull))).map(stampOf).join();
+    try {
+      if (this.#package?.stamp !== stamp) this.#package = { stamp, ...(await findPackage(this.#unit)) };
+    } catch (error) {
+      if (error instanceof UnitError) return null;
+      throw error;
+    }
+    const { version, roots } = this.#package;
+    return { version, ...(await this.#files.read(roots, this.#folder)) };
+  }
+}
