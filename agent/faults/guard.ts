@@ -20,6 +20,7 @@ import { nodeClock } from '../../core/node/clock.ts';
 import { createLogger } from '../../core/node/logger.ts';
 import type { Context } from '../../host/parsing/command.ts';
 import { fromFolder, makeUsable } from '../../host/parsing/paths.ts';
+import { bootId } from '../../host/process/boot-id.ts';
 import { EXIT } from '../../host/process/exit.ts';
 import type { FaultBackend } from '../api.ts';
 import type { Backend, Effect } from './backend.ts';
@@ -32,7 +33,7 @@ import type {
 } from './guard-protocol.ts';
 import { NftInjector } from './nft.ts';
 import { conflict } from './plan/combine.ts';
-import { bootId, writeJsonFile } from './process.ts';
+import { writeJsonFile } from './process.ts';
 import { withAddresses, withRoutes } from './retarget.ts';
 import { SignalInjector } from './signals.ts';
 import { TcInjector } from './tc.ts';

@@ -13,24 +13,13 @@ import process from 'node:process';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { promisify } from 'node:util';
 import { nodeClock } from '../../core/node/clock.ts';
+import { bootId } from '../../host/process/boot-id.ts';
 
 const HOLD_FILE = 'hold.json';
 /** Bounds the delay until a supervisor notices that a fault was cleared early. */
 const HOLD_POLL_INTERVAL_MS = 500;
 
 const execute = promisify(execFile);
-
-/**
- * Identifies the current boot, on Linux and macOS. The monotonic clock resets at boot, so times from an earlier boot
- * are meaningless.
- */
-export async function bootId(): Promise<string> {
-  const id =
-    process.platform === 'linux'
-      ? readFile('/proc/sys/kernel/random/boot_id', 'utf8')
-      : execute('sysctl', ['-n', 'kern.bootsessionuuid']).then(({ stdout }) => stdout);
-  return (await id.catch(() => 'unknown')).trim();
-}
 
 /**
  * Atomically writes a JSON file in the agent's directory. This runs as root when the package is removed, so it must not
@@ -43,6 +32,7 @@ export async function writeJsonFile(path: string, content: object): Promise<void
   await rename(temporary, path);
 }
 
+/** The monotonic clock resets at boot, so the file names the boot to which its time belongs. */
 export async function hold(directory: string, untilMs: number): Promise<void> {
   await writeJsonFile(join(directory, HOLD_FILE), { boot: await bootId(), untilMs });
 }

@@ -101,7 +101,7 @@ async function isFutureCopy(
 
 /** The copy is no longer a loss. It stays under another name, because it may have files that the service excludes. */
 async function resolveNewer(context: Context, choice: Choice): Promise<void> {
-  if (choice.type !== 'copy' || !choice.name.startsWith('newer-')) return;
+  if (choice.type !== 'copy' || !/^(newer|damaged)-/.test(choice.name)) return;
   await nameCopy(choice.home, `${STATE_FOLDER}/${choice.name}`, 'original').then(
     (name) => notice(context, `The copy ${choice.name} is now named ${name}.`),
     (error: unknown) =>

@@ -2,7 +2,7 @@
 
 import { readAhead, tryEach } from './file-calls.ts';
 import { BATCH_BYTES, CHUNK_BYTES, type Entry, hashBlocks } from './format.ts';
-import { type Listing, type LocalFolder, READ_FLAGS } from './local-folder.ts';
+import { type Item, type Listing, type LocalFolder, READ_FLAGS } from './local-folder.ts';
 import { costOf, type Entries, type Saved } from './replay.ts';
 
 const shapeOf = (entry: Entry): string | number | null =>
@@ -11,7 +11,7 @@ const shapeOf = (entry: Entry): string | number | null =>
 /** The paths that are as the save has them. Files above `bytesMax` are not read, and count as different. */
 export async function findEqual(
   folder: LocalFolder,
-  listing: Listing,
+  listing: ReadonlyMap<string, Item>,
   save: Entries,
   bytesMax = Number.POSITIVE_INFINITY,
 ): Promise<Set<string>> {

@@ -12,9 +12,10 @@ import type { Head, SaveId } from '../status/folders.ts';
 /**
  * Why files were set aside. `original`: the saves may not descend from all of them. `unsaved`: they may have changes
  * that no save has. `previous`: they were all saved, and a later save has replaced them. `newer`: they have more
- * changes than a crash may lose, which is a problem until the owner has dealt with the copy.
+ * changes than a crash may lose, which is a problem until the owner has dealt with the copy. `damaged`: they would
+ * have won, but a power cut has emptied some; that is such a problem too.
  */
-export type AsideKind = 'original' | 'unsaved' | 'previous' | 'newer';
+export type AsideKind = 'original' | 'unsaved' | 'previous' | 'newer' | 'damaged';
 
 export interface Setting {
   /** The lock's name. */
@@ -40,6 +41,8 @@ export interface Held extends SaveId {
   readonly base: SaveId | null;
   /** Identifies the files as they were after the final save; null before it. */
   readonly fingerprint: string | null;
+  /** Identifies the machine's boot and the disk's mount during the term. Releases up to 0.13.0 do not write it. */
+  readonly mountId?: string | undefined;
   /** The files have changes that no save has, beyond what a crash may lose. */
   readonly isAhead?: true | undefined;
   /** The owner has since declared the files the first or chosen their folder, although the cluster had a save. */
@@ -85,7 +88,7 @@ export function decide(situation: Situation): Decision {
   const lasting = lastingKind(situation, marker);
   const restore = (aside: AsideKind): Decision => ({ type: 'restore', aside: lasting ?? aside });
   if (marker.phase === 'clearing') {
-    const mayContinue = lasting === null || /^(original|newer)-/.test(marker.aside);
+    const mayContinue = lasting === null || /^(original|newer|damaged)-/.test(marker.aside);
     return mayContinue ? { type: 'restore', aside: { name: marker.aside } } : restore('original');
   }
   if (marker.phase === 'filling') return restore('original');

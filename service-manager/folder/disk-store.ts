@@ -27,6 +27,8 @@ import { ChangedError, LimitError, type LocalFolder } from './local-folder.ts';
 import { overruleFirstMark, readFirstMark, readMarker } from './markers.ts';
 import { openFolder } from './open-folder.ts';
 import { type Owners, readContainerOwners } from './owners.ts';
+import { recordStop } from './power-cut.ts';
+import { listRescuedFiles } from './rescue.ts';
 import { findLackOfRoom } from './restore.ts';
 import { SaveLogs } from './save-logs.ts';
 import { Saver } from './saver.ts';
@@ -164,7 +166,8 @@ export class DiskStore implements FolderStore {
   async listNewerCopies(): Promise<string[]> {
     // The copies in a folder that is not mounted have not been dealt with.
     if ((await this.#folder.children(ROOT)).length === 0) throw new Error('the folder is empty');
-    return (await listNewerCopies(this.#folder)).map((copy) => `${this.path}/${STATE_FOLDER}/${copy}`);
+    const copies = (await listNewerCopies(this.#folder)).map((copy) => `${STATE_FOLDER}/${copy}`);
+    return [...(await listRescuedFiles(this.#folder)), ...copies].map((path) => `${this.path}/${path}`);
   }
 
   showUnsaved(isUnsaved: boolean): void {
@@ -193,7 +196,9 @@ export class DiskStore implements FolderStore {
       saveRunning: () => saver.saveRunning((read) => this.#job.whilePaused(read)),
       isTransient: (error) =>
         error instanceof ChangedError || (error instanceof PauseError && error.isTransient),
-      describeSkipped: () => describeSkipped(folder, saver.skipped),
+      describeSkipped: () => takeover.warning ?? describeSkipped(folder, saver.skipped),
+      // Without the record, the next takeover only questions the empty files.
+      recordStop: () => recordStop(folder).catch(() => {}),
     };
   }
 

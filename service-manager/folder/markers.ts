@@ -1,5 +1,5 @@
 /**
- * The two files in which a node records what its folder contains. They are inside the folder, so that they are missing
+ * The files in which a node records what its folder contains. They are inside the folder, so that they are missing
  * when it is not mounted, and travel with it when it is copied.
  *
  * Each is one sector, which is overwritten in place: that costs the SD card one write, and works on a full disk. A file
@@ -17,9 +17,10 @@ import { type LocalFolder, unlessMissing } from './local-folder.ts';
 const { O_CREAT, O_NOFOLLOW, O_NONBLOCK, O_RDONLY, O_WRONLY } = constants;
 const MARKER = `${STATE_FOLDER}/state`;
 const FIRST = `${STATE_FOLDER}/first`;
+const STOPPED = `${STATE_FOLDER}/stopped`;
 const FILE_BYTES = 512;
 
-export const ASIDE_NAME = /^(original|unsaved|previous|newer|replaced)-(\d{1,9})$/;
+export const ASIDE_NAME = /^(original|unsaved|previous|newer|damaged|replaced)-(\d{1,9})$/;
 
 const SHAPES: Readonly<Record<Marker['phase'], Shape>> = {
   held: { name: 'string', clusterId: 'string', firstToken: 'number', token: 'number', number: 'number' },
@@ -104,6 +105,14 @@ export async function readFirstMark(folder: LocalFolder): Promise<FirstMark | nu
 export const writeFirstMark = (folder: LocalFolder, mark: FirstMark): Promise<void> =>
   write(folder, FIRST, mark);
 export const removeFirstMark = (folder: LocalFolder): Promise<void> => remove(folder, FIRST);
+
+/** The fingerprint of the files when the service last stopped; see `recordStop`. */
+export async function readStopMark(folder: LocalFolder): Promise<string | null> {
+  return ((await read(folder, STOPPED)) as { fingerprint?: string } | null)?.fingerprint ?? null;
+}
+
+export const writeStopMark = (folder: LocalFolder, fingerprint: string): Promise<void> =>
+  write(folder, STOPPED, { fingerprint });
 
 /**
  * Ends a declaration because the cluster has a save. Otherwise the files would win much later, when the owner deletes

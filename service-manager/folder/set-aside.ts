@@ -58,7 +58,9 @@ export async function nextAsideName(folder: LocalFolder, kind: Copy['kind']): Pr
 
 /** The names of the copies that the owner has yet to deal with, newest first. */
 export async function listNewerCopies(folder: LocalFolder): Promise<string[]> {
-  return (await listCopies(folder)).flatMap(({ kind, name }) => (kind === 'newer' ? name : []));
+  return (await listCopies(folder)).flatMap(({ kind, name }) =>
+    kind === 'newer' || kind === 'damaged' ? name : [],
+  );
 }
 
 /** The folders that one rename can move, because nothing in them may have to stay. */

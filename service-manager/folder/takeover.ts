@@ -19,7 +19,9 @@ import {
   showPath,
 } from './local-folder.ts';
 import { makeStateFolder, readFirstMark, readMarker, removeFirstMark, writeMarker } from './markers.ts';
-import { type Chain, readHead, replay, type Saved } from './replay.ts';
+import { findEmptied, findSilentChanges, readMountId, wasCut } from './power-cut.ts';
+import { type Chain, readHead, replay, type Saved, type Sink } from './replay.ts';
+import { rescue } from './rescue.ts';
 import { type Restored, restore } from './restore.ts';
 import type { SaverOptions } from './saver.ts';
 
@@ -34,6 +36,8 @@ export interface TakeoverRequest {
 export interface Takeover extends Omit<SaverOptions, 'logs' | 'clock'> {
   /** Whether the node's own files have won, which no save may have yet. */
   readonly keepsFiles: boolean;
+  /** Names the files that a power cut has emptied, if no copy on the disk could record that. */
+  readonly warning: string | null;
 }
 
 type Local = Pick<Situation, 'marker' | 'first' | 'isEmpty' | 'fingerprint' | 'hasUnreadable'> & {
@@ -111,21 +115,27 @@ async function takeOverAlone(request: TakeoverRequest): Promise<Takeover> {
   if (decision.type === 'wait') throw new Error('nothing is saved, and its files are not declared the first');
   signal.throwIfAborted();
   let chain: Chain | null = null;
+  let restored: Restored | null = null;
+  let warning: string | null = null;
   // With a new first token, every other node sets its files aside for good.
   let firstToken = token;
   if (head === null) request.report(`The files in ${folder.path} are the first of "${name}".`);
-  else if (decision.type === 'restore') {
-    const restored = await restoreSave(request, head, decision, situation);
-    chain = restored.chain;
-    if (restored.skipped.length === 0) firstToken = head.firstToken;
-  } else if (decision.type === 'keep' && local.marker?.phase === 'held') {
-    chain = await keepFiles(request, head);
+  else if (decision.type === 'restore') restored = await restoreSave(request, head, decision, situation);
+  else if (decision.type === 'keep' && local.marker?.phase === 'held') {
+    chain = await readChain(request, head);
+    if (chain !== null && (await wasCut(folder, local.marker, local.fingerprint)))
+      ({ restored, warning } = await recoverFromCut(request, head, chain, situation));
+    if (restored === null) await keepFiles(request, head);
     const isFork =
       decision.isFork || (chain !== null && local.listing !== null && hasLostMost(chain, local.listing));
     if (!isFork) firstToken = local.marker.firstToken;
   }
+  if (restored !== null && head !== null) {
+    chain = restored.chain;
+    firstToken = restored.skipped.length === 0 ? head.firstToken : token;
+  }
   const base = head && { token: head.token, number: head.number };
-  const keepsFiles = decision.type !== 'restore';
+  const keepsFiles = restored === null;
   const marker = {
     name,
     exclusions,
@@ -136,10 +146,11 @@ async function takeOverAlone(request: TakeoverRequest): Promise<Takeover> {
     number: 0,
     base,
     fingerprint: null,
+    mountId: await readMountId(folder),
     isAhead: keepsFiles && local.marker?.phase === 'held' ? local.marker.isAhead : undefined,
   } as const;
   await writeMarker(folder, marker);
-  return { folder, marker, identity, head, revision, chain, keepsFiles };
+  return { folder, marker, identity, head, revision, chain, keepsFiles, warning };
 }
 
 /** A crash leaves most files in place. An owner who clears a standby does not. */
@@ -151,14 +162,56 @@ function hasLostMost({ entries }: Chain, listing: Listing): boolean {
 const describeAge = ({ savedAt }: Head): string =>
   `${compactDuration(Math.max(0, Date.now() - savedAt))} ago`;
 
-async function keepFiles(
-  { client, lock, folder, signal, report }: TakeoverRequest,
-  head: Head,
-): Promise<Chain | null> {
+const showPaths = ([first = '', ...more]: readonly string[]): string =>
+  `${showPath(first)}${more.length === 0 ? '' : ` and ${more.length} more`}`;
+
+async function keepFiles({ folder, report }: TakeoverRequest, head: Head): Promise<void> {
   await removeFirstMark(folder);
   report(
     `Keeping the files in ${folder.path}, because they continue the last save, of ${describeAge(head)}.`,
   );
+}
+
+/** Examines files that would win. If some are empty, the save wins, unless that would lose more than a crash may. */
+async function recoverFromCut(
+  request: TakeoverRequest,
+  head: Head,
+  { entries }: Chain,
+  situation: Situation & Local,
+): Promise<{ restored: Restored | null; warning: string | null }> {
+  const { client, lock, folder, signal, report } = request;
+  const { marker, listing } = situation;
+  const changed = listing === null ? [] : await findSilentChanges(folder, listing, entries);
+  if (changed.length > 0)
+    report(
+      `After an unclean shutdown, the content of ${showPaths(changed)} differs from the last save, with the same size and time. That is normal for a database.`,
+    );
+  const emptied = await findEmptied(folder, listing, entries);
+  if (emptied.length === 0) return { restored: null, warning: null };
+  const finding = `an unclean shutdown has left ${showPaths(emptied)} in ${folder.path} empty`;
+  report(`Warning: ${finding}, although the last save has content.`);
+  const isAhead = listing === null || (marker?.phase === 'held' && marker.isAhead);
+  try {
+    const decision = { type: 'restore', aside: 'damaged' } as const;
+    if (!isAhead) return { restored: await restoreSave(request, head, decision, situation), warning: null };
+  } catch (error) {
+    // While the files are untouched, as on a disk without room for the save, the service can still start with them.
+    if (signal.aborted || (await readMarker(folder))?.phase !== 'held') throw error;
+    report(`Cannot restore the last save: ${(error as Error).message}`);
+  }
+  try {
+    const download = (sink: Sink): Promise<Chain> => replay(client, lock.name, head, { sink, signal });
+    const path = await outlastOutage(client.clock, () => rescue(folder, emptied, download), { signal });
+    report(`The saved content of the empty files is in ${folder.path}/${path}.`);
+    return { restored: null, warning: null };
+  } catch (error) {
+    signal.throwIfAborted();
+    report(`Cannot keep the saved content of the empty files: ${(error as Error).message}`);
+    return { restored: null, warning: `${finding}; bramble folder history lists the earlier saves` };
+  }
+}
+
+function readChain({ client, lock, signal }: TakeoverRequest, head: Head): Promise<Chain | null> {
   const read = (): Promise<Chain> => replay(client, lock.name, head, { sink: null, signal });
   // A damaged save is replaced with these files.
   return outlastOutage(client.clock, read, { signal }).catch((error: unknown) =>
@@ -203,10 +256,7 @@ async function restoreSave(
   const copy =
     restored.aside && ` This node’s former files are in ${folder.path}/${STATE_FOLDER}/${restored.aside}.`;
   report(`Restored ${folder.path} from the save of ${describeAge(head)}.${copy ?? ''}`);
-  const [skipped, ...more] = restored.skipped;
-  if (skipped !== undefined) {
-    const paths = `${showPath(skipped)}${more.length === 0 ? '' : ` and ${more.length} more`}`;
-    report(`The save has ${paths}, which this node excludes, so later saves will not.`);
-  }
+  if (restored.skipped.length > 0)
+    report(`The save has ${showPaths(restored.skipped)}, which this node excludes, so later saves will not.`);
   return restored;
 }

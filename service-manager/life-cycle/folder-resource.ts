@@ -131,10 +131,11 @@ export class FolderResource implements Resource {
     }
   }
 
-  async stop({ hasRun }: Stop, signal: AbortSignal): Promise<void> {
+  async stop({ hasRun, signal: stopSignal }: Stop, signal: AbortSignal): Promise<void> {
     const saves = this.#saves as Saves;
     const { saver } = saves.held as HeldFolder;
     const isFirst = this.#finalSave === 'due';
+    if (isFirst && stopSignal) void saves.held?.recordStop?.();
     if (!isFirst) await pause(this.#site.client.clock, saves.backoffMs, signal);
     else if (hasRun) await saver.markAhead().catch(() => {});
     signal.throwIfAborted();
@@ -164,6 +165,7 @@ export class FolderResource implements Resource {
     if (saver !== undefined && !isSaved) {
       if (stop.hasRun) await saver.markAhead().catch(() => {});
       isSaved = !(await saver.hasChanges());
+      if (!isSaved) await saves.held?.recordStop?.();
       if (isSaved) await saver.clearAhead().catch(() => {});
     }
     const isAwaited = !isSaved && this.#mayReturn(stop);

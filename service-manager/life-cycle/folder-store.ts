@@ -19,7 +19,7 @@ export interface FolderStore {
   lastTerm(): Promise<(TermId & { readonly isAhead?: boolean | undefined }) | null>;
   /** If a later holder has saved, moves files that are ahead into a copy, and restores that save. */
   catchUpIfOutdated(signal: AbortSignal): Promise<void>;
-  /** The absolute paths of such copies. */
+  /** The absolute paths of such copies, and of what a takeover has kept after a power cut. */
   listNewerCopies(): Promise<string[]>;
   /** Puts the right files into the folder. `onOutage` is called when a later save waits for the cluster. */
   takeOver(lock: LockHandle, signal: AbortSignal, onOutage: () => void): Promise<HeldFolder>;
@@ -35,8 +35,10 @@ export interface HeldFolder {
   saveRunning(): Promise<void>;
   /** Whether the next save usually does not have this error. */
   isTransient(error: unknown): boolean;
-  /** What the saves leave out although the owner has not excluded it, as a clause. */
+  /** What the saves leave out although the owner has not excluded it, or what a power cut has emptied, as a clause. */
   describeSkipped(): string | null;
+  /** Records that the service has stopped, so that a shutdown without a final save does not count as a power cut. */
+  recordStop?(): Promise<void>;
   /** folder/saver.ts describes these. */
   readonly saver: {
     saveStopped(): Promise<void>;

@@ -5,8 +5,10 @@
 
 import { utf8 } from '../../core/base/bytes.ts';
 import { crc32c } from '../../core/base/crc32c.ts';
+import { escapeControls } from '../../core/base/printable.ts';
 import { parseValue } from '../../core/client/recipes/layout.ts';
 import { reportKey } from '../status/folders.ts';
+import { describePowerCut } from '../status/kept-files.ts';
 import { NEWER_COPIES_MAX, type NewerRecord, recordKey } from '../status/life-cycles.ts';
 import { readClaims } from './claim.ts';
 import type { FolderStore } from './folder-store.ts';
@@ -86,10 +88,10 @@ export class NewerFiles {
     const paths = [...(isPassedOver ? [store.path] : []), ...copies];
     const record: NewerRecord | null = paths.length === 0 ? null : { node, paths };
     // Full disks refuse the lasting key, but not the node's ephemeral one.
-    if (this.#report.update({ newer: paths }) && record !== null)
-      this.#site.warn(
-        `Warning: the service has continued without the newer files in ${paths.join(' and ')}.`,
-      );
+    for (const path of this.#report.update({ newer: paths }) ? paths : []) {
+      const loss = `the service has continued without the newer files in ${path}`;
+      this.#site.warn(`Warning: ${escapeControls(describePowerCut(path, 'this node') ?? loss)}.`);
+    }
     const value = record && JSON.stringify(record);
     if (value === this.#recorded && client.clock.now() < this.#readAfterMs) return;
     this.#readAfterMs = client.clock.now() + REREAD_MS;

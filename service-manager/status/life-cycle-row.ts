@@ -1,6 +1,7 @@
 /** Adds to the row of an address or an election what its candidates say about their life cycle. No IO. */
 
 import type { CandidateFacts, FailureFacts, LifeCycleFacts, LockFacts } from './facts.ts';
+import { describePowerCut } from './kept-files.ts';
 import { remedyForFailingService, remedyForNewerFiles } from './remedies.ts';
 import { type ServiceRow, TRANSITIONS } from './row.ts';
 
@@ -50,10 +51,12 @@ export function withLifeCycle(
         ? `it fails at its start on ${nameOf(node)}, with exit code ${exitCode}`
         : `it has failed at ${countStarts(failures)} starts, last on ${nameOf(node)} with exit code ${exitCode}`,
     ),
-    ...newerFiles.map(({ node, path, key }) =>
-      key === null || /\/newer-\d+$/.test(path)
-        ? `the service continued without the newer files in ${path} on ${nameOf(node)}`
-        : `the service continued without the files in ${path} on ${nameOf(node)}, which is away and may have newer ones`,
+    ...newerFiles.map(
+      ({ node, path, key }) =>
+        describePowerCut(path, nameOf(node)) ??
+        (key === null || /\/newer-\d+$/.test(path)
+          ? `the service continued without the newer files in ${path} on ${nameOf(node)}`
+          : `the service continued without the files in ${path} on ${nameOf(node)}, which is away and may have newer ones`),
     ),
     ...candidates.flatMap(({ node, state, reason, warning }) => [
       ...(TROUBLES.has(state) ? [`${nameOf(node)} ${TROUBLES.get(state)}: ${reason}`] : []),

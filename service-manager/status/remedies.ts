@@ -5,6 +5,7 @@
 
 import type { ClusterStatus } from '../../core/client/admin/status.ts';
 import type { Advice, NewerFilesFacts } from './facts.ts';
+import { remedyForPowerCut } from './kept-files.ts';
 
 /** Servers probe each other several times in this time. */
 const HEARD_MS_MAX = 1_500;
@@ -86,9 +87,11 @@ export const remedyForFailingService = (unit: string, name: string, node: string
 export function remedyForNewerFiles({ node, path, key }: NewerFilesFacts, name: string): string {
   const place = word(node, 'that node');
   const copy = /\/(newer-\d+)$/.exec(path)?.[1];
-  const advice = copy
-    ? `to return to that copy, run sudo bramble folder restore ${word(name, 'NAME')} ${copy} on ${place}. Otherwise take what you need from it, and then delete it or move it out of the folder`
-    : `to return to those files, run sudo bramble folder restore ${word(name, 'NAME')} this-node on ${place}. After the service’s next save, they become a copy there, which this report then names`;
+  const advice =
+    remedyForPowerCut(path, place) ??
+    (copy
+      ? `to return to that copy, run sudo bramble folder restore ${word(name, 'NAME')} ${copy} on ${place}. Otherwise take what you need from it, and then delete it or move it out of the folder`
+      : `to return to those files, run sudo bramble folder restore ${word(name, 'NAME')} this-node on ${place}. After the service’s next save, they become a copy there, which this report then names`);
   if (key === null || !/^[\w./:@-]+$/.test(key)) return advice;
   return `${advice}. If ${place} will not run the service again, end this report with:\n  bramble kv delete ${key}`;
 }

@@ -39,6 +39,7 @@ test.serial('a power cut just after a command changes none of its files', async 
     'key derive cluster.key client.key --role client',
     'gateway token kept --tokens tokens.json',
     'gateway token leaked --tokens tokens.json',
+    'gateway limit kept --keys 10 --tokens tokens.json',
     'gateway token revoke leaked --tokens tokens.json',
     'backup nightly.backup',
     'restore nightly.backup --data restored/data',

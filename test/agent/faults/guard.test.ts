@@ -3,7 +3,8 @@ import { readFileSync, symlinkSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import test from 'ava';
 import { clearLeftovers } from '../../../agent/faults/guard.ts';
-import { bootId, heldForMs, hold, isStopped, whenStopped } from '../../../agent/faults/process.ts';
+import { heldForMs, hold, isStopped, whenStopped } from '../../../agent/faults/process.ts';
+import { bootId } from '../../../host/process/boot-id.ts';
 import { temporaryFolder } from '../../support/processes.ts';
 
 test('guard: does not write through a symbolic link that the agent’s user has planted', async (t) => {

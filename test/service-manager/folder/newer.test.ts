@@ -95,6 +95,7 @@ test('the longest marker fits its sector', async (t) => {
     fingerprint: 'f'.repeat(32),
     isAhead: true,
     wasDeclared: true,
+    mountId: 'f'.repeat(12),
   };
   const folder = new LocalFolder(temporaryFolder(t), []);
   await writeMarker(folder, marker);
