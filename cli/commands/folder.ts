@@ -1,5 +1,6 @@
 /** `bramble folder …`: the folder that follows the holder of an election or a virtual address. */
 
+import { existsSync } from 'node:fs';
 import { CLIENT_COMMAND, CONNECTION_EXITS, withClient } from '../../host/connection/client.ts';
 import { confirm } from '../../host/io/report.ts';
 import type { Command, Context, Flag } from '../../host/parsing/command.ts';
@@ -7,8 +8,10 @@ import { CLIENT_FLAGS } from '../../host/parsing/flags.ts';
 import { fromFolder } from '../../host/parsing/paths.ts';
 import { EXIT } from '../../host/process/exit.ts';
 import type { Lookup } from '../history/service-name.ts';
+import { parseTime, TIME_EXAMPLES } from '../history/times.ts';
 
 const NAME_HELP = 'NAME is the virtual address, the election, or the unit or container that it runs.';
+const TIME_HELP = `A time, such as ${TIME_EXAMPLES}, means the cluster’s last save up to then.`;
 
 const PLACE_FLAGS: readonly Flag[] = [
   {
@@ -31,8 +34,11 @@ const PLACE_FLAGS: readonly Flag[] = [
 const findLock = async (context: Context, lookup: Lookup): Promise<string> =>
   (await import('../history/service-name.ts')).findLock(context, lookup);
 
-const exportsFromCluster = (settings: Context['settings']): boolean =>
-  settings.text('backup') === null && /^(last-save|save-\w+)$/.test(settings.text('from') ?? 'last-save');
+function exportsFromCluster(settings: Context['settings']): boolean {
+  const version = settings.text('from') ?? 'last-save';
+  const isTime = parseTime(version, Date.now()) !== null && !existsSync(version);
+  return settings.text('backup') === null && (isTime || /^(last-save|save-\w+)$/.test(version));
+}
 
 export const FOLDER_INIT: Command = {
   words: ['folder', 'init'],
@@ -63,8 +69,8 @@ export const FOLDER_HISTORY: Command = {
   words: ['folder', 'history'],
   summary: 'List the versions of a folder’s files',
   details: [
-    `It lists the last save, some earlier saves that the cluster still has, the saves in this node’s backups, and this node’s files and copies, newest first. Each node has other copies. ${NAME_HELP}`,
-    'It warns of a place that it cannot read, including the cluster, and lists the rest. With --json, it prints {"version","path","savedAt","files","bytes"} for each.',
+    `It lists the last save, some earlier saves that the cluster still has, the saves in this node’s backups, and this node’s files and copies, newest first. The saves are in their true order even if a clock was wrong, and each shows the files that it changed. Each node has other copies. ${NAME_HELP}`,
+    'It warns of a place that it cannot read, including the cluster, and lists the rest. With --json, it prints {"version","path","savedAt","files","bytes"} for each, and for a save also {"isEstimate","isRestore","changed","changedFiles","changedBytes"}.',
   ],
   positionals: [{ name: 'NAME' }],
   flags: [
@@ -94,7 +100,7 @@ export const FOLDER_EXPORT: Command = {
   words: ['folder', 'export'],
   summary: 'Copy a version of a folder’s files into DIR',
   details: [
-    `${NAME_HELP} DIR must be empty or missing. The service keeps running. A backup or a copy needs no cluster.`,
+    `${NAME_HELP} DIR must be empty or missing. The service keeps running. A backup or a copy needs no cluster. ${TIME_HELP}`,
     'With --json, it prints {"name","folder","files","savedAt"}.',
   ],
   positionals: [{ name: 'NAME' }, { name: 'DIR' }],
@@ -103,7 +109,7 @@ export const FOLDER_EXPORT: Command = {
       name: 'from',
       type: 'text',
       placeholder: 'VERSION',
-      help: 'a version that bramble folder history lists; default: last-save',
+      help: 'a version that bramble folder history lists, or a time; default: last-save',
       isFlagOnly: true,
     },
     {
@@ -139,7 +145,7 @@ export const FOLDER_RENAME: Command = {
   words: ['folder', 'rename'],
   summary: 'Let a folder and its saves follow a new name or address',
   details: [
-    'Disable the service on every node, run this command on each, and enable the service as NEW. The first run moves the saves, and each run assigns its node’s folder to NEW. No file changes, and earlier backups keep the old name. With --json, it prints {"name","folder"}.',
+    'Disable the service on every node, run this command on each, and enable the service as NEW. The first run moves the saves with their history, and each run assigns its node’s folder to NEW. No file changes, and NEW also finds the saves in earlier backups. With --json, it prints {"name","folder"}.',
   ],
   positionals: [{ name: 'OLD' }, { name: 'NEW' }],
   flags: [...PLACE_FLAGS.filter(({ name }) => name === 'folder'), ...CLIENT_FLAGS],
@@ -159,7 +165,7 @@ export const FOLDER_RESTORE: Command = {
   words: ['folder', 'restore'],
   summary: 'Make a version, or any folder, a service’s files',
   details: [
-    `VERSION is one that bramble folder history lists, or the path of a folder or a backup. ${NAME_HELP}`,
+    `VERSION is one that bramble folder history lists, a time, or the path of a folder or a backup. ${TIME_HELP} ${NAME_HELP}`,
     'It stops the service wherever it runs, keeps its files in a copy on this node, and lets it start again with VERSION. An interrupted restore leaves the old files or the new ones. With --json, it prints {"name","version","files","replaced"}.',
   ],
   positionals: [{ name: 'NAME' }, { name: 'VERSION' }],
@@ -172,6 +178,7 @@ export const FOLDER_RESTORE: Command = {
   exitNotes: ['1 the version cannot be used, or the holder runs an earlier release.'],
   examples: [
     'sudo bramble folder restore 192.168.1.83 previous-2',
+    'sudo bramble folder restore mosquitto "20 minutes ago"',
     'bramble folder restore notes ./repaired --folder ./notes',
   ],
   async run(context) {

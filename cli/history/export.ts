@@ -6,12 +6,11 @@ import type { Context } from '../../host/parsing/command.ts';
 import { compactDuration } from '../../host/parsing/durations.ts';
 import { fromFolder } from '../../host/parsing/paths.ts';
 import { EXIT, wrongUsage } from '../../host/process/exit.ts';
-import { saveInBackup } from '../../node-manager/backup/backup-saves.ts';
 import { exportFolder } from '../../service-manager/folder/export.ts';
 import type { Source } from '../../service-manager/folder/sources.ts';
 import { countFiles } from '../../service-manager/folder/survey.ts';
 import { findUnitOwners } from '../../service-manager/units/unit-container.ts';
-import { choose, failing, LAST_SAVE } from './versions.ts';
+import { backupSource, choose, failing, LAST_SAVE } from './versions.ts';
 
 export async function exportVersion(context: Context, name: string, path: string): Promise<number> {
   const [version, backup] = [context.settings.text('from'), context.settings.text('backup')];
@@ -25,7 +24,7 @@ export async function exportVersion(context: Context, name: string, path: string
     await confirm(context, { name, folder: path, files, savedAt }, text);
     return EXIT.fine;
   };
-  if (backup !== null) return copy(saveInBackup(fromFolder(context.folder, backup), name));
+  if (backup !== null) return copy(backupSource(context, fromFolder(context.folder, backup), name));
   const choice = await choose(context, name, version ?? LAST_SAVE, { isWhole: true }).catch(fail);
   return choice.type === 'save'
     ? withClient(context, (client) => copy(choice.sourceIn(client)))

@@ -13,22 +13,23 @@ import { fromFolder } from '../../host/parsing/paths.ts';
 import { CommandError, EXIT } from '../../host/process/exit.ts';
 import { saveInBackup } from '../../node-manager/backup/backup-saves.ts';
 import { ROOT } from '../../service-manager/folder/format.ts';
+import { readIndex } from '../../service-manager/folder/history-index.ts';
 import { type LocalFolder, unlessMissing } from '../../service-manager/folder/local-folder.ts';
 import { readMarker } from '../../service-manager/folder/markers.ts';
 import { listCopies } from '../../service-manager/folder/set-aside.ts';
-import {
-  listSaves,
-  NoSaveError,
-  type Source,
-  saveName,
-  untilUnchanged,
-} from '../../service-manager/folder/sources.ts';
+import { listSaves, NoSaveError, saveName, untilUnchanged } from '../../service-manager/folder/sources.ts';
+import type { Summary } from '../../service-manager/folder/summaries.ts';
 import { formatSize } from '../../service-manager/folder/survey.ts';
 import { measure, Totals } from '../../service-manager/folder/walk.ts';
 import { notableSaves } from './notable-saves.ts';
+import { localTime } from './times.ts';
 import { describeError, findPlace, isIncomplete, LAST_SAVE, openPlace, THIS_NODE } from './versions.ts';
 
-interface Row {
+const NAMES_SHOWN_MAX = 3;
+
+/** Only a save in the cluster has the optional fields. */
+interface Row
+  extends Partial<Pick<Summary, 'isEstimate' | 'isRestore' | 'changed' | 'changedFiles' | 'changedBytes'>> {
   readonly version: string;
   /** Null for a save in the cluster. */
   readonly path: string | null;
@@ -43,7 +44,12 @@ export const backupsOf = ({ settings, folder }: Context): string =>
 
 /** One place that cannot be read must not hide the others, since the owner may need any of them now. */
 class History {
+  /** The cluster's saves, the last one first, and the other versions. */
+  readonly saves: Row[] = [];
   readonly rows: Row[] = [];
+  /** Includes the saves that are not listed. */
+  saveCount = 0;
+  #formerNames: readonly string[] = [];
   readonly #context: Context;
 
   constructor(context: Context) {
@@ -58,23 +64,37 @@ class History {
   }
 
   async addClusterSaves(client: Client, name: string): Promise<void> {
-    const saves = await listSaves(client, name);
+    this.#formerNames = (await readIndex(client, name)).formerNames;
+    const saves = await listSaves(client, name, ({ message }) =>
+      this.#context.output.message(`Warning: the list lacks some saves: ${message}`),
+    );
+    this.saveCount = saves.length;
     const listed = this.#context.settings.switch('all')
       ? saves
       : [...notableSaves(saves), ...saves.slice(-1)];
-    for (const [index, save] of listed.toReversed().entries()) {
-      const { changedAt: savedAt, files, bytes } = save;
-      this.rows.push({
-        version: index === 0 ? LAST_SAVE : saveName(save),
+    for (const { side: _side, from: _from, digest, isLast, changedAt, ...details } of listed.toReversed())
+      this.saves.push({
+        version: isLast ? LAST_SAVE : saveName({ digest }),
         path: null,
-        savedAt,
-        files,
-        bytes,
+        savedAt: changedAt,
+        ...details,
       });
-    }
   }
 
-  async addSave(version: string, path: string, source: Source): Promise<void> {
+  /** The saves keep their true order, whatever their times say. The other versions go between them by time. */
+  merge(): Row[] {
+    const others = this.rows.toSorted((a, b) => b.savedAt - a.savedAt);
+    const merged = this.saves.flatMap((save) => {
+      const newer = others.filter(({ savedAt }) =>
+        save.version === LAST_SAVE ? savedAt > save.savedAt : savedAt >= save.savedAt,
+      );
+      return [...others.splice(0, newer.length), save];
+    });
+    return [...merged, ...others];
+  }
+
+  async addBackup(version: string, path: string, name: string): Promise<void> {
+    const source = saveInBackup(path, name, async () => this.#formerNames);
     const { entries, savedAt } = await untilUnchanged(() => source(null));
     const { files, bytes } = new Totals(entries.values());
     this.rows.push({ version, path, savedAt, files, bytes });
@@ -83,13 +103,12 @@ class History {
   async addBackups(name: string): Promise<void> {
     const given = this.#context.settings.text('backup');
     const folder = backupsOf(this.#context);
-    if (given !== null && !(await stat(folder)).isDirectory())
-      return this.addSave(folder, folder, saveInBackup(folder, name));
+    if (given !== null && !(await stat(folder)).isDirectory()) return this.addBackup(folder, folder, name);
     const files = ((await unlessMissing(readdir(folder))) ?? []).filter((file) => file.endsWith('.backup'));
     for (const file of files.sort().reverse()) {
       const path = join(folder, file);
       await this.attempt(escapeControls(file), () =>
-        this.addSave(given === null ? file : path, path, saveInBackup(path, name)),
+        this.addBackup(given === null ? file : path, path, name),
       );
     }
   }
@@ -114,10 +133,24 @@ class History {
   }
 }
 
-/** In this node's time zone, like the journal in which the owner looks for the mistake. */
-function localTime(timeMs: number): string {
-  const date = new Date(timeMs - new Date(timeMs).getTimezoneOffset() * 60_000);
-  return date.toJSON()?.slice(0, 19).replace('T', ' ') ?? 'unknown';
+const timeOf = ({ savedAt, isEstimate }: Row): string => `${isEstimate ? '~' : ''}${localTime(savedAt)}`;
+const ageOf = ({ savedAt }: Row): string => compactDuration(Math.max(0, Date.now() - savedAt));
+
+function describeChanges({ changed, changedFiles = 0, changedBytes = 0, isRestore }: Row): string {
+  if (changed === undefined) return '';
+  const names = changed.slice(0, NAMES_SHOWN_MAX).map((path) => escapeControls(path));
+  const more = changedFiles > names.length ? ` and ${changedFiles - names.length} more` : '';
+  const size = changedBytes === 0 ? '' : ` (${formatSize(changedBytes)})`;
+  return `${isRestore ? 'restored: ' : ''}${names.join(', ') || 'no file'}${more}${size}`;
+}
+
+function describeReach({ saves, saveCount }: History): string {
+  const oldest = saves.at(-1) as Row;
+  const sentences = [`The cluster’s saves reach back to ${timeOf(oldest)}, ${ageOf(oldest)} ago.`];
+  if (saves.length < saveCount) sentences.push(`--all lists all ${saveCount.toLocaleString('en')}.`);
+  if (saves.some(({ isEstimate }) => isEstimate))
+    sentences.push('A time with ~ is an estimate, because an earlier release made that save.');
+  return sentences.join(' ');
 }
 
 export async function listHistory(context: Context, name: string): Promise<number> {
@@ -129,25 +162,25 @@ export async function listHistory(context: Context, name: string): Promise<numbe
   await history.attempt('this node’s copies', async () =>
     history.addCopies(await openPlace(findPlace(context, name), name)),
   );
-  if (history.rows.length === 0)
+  const rows = history.merge();
+  if (rows.length === 0)
     throw new CommandError(
       `This node has found no files of "${name}". Name a service as bramble status does`,
       EXIT.no,
     );
-  await printList(
-    context,
-    history.rows.sort((a, b) => b.savedAt - a.savedAt),
-    {
-      header: ['VERSION', 'TIME', 'AGE', 'FILES', 'SIZE'],
-      row: ({ version, savedAt, files, bytes }) => [
-        escapeControls(version),
-        localTime(savedAt),
-        compactDuration(Math.max(0, Date.now() - savedAt)),
-        String(files),
-        formatSize(bytes),
-      ],
-      json: (row) => row,
-    },
-  );
+  await printList(context, rows, {
+    header: ['VERSION', 'TIME', 'AGE', 'FILES', 'SIZE', 'CHANGED'],
+    row: (row) => [
+      escapeControls(row.version),
+      timeOf(row),
+      ageOf(row),
+      String(row.files),
+      formatSize(row.bytes),
+      describeChanges(row),
+    ],
+    json: (row) => row,
+  });
+  const { settings, output } = context;
+  if (history.saveCount > 0 && !settings.switch('json') && !settings.switch('quiet')) await output.line(describeReach(history));
   return EXIT.fine;
 }

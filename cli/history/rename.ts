@@ -13,7 +13,7 @@ export function renameFolder(context: Context, from: string, to: string): Promis
   const place = findPlace(context, from) ?? findPlace(context, to);
   const folder = place && openFolder(context, place);
   return withClient(context, async (client) => {
-    await renameSaves(client, from, to);
+    await renameSaves(client, from, to, undefined, (text) => context.output.message(text));
     const isSaved = (await readHead(client, to)).head !== null;
     if (folder === null && !isSaved) throw new CommandError(`No folder is saved for "${from}"`, EXIT.no);
     const hasMoved = folder !== null && (await renameMarkers(folder, from, to));

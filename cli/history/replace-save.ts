@@ -24,6 +24,7 @@ import { type Copy, listCopies, nextAsideName } from '../../service-manager/fold
 import { lastSave } from '../../service-manager/folder/sources.ts';
 import { removeTree } from '../../service-manager/folder/staging.ts';
 import { findUnitOwners } from '../../service-manager/units/unit-container.ts';
+import { reviewPrepared } from './review-folder.ts';
 import { type Snapshot, withOwnersOf } from './snapshot.ts';
 
 const UNFINISHED_COPY = `${STATE_FOLDER}/replacing`;
@@ -60,17 +61,19 @@ export async function replaceSave(request: Replacement): Promise<string | null> 
       : await keepLastSave(request, base.entries);
   const model = base?.entries ?? (await home.list().catch(() => new Map()));
   const entries = preparedBy === null ? snapshot.entries : withOwnersOf(model, snapshot.entries, preparedBy);
+  if (preparedBy !== null) for (const text of reviewPrepared(model, entries)) warn(`Warning: ${text}`);
   const side = base?.side ?? 1 - (head?.side ?? 1);
   if (base === null) await logs.prepare(side);
   const draft = new Draft({ base, side, token, batch: 1, append: (record) => logs.append(side, record) });
   // With a stamp that the chain does not have, the draft compares every entry.
   const listing = new Map([...entries].map(([path, { entry }]) => [path, { entry, stamp: 'restored' }]));
   await draft.update(listing, (path) => snapshot.contents.get(path) ?? [], true);
-  const { record, chain } = await draft.finish();
+  const savedAt = Date.now();
+  const { record, chain } = await draft.finish({ savedAt, isRestore: true });
   // With a new first token, every node sets its files aside for good.
   const firstToken = head === null || base === null ? token : head.firstToken;
   await logs
-    .commit(record, headOf(chain, { token, number: 1, firstToken }), revision)
+    .commit(record, headOf(chain, { token, number: 1, firstToken, savedAt }), revision)
     .catch((error: Error) => {
       if (error instanceof RefusedError) throw error;
       throw new CommandError(
@@ -78,7 +81,6 @@ export async function replaceSave(request: Replacement): Promise<string | null> 
         EXIT.unknown,
       );
     });
-  if (base === null) await logs.trim(side, chain.from);
   return copy;
 }
 

@@ -20,6 +20,7 @@ import { Totals } from '../../service-manager/folder/walk.ts';
 import { whileStopped } from '../../service-manager/life-cycle/maintenance.ts';
 import { nameCopy, replaceSave } from './replace-save.ts';
 import { takeSnapshot } from './snapshot.ts';
+import { localTime } from './times.ts';
 import {
   type Choice,
   choose,
@@ -74,15 +75,20 @@ async function restore(context: Context, client: Client, name: string, version: 
     await resolveAhead(home, snapshot.entries).catch(() => {});
     return copy;
   });
+  const source = snapshot.name === undefined ? version : `${snapshot.name} of ${localTime(snapshot.savedAt)}`;
   const lines = [
-    `Restored ${countFiles(totals.files)} from ${version}. The next holder starts "${name}" with this version.`,
+    `Restored ${countFiles(totals.files)} from ${source}. The next holder starts "${name}" with this version.`,
     ...(replaced === null
       ? []
       : [
           `The replaced files are in ${home.path}/${STATE_FOLDER}/${replaced}. To undo this, restore ${replaced} on this node.`,
         ]),
   ];
-  await confirm(context, { name, version, files: totals.files, replaced }, lines.join('\n'));
+  await confirm(
+    context,
+    { name, version: snapshot.name ?? version, files: totals.files, replaced },
+    lines.join('\n'),
+  );
 }
 
 /**

@@ -4,6 +4,7 @@ import { existsSync, realpathSync, statSync } from 'node:fs';
 import { basename, dirname, join } from 'node:path';
 import process from 'node:process';
 import type { Client } from '../../core/index.ts';
+import { withClient } from '../../host/connection/client.ts';
 import { thisNode } from '../../host/installation/node-config.ts';
 import type { Context } from '../../host/parsing/command.ts';
 import { fromFolder, shellWord } from '../../host/parsing/paths.ts';
@@ -12,6 +13,7 @@ import { saveInBackup } from '../../node-manager/backup/backup-saves.ts';
 import { STATE_FOLDER } from '../../service-manager/folder/exclusions.ts';
 import { codeOf } from '../../service-manager/folder/file-calls.ts';
 import { relativePatterns } from '../../service-manager/folder/folder-flags.ts';
+import { readIndex } from '../../service-manager/folder/history-index.ts';
 import { LocalFolder, type Place } from '../../service-manager/folder/local-folder.ts';
 import { ASIDE_NAME, readMarker } from '../../service-manager/folder/markers.ts';
 import { findVitalPath } from '../../service-manager/folder/open-folder.ts';
@@ -24,6 +26,8 @@ import {
 } from '../../service-manager/folder/sources.ts';
 import { STAGING } from '../../service-manager/folder/staging.ts';
 import { findUnitFolder } from '../../service-manager/units/installed.ts';
+import { saveAtTime } from './save-by-time.ts';
+import { localTime, parseTime, TIME_EXAMPLES } from './times.ts';
 
 export const LAST_SAVE = 'last-save';
 export const THIS_NODE = 'this-node';
@@ -93,6 +97,30 @@ export function warnOfNamesake({ folder, output }: Context, version: string): vo
     );
 }
 
+/** Only the cluster knows a folder's former names. Without it, the error lists the names that the backup has. */
+export function backupSource(context: Context, path: string, name: string): Source {
+  return saveInBackup(path, name, async () => {
+    let formerNames: readonly string[] = [];
+    await withClient(context, async (client) => {
+      ({ formerNames } = await readIndex(client, name));
+    }).catch(() => {});
+    return formerNames;
+  });
+}
+
+/** Null if `version` is no time. */
+function chooseTime({ output }: Context, name: string, version: string): Choice | null {
+  const now = Date.now();
+  const timeMs = parseTime(version, now);
+  if (timeMs === null) return null;
+  if (timeMs > now + 1_000)
+    throw new Error(`${localTime(timeMs)} is in the future; this node’s clock shows ${localTime(now)}`);
+  return {
+    type: 'save',
+    sourceIn: (client) => saveAtTime(client, name, timeMs, (text) => output.message(text)),
+  };
+}
+
 /** With `isWhole`, a copy includes the files that the service now excludes, which may be why it was kept. */
 export async function choose(
   context: Context,
@@ -107,11 +135,14 @@ export async function choose(
   const path = await pathOf(context, name, version, place);
   // An unset variable in a script must not mean the working directory.
   const stats = version === '' ? undefined : statSync(path, { throwIfNoEntry: false });
+  // A folder that is named after a time keeps its meaning.
+  const byTime = stats === undefined ? chooseTime(context, name, version) : null;
+  if (byTime !== null) return byTime;
   if (stats === undefined)
     throw new Error(
-      `this node has no version, folder or backup ${JSON.stringify(version)}. Each node has its own copies and backups. To list the versions, run: ${process.getuid?.() === 0 ? 'sudo ' : ''}bramble folder history ${shellWord(name)}`,
+      `this node has no version, folder or backup ${JSON.stringify(version)}. Each node has its own copies and backups, and a time is written like ${TIME_EXAMPLES}. To list the versions, run: ${process.getuid?.() === 0 ? 'sudo ' : ''}bramble folder history ${shellWord(name)}`,
     );
-  if (!stats.isDirectory()) return { type: 'backup', source: saveInBackup(path, name) };
+  if (!stats.isDirectory()) return { type: 'backup', source: backupSource(context, path, name) };
   const folder = new LocalFolder(path, place?.patterns ?? []);
   const vital = findVitalPath(context, folder);
   if (vital !== null)

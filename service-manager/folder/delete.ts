@@ -1,4 +1,4 @@
-/** Deletes a folder's head and logs. */
+/** Deletes a folder's head, history and logs. */
 
 import { RefusedError } from '../../core/base/errors.ts';
 import type { Client } from '../../core/index.ts';
@@ -6,6 +6,7 @@ import { CommandError, EXIT } from '../../host/process/exit.ts';
 import { headKey, reportKey } from '../status/folders.ts';
 import { recordKey } from '../status/life-cycles.ts';
 import { logName } from './format.ts';
+import { indexKey } from './history-index.ts';
 
 const orNull = <T>(request: Promise<T>, ...reasons: string[]): Promise<T | null> =>
   request.catch((error: unknown) =>
@@ -33,6 +34,7 @@ export async function removeSaves(client: Client, name: string): Promise<boolean
   const names = [0, 1].map((side) => logName(name, side));
   const logs = (await client.logs.list()).filter((log) => names.includes(log.name) && log.guard === name);
   const key = await orNull(client.kv.delete(headKey(name)), 'no-such-key');
+  await orNull(client.kv.delete(indexKey(name)), 'no-such-key');
   for (const kind of ['holder', 'running', 'failures'] as const)
     await orNull(client.kv.delete(recordKey(name, kind)), 'no-such-key');
   for (const log of logs) await client.logs.delete(log.name);

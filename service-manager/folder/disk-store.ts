@@ -21,7 +21,7 @@ import { type Impediment, notReady, type Site } from '../life-cycle/resource.ts'
 import { type Head, headKey, parseHead } from '../status/folders.ts';
 import { continuesSave, decide, type Held, isOutdated } from './decision.ts';
 import { STATE_FOLDER } from './exclusions.ts';
-import type { FolderOptions } from './folder-flags.ts';
+import { type FolderOptions, readHistorySize } from './folder-flags.ts';
 import { DamageError, FOLDER_BYTES_MAX, ROOT } from './format.ts';
 import { ChangedError, LimitError, type LocalFolder } from './local-folder.ts';
 import { overruleFirstMark, readFirstMark, readMarker } from './markers.ts';
@@ -187,6 +187,8 @@ export class DiskStore implements FolderStore {
       ...takeover,
       logs: new SaveLogs(client, lock, onOutage),
       clock: client.clock,
+      historyBytes: readHistorySize(this.#context),
+      warn: this.#site.warn,
       hasOtherUser: (readUnit(this.#context) ?? readContainer(this.#context)) !== null,
     });
     return {

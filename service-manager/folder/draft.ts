@@ -7,6 +7,7 @@
 
 import { setImmediate as nextTurn } from 'node:timers/promises';
 import { isDeepStrictEqual } from 'node:util';
+import { STATE_FOLDER } from './exclusions.ts';
 import {
   BLOCK_BYTES,
   blockCount,
@@ -17,9 +18,11 @@ import {
   type Header,
   hashBlocks,
   type Operation,
+  type SaveNote,
 } from './format.ts';
 import type { Item } from './local-folder.ts';
 import { type Chain, costOf, type Entries, type Saved } from './replay.ts';
+import { Totals } from './walk.ts';
 
 const NO_HASHES = Buffer.alloc(0);
 
@@ -53,6 +56,7 @@ export class Draft {
   #digest: string;
   #index = 0;
   #cost = 0;
+  #storedBytes = 0;
   #operations: string[] = [];
   #data: Buffer[] = [];
   #bytes = 0;
@@ -96,11 +100,21 @@ export class Draft {
   }
 
   /** Returns the record that commits the save, and the chain as it is after that, except for its end. */
-  async finish(): Promise<{ record: Buffer; chain: Omit<Chain, 'end'> }> {
+  async finish(note: SaveNote): Promise<{ record: Buffer; chain: Omit<Chain, 'end'> }> {
     await this.#begin();
+    // Releases up to 0.13.0 reject an unknown operation, so the note is added to one that has no effect.
+    this.#operations.push(
+      JSON.stringify({ type: 'remove', path: STATE_FOLDER, ...note } satisfies Operation),
+    );
     const record = this.#encode('commit');
     const { base, side } = this.options;
-    const common = { side, digest: this.#digest, entries: this.entries };
+    const common = {
+      side,
+      digest: this.#digest,
+      entries: this.entries,
+      storedBytes: (base?.storedBytes ?? 0) + this.#storedBytes,
+      largestBytes: Math.max(base?.largestBytes ?? 0, new Totals(this.entries.values()).bytes),
+    };
     if (base !== null)
       return { record, chain: { ...base, ...common, addedBytes: base.addedBytes + this.#cost } };
     const { offset: from, record: start } = this.#start as { record: Buffer; offset: number };
@@ -164,6 +178,7 @@ export class Draft {
     const record = encodeRecord({ kind, token, batch, index: this.#index++ }, this.#operations, this.#data);
     this.#digest = extendDigest(this.#digest, record);
     this.#cost += costOf(this.#bytes);
+    this.#storedBytes += costOf(record.length);
     [this.#operations, this.#data, this.#bytes] = [[], [], 0];
     return record;
   }

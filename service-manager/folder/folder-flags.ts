@@ -3,12 +3,16 @@
 import { commandName } from '../../host/parsing/arguments.ts';
 import type { Context, Flag } from '../../host/parsing/command.ts';
 import { fromFolder } from '../../host/parsing/paths.ts';
+import { parseSize, SIZE_FORM } from '../../host/parsing/sizes.ts';
 import { wrongUsage } from '../../host/process/exit.ts';
 import { runsJob } from '../container/container-flags.ts';
 
 const INTERVAL_MS_MIN = 100;
 
-/** None has a variable: a release that lacks these flags would ignore it, and run the service on outdated files. */
+/**
+ * Only --history-size has a variable. A release that lacks the others would ignore theirs, and run the service on
+ * outdated files.
+ */
 export const FOLDER_FLAGS: readonly Flag[] = [
   {
     name: 'folder',
@@ -33,6 +37,12 @@ export const FOLDER_FLAGS: readonly Flag[] = [
     help: 'how often the folder’s changes are saved',
     default: '5s',
     isFlagOnly: true,
+  },
+  {
+    name: 'history-size',
+    type: 'text',
+    placeholder: 'SIZE',
+    help: 'keep this much of earlier saves; default: 64MiB or 4 times the folder',
   },
 ];
 
@@ -61,6 +71,16 @@ export function relativePatterns(path: string, patterns: readonly string[]): str
   return patterns.map((pattern) => (pattern.startsWith(`${path}/`) ? pattern.slice(path.length) : pattern));
 }
 
+/** Returns null for the default, which depends on the folder's size. */
+export function readHistorySize({ command, settings }: Context): number | null {
+  const text = settings.text('history-size');
+  const bytes = text === null ? null : parseSize(text);
+  if (text === null || bytes !== null) return bytes;
+  throw wrongUsage(
+    `${commandName(command)}: --history-size takes ${SIZE_FORM}, not ${JSON.stringify(text)}${settings.origins('history-size')}`,
+  );
+}
+
 /** Returns null without --folder. */
 export function readFolder(context: Context): FolderOptions | null {
   const { command, settings, folder } = context;
@@ -74,6 +94,7 @@ export function readFolder(context: Context): FolderOptions | null {
   if (!runsJob(context)) throw invalid('--folder requires -- CMD or --container or --unit');
   const intervalMs = settings.number('save-interval') as number;
   if (intervalMs < INTERVAL_MS_MIN) throw invalid(`--save-interval must be at least ${INTERVAL_MS_MIN}ms`);
+  readHistorySize(context);
   const path = fromFolder(folder, given);
   const patterns = relativePatterns(path, settings.list('exclude') ?? []);
   const unsupported = patterns.find((pattern) => /^!|[{}]|(^|\/)\.\.(\/|$)|^[./]*$/.test(pattern));

@@ -52,11 +52,19 @@ export type Entry = Attributes &
     | { readonly type: 'link'; readonly target: string }
   );
 
+/** What a save records about itself. */
+export interface SaveNote {
+  /** Milliseconds since 1970 on the holder's clock. */
+  readonly savedAt: number;
+  /** Whether `folder restore` has made it. */
+  readonly isRestore?: boolean;
+}
+
 /** A `put` keeps the content of a file, cut or extended to the new size. A `write` covers whole blocks. */
 export type Operation =
   | { readonly type: 'put'; readonly path: string; readonly entry: Entry }
   | { readonly type: 'write'; readonly path: string; readonly at: number; readonly length: number }
-  | { readonly type: 'remove'; readonly path: string };
+  | ({ readonly type: 'remove'; readonly path: string } & Partial<SaveNote>);
 
 export interface Header {
   readonly kind: (typeof KINDS)[number];

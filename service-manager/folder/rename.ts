@@ -11,10 +11,13 @@ import type { Client, LockHandle } from '../../core/index.ts';
 import { CommandError, EXIT } from '../../host/process/exit.ts';
 import type { Head } from '../status/folders.ts';
 import { removeSaves } from './delete.ts';
-import { logName } from './format.ts';
+import { DamageError, logName } from './format.ts';
+import { keptByRoom, readFreeBytes } from './history-budget.ts';
+import { type EarlierChain, FORMER_NAMES_MAX, readIndex } from './history-index.ts';
+import { HistoryKeeper } from './history-keeper.ts';
 import type { LocalFolder } from './local-folder.ts';
 import { readFirstMark, readMarker, updateMarker, writeFirstMark } from './markers.ts';
-import { readHead, replay } from './replay.ts';
+import { type Chain, readHead, replay } from './replay.ts';
 import { SaveLogs } from './save-logs.ts';
 
 /** Longer than the default lease of a holder that was cut off. */
@@ -27,6 +30,7 @@ export async function renameSaves(
   from: string,
   to: string,
   waitMs = LOCK_WAIT_MS,
+  warn: (text: string) => void = () => {},
 ): Promise<boolean> {
   const refuse = (reason: string): Error =>
     new CommandError(`Cannot rename the saves of "${from}" to "${to}": ${reason}`, EXIT.no);
@@ -42,7 +46,7 @@ export async function renameSaves(
   return holding(from, async (old) => {
     const [{ head }, { head: existing }] = await Promise.all([readHead(client, from), readHead(client, to)]);
     if (head === null) return false;
-    if (existing === null) await holding(to, (lock) => copyChain(client, old, head, lock));
+    if (existing === null) await holding(to, (lock) => copySaves(client, old, head, lock, warn));
     else if (existing.digest !== head.digest)
       throw refuse(
         `both have a save. Keep one with bramble folder export, and then remove it with bramble folder delete`,
@@ -52,21 +56,50 @@ export async function renameSaves(
   });
 }
 
-async function copyChain(
+async function copySaves(
   client: Client,
-  { name, signal }: LockHandle,
+  old: LockHandle,
   head: Head,
   lock: LockHandle,
+  warn: (text: string) => void,
 ): Promise<void> {
-  const { side, end } = await replay(client, name, head, { sink: null, signal });
+  const options = { sink: null, signal: old.signal };
   const logs = new SaveLogs(client, lock, () => {});
+  // An interrupted rename has left its records behind.
+  await new HistoryKeeper({ logs, clock: client.clock }).tidy();
+  const current = await replay(client, old.name, head, options);
+  const index = await readIndex(client, old.name);
+  const chains: EarlierChain[] = [];
+  // A server first writes each record twice.
+  for (const earlier of keptByRoom(index.chains, current, (await readFreeBytes(client)) / 2)) {
+    const chain = await replay(client, old.name, earlier, options).catch((error: unknown) =>
+      error instanceof DamageError ? null : Promise.reject(error),
+    );
+    if (chain === null) continue;
+    const { from, last } = await copyUpToLast(client, old, chain, logs);
+    chains.push({ ...earlier, from, end: (await logs.append(chain.side, last)) + 1 });
+  }
+  if (chains.length < index.chains.length)
+    warn(
+      `Warning: dropping some earlier saves of "${old.name}", because they are damaged or a server’s disk has no room to copy them.`,
+    );
+  const { from, last } = await copyUpToLast(client, old, current, logs);
+  const formerNames = [...new Set([old.name, ...index.formerNames])].slice(0, FORMER_NAMES_MAX);
+  await logs.commit(last, { ...head, from }, 0, { chains, formerNames });
+}
+
+/** Resolves to the offset at which the copy begins, and to the chain's last record, which the caller appends. */
+async function copyUpToLast(
+  client: Client,
+  { name, signal }: LockHandle,
+  chain: Chain,
+  logs: SaveLogs,
+): Promise<{ from: number; last: Buffer }> {
+  const { side, end } = chain;
   await logs.prepare(side);
   let from: number | null = null;
-  for await (const { offset, data } of client.tail(logName(name, side), { from: head.from, signal })) {
-    if (from !== null && offset === end - 1) {
-      await logs.commit(Buffer.from(data), { ...head, from }, 0);
-      return logs.trim(side, from);
-    }
+  for await (const { offset, data } of client.tail(logName(name, side), { from: chain.from, signal })) {
+    if (from !== null && offset === end - 1) return { from, last: Buffer.from(data) };
     const copied = await logs.append(side, Buffer.from(data));
     from ??= copied;
   }

@@ -9,6 +9,7 @@
 
 import { CODES } from '../../core/base/codes.ts';
 import { RefusedError } from '../../core/base/errors.ts';
+import { isRefusal } from '../../core/client/request/outcome.ts';
 import type { Client } from '../../core/index.ts';
 import { type Head, headKey, parseHead } from '../status/folders.ts';
 import {
@@ -55,7 +56,18 @@ export interface Logs {
   ): AsyncIterable<{ offset: number; data: Uint8Array }>;
 }
 
-export interface Chain {
+/** Where a save is: its chain begins at the offset `from` of the log `side`, and has this digest at its commit. */
+export type SavePosition = Pick<Head, 'side' | 'from' | 'digest'>;
+
+/** What a chain counts for in the history's budget. */
+export interface Extent {
+  /** The cost of its compressed records; see `costOf`. */
+  readonly storedBytes: number;
+  /** The folder's size at its largest save. */
+  readonly largestBytes: number;
+}
+
+export interface Chain extends Extent {
   readonly side: number;
   /** The offset of the start record, and the offset after the last commit. */
   readonly from: number;
@@ -94,12 +106,36 @@ export async function readHead(
   return { head, revision: entry.revision };
 }
 
-/** What a folder had at one save of a chain. */
-export interface Summary {
-  /** A head with this digest names that save. */
-  readonly digest: string;
-  /** The latest modification so far, in milliseconds since 1970. A record does not have the time of its save. */
-  readonly changedAt: number;
+/** The record at `from`, or else the oldest, with the offset after the log's last; null if there is none. */
+export async function readRecord(
+  client: Client,
+  log: string,
+  from?: number,
+): Promise<{ data: Buffer; offset: number; logEnd: number } | null> {
+  try {
+    const { records, count } = await client.read(log, { from, limit: 1 });
+    const [record] = records;
+    return record === undefined
+      ? null
+      : { data: Buffer.from(record.data), offset: record.offset, logEnd: count };
+  } catch (error) {
+    if (isLogGone(error) || isRefusal(error, 'bad-range')) return null;
+    throw error;
+  }
+}
+
+/** Follows a replay through each committed save. */
+export interface Observer {
+  /** Replaces the function with which the entries' hashes are computed. */
+  hashBlocks(data: Buffer): Buffer;
+  /** `old` is the entry of its path before the operation. */
+  onOperation(operation: Operation, old: Entry | undefined): void;
+  onSave(digest: string, state: FolderState): void;
+}
+
+/** `entries` changes as the replay continues. */
+interface FolderState {
+  readonly entries: Entries;
   readonly files: number;
   readonly bytes: number;
 }
@@ -107,23 +143,22 @@ export interface Summary {
 interface ReplayOptions {
   readonly sink: Sink | null;
   readonly signal: AbortSignal;
-  /** Called for each save up to the head's. */
-  readonly onSave?: (summary: Summary) => void;
+  readonly observer?: Observer;
 }
 
 export async function replay(
   logs: Logs,
   name: string,
-  head: Head,
-  { sink, signal, onSave }: ReplayOptions,
+  head: SavePosition,
+  { sink, signal, observer }: ReplayOptions,
 ): Promise<Chain> {
   const log = logName(name, head.side);
-  const tree = new Tree(sink, head.savedAt);
+  const tree = new Tree(sink, observer);
   const batches = new Batches();
   let start: Buffer | null = null;
   let digest = '';
   let baseBytes: number | null = null;
-  let bytes = 0;
+  let [bytes, storedBytes, largestBytes] = [0, 0, 0];
   try {
     for await (const { offset, data } of logs.tail(log, { from: head.from, signal })) {
       const record = Buffer.from(data);
@@ -131,7 +166,10 @@ export async function replay(
       for (const accepted of batches.add(record)) {
         digest = extendDigest(digest, accepted);
         bytes += costOf(await tree.apply(accepted));
-        if (onSave && decodeHeader(accepted)?.kind === 'commit') onSave({ digest, ...tree.totals });
+        storedBytes += costOf(accepted.length);
+        if (decodeHeader(accepted)?.kind !== 'commit') continue;
+        largestBytes = Math.max(largestBytes, tree.state.bytes);
+        observer?.onSave(digest, tree.state);
       }
       if (decodeHeader(record)?.kind !== 'commit') continue;
       baseBytes ??= bytes;
@@ -146,6 +184,8 @@ export async function replay(
         digest,
         baseBytes,
         addedBytes: bytes - baseBytes,
+        storedBytes,
+        largestBytes,
         entries,
       };
     }
@@ -190,18 +230,17 @@ class Batches {
 class Tree {
   readonly #sink: Sink | null;
   readonly #entries = new Map<string, Saved>();
-  readonly #savedAt: number;
+  readonly #observer: Observer | undefined;
   #bytes = 0;
   #files = 0;
-  #changedAt = 0;
 
-  constructor(sink: Sink | null, savedAt: number) {
+  constructor(sink: Sink | null, observer: Observer | undefined) {
     this.#sink = sink;
-    this.#savedAt = savedAt;
+    this.#observer = observer;
   }
 
-  get totals(): Omit<Summary, 'digest'> {
-    return { changedAt: this.#changedAt, files: this.#files, bytes: this.#bytes };
+  get state(): FolderState {
+    return { entries: this.#entries, files: this.#files, bytes: this.#bytes };
   }
 
   /** Resolves to the size of the record's payload. */
@@ -209,6 +248,7 @@ class Tree {
     const { operations, data, bytes } = decodePayload(record);
     let at = 0;
     for (const operation of operations) {
+      this.#observer?.onOperation(operation, this.#entries.get(operation.path)?.entry);
       if (operation.type === 'put') await this.#put(operation.path, operation.entry);
       else if (operation.type === 'remove') await this.#remove(operation.path);
       else {
@@ -240,9 +280,6 @@ class Tree {
     if (entry.type !== 'file') await this.#remove(path);
     const old = this.#entries.get(path);
     if (entry.type !== 'folder' && (old?.entry.type ?? 'folder') === 'folder') this.#files++;
-    const modifiedAt = Math.floor(entry.mtimeUs / 1_000);
-    // A file that is dated in the future would hide the time of every later change.
-    if (modifiedAt <= this.#savedAt) this.#changedAt = Math.max(this.#changedAt, modifiedAt);
     const oldSize = old?.entry.type === 'file' ? old.entry.size : null;
     const size = entry.type === 'file' ? entry.size : 0;
     this.#bytes += size - (oldSize ?? 0);
@@ -261,7 +298,8 @@ class Tree {
     const hasWholeBlocks = at + length === size || (at + length < size && length % BLOCK_BYTES === 0);
     if (saved === undefined || !hasWholeBlocks || data.length !== length)
       throw new DamageError(`a block lies outside ${showPath(path)}`);
-    hashBlocks(data).copy(saved.hashes, (at / BLOCK_BYTES) * HASH_BYTES);
+    const hashes = this.#observer?.hashBlocks(data) ?? hashBlocks(data);
+    hashes.copy(saved.hashes, (at / BLOCK_BYTES) * HASH_BYTES);
     await this.#sink?.write(path, at, data);
   }
 }

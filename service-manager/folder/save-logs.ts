@@ -1,6 +1,6 @@
 /**
  * A holder's access to the two logs and the head of its folder. One log has the current chain. A new chain is written
- * to the other, so that saves continue meanwhile, and so that either can be freed as a whole.
+ * to the other, so that saves continue meanwhile. Earlier chains stay where they are, as the folder's history.
  *
  * Invariants:
  * - Every append and every change of the head is fenced, so a former holder changes no save.
@@ -13,12 +13,14 @@ import { outlastOutage } from '../../core/client/request/retry.ts';
 import type { Client, LockHandle } from '../../core/index.ts';
 import { type Head, headKey } from '../status/folders.ts';
 import { decodeHeader, logName } from './format.ts';
-import { type Chain, isLogGone, readHead } from './replay.ts';
+import { readFreeBytes } from './history-budget.ts';
+import { type EarlierChain, type HistoryIndex, indexKey, readIndex } from './history-index.ts';
+import { type Chain, readHead, readRecord } from './replay.ts';
 import { Totals } from './walk.ts';
 
 export function headOf(
   { side, from, digest, entries }: Omit<Chain, 'end'>,
-  id: Pick<Head, 'token' | 'number' | 'firstToken'>,
+  id: Pick<Head, 'token' | 'number' | 'firstToken' | 'savedAt'>,
 ): Head {
   return {
     format: 1,
@@ -26,9 +28,16 @@ export function headOf(
     side,
     from,
     digest,
-    savedAt: Date.now(),
     blocks: new Totals(entries.values()).blocks,
   };
+}
+
+/** What the cluster had while this holder had the lock. The holder updates it as it trims. */
+export interface Inspection extends HistoryIndex {
+  chains: readonly EarlierChain[];
+  readonly head: Head | null;
+  /** The offsets of each log's records. The range is empty if the log is missing, or a user's. */
+  readonly ranges: readonly { start: number; readonly end: number }[];
 }
 
 export class SaveLogs {
@@ -46,16 +55,39 @@ export class SaveLogs {
     return this.#persist(() => readHead(this.#client, this.#lock.name));
   }
 
+  readFreeBytes(): Promise<number> {
+    return readFreeBytes(this.#client);
+  }
+
+  async inspect(): Promise<Inspection> {
+    const [client, { name, token }] = [this.#client, this.#lock];
+    const [{ head }, index, ...oldest] = await Promise.all([
+      this.readHead(),
+      this.#persist(() => readIndex(client, name)),
+      this.#recordAt(0, undefined),
+      this.#recordAt(1, undefined),
+    ]);
+    // Otherwise the ranges might include a chain that the next holder has begun.
+    const lock = await this.#persist(() => client.locks.find(name));
+    if (!lock?.grants.some((grant) => grant.token === token)) throw new Error('this node has lost the lock');
+    const ranges = oldest.map((record) =>
+      record && decodeHeader(record.data)
+        ? { start: record.offset, end: record.logEnd }
+        : { start: 0, end: 0 },
+    );
+    return { ...index, head, ranges };
+  }
+
   /** Whether the log still has the beginning of this chain. */
   async has({ side, from, start }: Chain): Promise<boolean> {
-    return (await this.#recordAt(side, from))?.equals(start) === true;
+    return (await this.#recordAt(side, from))?.data.equals(start) === true;
   }
 
   /** Creates the log for a new chain. Refuses a log of that name that has a user's records. */
   async prepare(side: number): Promise<void> {
     const log = this.#log(side);
     const oldest = await this.#recordAt(side, undefined);
-    if (oldest !== null && decodeHeader(oldest) === null)
+    if (oldest !== null && decodeHeader(oldest.data) === null)
       throw new Error(`the log ${log} has other records; delete it, or use another name`);
     if (oldest !== null) return;
     await this.#persist(() => this.#client.logs.create(log, { guard: this.#lock.name })).catch(
@@ -71,19 +103,21 @@ export class SaveLogs {
   }
 
   /**
-   * Appends a save's last record and replaces the head, atomically. Resolves to the head's revision, and to the offset
-   * after the record. That is null if only a retry has found that the save had committed.
+   * Appends a save's last record and replaces the head and any index, atomically. Resolves to the head's revision, and
+   * to the offset after the record. That is null if only a retry has found that the save had committed.
    */
   async commit(
     record: Buffer,
     head: Head,
     ifRevision: number,
+    index: HistoryIndex | null = null,
   ): Promise<{ revision: number; end: number | null }> {
     const key = headKey(this.#lock.name);
     const value = JSON.stringify(head);
     const writes = [
       { put: key, value, ifRevision },
       { append: this.#log(head.side), data: record },
+      ...(index === null ? [] : [{ put: indexKey(this.#lock.name), value: JSON.stringify(index) }]),
     ];
     try {
       const { results } = await this.#persist(() => this.#client.write(writes, { lock: this.#lock }));
@@ -96,19 +130,19 @@ export class SaveLogs {
     }
   }
 
-  /** A failure only leaves records behind, which the next chain in this log trims. */
-  async trim(side: number, before: number): Promise<void> {
-    if (before > 0 && this.#lock.held) await this.#client.logs.trim(this.#log(side), before).catch(() => {});
+  /** Resolves to false after a failure, which only leaves records behind. */
+  async trim(side: number, before: number): Promise<boolean> {
+    return (
+      this.#lock.held &&
+      this.#client.logs.trim(this.#log(side), before).then(
+        () => true,
+        () => false,
+      )
+    );
   }
 
-  async #recordAt(side: number, from: number | undefined): Promise<Buffer | null> {
-    try {
-      const { records } = await this.#persist(() => this.#client.read(this.#log(side), { from, limit: 1 }));
-      return records[0] === undefined ? null : Buffer.from(records[0].data);
-    } catch (error) {
-      if (isLogGone(error)) return null;
-      throw error;
-    }
+  #recordAt(side: number, from: number | undefined): ReturnType<typeof readRecord> {
+    return this.#persist(() => readRecord(this.#client, this.#log(side), from));
   }
 
   #log(side: number): string {

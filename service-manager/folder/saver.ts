@@ -11,13 +11,14 @@
  */
 
 import { RefusedError } from '../../core/base/errors.ts';
-import type { Clock } from '../../core/base/ports.ts';
+import { isRefusal } from '../../core/client/request/outcome.ts';
 import type { Head } from '../status/folders.ts';
 import { equalsSave, findEqual } from './compare.ts';
 import type { Held, Setting } from './decision.ts';
 import { type Contents, Draft, findUnsettled } from './draft.ts';
 import { forEach } from './file-calls.ts';
 import { CHUNK_BYTES } from './format.ts';
+import { HistoryKeeper, type HistoryOptions } from './history-keeper.ts';
 import {
   ChangedError,
   fingerprintOf,
@@ -28,7 +29,7 @@ import {
 } from './local-folder.ts';
 import { removeFirstMark } from './markers.ts';
 import { type Chain, isLogGone, type Saved } from './replay.ts';
-import { headOf, type SaveLogs } from './save-logs.ts';
+import { headOf } from './save-logs.ts';
 import { TermMarker } from './term-marker.ts';
 
 /** A chain is replaced when its changes exceed its first save, and this size. */
@@ -40,10 +41,10 @@ const VERIFY_INTERVAL_MS = 60_000;
 /** Runs `read` while CMD is paused. The signal is aborted if CMD resumes early. */
 export type Pause = <T>(read: (resumed: AbortSignal) => Promise<T>) => Promise<T>;
 
-export interface SaverOptions {
+export interface SaverOptions extends HistoryOptions {
   readonly folder: LocalFolder;
-  readonly logs: SaveLogs;
-  readonly clock: Pick<Clock, 'now'>;
+  /** Dates the saves; `Date` by default. */
+  readonly wallClock?: { now(): number };
   /** The marker and the folder's identity at the start of the term. */
   readonly marker: Held & Setting;
   readonly identity: string | null;
@@ -63,8 +64,11 @@ interface Capture {
 export class Saver {
   readonly #options: SaverOptions;
   readonly #marker: TermMarker;
+  readonly #history: HistoryKeeper;
   #skipped: readonly string[] = [];
   #chain: Chain | null;
+  /** A chain that the head no longer names. It joins the history when the next one commits. */
+  #orphan: Chain | null = null;
   /** Whether the cluster may have a later save than that of the chain. */
   #isInDoubt = false;
   /** The log that the head names, and the head's revision. */
@@ -86,6 +90,7 @@ export class Saver {
   constructor(options: SaverOptions) {
     this.#options = options;
     this.#marker = new TermMarker(options.folder, options.marker, options.identity);
+    this.#history = new HistoryKeeper(options);
     this.#chain = options.chain;
     this.#side = options.head?.side ?? 1;
     this.#revision = options.revision;
@@ -101,11 +106,16 @@ export class Saver {
   async saveRunning(pause: Pause): Promise<void> {
     const { clock } = this.#options;
     if (clock.now() - this.#verifiedAtMs >= VERIFY_INTERVAL_MS) await this.#verify();
-    await this.#marker.requireFolder();
-    const listing = await this.#list();
-    if (this.#copy?.isReady === true || (await this.#hasChanged(listing))) {
-      const draft = this.#copy?.isReady === true ? this.#copy.draft : await this.#newDraft(this.#chain);
-      await this.#save(draft, await pause((resumed) => this.#capture(draft, resumed)), false);
+    try {
+      await this.#marker.requireFolder();
+      const listing = await this.#list();
+      if (this.#copy?.isReady === true || (await this.#hasChanged(listing))) {
+        const draft = this.#copy?.isReady === true ? this.#copy.draft : await this.#newDraft(this.#chain);
+        await this.#save(draft, await pause((resumed) => this.#capture(draft, resumed)), false);
+      }
+    } finally {
+      // The history must also give way while the saves fail.
+      if (this.#chain !== null && !this.#isInDoubt) await this.#history.review(this.#chain).catch(() => {});
     }
     this.#copyIfDue();
   }
@@ -205,8 +215,8 @@ export class Saver {
   }
 
   async #save(draft: Draft, { listing, contents }: Capture, isQuiet: boolean): Promise<void> {
-    const { folder, logs } = this.#options;
-    const { base, side } = draft.options;
+    const { folder, wallClock = Date } = this.#options;
+    const { base } = draft.options;
     if (this.#copy?.draft === draft) this.#copy = null;
     let mayHaveCommitted = false;
     try {
@@ -219,9 +229,10 @@ export class Saver {
       });
       if (base !== null && draft.isEmpty) this.#chain = { ...base, entries: draft.entries };
       else {
-        const save = await draft.finish();
+        const savedAt = wallClock.now();
+        const save = await draft.finish({ savedAt });
         mayHaveCommitted = true;
-        await this.#commit(draft, save);
+        await this.#commit(draft, save, savedAt);
       }
       this.#listing = listing;
     } catch (error) {
@@ -229,30 +240,37 @@ export class Saver {
       const isRefused = error instanceof RefusedError;
       if (isRefused) await this.#verify();
       // The refusal of a retry does not prove that the first attempt has failed too, but the head does.
-      if (base === null && (!mayHaveCommitted || isRefused) && side !== this.#side)
-        await logs.trim(side, draft.end);
+      if (base === null && (!mayHaveCommitted || isRefused)) await this.#history.tidy();
+      await this.#makeRoomAfter(error);
       throw isLogGone(error) ? new ChangedError('its log was deleted') : error;
     }
   }
 
-  async #commit(draft: Draft, { record, chain }: Awaited<ReturnType<Draft['finish']>>): Promise<void> {
+  async #makeRoomAfter(error: unknown): Promise<void> {
+    if (isRefusal(error, 'disk-full')) await this.#history.giveWay().catch(() => {});
+  }
+
+  async #commit(
+    draft: Draft,
+    { record, chain }: Awaited<ReturnType<Draft['finish']>>,
+    savedAt: number,
+  ): Promise<void> {
     const { folder, logs, marker } = this.#options;
     const { token, firstToken } = marker;
     const number = ++this.#count;
     // Without this update, the node only sets its files aside at its next takeover, instead of keeping them.
     if (this.#isDurable) await this.#marker.update({ number, fingerprint: null }).catch(() => {});
-    const { side, from } = chain;
-    const head = headOf(chain, { token, number, firstToken });
+    const head = headOf(chain, { token, number, firstToken, savedAt });
+    const index = draft.options.base === null ? this.#history.retire(this.#chain ?? this.#orphan) : null;
     this.#isInDoubt = true;
-    const { revision, end } = await logs.commit(record, head, this.#revision);
+    const { revision, end } = await logs.commit(record, head, this.#revision, index);
     this.#isInDoubt = false;
-    const former = this.#chain;
     this.#chain = { ...chain, end: end ?? Math.max(draft.end, draft.options.base?.end ?? 0) };
-    [this.#side, this.#revision] = [side, revision];
+    [this.#side, this.#revision] = [chain.side, revision];
     if (draft.options.base !== null) return;
     await removeFirstMark(folder).catch(() => {});
-    await logs.trim(side, from);
-    if (former !== null) await logs.trim(former.side, former.end);
+    this.#orphan = null;
+    await this.#history.tidy();
   }
 
   /** If the last save is no longer in the cluster, the next one begins a new chain. */
@@ -262,12 +280,13 @@ export class Saver {
     const isIntact = revision === this.#revision && (this.#chain === null || (await logs.has(this.#chain)));
     this.#verifiedAtMs = clock.now();
     if (isIntact) return;
+    this.#orphan = this.#chain ?? this.#orphan;
     [this.#chain, this.#revision, this.#side] = [null, revision, head?.side ?? this.#side];
     await this.#cancelCopy();
   }
 
   async #newDraft(base: Chain | null): Promise<Draft> {
-    if (base === null) await this.#options.logs.prepare(1 - this.#side);
+    if (base === null) await this.#history.prepare(1 - this.#side);
     return this.#draft(base, null);
   }
 
@@ -282,23 +301,26 @@ export class Saver {
   }
 
   #copyIfDue(): void {
-    const { logs, clock } = this.#options;
+    const { clock } = this.#options;
     const [chain, listing] = [this.#chain, this.#listing];
     if (chain === null || listing === null || this.#copy !== null || clock.now() < this.#copyAfterMs) return;
-    if (chain.addedBytes <= Math.max(ADDED_BYTES_MIN, chain.baseBytes)) return;
+    // Otherwise a service that keeps failing would fill the other log with abandoned chains.
+    const abandonedBytes = this.#history.abandonedBytes(1 - this.#side);
+    if (chain.addedBytes <= abandonedBytes + Math.max(ADDED_BYTES_MIN, chain.baseBytes)) return;
     const cancel = new AbortController();
     const draft = this.#draft(null, cancel.signal);
     const copy = { draft, cancel, isReady: false, done: Promise.resolve() };
     this.#copy = copy;
-    copy.done = logs
+    copy.done = this.#history
       .prepare(draft.options.side)
       .then(() => this.#copyInto(draft, listing, chain))
       .then(() => {
         copy.isReady = true;
       })
-      .catch(async () => {
+      .catch(async (error: unknown) => {
         this.#copyAfterMs = clock.now() + COPY_RETRY_MS;
-        await logs.trim(draft.options.side, draft.end);
+        await this.#history.tidy();
+        await this.#makeRoomAfter(error);
         this.#copy = null;
       });
   }
@@ -329,6 +351,6 @@ export class Saver {
     copy.cancel.abort();
     await copy.done;
     this.#copy = null;
-    if (copy.isReady) await this.#options.logs.trim(copy.draft.options.side, copy.draft.end);
+    if (copy.isReady) await this.#history.tidy();
   }
 }

@@ -4,9 +4,11 @@ import type { Client } from '../../core/index.ts';
 import { CommandError, EXIT } from '../../host/process/exit.ts';
 import type { Head } from '../status/folders.ts';
 import { DamageError, hashBlocks } from './format.ts';
+import { readIndex } from './history-index.ts';
 import { ChangedError, fingerprintOf, type LocalFolder, showPath } from './local-folder.ts';
 import { readMarker } from './markers.ts';
-import { type Entries, readHead, replay, type Saved, type Sink, type Summary } from './replay.ts';
+import { type Entries, readHead, replay, type Saved, type SavePosition, type Sink } from './replay.ts';
+import { type Summarized, type Summary, summarize } from './summaries.ts';
 import { Totals } from './walk.ts';
 
 const ATTEMPTS_MAX = 5;
@@ -15,6 +17,8 @@ export interface Version {
   readonly entries: Entries;
   /** The time of the save, or of a folder's latest change, in milliseconds since 1970. */
   readonly savedAt: number;
+  /** The save's name, if it was chosen by a time. */
+  readonly name?: string;
 }
 
 /** Writes the files to `sink`. After a ChangedError, another attempt with an empty sink may succeed. */
@@ -51,38 +55,91 @@ async function readChain<T>(client: Client, name: string, read: (head: Head) => 
   }
 }
 
-async function readSave(client: Client, name: string, head: Head, sink: Sink | null): Promise<Version> {
-  const { entries } = await replay(client, name, head, { sink, signal: new AbortController().signal });
-  return { entries, savedAt: head.savedAt };
-}
-
-async function summarize(client: Client, name: string, head: Head): Promise<Summary[]> {
-  const saves: Summary[] = [];
-  const onSave = (save: Summary) =>
-    saves.push(save.digest === head.digest ? { ...save, changedAt: head.savedAt } : save);
-  await replay(client, name, head, { sink: null, signal: new AbortController().signal, onSave });
-  return saves;
+async function readEntries(
+  client: Client,
+  name: string,
+  save: SavePosition,
+  sink: Sink | null,
+): Promise<Entries> {
+  return (await replay(client, name, save, { sink, signal: new AbortController().signal })).entries;
 }
 
 export function lastSave(client: Client, name: string): Source {
-  return (sink) => readChain(client, name, (head) => readSave(client, name, head, sink));
+  return (sink) =>
+    readChain(client, name, async (head) => ({
+      entries: await readEntries(client, name, head, sink),
+      savedAt: head.savedAt,
+    }));
 }
 
-/** The saves of the current chain, oldest first. */
-export function listSaves(client: Client, name: string): Promise<Summary[]> {
-  return untilUnchanged(() => readChain(client, name, (head) => summarize(client, name, head)));
+const isSameChain = (one: SavePosition, other: SavePosition): boolean =>
+  one.side === other.side && one.from === other.from;
+
+/** Oldest first. The index is read after the head, so it may already have the head's chain, and later ones. */
+async function listChains(client: Client, name: string, head: Head): Promise<SavePosition[]> {
+  const { chains } = await readIndex(client, name);
+  const current = chains.findIndex((chain) => isSameChain(chain, head));
+  return [...(current < 0 ? chains : chains.slice(0, current)), head];
+}
+
+/** One damaged chain must not hide the others. */
+const orDamage = (read: Promise<Summarized>): Promise<Summarized | DamageError> =>
+  read.catch((error: unknown) => (error instanceof DamageError ? error : Promise.reject(error)));
+
+export interface ListedSave extends Summary {
+  /** Whether the head names it. */
+  readonly isLast: boolean;
+}
+
+/** The saves that the cluster still has, in the order in which they committed. There is at least one. */
+export function listSaves(
+  client: Client,
+  name: string,
+  onDamage: (error: Error) => void,
+): Promise<ListedSave[]> {
+  const list = async (head: Head): Promise<ListedSave[]> => {
+    const saves: ListedSave[] = [];
+    let before: Entries | undefined;
+    for (const chain of await listChains(client, name, head)) {
+      const result = await orDamage(summarize(client, name, chain, before));
+      if (!(result instanceof DamageError)) {
+        for (const save of result.saves) saves.push({ ...save, isLast: save.digest === head.digest });
+        before = result.entries;
+      } else if (chain === head && saves.length === 0) throw result;
+      // A chain that the holder has dropped meanwhile is not damaged.
+      else if ((await listChains(client, name, head)).some((each) => isSameChain(each, chain)))
+        onDamage(result);
+    }
+    return saves;
+  };
+  return untilUnchanged(() => readChain(client, name, list));
 }
 
 /** A number could mean another save by the time the owner has typed it. */
-export const saveName = ({ digest }: Summary): string => `save-${digest.slice(0, 10)}`;
+export const saveName = ({ digest }: Pick<Summary, 'digest'>): string => `save-${digest.slice(0, 10)}`;
 export const SAVE_NAME = /^save-[\da-f]{10}$/;
+
+export async function readListedSave(
+  client: Client,
+  name: string,
+  save: Summary,
+  sink: Sink | null,
+): Promise<Version> {
+  return { entries: await readEntries(client, name, save, sink), savedAt: save.changedAt };
+}
 
 export function earlierSave(client: Client, name: string, version: string): Source {
   return (sink) =>
     readChain(client, name, async (head) => {
-      const save = (await summarize(client, name, head)).find((each) => saveName(each) === version);
-      if (save === undefined) throw new Error(`${version} is not among the saves that the cluster still has`);
-      return readSave(client, name, { ...head, digest: save.digest, savedAt: save.changedAt }, sink);
+      let cause = '';
+      for (const chain of (await listChains(client, name, head)).reverse()) {
+        const result = await orDamage(summarize(client, name, chain));
+        if (result instanceof DamageError) cause = `; ${result.message}`;
+        else
+          for (const save of result.saves)
+            if (saveName(save) === version) return readListedSave(client, name, save, sink);
+      }
+      throw new Error(`${version} is not among the saves that the cluster still has${cause}`);
     });
 }
 

@@ -62,7 +62,7 @@ export async function markFolder(context: Context, wanted: Description, isFirst:
   if (!hasMoved && !mayBeFirst) return false;
   return withNodeClient(async (client) => {
     if (hasMoved) {
-      await renameSaves(client, former, lock);
+      await renameSaves(client, former, lock, undefined, (text) => context.output.message(text));
       await renameMarkers(folder, former, lock);
     } else if ((await readHead(client, lock)).head === null) await declareFirst(context, lock, place, true);
     else return false;

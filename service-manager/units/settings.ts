@@ -44,6 +44,7 @@ const TABLE = {
   'stop-signal': { templates: SERVICES, keptBy: ['entry'], shapesDropIn: true, requires: JOBS },
   'stop-timeout': { templates: SERVICES, keptBy: ['entry'], shapesDropIn: true, requires: JOBS },
   'holder-wait': { templates: SERVICES, keptBy: ['entry'], requires: ['folder'] },
+  'history-size': { templates: SERVICES, keptBy: ['entry'], requires: ['folder'] },
   command: { templates: TEMPLATES, keptBy: [], mayHavePassword: true },
   'last-resort': { templates: ['vip'], keptBy: [], isSwitch: true, requires: ['check'] },
   interface: { templates: ['vip'], keptBy: [] },

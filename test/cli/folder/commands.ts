@@ -1,6 +1,7 @@
 // Runs `bramble elect --folder` as processes.
 
 import { join } from 'node:path';
+import type { Summary } from '#service-manager/folder/summaries.ts';
 import type { ServiceRow } from '#service-manager/status/rows.ts';
 import {
   eventually,
@@ -60,9 +61,17 @@ export const queued = (server: TestServer, name: string): Promise<void> =>
     'a standby waits',
   );
 
-export async function exported(t: Teardown, server: TestServer, name: string): Promise<string> {
+type Listed = { version: string; savedAt: number } & Pick<Summary, 'isEstimate' | 'isRestore' | 'changedBytes'>;
+
+export async function listVersions(server: TestServer, name: string, flags: string[]): Promise<Listed[]> {
+  const { code, stdout, stderr } = await server.run(['folder', 'history', name, '--json', ...flags]);
+  if (code !== 0) throw new Error(stderr);
+  return `${stdout}`.trim().split('\n').map((line) => JSON.parse(line));
+}
+
+export async function exported(t: Teardown, server: TestServer, name: string, flags: string[] = []): Promise<string> {
   const path = join(temporaryFolder(t), 'copy');
-  const { code, stderr } = await server.run(['folder', 'export', name, path]);
+  const { code, stderr } = await server.run(['folder', 'export', name, path, ...flags]);
   if (code !== 0) throw new Error(stderr);
   return path;
 }

@@ -7,7 +7,7 @@ import { exportFolder } from '#service-manager/folder/export.ts';
 import { LocalFolder } from '#service-manager/folder/local-folder.ts';
 import { writeFirstMark } from '#service-manager/folder/markers.ts';
 import { SaveLogs } from '#service-manager/folder/save-logs.ts';
-import { type Pause, Saver } from '#service-manager/folder/saver.ts';
+import { type Pause, Saver, type SaverOptions } from '#service-manager/folder/saver.ts';
 import { lastSave } from '#service-manager/folder/sources.ts';
 import { takeOver } from '#service-manager/folder/takeover.ts';
 import { type Teardown, temporaryFolder } from '../../support/processes.ts';
@@ -59,6 +59,8 @@ let services = 0;
 export class Service {
   readonly name: string;
   client: Client;
+  /** For the holders from now on. */
+  saverOptions: Partial<SaverOptions> = {};
   readonly #t: Teardown;
 
   constructor(t: Teardown, client: Client, name = `service${++services}`) {
@@ -93,7 +95,7 @@ export class Service {
         report: (text) => messages.push(text),
       });
       const clock = { ms: 0, now: () => clock.ms };
-      const saver = new Saver({ ...takeover, logs: new SaveLogs(client, lock, () => {}), clock });
+      const saver = new Saver({ ...takeover, logs: new SaveLogs(client, lock, () => {}), clock, warn: (text) => messages.push(text), ...this.saverOptions });
       if (takeover.keepsFiles) await saver.saveStopped();
       const stop = async (): Promise<void> => {
         await saver.saveStopped();

@@ -5,7 +5,7 @@ import { join } from 'node:path';
 import test from 'ava';
 import { ELECT } from '#cli/commands/elect.ts';
 import { COMMANDS as commands } from '#cli/table.ts';
-import { readFolder } from '#service-manager/folder/folder-flags.ts';
+import { readFolder, readHistorySize } from '#service-manager/folder/folder-flags.ts';
 import { readGrace, readTtl } from '#service-manager/supervisor/hold-flags.ts';
 import { COMMAND_LINES, formatDropIn, instanceGrants } from '#service-manager/units/drop-in.ts';
 import { ROOT } from '../../../deploy/build/places.ts';
@@ -33,6 +33,17 @@ test('--folder changes the defaults of the TTL and the grace period, and has no 
     graceMs: null,
     folder: null,
   });
+});
+
+test('--history-size takes a size with its unit, also from its variable', async (t) => {
+  for (const [text, bytes] of Object.entries({ 0: 0, '256MiB': 2 ** 28, '1.5 GB': 1.5e9, '64m': 2 ** 26 })) {
+    const command = probe({ flags: ELECT.flags });
+    await runCli(['probe', 'a'], { commands: [command], environment: { BRAMBLE_HISTORY_SIZE: text } });
+    t.is(readHistorySize(command.seen.context!), bytes);
+  }
+  for (const text of ['64', '2h', '-1GB'])
+    await t.throwsAsync(settingsOf(`--folder d --history-size=${text}`), { message: /such as 256MiB/ });
+  await t.throwsAsync(settingsOf('--history-size 1GB'), { message: /requires --folder/ });
 });
 
 test('--exclude may be repeated, and takes absolute paths inside the folder', async (t) => {

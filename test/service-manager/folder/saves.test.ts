@@ -114,8 +114,9 @@ test.serial('random changes, crashes and moves always leave the last save', asyn
   }
 });
 
-test.serial('a long chain is replaced while saves continue, and the old one is trimmed', async (t) => {
+test.serial('a long chain is replaced while saves continue, and without a history it is trimmed', async (t) => {
   const service = await newService(t);
+  service.saverOptions = { historyBytes: 0 };
   const holder = await service.first({ still: randomBytes(600_000), gone: 'x', hot: '' });
   const { side } = await headOf(service);
   for (let round = 0; round < 3; round++) {

@@ -88,6 +88,7 @@ argument_specs:
           first: { type: str, description: The inventory name of the node whose files are the first while nothing is saved. }
           exclude: { type: list, elements: str, description: Paths in the folder that stay on each node. }
           save_interval: { type: str, description: How often the folder's changes are saved. }
+          history_size: { type: str, description: "How much of the folder's earlier saves the cluster keeps, such as 256MiB." }
           holder_wait: { type: str, description: How long to wait for a holder that could not save its folder. }
           stop_signal: { type: str, description: The signal that stops the service. }
           stop_timeout: { type: str, description: The time after which a service that has not stopped is killed. }
@@ -118,6 +119,7 @@ argument_specs:
           first: { type: str, description: The inventory name of the node whose files are the first while nothing is saved. }
           exclude: { type: list, elements: str, description: Paths in the folder that stay on each node. }
           save_interval: { type: str, description: How often the folder's changes are saved. }
+          history_size: { type: str, description: "How much of the folder's earlier saves the cluster keeps, such as 256MiB." }
           holder_wait: { type: str, description: How long to wait for a holder that could not save its folder. }
           stop_signal: { type: str, description: The signal that stops the service. }
           stop_timeout: { type: str, description: The time after which a service that has not stopped is killed. }

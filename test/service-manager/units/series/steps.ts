@@ -30,6 +30,7 @@ export const SAMPLES: Readonly<Record<SettingName, readonly string[]>> = {
   grace: ['200ms', '200ms', '7s'],
   'stop-signal': ['INT'],
   'stop-timeout': ['3s', '5m'],
+  'history-size': ['256MiB', '0'],
   'holder-wait': ['2m'],
   command: ['sleep 1d', "sh -c 'echo $HOME --folder x'"],
   'last-resort': ['1'],

@@ -1,0 +1,12 @@
+/** Parses sizes such as `256MiB` or `1.5GB`. A bare number other than 0 is rejected, since it could mean bytes or megabytes. */
+
+export const SIZE_FORM = 'a number with its unit, such as 256MiB or 1GB';
+
+/** Returns bytes, or null if `text` is not a size. As for systemd and Docker, `M` means MiB. */
+export function parseSize(text: string): number | null {
+  if (text.trim() === '0') return 0;
+  const [, amount, prefix, suffix] =
+    /^(\d{1,6}(?:\.\d{1,6})?) ?([kmg])(ib|i|b)?$/.exec(text.trim().toLowerCase()) ?? [];
+  if (prefix === undefined) return null;
+  return Math.ceil(Number(amount) * (suffix === 'b' ? 1_000 : 1_024) ** ('kmg'.indexOf(prefix) + 1));
+}
