@@ -181,6 +181,7 @@ export async function listHistory(context: Context, name: string): Promise<numbe
     json: (row) => row,
   });
   const { settings, output } = context;
-  if (history.saveCount > 0 && !settings.switch('json') && !settings.switch('quiet')) await output.line(describeReach(history));
+  if (history.saveCount > 0 && !settings.switch('json') && !settings.switch('quiet'))
+    await output.line(describeReach(history));
   return EXIT.fine;
 }

@@ -24,12 +24,25 @@ test('a time is an age, or a time of day with an optional date', (t) => {
   }))
     t.is(localTime(parseTime(text, NOW)!), `2027-${expected}`, text);
   t.is(parseTime('2027-01-02T03:04:05.6+01:00', NOW), Date.parse('2027-01-02T02:04:05.600Z'));
-  for (const text of ['', '20', '20m', '20 ago', '1 2m ago', '2 months ago', '25:00', '2027-01-02', '2027-02-30 10:00'])
+  for (const text of [
+    '',
+    '20',
+    '20m',
+    '20 ago',
+    '1 2m ago',
+    '2 months ago',
+    '25:00',
+    '2027-01-02',
+    '2027-02-30 10:00',
+  ])
     t.is(parseTime(text, NOW), null, text);
 });
 
 test('a time means the last save up to then, unless that save’s clock contradicts an earlier one', (t) => {
-  const saves = [200, 210, 40, 50, 240].map((minute, index) => ({ digest: `${index}`, changedAt: minute * 60_000 }));
+  const saves = [200, 210, 40, 50, 240].map((minute, index) => ({
+    digest: `${index}`,
+    changedAt: minute * 60_000,
+  }));
   t.is(chooseByTime(saves.slice(0, 2), 209 * 60_000).digest, '0');
   t.is(chooseByTime(saves, 240 * 60_000).digest, '4');
   t.throws(() => chooseByTime(saves, 215 * 60_000), { message: /^save-3 .* was made after save-1 / });
@@ -37,21 +50,42 @@ test('a time means the last save up to then, unless that save’s clock contradi
 });
 
 test('the short list has both sides of a restore, and of a large change that keeps the size', (t) => {
-  const saves = Array.from({ length: 100 }, (_, n) => ({ n, changedAt: 0, files: 1, bytes: 9e6, changedBytes: n === 30 ? 9e6 : 4_096, isRestore: n === 60 }));
-  t.deepEqual(notableSaves(saves).map(({ n }) => n), [0, 29, 30, 59, 60, 96, 97, 98]);
+  const saves = Array.from({ length: 100 }, (_, n) => ({
+    n,
+    changedAt: 0,
+    files: 1,
+    bytes: 9e6,
+    changedBytes: n === 30 ? 9e6 : 4_096,
+    isRestore: n === 60,
+  }));
+  t.deepEqual(
+    notableSaves(saves).map(({ n }) => n),
+    [0, 29, 30, 59, 60, 96, 97, 98],
+  );
 });
 
 const files = (entries: Record<string, Partial<Entry>>) =>
-  new Map(Object.entries({ '': {}, ...entries }).map(([path, entry]) => [path, { entry: { uid: 5, gid: 5, mode: 0o644, ...entry } as Entry }]));
+  new Map(
+    Object.entries({ '': {}, ...entries }).map(([path, entry]) => [
+      path,
+      { entry: { uid: 5, gid: 5, mode: 0o644, ...entry } as Entry },
+    ]),
+  );
 
 test('a prepared folder gets a warning if it shares no name with the service’s files', (t) => {
-  t.regex(reviewPrepared(files({ db: {} }), files({ app: {}, 'app/db': {} })).join(), /shares no name.*subfolder "app"/);
+  t.regex(
+    reviewPrepared(files({ db: {} }), files({ app: {}, 'app/db': {} })).join(),
+    /shares no name.*subfolder "app"/,
+  );
   t.deepEqual(reviewPrepared(files({ db: {}, old: {} }), files({ db: {}, added: {} })), []);
   t.deepEqual(reviewPrepared(files({}), files({ db: {} })), []);
 });
 
 test('a prepared folder gets a warning if the service could no longer write a file', (t) => {
   const present = files({ db: {}, key: { mode: 0o400 } });
-  t.regex(reviewPrepared(present, files({ db: { mode: 0o444 }, added: { uid: 9 } })).join(), /cannot write "db" and 1 more/);
+  t.regex(
+    reviewPrepared(present, files({ db: { mode: 0o444 }, added: { uid: 9 } })).join(),
+    /cannot write "db" and 1 more/,
+  );
   t.deepEqual(reviewPrepared(present, files({ db: { uid: 9, mode: 0o664 }, key: { mode: 0o400 } })), []);
 });

@@ -61,15 +61,26 @@ export const queued = (server: TestServer, name: string): Promise<void> =>
     'a standby waits',
   );
 
-type Listed = { version: string; savedAt: number } & Pick<Summary, 'isEstimate' | 'isRestore' | 'changedBytes'>;
+type Listed = { version: string; savedAt: number } & Pick<
+  Summary,
+  'isEstimate' | 'isRestore' | 'changedBytes'
+>;
 
 export async function listVersions(server: TestServer, name: string, flags: string[]): Promise<Listed[]> {
   const { code, stdout, stderr } = await server.run(['folder', 'history', name, '--json', ...flags]);
   if (code !== 0) throw new Error(stderr);
-  return `${stdout}`.trim().split('\n').map((line) => JSON.parse(line));
+  return `${stdout}`
+    .trim()
+    .split('\n')
+    .map((line) => JSON.parse(line));
 }
 
-export async function exported(t: Teardown, server: TestServer, name: string, flags: string[] = []): Promise<string> {
+export async function exported(
+  t: Teardown,
+  server: TestServer,
+  name: string,
+  flags: string[] = [],
+): Promise<string> {
   const path = join(temporaryFolder(t), 'copy');
   const { code, stderr } = await server.run(['folder', 'export', name, path, ...flags]);
   if (code !== 0) throw new Error(stderr);

@@ -31,9 +31,11 @@ test('after a database of 50 MB was emptied and a wrong version restored, the la
   const [home, scratch, wrong] = [await firstFolder(t, server, 'db'), temporaryFolder(t), temporaryFolder(t)];
   execute(home, fill(ROWS));
   const holder = elect(server, 'db', home, [], 'echo started; exec sleep 1200');
-  const starts = (count: number) => eventually(() => `${holder.stdout}`.split('started').length > count, 'the service starts', WAIT_MS);
+  const starts = (count: number) =>
+    eventually(() => `${holder.stdout}`.split('started').length > count, 'the service starts', WAIT_MS);
   const head = async () => (await readHead(client, 'db')).head!;
-  const newChainIn = (side: number) => eventually(async () => (await head()).side === side, 'a new chain', WAIT_MS);
+  const newChainIn = (side: number) =>
+    eventually(async () => (await head()).side === side, 'a new chain', WAIT_MS);
   // No save pauses this process, so it replaces the database in one step.
   const change = async (statements: string): Promise<void> => {
     const { digest } = await head();
@@ -42,7 +44,8 @@ test('after a database of 50 MB was emptied and a wrong version restored, the la
     fs.renameSync(join(scratch, 'db'), join(home, 'db'));
     await eventually(async () => (await head()).digest !== digest, 'a save', WAIT_MS);
   };
-  const restore = async (version: string) => t.like(await server.run(['folder', 'restore', 'db', version, '--folder', home]), { code: 0 });
+  const restore = async (version: string) =>
+    t.like(await server.run(['folder', 'restore', 'db', version, '--folder', home]), { code: 0 });
 
   await starts(1);
   for (let row = 0; row < 3; row++) await change('insert into t values (1)');

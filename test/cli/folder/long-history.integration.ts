@@ -76,7 +76,10 @@ for (const commit of ['b2578a75', '588afec6'] as const)
     const [{ service, name, client, home }, { entry }] = [await withHistory(t), await release(commit)];
     const path = service.node();
     const command = ['sh', '-c', 'echo has $(cat "$0/note"); exec sleep 600', path];
-    const holder = server().start(['elect', name, '--folder', path, '--save-interval', '100ms', '--', ...command], { entry });
+    const holder = server().start(
+      ['elect', name, '--folder', path, '--save-interval', '100ms', '--', ...command],
+      { entry },
+    );
     await holder.line(/^has bad2$/);
     for (const note of ['one', 'two']) {
       writeFiles(path, { note });
@@ -88,7 +91,10 @@ for (const commit of ['b2578a75', '588afec6'] as const)
     t.is(await noteIn(t, name, '--from', '1h ago'), 'good');
 
     writeFiles(path, { large: Buffer.alloc(9e6, 3) });
-    await eventually(async () => (await readIndex(client, name)).chains.length === 0, 'its new chain drops the history');
+    await eventually(
+      async () => (await readIndex(client, name)).chains.length === 0,
+      'its new chain drops the history',
+    );
     holder.child.kill();
     await holder.ended;
     const next = await service.hold(home);

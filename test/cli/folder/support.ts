@@ -95,7 +95,13 @@ export class Service {
         report: (text) => messages.push(text),
       });
       const clock = { ms: 0, now: () => clock.ms };
-      const saver = new Saver({ ...takeover, logs: new SaveLogs(client, lock, () => {}), clock, warn: (text) => messages.push(text), ...this.saverOptions });
+      const saver = new Saver({
+        ...takeover,
+        logs: new SaveLogs(client, lock, () => {}),
+        clock,
+        warn: (text) => messages.push(text),
+        ...this.saverOptions,
+      });
       if (takeover.keepsFiles) await saver.saveStopped();
       const stop = async (): Promise<void> => {
         await saver.saveStopped();

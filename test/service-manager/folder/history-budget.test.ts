@@ -6,7 +6,10 @@ import { keptByBudget, keptByRoom } from '#service-manager/folder/history-budget
 import { CHAINS_MAX, type EarlierChain, FORMER_NAMES_MAX } from '#service-manager/folder/history-index.ts';
 
 const MIB = 2 ** 20;
-const chain = (storedMib: number, largestMib = 1) => ({ storedBytes: storedMib * MIB, largestBytes: largestMib * MIB });
+const chain = (storedMib: number, largestMib = 1) => ({
+  storedBytes: storedMib * MIB,
+  largestBytes: largestMib * MIB,
+});
 const small = (count: number) => Array.from({ length: count }, () => chain(4));
 
 test('a chain stays until the later ones fill 64 MiB, or four times the largest version', (t) => {
@@ -34,7 +37,15 @@ test('a short disk costs the oldest chains, and no more before the server has fr
 
 test('the longest index fits into a value', (t) => {
   const [text, max] = ['x'.repeat(64), Number.MAX_SAFE_INTEGER];
-  const longest: EarlierChain = { side: 1, from: max, end: max, digest: text, startHash: text, storedBytes: max, largestBytes: max };
+  const longest: EarlierChain = {
+    side: 1,
+    from: max,
+    end: max,
+    digest: text,
+    startHash: text,
+    storedBytes: max,
+    largestBytes: max,
+  };
   const index = { chains: Array(CHAINS_MAX).fill(longest), formerNames: Array(FORMER_NAMES_MAX).fill(text) };
   t.true(JSON.stringify(index).length < VALUE_BYTES_MAX);
 });

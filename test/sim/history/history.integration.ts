@@ -7,7 +7,8 @@ import { readFiles, writeFiles } from '../../cli/folder/support.ts';
 import { checkPromise } from './promise.ts';
 import { inWorld, MIB, SAVE_INTERVAL_MS, type World } from './world.ts';
 
-const countChains = async ({ client, name }: World): Promise<number> => (await readIndex(client, name)).chains.length;
+const countChains = async ({ client, name }: World): Promise<number> =>
+  (await readIndex(client, name)).chains.length;
 
 /** The holder has one earlier chain. */
 async function withHistory(world: World) {
@@ -27,7 +28,10 @@ test.serial('no change, takeover, restore or wrong clock costs a save within the
 test.serial('the history of an idle service gives way before the disk is full, and the holder says so', (t) =>
   inWorld(t, {}, async (world) => {
     const [holder, { disk }] = [await withHistory(world), world.cluster.servers[0]!];
-    for (const [freeBytes, chains] of [[60 * MIB, 1], [30 * MIB, 0]] as const) {
+    for (const [freeBytes, chains] of [
+      [60 * MIB, 1],
+      [30 * MIB, 0],
+    ] as const) {
       disk.capacityBytes = disk.usedBytes + freeBytes;
       for (let minute = 0; minute < 2; minute++) await world.cluster.pause(60_000).then(() => holder.save());
       t.is(await countChains(world), chains);
@@ -40,8 +44,11 @@ test.serial('the history of an idle service gives way before the disk is full, a
 test.serial('a disk that is suddenly full costs the history, and the saves resume', (t) =>
   inWorld(t, {}, async (world) => {
     const [holder, { disk }] = [await withHistory(world), world.cluster.servers[0]!];
-    disk.capacityBytes = disk.usedBytes;
-    await world.cluster.pause(SAVE_INTERVAL_MS);
+    // Another program also takes what the server frees of its Raft log.
+    for (let round = 0; round < 4; round++) {
+      disk.capacityBytes = disk.usedBytes;
+      await world.cluster.pause(SAVE_INTERVAL_MS);
+    }
     writeFiles(holder.path, { b: randomBytes(MIB) });
     await t.throwsAsync(holder.save(), { message: /disk is full/ });
     t.is(await countChains(world), 0);

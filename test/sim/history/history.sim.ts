@@ -12,7 +12,12 @@ import { inWorld, MIB, SAVE_INTERVAL_MS } from './world.ts';
 
 const MINUTE_MS = 60_000;
 
-for (const [seed, budgetMib] of [[2, 1], [3, 1], [4, 10], [5, 20]] as const)
+for (const [seed, budgetMib] of [
+  [2, 1],
+  [3, 1],
+  [4, 10],
+  [5, 20],
+] as const)
   test.serial(`seed ${seed} keeps the promise with a budget of ${budgetMib} MiB`, async (t) => {
     t.timeout(20 * MINUTE_MS);
     t.true((await checkPromise(t, seed, budgetMib * MIB, 3)) > 0);
@@ -47,14 +52,17 @@ for (const [name, writer] of Object.entries(WRITERS))
         write(round);
         await holder.save();
         const head = (await readHead(client, world.name)).head!;
-        if (!beginnings.has(`${head.side} ${head.from}`)) beginnings.set(`${head.side} ${head.from}`, head.savedAt);
+        if (!beginnings.has(`${head.side} ${head.from}`))
+          beginnings.set(`${head.side} ${head.from}`, head.savedAt);
         if (round % 12 !== 0) continue;
         const [oldest = head] = (await readIndex(client, world.name)).chains;
         const oldestMs = beginnings.get(`${oldest.side} ${oldest.from}`)!;
         if (oldestMs > startMs) reachMs = Math.min(reachMs, world.now() - oldestMs);
       }
       const storedMib = (await world.logBytes()) / MIB;
-      t.log(`reach: at least ${Math.floor(reachMs / MINUTE_MS)} of 150 min; ${beginnings.size} chains; ${storedMib.toFixed(1)} MiB`);
+      t.log(
+        `reach: at least ${Math.floor(reachMs / MINUTE_MS)} of 150 min; ${beginnings.size} chains; ${storedMib.toFixed(1)} MiB`,
+      );
       t.true(reachMs > 60 * MINUTE_MS);
       t.true(storedMib < 72);
     });

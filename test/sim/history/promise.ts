@@ -67,7 +67,10 @@ class Life {
       this.#takeOver(async () => {
         await this.record(this.#holder.stop);
         const { client, name } = this.#world;
-        const wrong = this.#world.node({ db: this.#prng.bytes(this.#prng.pick([10, LARGE_BYTES])), state: 'wrong' });
+        const wrong = this.#world.node({
+          db: this.#prng.bytes(this.#prng.pick([10, LARGE_BYTES])),
+          state: 'wrong',
+        });
         const snapshot = await takeSnapshot(filesIn(new LocalFolder(wrong, [])));
         const [lock, home] = [await client.lock(name, { ttlMs: 60_000 }), new LocalFolder(wrong, [])];
         await replaceSave({ client, lock, home, snapshot, preparedBy: null, warn: assert.fail });
@@ -101,7 +104,10 @@ class Life {
     const { client, name: service } = this.#world;
     const name = saveName((await readHead(client, service)).head!);
     if (name === this.#saves.at(-1)?.name) return;
-    const appendedBytes = (await client.logs.list()).reduce((sum, log) => sum + log.bytes + 4_096 * log.count, 0);
+    const appendedBytes = (await client.logs.list()).reduce(
+      (sum, log) => sum + log.bytes + 4_096 * log.count,
+      0,
+    );
     this.#saves.push({ name, files: hashFiles(folder), between, appendedBytes });
   }
 
@@ -121,7 +127,11 @@ class Life {
   async checkList(budgetBytes: number): Promise<number> {
     const listed = await listSaves(this.#world.client, this.#world.name, assert.ifError);
     const [dropped, kept] = [this.#saves.slice(0, -listed.length), this.#saves.slice(-listed.length)];
-    assert.deepEqual(listed.map(saveName), kept.map(({ name }) => name), 'the newest saves, in their true order');
+    assert.deepEqual(
+      listed.map(saveName),
+      kept.map(({ name }) => name),
+      'the newest saves, in their true order',
+    );
     for (const { name, appendedBytes } of dropped) {
       const laterBytes = kept.at(-1)!.appendedBytes - appendedBytes;
       assert(laterBytes >= budgetBytes, `${name} was dropped after ${laterBytes} bytes`);
@@ -129,7 +139,10 @@ class Life {
     for (const [index, { changedAt, isEstimate, isRestore, changed }] of listed.entries()) {
       const [{ between, files }, before] = [kept[index]!, kept[index - 1]?.files ?? {}];
       assert.deepEqual([isEstimate, isRestore], [false, between === null]);
-      assert(between === null || (between[0] <= changedAt && changedAt <= between[1]), 'a save has its own time');
+      assert(
+        between === null || (between[0] <= changedAt && changedAt <= between[1]),
+        'a save has its own time',
+      );
       for (const path of Object.keys({ ...before, ...files }))
         assert(before[path] === files[path] || changed.includes(path), `a save lists its change of ${path}`);
     }
@@ -138,7 +151,12 @@ class Life {
 }
 
 /** Each round has every kind of event once. Resolves to the number of saves that were dropped. */
-export function checkPromise(t: Teardown, seed: number, budgetBytes: number, rounds: number): Promise<number> {
+export function checkPromise(
+  t: Teardown,
+  seed: number,
+  budgetBytes: number,
+  rounds: number,
+): Promise<number> {
   return inWorld(t, { seed, historyBytes: budgetBytes }, async (world) => {
     const [prng, fromMs] = [new Prng(seed), world.now()];
     const holder = await world.first({ db: prng.bytes(MIB), state: '' });
@@ -147,7 +165,7 @@ export function checkPromise(t: Teardown, seed: number, budgetBytes: number, rou
     let dropped = 0;
     for (let round = 0; round < rounds; round++) {
       const events = Object.keys(life.events) as (keyof Life['events'])[];
-      for (const event of prng.shuffle(events)) await life.survive(event);
+      while (events.length > 0) await life.survive(events.splice(events.indexOf(prng.pick(events)), 1)[0]!);
       dropped = await life.checkList(budgetBytes);
     }
     return dropped;

@@ -7,7 +7,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import process from 'node:process';
 import type { Client } from '#core/index.ts';
-import { Service, walk, writeFiles, type Files } from '../../cli/folder/support.ts';
+import { type Files, Service, walk, writeFiles } from '../../cli/folder/support.ts';
 import type { Teardown } from '../../support/processes.ts';
 import { Cluster, simulated } from '../../support/simulated.ts';
 
@@ -25,7 +25,9 @@ export class World extends Service {
   /** The error of the holder's wall clock. */
   skewMs = 0;
   /** Thousands of syncs would take minutes on a disk. */
-  readonly #root = fs.mkdtempSync(join(fs.existsSync('/dev/shm') ? '/dev/shm' : tmpdir(), 'bramble-history-'));
+  readonly #root = fs.mkdtempSync(
+    join(fs.existsSync('/dev/shm') ? '/dev/shm' : tmpdir(), 'bramble-history-'),
+  );
 
   constructor(t: Teardown, cluster: Cluster, client: Client, historyBytes: number | null) {
     super(t, client, 'service');
@@ -45,7 +47,8 @@ export class World extends Service {
   }
 }
 
-const isUsingFiles = (): boolean => process.getActiveResourcesInfo().some((type) => /^(FSReq|CloseReq)/.test(type));
+const isUsingFiles = (): boolean =>
+  process.getActiveResourcesInfo().some((type) => /^(FSReq|CloseReq)/.test(type));
 
 /** Simulated time stands still during calls to the real file system. */
 export async function inWorld<T>(
@@ -57,6 +60,7 @@ export async function inWorld<T>(
   const result = scenario(new World(t, cluster, cluster.connect().client, historyBytes));
   let isDone = false;
   void Promise.allSettled([result]).then(() => (isDone = true));
-  while (!isDone) await simulated(() => isUsingFiles() || cluster.pass(() => isDone || isUsingFiles(), SLICE_MS));
+  while (!isDone)
+    await simulated(() => isUsingFiles() || cluster.pass(() => isDone || isUsingFiles(), SLICE_MS));
   return result;
 }

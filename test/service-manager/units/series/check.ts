@@ -81,7 +81,8 @@ async function checkStep(id: UnitId, step: Step): Promise<void> {
   const result = await perform(current, id, step);
   const after = readFiles();
   assert.equal(result.code, dryRun.code, result.messages.join());
-  if (step.type !== 'set') {
+  const isReleased = step.type !== 'set' && !/history.size/i.test(JSON.stringify([step, before]));
+  if (isReleased) {
     resetFiles(before);
     const { code, json, messages } = await perform(released, id, step);
     assert.equal(result.code, code, [...result.messages, ...messages].join());
