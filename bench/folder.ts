@@ -2,7 +2,9 @@
 // save, writes to the disk, and the cost of many small files. It runs the real commands against three local servers, on
 // Linux, in about two minutes.
 //
-//     node_modules/.bin/node bench/folder.ts [small] [large] [many]
+//     node_modules/.bin/node bench/folder.ts [small] [large] [database] [many]
+//
+// BRAMBLE_BENCH_ENTRY names the entry file of another release, to measure that instead.
 
 import type { ChildProcess } from 'node:child_process';
 import { randomBytes } from 'node:crypto';
@@ -19,7 +21,7 @@ import { readProcesses } from './process-tree.ts';
 import { nextLine, readUsage, start, stderrTail, stop, stopAll, withTimeout } from './processes.ts';
 import { median } from './results.ts';
 
-const ENTRY = join(import.meta.dirname, '../bin/main.js');
+const ENTRY = process.env.BRAMBLE_BENCH_ENTRY ?? join(import.meta.dirname, '../bin/main.js');
 const SAVES = 20;
 const SAVES_PER_DAY = 86_400 / 5;
 /** Prints a line when it starts, and for each line of input the longest time since the last in which it did not run. */
@@ -148,6 +150,44 @@ async function move(name: string, holder: ChildProcess, folder: string | null, i
   return { standby, tookMs: performance.now() - startedAt };
 }
 
+/** The CPU time of the process that saves, and how far its resident memory rises. */
+async function costOf(
+  holder: ChildProcess,
+  work: () => Promise<void>,
+): Promise<{ cpuMs: number; addedBytes: number }> {
+  const { pid } = watcherOf(holder);
+  const before = readUsage({ pid });
+  fs.writeFileSync(`/proc/${pid}/clear_refs`, '5');
+  await work();
+  const peakBytes =
+    Number(/^VmHWM:\s+(\d+)/m.exec(fs.readFileSync(`/proc/${pid}/status`, 'utf8'))?.[1]) * 1_024;
+  return {
+    cpuMs: (readUsage({ pid }).cpuSeconds - before.cpuSeconds) * 1_000,
+    addedBytes: peakBytes - before.residentBytes,
+  };
+}
+
+async function largeDatabase(): Promise<void> {
+  const folder = await newFolder('database', { data: 0 });
+  // Zeros cost as much to read and to hash as any other content, and shorten the first save.
+  fs.writeFileSync(join(folder, 'data'), Buffer.alloc(120 * 2 ** 20));
+  const holder = elect('database', folder, '2s');
+  await nextLine(holder, 'the service');
+  await sleep(9_000);
+  const pausesMs: number[] = [];
+  const { cpuMs, addedBytes } = await costOf(holder, async () => {
+    for (let save = 0; save < 9; save++) {
+      await longestPauseMs(holder);
+      await saveAfter('database', () => overwrite(join(folder, 'data'), save * 2 ** 23, randomBytes(4_096)));
+      pausesMs.push(await longestPauseMs(holder));
+    }
+  });
+  report('4 KiB changed in a file of 120 MiB, CPU time of a save', cpuMs / pausesMs.length, 'ms');
+  report('such saves add to the memory', addedBytes / 2 ** 20, 'MiB');
+  report('their median pause', median(pausesMs), 'ms');
+  await stop(holder, 'SIGTERM');
+}
+
 async function restoreAndMemory(): Promise<void> {
   const plain = elect('plain', null);
   await nextLine(plain, 'the service');
@@ -161,13 +201,10 @@ async function restoreAndMemory(): Promise<void> {
   report('50 MB add to a planned move, with the final save', (tookMs - baseline.tookMs) / 1_000, 's', 5);
   // By then, the watcher has collected the garbage of the restore.
   await sleep(9_000);
-  const { pid } = watcherOf(standby);
-  const idleBytes = readUsage({ pid }).residentBytes;
-  fs.writeFileSync(`/proc/${pid}/clear_refs`, '5');
-  await saveAfter('large', () => overwrite(join(folder, 'a'), 0, randomBytes(10e6)));
-  const peakBytes =
-    Number(/^VmHWM:\s+(\d+)/m.exec(fs.readFileSync(`/proc/${pid}/status`, 'utf8'))?.[1]) * 1_024;
-  report('saving 10 MB that have changed, of 50 MB, adds to the memory', (peakBytes - idleBytes) / 1e6, 'MB');
+  const { addedBytes } = await costOf(standby, () =>
+    saveAfter('large', () => overwrite(join(folder, 'a'), 0, randomBytes(10e6))),
+  );
+  report('saving 10 MB that have changed, of 50 MB, adds to the memory', addedBytes / 1e6, 'MB');
   await stop(standby, 'SIGTERM');
 }
 
@@ -201,7 +238,7 @@ async function manyFiles(): Promise<void> {
   await stop(back.standby, 'SIGTERM');
 }
 
-const parts = { small: smallChanges, large: restoreAndMemory, many: manyFiles };
+const parts = { small: smallChanges, large: restoreAndMemory, database: largeDatabase, many: manyFiles };
 for (const [name, measure] of Object.entries(parts))
   if (process.argv.length === 2 || process.argv.includes(name)) await measure();
 await client.close();

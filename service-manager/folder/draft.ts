@@ -7,11 +7,13 @@
 
 import { setImmediate as nextTurn } from 'node:timers/promises';
 import { isDeepStrictEqual } from 'node:util';
+import { type Chunks, hashesOfChunk, needsTags, tagOf } from './chunk-tags.ts';
 import { STATE_FOLDER } from './exclusions.ts';
 import {
   BLOCK_BYTES,
   blockCount,
   CHUNK_BYTES,
+  type Entry,
   encodeRecord,
   extendDigest,
   HASH_BYTES,
@@ -24,10 +26,12 @@ import type { Item } from './local-folder.ts';
 import { type Chain, costOf, type Entries, type Saved } from './replay.ts';
 import { Totals } from './walk.ts';
 
-const NO_HASHES = Buffer.alloc(0);
+type Content = Pick<Saved, 'hashes' | 'tags'>;
+
+const NO_CONTENT: Content = { hashes: Buffer.alloc(0) };
 
 /** A file's content in chunks of CHUNK_BYTES; null if the draft has that content. */
-export type Contents = (path: string, item: Item) => AsyncIterable<Buffer> | Iterable<Buffer> | null;
+export type Contents = (path: string, item: Item) => Chunks | null;
 
 export interface DraftOptions extends Pick<Header, 'token' | 'batch'> {
   /** The chain that the save continues; null if it begins one. */
@@ -86,16 +90,22 @@ export class Draft {
       const chunks = entry.type === 'file' ? contents(path, item) : null;
       if (chunks === null && saved?.stamp === stamp) continue;
       if (!isDeepStrictEqual(saved?.entry, entry)) await this.#add({ type: 'put', path, entry });
-      const old = saved?.hashes ?? NO_HASHES;
-      const hashes =
+      const old = saved ?? NO_CONTENT;
+      const { hashes, tags } =
         entry.type !== 'file'
-          ? NO_HASHES
+          ? NO_CONTENT
           : chunks === null
             ? old
-            : await this.#addBlocks(path, entry.size, chunks, old);
-      const isSame = saved?.stamp === stamp && hashes.equals(old);
+            : await this.#addBlocks(path, entry, chunks, old);
+      const isSame = saved?.stamp === stamp && hashes.equals(old.hashes);
       if (!isSame && entry.type !== 'link') this.changed.add(path);
-      this.entries.set(path, { entry, hashes, stamp, isSettled: isQuiet || isSame || entry.type !== 'file' });
+      this.entries.set(path, {
+        entry,
+        hashes,
+        tags,
+        stamp,
+        isSettled: isQuiet || isSame || entry.type !== 'file',
+      });
     }
   }
 
@@ -121,18 +131,23 @@ export class Draft {
     return { record, chain: { ...common, from, start, baseBytes: this.#cost, addedBytes: 0 } };
   }
 
-  /** Adds the blocks whose hashes differ from `old`, and resolves to all hashes. */
+  /** Adds the blocks whose hashes differ from the old ones. */
   async #addBlocks(
     path: string,
-    size: number,
-    chunks: AsyncIterable<Buffer> | Iterable<Buffer>,
-    old: Buffer,
-  ): Promise<Buffer> {
-    const hashes = Buffer.alloc(blockCount(size) * HASH_BYTES);
-    let at = 0;
+    entry: Extract<Entry, { type: 'file' }>,
+    chunks: Chunks,
+    { hashes: old, tags: oldTags }: Content,
+  ): Promise<Content> {
+    const hashes = Buffer.alloc(blockCount(entry.size) * HASH_BYTES);
+    const tags: (string | undefined)[] | undefined = needsTags({ entry }) ? [] : undefined;
+    let count = 0;
     for await (const chunk of chunks) {
+      const index = count++;
+      const at = index * CHUNK_BYTES;
       const first = at / BLOCK_BYTES;
-      hashBlocks(chunk).copy(hashes, first * HASH_BYTES);
+      (chunk === null ? hashesOfChunk(old, index) : hashBlocks(chunk)).copy(hashes, first * HASH_BYTES);
+      tags?.push(chunk === null ? oldTags?.[index] : tagOf(chunk));
+      if (chunk === null) continue;
       const differs = (block: number): boolean => {
         const range = [(first + block) * HASH_BYTES, (first + block + 1) * HASH_BYTES] as const;
         return block < blockCount(chunk.length) && !hashes.subarray(...range).equals(old.subarray(...range));
@@ -144,11 +159,10 @@ export class Draft {
         if (data.length > 0)
           await this.#add({ type: 'write', path, at: at + from, length: data.length }, data);
       }
-      at += chunk.length;
       // Hashing a large file must not delay a renewal.
       await nextTurn();
     }
-    return hashes;
+    return { hashes, tags };
   }
 
   async #add(operation: Operation, data?: Buffer): Promise<void> {

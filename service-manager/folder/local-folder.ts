@@ -224,7 +224,11 @@ export class LocalFolder {
   }
 
   /** Reads a listed file in chunks. Throws a ChangedError if it has been replaced or cut since. */
-  async *read(path: string, { entry, stamp }: Item): AsyncGenerator<Buffer> {
+  async *read(
+    path: string,
+    { entry, stamp }: Item,
+    allocate: (bytes: number) => Buffer = Buffer.allocUnsafe,
+  ): AsyncGenerator<Buffer> {
     if (entry.type !== 'file' || entry.size === 0) return;
     const changed = (): Error => new ChangedError(`${showPath(path)} keeps changing while it is read`);
     const file = await open(this.at(path), READ_FLAGS).catch((error: unknown) => {
@@ -234,7 +238,7 @@ export class LocalFolder {
       const stats = await file.stat({ bigint: true });
       if (!stats.isFile() || !stamp.startsWith(`${stats.ino} `)) throw changed();
       for (let at = 0; at < entry.size; at += CHUNK_BYTES) {
-        const chunk = Buffer.allocUnsafe(Math.min(CHUNK_BYTES, entry.size - at));
+        const chunk = allocate(Math.min(CHUNK_BYTES, entry.size - at));
         for (let filled = 0; filled < chunk.length; ) {
           const { bytesRead } = await file.read(chunk, filled, chunk.length - filled, at + filled);
           if (bytesRead === 0) throw changed();

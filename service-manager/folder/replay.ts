@@ -39,6 +39,8 @@ export interface Saved {
   readonly entry: Entry;
   /** Of each block of a file. */
   readonly hashes: Buffer;
+  /** Of each chunk of a large file, as far as this process knows them; see chunk-tags.ts. */
+  readonly tags?: readonly (string | undefined)[] | undefined;
   /** The stamp of the local entry that was last compared with it; empty if none was. */
   readonly stamp: string;
   /** Whether an equal stamp proves that the content is equal too. */

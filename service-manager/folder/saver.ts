@@ -13,6 +13,7 @@
 import { RefusedError } from '../../core/base/errors.ts';
 import { isRefusal } from '../../core/client/request/outcome.ts';
 import type { Head } from '../status/folders.ts';
+import { isUnchanged, needsTags, readChanged, withTags } from './chunk-tags.ts';
 import { equalsSave, findEqual } from './compare.ts';
 import type { Held, Setting } from './decision.ts';
 import { type Contents, Draft, findUnsettled } from './draft.ts';
@@ -111,6 +112,7 @@ export class Saver {
       const listing = await this.#list();
       if (this.#copy?.isReady === true || (await this.#hasChanged(listing))) {
         const draft = this.#copy?.isReady === true ? this.#copy.draft : await this.#newDraft(this.#chain);
+        await this.#learnTags(draft, listing);
         await this.#save(draft, await pause((resumed) => this.#capture(draft, resumed)), false);
       }
     } finally {
@@ -130,7 +132,8 @@ export class Saver {
     const draft = await this.#newDraft(this.#chain);
     // Small files are compared in batches. A large one that has changed would be read twice.
     const equal = await findEqual(folder, listing, draft.entries, CHUNK_BYTES);
-    const contents: Contents = (path, item) => (equal.has(path) ? null : folder.read(path, item));
+    const contents: Contents = (path, item) =>
+      equal.has(path) ? null : readChanged(folder, path, item, draft.entries.get(path));
     await this.#save(draft, { listing, contents }, true);
   }
 
@@ -189,7 +192,7 @@ export class Saver {
     const entries = doubtful.length === 0 ? null : new Map(chain.entries);
     for (const [path, item] of doubtful) {
       const saved = chain.entries.get(path) as Saved;
-      if (!(await this.#options.folder.hasContent(path, item, saved.hashes))) return true;
+      if (!(await isUnchanged(this.#options.folder, path, item, saved))) return true;
       entries?.set(path, { ...saved, isSettled: true });
     }
     if (entries !== null) this.#chain = { ...chain, entries };
@@ -197,15 +200,23 @@ export class Saver {
     return false;
   }
 
-  /** Only reads, because CMD is paused meanwhile. */
+  async #learnTags({ entries }: Draft, listing: Listing): Promise<void> {
+    for (const [path, item] of findUnsettled(listing, entries)) {
+      const saved = entries.get(path);
+      if (saved !== undefined && saved.tags === undefined && needsTags(saved))
+        entries.set(path, await withTags(this.#options.folder, path, item, saved));
+    }
+  }
+
+  /** Only reads, because CMD is paused meanwhile. It keeps the chunks that have changed. */
   async #capture(draft: Draft, resumed: AbortSignal): Promise<Capture> {
     const { folder } = this.#options;
     const listing = await this.#list(resumed);
-    const files = new Map<string, Buffer[]>();
+    const files = new Map<string, (Buffer | null)[]>();
     const due = findUnsettled(listing, draft.entries).filter(([, { entry }]) => entry.type === 'file');
     await forEach(due, async ([path, item]) => {
-      const chunks: Buffer[] = [];
-      for await (const chunk of folder.read(path, item)) {
+      const chunks: (Buffer | null)[] = [];
+      for await (const chunk of readChanged(folder, path, item, draft.entries.get(path))) {
         resumed.throwIfAborted();
         chunks.push(chunk);
       }

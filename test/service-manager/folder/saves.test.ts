@@ -8,7 +8,7 @@ import { UnknownOutcomeError } from '#core/base/errors.ts';
 import { NAME_PATTERN } from '#core/base/limits.ts';
 import { Prng } from '#core/base/prng.ts';
 import { compileExclusions } from '#service-manager/folder/exclusions.ts';
-import { FOLDER_BYTES_MAX, logName } from '#service-manager/folder/format.ts';
+import { CHUNK_BYTES, FOLDER_BYTES_MAX, logName } from '#service-manager/folder/format.ts';
 import { type Item, LocalFolder } from '#service-manager/folder/local-folder.ts';
 import { readHead } from '#service-manager/folder/replay.ts';
 import { headKey } from '#service-manager/status/folders.ts';
@@ -60,6 +60,45 @@ test.serial('only changed files are read, and only changed blocks are stored', a
   t.deepEqual([...read], ['big']);
   t.true((await service.logBytes()) - before < 3 * 4_096);
   t.deepEqual(await service.saved(), readFiles(path));
+});
+
+test.serial('a save holds only the changed chunks, also the first one after a restore', async (t) => {
+  const service = await newService(t);
+  await (await service.first({ big: Buffer.alloc(20 * CHUNK_BYTES, 'abc') })).stop();
+  const [path, buffers] = [service.node(), new Set<ArrayBufferLike>()];
+  const folder = new (class extends LocalFolder {
+    override async *read(...args: Parameters<LocalFolder['read']>) {
+      for await (const chunk of super.read(...args)) {
+        buffers.add(chunk.buffer);
+        yield chunk;
+      }
+    }
+  })(path, []);
+  const holder = await service.hold(path, { folder });
+  for (const chunk of [3, 11]) {
+    overwrite(join(path, 'big'), chunk * CHUNK_BYTES, randomBytes(8));
+    const expected = readFiles(path).big;
+    await holder.save((read) => {
+      buffers.clear();
+      // What the service writes after its pause is not part of this save.
+      return NO_PAUSE(read).finally(() => overwrite(join(path, 'big'), 0, randomBytes(8)));
+    });
+    t.true(buffers.size <= 4, `${buffers.size} buffers`);
+    t.true((await service.saved()).big === expected);
+  }
+});
+
+test.serial('chunks that move, return, grow or are cut are saved as they are', async (t) => {
+  const [service, prng] = [await newService(t), new Prng(2)];
+  let holder = await service.first({ big: '' });
+  for (let round = 1; round <= 30; round++) {
+    const chunks = [0, 1, 2].map(() => Buffer.alloc(CHUNK_BYTES, prng.pick([0, 0, 1])));
+    const big = Buffer.concat(chunks, prng.pick([1, 2, 3]) * CHUNK_BYTES + prng.pick([-1, 0, 0, 1]));
+    writeFiles(holder.path, { big });
+    await (round % 10 === 0 ? holder.stop() : holder.save());
+    t.true((await service.saved()).big === big.toString('latin1'), `round ${round}`);
+    if (round % 10 === 0) holder = await service.hold(service.node());
+  }
 });
 
 test.serial('a write that leaves the stamp as it was is saved in the next round', async (t) => {
@@ -114,24 +153,27 @@ test.serial('random changes, crashes and moves always leave the last save', asyn
   }
 });
 
-test.serial('a long chain is replaced while saves continue, and without a history it is trimmed', async (t) => {
-  const service = await newService(t);
-  service.saverOptions = { historyBytes: 0 };
-  const holder = await service.first({ still: randomBytes(600_000), gone: 'x', hot: '' });
-  const { side } = await headOf(service);
-  for (let round = 0; round < 3; round++) {
-    writeFiles(holder.path, { hot: randomBytes(1_500_000) });
-    await holder.save();
-  }
-  fs.rmSync(join(holder.path, 'gone'));
-  await eventually(async () => {
-    writeFiles(holder.path, { hot: randomBytes(10_000) });
-    await holder.save();
-    t.deepEqual(await service.saved(), readFiles(holder.path));
-    return (await headOf(service)).side !== side;
-  }, 'a new chain has committed');
-  t.true((await service.logBytes()) < 2_500_000);
-});
+test.serial(
+  'a long chain is replaced while saves continue, and without a history it is trimmed',
+  async (t) => {
+    const service = await newService(t);
+    service.saverOptions = { historyBytes: 0 };
+    const holder = await service.first({ still: randomBytes(600_000), gone: 'x', hot: '' });
+    const { side } = await headOf(service);
+    for (let round = 0; round < 3; round++) {
+      writeFiles(holder.path, { hot: randomBytes(1_500_000) });
+      await holder.save();
+    }
+    fs.rmSync(join(holder.path, 'gone'));
+    await eventually(async () => {
+      writeFiles(holder.path, { hot: randomBytes(10_000) });
+      await holder.save();
+      t.deepEqual(await service.saved(), readFiles(holder.path));
+      return (await headOf(service)).side !== side;
+    }, 'a new chain has committed');
+    t.true((await service.logBytes()) < 2_500_000);
+  },
+);
 
 test.serial('a former holder cannot save, and a half-written save is not restored', async (t) => {
   const service = await newService(t);
