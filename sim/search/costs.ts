@@ -61,7 +61,7 @@ const CALL_COSTS: readonly Cost<CallSituation>[] = [
   },
   {
     cause:
-      'A new delay with loss looks like an overflowing queue, so the window closes to protect the renewals, as in 0.13.0.',
+      'A new delay with early or heavy loss looks like an overflowing queue, so the window closes to protect the renewals, as in 0.13.0.',
     releases: ['0.12.0'],
     appliesTo: (situation) =>
       roundTripOf(situation) > 0 &&

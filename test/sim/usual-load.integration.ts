@@ -18,7 +18,6 @@ async function run(load: Load, change: Change) {
 const FOREIGN_DELAYS: readonly [string, Load, Change, waitMsMax: number][] = [
   ['a varying delay', READS, DELAY, 700],
   ['a delay that builds up', READS, { ...DELAY, shape: 'ramp' }, 700],
-  ['a delay that begins with the load', READS, { ...DELAY, shape: 'step', atMs: 0 }, 1_000],
   ['a delay of writes', { ...READS, call: 'write', perSecond: 40 }, { ...DELAY, shape: 'ramp' }, 400],
   ['a delay between the servers', { ...READS, perSecond: 100 }, { ...DELAY, of: 'servers', shape: 'ramp' }, 700],
   ['the loss of the near follower', READS, { type: 'near-follower-off', roundTripMs: 120, atMs: 1_000 }, 500],
@@ -37,6 +36,25 @@ test.serial('no call fails while a client finds out that a long delay is not its
   t.like(await run({ ...READS, perSecond: 50 }, change), { failedCalls: 0 });
 });
 
+for (const shape of ['step', 'wave', 'ramp'] as const) {
+  test.serial(`a load that begins together with a delay forms no backlog: ${shape}`, async (t) => {
+    const changes = [{ ...DELAY, shape, atMs: 0 }];
+    for (const { loadWaitMs } of await samplerOf({ type: 'calls', load: READS, changes })(TODAY, 4))
+      t.true(loadWaitMs! <= 1_000, `${loadWaitMs} ms`);
+  });
+
+  // A loss among the first late requests looks like an overflow, and a single call can lose all of its attempts.
+  test.serial(`a delay with light loss rarely closes the window: ${shape}`, async (t) => {
+    const changes = [
+      { ...DELAY, shape },
+      { type: 'loss', of: 'clients', fraction: 0.05, atMs: 0 },
+    ] as const;
+    const results = await samplerOf({ type: 'calls', load: READS, changes })(TODAY, 8);
+    const failed = results.map(({ failedCalls }) => failedCalls!);
+    t.true(failed.filter((count) => count > 1).length <= 2, `failed calls: ${failed}`);
+  });
+}
+
 const LOST_CAPACITIES: readonly [string, Change][] = [
   ['link', { type: 'low-rate', of: 'clients', bytesPerMs: 10, atMs: 1_500 }],
   ['leader', { type: 'slow-servers', datagramMs: 4, atMs: 1_500 }],
@@ -52,6 +70,7 @@ for (const [part, change] of LOST_CAPACITIES)
 const BANDWIDTH_DROPS: readonly [string, clients: number, perSecond: number, bytesPerMs: number, queueMs: number][] = [
   ['far below one client’s load', 1, 100, 4, 200],
   ['slightly below one client’s load', 1, 100, 6, 200],
+  ['below the load of five clients', 5, 100, 5, 200],
   ['below the load of 30 clients', 30, 200, 12, 200],
 ];
 

@@ -106,6 +106,7 @@ export class RequestWindow {
     if (this.#load === 0 && now - this.#answeredAt > LATENESS_REMEMBERED_MS) this.#server = null;
     if (this.#held.size === 0 && now - this.#lateAt > LATENESS_REMEMBERED_MS)
       this.#size = Math.max(this.#size, SIZE_START);
+    this.#usual.onCall(WEIGHTS[kind], now);
     const hasRoom = this.#held.size === 0 && !this.#isFull;
     (hasRoom ? this.#inFlight : this.#held).set(request, WEIGHTS[kind]);
     if (hasRoom) this.#load += WEIGHTS[kind];
@@ -229,18 +230,18 @@ export class RequestWindow {
     if (ms > expectedMs + REQUEST_QUEUE_DELAY_MS) {
       // Unlike jitter, a queue keeps the order and delays every response.
       if (isFragment || isOvertaken) return;
-      const followsLoss = this.#followsLoss(kind, transmission);
+      const lost = this.#lostBefore(kind, transmission);
       if (load > 0) this.#usual.onLate({ ms, sentAt, load });
-      if (followsLoss) this.#usual.onLoss({ ms, sentAt, load: this.#load });
+      if (lost > 0) this.#usual.onLoss(lost, { ms, sentAt, load: this.#load });
       if (now - this.#promptAt < REQUEST_QUEUE_DELAY_MS) return;
       if (this.#load < this.#usualRoom) return;
-      return kind === 'write' ? this.#ping(to) : this.#shrink(kind, sentAt, followsLoss);
+      return kind === 'write' ? this.#ping(to) : this.#shrink(kind, sentAt, lost > 0);
     }
     this.#promptAt = now;
     this.#usual.onPrompt(ms);
     if (ms < expectedMs + TARGET_DELAY_MS) {
       this.#belowTargetAt = now;
-      if (kind !== 'echo' && this.#held.size === 0) this.#usual.count(WEIGHTS[kind], gapMs);
+      if (kind !== 'echo' && this.#held.size === 0) this.#usual.onUnqueued();
     } else if (kind === 'read' && this.#held.size > 0 && this.#isDelayLasting(now))
       this.#raiseBase(kind, ms / 2);
     // By Little's law, the response time is proportional to the load once a queue has formed.
@@ -250,15 +251,17 @@ export class RequestWindow {
     if (growth >= SPARE_GROWTH) this.#growingMs += Math.min(gapMs, now - sentAt);
   }
 
-  /** True if an answered attempt has overtaken a request of its own kind to the same server. */
-  #followsLoss(kind: SampleKind, { to, sentAt }: Transmission): boolean {
-    if (kind === 'echo') return false;
+  /** The weight of the requests of its own kind to the same server that an answered attempt has overtaken. */
+  #lostBefore(kind: SampleKind, { to, sentAt }: Transmission): number {
+    if (kind === 'echo') return 0;
+    // Requests that are sent at one moment share a datagram, so they count once.
+    const moments = new Set<number>();
     for (const [{ isBlocking, firstAttempt }, weight] of this.#inFlight) {
       if (isBlocking || firstAttempt === undefined) continue;
       if (firstAttempt.sentAt >= sentAt - REORDERED_MS_MAX) break;
-      if (weight === WEIGHTS[kind] && firstAttempt.to === to) return true;
+      if (weight === WEIGHTS[kind] && firstAttempt.to === to) moments.add(Math.round(firstAttempt.sentAt));
     }
-    return false;
+    return moments.size * WEIGHTS[kind];
   }
 
   #shrink(kind: 'read' | 'echo', sentAt: number, followsLoss: boolean): void {

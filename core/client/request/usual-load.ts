@@ -1,12 +1,12 @@
 /**
  * Keeps room in the request window for a client's usual rate of requests.
  *
- * A rate that was served promptly is rarely the cause of a later delay. More often another program fills the link, or
+ * A light load is rarely the cause of a delay. More often another program fills the link, or
  * the majority has become more distant. A smaller window cannot shorten such a delay, and would only make calls wait.
  *
  * The capacity may also have fallen below the usual rate. The delay then keeps growing until the queue overflows, and
  * both endanger renewals. A delay therefore gets room only once it has proved steady. The room is withdrawn if the
- * delay keeps growing, or if requests are lost. It returns if the smaller window does not help.
+ * delay keeps growing, or if many requests are lost. It returns if the smaller window does not help.
  */
 
 import { REQUEST_QUEUE_DELAY_MS, USUAL_LOAD_DELAY_MS } from '../../base/timeouts.ts';
@@ -15,7 +15,7 @@ import { REQUEST_QUEUE_DELAY_MS, USUAL_LOAD_DELAY_MS } from '../../base/timeouts
 const AVERAGED_MS = 1_000;
 /** Calls arrive unevenly, so the room is for this multiple of their rate. */
 const HEADROOM = 2;
-/** Prompt responses prove at most this rate, because a heavier load can fill a queue within one round trip. */
+/** A higher rate needs proof, because it can fill a queue within one round trip. */
 const READS_PER_MS_MAX = 0.2;
 /** Without responses, the room grows to this size, so that new requests can show that the earlier ones are lost. */
 const SILENT_ROOM_MAX = 8;
@@ -33,6 +33,10 @@ const LOAD_FACTOR = 3;
 const LARGE_LOAD = 12;
 /** A delay has remained if it is still this fraction of the longest one. */
 const REMAINING_FRACTION = 0.9;
+/** A lossy link drops less than this fraction of the recent requests, and a queue that endangers renewals more. */
+const LOSSY_FRACTION = 0.3;
+/** A queue was not full if its delay has since grown by this factor. */
+const OUTGROWN_FACTOR = 1.5;
 
 /** A response time, with the load that was in flight when its request was sent. */
 interface Sample {
@@ -41,15 +45,35 @@ interface Sample {
   readonly load: number;
 }
 
+interface Withdrawal {
+  readonly at: number;
+  /** The highest load and response time since then. */
+  load: number;
+  ms: number;
+  /** The response time at which a queue seemed to overflow. */
+  overflowMs?: number;
+}
+
 export class UsualLoad {
-  #readsPerMs = 0;
+  /** The weight of the recent calls, the time over which they were made, and when the last one was. */
+  #calls = 0;
+  #callsMs = 0;
+  #calledAt = Number.NEGATIVE_INFINITY;
+  /** A rate that has not lengthened the present delay. */
+  #provenPerMs = 0;
   #latestMs = 0;
+  /** The number of late responses since the last prompt one. */
+  #lateCount = 0;
   /** The first late response since the last prompt one. */
   #onset: (Sample & { readonly isSudden: boolean; readonly noticedAt: number }) | null = null;
   /** What the late responses have shown. A delay is foreign if a smaller load has met it too. */
   #evidence: 'none' | 'steady' | 'foreign' = 'none';
-  /** When the room was withdrawn, and the highest load and response time since then. */
-  #withdrawn: { readonly at: number; load: number; ms: number } | null = null;
+  #withdrawn: Withdrawal | null = null;
+
+  get #readsPerMs(): number {
+    const rate = this.#calls / Math.max(this.#callsMs, REQUEST_QUEUE_DELAY_MS);
+    return Math.max(Math.min(rate, READS_PER_MS_MAX), this.#provenPerMs);
+  }
 
   /** The load for which the window must have room, when the last response is `silentMs` old. */
   roomAfter(silentMs: number): number {
@@ -59,14 +83,23 @@ export class UsualLoad {
     return Math.max(rate * this.#latestMs, Math.min(rate * silentMs, SILENT_ROOM_MAX));
   }
 
-  /** Counts a request that has waited in no queue. `gapMs` is the time since the previous response. */
-  count(weight: number, gapMs: number): void {
-    const average = (this.#readsPerMs * AVERAGED_MS + weight) / (AVERAGED_MS + gapMs);
-    this.#readsPerMs = Math.min(average, READS_PER_MS_MAX);
+  onCall(weight: number, now: number): void {
+    const gapMs = now - this.#calledAt;
+    const kept = Math.max(0, 1 - gapMs / AVERAGED_MS);
+    // The pause before a load is no part of its rate.
+    this.#calls = kept === 0 ? 0 : this.#calls * kept + weight;
+    this.#callsMs = kept === 0 ? 0 : this.#callsMs * kept + gapMs;
+    this.#calledAt = now;
+  }
+
+  /** A request has waited in no queue, and no call waits for the window. */
+  onUnqueued(): void {
+    this.#provenPerMs = 0;
     this.#withdrawn = null;
   }
 
   onPrompt(ms: number): void {
+    this.#lateCount = 0;
     this.#latestMs = ms;
     this.#onset = null;
     this.#evidence = 'none';
@@ -80,6 +113,7 @@ export class UsualLoad {
     if (this.#onset === null || (isSudden && sentAt < noticedAt))
       this.#onset = { ...sample, isSudden, noticedAt };
     this.#latestMs = ms;
+    this.#lateCount += 1;
     const onset = this.#onset;
     const [grownMs, apartMs] = [ms - onset.ms, sentAt - onset.sentAt];
     const isSteady = apartMs >= NOISE_MS && grownMs < STEADY_SLOPE * apartMs;
@@ -90,18 +124,20 @@ export class UsualLoad {
     // A slight overload looks like any other delay that builds up, so a smaller window has to tell them apart.
     const growthMsMax = onset.isSudden || this.#evidence === 'foreign' ? USUAL_LOAD_DELAY_MS : NOISE_MS;
     if (isSteep || grownMs + unseenMs > growthMsMax) this.#withdrawn ??= { at: sentAt + ms, load, ms };
-    // If a sudden delay stays level while requests add up, they form no queue, even if their rate is new.
+    // If a sudden delay stays level while requests add up, they form no queue, even if their rate is high.
     const spanMs = Math.min(apartMs, ms);
     const isLevel = spanMs >= REQUEST_QUEUE_DELAY_MS && Math.abs(grownMs) < LEVEL_SLOPE * spanMs;
     if (onset.isSudden && isLevel && load >= LOAD_FACTOR * onset.load)
-      this.#readsPerMs = Math.max(this.#readsPerMs, (load - onset.load) / spanMs);
+      this.#provenPerMs = Math.max(this.#provenPerMs, (load - onset.load) / spanMs);
     this.#reviewWithdrawal(sample);
   }
 
-  /** A shared queue that overflows may stay full at a smaller load too, so the usual rate has to be proved again. */
-  onLoss({ ms, sentAt, load }: Sample): void {
-    this.#readsPerMs = 0;
+  /** `lost` is the weight of the requests that a late response has overtaken. */
+  onLoss(lost: number, { ms, sentAt, load }: Sample): void {
+    this.#provenPerMs = 0;
+    if (lost < LOSSY_FRACTION * Math.min(this.#lateCount, this.#calls)) return;
     this.#withdrawn ??= { at: sentAt + ms, load, ms };
+    this.#withdrawn.overflowMs ??= Math.max(this.#withdrawn.ms, ms);
   }
 
   #reviewWithdrawal({ ms, sentAt, load }: Sample): void {
@@ -114,7 +150,9 @@ export class UsualLoad {
     const isReduced =
       sentAt > withdrawn.at + (isLarge ? ms / 2 : ms) && load <= Math.max(1, withdrawn.load / LOAD_FACTOR);
     if (!isReduced || ms < REMAINING_FRACTION * withdrawn.ms) return;
-    if (isLarge) this.#readsPerMs = Math.max(this.#readsPerMs, withdrawn.load / withdrawn.ms);
+    // A shared queue that overflows may stay full at a smaller load too, but it cannot grow.
+    if (ms < OUTGROWN_FACTOR * (withdrawn.overflowMs ?? 0)) return;
+    if (isLarge) this.#provenPerMs = Math.max(this.#provenPerMs, withdrawn.load / withdrawn.ms);
     this.#withdrawn = null;
     this.#onset = null;
     this.#evidence = 'foreign';
