@@ -1,5 +1,6 @@
 /** `bramble elect`: campaign in a leader election, read its leader, or observe it. */
 
+import { PROBE_FLAGS, PROBE_HELP } from '../../service-manager/health/probe-flags.ts';
 import { VALUE_BYTES_MAX } from '../../core/base/limits.ts';
 import { escapeControls } from '../../core/base/printable.ts';
 import type { Client, ElectionState } from '../../core/index.ts';
@@ -26,7 +27,7 @@ const CANDIDATE_FLAGS: readonly string[] = [
   'client-name',
   'unit',
   'container',
-  ...[...CHECK_FLAGS, ...PREFER_FLAGS, ...STOP_FLAGS, ...FOLDER_FLAGS].map(({ name }) => name),
+  ...[...CHECK_FLAGS, ...PROBE_FLAGS, ...PREFER_FLAGS, ...STOP_FLAGS, ...FOLDER_FLAGS].map(({ name }) => name),
 ];
 
 export const ELECT: Command = {
@@ -38,6 +39,7 @@ export const ELECT: Command = {
     'CMD runs in this terminal, as it would without bramble. It receives the lock’s name and fencing token in BRAMBLE_LOCK and BRAMBLE_TOKEN. If the lock is lost, for example during a suspend, bramble terminates CMD and all its descendants.',
     'With --check, only a healthy node campaigns. A leader that becomes unhealthy terminates CMD, resigns, and campaigns again when it has recovered. The check also runs on standbys, so it must not depend on CMD.',
     'With --prefer on every candidate, the leader resigns in the same way once the preferred node has stood by for --prefer-after.',
+    PROBE_HELP,
     STOP_HELP,
     UNIT_HELP,
     CONTAINER_HELP,
@@ -62,6 +64,7 @@ export const ELECT: Command = {
     // A BRAMBLE_WAIT that is meant for `lock` must not end a campaign.
     { ...WAIT_FLAG, isFlagOnly: true },
     ...CHECK_FLAGS,
+    ...PROBE_FLAGS,
     ...PREFER_FLAGS,
     ...STOP_FLAGS,
     UNIT_FLAG,

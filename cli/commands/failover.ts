@@ -1,5 +1,6 @@
 /** `bramble failover enable`: `bramble elect` as a systemd unit. */
 
+import { readProbe } from '../../service-manager/health/probe-flags.ts';
 import { NAME_PATTERN } from '../../core/base/limits.ts';
 import type { Command } from '../../host/parsing/command.ts';
 import { EXIT, wrongUsage } from '../../host/process/exit.ts';
@@ -23,7 +24,7 @@ export const FAILOVER_ENABLE: Command = {
   family: 'local',
   summary: 'Run CMD on one node at a time, as a systemd unit',
   details: [
-    'Run it as root on every node that can run CMD. It needs the Debian package. It saves CMD in /etc/bramble/failover/NAME.env, keeps that file’s other lines, and enables and starts bramble-failover@NAME, which runs bramble elect NAME. A repeated command replaces the flags and CMD, and restarts the unit if they changed. The check, the preference, --ttl and --grace stay unless you give them. To change or remove only some settings, use bramble failover set. With --json, it prints {"name","unit","file","messages"}.',
+    'Run it as root on every node that can run CMD. It needs the Debian package. It saves CMD in /etc/bramble/failover/NAME.env, keeps that file’s other lines, and enables and starts bramble-failover@NAME, which runs bramble elect NAME. A repeated command replaces the flags and CMD, and restarts the unit if they changed. The check, the probe, the preference, --ttl and --grace stay unless you give them. To change or remove only some settings, use bramble failover set. With --json, it prints {"name","unit","file","messages"}.',
     UNIT_HELP,
     UNIT_CONTAINER_HELP,
     UNIT_FOLDER_HELP,
@@ -47,7 +48,7 @@ export const FAILOVER_ENABLE: Command = {
       throw wrongUsage(
         'bramble failover enable: the command to run is missing; pass -- CMD or --container or --unit',
       );
-    for (const validate of [readCheck, readPreferredNode, readTtl]) validate(context);
+    for (const validate of [readCheck, readProbe, readPreferredNode, readTtl]) validate(context);
     const options = { folder: readFolder(context), ...readStopOptions(context) };
     return (await import('../../service-manager/units/enable-failover.ts')).enableFailover(
       context,

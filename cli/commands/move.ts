@@ -12,12 +12,12 @@ export const MOVE: Command = {
   summary: 'Move a service or a virtual address to another node',
   details: [
     'NAME is the address of a bramble vip, the name of a bramble elect or a failover unit, or that of the unit or container which it runs. NODE is a standby, by its member name, its IP address or its --client-name; the default is the next standby. It works from any client, and warns if the two nodes are set up differently.',
-    'The holder stops the service, makes the final save of its folder, and stands by. The command waits until the service has run on the new node for a second. With --json, it prints {"name","from","to"}.',
+    'The holder stops the service, makes the final save of its folder, and stands by. The command waits until systemd and any --probe say that the service has started on the new node. If that start fails, the service returns to a node on which it worked. With --json, it prints {"name","from","to"}.',
     'It changes nothing if the holder’s saves fail, if --prefer would return the service at once, if the holder runs an earlier release, or if NODE is not standing by.',
   ],
   positionals: [{ name: 'NAME' }, { name: 'NODE', optional: true }],
   exits: [EXIT.no, ...CONNECTION_EXITS],
-  exitNotes: ['1 the service has not moved, or not to NODE; the message says where it runs.'],
+  exitNotes: ['1 the service has not moved, or not to NODE, or its probe does not pass; the message says where it runs.'],
   examples: ['bramble move 192.168.1.53', 'bramble move mosquitto pi2'],
   async run(context) {
     const [word = '', to = null] = context.positionals.map((each) => each.trim());

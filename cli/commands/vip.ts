@@ -1,5 +1,6 @@
 /** `bramble vip`: a virtual IP address. */
 
+import { PROBE_HELP } from '../../service-manager/health/probe-flags.ts';
 import { CONNECTION_EXITS } from '../../host/connection/client.ts';
 import type { Command } from '../../host/parsing/command.ts';
 import { CLIENT_FLAGS } from '../../host/parsing/flags.ts';
@@ -26,6 +27,7 @@ export const VIP: Command = {
     'Run it as root on every node, until Ctrl-C. The leader of the election vip-ADDRESS adds the IPv4 address to its interface in that subnet, and announces it by gratuitous ARP. It needs Linux, iproute2 and iputils-arping.',
     'The kernel removes the address before the lease expires, even if bramble is killed or frozen. Without a majority of the servers, no node holds the address.',
     'CMD runs as under bramble elect. It starts when this node has the address, and is terminated before the node gives it up. If CMD exits, the address moves and bramble exits. CMD also receives BRAMBLE_VIP and BRAMBLE_VIP_INTERFACE. The check runs on standbys too, so it must not depend on CMD.',
+    PROBE_HELP,
     STOP_HELP,
     UNIT_HELP,
     CONTAINER_HELP,

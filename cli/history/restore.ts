@@ -1,5 +1,7 @@
 /** `bramble folder restore`: makes a version, or any folder, the files of a service. */
 
+import { escapeControls } from '../../core/base/printable.ts';
+import { findFailedStart } from '../../service-manager/life-cycle/next-start.ts';
 import { existsSync } from 'node:fs';
 import { access, constants } from 'node:fs/promises';
 import { basename, dirname, join } from 'node:path';
@@ -89,6 +91,12 @@ async function restore(context: Context, client: Client, name: string, version: 
     { name, version: snapshot.name ?? version, files: totals.files, replaced },
     lines.join('\n'),
   );
+  // The files are restored in any case, which is what the exit code says.
+  const warning = await findFailedStart(client, name, options.report).then(
+    (problem) => problem && `"${name}" has not started with this version: ${problem}`,
+    (error: unknown) => `it is unknown whether "${name}" has started: ${describeError(error)}`,
+  );
+  if (warning !== null) output.message(escapeControls(`Warning: ${warning}. See bramble status.`));
 }
 
 /**

@@ -6,7 +6,7 @@ import type { Context } from '../../host/parsing/command.ts';
 import type { JobListeners, RunAs, SupervisedJob } from '../job/job.ts';
 import { ManagedJob, type ManagedRun, type ManagedService } from '../job/managed-job.ts';
 import type { StopTimer } from '../job/stop-timer.ts';
-import { briefly } from '../life-cycle/pause.ts';
+import { unlessSlow } from '../life-cycle/pause.ts';
 import { Container } from './container.ts';
 import { ContainerRun } from './container-run.ts';
 import type { ContainerState } from './engine.ts';
@@ -42,6 +42,7 @@ export async function prepareContainerJob(
   return (listeners) =>
     Object.assign(new ManagedJob(context, service, listeners, problem), {
       readRunAs: service.readRunAs.bind(service),
+      watchHealth: service.watchHealth.bind(service),
       watchMounts: service.watchMounts.bind(service),
     });
 }
@@ -84,6 +85,7 @@ class ContainerService implements ManagedService {
   readonly inspectIntervalMs = 5_000;
   readonly #context: Context;
   readonly #container: Container;
+  #onHealth: (problem: string | null) => void = () => {};
   #onInspected: (state: ContainerState) => void = () => {};
 
   constructor(context: Context, container: Container) {
@@ -100,6 +102,7 @@ class ContainerService implements ManagedService {
     await this.#container.reserve();
     const state = await this.#container.inspect();
     this.#onInspected(state);
+    this.#onHealth(state.isUnhealthy ? `${this.label} fails its own health check. Only a --probe would move it` : null);
     await unlessRun(async () => {
       await stopIfRunning(this.#context, this.#container, state, STRAY_GRACE_MS);
     });
@@ -117,8 +120,12 @@ class ContainerService implements ManagedService {
   }
 
   async readRunAs(): Promise<RunAs | null> {
-    await briefly(nodeClock, this.#container.inspect());
+    await unlessSlow(nodeClock, Promise.allSettled([this.#container.inspect()]));
     return this.#container.lastState?.runAs ?? null;
+  }
+
+  watchHealth(listener: (problem: string | null) => void): void {
+    this.#onHealth = listener;
   }
 
   /** Nothing waits for a review, because a mount's network file system may hang. */

@@ -6,6 +6,7 @@
  * - The container is killed before the lease's deadline, whether or not the engine responds.
  */
 
+import type { DaemonListener } from '../life-cycle/program-resource.ts';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { formatDuration } from '../../host/parsing/durations.ts';
 import { type ListedProcess, listCgroupProcesses, runState } from '../job/job-processes.ts';
@@ -51,9 +52,9 @@ export class ContainerRun implements ManagedRun {
     this.#armFuse();
   }
 
-  async serve(): Promise<number> {
+  async serve(listener: DaemonListener | null): Promise<number> {
     await this.#start();
-    return this.#follow();
+    return this.#follow(listener);
   }
 
   async stop(onStuck: (processes: readonly ListedProcess[]) => void): Promise<boolean> {
@@ -108,7 +109,7 @@ export class ContainerRun implements ManagedRun {
   }
 
   /** Resolves to the container's exit code. It watches the process itself, since the engine may hang or restart. */
-  async #follow(): Promise<number> {
+  async #follow(listener: DaemonListener | null): Promise<number> {
     const signal = this.#timer.due;
     for (;;) {
       const { id, pid, exitCode } = await this.#container.inspect();
@@ -120,7 +121,9 @@ export class ContainerRun implements ManagedRun {
       this.#id = id;
       this.pid = pid;
       this.#armFuse();
+      if (isVisible) listener?.onInstance(String(pid));
       while (isVisible && runState(pid) !== 'exited') await sleep(EXIT_POLL_MS, undefined, { signal });
+      listener?.onInstance(null);
       await sleep(RESTART_MS_MAX, undefined, { signal });
     }
   }

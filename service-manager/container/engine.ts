@@ -33,6 +33,8 @@ export interface ContainerState {
   /** The pid of its first process; null unless it runs. */
   readonly pid: number | null;
   readonly exitCode: number;
+  /** Whether it runs, and fails the health check of its image or its Compose file. */
+  readonly isUnhealthy: boolean;
   /** In the form of --restart; null if the engine never starts it by itself. */
   readonly restartPolicy: string | null;
   readonly isRemovedOnExit: boolean;
@@ -48,7 +50,7 @@ interface Inspected {
   readonly Id: string;
   readonly Image?: string;
   readonly Name: string;
-  readonly State: { readonly Running: boolean; readonly Pid: number; readonly ExitCode: number };
+  readonly State: { readonly Running: boolean; readonly Pid: number; readonly ExitCode: number; readonly Health?: { readonly Status: string } | null };
   readonly Config?: {
     readonly StopTimeout?: number | null;
     readonly User?: string;
@@ -113,6 +115,7 @@ export class Engine {
       imageId: found.Image?.replace('sha256:', '') ?? '',
       pid: State.Running ? State.Pid : null,
       exitCode: State.ExitCode,
+      isUnhealthy: State.Running && State.Health?.Status === 'unhealthy',
       restartPolicy: policy === 'no' ? null : policy + (retries ? `:${retries}` : ''),
       isRemovedOnExit: HostConfig.AutoRemove === true,
       // -1 means no limit.

@@ -1,5 +1,7 @@
 /** A folder on this node's disk, as the life cycle sees it. */
 
+import type { DiskFault } from '../status/facts.ts';
+import { findDiskFault } from './disk-fault.ts';
 import { statfs } from 'node:fs/promises';
 import process from 'node:process';
 import { LockLostError } from '../../core/base/errors.ts';
@@ -24,7 +26,7 @@ import { STATE_FOLDER } from './exclusions.ts';
 import { type FolderOptions, readHistorySize } from './folder-flags.ts';
 import { DamageError, FOLDER_BYTES_MAX, ROOT } from './format.ts';
 import { ChangedError, LimitError, type LocalFolder } from './local-folder.ts';
-import { overruleFirstMark, readFirstMark, readMarker } from './markers.ts';
+import { overruleFirstMark, readFirstMark, readMarker, updateMarker } from './markers.ts';
 import { openFolder } from './open-folder.ts';
 import { type Owners, readContainerOwners } from './owners.ts';
 import { recordStop } from './power-cut.ts';
@@ -81,6 +83,8 @@ export class DiskStore implements FolderStore {
   }
 
   async open(signal: AbortSignal): Promise<void> {
+    // The node stands by as not ready, and `check` does the rest after a repair.
+    if ((await this.findDiskFault()) !== null) return;
     const context = this.#context;
     const folder = this.#reopen();
     const refuse = (error: unknown): never => {
@@ -144,6 +148,15 @@ export class DiskStore implements FolderStore {
     return marker?.phase === 'held' && marker.name === this.#site.name ? marker : null;
   }
 
+  findDiskFault(): Promise<DiskFault | null> {
+    return findDiskFault(this.path);
+  }
+
+  async markAhead(): Promise<void> {
+    const marker = await readMarker(this.#folder);
+    if (marker?.phase === 'held') await updateMarker(this.#folder, { ...marker, fingerprint: null, isAhead: true });
+  }
+
   async catchUpIfOutdated(signal: AbortSignal): Promise<void> {
     const { client, notice } = this.#site;
     if (client.clock.now() < this.#catchUpAfterMs) return;
@@ -195,7 +208,10 @@ export class DiskStore implements FolderStore {
       saver,
       term: takeover.marker,
       keepsFiles: takeover.keepsFiles,
-      saveRunning: () => saver.saveRunning((read) => this.#job.whilePaused(read)),
+      saveRunning: (probe) => saver.saveRunning((read) => {
+ const readPaused = () => this.#job.whilePaused(read);
+ return probe === null ? readPaused() : probe.admitPause(readPaused);
+}),
       isTransient: (error) =>
         error instanceof ChangedError || (error instanceof PauseError && error.isTransient),
       describeSkipped: () => takeover.warning ?? describeSkipped(folder, saver.skipped),
@@ -228,7 +244,7 @@ export class DiskStore implements FolderStore {
       await this.#readHead().finally(() => (this.#isReadingHead = false));
       isCurrent = true;
     };
-    await briefly(this.#site.client.clock, read());
+    await briefly(this.#site, read());
     return isCurrent;
   }
 

@@ -43,25 +43,30 @@ export interface Check {
   readonly failures: number;
 }
 
-/** Returns null without --check. */
-export function readCheck({ command, settings }: Context): Check | null {
+export function readTestTime({ command, settings }: Context, flag: string): number {
+  const timeMs = settings.number(flag) as number;
+  if (timeMs < 10 || timeMs > TIME_MS_MAX) throw wrongUsage(`${commandName(command)}: --${flag} must be 10ms to 24h`);
+  return timeMs;
+}
+
+/** Reads what a check and a probe have in common. Returns null without the flag `kind`, which all `flags` require. */
+export function readTest(context: Context, kind: 'check' | 'probe', flags: readonly Flag[]): Check | null {
+  const { command, settings } = context;
   const invalid = (problem: string) => wrongUsage(`${commandName(command)}: ${problem}`);
-  const line = settings.text('check');
+  const line = settings.text(kind);
   if (line === null) {
-    const unused = CHECK_FLAGS.find(({ name }) => settings.source(name) === 'flag');
-    if (unused !== undefined) throw invalid(`--${unused.name} requires --check`);
+    const unused = flags.find(({ name }) => settings.source(name) === 'flag');
+    if (unused !== undefined) throw invalid(`--${unused.name} requires --${kind}`);
     return null;
   }
-  if (line.trim() === '') throw invalid('--check must not be empty');
-  const time = (flag: string): number => {
-    const timeMs = settings.number(flag) as number;
-    if (timeMs < 10 || timeMs > TIME_MS_MAX) throw invalid(`--${flag} must be 10ms to 24h`);
-    return timeMs;
-  };
-  const failures = settings.number('check-failures') as number;
-  if (failures < 1) throw invalid('--check-failures must be at least 1');
-  return { command: line, intervalMs: time('check-interval'), timeoutMs: time('check-timeout'), failures };
+  if (line.trim() === '') throw invalid(`--${kind} must not be empty`);
+  const failures = settings.number(`${kind}-failures`) as number;
+  if (failures < 1) throw invalid(`--${kind}-failures must be at least 1`);
+  const intervalMs = readTestTime(context, `${kind}-interval`);
+  return { command: line, intervalMs, timeoutMs: readTestTime(context, `${kind}-timeout`), failures };
 }
+
+export const readCheck = (context: Context): Check | null => readTest(context, 'check', CHECK_FLAGS);
 
 /** The message at a candidate's start. It shows whether a check that the owner meant to set has arrived. */
 export function describeCheck(check: Check | null): string {

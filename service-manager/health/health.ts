@@ -93,10 +93,11 @@ export function runCheck(
   { command, timeoutMs }: Pick<Check, 'command' | 'timeoutMs'>,
   folder: string,
   signal: AbortSignal,
+  env = process.env,
 ): Promise<string | null> {
   return new Promise<string | null>((resolve) => {
     const detached = process.platform !== 'win32';
-    const child = spawn(command, { shell: true, cwd: folder, detached, stdio: ['ignore', 'pipe', 'pipe'] });
+    const child = spawn(command, { shell: true, cwd: folder, env, detached, stdio: ['ignore', 'pipe', 'pipe'] });
     let output = '';
     const kill = (): void => {
       try {

@@ -14,7 +14,7 @@ import { unreachable } from '../../core/base/assert.ts';
 import type { WrapperLink } from '../../host/parsing/command.ts';
 import { CommandError, EXIT } from '../../host/process/exit.ts';
 import type { Signals } from '../../host/process/signals.ts';
-import type { StopRequest } from '../life-cycle/program-resource.ts';
+import type { Daemon, StopRequest } from '../life-cycle/program-resource.ts';
 import { findDaemonClient } from './daemon-clients.ts';
 import { removeJobCgroup } from './job-cgroup.ts';
 import { JobGuard } from './job-guard.ts';
@@ -73,13 +73,16 @@ export interface JobListeners {
 
 /** What a supervisor needs of a job, which is CMD, a unit or a container. */
 export interface SupervisedJob extends Omit<Job, 'close'> {
+  readonly daemon?: Daemon;
   close(): Promise<void> | void;
   /** Why it could not start now, unless it is a command. */
   findProblem?(): string | null;
-  /** Only a container has these two. This one resolves to null if its engine has never described it. */
+  /** Only a container has these three. This one resolves to null if its engine has never described it. */
   readRunAs?(): Promise<RunAs | null>;
   /** Reports, now and after a change, why it cannot use the folder. */
   watchMounts?(folder: string, listener: (problem: string | null) => void): void;
+  /** Reports whether its own health check fails. */
+  watchHealth?(listener: (problem: string | null) => void): void;
 }
 
 /** The users and groups as which a container is told to run. */

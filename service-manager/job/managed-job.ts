@@ -12,7 +12,7 @@ import { EXIT } from '../../host/process/exit.ts';
 import { isUnderNohup } from '../../host/process/nohup.ts';
 import { Signals, STOP_SIGNALS } from '../../host/process/signals.ts';
 import { untilAborted } from '../../host/process/stop-signal.ts';
-import type { StopRequest } from '../life-cycle/program-resource.ts';
+import type { Daemon, DaemonListener, StopRequest } from '../life-cycle/program-resource.ts';
 import type { JobEnd, JobListeners, SupervisedJob } from './job.ts';
 import { signalProcess } from './job-guard.ts';
 import { JobPauser, notRunningError } from './job-pause.ts';
@@ -29,7 +29,9 @@ export interface ManagedRun {
   processes(): ListedProcess[];
   onRenewed(): void;
   /** Starts the service, and resolves to its exit code. Once the timer is due, it must start nothing. */
-  serve(): Promise<number>;
+  serve(listener: DaemonListener | null): Promise<number>;
+  /** Gives that listener the present state. */
+  refresh?(): Promise<void>;
   /** Resolves when the service has no process, to whether it had to be killed. */
   stop(onStuck: JobListeners['onStuck']): Promise<boolean>;
   /** Resolves when the daemon can no longer start it. */
@@ -56,6 +58,13 @@ type RunOutcome =
 export class ManagedJob implements SupervisedJob {
   /** Ctrl-Z stops this process itself, which is a stall. */
   readonly isSuspended = false;
+  readonly daemon: Daemon = {
+    listen: (listener) => {
+      this.#daemonListener = listener;
+    },
+    refresh: async () => this.#current?.run.refresh?.(),
+  };
+  #daemonListener: DaemonListener | null = null;
   readonly #context: Context;
   readonly #service: ManagedService;
   readonly #listeners: JobListeners;
@@ -106,7 +115,7 @@ export class ManagedJob implements SupervisedJob {
     const outcome = await Promise.race<RunOutcome>([
       untilAborted(timer.due).then(() => ({ type: 'stop-due' })),
       previous
-        .then(() => run.serve())
+        .then(() => run.serve(this.#daemonListener))
         .then(
           (exitCode) => ({ type: 'exited', exitCode }),
           ({ message }: Error) => (timer.due.aborted ? { type: 'stop-due' } : { type: 'error', message }),

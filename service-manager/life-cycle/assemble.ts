@@ -1,5 +1,8 @@
 /** Builds the life cycle of one service on one node. The command line and the simulator differ only in what they pass. */
 
+import { Monitor } from './monitor.ts';
+import { Probe, type ProbeOptions } from './probe.ts';
+import { Runs } from './runs.ts';
 import type { Health } from '../health/health.ts';
 import { Candidate, type CandidateOptions } from './candidate.ts';
 import { Claim } from './claim.ts';
@@ -22,6 +25,7 @@ export interface Role extends Omit<CandidateOptions, 'site' | 'resources' | 'hea
 
 export interface Parts extends Pick<ProgramOptions, 'graceMs' | 'stopTimeoutMs'> {
   readonly health: Health;
+  readonly probe: ProbeOptions | null;
   readonly preferredNode: PreferredNode | null;
   readonly folder: Pick<FolderResourceOptions, 'store' | 'intervalMs' | 'holderWaitMs'> | null;
   readonly program: Program | null;
@@ -37,9 +41,10 @@ const present = <T>(...items: (T | null)[]): T[] => items.filter((item) => item 
 export function assemble(site: Site, role: Role, parts: Parts): Candidate {
   const { health, preferredNode: node, unit, graceMs, stopTimeoutMs, settingsId } = parts;
   const { address } = role;
-  const report = new StateReport(site, node, parts.alias);
+  const probe = parts.probe && new Probe(site.client.clock, parts.probe);
+  const report = new StateReport(site, node, parts.alias, unit !== null && parts.program !== null);
   parts.program?.watchWarning?.((warning) => report.setProgramWarning(warning));
-  const folder = parts.folder && new FolderResource(site, { ...parts.folder, report, unit });
+  const folder = parts.folder && new FolderResource(site, { ...parts.folder, report, unit, probe });
   const program =
     parts.program && new ProgramResource(site, parts.program, { graceMs, stopTimeoutMs, folder, unit });
   const failures =
@@ -49,15 +54,22 @@ export function assemble(site: Site, role: Role, parts: Parts): Candidate {
       backsOff: unit !== null,
       mustKeepRunning: unit !== null && folder !== null,
     });
+  const runs = new Runs(site, {
+    settingsId: settingsId + (parts.probe?.id ?? ''),
+    hasProbe: probe !== null,
+    preferredNode: node,
+    recordsFailures: (unit ?? probe ?? node) !== null,
+  });
+  const monitor = new Monitor(site, { probe, daemon: parts.program?.daemon ?? null, folder, failures, report, runs });
   return new Candidate({
     ...role,
     site,
     health,
     traits: { hasProgram: program !== null, outlastsLoss: address !== null },
     resources: present<Resource>(...role.beforeFolder, folder, ...role.afterFolder, program),
-    observers: present<Participant>(report, failures, new MoveRequests(site), ...role.observers),
+    observers: present<Participant>(report, failures, runs, monitor, new MoveRequests(site), ...role.observers),
     claims: present(
-      node && new Preference(site, { node, health, address, folder }),
+      node && new Preference(site, { node, health, address, folder, runs }),
       folder && new Claim(site, MAINTENANCE),
     ),
   });

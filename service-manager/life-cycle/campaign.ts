@@ -139,9 +139,11 @@ export class Campaign {
 
   /** Resolves to null if the attempt is cancelled. */
   async #queue(attempt: AbortSignal): Promise<LockHandle | null> {
-    const { claims, waitMs } = this.#options;
+    const { claims, waitMs, participants } = this.#options;
     const onQueued = (): void => {
-      if (!attempt.aborted) this.#report({ name: 'standby' });
+      if (attempt.aborted) return;
+ this.#report({ name: 'standby' });
+ for (const participant of participants) participant.onQueued?.(attempt);
     };
     while (!attempt.aborted) {
       const lock = await scoped(attempt, (signal, stepBack) => {

@@ -4,6 +4,7 @@
  * Invariant: the work of one phase has ended before that of the next begins, so nothing starts during a stop.
  */
 
+import { tolerateFolder } from './errors.ts';
 import { LockLostError } from '../../core/base/errors.ts';
 import type { LockHandle } from '../../core/index.ts';
 import { untilAborted } from '../../host/process/stop-signal.ts';
@@ -165,12 +166,12 @@ export class Candidate {
     const folder = this.#started.at(-1) as Resource;
     if (lock.signal.aborted) end({ reason: 'lease' });
     void pause(clock, lock.ttlMs, signal).then(() =>
-      poll(clock, SAVE_RETRY_MS, signal, async () => this.#send({ type: 'save-overdue' })),
+      poll(this.#options.site, SAVE_RETRY_MS, signal, async () => this.#send({ type: 'save-overdue' })),
     );
-    const attempts = poll(clock, SAVE_RETRY_MS, signal, async () => {
+    const attempts = poll(this.#options.site, SAVE_RETRY_MS, signal, async () => {
       const type = await folder.stop(this.#stop, signal).then(
         () => 'saved' as const,
-        () => 'save-failed' as const,
+        (error: unknown) => tolerateFolder(this.#options.site)(error) ?? ('save-failed' as const),
       );
       if (!signal.aborted) this.#send({ type });
     });

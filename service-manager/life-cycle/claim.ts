@@ -70,7 +70,7 @@ export class Claim {
   /** `beforePoll` shares the poll's timer. */
   watchAsWaiter(signal: AbortSignal, stepBack: () => void, beforePoll = () => {}): Promise<void> {
     const { client, name } = this.#site;
-    return poll(client.clock, Math.max(WAITER_POLL_MS_MIN, this.#kind.pollMs), signal, async () => {
+    return poll(this.#site, Math.max(WAITER_POLL_MS_MIN, this.#kind.pollMs), signal, async () => {
       beforePoll();
       if (signal.aborted) return;
       const claim = await findClaim(client, name, this.#kind);
@@ -82,7 +82,7 @@ export class Claim {
 
   watchAsHolder(term: Term, signal: AbortSignal, mayYield: () => boolean): Promise<void> {
     const { client, name } = this.#site;
-    return poll(client.clock, this.#kind.pollMs, signal, async () => {
+    return poll(this.#site, this.#kind.pollMs, signal, async () => {
       if (!mayYield() || (await findClaim(client, name, this.#kind))?.position !== 0) return;
       if (signal.aborted || !mayYield()) return;
       this.#site.notice(this.#kind.notice);

@@ -3,6 +3,7 @@
  * the next start is on another node, so the count is in the cluster.
  */
 
+import { tolerate } from './errors.ts';
 import type { LockHandle } from '../../core/index.ts';
 import { EXIT } from '../../host/process/exit.ts';
 import { type Failure, parseFailures, recordKey } from '../status/life-cycles.ts';
@@ -10,7 +11,7 @@ import type { State, Stop } from './machine.ts';
 import { briefly, pause, poll, scoped } from './pause.ts';
 import type { Impediment, Participant, Site, Term } from './resource.ts';
 
-/** A service that fails later has started successfully. */
+/** A service that has worked for longer has started successfully. */
 const START_MS_MAX = 30_000;
 /** A service has recovered when it has run for twice as long as before its last failure, and for this time more. */
 const RECOVERY_MS_MIN = 3_000;
@@ -40,7 +41,8 @@ export class Failures implements Participant {
   #lock: LockHandle | null = null;
   /** The record at the grant. Only the holder changes it. */
   #failures: Promise<Failure[]> = Promise.resolve([]);
-  #running = new AbortController();
+  /** Null unless the service has started, and has not been stopped. */
+  #running: AbortController | null = null;
   #startedAtMs = 0;
   #ranMs = 0;
 
@@ -57,7 +59,7 @@ export class Failures implements Participant {
     const firstRead = Promise.withResolvers<void>();
     const startedAtMs = clock.now();
     void scoped(signal, (backingOff, cancel) =>
-      poll(clock, POLL_MS, backingOff, async () => {
+      poll(this.#site, POLL_MS, backingOff, async () => {
         const failures = await this.#read();
         const own = failures.find((failure) => this.#isOwn(failure));
         const total = failures.reduce((sum, { count }) => sum + count, 0);
@@ -69,7 +71,7 @@ export class Failures implements Participant {
         if (isOver) cancel();
       }),
     );
-    await briefly(clock, firstRead.promise);
+    await briefly(this.#site, firstRead.promise);
   }
 
   async check(): Promise<Impediment | null> {
@@ -80,15 +82,17 @@ export class Failures implements Participant {
     [this.#lock, this.#ranMs, this.#failures] = [lock, 0, this.#read()];
   }
 
-  onChange(state: State): void {
-    const nowMs = this.#site.client.clock.now();
-    if (state.name === 'holding') {
-      [this.#startedAtMs, this.#running] = [nowMs, new AbortController()];
-      this.#forgetOnceRecovered(this.#running.signal).catch(() => {});
-    } else if (state.name === 'stopping' && state.stop.hasRun && !this.#running.signal.aborted) {
-      this.#ranMs = Math.round(nowMs - this.#startedAtMs);
-      this.#running.abort();
-    }
+  /** Called when the daemon and the probe say that the service has started. */
+  onStarted(): void {
+    [this.#startedAtMs, this.#running] = [this.#site.client.clock.now(), new AbortController()];
+    this.#forgetOnceRecovered(this.#running.signal).catch(tolerate(this.#site));
+  }
+
+  onChange({ name }: State): void {
+    if (name !== 'stopping' || this.#running === null) return;
+    this.#ranMs = Math.round(this.#site.client.clock.now() - this.#startedAtMs);
+    this.#running.abort();
+    this.#running = null;
   }
 
   async finish({ lock }: Term, stop: Stop): Promise<void> {
@@ -97,7 +101,7 @@ export class Failures implements Participant {
       ? this.#ranMs <= START_MS_MAX
       : this.#options.mustKeepRunning && this.#ranMs < RECOVERY_MS_MIN;
     await briefly(
-      this.#site.client.clock,
+      this.#site,
       isFailedStart ? this.#record(lock, stop.exitCode) : this.#forget(),
     );
   }
@@ -106,8 +110,9 @@ export class Failures implements Participant {
     return node === this.#site.node && settingsId === this.#options.settingsId;
   }
 
-  #read(): Promise<Failure[]> {
-    return this.#site.client.kv.get(recordKey(this.#site.name, 'failures')).then(parseFailures, () => []);
+  async #read(): Promise<Failure[]> {
+    const { client, name } = this.#site;
+    return parseFailures((await client.kv.get(recordKey(name, 'failures')).catch(tolerate(this.#site))) ?? null);
   }
 
   async #record(lock: LockHandle, exitCode: number): Promise<void> {

@@ -6,10 +6,13 @@
  * on this node, or are kept and reported.
  */
 
+import { DiskWatch } from './disk-watch.ts';
+import type { Probe } from './probe.ts';
+import { tolerateFolder } from './errors.ts';
 import { CommandError } from '../../host/process/exit.ts';
 import { hasFailed } from './failures.ts';
 import type { FolderStore, HeldFolder } from './folder-store.ts';
-import type { State, Stop } from './machine.ts';
+import { isHandOver, type State, type Stop } from './machine.ts';
 import { NewerFiles, reportAbsentFiles } from './newer-files.ts';
 import { briefly, pause, unlessAborted } from './pause.ts';
 import { Precedence } from './precedence.ts';
@@ -23,6 +26,7 @@ const HANDOVER_RETRY_MS = 60_000;
 export interface FolderResourceOptions {
   readonly store: FolderStore;
   readonly report: StateReport;
+  readonly probe: Probe | null;
   readonly intervalMs: number;
   /** How long a standby waits for a holder that could not make its final save. */
   readonly holderWaitMs: number;
@@ -38,6 +42,8 @@ export class FolderResource implements Resource {
   readonly #options: FolderResourceOptions;
   readonly #precedence: Precedence;
   readonly #newerFiles: NewerFiles;
+  readonly #disk: DiskWatch;
+  #term: Term | null = null;
   /** Null between terms. */
   #saves: Saves | null = null;
   /** A save of the previous term that was given up must not touch the marker of the next. */
@@ -52,11 +58,16 @@ export class FolderResource implements Resource {
     this.#site = site;
     this.#options = options;
     this.#precedence = new Precedence(site, options.holderWaitMs);
-    this.#newerFiles = new NewerFiles(site, options.store, options.report);
+    this.#disk = new DiskWatch(site, options.store, options.report);
+    this.#newerFiles = new NewerFiles(site, options.store, options.report, this.#disk);
   }
 
   get owesSave(): boolean {
-    return this.#precedence.isAwaited;
+    return this.#precedence.isAwaited && !this.hasDiskFault;
+  }
+
+  get hasDiskFault(): boolean {
+    return this.#disk.fault !== null;
   }
 
   /** Whether a final save is likely to succeed. */
@@ -67,15 +78,18 @@ export class FolderResource implements Resource {
   async standBy(signal: AbortSignal): Promise<void> {
     const { store } = this.#options;
     store.showUnsaved(false);
+    await this.#disk.examine(null);
     await Promise.all([this.#precedence.standBy(await store.lastTerm(), signal), store.open(signal)]);
     void this.#newerFiles.watch('standby', signal);
   }
 
   async check(): Promise<Impediment | null> {
-    return this.#precedence.impediment ?? this.#options.store.check();
+    return this.#precedence.impediment ?? (await this.#disk.check()) ?? this.#options.store.check();
   }
 
-  async prepare({ lock, end }: Term, signal: AbortSignal): Promise<void> {
+  async prepare(term: Term, signal: AbortSignal): Promise<void> {
+    this.#term = term;
+    const { lock, end } = term;
     const { store } = this.#options;
     if (await this.#precedence.mustDefer(lock, await store.lastTerm(), signal)) end({ reason: 'deferred' });
     else if (!signal.aborted) this.#saves = new Saves(this.#site, store, lock);
@@ -84,7 +98,7 @@ export class FolderResource implements Resource {
   async start({ lock, end }: Term, signal: AbortSignal): Promise<void> {
     const { clock } = this.#site.client;
     const saves = this.#saves as Saves;
-    await unlessAborted(Promise.all([this.#previousSave, this.#newerFiles.idle]), signal);
+    await unlessAborted(Promise.all([this.#previousSave, this.#newerFiles.beforeTakeover()]), signal);
     signal.throwIfAborted();
     const startedAtMs = clock.now();
     const onOutage = (): void => saves.report('the cluster does not respond');
@@ -131,13 +145,13 @@ export class FolderResource implements Resource {
     }
   }
 
-  async stop({ hasRun, signal: stopSignal }: Stop, signal: AbortSignal): Promise<void> {
+  async stop(stop: Stop, signal: AbortSignal): Promise<void> {
     const saves = this.#saves as Saves;
     const { saver } = saves.held as HeldFolder;
     const isFirst = this.#finalSave === 'due';
     if (isFirst && stopSignal) void saves.held?.recordStop?.();
     if (!isFirst) await pause(this.#site.client.clock, saves.backoffMs, signal);
-    else if (hasRun) await saver.markAhead().catch(() => {});
+    else if (stop.hasRun) await saver.markAhead().catch(tolerateFolder(this.#site));
     signal.throwIfAborted();
     const isSaved = await saves.attempt(() => saver.saveStopped().then(() => saver.markSaved()));
     signal.throwIfAborted();
@@ -147,7 +161,12 @@ export class FolderResource implements Resource {
       const reported = isSaved
         ? this.#newerFiles.update('holder', signal, true)
         : reportAbsentFiles(this.#site, this.#site.node, this.#options.store.path);
-      await briefly(this.#site.client.clock, reported);
+      await briefly(this.#site, reported);
+    }
+    if (!isSaved && isFirst && stop.hasRun && (await this.#disk.examine(saves))) {
+      // The service could not resume here, as it does after any other failed hand-over.
+      if (isHandOver(stop)) this.#term?.end({ reason: 'disk' });
+      await briefly(this.#site, this.#newerFiles.reportUnmarked(saves.lock.token));
     }
     if (!isSaved) throw new Error('the final save has failed');
     this.#reportSkipped(saves);
@@ -163,19 +182,18 @@ export class FolderResource implements Resource {
     if (saver === undefined && stop.reason === 'deferred') return;
     let isSaved = saver !== undefined && this.#finalSave === 'committed';
     if (saver !== undefined && !isSaved) {
-      if (stop.hasRun) await saver.markAhead().catch(() => {});
+      if (stop.hasRun) await saver.markAhead().catch(tolerateFolder(this.#site));
       isSaved = !(await saver.hasChanges());
-      if (!isSaved) await saves.held?.recordStop?.();
-      if (isSaved) await saver.clearAhead().catch(() => {});
+      if (isSaved) await saver.clearAhead().catch(tolerateFolder(this.#site));
     }
     const isAwaited = !isSaved && this.#mayReturn(stop);
-    await briefly(this.#site.client.clock, this.#precedence[isAwaited ? 'markStopped' : 'clear'](lock));
+    await briefly(this.#site, this.#precedence[isAwaited ? 'markStopped' : 'clear'](lock));
   }
 
   /** Whether the standbys should wait for this node if its final save fails. */
   #mayReturn(stop: Stop): boolean {
-    if (this.#options.unit?.isDisabled || hasFailed(stop)) return false;
-    return !['unhealthy', 'error', 'maintenance', 'deferred'].includes(stop.reason);
+    if (this.#options.unit?.isDisabled || hasFailed(stop) || this.hasDiskFault) return false;
+    return !['unhealthy', 'unresponsive', 'disk', 'error', 'maintenance', 'deferred'].includes(stop.reason);
   }
 
   async #saveRegularly(saves: Saves): Promise<void> {
@@ -183,10 +201,11 @@ export class FolderResource implements Resource {
     const { signal } = this.#running;
     const held = saves.held as HeldFolder;
     void this.#newerFiles.watch('holder', signal);
+    void this.#disk.watchAsHolder(this.#term as Term, saves, signal);
     for (;;) {
       await pause(this.#site.client.clock, Math.max(this.#options.intervalMs, saves.backoffMs), signal);
       if (signal.aborted) return;
-      const isSaved = await this.#save(saves, signal, () => held.saveRunning());
+      const isSaved = await this.#save(saves, signal, () => held.saveRunning(this.#options.probe));
       if (isSaved && !signal.aborted)
         void this.#precedence.markRunning(saves.lock, held.term, this.#options.store.path);
     }
@@ -198,7 +217,7 @@ export class FolderResource implements Resource {
       await save();
       if (signal.aborted) return;
       this.#reportSkipped(saves);
-      await saver.clearAhead().catch(() => {});
+      await saver.clearAhead().catch(tolerateFolder(this.#site));
     });
   }
 

@@ -1,5 +1,7 @@
 /** What the life cycle needs of a folder's files. folder/disk-store.ts has them on a disk, and the simulator in memory. */
 
+import type { DiskFault } from '../status/facts.ts';
+import type { Probe } from './probe.ts';
 import type { LockHandle } from '../../core/index.ts';
 import type { Impediment } from './resource.ts';
 
@@ -15,8 +17,12 @@ export interface FolderStore {
   open(signal: AbortSignal): Promise<void>;
   /** Why this node could not take the folder over now. */
   check(): Promise<Impediment | null>;
+  /** It writes nothing. A disk that is merely full has no fault. */
+  findDiskFault(): Promise<DiskFault | null>;
   /** The term from which the files are. `isAhead`: they have more unsaved changes than a crash may lose. */
   lastTerm(): Promise<(TermId & { readonly isAhead?: boolean | undefined }) | null>;
+  /** Sets `isAhead` between terms. */
+  markAhead(): Promise<void>;
   /** If a later holder has saved, moves files that are ahead into a copy, and restores that save. */
   catchUpIfOutdated(signal: AbortSignal): Promise<void>;
   /** The absolute paths of such copies, and of what a takeover has kept after a power cut. */
@@ -31,8 +37,8 @@ export interface HeldFolder {
   readonly term: TermId;
   /** Whether the node's own files have won, which no save may have yet. */
   readonly keepsFiles: boolean;
-  /** Pauses the service while it reads the changes. */
-  saveRunning(): Promise<void>;
+  /** Pauses the service while it reads the changes, once the probe admits that. */
+  saveRunning(probe: Probe | null): Promise<void>;
   /** Whether the next save usually does not have this error. */
   isTransient(error: unknown): boolean;
   /** What the saves leave out although the owner has not excluded it, or what a power cut has emptied, as a clause. */

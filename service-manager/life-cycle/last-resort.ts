@@ -6,6 +6,7 @@
  * a holder gives way only if its own check still fails while the other node waits.
  */
 
+import { tolerate } from './errors.ts';
 import type { LockHandle } from '../../core/index.ts';
 import { untilAborted } from '../../host/process/stop-signal.ts';
 import type { Health } from '../health/health.ts';
@@ -20,10 +21,11 @@ const BESIDE_WAITER_MS_MAX = 10_000;
 
 /** Acquires the lock once it is vacant. Resolves to null if `signal` is aborted first. */
 export async function acquireWhenVacant(
-  { client, name, ttlMs }: Site,
+  site: Site,
   signal: AbortSignal,
   isFatal: (error: unknown) => boolean,
 ): Promise<LockHandle | null> {
+  const { client, name, ttlMs } = site;
   for (; !signal.aborted; await pause(client.clock, POLL_MS, signal)) {
     try {
       const { grants = [], waiters = [] } = (await unlessAborted(client.locks.find(name), signal)) ?? {};
@@ -31,6 +33,7 @@ export async function acquireWhenVacant(
       return await client.lock(name, { ttlMs, try: true, signal });
     } catch (error) {
       if (!signal.aborted && isFatal(error)) throw error;
+      tolerate(site)(error);
     }
   }
   return null;
@@ -44,18 +47,19 @@ export interface ReliefListeners {
 }
 
 export function watchForRelief(
-  { client, name }: Site,
+  site: Site,
   health: Health,
   term: AbortSignal,
   listeners: ReliefListeners,
 ): Promise<void> {
+  const { client, name } = site;
   let reported: AbortSignal | null = null;
   let waiter: {
     readonly failing: AbortSignal;
     readonly failedChecks: number;
     readonly since: number;
   } | null = null;
-  return poll(client.clock, POLL_MS, term, async () => {
+  return poll(site, POLL_MS, term, async () => {
     await untilAborted(health.strict.failed, term);
     const [failing, period] = [health.strict.failed, health.failed];
     const found = term.aborted ? null : await client.locks.find(name);

@@ -5,7 +5,7 @@
  * Invariants:
  * - Every path from `starting` to `released` passes through `stopping`, so the lock outlasts the resources.
  * - After a signal that stops the service, only the final save, another signal or the lease's end releases the lock.
- * - A hand-over, to the preferred node or for `bramble move`, releases the lock only after a final save.
+ * - A hand-over, as to the preferred node or for `bramble move`, releases the lock only after a final save.
  *
  * The timers that kill a service before its lease ends (job/job-guard.ts, container/fuse.ts) do not depend on it.
  */
@@ -24,6 +24,9 @@ export const REASONS = {
   error: { isFinal: true, text: 'an error occurred' },
   lease: { isFinal: true, text: 'the lease is ending' },
   unhealthy: { isFinal: false, text: 'the health check fails' },
+  unresponsive: { isFinal: false, text: 'the probe kept failing' },
+  unproven: { isFinal: false, text: 'the probe has never passed here, and another node has yet to try' },
+  disk: { isFinal: false, text: 'the folder’s disk has failed' },
   disconnected: { isFinal: false, text: 'the network interface is disconnected' },
   preferred: { isFinal: false, text: 'the preferred node is ready' },
   moved: { isFinal: false, text: 'bramble move has requested that' },
@@ -124,7 +127,8 @@ function whileCampaigning(state: Campaigning, event: Event, traits: Traits): Sta
   return stop === null ? state : { name: 'ended', stop };
 }
 
-const isHandOver = ({ reason }: Stop): boolean => reason === 'preferred' || reason === 'moved';
+/** The service may work where it is, so such a stop must lose nothing. */
+export const isHandOver = ({ reason }: Stop): boolean => ['preferred', 'moved', 'unproven'].includes(reason);
 
 const endsProcess = (signal: NodeJS.Signals, hasRun: boolean, { hasProgram }: Traits): boolean =>
   !(hasProgram && hasRun) || STOP_SIGNALS.includes(signal);
@@ -166,14 +170,16 @@ function whileSaving(state: Ending, event: Event, traits: Traits): State {
     return name === 'unsaved' ? state : { name: 'unsaved', stop };
   if (isHandOver(stop)) return event.type === 'save-failed' ? { name: 'starting', hasRun: true } : state;
   // Nobody has planned a move, so the service must not stay down for its save.
-  return event.type === 'save-overdue' || stop.reason === 'maintenance' ? abandoned : state;
+  return event.type === 'save-overdue' || ['maintenance', 'disk'].includes(stop.reason) ? abandoned : state;
 }
 
 /** Why the node is in this state; null if the name says it all. */
 export function explain(state: State): string | null {
   if ('hasRun' in state) return null;
-  if (!('stop' in state)) return state.detail ?? null;
-  const { reason, signal, exitCode } = state.stop;
+  return 'stop' in state ? explainStop(state.stop) : (state.detail ?? null);
+}
+
+export function explainStop({ reason, signal, exitCode }: Stop): string {
   if (reason === 'signal') return `bramble received ${signal}`;
   return reason === 'exited' ? `${REASONS.exited.text} with ${exitCode}` : REASONS[reason].text;
 }

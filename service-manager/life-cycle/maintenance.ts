@@ -1,5 +1,7 @@
 /** Lets a command hold the lock of a service with a folder, while the service is stopped. It never uses force. */
 
+import { forgetCrashes } from './crashes.ts';
+import { ignoreRequestError } from './errors.ts';
 import { escapeControls } from '../../core/base/printable.ts';
 import { SESSION_TIMEOUT_MS } from '../../core/base/timeouts.ts';
 import type { Client, LockHandle, LockInfo } from '../../core/index.ts';
@@ -46,14 +48,15 @@ export async function whileStopped<T>(
     return Promise.race([acquired, requireProgress(client, name, claim, signal).then(() => acquired)]);
   })
     .catch((error: unknown) => Promise.reject(options.signal.aborted ? options.signal.reason : error))
-    .finally(() => void claim.release().catch(() => {}));
+    .finally(() => void claim.release().catch(ignoreRequestError));
   try {
     const result = await work(lock);
     // This ends the backoff of a service that kept failing.
-    await client.kv.delete(recordKey(name, 'failures'), { lock }).catch(() => {});
+    await client.kv.delete(recordKey(name, 'failures'), { lock }).catch(ignoreRequestError);
+    await forgetCrashes(client, name).catch(ignoreRequestError);
     return result;
   } finally {
-    await lock.release({ durable: true }).catch(() => {});
+    await lock.release({ durable: true }).catch(ignoreRequestError);
   }
 }
 

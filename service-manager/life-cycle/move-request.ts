@@ -1,11 +1,15 @@
 /**
  * How candidates honour `bramble move`. That command holds the lock NAME.move, with an ephemeral key that names the
  * holder's fencing token and the session of the standby that should follow it. The holder resigns, and each standby
- * ahead of that session passes its grant on, so standbys need not poll for a request.
+ * ahead of that session passes its grant on, so standbys need not poll for a request. A holder whose service has
+ * failed names its successor in the same way.
  *
  * Invariant: like a claim, a request only causes ordinary releases.
  */
 
+import type { KvEntry, LockHandle } from '../../core/index.ts';
+import { recordKey } from '../status/life-cycles.ts';
+import { tolerate } from './errors.ts';
 import { ELECTIONS_PREFIX, parseValue } from '../../core/client/recipes/layout.ts';
 import { companionLock } from './claim.ts';
 import type { State } from './machine.ts';
@@ -13,6 +17,8 @@ import { briefly, poll } from './pause.ts';
 import type { Participant, Site, Term } from './resource.ts';
 
 export const MOVE_POLL_MS = 2_000;
+/** A successor of an earlier release does not delete the key. */
+const SUCCESSOR_TTL_MS = 15_000;
 
 export interface MoveRequest {
   readonly from: number;
@@ -21,6 +27,18 @@ export interface MoveRequest {
 
 export const moveLock = (name: string): string => companionLock(name, 'move');
 export const moveKey = (name: string): string => `${ELECTIONS_PREFIX}${name}@move`;
+
+export async function requestSuccessor({ client, name }: Site, lock: LockHandle, session: number): Promise<void> {
+  const request: MoveRequest = { from: lock.token, session };
+  await client.kv.put(recordKey(name, 'successor'), JSON.stringify(request), { lock, ttlMs: SUCCESSOR_TTL_MS });
+}
+
+type StoredRequest = MoveRequest & { readonly revision: number };
+
+function parseRequest(entry: KvEntry | null): StoredRequest | null {
+  const request = entry && parseValue<MoveRequest>(entry, { from: 'number', session: 'number' });
+  return entry && request && { ...request, revision: entry.revision };
+}
 
 export class MoveRequests implements Participant {
   readonly #site: Site;
@@ -35,10 +53,18 @@ export class MoveRequests implements Participant {
 
   async prepare(term: Term, signal: AbortSignal): Promise<void> {
     this.#term = term;
+    const { client, name } = this.#site;
+    const key = recordKey(name, 'successor');
     const passOn = async (): Promise<void> => {
-      if ((await this.#read()) !== null && !signal.aborted) term.end({ reason: 'deferred' });
+      const [move, successor] = await Promise.all([this.#read(), client.kv.get(key).then(parseRequest)]);
+      // If the target of a move has failed, its own request is the later one.
+      const request = (successor?.from ?? 0) > (move?.from ?? 0) ? successor : move;
+      const isForAnother = request !== null && (await this.#isWaiting(request));
+      if (signal.aborted) return;
+      if (isForAnother) term.end({ reason: 'deferred' });
+      else if (successor !== null) client.kv.delete(key, { lock: term.lock }).catch(tolerate(this.#site));
     };
-    await briefly(this.#site.client.clock, passOn());
+    await briefly(this.#site, passOn());
   }
 
   onChange({ name }: State): void {
@@ -46,23 +72,24 @@ export class MoveRequests implements Participant {
     if (name !== 'holding') return;
     this.#holding = new AbortController();
     const [{ signal }, { lock, end }] = [this.#holding, this.#term as Term];
-    void poll(this.#site.client.clock, MOVE_POLL_MS, signal, async () => {
+    void poll(this.#site, MOVE_POLL_MS, signal, async () => {
       const request = await this.#read();
-      if (request?.from !== lock.token || request.revision === this.#honouredRevision || signal.aborted)
-        return;
+      if (request?.from !== lock.token || request.revision === this.#honouredRevision) return;
+      if (!(await this.#isWaiting(request)) || signal.aborted) return;
       this.#honouredRevision = request.revision;
       this.#site.notice('Handing over, as bramble move has requested.');
       end({ reason: 'moved' });
     });
   }
 
-  /** The request, if its standby is still in the queue. Unlike a read of the key, a lock listing lets a cluster idle. */
-  async #read(): Promise<(MoveRequest & { readonly revision: number }) | null> {
+  /** Unlike a read of the key, a lock listing lets a cluster idle. */
+  async #read(): Promise<StoredRequest | null> {
     const { client, name } = this.#site;
-    if ((await client.locks.find(moveLock(name))) === null) return null;
-    const [entry, lock] = await Promise.all([client.kv.get(moveKey(name)), client.locks.find(name)]);
-    const request = entry && parseValue<MoveRequest>(entry, { from: 'number', session: 'number' });
-    const isWaiting = lock?.waiters.some(({ session }) => session === request?.session) === true;
-    return entry && request && isWaiting ? { ...request, revision: entry.revision } : null;
+    return (await client.locks.find(moveLock(name))) && parseRequest(await client.kv.get(moveKey(name)));
+  }
+
+  async #isWaiting(request: MoveRequest): Promise<boolean> {
+    const lock = await this.#site.client.locks.find(this.#site.name);
+    return lock?.waiters.some(({ session }) => session === request.session) === true;
   }
 }

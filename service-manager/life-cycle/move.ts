@@ -1,26 +1,19 @@
 /** `bramble move`: checks that a service can move, requests that (move-request.ts), and waits for the outcome. */
 
-import { sleep } from '../../core/base/ports.ts';
+import { HolderView, hasStarted, isLaunched, REPORT_MS, type View } from './holder-view.ts';
+import { ignoreRequestError } from './errors.ts';
 import { escapeControls } from '../../core/base/printable.ts';
-import { parseValue } from '../../core/client/recipes/layout.ts';
 import { isRefusal } from '../../core/client/request/outcome.ts';
 import type { Client, LockHandle, LockInfo } from '../../core/index.ts';
 import { CommandError, EXIT } from '../../host/process/exit.ts';
 import { compareForMove } from '../status/differences.ts';
 import type { NodeFacts, Party } from '../status/facts.ts';
-import { reportKey } from '../status/folders.ts';
-import { type StateRecord, stateKey } from '../status/life-cycles.ts';
 import { nodeOf, placeOf } from '../status/places.ts';
 import type { SetUp } from '../status/set-ups.ts';
 import { MOVE_POLL_MS, type MoveRequest, moveKey, moveLock } from './move-request.ts';
 import { shortName } from './preference.ts';
 
-const POLL_MS = 250;
 const TTL_MS = 10_000;
-/** A holder of this release has reported its state within this time. */
-const REPORT_MS = 3_000;
-/** The service counts as started once it has run for this long. */
-const STEADY_MS = 1_000;
 /** Within this time, a holder has reacted, and a standby has taken a free lock. */
 const REACTION_MS = 5 * MOVE_POLL_MS;
 /** A lock that has had more holders than this is going round. */
@@ -37,25 +30,15 @@ export interface MoveOptions {
   report(text: string): void;
 }
 
-interface View {
-  readonly holder: LockInfo['grants'][number] | undefined;
-  readonly waiters: LockInfo['waiters'];
-  /** Null if the holder has not reported its state. */
-  readonly record: StateRecord | null;
-  /** Why its saves fail. */
-  readonly problem: string | null;
-  /** How long the holder and its state have been seen unchanged. */
-  readonly forMs: number;
-}
-
 export class Move {
   readonly #client: Client;
   readonly #options: MoveOptions;
-  #seen = { what: '', atMs: 0 };
+  readonly #view: HolderView;
 
   constructor(client: Client, options: MoveOptions) {
     this.#client = client;
     this.#options = options;
+    this.#view = new HolderView(client, options.name);
   }
 
   /** Resolves to the former and the new holder, which are the same if the service already ran on the named node. */
@@ -67,21 +50,24 @@ export class Move {
         throw isRefusal(error, 'lock-is-held') ? this.#error('another move is in progress') : error;
       });
     try {
-      const view = await this.#until(
+      const view = await this.#view.until(
         ({ holder, record, forMs }) => !holder || record !== null || forMs > REPORT_MS,
       );
       const { holder } = view;
       if (holder === undefined) throw this.#error('no node holds it; bramble status lists the services');
       const from = this.#nameOf(holder);
-      if (to !== null && this.#isNamed(holder, to)) return { from, to: from };
+      if (to !== null && this.#isNamed(holder, to)) {
+ const isDoubtful = view.record?.state === 'starting' || view.record?.condition === 'unproven';
+ return { from, to: isDoubtful ? await this.#untilStarted(holder, holder, lock) : from };
+}
       const target = this.#chooseTarget(view, from);
       const request: MoveRequest = { from: holder.token, session: target.session };
       await this.#client.kv.put(moveKey(name), JSON.stringify(request), { lock, bound: true });
       this.#options.report(`Moving ${label} from ${from} to ${this.#nameOf(target)}.`);
       await this.#untilReleased(request, from, lock);
-      return { from, to: await this.#untilStarted(holder, target) };
+      return { from, to: await this.#untilStarted(holder, target, lock) };
     } finally {
-      await lock.release({ durable: true }).catch(() => {});
+      if (lock.held) await lock.release({ durable: true }).catch(ignoreRequestError);
     }
   }
 
@@ -91,11 +77,12 @@ export class Move {
       throw this.#error(
         `its holder ${from} runs an earlier release, or neither bramble elect nor bramble vip. Restart its unit there instead`,
       );
-    if (problem !== null)
+    // A failed disk does not recover by waiting, and its node will not take the service back.
+    if (problem !== null && !record.diskFault)
       throw this.#error(`its changes on ${from} are not saved, and would be lost: ${problem}`);
-    if (record.state !== 'holding')
+    if (!isLaunched(view))
       throw this.#error(`it is ${record.state} on ${from}; try again after that`);
-    if (record.isPreferred)
+    if (record.isPreferred && !record.diskFault)
       throw this.#error(
         `--prefer would return it to ${from}. Stop its unit there instead, or prefer another node`,
       );
@@ -118,9 +105,10 @@ export class Move {
   }
 
   async #untilReleased(request: MoveRequest, from: string, lock: LockHandle): Promise<void> {
-    const { holder, problem } = await this.#until((view) => {
+    const { holder, problem } = await this.#view.until((view) => {
       lock.signal.throwIfAborted();
-      const stays = view.record?.state === 'holding' && (view.problem !== null || view.forMs > REACTION_MS);
+      const isUnsaved = view.problem !== null && !view.record?.diskFault;
+      const stays = isLaunched(view) && (isUnsaved || view.forMs > REACTION_MS);
       return stays || view.holder?.token !== request.from;
     });
     if (holder?.token !== request.from) return;
@@ -130,38 +118,30 @@ export class Move {
   }
 
   /** Resolves to the new holder's name. */
-  async #untilStarted(former: { session: number }, target: LockInfo['waiters'][number]): Promise<string> {
+  async #untilStarted(former: { session: number }, target: LockInfo['waiters'][number], lock: LockHandle): Promise<string> {
     const tokens = new Set<number>();
-    const { holder } = await this.#until(({ holder, waiters, record, forMs }) => {
+    let awaitedToken = 0;
+    const { holder, record } = await this.#view.until(async (view) => {
+      const { holder, waiters, record, forMs } = view;
       if (holder === undefined) return waiters.length === 0 && forMs > REACTION_MS;
       if (tokens.add(holder.token).size > HOLDERS_MAX)
         throw this.#error('it keeps failing; see bramble status');
-      return record === null ? forMs > REPORT_MS : record.state === 'holding' && forMs >= STEADY_MS;
+      // A start may take minutes, during which the owner must be able to move the service back.
+      if (isLaunched(view) && lock.held) await lock.release({ durable: true }).catch(ignoreRequestError);
+      if (record?.condition === 'starting' && forMs > REPORT_MS && awaitedToken !== holder.token) {
+        awaitedToken = holder.token;
+        this.#options.report(escapeControls(`Waiting for its start on ${this.#nameOf(holder)}: ${record.reason}.`));
+      }
+      return hasStarted(view) || record?.condition === 'unproven';
     });
+    if (holder !== undefined && record?.condition === 'unproven')
+      throw this.#error(`it now runs on ${this.#nameOf(holder)}, but its probe has not passed; see bramble status`);
     const isAnother = this.#options.to === null && holder?.session !== former.session;
     if (holder !== undefined && (holder.session === target.session || isAnother)) return this.#nameOf(holder);
     const place = holder === undefined ? 'nowhere' : `on ${this.#nameOf(holder)}`;
     throw this.#error(
       `it now runs ${place}. It has failed on ${this.#nameOf(target)}, or a standby of an earlier release was first; see bramble status`,
     );
-  }
-
-  async #until(isDone: (view: View) => boolean): Promise<View> {
-    const [client, { name }] = [this.#client, this.#options];
-    for (; ; await sleep(client.clock, POLL_MS)) {
-      const { grants = [], waiters = [] } =
-        (await client.locks.list()).find(({ lock }) => lock === name) ?? {};
-      const holder = grants.find(({ remainingMs }) => remainingMs > 0);
-      const keys = holder === undefined ? [] : [stateKey(name, holder.token), reportKey(name)];
-      const [state = null, report = null] = await Promise.all(keys.map((key) => client.kv.get(key)));
-      const record = state && parseValue<StateRecord>(state, { state: 'string' });
-      const problem =
-        (report && parseValue<{ problem: string }>(report, { problem: 'string' }))?.problem ?? null;
-      const what = `${holder?.token} ${record?.state}`;
-      if (what !== this.#seen.what) this.#seen = { what, atMs: client.clock.now() };
-      const view = { holder, waiters, record, problem, forMs: client.clock.now() - this.#seen.atMs };
-      if (isDone(view)) return view;
-    }
   }
 
   #isNamed(party: Party, name: string): boolean {

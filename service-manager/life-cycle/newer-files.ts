@@ -3,6 +3,8 @@
  * them. The record is a lasting key, so that the problem also shows while this node is off.
  */
 
+import type { DiskWatch } from './disk-watch.ts';
+import { tolerateFolder } from './errors.ts';
 import { utf8 } from '../../core/base/bytes.ts';
 import { crc32c } from '../../core/base/crc32c.ts';
 import { escapeControls } from '../../core/base/printable.ts';
@@ -26,30 +28,35 @@ const keyOf = (name: string, node: string, path: string): string =>
   recordKey(name, `newer@${crc32c(utf8(`${node} ${path}`)).toString(16)}`);
 
 /** Records that the service continues without the files of a node that is away. That node corrects it when it returns. */
-export async function reportAbsentFiles({ client, name }: Site, node: string, path: string): Promise<void> {
+export async function reportAbsentFiles({ client, name }: Site, node: string, path: string, unmarkedToken?: number): Promise<void> {
   const key = keyOf(name, node, path);
   const entry = await client.kv.get(key);
-  const { paths } = (entry && parseValue<NewerRecord>(entry, {})) ?? {};
+  const former = entry && parseValue<NewerRecord>(entry, {});
+  const paths = [...new Set([path, ...(Array.isArray(former?.paths) ? former.paths : [])])];
   await client.kv.put(
     key,
-    JSON.stringify({ node, paths: [...new Set([path, ...(Array.isArray(paths) ? paths : [])])] }),
+    JSON.stringify({ node, paths, unmarkedToken: unmarkedToken ?? former?.unmarkedToken }),
   );
 }
 
 export class NewerFiles {
   /** Resolves when no update is in flight, which may be moving the folder's files. */
-  idle: Promise<void> = Promise.resolve();
+  #idle: Promise<void> = Promise.resolve();
   readonly #site: Site;
   readonly #store: FolderStore;
   readonly #report: StateReport;
+  readonly #disk: DiskWatch;
   readonly #key: string;
   /** The key's value; undefined until it has been read. */
   #recorded: string | null | undefined;
   #readAfterMs = 0;
   /** Whether another node has run the service without the files that are still in this node's folder. */
   #isPassedOver = false;
+  /** Whether the record may know of files that the folder's marker does not. */
+  #mayBeUnmarked = true;
 
-  constructor(site: Site, store: FolderStore, report: StateReport) {
+  constructor(site: Site, store: FolderStore, report: StateReport, disk: DiskWatch) {
+    this.#disk = disk;
     this.#site = site;
     this.#store = store;
     this.#report = report;
@@ -58,17 +65,41 @@ export class NewerFiles {
 
   watch(role: Role, signal: AbortSignal): Promise<void> {
     this.#readAfterMs = 0;
-    return poll(this.#site.client.clock, POLL_MS, signal, () => this.update(role, signal));
+    return poll(this.#site, POLL_MS, signal, () => this.update(role, signal));
   }
 
   /** After a failure, the next call is the retry. `mustRead`: the record may have been changed elsewhere. */
   update(role: Role, signal: AbortSignal, mustRead = false): Promise<void> {
     if (mustRead) this.#readAfterMs = 0;
-    this.idle = this.idle.then(() => this.#update(role, signal)).catch(() => {});
-    return this.idle;
+    this.#idle = this.#idle.then(() => this.#update(role, signal)).catch(tolerateFolder(this.#site));
+    return this.#idle;
+  }
+
+  /** Records that the final save of this term has failed on a disk that cannot store that in the marker. */
+  async reportUnmarked(token: number): Promise<void> {
+    await this.#idle;
+    [this.#mayBeUnmarked, this.#recorded] = [true, undefined];
+    await reportAbsentFiles(this.#site, this.#site.node, this.#store.path, token);
+  }
+
+  beforeTakeover(): Promise<void> {
+    this.#idle = this.#idle.then(() => this.#completeMarker()).catch(tolerateFolder(this.#site));
+    return this.#idle;
+  }
+
+  /** Once the disk is repaired, the files that `reportUnmarked` has named are kept like any newer ones. */
+  async #completeMarker(): Promise<void> {
+    if (!this.#mayBeUnmarked) return;
+    const [entry, term] = await Promise.all([this.#site.client.kv.get(this.#key), this.#store.lastTerm()]);
+    const record = entry && parseValue<NewerRecord>(entry, { unmarkedToken: 'number' });
+    if (term !== null && term.token === record?.unmarkedToken) await this.#store.markAhead();
+    this.#mayBeUnmarked = false;
   }
 
   async #update(role: Role, signal: AbortSignal): Promise<void> {
+    // What a failed disk says must not end a report.
+    if (this.#disk.fault !== null) return;
+    if (role === 'standby') await this.#completeMarker();
     const { client, name, node } = this.#site;
     const store = this.#store;
     const isAhead = async (): Promise<boolean> =>
@@ -79,7 +110,7 @@ export class NewerFiles {
       (await readClaims(client, name, 'maintenance')).length === 0 &&
       (await client.kv.get(reportKey(name))) !== null;
     // Catching up with a large folder takes a while, so one update reports the files, and the next moves them.
-    if (runsElsewhere && this.#isPassedOver) await store.catchUpIfOutdated(signal).catch(() => {});
+    if (runsElsewhere && this.#isPassedOver) await store.catchUpIfOutdated(signal).catch(tolerateFolder(this.#site));
     const isPassedOver = (await isAhead()) && (this.#isPassedOver || runsElsewhere);
     const copies = (await store.listNewerCopies()).slice(0, NEWER_COPIES_MAX);
     // That report may be this node's own.

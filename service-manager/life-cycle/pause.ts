@@ -1,5 +1,7 @@
 /** Waits that an abort signal ends, on the client's clock, so that the simulator can run them. */
 
+import { tolerate } from './errors.ts';
+import type { Site } from './resource.ts';
 import type { Clock } from '../../core/base/ports.ts';
 import { whenAborted } from '../../core/client/callbacks.ts';
 
@@ -21,12 +23,12 @@ export async function pause(clock: Clock, delayMs: number, signal: AbortSignal):
 
 /** Calls `step` periodically until `signal` is aborted. After an error, the next step is the retry. */
 export async function poll(
-  clock: Clock,
+  site: Site,
   intervalMs: number,
   signal: AbortSignal,
   step: () => Promise<void>,
 ): Promise<void> {
-  for (; !signal.aborted; await pause(clock, intervalMs, signal)) await step().catch(() => {});
+  for (; !signal.aborted; await pause(site.client.clock, intervalMs, signal)) await step().catch(tolerate(site));
 }
 
 /** Calls `work` with a signal that is aborted with `outer`, by `cancel`, and when `work` has settled. */
@@ -56,10 +58,14 @@ export function onAbort(signal: AbortSignal, until: AbortSignal, listener: () =>
 /** It outlasts a leader election. */
 const BRIEF_MS = 2_000;
 
-/** Waits for requests on which nothing depends, unless an outage holds them up. It ignores their errors. */
-export function briefly(clock: Clock, requests: Promise<unknown>): Promise<void> {
-  const { promise, resolve } = Promise.withResolvers<void>();
-  const timer = clock.after(BRIEF_MS, resolve);
-  void requests.catch(() => {}).then(() => resolve());
+/** Settles like `work`, but resolves after `waitMs` at the latest. */
+export function unlessSlow(clock: Clock, work: Promise<unknown>, waitMs = BRIEF_MS): Promise<void> {
+  const { promise, resolve, reject } = Promise.withResolvers<void>();
+  const timer = clock.after(waitMs, resolve);
+  work.then(() => resolve(), reject);
   return promise.finally(() => timer.cancel());
 }
+
+/** Waits for requests on which nothing depends, unless an outage holds them up. It never rejects. */
+export const briefly = (site: Site, requests: Promise<unknown>): Promise<void> =>
+  unlessSlow(site.client.clock, requests.catch(tolerate(site)));

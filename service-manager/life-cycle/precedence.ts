@@ -11,6 +11,7 @@
  * Invariant: the keys only delay a start, once and for a limited time. folder/decision.ts decides whose files win.
  */
 
+import { tolerate } from './errors.ts';
 import { escapeControls } from '../../core/base/printable.ts';
 import { parseValue } from '../../core/client/recipes/layout.ts';
 import { isRefusal } from '../../core/client/request/outcome.ts';
@@ -96,7 +97,7 @@ export class Precedence {
         return true;
       }
       this.#site.warn(`Warning: ${mark.node} has not returned, so the service continues from the last save.`);
-      await briefly(client.clock, reportAbsentFiles(this.#site, mark.node, mark.path));
+      await briefly(this.#site, reportAbsentFiles(this.#site, mark.node, mark.path));
     }
     void this.#delete('holder', lock);
     return false;
@@ -139,7 +140,7 @@ export class Precedence {
       await outlastOutage(this.#site.client.clock, request, { signal: lock.signal });
       Object.assign(known, effect);
     };
-    this.#writes = unlessAborted(this.#writes.then(write), lock.signal).catch(() => {});
+    this.#writes = unlessAborted(this.#writes.then(write), lock.signal).catch(tolerate(this.#site));
     await this.#writes;
   }
 
@@ -159,7 +160,7 @@ export class Precedence {
     if (wait === null) return;
     let polledAtMs = client.clock.now();
     await scoped(signal, (waiting, cancel) =>
-      poll(client.clock, POLL_MS, waiting, async () => {
+      poll(this.#site, POLL_MS, waiting, async () => {
         const [mark, report] = await Promise.all([this.#readMark(waiting), client.kv.get(reportKey(name))]);
         wait.leftMs -= Math.min(POLL_COUNTED_MS_MAX, client.clock.now() - polledAtMs);
         polledAtMs = client.clock.now();

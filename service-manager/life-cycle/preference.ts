@@ -1,5 +1,7 @@
 /** Returns a lock to its preferred node, which claims it after a period without trouble. */
 
+import type { Runs } from './runs.ts';
+import { tolerate } from './errors.ts';
 import type { LockHandle } from '../../core/index.ts';
 import type { Health } from '../health/health.ts';
 import { Claim, type ClaimKind, companionLock } from './claim.ts';
@@ -27,6 +29,8 @@ export const shortName = (host: string): string => host.toLowerCase().replace(/\
 export interface PreferenceOptions {
   readonly node: PreferredNode;
   readonly health: Health;
+  /** The preferred node waits if the service keeps failing there. */
+  readonly runs: Runs;
   /** The preferred node claims the lock only while its address's interface is connected. */
   readonly address: { readonly isConnected: boolean } | null;
   /** The holder resigns only while its saves succeed. */
@@ -64,15 +68,15 @@ export class Preference extends Claim {
 
   async #claim(signal: AbortSignal): Promise<void> {
     const { client, name } = this.#site;
-    const { node, health, address } = this.#options;
+    const { node, health, address, runs } = this.#options;
     let claim = null as LockHandle | null;
     const withdraw = async (): Promise<void> => {
-      if (claim?.held) await claim.release().catch(() => {});
+      if (claim?.held) await claim.release().catch(tolerate(this.#site));
     };
     let steadySince = client.clock.now();
     let respondedAt = steadySince;
     let { failedChecks } = health;
-    await poll(client.clock, PREFERRED.pollMs, signal, async () => {
+    await poll(this.#site, PREFERRED.pollMs, signal, async () => {
       await client.locks.find(name);
       const now = client.clock.now();
       const isSteady =
@@ -84,7 +88,7 @@ export class Preference extends Claim {
       if (!isSteady) {
         steadySince = now;
         await withdraw();
-      } else if (now - steadySince >= node.afterMs && !claim?.held) {
+      } else if (now - steadySince >= node.afterMs && !claim?.held && (await runs.admitReturn())) {
         claim = await client.lock(companionLock(name, PREFERRED.reason), { shared: true, signal });
       }
     });

@@ -23,8 +23,24 @@ export interface StopRequest {
   readonly timeoutMs: number | null;
 }
 
+export interface DaemonListener {
+  /** `instance` changes with each start, and is null while the service is starting, stopping or down. */
+  onInstance(instance: string | null): void;
+  /** The daemon has restarted the service after a failure. It follows the `onInstance` that ends the former run. */
+  onAutomaticRestart(): void;
+}
+
+/** systemd or a container engine, which may take a while to start the service, and may restart it. */
+export interface Daemon {
+  listen(listener: DaemonListener): void;
+  /** Resolves when the listener knows the present state. */
+  refresh(): Promise<void>;
+}
+
 export interface Program {
   readonly name: string;
+  /** A command has none. */
+  readonly daemon?: Daemon | undefined;
   /** The stop timeout that a container has by itself, or 0. Null for a command, which receives the user's signals. */
   readonly ownStopTimeoutMs: number | null;
   /** Why it could not start now. */

@@ -14,6 +14,8 @@ export interface Site {
   warn(text: string): void;
   /** Like `warn`, but --quiet omits it. */
   notice(text: string): void;
+  /** Receives an error that only a bug explains. The life cycle continues, because the service may depend on that. */
+  onDefect(error: unknown): void;
 }
 
 /** The time from a grant to its release. */
@@ -40,6 +42,8 @@ export interface Participant {
   standBy?(signal: AbortSignal): Promise<void>;
   /** Polled during a campaign, and never on the holder. A rejection ends the process. */
   check?(): Promise<Impediment | null>;
+  /** Called whenever the node has entered the lock's queue, which may be in a new session. */
+  onQueued?(signal: AbortSignal): void;
   /** Runs after the grant, for all participants at once, and may end the term before anything has started. */
   prepare?(term: Term, signal: AbortSignal): Promise<void>;
   /** Runs before the release, in reverse order. It must not reject. */

@@ -4,6 +4,7 @@
  * Invariant: while a problem is shown, the folder's marker says that the files are ahead of the last save.
  */
 
+import { tolerateFolder, tolerate } from './errors.ts';
 import type { LockHandle } from '../../core/index.ts';
 import { formatDuration } from '../../host/parsing/durations.ts';
 import { PROBLEM_CHARACTERS_MAX, reportKey } from '../status/folders.ts';
@@ -20,6 +21,8 @@ export class Saves {
   /** Null until the takeover has ended. */
   held: HeldFolder | null = null;
   problem: string | null = null;
+  /** Whether the disk has failed the last save. */
+  hasIoError = false;
   /** A save that fails late, as on a disk that is nearly full, would wear the SD cards if it were repeated at once. */
   backoffMs = 0;
   /** Resolves when no save is in flight, to whether the last one has succeeded. */
@@ -56,7 +59,7 @@ export class Saves {
       );
       this.#store.showUnsaved(problem !== null);
     }
-    if (problem !== null) this.held?.saver.markAhead().catch(() => {});
+    if (problem !== null) this.held?.saver.markAhead().catch(tolerateFolder(this.#site));
     this.problem = problem;
     void this.#publish();
   }
@@ -69,12 +72,14 @@ export class Saves {
     );
     try {
       await save(held);
-      [this.#failures, this.backoffMs] = [0, 0];
+      [this.#failures, this.backoffMs, this.hasIoError] = [0, 0, false];
       this.report(null);
       return true;
     } catch (error) {
+      tolerateFolder(this.#site)(error);
+      this.hasIoError = (error as NodeJS.ErrnoException).code === 'EIO';
       if (this.isStopping && held.isTransient(error)) {
-        await held.saver.markAhead().catch(() => {});
+        await held.saver.markAhead().catch(tolerateFolder(this.#site));
         return false;
       }
       // A backoff widens what a crash loses, so it begins only with the report.
@@ -95,7 +100,7 @@ export class Saves {
     this.#isPublishing = true;
     this.#published = await this.#site.client.kv.put(reportKey(lock.name), value, { lock, bound: true }).then(
       () => value,
-      () => null,
+      (error: unknown) => tolerate(this.#site)(error) ?? null,
     );
     this.#isPublishing = false;
     if (this.#published !== null) await this.#publish();

@@ -3,6 +3,9 @@
  * one only while something is wrong, and holds the shared lock NAME.standbys for it, so an idle standby costs nothing.
  */
 
+import type { Condition } from '../status/facts.ts';
+import { describeDiskFault } from '../status/life-cycle-row.ts';
+import { tolerate } from './errors.ts';
 import { isOutage } from '../../core/client/request/retry.ts';
 import type { LockHandle } from '../../core/index.ts';
 import { type StateRecord, stateKey } from '../status/life-cycles.ts';
@@ -22,8 +25,11 @@ const REPORTED_BY_STANDBY: readonly string[] = ['waiting', 'not-ready', 'backing
 export class StateReport implements Participant {
   readonly #site: Site;
   readonly #preferred: PreferredNode | null;
+  readonly #reportedStates: readonly string[];
   readonly #ended = new AbortController();
   #record: StateRecord;
+  /** Why the service is in its condition. */
+  #conditionReason: string | null = null;
   #serviceLock: LockHandle | null = null;
   #standbyLock: LockHandle | null = null;
   #published = '';
@@ -32,7 +38,9 @@ export class StateReport implements Participant {
   #isPublishing = false;
   #retry: Promise<void> | null = null;
 
-  constructor(site: Site, preferred: PreferredNode | null, alias?: string) {
+  /** `mayCheckOwnService`: a failing check is reported too, so that `status` can point to --probe. */
+  constructor(site: Site, preferred: PreferredNode | null, alias: string | undefined, mayCheckOwnService: boolean) {
+    this.#reportedStates = [...REPORTED_BY_STANDBY, ...(mayCheckOwnService ? ['unhealthy'] : [])];
     this.#preferred = preferred;
     this.#site = site;
     this.#record = { node: site.node, alias, state: 'joining', reason: null, warning: null, newer: [] };
@@ -46,8 +54,14 @@ export class StateReport implements Participant {
     if (state.name === 'released') this.#serviceLock = null;
     if (state.name === 'ended') this.#ended.abort();
     this.update({ state: state.name, reason: explain(state), isPreferred: this.#preferred?.isThisNode });
-    // `status` must not say `starting` of a service that runs.
-    if (state.name === 'holding') this.#endPause();
+  }
+
+  setCondition(condition: Condition | null, reason: string | null): void {
+    if (condition === (this.#record.condition ?? null) && reason === this.#conditionReason) return;
+    [this.#record, this.#conditionReason] = [{ ...this.#record, condition: condition ?? undefined }, reason];
+    void this.#publishSoon();
+    // `status` must neither say `starting` of a service that works, nor `ok` of one that does not.
+    if (condition !== null) this.#endPause();
   }
 
   /** Returns whether that has changed anything. */
@@ -65,6 +79,19 @@ export class StateReport implements Participant {
     if (this.update({ programWarning }) && warning !== null) warn(`Warning: ${warning}`);
   }
 
+  /** The condition and the disk's fault also go into the fields that release 0.13.0 shows. */
+  #describe(): StateRecord {
+    const { node, condition, diskFault } = this.#record;
+    if (condition === undefined) return this.#record;
+    const isStarting = condition === 'starting';
+    const troubles = [diskFault && describeDiskFault(diskFault), !isStarting && this.#conditionReason].filter(Boolean);
+    return {
+      ...this.#record,
+      ...(isStarting && { state: 'starting', reason: this.#conditionReason }),
+      ...(troubles.length > 0 && { programWarning: `on ${node}, ${troubles.join(', and ')}` }),
+    };
+  }
+
   async #publishSoon(): Promise<void> {
     const { signal } = this.#ended;
     this.#isDue = true;
@@ -78,6 +105,7 @@ export class StateReport implements Participant {
       if (signal.aborted) return;
       this.#isDue = false;
       await this.#publish().catch((error: unknown) => {
+        tolerate(this.#site)(error);
         const delayMs = isOutage(error) ? 0 : REFUSED_RETRY_MS;
         this.#published = '';
         this.#retry ??= pause(this.#site.client.clock, delayMs, signal).then(() => {
@@ -93,9 +121,9 @@ export class StateReport implements Participant {
     const { client, name } = this.#site;
     const { signal } = this.#ended;
     const { state, newer, programWarning } = this.#record;
-    const isWrong = REPORTED_BY_STANDBY.includes(state) || newer.length > 0 || programWarning !== undefined;
+    const isWrong = this.#reportedStates.includes(state) || newer.length > 0 || programWarning !== undefined;
     if (this.#serviceLock !== null || !isWrong) {
-      this.#standbyLock?.release({ durable: true }).catch(() => {});
+      this.#standbyLock?.release({ durable: true }).catch(tolerate(this.#site));
       this.#standbyLock = null;
     } else if (!this.#standbyLock?.held) {
       const options = { shared: true, ttlMs: STANDBY_TTL_MS, signal };
@@ -104,7 +132,7 @@ export class StateReport implements Participant {
     }
     const lock = this.#serviceLock ?? this.#standbyLock;
     if (!lock?.held) return;
-    const [key, value] = [stateKey(name, lock.token), JSON.stringify(this.#record)];
+    const [key, value] = [stateKey(name, lock.token), JSON.stringify(this.#describe())];
     if (key + value !== this.#published) await client.kv.put(key, value, { lock, bound: true });
     this.#published = key + value;
   }

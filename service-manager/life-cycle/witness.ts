@@ -38,7 +38,7 @@ export class Witness {
   /** Resolves after the first poll, which must precede this node's request, because that ends an expired lease. */
   observe(signal: AbortSignal): Promise<void> {
     return new Promise((resolve) => {
-      void poll(this.#site.client.clock, this.#pollMs, signal, () => this.#poll().finally(resolve));
+      void poll(this.#site, this.#pollMs, signal, () => this.#poll().finally(resolve));
     });
   }
 

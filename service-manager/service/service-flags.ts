@@ -1,5 +1,6 @@
 /** The flags that say how a service stops, and the settings that `elect` and `vip` share. */
 
+import { type ProbeSettings, readProbe } from '../health/probe-flags.ts';
 import { constants } from 'node:os';
 import { commandName } from '../../host/parsing/arguments.ts';
 import type { Context, Flag } from '../../host/parsing/command.ts';
@@ -52,6 +53,7 @@ export interface ServiceOptions extends StopOptions {
   readonly ttlMs: number;
   readonly graceMs: number | null;
   readonly check: Check | null;
+  readonly probe: ProbeSettings | null;
   readonly preferredNode: PreferredNode | null;
   readonly folder: FolderOptions | null;
 }
@@ -94,6 +96,7 @@ export function readServiceOptions(context: Context): ServiceOptions {
   return {
     ttlMs,
     check: readCheck(context),
+    probe: readProbe(context),
     preferredNode: readPreferredNode(context),
     folder: readFolder(context),
     graceMs: readGrace(context, ttlMs),

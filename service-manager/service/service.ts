@@ -1,5 +1,8 @@
 /** Assembles the life cycle of `elect` and `vip` from a command line, with the real folder and program. */
 
+import process from 'node:process';
+import { inspect } from 'node:util';
+import type { ProbeOptions } from '../life-cycle/probe.ts';
 import { hash } from 'node:crypto';
 import { hostname } from 'node:os';
 import { escapeControls } from '../../core/base/printable.ts';
@@ -7,7 +10,7 @@ import type { Client } from '../../core/index.ts';
 import { notice } from '../../host/io/report.ts';
 import type { Context } from '../../host/parsing/command.ts';
 import { readContainer } from '../container/container-flags.ts';
-import { type Health, monitorHealth } from '../health/health.ts';
+import { type Health, monitorHealth, runCheck } from '../health/health.ts';
 import { readUnit } from '../job/unit-flag.ts';
 import { assemble, type Role } from '../life-cycle/assemble.ts';
 import type { Candidate } from '../life-cycle/candidate.ts';
@@ -44,6 +47,7 @@ export class Service {
   readonly #options: ServiceOptions;
   readonly #health: Health;
   readonly #folders: Folders | null;
+  #lastDefect = '';
 
   private constructor(context: Context, name: string, options: ServiceOptions, folders: Folders | null) {
     this.#context = context;
@@ -52,6 +56,8 @@ export class Service {
     this.#folders = folders;
     this.node = context.settings.text('client-name') ?? hostname();
     this.#health = monitorHealth(context, options.check);
+    // Outside a unit, cron would mail it, with any password in it.
+    if (options.probe !== null && context.environment.BRAMBLE_UNIT !== undefined) notice(context, `Probe: ${options.probe.command}`);
     const { preferredNode: preferred } = options;
     if (preferred !== null)
       notice(
@@ -84,6 +90,7 @@ export class Service {
       ttlMs,
       warn: context.output.message,
       notice: (text) => notice(context, text),
+      onDefect: (error) => this.#logDefect(error),
     };
     if (folder !== null && readUnit(context) !== null) void warnOfOtherFolder(site, folder.path);
     const store =
@@ -114,6 +121,7 @@ export class Service {
       { ...role, observers },
       {
         health: this.#health,
+        probe: this.#createProbe(variables),
         preferredNode: options.preferredNode,
         folder: store &&
           folder && { store, intervalMs: folder.intervalMs, holderWaitMs: options.holderWaitMs },
@@ -128,6 +136,24 @@ export class Service {
     supervisor?.allSignals.setHandler((signal) => candidate.signal(signal));
     supervisor?.allSignals.dispatchUnhandled();
     return candidate;
+  }
+
+  #createProbe(variables: () => Record<string, string>): ProbeOptions | null {
+    const { probe } = this.#options;
+    if (probe === null) return null;
+    return {
+      ...probe,
+      // It is too short to confirm a guess of a password in the command.
+      id: hash('sha256', JSON.stringify(probe)).slice(0, 4),
+      run: (signal) => runCheck(probe, this.#context.folder, signal, { ...process.env, ...variables() }),
+    };
+  }
+
+  /** A poll would repeat the same error several times per second. */
+  #logDefect(error: unknown): void {
+    if (String(error) === this.#lastDefect) return;
+    this.#lastDefect = String(error);
+    this.#context.output.message(`Warning: bramble continues after an internal error. Please report it: ${inspect(error)}`);
   }
 
   /** Returns the program's exit code, or throws whatever else has ended the process. */

@@ -7,8 +7,8 @@ import { EXIT } from '../../host/process/exit.ts';
 import type { JobEnd } from '../job/job.ts';
 import { findStartProblem } from '../job/start-problem.ts';
 import type { Cause, State, Stop } from '../life-cycle/machine.ts';
-import { briefly } from '../life-cycle/pause.ts';
-import type { Program, StopRequest } from '../life-cycle/program-resource.ts';
+import { unlessSlow } from '../life-cycle/pause.ts';
+import type { Daemon, Program, StopRequest } from '../life-cycle/program-resource.ts';
 import type { Participant, Term } from '../life-cycle/resource.ts';
 import type { RunOptions, RunResult, Supervisor } from '../supervisor/supervisor.ts';
 
@@ -51,6 +51,10 @@ export class SupervisedProgram implements Program, Participant {
     return this.#options.supervisor.job.ownStopTimeoutMs;
   }
 
+  get daemon(): Daemon | undefined {
+    return this.#options.supervisor.job.daemon;
+  }
+
   async findProblem(): Promise<string | null> {
     const { context, supervisor, folder } = this.#options;
     if (supervisor.job.findProblem !== undefined) return supervisor.job.findProblem();
@@ -59,7 +63,13 @@ export class SupervisedProgram implements Program, Participant {
 
   watchWarning(listener: (warning: string | null) => void): void {
     const { supervisor, folder } = this.#options;
-    if (folder !== null) supervisor.job.watchMounts?.(folder, listener);
+    const warnings: Record<'mounts' | 'health', string | null> = { mounts: null, health: null };
+    const setter = (source: keyof typeof warnings) => (warning: string | null) => {
+      warnings[source] = warning;
+      listener(warnings.mounts ?? warnings.health);
+    };
+    if (folder !== null) supervisor.job.watchMounts?.(folder, setter('mounts'));
+    supervisor.job.watchHealth?.(setter('health'));
   }
 
   /** A wrapper that was suspended reports the end of the previous run late. */
@@ -78,7 +88,7 @@ export class SupervisedProgram implements Program, Participant {
     const { end } = this.result;
     this.#hasTimedOut = client.clock.now() >= this.#timeoutAtMs;
     // After a failed final save, the next run may follow in the same term.
-    if (this.#isResigning) await briefly(client.clock, supervisor.job.whenIdle());
+    if (this.#isResigning) await unlessSlow(client.clock, supervisor.job.whenIdle());
     return { cause: causeOf(end), wasKilled: end.type === 'ended' && end.wasKilled === true };
   }
 

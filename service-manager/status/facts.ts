@@ -90,6 +90,13 @@ export interface FolderFacts {
   readonly problem: string | null;
 }
 
+/** Whether the service that a holder has launched works. life-cycle/monitor.ts describes them. */
+export const CONDITIONS = ['starting', 'working', 'faltering', 'unproven'] as const;
+export type Condition = (typeof CONDITIONS)[number];
+
+export const DISK_FAULTS = ['read-only', 'io-errors'] as const;
+export type DiskFault = (typeof DISK_FAULTS)[number];
+
 /** What a holder, or a standby in trouble, says about itself. */
 export interface CandidateFacts {
   readonly node: string;
@@ -98,7 +105,10 @@ export interface CandidateFacts {
   /** A state of life-cycle/machine.ts, and why the node is in it. */
   readonly state: string;
   readonly reason: string | null;
-  /** What its saves leave out. */
+  /** Release 0.13.0 reports neither of these. */
+  readonly condition?: Condition | undefined;
+  readonly diskFault?: DiskFault | undefined;
+  /** What is wrong with its service, or what its saves leave out. */
   readonly warning: string | null;
   /** As in Unit. Release 0.13.0 does not report it. */
   readonly alias?: string | undefined;
@@ -109,6 +119,20 @@ export interface FailureFacts {
   readonly node: string;
   readonly count: number;
   readonly exitCode: number;
+}
+
+/** The end of a service that had worked. The cause never has a program's output. */
+export interface CrashFacts {
+  readonly node: string;
+  readonly cause: string;
+}
+
+/** A node's last run, if its failure still matters. */
+export interface SetbackFacts extends CrashFacts {
+  /** Whether it is a failed start, since which the service has worked on no node. */
+  readonly isLatest: boolean;
+  /** Whether --prefer waits before it returns the service to this node. */
+  readonly isHeldBack: boolean;
 }
 
 /** Files without which the service has continued, although they were newer than a crash may lose. */
@@ -125,6 +149,9 @@ export interface LifeCycleFacts {
   readonly candidates: readonly CandidateFacts[];
   readonly failures: readonly FailureFacts[];
   readonly newerFiles: readonly NewerFilesFacts[];
+  /** Those of the last hour, the latest last. Both lists are absent if they would be empty. */
+  readonly crashes?: readonly CrashFacts[] | undefined;
+  readonly setbacks?: readonly SetbackFacts[] | undefined;
 }
 
 export const PARTS = ['unit', 'container', 'command', 'folder'] as const;

@@ -1,13 +1,14 @@
 /** Adds to the row of an address or an election what its candidates say about their life cycle. No IO. */
 
-import type { CandidateFacts, FailureFacts, LifeCycleFacts, LockFacts } from './facts.ts';
-import { describePowerCut } from './kept-files.ts';
-import { remedyForFailingService, remedyForNewerFiles } from './remedies.ts';
+import type { CandidateFacts, DiskFault, FailureFacts, LifeCycleFacts, LockFacts } from './facts.ts';
+import { REMEDY_FOR_CHECK_OF_SERVICE, remedyForCrashes, remedyForFailingProbe, remedyForHeldBackNode, remedyForReadOnlyDisk, remedyForFailingService, remedyForNewerFiles } from './remedies.ts';
 import { type ServiceRow, TRANSITIONS } from './row.ts';
 
 /** A service counts as failing after this many failed starts, and a single node after the smaller number. */
 const FAILED_STARTS_MIN = 3;
 const FAILED_STARTS_OF_NODE_MIN = 2;
+/** This many crashes within an hour are a problem. */
+export const CRASHES_MIN = 3;
 
 /** The states that are a problem, each with the words between the node and the reason. */
 const TROUBLES: ReadonlyMap<string, string> = new Map([
@@ -17,6 +18,11 @@ const TROUBLES: ReadonlyMap<string, string> = new Map([
   ['backing-off', 'is backing off'],
   ['unsaved', 'has stopped the service, and keeps the lock for its final save'],
 ]);
+
+export const describeDiskFault = (fault: DiskFault): string =>
+  `the folder’s disk ${fault === 'read-only' ? 'is read-only' : 'returns I/O errors'}`;
+
+const templateOf = ({ kind }: ServiceRow): string => (kind === 'address' ? 'bramble-vip' : 'bramble-failover');
 
 export const countStarts = (failures: readonly FailureFacts[]): number =>
   failures.reduce((sum, { count }) => sum + count, 0);
@@ -38,8 +44,82 @@ export function withLifeCycle(
   nameOf: (node: string) => string,
 ): ServiceRow {
   if (facts === undefined) return row;
-  const { candidates, failures, newerFiles } = facts;
   const holder = holderOf(facts, lock);
+  const known = withStates(row, facts, holder, nameOf);
+  if (row.state === 'stopped') return known;
+  return withPointerToProbe(withCondition(withHistory(known, facts, holder, nameOf), facts, holder, nameOf), facts);
+}
+
+/** A state that says less than those about the service itself. */
+const isVague = ({ level, state }: ServiceRow): boolean =>
+  level === 'ok' || state === 'degraded' || state === 'no standby';
+
+/** Adds the crashes, and the failed starts that still matter. */
+function withHistory(
+  row: ServiceRow,
+  { name, crashes = [], setbacks = [] }: LifeCycleFacts,
+  holder: CandidateFacts | undefined,
+  nameOf: (node: string) => string,
+): ServiceRow {
+  const isUnproven = holder?.condition === 'starting' || holder?.condition === 'unproven';
+  const [problems, details] = [[...row.problems], [...row.details]];
+  let verdict: Partial<ServiceRow> = {};
+  for (const { node, cause, isLatest, isHeldBack } of setbacks) {
+    // The record outlasts a node's part in the service. A standby that is no member has its address after its name.
+    const place = nameOf(node);
+    if (node === holder?.node || !row.standbys.some((standby) => standby.split(' (')[0] === place)) continue;
+    if (isLatest && isUnproven) problems.push(`its start on ${place} failed, because ${cause}`);
+    else if (isHeldBack) {
+      problems.push(`--prefer does not return it to ${place} for now, where ${cause}`);
+      verdict = { remedy: remedyForHeldBackNode(row.name, place) };
+    } else details.push(`last start on ${place} failed`);
+  }
+  const last = crashes.at(-1);
+  if (last !== undefined && crashes.length >= CRASHES_MIN) {
+    const place = nameOf(last.node);
+    problems.push(`it has crashed at least ${crashes.length} times within an hour, last on ${place}, where ${last.cause}`);
+    verdict = { state: 'crashing', remedy: remedyForCrashes(name, place) };
+  }
+  if (problems.length === row.problems.length || !isVague(row)) return { ...row, problems, details };
+  return { ...row, level: 'warning', state: row.level === 'ok' ? 'degraded' : row.state, ...verdict, problems, details };
+}
+
+/** Adds the verdict on the disks, and on the service that the holder has launched. Their nodes have given the reasons. */
+function withCondition(
+  row: ServiceRow,
+  { candidates }: LifeCycleFacts,
+  holder: CandidateFacts | undefined,
+  nameOf: (node: string) => string,
+): ServiceRow {
+  const ofDisk = ({ node }: CandidateFacts) => ({ state: 'disk failing', remedy: remedyForReadOnlyDisk(nameOf(node)) }) as const;
+  const ofProbe = ({ node }: CandidateFacts) =>
+    ({ state: 'probe failing', remedy: remedyForFailingProbe(templateOf(row), row.name, nameOf(node)) }) as const;
+  if (holder?.diskFault) return { ...row, level: 'failure', ...ofDisk(holder) };
+  if (row.level === 'failure') return row;
+  if (holder?.condition === 'unproven') return { ...row, level: 'failure', ...ofProbe(holder) };
+  if (!isVague(row)) return row;
+  if (holder?.condition === 'faltering') return { ...row, level: 'warning', ...ofProbe(holder) };
+  if (holder?.condition === 'starting') return { ...row, state: 'starting' };
+  const standby = candidates.find(({ diskFault }) => diskFault);
+  return standby === undefined ? row : { ...row, level: 'warning', ...ofDisk(standby) };
+}
+
+/** Only a node that would also run a service reports its failing check. */
+function withPointerToProbe(row: ServiceRow, { candidates }: LifeCycleFacts): ServiceRow {
+  const isCause = ['no holder', 'no leader', 'no standby', 'degraded', 'last resort'].includes(row.state);
+  if (!isCause || !candidates.some(({ state }) => state === 'unhealthy')) return row;
+  return { ...row, remedy: REMEDY_FOR_CHECK_OF_SERVICE + (row.remedy ? `. Otherwise, ${row.remedy}` : '') };
+}
+
+/** Adds the nodes' states, their failed starts and their newer files. */
+function withStates(
+  row: ServiceRow,
+  { candidates, failures, newerFiles }: LifeCycleFacts,
+  holder: CandidateFacts | undefined,
+  nameOf: (node: string) => string,
+): ServiceRow {
+  const absenceOf = (node: string): string =>
+    candidates.some((each) => each.node === node && each.diskFault) ? 'could not make its final save' : 'is away';
   const runsElsewhere = holder?.state === 'holding' && !failures.some(({ node }) => node === holder.node);
   const last = countStarts(failures) >= FAILED_STARTS_MIN && !runsElsewhere ? failures.at(-1) : undefined;
   const failed = failures.filter(
@@ -51,12 +131,10 @@ export function withLifeCycle(
         ? `it fails at its start on ${nameOf(node)}, with exit code ${exitCode}`
         : `it has failed at ${countStarts(failures)} starts, last on ${nameOf(node)} with exit code ${exitCode}`,
     ),
-    ...newerFiles.map(
-      ({ node, path, key }) =>
-        describePowerCut(path, nameOf(node)) ??
-        (key === null || /\/newer-\d+$/.test(path)
-          ? `the service continued without the newer files in ${path} on ${nameOf(node)}`
-          : `the service continued without the files in ${path} on ${nameOf(node)}, which is away and may have newer ones`),
+    ...newerFiles.map(({ node, path, key }) =>
+      key === null || /\/newer-\d+$/.test(path)
+        ? `the service continued without the newer files in ${path} on ${nameOf(node)}`
+        : `the service continued without the files in ${path} on ${nameOf(node)}, which ${absenceOf(node)} and may have newer ones`,
     ),
     ...candidates.flatMap(({ node, state, reason, warning }) => [
       ...(TROUBLES.has(state) ? [`${nameOf(node)} ${TROUBLES.get(state)}: ${reason}`] : []),
@@ -77,8 +155,7 @@ export function withLifeCycle(
     details: [...change, ...row.details],
   };
   if (last !== undefined) {
-    const unit = row.kind === 'address' ? 'bramble-vip' : 'bramble-failover';
-    const remedy = remedyForFailingService(unit, row.name, nameOf(last.node));
+    const remedy = remedyForFailingService(templateOf(row), row.name, nameOf(last.node));
     return { ...known, level: 'failure', state: 'failing', remedy };
   }
   if (row.on.length === 0 && candidates.some(({ state }) => state === 'deferring'))

@@ -5,17 +5,21 @@
 
 import { ELECTIONS_PREFIX, hasShape, INTERNAL_PREFIX, parseValue } from '../../core/client/recipes/layout.ts';
 import type { Client, KvEntry } from '../../core/index.ts';
-import type { CandidateFacts, FailureFacts, LifeCycleFacts, NewerFilesFacts } from './facts.ts';
+import { CONDITIONS, DISK_FAULTS, type CandidateFacts, type CrashFacts, type FailureFacts, type LifeCycleFacts, type NewerFilesFacts, type SetbackFacts } from './facts.ts';
 import { aliasOf } from './names.ts';
 
 const RECORDS_PREFIX = `${INTERNAL_PREFIX}life-cycles/`;
 const TEXT_CHARACTERS_MAX = 400;
 /** A node reports its further copies once the owner has removed these. */
 export const NEWER_COPIES_MAX = 4;
+/** A further crash replaces the oldest. */
+export const CRASHES_MAX = 16;
+/** --prefer waits once the service has failed after this many returns in a row. */
+export const FAILED_RETURNS_MIN = 2;
 
 export const recordKey = (
   lock: string,
-  kind: 'holder' | 'running' | 'failures' | `newer@${string}`,
+  kind: 'holder' | 'running' | 'failures' | 'successor' | `${'newer' | 'crash' | 'runs'}@${string}`,
 ): string => `${RECORDS_PREFIX}${lock}@${kind}`;
 
 /** Like the key of `reportKey`, it is accepted on a full disk, and skipped by the readers of elections. */
@@ -33,7 +37,33 @@ export interface StateRecord extends Omit<CandidateFacts, 'token'> {
 export interface NewerRecord {
   readonly node: string;
   readonly paths: readonly string[];
+  /** The term whose files are ahead of the last save, although a failed disk has kept its marker from saying so. */
+  readonly unmarkedToken?: number | undefined;
 }
+
+/** How the service last fared on a node. Fencing tokens order the events, and are 0 for one that has not occurred. */
+export interface RunRecord extends CrashFacts {
+  /** The session in which the node last held the lock or waited for it. */
+  readonly session: number;
+  /** Other settings begin a new record, which keeps only `passedToken`. */
+  readonly settingsId: string;
+  readonly hasProbe: boolean;
+  readonly isPreferred: boolean;
+  /** The last terms in which the service started successfully, and in which a probe passed. */
+  readonly workedToken: number;
+  readonly passedToken: number;
+  /** The term that failed for `cause`, unless the service has started here since. */
+  readonly failedToken: number;
+  /** How often in a row it has failed after --prefer had returned it here. */
+  readonly failedReturns: number;
+}
+
+export const parseRun = (entry: KvEntry): RunRecord | null =>
+  parseValue<RunRecord>(entry, {
+    node: 'string', cause: 'string', isPreferred: 'boolean', workedToken: 'number', passedToken: 'number', failedToken: 'number', failedReturns: 'number' });
+
+export const isHeldBack = ({ isPreferred, failedToken, failedReturns }: RunRecord): boolean =>
+  isPreferred && failedToken > 0 && failedReturns >= FAILED_RETURNS_MIN;
 
 export interface Failure extends FailureFacts {
   readonly settingsId: string;
@@ -57,6 +87,23 @@ function newerFiles(node: string, paths: unknown, key: string | null): NewerFile
   return texts.slice(0, NEWER_COPIES_MAX + 1).map((path) => ({ node: shorten(node), path, key }));
 }
 
+const crashOf = ({ node, cause }: CrashFacts): CrashFacts => ({ node: shorten(node), cause: shorten(cause) });
+
+function historyOf(entries: readonly KvEntry[]): Pick<LifeCycleFacts, 'crashes' | 'setbacks'> {
+  const ofKind = (kind: string): KvEntry[] =>
+    entries.filter(({ key }) => key.split('@')[1] === kind).sort((a, b) => a.revision - b.revision);
+  const crashes = ofKind('crash')
+    .slice(-CRASHES_MAX)
+    .flatMap((entry) => parseValue<CrashFacts>(entry, { node: 'string', cause: 'string' }) ?? [])
+    .map(crashOf);
+  const runs = ofKind('runs').flatMap((entry) => parseRun(entry) ?? []);
+  const lastWorked = runs.reduce((last, run) => Math.max(last, run.workedToken, run.passedToken), 0);
+  const setbacks = runs
+    .filter((run) => (run.hasProbe && run.failedToken > run.workedToken) || isHeldBack(run))
+    .map((run): SetbackFacts => ({ ...crashOf(run), isLatest: run.failedToken > lastWorked, isHeldBack: isHeldBack(run) }));
+  return { ...(crashes.length > 0 && { crashes }), ...(setbacks.length > 0 && { setbacks }) };
+}
+
 function factsOf(name: string, entries: readonly KvEntry[]): LifeCycleFacts {
   const candidates: CandidateFacts[] = [];
   const failures: FailureFacts[] = [];
@@ -72,6 +119,8 @@ function factsOf(name: string, entries: readonly KvEntry[]): LifeCycleFacts {
     if (kind !== 'state') continue;
     newer.push(...newerFiles(record.node, record.newer, null));
     const alias = aliasOf(record.alias);
+    const condition = CONDITIONS.find((each) => each === record.condition);
+    const diskFault = DISK_FAULTS.find((each) => each === record.diskFault);
     candidates.push({
       node: shorten(record.node),
       token: Number.parseInt(token ?? '', 10) || 0,
@@ -79,10 +128,12 @@ function factsOf(name: string, entries: readonly KvEntry[]): LifeCycleFacts {
       reason: textOrNull(record.reason),
       warning: textOrNull(record.programWarning) ?? textOrNull(record.warning),
       ...(alias && { alias }),
+...(condition && { condition }),
+...(diskFault && { diskFault }),
     });
   }
   const distinct = new Map(newer.map((files) => [`${files.node}\0${files.path}`, files]));
-  return { name, candidates, failures, newerFiles: [...distinct.values()] };
+  return { name, candidates, failures, newerFiles: [...distinct.values()], ...historyOf(entries) };
 }
 
 /** `elections` has the keys below ELECTIONS_PREFIX. */
@@ -94,7 +145,7 @@ export async function readLifeCycles(
   // A running node's own report comes last, and so replaces its lasting record.
   const byName = Map.groupBy(
     [...entries, ...elections],
-    ({ key }) => /^_bramble\/[^/]+\/([^@]+)@(state@|newer@|failures$)/.exec(key)?.[1],
+    ({ key }) => /^_bramble\/[^/]+\/([^@]+)@(state@|newer@|crash@|runs@|failures$)/.exec(key)?.[1],
   );
   return [...byName].flatMap(([name, own]) => (name === undefined ? [] : factsOf(name, own)));
 }

@@ -84,6 +84,18 @@ export function remedyForVacancy(address: string, isKnownFromKey: boolean): stri
 export const remedyForFailingService = (unit: string, name: string, node: string): string =>
   `repair the service. If its files follow it, bramble folder restore can replace them. To see its error, run on ${word(node, 'a node that has tried it')}:\n  sudo journalctl -u ${unit}@${word(name, 'NAME')}`;
 
+export const remedyForFailingProbe = (unit: string, name: string, node: string): string =>
+  `repair the service. If it works, correct --probe, or raise --probe-timeout or --probe-start-timeout. To see the probe’s output, run on ${word(node, 'the holder')}:\n  sudo journalctl -u ${unit}@${word(name, 'NAME')}`;
+
+export const remedyForCrashes = (lock: string, node: string): string =>
+  `look for the cause, such as a lack of memory, with sudo journalctl on ${word(node, 'that node')}. Each crash counts for an hour. After a repair, you can end this report with:\n  bramble kv delete --prefix _bramble/life-cycles/${word(lock, 'NAME')}@crash@`;
+
+export const remedyForHeldBackNode = (name: string, node: string): string =>
+  `repair the service on ${word(node, 'the preferred node')}, and then run:\n  bramble move ${word(name, 'NAME')} ${word(node, 'NODE')}`;
+
+export const REMEDY_FOR_CHECK_OF_SERVICE =
+  'if the check tests the service itself, replace --check with --probe, because a node starts the service only after its check has passed';
+
 export function remedyForNewerFiles({ node, path, key }: NewerFilesFacts, name: string): string {
   const place = word(node, 'that node');
   const copy = /\/(newer-\d+)$/.exec(path)?.[1];

@@ -9,6 +9,7 @@ export const TRANSITIONS = ['starting', 'stopping', 'saving'] as const;
 type HolderState = 'no holder' | 'no leader' | 'no standby' | 'degraded' | 'incomplete' | 'stopped';
 type AddressState = 'last resort' | 'pinned' | 'conflict';
 type LifeCycleState = 'failing' | 'waiting' | 'not saved' | 'newer files' | (typeof TRANSITIONS)[number];
+type ServiceState = 'probe failing' | 'disk failing' | 'crashing';
 type JobState = 'failed' | 'lost' | 'overdue';
 type ReaderState = 'idle' | 'not running' | 'trimmed' | 'log replaced' | 'log deleted';
 type QueueState = 'no workers' | 'worker fails' | 'parked jobs' | 'stalled' | 'too many delayed';
@@ -20,6 +21,7 @@ export type RowState =
   | HolderState
   | AddressState
   | LifeCycleState
+  | ServiceState
   | JobState
   | ReaderState
   | QueueState;

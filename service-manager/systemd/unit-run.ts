@@ -4,6 +4,7 @@
  * Invariant: the fuse runs from before the unit may start until it has no process.
  */
 
+import type { DaemonListener } from '../life-cycle/program-resource.ts';
 import { rm } from 'node:fs/promises';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { nodeClock } from '../../core/node/clock.ts';
@@ -14,6 +15,7 @@ import type { StopTimer } from '../job/stop-timer.ts';
 import type { AdoptedUnit } from './adopted-unit.ts';
 import {
   cgroupOf,
+  instanceOf,
   isAtRest,
   readUnitState,
   systemctl,
@@ -59,6 +61,9 @@ export class UnitRun implements ManagedRun {
   readonly #options: UnitRunOptions;
   #unit: AdoptedUnit | null = null;
   #armed: Promise<void> = Promise.resolve();
+  #listener: DaemonListener | null = null;
+  /** What the listener has last heard of. */
+  #observed: UnitState | null = null;
 
   constructor(options: UnitRunOptions) {
     this.#options = options;
@@ -77,7 +82,8 @@ export class UnitRun implements ManagedRun {
     }
   }
 
-  async serve(): Promise<number> {
+  async serve(listener: DaemonListener | null): Promise<number> {
+    this.#listener = listener;
     const { timer, unwatchedFile, report } = this.#options;
     const unit = await this.#options.prepare();
     timer.due.throwIfAborted();
@@ -118,6 +124,21 @@ export class UnitRun implements ManagedRun {
 
   async finish(): Promise<void> {}
 
+  async refresh(): Promise<void> {
+    const unit = this.#unit;
+    const state = unit && (await readUnitState(unit.id).catch(() => null));
+    if (unit !== null && state !== null && !this.#options.timer.due.aborted) this.#observe(unit, state);
+  }
+
+  #observe(unit: AdoptedUnit, state: UnitState): void {
+    const before = this.#observed ?? state;
+    this.#observed = state;
+    this.#listener?.onInstance(unit.hasProcesses ? instanceOf(state) : null);
+    // With `Restart=always`, a service may exit with 0 in order to be restarted.
+    const wasClean = before.SubState === 'auto-restart' && before.Result === 'success';
+    if (Number(state.NRestarts) > Number(before.NRestarts) && !wasClean) this.#listener?.onAutomaticRestart();
+  }
+
   /** Resolves to the exit code once the unit is down for good. */
   async #follow(unit: AdoptedUnit): Promise<number> {
     const { timer } = this.#options;
@@ -134,6 +155,7 @@ export class UnitRun implements ManagedRun {
         throw new UnitError(
           'its main process has left the unit’s cgroup, as su does. Give the unit User= instead',
         );
+      this.#observe(unit, state);
       failure = exitCodeOf(state) || failure;
       forgivenRestarts = Math.min(forgivenRestarts, Number(state.NRestarts));
       if (Number(state.NRestarts) - forgivenRestarts >= RESTARTS_MAX) return failure;
@@ -149,10 +171,11 @@ export class UnitRun implements ManagedRun {
     }
   }
 
-  /** Resolves to false as soon as the main process has ended. */
+  /** Resolves to false as soon as the main process has ended, or `refresh` has found the unit restarting. */
   async #staysUp(unit: AdoptedUnit, pid: number): Promise<boolean> {
     for (const endMs = nodeClock.now() + STEADY_POLL_MS; nodeClock.now() < endMs; ) {
       if (pid === 0 ? !unit.hasProcesses : runState(pid) === 'exited') return false;
+      if (this.#observed?.ActiveState !== 'active') return false;
       await sleep(POLL_MS, undefined, { signal: this.#options.timer.due });
     }
     if (!(await unit.lease.isArmed().catch(() => true)))

@@ -20,7 +20,7 @@ const PROPERTIES = [
   ] as const),
   ...(['ConsistsOf', 'Wants', 'WantedBy', 'RequiredBy', 'BoundBy', 'UpheldBy', 'TriggeredBy'] as const),
   ...(['ActiveState', 'Job', 'MainPID', 'ControlGroup', 'NRestarts', 'Result', 'ConditionResult'] as const),
-  ...(['ExecMainCode', 'ExecMainStatus'] as const),
+  ...(['ExecMainCode', 'ExecMainStatus', 'InvocationID', 'SubState'] as const),
 ];
 
 /** Each value is as `systemctl show` prints it, and empty if the unit lacks the property. */
@@ -55,6 +55,10 @@ export async function readUnitState(name: string): Promise<UnitState> {
 /** Whether the unit has stopped, and systemd has no plan to start it. */
 export const isAtRest = ({ ActiveState, Job }: UnitState): boolean =>
   ['inactive', 'failed'].includes(ActiveState) && Job === '';
+
+/** Identifies the unit's present run once systemd says that its start has succeeded. Otherwise null. */
+export const instanceOf = ({ ActiveState, InvocationID }: UnitState): string | null =>
+  ['active', 'reloading', 'refreshing'].includes(ActiveState) ? InvocationID : null;
 
 export const programOf = ({ ExecStart }: UnitState): string => /path=(.*?) ;/.exec(ExecStart)?.[1] ?? '';
 

@@ -15,7 +15,7 @@ import { declareFirst } from '../folder/open-folder.ts';
 import { hasUnitSettled } from '../health/health-file.ts';
 import { readUnit } from '../job/unit-flag.ts';
 import { STATE_PREFIX } from '../service/state-log.ts';
-import { lockOfUnit, unitName } from './description.ts';
+import { type Description, lockOfUnit, unitName } from './description.ts';
 import { dropInText, type Instance, setDropIn } from './drop-in.ts';
 import { INVENTORY_LISTS } from './entry.ts';
 import { inspectService, type UnitOptions } from './inspection.ts';
@@ -114,7 +114,14 @@ export async function changeUnit(context: Context, change: Change): Promise<numb
   if (firstPlace !== null) await declareFirst(context, lock, firstPlace, mayBeEmpty);
   if (hasNewFile) thisNode.setUnitSettings(settingsFile(instance), target.file);
   if (!target.keepsDropIn) await setDropIn(instance, grants);
-  return activate(context, change, plan, origin === 'enable' || hasNewDropIn ? grants.notes : []);
+  const notes = origin === 'enable' || hasNewDropIn ? grants.notes : [];
+  return activate(context, change, plan, [...notes, ...(named.includes('check') ? explainCheck(wanted) : [])]);
+}
+
+/** The plan warns only of the checks that it recognizes, and a script may do anything. */
+function explainCheck({ unit, container, settings }: Description): string[] {
+  if ((unit ?? container ?? settings.command) === undefined || settings.probe !== undefined) return [];
+  return ['The check must pass while the service is stopped. To test the service itself, use --probe instead.'];
 }
 
 /** Lets the written settings take effect, and reports the result. */

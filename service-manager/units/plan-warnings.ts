@@ -168,7 +168,7 @@ function overriddenSettings({ present, wanted, facts: { override, named } }: Cha
 function unreachedVariables({ name, environment, settings, unit, container }: Description): string[] {
   const isForBramble = (variable: string): boolean =>
     /^(BRAMBLE_|DOCKER_HOST$)/.test(variable) ||
-    new RegExp(`\\$\\{?${variable}\\b`).test(settings.check ?? '');
+    new RegExp(`\\$\\{?${variable}\\b`).test(`${settings.check} ${settings.probe}`);
   const variables = Object.keys(environment).filter((variable) => !isForBramble(variable));
   if (variables.length === 0 || (unit ?? container) === null) return [];
   const [job, remedy] =
@@ -180,16 +180,19 @@ function unreachedVariables({ name, environment, settings, unit, container }: De
   ];
 }
 
-function checkOfOwnJob({ name, settings, unit }: Description): string[] {
-  const words = splitCommandLine(settings.check ?? '');
-  const needsUnit =
-    unit !== null &&
-    words.some((word) => aliasOf(word) === (aliasOf(unit) ?? unit)) &&
-    words.some((word) => /^(is-active|status|pidof|pgrep)$/.test(word)) &&
-    !words.includes('||');
-  if (!needsUnit) return [];
+function checkOfOwnJob({ template, name, settings, unit, container }: Description): string[] {
+  const { check = '' } = settings;
+  const [words, job] = [splitCommandLine(check), unit ?? container];
+  if (job === null || words.includes('||')) return [];
+  const asksForProcess =
+    words.some((word) => aliasOf(word) === (aliasOf(job) ?? job)) &&
+    words.some((word) => /^(is-active|status|pidof|pgrep|exec)$/.test(word));
+  const ownHosts = ['localhost', '127.0.0.1', ...(template === 'vip' ? [name] : [])];
+  // An owner who has also set a probe knows the difference, and may check another service on this node.
+  const asksThisNode = settings.probe === undefined && check.split(/[^\w.]+/).some((host) => ownHosts.includes(host));
+  if (!asksForProcess && !asksThisNode) return [];
   return [
-    `the check of ${name} seems to need ${unit} running, but a node starts ${unit} only after its check has passed. Remove that check: bramble notices by itself when the unit stops.`,
+    `the check of ${name} seems to need ${job} running, but a node starts ${job} only after its check has passed. To test the running service, use --probe instead, or probe in an inventory.`,
   ];
 }
 

@@ -39,6 +39,8 @@ interface ServiceFacts {
   readonly row: ServiceRow | null;
   /** Changes with each takeover. Null unless the holder has started the service, and still runs it. */
   readonly term: string | null;
+  /** The same while the holder waits for the service's daemon or its probe. Otherwise absent. */
+  readonly startingTerm?: string;
   /** The recent ones, on all nodes. */
   readonly failedStarts: number;
 }
@@ -80,10 +82,11 @@ export function serviceFactsOf(unit: Description, cluster: Facts | null): Servic
   const lock = cluster?.locks?.find((each) => each.name === lockOfUnit(unit));
   const lifeCycle = cluster?.recipes?.lifeCycles?.find((each) => each.name === lockOfUnit(unit));
   // A holder of release 0.12.0 reports no state.
-  const { state = 'holding' } = holderOf(lifeCycle, lock) ?? {};
+  const { state = 'holding', condition = 'working' } = holderOf(lifeCycle, lock) ?? {};
   return {
     row,
-    term: lock?.holder && state === 'holding' ? String(lock.holder.token) : null,
+    term: lock?.holder && state === 'holding' && condition !== 'unproven' ? String(lock.holder.token) : null,
+...(condition === 'starting' && { startingTerm: String(lock?.holder?.token) }),
     failedStarts: countStarts(lifeCycle?.failures ?? []),
   };
 }

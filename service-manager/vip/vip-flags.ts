@@ -1,5 +1,6 @@
 /** The arguments that `bramble vip` and `bramble vip enable` share, and their validation. */
 
+import { PROBE_FLAGS } from '../health/probe-flags.ts';
 import { isIPv4, isIPv6 } from 'node:net';
 import { CLIENT_NAME_FLAG } from '../../host/connection/holder-name.ts';
 import type { Context, Flag } from '../../host/parsing/command.ts';
@@ -15,6 +16,7 @@ const TTL_MIN = formatDuration(VIP_TTL_MS_MIN);
 
 export const VIP_FLAGS: readonly Flag[] = [
   ...CHECK_FLAGS,
+  ...PROBE_FLAGS,
   ...PREFER_FLAGS,
   {
     name: 'last-resort',

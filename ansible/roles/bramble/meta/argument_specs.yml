@@ -72,6 +72,11 @@ argument_specs:
           check_interval: { type: str, description: The pause between two checks. }
           check_timeout: { type: str, description: The time after which a check has failed. }
           check_failures: { type: int, description: How many failures in a row make the node unhealthy. }
+          probe: { type: str, description: A shell command line that succeeds on the holder while the service works. }
+          probe_interval: { type: str, description: The pause between two probes. }
+          probe_timeout: { type: str, description: The time after which a probe has failed. }
+          probe_failures: { type: int, description: How many failures in a row move or restart the service. }
+          probe_start_timeout: { type: str, description: The time after a start within which the probe must pass. }
           prefer: { type: str, description: The host name or IP address of the node to which the address returns. }
           prefer_after: { type: str, description: How long the preferred node must have been healthy. }
           last_resort: { type: bool, description: Hold the address even if no node passes its check. }
@@ -106,6 +111,11 @@ argument_specs:
           check_interval: { type: str, description: The pause between two checks. }
           check_timeout: { type: str, description: The time after which a check has failed. }
           check_failures: { type: int, description: How many failures in a row make the node unhealthy. }
+          probe: { type: str, description: A shell command line that succeeds on the holder while the service works. }
+          probe_interval: { type: str, description: The pause between two probes. }
+          probe_timeout: { type: str, description: The time after which a probe has failed. }
+          probe_failures: { type: int, description: How many failures in a row move or restart the service. }
+          probe_start_timeout: { type: str, description: The time after a start within which the probe must pass. }
           prefer: { type: str, description: The host name or IP address of the node to which the service returns. }
           prefer_after: { type: str, description: How long the preferred node must have been healthy. }
           command: { type: str, description: A command that runs while the node holds the service. It is split as by systemd. }

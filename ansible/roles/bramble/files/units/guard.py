@@ -13,6 +13,22 @@ from model import Json, Refusal, Row, Unit, can_take_over, describe_row, is_runn
 GOOD_POLLS = 3
 
 
+class SlowStarts:
+    """Tells which time does not count against bramble_patience, because systemd or a probe has its own limit for a start."""
+
+    def __init__(self) -> None:
+        self.terms: dict[str, set[str]] = {}
+
+    def is_starting(self, unit: Unit) -> bool:
+        """Each node gets one start, and one of them a second, so that a service which never starts ends the wait."""
+        term = unit.get("startingTerm")
+        if term is None:
+            return False
+        terms = self.terms.setdefault(unit["id"], set())
+        terms.add(term)
+        return len(terms) <= len(nodes_of(unit["row"])) + 1
+
+
 def is_in_use(unit: Unit) -> bool:
     return is_running(unit) or unit["isEnabled"]
 
@@ -83,6 +99,7 @@ def await_services(request: Json, before: dict[str, Row], units: list[Unit], rec
     deadline = time.monotonic() + int(request["patience"])
     good_polls = 0
     runs: dict[str, str] = {}
+    starts = SlowStarts()
     while names and good_polls < GOOD_POLLS:
         time.sleep(1)
         watched = {unit["id"]: unit for unit in node.read_units() if unit["id"] in names}
@@ -91,10 +108,15 @@ def await_services(request: Json, before: dict[str, Row], units: list[Unit], rec
             row, is_new = before.get(name), name in reconfigured
             is_up = unit["process"] == "active" and runs.get(name, unit["invocation"]) == unit["invocation"]
             runs[name] = unit["invocation"]
+            is_starting = starts.is_starting(unit) and is_served(row)
+            if is_starting:
+                deadline = time.monotonic() + int(request["patience"])
             # A new worker restarts until its log exists.
             must_be_up = (is_new and unit["template"] != "work") or member in nodes_of(row)
             if (must_be_up and not is_up) or (is_new and unit["process"] == "refused"):
                 problems[name] = "it has exited"
+            elif is_starting:
+                problems[name] = "it is still starting"
             elif has_rows and (problem := regression(row, unit["row"], member, is_new)):
                 problems[name] = problem
             elif has_rows and is_new and member in nodes_of(row) and unit["state"] != "waiting" and not can_take_over(unit, member):

@@ -34,7 +34,11 @@ class Row(TypedDict):
     problems: list[str]
 
 
-class Unit(TypedDict):
+class OptionalUnitFacts(TypedDict, total=False):
+    startingTerm: str
+
+
+class Unit(OptionalUnitFacts):
     id: str
     template: Template
     name: str

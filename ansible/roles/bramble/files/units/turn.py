@@ -12,7 +12,7 @@ from collections.abc import Iterator
 import node
 import released
 import snapshot
-from guard import GOOD_POLLS, describe_unsaved
+from guard import GOOD_POLLS, SlowStarts, describe_unsaved
 from inventory import read_entries
 from model import Json, Refusal, Unit, can_take_over, describe_row, is_holder, is_running, is_served, nodes_of, run
 from schedule import Turn
@@ -83,6 +83,7 @@ class NodeTurn:
         """Waits until the service has run steadily on one node. Returns the problem that remains."""
         starts_max = max(1, len(nodes_of(before["row"])) - 1) + SPARE_STARTS
         term, term_began, held_at, ended_terms = None, 0.0, 0.0, 0
+        starts, deadline = SlowStarts(), float(self.patience)
         polls = self.poll()
         while True:
             unit, seconds = next(polls)
@@ -92,14 +93,17 @@ class NodeTurn:
                 term, term_began = unit["term"], seconds
             if row is not None and row["on"]:
                 held_at = seconds
-            if term is not None and row is not None and is_served(row):
+            if starts.is_starting(unit):
+                deadline = seconds + self.patience
+            if term is not None and row is not None and is_served(row) and row["state"] != "probe failing":
                 if seconds - term_began >= PROOF_SECONDS:
                     self.is_proven = row["on"][0] not in self.turn["later"]
                     return None
-                if term_began <= self.patience:
+                if term_began <= deadline:
                     continue
             keeps_failing = max(ended_terms, unit["failedStarts"] - before["failedStarts"]) >= starts_max
-            if keeps_failing or seconds > min(self.patience, held_at + HOPELESS_SECONDS):
+            is_unproven = row is not None and row["state"] == "probe failing" and not is_served(row)
+            if keeps_failing or is_unproven or seconds > min(deadline, held_at + HOPELESS_SECONDS):
                 return f"the service does not keep running with the new settings, and {describe_row(row)}"
 
     def hand_over(self, before: Unit) -> str | None:

@@ -1,0 +1,33 @@
+/** Tells the errors that a life cycle must outlast from bugs, which production logs and a simulation fails on. */
+
+import { BrambleError, UsageError } from '../../core/base/errors.ts';
+import { CommandError } from '../../host/process/exit.ts';
+import type { Site } from './resource.ts';
+
+/** A refusal, an outage, or a request that was cancelled, also by the end of the process. */
+function isRequestError(error: unknown): boolean {
+  if (error instanceof UsageError) return /the client (is|was) closed$/.test(error.message);
+  return error instanceof BrambleError || (error instanceof Error && error.name === 'AbortError');
+}
+
+/** System calls and the code for folders throw errors without a name of their own, unlike a TypeError or an assertion. */
+const isFolderError = (error: unknown): boolean =>
+  error instanceof CommandError || (error instanceof Error && ['Error', 'DamageError'].includes(error.name));
+
+/** Handles the rejection of a request on which nothing depends, or which is retried later. */
+export const tolerate =
+  (site: Site) =>
+  (error: unknown): undefined => {
+    if (!isRequestError(error)) site.onDefect(error);
+  };
+
+/** The same for work that also uses the folder. */
+export const tolerateFolder =
+  (site: Site) =>
+  (error: unknown): undefined =>
+    isFolderError(error) ? undefined : tolerate(site)(error);
+
+/** For a command, which a bug should end. */
+export function ignoreRequestError(error: unknown): undefined {
+  if (!isRequestError(error)) throw error;
+}

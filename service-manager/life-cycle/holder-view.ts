@@ -1,0 +1,61 @@
+/** What a command sees of a service's holder while it waits for a move or a start. */
+
+import { sleep } from '../../core/base/ports.ts';
+import { parseValue } from '../../core/client/recipes/layout.ts';
+import type { Client, LockInfo } from '../../core/index.ts';
+import { reportKey } from '../status/folders.ts';
+import { type StateRecord, stateKey } from '../status/life-cycles.ts';
+
+const POLL_MS = 250;
+/** A holder of this release has reported its state within this time. */
+export const REPORT_MS = 3_000;
+/** The service counts as started once it has worked for this long. */
+const STEADY_MS = 1_000;
+
+export interface View {
+  readonly holder: LockInfo['grants'][number] | undefined;
+  readonly waiters: LockInfo['waiters'];
+  /** Null if the holder has not reported its state. */
+  readonly record: StateRecord | null;
+  /** Why its saves fail. */
+  readonly problem: string | null;
+  /** How long the holder and its state have been seen unchanged. */
+  readonly forMs: number;
+}
+
+/** Whether the holder has launched the service, which may still be starting. */
+export const isLaunched = ({ record }: View): boolean =>
+  record?.state === 'holding' || record?.condition === 'starting';
+
+/** Release 0.13.0 reports no condition, and earlier ones no state. */
+export function hasStarted({ holder, record, forMs }: View): boolean {
+  if (record === null) return holder !== undefined && forMs > REPORT_MS;
+  return record.state === 'holding' && (record.condition ?? 'working') === 'working' && forMs >= STEADY_MS;
+}
+
+export class HolderView {
+  readonly #client: Client;
+  readonly #name: string;
+  #seen = { what: '', atMs: 0 };
+
+  constructor(client: Client, name: string) {
+    this.#client = client;
+    this.#name = name;
+  }
+
+  async until(isDone: (view: View) => boolean | Promise<boolean>): Promise<View> {
+    const [client, name] = [this.#client, this.#name];
+    for (; ; await sleep(client.clock, POLL_MS)) {
+      const { grants = [], waiters = [] } = (await client.locks.list()).find(({ lock }) => lock === name) ?? {};
+      const holder = grants.find(({ remainingMs }) => remainingMs > 0);
+      const keys = holder === undefined ? [] : [stateKey(name, holder.token), reportKey(name)];
+      const [state = null, report = null] = await Promise.all(keys.map((key) => client.kv.get(key)));
+      const record = state && parseValue<StateRecord>(state, { state: 'string' });
+      const problem = (report && parseValue<{ problem: string }>(report, { problem: 'string' }))?.problem ?? null;
+      const what = `${holder?.token} ${record?.state}`;
+      if (what !== this.#seen.what) this.#seen = { what, atMs: client.clock.now() };
+      const view = { holder, waiters, record, problem, forMs: client.clock.now() - this.#seen.atMs };
+      if (await isDone(view)) return view;
+    }
+  }
+}

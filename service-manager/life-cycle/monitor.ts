@@ -1,0 +1,189 @@
+/**
+ * Decides whether the holder's service works, from what its daemon and its probe say, and stops one that does not.
+ * It acts only in the state `holding`, so any other state pauses the probe. Within that state, the service is:
+ *
+ *   starting    until the daemon has started it and the probe has passed, also after a restart
+ *   working     from then on
+ *   faltering   after a failed probe, until one passes or too many have failed
+ *   unproven    if the probe has not passed in time, and no other node is left to try
+ *
+ * Invariant: a service whose probe has never passed is stopped only for a standby that has yet to try, and only once the
+ * cluster has recorded this node's attempt. A wrong probe therefore moves a service a limited number of times.
+ */
+
+import { formatDuration } from '../../host/parsing/durations.ts';
+import type { Condition } from '../status/facts.ts';
+import { recordCrash } from './crashes.ts';
+import { tolerate } from './errors.ts';
+import { type Failures, hasFailed } from './failures.ts';
+import type { FolderResource } from './folder-resource.ts';
+import { explainStop, isHandOver, type State, type Stop } from './machine.ts';
+import { briefly, pause } from './pause.ts';
+import type { Probe } from './probe.ts';
+import type { Daemon, DaemonListener } from './program-resource.ts';
+import type { Participant, Site, Term } from './resource.ts';
+import type { Runs } from './runs.ts';
+import type { StateReport } from './state-report.ts';
+
+const STARTING_INTERVAL_MS_MAX = 1_000;
+/** An earlier exit is only a failed start, whose report ends as soon as the owner has repaired the service. */
+const CRASH_AFTER_MS_MIN = 5_000;
+const NOT_STARTED = 'its unit or container has not started';
+const FAILURES: readonly Stop['reason'][] = ['unresponsive', 'unproven', 'disk', 'error'];
+
+/** A probe's output may have a secret, so only this node's journal gets it. */
+const withoutOutput = (problem: string): string => problem.split(':')[0] as string;
+
+export interface MonitorOptions {
+  readonly probe: Probe | null;
+  readonly daemon: Daemon | null;
+  readonly folder: Pick<FolderResource, 'mayMove' | 'hasDiskFault'> | null;
+  readonly failures: Failures | null;
+  readonly report: StateReport;
+  readonly runs: Runs;
+}
+
+export class Monitor implements Participant, DaemonListener {
+  readonly #site: Site;
+  readonly #options: MonitorOptions;
+  #term: Term | null = null;
+  #holding = new AbortController();
+  /** Null outside the state `holding`. */
+  #condition: Condition | null = null;
+  /** As in `onInstance`. A command has started as soon as it runs. */
+  #instance: string | null = null;
+  /** When the service last began to start, or to work. */
+  #sinceMs = 0;
+  /** When it first worked after this node had launched it. */
+  #workedAtMs: number | null = null;
+  /** For how long it worked before it last went down, unless that has been counted as a crash. */
+  #lastRunMs = 0;
+  #failedProbes = 0;
+
+  constructor(site: Site, options: MonitorOptions) {
+    this.#site = site;
+    this.#options = options;
+    options.daemon?.listen(this);
+  }
+
+  async prepare(term: Term): Promise<void> {
+    this.#term = term;
+  }
+
+  onChange(state: State): void {
+    const { probe, daemon, runs } = this.#options;
+    if (state.name === 'starting')
+      [this.#instance, this.#workedAtMs, this.#lastRunMs] = [daemon === null ? '' : null, null, 0];
+    if (state.name === 'stopping' && isHandOver(state.stop) && this.#isUp) runs.recordHandOver();
+    this.#holding.abort();
+    if (state.name !== 'holding') return this.#enter(null);
+    this.#holding = new AbortController();
+    this.#awaitStart();
+    if (probe !== null) void this.#probeRegularly(probe, this.#holding.signal);
+  }
+
+  onInstance(instance: string | null): void {
+    if (instance === this.#instance) return;
+    this.#instance = instance;
+    if (this.#condition !== null && this.#condition !== 'unproven') this.#awaitStart();
+  }
+
+  onAutomaticRestart(): void {
+    if (this.#lastRunMs >= CRASH_AFTER_MS_MIN)
+      recordCrash(this.#site, 'the service exited, and systemd restarted it').catch(tolerate(this.#site));
+    this.#lastRunMs = 0;
+  }
+
+  async finish({ lock }: Term, stop: Stop): Promise<void> {
+    if (!lock.held) return;
+    const [site, { runs, probe }, { reason }] = [this.#site, this.#options, stop];
+    const workedMs = this.#workedAtMs === null ? null : site.client.clock.now() - this.#workedAtMs;
+    const isFailedExit = reason === 'exited' && (hasFailed(stop) || (workedMs === null && probe !== null));
+    if (stop.signal !== null || !(isFailedExit || FAILURES.includes(reason)))
+      return workedMs === null ? undefined : briefly(site, runs.recordCleanStop());
+    const cause = explainStop(stop);
+    const isCrash = reason === 'unresponsive' || (isFailedExit && this.#lastRunMs >= CRASH_AFTER_MS_MIN);
+    const writes = [
+      runs.recordFailure(cause, workedMs),
+      runs.nameSuccessor(reason === 'unproven'),
+      isCrash && recordCrash(site, cause),
+    ];
+    await briefly(site, Promise.all(writes));
+  }
+
+  get #isUp(): boolean {
+    return this.#condition === 'working' || this.#condition === 'faltering';
+  }
+
+  #enter(condition: Condition | null, reason: string | null = null): void {
+    const [nowMs, before, wasUp] = [this.#site.client.clock.now(), this.#condition, this.#isUp];
+    this.#condition = condition;
+    if (wasUp && !this.#isUp) this.#lastRunMs = nowMs - this.#sinceMs;
+    if (before === null || wasUp !== this.#isUp) this.#sinceMs = nowMs;
+    this.#options.report.setCondition(condition, reason);
+  }
+
+  #awaitStart(): void {
+    this.#enter('starting', this.#instance === null ? NOT_STARTED : 'the probe has not passed yet');
+    if (this.#instance !== null && this.#options.probe === null) this.#onWorking();
+  }
+
+  #onWorking(): void {
+    this.#failedProbes = 0;
+    this.#enter('working');
+    if (this.#workedAtMs !== null) return;
+    this.#workedAtMs = this.#sinceMs;
+    this.#options.failures?.onStarted();
+    this.#options.runs.recordStart();
+  }
+
+  async #probeRegularly(probe: Probe, signal: AbortSignal): Promise<void> {
+    const { intervalMs } = probe.options;
+    while (!signal.aborted) {
+      await this.#probeOnce(probe, signal).catch(tolerate(this.#site));
+      const delayMs = this.#condition === 'starting' ? Math.min(intervalMs, STARTING_INTERVAL_MS_MAX) : intervalMs;
+      await pause(this.#site.client.clock, delayMs, signal);
+    }
+  }
+
+  async #probeOnce(probe: Probe, signal: AbortSignal): Promise<void> {
+    const instance = this.#instance;
+    if (instance === null) return this.#onStillStarting(probe, NOT_STARTED, signal);
+    const problem = await probe.runBetweenPauses(signal);
+    // In an owner's restart, the service stops responding before its process ends.
+    if (problem !== null && this.#isUp && !signal.aborted) await this.#options.daemon?.refresh();
+    if (signal.aborted) return;
+    if (instance !== this.#instance) return this.#onStillStarting(probe, NOT_STARTED, signal);
+    if (problem === null) {
+      if (this.#condition !== 'working') this.#site.notice('The probe has passed.');
+      return this.#onWorking();
+    }
+    if (!this.#isUp) return this.#onStillStarting(probe, `the probe ${problem}`, signal);
+    if (++this.#failedProbes <= probe.options.failures) this.#site.warn(`Warning: the probe ${problem}`);
+    this.#enter('faltering', `the probe ${withoutOutput(problem)}`);
+    if (this.#failedProbes >= probe.options.failures) this.#stopUnresponsive();
+  }
+
+  /** On a failing disk, the service could not start again, and disk-watch.ts waits for a standby. */
+  #stopUnresponsive(): void {
+    if (this.#options.folder?.hasDiskFault !== true) this.#term?.end({ reason: 'unresponsive' });
+  }
+
+  async #onStillStarting({ options }: Probe, problem: string, signal: AbortSignal): Promise<void> {
+    const { runs, folder } = this.#options;
+    if (this.#site.client.clock.now() - this.#sinceMs < options.startTimeoutMs) return;
+    if (this.#workedAtMs !== null) return this.#stopUnresponsive();
+    const cause = `the probe did not pass within ${formatDuration(options.startTimeoutMs)}`;
+    const isFirst = this.#condition === 'starting';
+    if (isFirst) this.#site.warn(`Warning: ${cause}. At the last attempt, ${problem}`);
+    const hasUntriedStandby = await runs
+      .recordFailure(cause, null, true)
+      .then(() => runs.hasUntriedStandby())
+      .catch(tolerate(this.#site));
+    if (signal.aborted) return;
+    if (hasUntriedStandby && folder?.mayMove !== false) return this.#term?.end({ reason: 'unproven' });
+    if (!isFirst) return;
+    this.#site.warn('The service stays running, because the probe may be wrong.');
+    this.#enter('unproven', `${cause}, and may be wrong, so the service stays running (${withoutOutput(problem)})`);
+  }
+}

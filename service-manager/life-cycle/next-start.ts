@@ -1,0 +1,40 @@
+/** Follows the start of a service after a command has had it stopped (maintenance.ts). */
+
+import type { Client } from '../../core/index.ts';
+import { formatDuration } from '../../host/parsing/durations.ts';
+import { parseFailures, recordKey } from '../status/life-cycles.ts';
+import { companionLock } from './claim.ts';
+import { HolderView, hasStarted, isLaunched, REPORT_MS, type View } from './holder-view.ts';
+
+/** The command's own work is done, so a script must not hang on a start that never ends. */
+const WAIT_MS_MAX = 120_000;
+
+/** Resolves to why the service has not started. Null if it has, or if no node tries. */
+export async function findFailedStart(client: Client, name: string, report: (text: string) => void): Promise<string | null> {
+  const deadlineMs = client.clock.now() + WAIT_MS_MAX;
+  let launched: View | undefined;
+  let problem: string | null = null;
+  let isReported = false;
+  const findProblem = async ({ holder, record }: View): Promise<string | null> => {
+    const failure = parseFailures(await client.kv.get(recordKey(name, 'failures'))).at(-1);
+    if (failure !== undefined) return `it has failed on ${failure.node}, with exit code ${failure.exitCode}`;
+    if (record?.condition === 'unproven') return `its probe has not passed on ${record.node}`;
+    if (launched?.record?.condition === 'starting' && launched.holder?.token !== holder?.token)
+      return `it was stopped during its start on ${launched.record.node}`;
+    return client.clock.now() < deadlineMs ? null : `it is still starting after ${formatDuration(WAIT_MS_MAX)}`;
+  };
+  await new HolderView(client, name).until(async (view) => {
+    problem = await findProblem(view);
+    if (problem !== null || hasStarted(view)) return true;
+    if (isLaunched(view)) launched = view;
+    if (view.holder === undefined && view.waiters.length === 0)
+      // A node that was backing off joins the queue a moment later.
+      return view.forMs > REPORT_MS || (await client.locks.find(companionLock(name, 'standbys'))) === null;
+    if (view.forMs > REPORT_MS && !isReported) {
+      isReported = true;
+      report('Waiting for the service to start.');
+    }
+    return false;
+  });
+  return problem;
+}
