@@ -1,6 +1,5 @@
 /** `bramble elect`: campaign in a leader election, read its leader, or observe it. */
 
-import { PROBE_FLAGS, PROBE_HELP } from '../../service-manager/health/probe-flags.ts';
 import { VALUE_BYTES_MAX } from '../../core/base/limits.ts';
 import { escapeControls } from '../../core/base/printable.ts';
 import type { Client, ElectionState } from '../../core/index.ts';
@@ -13,6 +12,7 @@ import { EXIT, wrongUsage } from '../../host/process/exit.ts';
 import { CONTAINER_FLAG, CONTAINER_HELP, runsJob } from '../../service-manager/container/container-flags.ts';
 import { FOLDER_FLAGS, FOLDER_HELP } from '../../service-manager/folder/folder-flags.ts';
 import { CHECK_FLAGS, describeCheck } from '../../service-manager/health/check-flags.ts';
+import { PROBE_FLAGS, PROBE_HELP } from '../../service-manager/health/probe-flags.ts';
 import { UNIT_FLAG, UNIT_HELP } from '../../service-manager/job/unit-flag.ts';
 import { PREFER_FLAGS } from '../../service-manager/service/prefer-flags.ts';
 import { readServiceOptions, STOP_FLAGS, STOP_HELP } from '../../service-manager/service/service-flags.ts';
@@ -27,7 +27,9 @@ const CANDIDATE_FLAGS: readonly string[] = [
   'client-name',
   'unit',
   'container',
-  ...[...CHECK_FLAGS, ...PROBE_FLAGS, ...PREFER_FLAGS, ...STOP_FLAGS, ...FOLDER_FLAGS].map(({ name }) => name),
+  ...[...CHECK_FLAGS, ...PROBE_FLAGS, ...PREFER_FLAGS, ...STOP_FLAGS, ...FOLDER_FLAGS].map(
+    ({ name }) => name,
+  ),
 ];
 
 export const ELECT: Command = {

@@ -1,12 +1,12 @@
 /** `bramble failover enable`: `bramble elect` as a systemd unit. */
 
-import { readProbe } from '../../service-manager/health/probe-flags.ts';
 import { NAME_PATTERN } from '../../core/base/limits.ts';
 import type { Command } from '../../host/parsing/command.ts';
 import { EXIT, wrongUsage } from '../../host/process/exit.ts';
 import { runsJob, UNIT_CONTAINER_HELP } from '../../service-manager/container/container-flags.ts';
 import { readFolder, UNIT_FOLDER_HELP } from '../../service-manager/folder/folder-flags.ts';
 import { readCheck } from '../../service-manager/health/check-flags.ts';
+import { readProbe } from '../../service-manager/health/probe-flags.ts';
 import { UNIT_HELP } from '../../service-manager/job/unit-flag.ts';
 import { readPreferredNode } from '../../service-manager/service/prefer-flags.ts';
 import { readStopOptions } from '../../service-manager/service/service-flags.ts';

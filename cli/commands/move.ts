@@ -17,7 +17,9 @@ export const MOVE: Command = {
   ],
   positionals: [{ name: 'NAME' }, { name: 'NODE', optional: true }],
   exits: [EXIT.no, ...CONNECTION_EXITS],
-  exitNotes: ['1 the service has not moved, or not to NODE, or its probe does not pass; the message says where it runs.'],
+  exitNotes: [
+    '1 the service has not moved, or not to NODE, or its probe does not pass; the message says where it runs.',
+  ],
   examples: ['bramble move 192.168.1.53', 'bramble move mosquitto pi2'],
   async run(context) {
     const [word = '', to = null] = context.positionals.map((each) => each.trim());

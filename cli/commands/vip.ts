@@ -1,6 +1,5 @@
 /** `bramble vip`: a virtual IP address. */
 
-import { PROBE_HELP } from '../../service-manager/health/probe-flags.ts';
 import { CONNECTION_EXITS } from '../../host/connection/client.ts';
 import type { Command } from '../../host/parsing/command.ts';
 import { CLIENT_FLAGS } from '../../host/parsing/flags.ts';
@@ -11,6 +10,7 @@ import {
   UNIT_CONTAINER_HELP,
 } from '../../service-manager/container/container-flags.ts';
 import { FOLDER_FLAGS, FOLDER_HELP, UNIT_FOLDER_HELP } from '../../service-manager/folder/folder-flags.ts';
+import { PROBE_HELP } from '../../service-manager/health/probe-flags.ts';
 import { UNIT_FLAG, UNIT_HELP } from '../../service-manager/job/unit-flag.ts';
 import { STOP_HELP } from '../../service-manager/service/service-flags.ts';
 import { readVipOptions, VIP_FLAGS } from '../../service-manager/vip/vip-flags.ts';

@@ -1,11 +1,10 @@
 /** `bramble folder restore`: makes a version, or any folder, the files of a service. */
 
-import { escapeControls } from '../../core/base/printable.ts';
-import { findFailedStart } from '../../service-manager/life-cycle/next-start.ts';
 import { existsSync } from 'node:fs';
 import { access, constants } from 'node:fs/promises';
 import { basename, dirname, join } from 'node:path';
 import process from 'node:process';
+import { escapeControls } from '../../core/base/printable.ts';
 import type { Client } from '../../core/index.ts';
 import { withClient } from '../../host/connection/client.ts';
 import { confirm, notice } from '../../host/io/report.ts';
@@ -20,6 +19,7 @@ import { countFiles } from '../../service-manager/folder/survey.ts';
 import { whileExclusive } from '../../service-manager/folder/takeover.ts';
 import { Totals } from '../../service-manager/folder/walk.ts';
 import { whileStopped } from '../../service-manager/life-cycle/maintenance.ts';
+import { findFailedStart } from '../../service-manager/life-cycle/next-start.ts';
 import { nameCopy, replaceSave } from './replace-save.ts';
 import { takeSnapshot } from './snapshot.ts';
 import { localTime } from './times.ts';

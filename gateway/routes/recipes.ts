@@ -4,7 +4,7 @@ import type { Client } from 'bramble';
 import * as z from 'zod';
 import { isLocalAddress } from '../../http/local-addresses.ts';
 import { paced } from '../../http/paced.ts';
-import { locksOf } from '../../service-manager/status/facts.ts';
+import { CONDITIONS, DISK_FAULTS, locksOf } from '../../service-manager/status/facts.ts';
 import { lockFacts, readRecipes } from '../../service-manager/status/read.ts';
 import { publicFacts } from '../../service-manager/status/verdicts.ts';
 import { isInScope } from '../access/access.ts';
@@ -56,7 +56,10 @@ const candidate = {
   reason: text.nullable(),
   warning: text.nullable(),
   alias: text.optional(),
+  condition: z.enum(CONDITIONS).optional(),
+  diskFault: z.enum(DISK_FAULTS).optional(),
 };
+const crash = { node: text, cause: text };
 const LifeCycle = z
   .object({
     name: text,
@@ -67,6 +70,12 @@ const LifeCycle = z
     newerFiles: z.array(
       z.object({ node: text, path: text, key: text.nullable() }).meta({ id: 'NewerFiles' }),
     ),
+    crashes: z.array(z.object(crash).meta({ id: 'ServiceCrash' })).optional(),
+    setbacks: z
+      .array(
+        z.object({ ...crash, isLatest: z.boolean(), isHeldBack: z.boolean() }).meta({ id: 'ServiceSetback' }),
+      )
+      .optional(),
   })
   .meta({ id: 'LifeCycle' });
 

@@ -102,7 +102,9 @@ class ContainerService implements ManagedService {
     await this.#container.reserve();
     const state = await this.#container.inspect();
     this.#onInspected(state);
-    this.#onHealth(state.isUnhealthy ? `${this.label} fails its own health check. Only a --probe would move it` : null);
+    this.#onHealth(
+      state.isUnhealthy ? `${this.label} fails its own health check. Only a --probe would move it` : null,
+    );
     await unlessRun(async () => {
       await stopIfRunning(this.#context, this.#container, state, STRAY_GRACE_MS);
     });

@@ -6,13 +6,13 @@
  * - The container is killed before the lease's deadline, whether or not the engine responds.
  */
 
-import type { DaemonListener } from '../life-cycle/program-resource.ts';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { formatDuration } from '../../host/parsing/durations.ts';
 import { type ListedProcess, listCgroupProcesses, runState } from '../job/job-processes.ts';
 import type { ManagedRun } from '../job/managed-job.ts';
 import type { StopTimer } from '../job/stop-timer.ts';
 import { requestedKillTime } from '../job/watch-protocol.ts';
+import type { DaemonListener } from '../life-cycle/program-resource.ts';
 import { type Container, killProcesses } from './container.ts';
 import { ContainerError } from './engine.ts';
 import { Fuse } from './fuse.ts';

@@ -50,7 +50,12 @@ interface Inspected {
   readonly Id: string;
   readonly Image?: string;
   readonly Name: string;
-  readonly State: { readonly Running: boolean; readonly Pid: number; readonly ExitCode: number; readonly Health?: { readonly Status: string } | null };
+  readonly State: {
+    readonly Running: boolean;
+    readonly Pid: number;
+    readonly ExitCode: number;
+    readonly Health?: { readonly Status: string } | null;
+  };
   readonly Config?: {
     readonly StopTimeout?: number | null;
     readonly User?: string;

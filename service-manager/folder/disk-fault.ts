@@ -29,8 +29,12 @@ export async function findDiskFault(path: string): Promise<DiskFault | null> {
       .then((file) => file.close())
       .then(() => null),
     access(path, W_OK).then(() => null),
-    stat(path, { bigint: true }).then(({ dev }) => findMountFault(dev, readFileSync('/proc/self/mountinfo', 'latin1'))),
+    stat(path, { bigint: true }).then(({ dev }) =>
+      findMountFault(dev, readFileSync('/proc/self/mountinfo', 'latin1')),
+    ),
   ];
-  const faults = await Promise.all(tests.map((test) => test.catch((error: unknown) => FAULTS[codeOf(error)])));
+  const faults = await Promise.all(
+    tests.map((test) => test.catch((error: unknown) => FAULTS[codeOf(error)])),
+  );
   return faults.find(Boolean) ?? null;
 }

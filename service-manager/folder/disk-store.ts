@@ -1,7 +1,5 @@
 /** A folder on this node's disk, as the life cycle sees it. */
 
-import type { DiskFault } from '../status/facts.ts';
-import { findDiskFault } from './disk-fault.ts';
 import { statfs } from 'node:fs/promises';
 import process from 'node:process';
 import { LockLostError } from '../../core/base/errors.ts';
@@ -20,8 +18,10 @@ import { readUnit } from '../job/unit-flag.ts';
 import type { FolderStore, HeldFolder } from '../life-cycle/folder-store.ts';
 import { briefly } from '../life-cycle/pause.ts';
 import { type Impediment, notReady, type Site } from '../life-cycle/resource.ts';
+import type { DiskFault } from '../status/facts.ts';
 import { type Head, headKey, parseHead } from '../status/folders.ts';
 import { continuesSave, decide, type Held, isOutdated } from './decision.ts';
+import { findDiskFault } from './disk-fault.ts';
 import { STATE_FOLDER } from './exclusions.ts';
 import { type FolderOptions, readHistorySize } from './folder-flags.ts';
 import { DamageError, FOLDER_BYTES_MAX, ROOT } from './format.ts';
@@ -154,7 +154,8 @@ export class DiskStore implements FolderStore {
 
   async markAhead(): Promise<void> {
     const marker = await readMarker(this.#folder);
-    if (marker?.phase === 'held') await updateMarker(this.#folder, { ...marker, fingerprint: null, isAhead: true });
+    if (marker?.phase === 'held')
+      await updateMarker(this.#folder, { ...marker, fingerprint: null, isAhead: true });
   }
 
   async catchUpIfOutdated(signal: AbortSignal): Promise<void> {
@@ -208,10 +209,11 @@ export class DiskStore implements FolderStore {
       saver,
       term: takeover.marker,
       keepsFiles: takeover.keepsFiles,
-      saveRunning: (probe) => saver.saveRunning((read) => {
- const readPaused = () => this.#job.whilePaused(read);
- return probe === null ? readPaused() : probe.admitPause(readPaused);
-}),
+      saveRunning: (probe) =>
+        saver.saveRunning((read) => {
+          const readPaused = () => this.#job.whilePaused(read);
+          return probe === null ? readPaused() : probe.admitPause(readPaused);
+        }),
       isTransient: (error) =>
         error instanceof ChangedError || (error instanceof PauseError && error.isTransient),
       describeSkipped: () => takeover.warning ?? describeSkipped(folder, saver.skipped),

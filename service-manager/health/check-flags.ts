@@ -45,7 +45,8 @@ export interface Check {
 
 export function readTestTime({ command, settings }: Context, flag: string): number {
   const timeMs = settings.number(flag) as number;
-  if (timeMs < 10 || timeMs > TIME_MS_MAX) throw wrongUsage(`${commandName(command)}: --${flag} must be 10ms to 24h`);
+  if (timeMs < 10 || timeMs > TIME_MS_MAX)
+    throw wrongUsage(`${commandName(command)}: --${flag} must be 10ms to 24h`);
   return timeMs;
 }
 

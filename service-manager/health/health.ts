@@ -97,7 +97,13 @@ export function runCheck(
 ): Promise<string | null> {
   return new Promise<string | null>((resolve) => {
     const detached = process.platform !== 'win32';
-    const child = spawn(command, { shell: true, cwd: folder, env, detached, stdio: ['ignore', 'pipe', 'pipe'] });
+    const child = spawn(command, {
+      shell: true,
+      cwd: folder,
+      env,
+      detached,
+      stdio: ['ignore', 'pipe', 'pipe'],
+    });
     let output = '';
     const kill = (): void => {
       try {

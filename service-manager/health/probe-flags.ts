@@ -11,7 +11,12 @@ export const PROBE_FLAGS: readonly Flag[] = [
     help: 'a shell command line that exits with 0 while the service works; only the holder runs it',
   },
   {
-    name: 'probe-interval', type: 'duration', placeholder: 'TIME', help: 'the pause between two probes', default: '10s' },
+    name: 'probe-interval',
+    type: 'duration',
+    placeholder: 'TIME',
+    help: 'the pause between two probes',
+    default: '10s',
+  },
   {
     name: 'probe-timeout',
     type: 'duration',

@@ -1,18 +1,18 @@
 /** Builds the life cycle of one service on one node. The command line and the simulator differ only in what they pass. */
 
-import { Monitor } from './monitor.ts';
-import { Probe, type ProbeOptions } from './probe.ts';
-import { Runs } from './runs.ts';
 import type { Health } from '../health/health.ts';
 import { Candidate, type CandidateOptions } from './candidate.ts';
 import { Claim } from './claim.ts';
 import { Failures } from './failures.ts';
 import { FolderResource, type FolderResourceOptions } from './folder-resource.ts';
 import { MAINTENANCE } from './maintenance.ts';
+import { Monitor } from './monitor.ts';
 import { MoveRequests } from './move-request.ts';
 import { Preference, type PreferenceOptions, type PreferredNode } from './preference.ts';
+import { Probe, type ProbeOptions } from './probe.ts';
 import { type Program, type ProgramOptions, ProgramResource } from './program-resource.ts';
 import type { Participant, Resource, Site } from './resource.ts';
+import { Runs } from './runs.ts';
 import { StateReport } from './state-report.ts';
 
 /** What differs between `elect` and `vip`. */
@@ -60,14 +60,28 @@ export function assemble(site: Site, role: Role, parts: Parts): Candidate {
     preferredNode: node,
     recordsFailures: (unit ?? probe ?? node) !== null,
   });
-  const monitor = new Monitor(site, { probe, daemon: parts.program?.daemon ?? null, folder, failures, report, runs });
+  const monitor = new Monitor(site, {
+    probe,
+    daemon: parts.program?.daemon ?? null,
+    folder,
+    failures,
+    report,
+    runs,
+  });
   return new Candidate({
     ...role,
     site,
     health,
     traits: { hasProgram: program !== null, outlastsLoss: address !== null },
     resources: present<Resource>(...role.beforeFolder, folder, ...role.afterFolder, program),
-    observers: present<Participant>(report, failures, runs, monitor, new MoveRequests(site), ...role.observers),
+    observers: present<Participant>(
+      report,
+      failures,
+      runs,
+      monitor,
+      new MoveRequests(site),
+      ...role.observers,
+    ),
     claims: present(
       node && new Preference(site, { node, health, address, folder, runs }),
       folder && new Claim(site, MAINTENANCE),

@@ -142,8 +142,8 @@ export class Campaign {
     const { claims, waitMs, participants } = this.#options;
     const onQueued = (): void => {
       if (attempt.aborted) return;
- this.#report({ name: 'standby' });
- for (const participant of participants) participant.onQueued?.(attempt);
+      this.#report({ name: 'standby' });
+      for (const participant of participants) participant.onQueued?.(attempt);
     };
     while (!attempt.aborted) {
       const lock = await scoped(attempt, (signal, stepBack) => {

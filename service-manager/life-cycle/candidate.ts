@@ -4,11 +4,11 @@
  * Invariant: the work of one phase has ended before that of the next begins, so nothing starts during a stop.
  */
 
-import { tolerateFolder } from './errors.ts';
 import { LockLostError } from '../../core/base/errors.ts';
 import type { LockHandle } from '../../core/index.ts';
 import { untilAborted } from '../../host/process/stop-signal.ts';
 import { Campaign, type CampaignOptions } from './campaign.ts';
+import { tolerateFolder } from './errors.ts';
 import { watchForRelief } from './last-resort.ts';
 import { type Event, INITIAL, type State, type Stop, step, type Traits } from './machine.ts';
 import { onAbort, pause, poll, unlessAborted } from './pause.ts';

@@ -32,7 +32,9 @@ export class DiskWatch {
   async examine(saves: Saves | null): Promise<DiskFault | null> {
     this.fault = (await this.#store.findDiskFault()) ?? (saves?.hasIoError ? 'io-errors' : null);
     if (this.#report.update({ diskFault: this.fault ?? undefined }) && this.fault !== null && saves !== null)
-      this.#site.warn(`Warning: ${describeDiskFault(this.fault)}. The service moves once a standby is ready.`);
+      this.#site.warn(
+        `Warning: ${describeDiskFault(this.fault)}. The service moves once a standby is ready.`,
+      );
     return this.fault;
   }
 

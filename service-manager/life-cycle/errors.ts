@@ -10,9 +10,11 @@ function isRequestError(error: unknown): boolean {
   return error instanceof BrambleError || (error instanceof Error && error.name === 'AbortError');
 }
 
-/** System calls and the code for folders throw errors without a name of their own, unlike a TypeError or an assertion. */
+/** Those of system calls, of a pause and of the code for folders. A TypeError or a failed assertion has another name. */
+const FOLDER_ERRORS = ['Error', 'DamageError', 'LimitError', 'ChangedError'];
+
 const isFolderError = (error: unknown): boolean =>
-  error instanceof CommandError || (error instanceof Error && ['Error', 'DamageError'].includes(error.name));
+  error instanceof CommandError || (error instanceof Error && FOLDER_ERRORS.includes(error.name));
 
 /** Handles the rejection of a request on which nothing depends, or which is retried later. */
 export const tolerate =

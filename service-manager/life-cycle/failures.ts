@@ -3,10 +3,10 @@
  * the next start is on another node, so the count is in the cluster.
  */
 
-import { tolerate } from './errors.ts';
 import type { LockHandle } from '../../core/index.ts';
 import { EXIT } from '../../host/process/exit.ts';
 import { type Failure, parseFailures, recordKey } from '../status/life-cycles.ts';
+import { tolerate } from './errors.ts';
 import type { State, Stop } from './machine.ts';
 import { briefly, pause, poll, scoped } from './pause.ts';
 import type { Impediment, Participant, Site, Term } from './resource.ts';
@@ -100,10 +100,7 @@ export class Failures implements Participant {
     const isFailedStart = hasFailed(stop)
       ? this.#ranMs <= START_MS_MAX
       : this.#options.mustKeepRunning && this.#ranMs < RECOVERY_MS_MIN;
-    await briefly(
-      this.#site,
-      isFailedStart ? this.#record(lock, stop.exitCode) : this.#forget(),
-    );
+    await briefly(this.#site, isFailedStart ? this.#record(lock, stop.exitCode) : this.#forget());
   }
 
   #isOwn({ node, settingsId }: Failure): boolean {
@@ -112,7 +109,9 @@ export class Failures implements Participant {
 
   async #read(): Promise<Failure[]> {
     const { client, name } = this.#site;
-    return parseFailures((await client.kv.get(recordKey(name, 'failures')).catch(tolerate(this.#site))) ?? null);
+    return parseFailures(
+      (await client.kv.get(recordKey(name, 'failures')).catch(tolerate(this.#site))) ?? null,
+    );
   }
 
   async #record(lock: LockHandle, exitCode: number): Promise<void> {

@@ -6,16 +6,16 @@
  * on this node, or are kept and reported.
  */
 
-import { DiskWatch } from './disk-watch.ts';
-import type { Probe } from './probe.ts';
-import { tolerateFolder } from './errors.ts';
 import { CommandError } from '../../host/process/exit.ts';
+import { DiskWatch } from './disk-watch.ts';
+import { tolerateFolder } from './errors.ts';
 import { hasFailed } from './failures.ts';
 import type { FolderStore, HeldFolder } from './folder-store.ts';
 import { isHandOver, type State, type Stop } from './machine.ts';
 import { NewerFiles, reportAbsentFiles } from './newer-files.ts';
 import { briefly, pause, unlessAborted } from './pause.ts';
 import { Precedence } from './precedence.ts';
+import type { Probe } from './probe.ts';
 import type { Impediment, Resource, Site, Term } from './resource.ts';
 import { Saves } from './saves.ts';
 import type { StateReport } from './state-report.ts';

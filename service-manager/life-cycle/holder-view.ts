@@ -46,12 +46,14 @@ export class HolderView {
   async until(isDone: (view: View) => boolean | Promise<boolean>): Promise<View> {
     const [client, name] = [this.#client, this.#name];
     for (; ; await sleep(client.clock, POLL_MS)) {
-      const { grants = [], waiters = [] } = (await client.locks.list()).find(({ lock }) => lock === name) ?? {};
+      const { grants = [], waiters = [] } =
+        (await client.locks.list()).find(({ lock }) => lock === name) ?? {};
       const holder = grants.find(({ remainingMs }) => remainingMs > 0);
       const keys = holder === undefined ? [] : [stateKey(name, holder.token), reportKey(name)];
       const [state = null, report = null] = await Promise.all(keys.map((key) => client.kv.get(key)));
       const record = state && parseValue<StateRecord>(state, { state: 'string' });
-      const problem = (report && parseValue<{ problem: string }>(report, { problem: 'string' }))?.problem ?? null;
+      const problem =
+        (report && parseValue<{ problem: string }>(report, { problem: 'string' }))?.problem ?? null;
       const what = `${holder?.token} ${record?.state}`;
       if (what !== this.#seen.what) this.#seen = { what, atMs: client.clock.now() };
       const view = { holder, waiters, record, problem, forMs: client.clock.now() - this.#seen.atMs };

@@ -6,10 +6,10 @@
  * a holder gives way only if its own check still fails while the other node waits.
  */
 
-import { tolerate } from './errors.ts';
 import type { LockHandle } from '../../core/index.ts';
 import { untilAborted } from '../../host/process/stop-signal.ts';
 import type { Health } from '../health/health.ts';
+import { tolerate } from './errors.ts';
 import { pause, poll, unlessAborted } from './pause.ts';
 import type { Site } from './resource.ts';
 

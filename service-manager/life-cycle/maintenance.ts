@@ -1,7 +1,5 @@
 /** Lets a command hold the lock of a service with a folder, while the service is stopped. It never uses force. */
 
-import { forgetCrashes } from './crashes.ts';
-import { ignoreRequestError } from './errors.ts';
 import { escapeControls } from '../../core/base/printable.ts';
 import { SESSION_TIMEOUT_MS } from '../../core/base/timeouts.ts';
 import type { Client, LockHandle, LockInfo } from '../../core/index.ts';
@@ -10,6 +8,8 @@ import { reportKey } from '../status/folders.ts';
 import { recordKey, stateKey } from '../status/life-cycles.ts';
 import { placeOf } from '../status/places.ts';
 import { type ClaimKind, companionLock, findClaim } from './claim.ts';
+import { forgetCrashes } from './crashes.ts';
+import { ignoreRequestError } from './errors.ts';
 import { pause, scoped } from './pause.ts';
 
 export const MAINTENANCE: ClaimKind = {

@@ -141,7 +141,8 @@ export class Monitor implements Participant, DaemonListener {
     const { intervalMs } = probe.options;
     while (!signal.aborted) {
       await this.#probeOnce(probe, signal).catch(tolerate(this.#site));
-      const delayMs = this.#condition === 'starting' ? Math.min(intervalMs, STARTING_INTERVAL_MS_MAX) : intervalMs;
+      const delayMs =
+        this.#condition === 'starting' ? Math.min(intervalMs, STARTING_INTERVAL_MS_MAX) : intervalMs;
       await pause(this.#site.client.clock, delayMs, signal);
     }
   }
@@ -184,6 +185,9 @@ export class Monitor implements Participant, DaemonListener {
     if (hasUntriedStandby && folder?.mayMove !== false) return this.#term?.end({ reason: 'unproven' });
     if (!isFirst) return;
     this.#site.warn('The service stays running, because the probe may be wrong.');
-    this.#enter('unproven', `${cause}, and may be wrong, so the service stays running (${withoutOutput(problem)})`);
+    this.#enter(
+      'unproven',
+      `${cause}, and may be wrong, so the service stays running (${withoutOutput(problem)})`,
+    );
   }
 }

@@ -7,11 +7,11 @@
  * Invariant: like a claim, a request only causes ordinary releases.
  */
 
+import { ELECTIONS_PREFIX, parseValue } from '../../core/client/recipes/layout.ts';
 import type { KvEntry, LockHandle } from '../../core/index.ts';
 import { recordKey } from '../status/life-cycles.ts';
-import { tolerate } from './errors.ts';
-import { ELECTIONS_PREFIX, parseValue } from '../../core/client/recipes/layout.ts';
 import { companionLock } from './claim.ts';
+import { tolerate } from './errors.ts';
 import type { State } from './machine.ts';
 import { briefly, poll } from './pause.ts';
 import type { Participant, Site, Term } from './resource.ts';
@@ -28,9 +28,16 @@ export interface MoveRequest {
 export const moveLock = (name: string): string => companionLock(name, 'move');
 export const moveKey = (name: string): string => `${ELECTIONS_PREFIX}${name}@move`;
 
-export async function requestSuccessor({ client, name }: Site, lock: LockHandle, session: number): Promise<void> {
+export async function requestSuccessor(
+  { client, name }: Site,
+  lock: LockHandle,
+  session: number,
+): Promise<void> {
   const request: MoveRequest = { from: lock.token, session };
-  await client.kv.put(recordKey(name, 'successor'), JSON.stringify(request), { lock, ttlMs: SUCCESSOR_TTL_MS });
+  await client.kv.put(recordKey(name, 'successor'), JSON.stringify(request), {
+    lock,
+    ttlMs: SUCCESSOR_TTL_MS,
+  });
 }
 
 type StoredRequest = MoveRequest & { readonly revision: number };

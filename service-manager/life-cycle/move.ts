@@ -1,7 +1,5 @@
 /** `bramble move`: checks that a service can move, requests that (move-request.ts), and waits for the outcome. */
 
-import { HolderView, hasStarted, isLaunched, REPORT_MS, type View } from './holder-view.ts';
-import { ignoreRequestError } from './errors.ts';
 import { escapeControls } from '../../core/base/printable.ts';
 import { isRefusal } from '../../core/client/request/outcome.ts';
 import type { Client, LockHandle, LockInfo } from '../../core/index.ts';
@@ -10,6 +8,8 @@ import { compareForMove } from '../status/differences.ts';
 import type { NodeFacts, Party } from '../status/facts.ts';
 import { nodeOf, placeOf } from '../status/places.ts';
 import type { SetUp } from '../status/set-ups.ts';
+import { ignoreRequestError } from './errors.ts';
+import { HolderView, hasStarted, isLaunched, REPORT_MS, type View } from './holder-view.ts';
 import { MOVE_POLL_MS, type MoveRequest, moveKey, moveLock } from './move-request.ts';
 import { shortName } from './preference.ts';
 
@@ -57,9 +57,9 @@ export class Move {
       if (holder === undefined) throw this.#error('no node holds it; bramble status lists the services');
       const from = this.#nameOf(holder);
       if (to !== null && this.#isNamed(holder, to)) {
- const isDoubtful = view.record?.state === 'starting' || view.record?.condition === 'unproven';
- return { from, to: isDoubtful ? await this.#untilStarted(holder, holder, lock) : from };
-}
+        const isDoubtful = view.record?.state === 'starting' || view.record?.condition === 'unproven';
+        return { from, to: isDoubtful ? await this.#untilStarted(holder, holder, lock) : from };
+      }
       const target = this.#chooseTarget(view, from);
       const request: MoveRequest = { from: holder.token, session: target.session };
       await this.#client.kv.put(moveKey(name), JSON.stringify(request), { lock, bound: true });
@@ -71,7 +71,8 @@ export class Move {
     }
   }
 
-  #chooseTarget({ holder, waiters, record, problem }: View, from: string): LockInfo['waiters'][number] {
+  #chooseTarget(view: View, from: string): LockInfo['waiters'][number] {
+    const { holder, waiters, record, problem } = view;
     const { to, nodes, setUps = [] } = this.#options;
     if (record === null)
       throw this.#error(
@@ -80,8 +81,7 @@ export class Move {
     // A failed disk does not recover by waiting, and its node will not take the service back.
     if (problem !== null && !record.diskFault)
       throw this.#error(`its changes on ${from} are not saved, and would be lost: ${problem}`);
-    if (!isLaunched(view))
-      throw this.#error(`it is ${record.state} on ${from}; try again after that`);
+    if (!isLaunched(view)) throw this.#error(`it is ${record.state} on ${from}; try again after that`);
     if (record.isPreferred && !record.diskFault)
       throw this.#error(
         `--prefer would return it to ${from}. Stop its unit there instead, or prefer another node`,
@@ -118,7 +118,11 @@ export class Move {
   }
 
   /** Resolves to the new holder's name. */
-  async #untilStarted(former: { session: number }, target: LockInfo['waiters'][number], lock: LockHandle): Promise<string> {
+  async #untilStarted(
+    former: { session: number },
+    target: LockInfo['waiters'][number],
+    lock: LockHandle,
+  ): Promise<string> {
     const tokens = new Set<number>();
     let awaitedToken = 0;
     const { holder, record } = await this.#view.until(async (view) => {
@@ -130,12 +134,16 @@ export class Move {
       if (isLaunched(view) && lock.held) await lock.release({ durable: true }).catch(ignoreRequestError);
       if (record?.condition === 'starting' && forMs > REPORT_MS && awaitedToken !== holder.token) {
         awaitedToken = holder.token;
-        this.#options.report(escapeControls(`Waiting for its start on ${this.#nameOf(holder)}: ${record.reason}.`));
+        this.#options.report(
+          escapeControls(`Waiting for its start on ${this.#nameOf(holder)}: ${record.reason}.`),
+        );
       }
       return hasStarted(view) || record?.condition === 'unproven';
     });
     if (holder !== undefined && record?.condition === 'unproven')
-      throw this.#error(`it now runs on ${this.#nameOf(holder)}, but its probe has not passed; see bramble status`);
+      throw this.#error(
+        `it now runs on ${this.#nameOf(holder)}, but its probe has not passed; see bramble status`,
+      );
     const isAnother = this.#options.to === null && holder?.session !== former.session;
     if (holder !== undefined && (holder.session === target.session || isAnother)) return this.#nameOf(holder);
     const place = holder === undefined ? 'nowhere' : `on ${this.#nameOf(holder)}`;

@@ -3,8 +3,6 @@
  * them. The record is a lasting key, so that the problem also shows while this node is off.
  */
 
-import type { DiskWatch } from './disk-watch.ts';
-import { tolerateFolder } from './errors.ts';
 import { utf8 } from '../../core/base/bytes.ts';
 import { crc32c } from '../../core/base/crc32c.ts';
 import { escapeControls } from '../../core/base/printable.ts';
@@ -13,6 +11,8 @@ import { reportKey } from '../status/folders.ts';
 import { describePowerCut } from '../status/kept-files.ts';
 import { NEWER_COPIES_MAX, type NewerRecord, recordKey } from '../status/life-cycles.ts';
 import { readClaims } from './claim.ts';
+import type { DiskWatch } from './disk-watch.ts';
+import { tolerateFolder } from './errors.ts';
 import type { FolderStore } from './folder-store.ts';
 import { poll } from './pause.ts';
 import type { Site } from './resource.ts';
@@ -28,7 +28,12 @@ const keyOf = (name: string, node: string, path: string): string =>
   recordKey(name, `newer@${crc32c(utf8(`${node} ${path}`)).toString(16)}`);
 
 /** Records that the service continues without the files of a node that is away. That node corrects it when it returns. */
-export async function reportAbsentFiles({ client, name }: Site, node: string, path: string, unmarkedToken?: number): Promise<void> {
+export async function reportAbsentFiles(
+  { client, name }: Site,
+  node: string,
+  path: string,
+  unmarkedToken?: number,
+): Promise<void> {
   const key = keyOf(name, node, path);
   const entry = await client.kv.get(key);
   const former = entry && parseValue<NewerRecord>(entry, {});
@@ -110,7 +115,8 @@ export class NewerFiles {
       (await readClaims(client, name, 'maintenance')).length === 0 &&
       (await client.kv.get(reportKey(name))) !== null;
     // Catching up with a large folder takes a while, so one update reports the files, and the next moves them.
-    if (runsElsewhere && this.#isPassedOver) await store.catchUpIfOutdated(signal).catch(tolerateFolder(this.#site));
+    if (runsElsewhere && this.#isPassedOver)
+      await store.catchUpIfOutdated(signal).catch(tolerateFolder(this.#site));
     const isPassedOver = (await isAhead()) && (this.#isPassedOver || runsElsewhere);
     const copies = (await store.listNewerCopies()).slice(0, NEWER_COPIES_MAX);
     // That report may be this node's own.

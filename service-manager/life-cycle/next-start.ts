@@ -10,7 +10,11 @@ import { HolderView, hasStarted, isLaunched, REPORT_MS, type View } from './hold
 const WAIT_MS_MAX = 120_000;
 
 /** Resolves to why the service has not started. Null if it has, or if no node tries. */
-export async function findFailedStart(client: Client, name: string, report: (text: string) => void): Promise<string | null> {
+export async function findFailedStart(
+  client: Client,
+  name: string,
+  report: (text: string) => void,
+): Promise<string | null> {
   const deadlineMs = client.clock.now() + WAIT_MS_MAX;
   let launched: View | undefined;
   let problem: string | null = null;
@@ -21,7 +25,9 @@ export async function findFailedStart(client: Client, name: string, report: (tex
     if (record?.condition === 'unproven') return `its probe has not passed on ${record.node}`;
     if (launched?.record?.condition === 'starting' && launched.holder?.token !== holder?.token)
       return `it was stopped during its start on ${launched.record.node}`;
-    return client.clock.now() < deadlineMs ? null : `it is still starting after ${formatDuration(WAIT_MS_MAX)}`;
+    return client.clock.now() < deadlineMs
+      ? null
+      : `it is still starting after ${formatDuration(WAIT_MS_MAX)}`;
   };
   await new HolderView(client, name).until(async (view) => {
     problem = await findProblem(view);

@@ -1,9 +1,9 @@
 /** Waits that an abort signal ends, on the client's clock, so that the simulator can run them. */
 
-import { tolerate } from './errors.ts';
-import type { Site } from './resource.ts';
 import type { Clock } from '../../core/base/ports.ts';
 import { whenAborted } from '../../core/client/callbacks.ts';
+import { tolerate } from './errors.ts';
+import type { Site } from './resource.ts';
 
 /** Settles like `work`, or resolves to undefined as soon as `signal` is aborted. */
 export function unlessAborted<T>(work: Promise<T>, signal: AbortSignal): Promise<T | undefined> {
@@ -28,7 +28,8 @@ export async function poll(
   signal: AbortSignal,
   step: () => Promise<void>,
 ): Promise<void> {
-  for (; !signal.aborted; await pause(site.client.clock, intervalMs, signal)) await step().catch(tolerate(site));
+  for (; !signal.aborted; await pause(site.client.clock, intervalMs, signal))
+    await step().catch(tolerate(site));
 }
 
 /** Calls `work` with a signal that is aborted with `outer`, by `cancel`, and when `work` has settled. */

@@ -11,7 +11,6 @@
  * Invariant: the keys only delay a start, once and for a limited time. folder/decision.ts decides whose files win.
  */
 
-import { tolerate } from './errors.ts';
 import { escapeControls } from '../../core/base/printable.ts';
 import { parseValue } from '../../core/client/recipes/layout.ts';
 import { isRefusal } from '../../core/client/request/outcome.ts';
@@ -20,6 +19,7 @@ import type { LockHandle } from '../../core/index.ts';
 import { formatDuration } from '../../host/parsing/durations.ts';
 import { headKey, parseHead, reportKey } from '../status/folders.ts';
 import { recordKey } from '../status/life-cycles.ts';
+import { tolerate } from './errors.ts';
 import type { TermId } from './folder-store.ts';
 import { reportAbsentFiles } from './newer-files.ts';
 import { briefly, poll, scoped, unlessAborted } from './pause.ts';

@@ -1,12 +1,12 @@
 /** Returns a lock to its preferred node, which claims it after a period without trouble. */
 
-import type { Runs } from './runs.ts';
-import { tolerate } from './errors.ts';
 import type { LockHandle } from '../../core/index.ts';
 import type { Health } from '../health/health.ts';
 import { Claim, type ClaimKind, companionLock } from './claim.ts';
+import { tolerate } from './errors.ts';
 import { poll, scoped } from './pause.ts';
 import type { Site, Term } from './resource.ts';
+import type { Runs } from './runs.ts';
 
 const PREFERRED: ClaimKind = {
   reason: 'preferred',

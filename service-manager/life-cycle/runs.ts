@@ -9,7 +9,13 @@ import { utf8 } from '../../core/base/bytes.ts';
 import { crc32c } from '../../core/base/crc32c.ts';
 import { outlastOutage } from '../../core/client/request/retry.ts';
 import type { LockHandle } from '../../core/index.ts';
-import { FAILED_RETURNS_MIN, isHeldBack, parseRun, type RunRecord, recordKey } from '../status/life-cycles.ts';
+import {
+  FAILED_RETURNS_MIN,
+  isHeldBack,
+  parseRun,
+  type RunRecord,
+  recordKey,
+} from '../status/life-cycles.ts';
 import { companionLock } from './claim.ts';
 import { tolerate } from './errors.ts';
 import { requestSuccessor } from './move-request.ts';
@@ -111,7 +117,9 @@ export class Runs implements Participant {
     const lock = this.#lock as LockHandle;
     const standbys = await this.#readStandbys();
     if (!mustBeUntried && standbys.every(({ rank }) => rank === 0)) return;
-    const [best] = standbys.filter(({ isUntried }) => isUntried || !mustBeUntried).sort((a, b) => b.rank - a.rank);
+    const [best] = standbys
+      .filter(({ isUntried }) => isUntried || !mustBeUntried)
+      .sort((a, b) => b.rank - a.rank);
     if (best !== undefined) await requestSuccessor(this.#site, lock, best.session);
   }
 
@@ -134,27 +142,47 @@ export class Runs implements Participant {
 
   #recordSuccess(mayCreate: boolean): void {
     const { token } = this.#lock as LockHandle;
-    const changes = { workedToken: token, failedToken: 0, cause: '', ...(this.#options.hasProbe && { passedToken: token }) };
+    const changes = {
+      workedToken: token,
+      failedToken: 0,
+      cause: '',
+      ...(this.#options.hasProbe && { passedToken: token }),
+    };
     this.#updateAsHolder(mayCreate, () => changes).catch(tolerate(this.#site));
   }
 
   #updateAsHolder(mayCreate: boolean, change: (own: RunRecord) => Partial<RunRecord>): Promise<void> {
     const lock = this.#lock as LockHandle;
-    return this.#update(lock.signal, mayCreate, async (own) => ({ ...change(own), ...(await this.#readSession(lock)) }));
+    return this.#update(lock.signal, mayCreate, async (own) => ({
+      ...change(own),
+      ...(await this.#readSession(lock)),
+    }));
   }
 
   /** `signal` ends the retries during an outage. */
-  #update(signal: AbortSignal, mayCreate: boolean, change: (own: RunRecord) => Promise<Partial<RunRecord>>): Promise<void> {
+  #update(
+    signal: AbortSignal,
+    mayCreate: boolean,
+    change: (own: RunRecord) => Promise<Partial<RunRecord>>,
+  ): Promise<void> {
     const [{ client, node }, { settingsId, hasProbe }] = [this.#site, this.#options];
     const attempt = async (): Promise<void> => {
       const stored = await this.#readOwn();
       if (stored === null && !mayCreate) return;
       const isPreferred = this.#options.preferredNode?.isThisNode === true;
       const blank = { session: 0, workedToken: 0, failedToken: 0, cause: '', failedReturns: 0 };
-      const fresh = { node, settingsId, hasProbe, isPreferred, passedToken: stored?.passedToken ?? 0, ...blank };
+      const fresh = {
+        node,
+        settingsId,
+        hasProbe,
+        isPreferred,
+        passedToken: stored?.passedToken ?? 0,
+        ...blank,
+      };
       const before = stored?.settingsId === settingsId ? stored : fresh;
       const after = { ...before, ...(await change(before)), isPreferred };
-      if (JSON.stringify(after) !== JSON.stringify(stored)) await client.kv.put(this.#key, JSON.stringify(after));
+      if (JSON.stringify(after) !== JSON.stringify(stored))
+        await client.kv.put(this.#key, JSON.stringify(after));
       this.#own = after;
     };
     const updated = this.#updates.then(() => outlastOutage(client.clock, attempt, { signal }));
@@ -180,9 +208,16 @@ export class Runs implements Participant {
 
   /** They are in the order of the queue. Those of earlier releases have no record. */
   async #readStandbys(): Promise<Standby[]> {
-    const [lock, records] = await Promise.all([this.#site.client.locks.find(this.#site.name), this.#readAll()]);
+    const [lock, records] = await Promise.all([
+      this.#site.client.locks.find(this.#site.name),
+      this.#readAll(),
+    ]);
     return (lock?.waiters ?? []).map(({ session }) => {
-      const { hasProbe = false, workedToken = 0, failedToken = 0 } = records.find((each) => each.session === session) ?? {};
+      const {
+        hasProbe = false,
+        workedToken = 0,
+        failedToken = 0,
+      } = records.find((each) => each.session === session) ?? {};
       const isUntried = hasProbe && failedToken <= lastPassOf(records);
       return { session, isUntried, rank: failedToken > 0 ? -failedToken : workedToken };
     });

@@ -4,10 +4,10 @@
  * Invariant: while a problem is shown, the folder's marker says that the files are ahead of the last save.
  */
 
-import { tolerateFolder, tolerate } from './errors.ts';
 import type { LockHandle } from '../../core/index.ts';
 import { formatDuration } from '../../host/parsing/durations.ts';
 import { PROBLEM_CHARACTERS_MAX, reportKey } from '../status/folders.ts';
+import { tolerate, tolerateFolder } from './errors.ts';
 import type { FolderStore, HeldFolder } from './folder-store.ts';
 import type { Site } from './resource.ts';
 

@@ -3,13 +3,13 @@
  * one only while something is wrong, and holds the shared lock NAME.standbys for it, so an idle standby costs nothing.
  */
 
-import type { Condition } from '../status/facts.ts';
-import { describeDiskFault } from '../status/life-cycle-row.ts';
-import { tolerate } from './errors.ts';
 import { isOutage } from '../../core/client/request/retry.ts';
 import type { LockHandle } from '../../core/index.ts';
+import type { Condition } from '../status/facts.ts';
+import { describeDiskFault } from '../status/life-cycle-row.ts';
 import { type StateRecord, stateKey } from '../status/life-cycles.ts';
 import { companionLock } from './claim.ts';
+import { tolerate } from './errors.ts';
 import { explain, type State } from './machine.ts';
 import { onAbort, pause, scoped } from './pause.ts';
 import type { PreferredNode } from './preference.ts';
@@ -39,7 +39,12 @@ export class StateReport implements Participant {
   #retry: Promise<void> | null = null;
 
   /** `mayCheckOwnService`: a failing check is reported too, so that `status` can point to --probe. */
-  constructor(site: Site, preferred: PreferredNode | null, alias: string | undefined, mayCheckOwnService: boolean) {
+  constructor(
+    site: Site,
+    preferred: PreferredNode | null,
+    alias: string | undefined,
+    mayCheckOwnService: boolean,
+  ) {
     this.#reportedStates = [...REPORTED_BY_STANDBY, ...(mayCheckOwnService ? ['unhealthy'] : [])];
     this.#preferred = preferred;
     this.#site = site;
@@ -84,7 +89,9 @@ export class StateReport implements Participant {
     const { node, condition, diskFault } = this.#record;
     if (condition === undefined) return this.#record;
     const isStarting = condition === 'starting';
-    const troubles = [diskFault && describeDiskFault(diskFault), !isStarting && this.#conditionReason].filter(Boolean);
+    const troubles = [diskFault && describeDiskFault(diskFault), !isStarting && this.#conditionReason].filter(
+      Boolean,
+    );
     return {
       ...this.#record,
       ...(isStarting && { state: 'starting', reason: this.#conditionReason }),

@@ -9,7 +9,7 @@ import type { Context } from '../../host/parsing/command.ts';
 import { EXIT } from '../../host/process/exit.ts';
 import { runsJob } from '../container/container-flags.ts';
 import type { Role } from '../life-cycle/assemble.ts';
-import { unlessSlow, unlessAborted } from '../life-cycle/pause.ts';
+import { unlessAborted, unlessSlow } from '../life-cycle/pause.ts';
 import type { Participant, Resource } from '../life-cycle/resource.ts';
 import { type HoldOptions, requestLock, showWaiting } from '../lock/acquire.ts';
 import {
@@ -62,7 +62,9 @@ export async function runElect(
       if (end !== undefined)
         return releaseAfterCommand(context, lock, end.type === 'ended' && end.stopped, nextSignal);
       const released = releaseLock(lock, nextSignal);
-      return reason === 'signal' && hasRun ? released : unlessSlow(client.clock, Promise.allSettled([released]));
+      return reason === 'signal' && hasRun
+        ? released
+        : unlessSlow(client.clock, Promise.allSettled([released]));
     },
   });
   if (runsJob(context))

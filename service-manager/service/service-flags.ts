@@ -1,6 +1,5 @@
 /** The flags that say how a service stops, and the settings that `elect` and `vip` share. */
 
-import { type ProbeSettings, readProbe } from '../health/probe-flags.ts';
 import { constants } from 'node:os';
 import { commandName } from '../../host/parsing/arguments.ts';
 import type { Context, Flag } from '../../host/parsing/command.ts';
@@ -9,6 +8,7 @@ import { wrongUsage } from '../../host/process/exit.ts';
 import { runsJob } from '../container/container-flags.ts';
 import { type FolderOptions, readFolder } from '../folder/folder-flags.ts';
 import { type Check, readCheck } from '../health/check-flags.ts';
+import { type ProbeSettings, readProbe } from '../health/probe-flags.ts';
 import type { PreferredNode } from '../life-cycle/preference.ts';
 import { STOP_TIMEOUT_MS_MAX } from '../life-cycle/program-resource.ts';
 import { readGrace, readTtl } from '../supervisor/hold-flags.ts';

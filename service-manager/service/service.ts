@@ -1,10 +1,9 @@
 /** Assembles the life cycle of `elect` and `vip` from a command line, with the real folder and program. */
 
-import process from 'node:process';
-import { inspect } from 'node:util';
-import type { ProbeOptions } from '../life-cycle/probe.ts';
 import { hash } from 'node:crypto';
 import { hostname } from 'node:os';
+import process from 'node:process';
+import { inspect } from 'node:util';
 import { escapeControls } from '../../core/base/printable.ts';
 import type { Client } from '../../core/index.ts';
 import { notice } from '../../host/io/report.ts';
@@ -16,6 +15,7 @@ import { assemble, type Role } from '../life-cycle/assemble.ts';
 import type { Candidate } from '../life-cycle/candidate.ts';
 import type { Stop } from '../life-cycle/machine.ts';
 import { readHolderMark } from '../life-cycle/precedence.ts';
+import type { ProbeOptions } from '../life-cycle/probe.ts';
 import type { Site } from '../life-cycle/resource.ts';
 import { stoppedWaiting } from '../lock/acquire.ts';
 import { reportSetUp } from '../set-up/local-set-up.ts';
@@ -57,7 +57,8 @@ export class Service {
     this.node = context.settings.text('client-name') ?? hostname();
     this.#health = monitorHealth(context, options.check);
     // Outside a unit, cron would mail it, with any password in it.
-    if (options.probe !== null && context.environment.BRAMBLE_UNIT !== undefined) notice(context, `Probe: ${options.probe.command}`);
+    if (options.probe !== null && context.environment.BRAMBLE_UNIT !== undefined)
+      notice(context, `Probe: ${options.probe.command}`);
     const { preferredNode: preferred } = options;
     if (preferred !== null)
       notice(
@@ -153,7 +154,9 @@ export class Service {
   #logDefect(error: unknown): void {
     if (String(error) === this.#lastDefect) return;
     this.#lastDefect = String(error);
-    this.#context.output.message(`Warning: bramble continues after an internal error. Please report it: ${inspect(error)}`);
+    this.#context.output.message(
+      `Warning: bramble continues after an internal error. Please report it: ${inspect(error)}`,
+    );
   }
 
   /** Returns the program's exit code, or throws whatever else has ended the process. */

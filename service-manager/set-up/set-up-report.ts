@@ -67,7 +67,7 @@ export class SetUpReport implements Participant {
   async leave(): Promise<void> {
     this.#left.abort();
     if (this.#local !== null && this.#options.unit?.isDisabled)
-      await briefly(this.#site.client.clock, this.#record(this.#local));
+      await briefly(this.#site, this.#record(this.#local));
   }
 
   async #run(): Promise<void> {

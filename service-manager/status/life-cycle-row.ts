@@ -1,7 +1,15 @@
 /** Adds to the row of an address or an election what its candidates say about their life cycle. No IO. */
 
 import type { CandidateFacts, DiskFault, FailureFacts, LifeCycleFacts, LockFacts } from './facts.ts';
-import { REMEDY_FOR_CHECK_OF_SERVICE, remedyForCrashes, remedyForFailingProbe, remedyForHeldBackNode, remedyForReadOnlyDisk, remedyForFailingService, remedyForNewerFiles } from './remedies.ts';
+import {
+  REMEDY_FOR_CHECK_OF_SERVICE,
+  remedyForCrashes,
+  remedyForFailingProbe,
+  remedyForFailingService,
+  remedyForHeldBackNode,
+  remedyForNewerFiles,
+  remedyForReadOnlyDisk,
+} from './remedies.ts';
 import { type ServiceRow, TRANSITIONS } from './row.ts';
 
 /** A service counts as failing after this many failed starts, and a single node after the smaller number. */
@@ -22,7 +30,8 @@ const TROUBLES: ReadonlyMap<string, string> = new Map([
 export const describeDiskFault = (fault: DiskFault): string =>
   `the folder’s disk ${fault === 'read-only' ? 'is read-only' : 'returns I/O errors'}`;
 
-const templateOf = ({ kind }: ServiceRow): string => (kind === 'address' ? 'bramble-vip' : 'bramble-failover');
+const templateOf = ({ kind }: ServiceRow): string =>
+  kind === 'address' ? 'bramble-vip' : 'bramble-failover';
 
 export const countStarts = (failures: readonly FailureFacts[]): number =>
   failures.reduce((sum, { count }) => sum + count, 0);
@@ -47,7 +56,10 @@ export function withLifeCycle(
   const holder = holderOf(facts, lock);
   const known = withStates(row, facts, holder, nameOf);
   if (row.state === 'stopped') return known;
-  return withPointerToProbe(withCondition(withHistory(known, facts, holder, nameOf), facts, holder, nameOf), facts);
+  return withPointerToProbe(
+    withCondition(withHistory(known, facts, holder, nameOf), facts, holder, nameOf),
+    facts,
+  );
 }
 
 /** A state that says less than those about the service itself. */
@@ -77,11 +89,20 @@ function withHistory(
   const last = crashes.at(-1);
   if (last !== undefined && crashes.length >= CRASHES_MIN) {
     const place = nameOf(last.node);
-    problems.push(`it has crashed at least ${crashes.length} times within an hour, last on ${place}, where ${last.cause}`);
+    problems.push(
+      `it has crashed at least ${crashes.length} times within an hour, last on ${place}, where ${last.cause}`,
+    );
     verdict = { state: 'crashing', remedy: remedyForCrashes(name, place) };
   }
   if (problems.length === row.problems.length || !isVague(row)) return { ...row, problems, details };
-  return { ...row, level: 'warning', state: row.level === 'ok' ? 'degraded' : row.state, ...verdict, problems, details };
+  return {
+    ...row,
+    level: 'warning',
+    state: row.level === 'ok' ? 'degraded' : row.state,
+    ...verdict,
+    problems,
+    details,
+  };
 }
 
 /** Adds the verdict on the disks, and on the service that the holder has launched. Their nodes have given the reasons. */
@@ -91,9 +112,13 @@ function withCondition(
   holder: CandidateFacts | undefined,
   nameOf: (node: string) => string,
 ): ServiceRow {
-  const ofDisk = ({ node }: CandidateFacts) => ({ state: 'disk failing', remedy: remedyForReadOnlyDisk(nameOf(node)) }) as const;
+  const ofDisk = ({ node }: CandidateFacts) =>
+    ({ state: 'disk failing', remedy: remedyForReadOnlyDisk(nameOf(node)) }) as const;
   const ofProbe = ({ node }: CandidateFacts) =>
-    ({ state: 'probe failing', remedy: remedyForFailingProbe(templateOf(row), row.name, nameOf(node)) }) as const;
+    ({
+      state: 'probe failing',
+      remedy: remedyForFailingProbe(templateOf(row), row.name, nameOf(node)),
+    }) as const;
   if (holder?.diskFault) return { ...row, level: 'failure', ...ofDisk(holder) };
   if (row.level === 'failure') return row;
   if (holder?.condition === 'unproven') return { ...row, level: 'failure', ...ofProbe(holder) };
@@ -119,7 +144,9 @@ function withStates(
   nameOf: (node: string) => string,
 ): ServiceRow {
   const absenceOf = (node: string): string =>
-    candidates.some((each) => each.node === node && each.diskFault) ? 'could not make its final save' : 'is away';
+    candidates.some((each) => each.node === node && each.diskFault)
+      ? 'could not make its final save'
+      : 'is away';
   const runsElsewhere = holder?.state === 'holding' && !failures.some(({ node }) => node === holder.node);
   const last = countStarts(failures) >= FAILED_STARTS_MIN && !runsElsewhere ? failures.at(-1) : undefined;
   const failed = failures.filter(

@@ -5,7 +5,16 @@
 
 import { ELECTIONS_PREFIX, hasShape, INTERNAL_PREFIX, parseValue } from '../../core/client/recipes/layout.ts';
 import type { Client, KvEntry } from '../../core/index.ts';
-import { CONDITIONS, DISK_FAULTS, type CandidateFacts, type CrashFacts, type FailureFacts, type LifeCycleFacts, type NewerFilesFacts, type SetbackFacts } from './facts.ts';
+import {
+  type CandidateFacts,
+  CONDITIONS,
+  type CrashFacts,
+  DISK_FAULTS,
+  type FailureFacts,
+  type LifeCycleFacts,
+  type NewerFilesFacts,
+  type SetbackFacts,
+} from './facts.ts';
 import { aliasOf } from './names.ts';
 
 const RECORDS_PREFIX = `${INTERNAL_PREFIX}life-cycles/`;
@@ -60,7 +69,14 @@ export interface RunRecord extends CrashFacts {
 
 export const parseRun = (entry: KvEntry): RunRecord | null =>
   parseValue<RunRecord>(entry, {
-    node: 'string', cause: 'string', isPreferred: 'boolean', workedToken: 'number', passedToken: 'number', failedToken: 'number', failedReturns: 'number' });
+    node: 'string',
+    cause: 'string',
+    isPreferred: 'boolean',
+    workedToken: 'number',
+    passedToken: 'number',
+    failedToken: 'number',
+    failedReturns: 'number',
+  });
 
 export const isHeldBack = ({ isPreferred, failedToken, failedReturns }: RunRecord): boolean =>
   isPreferred && failedToken > 0 && failedReturns >= FAILED_RETURNS_MIN;
@@ -100,7 +116,13 @@ function historyOf(entries: readonly KvEntry[]): Pick<LifeCycleFacts, 'crashes' 
   const lastWorked = runs.reduce((last, run) => Math.max(last, run.workedToken, run.passedToken), 0);
   const setbacks = runs
     .filter((run) => (run.hasProbe && run.failedToken > run.workedToken) || isHeldBack(run))
-    .map((run): SetbackFacts => ({ ...crashOf(run), isLatest: run.failedToken > lastWorked, isHeldBack: isHeldBack(run) }));
+    .map(
+      (run): SetbackFacts => ({
+        ...crashOf(run),
+        isLatest: run.failedToken > lastWorked,
+        isHeldBack: isHeldBack(run),
+      }),
+    );
   return { ...(crashes.length > 0 && { crashes }), ...(setbacks.length > 0 && { setbacks }) };
 }
 
@@ -128,8 +150,8 @@ function factsOf(name: string, entries: readonly KvEntry[]): LifeCycleFacts {
       reason: textOrNull(record.reason),
       warning: textOrNull(record.programWarning) ?? textOrNull(record.warning),
       ...(alias && { alias }),
-...(condition && { condition }),
-...(diskFault && { diskFault }),
+      ...(condition && { condition }),
+      ...(diskFault && { diskFault }),
     });
   }
   const distinct = new Map(newer.map((files) => [`${files.node}\0${files.path}`, files]));

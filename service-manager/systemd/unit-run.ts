@@ -4,7 +4,6 @@
  * Invariant: the fuse runs from before the unit may start until it has no process.
  */
 
-import type { DaemonListener } from '../life-cycle/program-resource.ts';
 import { rm } from 'node:fs/promises';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { nodeClock } from '../../core/node/clock.ts';
@@ -12,6 +11,7 @@ import { EXIT } from '../../host/process/exit.ts';
 import { type ListedProcess, runState } from '../job/job-processes.ts';
 import type { ManagedRun } from '../job/managed-job.ts';
 import type { StopTimer } from '../job/stop-timer.ts';
+import type { DaemonListener } from '../life-cycle/program-resource.ts';
 import type { AdoptedUnit } from './adopted-unit.ts';
 import {
   cgroupOf,

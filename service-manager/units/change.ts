@@ -115,13 +115,18 @@ export async function changeUnit(context: Context, change: Change): Promise<numb
   if (hasNewFile) thisNode.setUnitSettings(settingsFile(instance), target.file);
   if (!target.keepsDropIn) await setDropIn(instance, grants);
   const notes = origin === 'enable' || hasNewDropIn ? grants.notes : [];
-  return activate(context, change, plan, [...notes, ...(named.includes('check') ? explainCheck(wanted) : [])]);
+  return activate(context, change, plan, [
+    ...notes,
+    ...(named.includes('check') ? explainCheck(wanted) : []),
+  ]);
 }
 
 /** The plan warns only of the checks that it recognizes, and a script may do anything. */
 function explainCheck({ unit, container, settings }: Description): string[] {
   if ((unit ?? container ?? settings.command) === undefined || settings.probe !== undefined) return [];
-  return ['The check must pass while the service is stopped. To test the service itself, use --probe instead.'];
+  return [
+    'The check must pass while the service is stopped. To test the service itself, use --probe instead.',
+  ];
 }
 
 /** Lets the written settings take effect, and reports the result. */

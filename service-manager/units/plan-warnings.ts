@@ -189,7 +189,8 @@ function checkOfOwnJob({ template, name, settings, unit, container }: Descriptio
     words.some((word) => /^(is-active|status|pidof|pgrep|exec)$/.test(word));
   const ownHosts = ['localhost', '127.0.0.1', ...(template === 'vip' ? [name] : [])];
   // An owner who has also set a probe knows the difference, and may check another service on this node.
-  const asksThisNode = settings.probe === undefined && check.split(/[^\w.]+/).some((host) => ownHosts.includes(host));
+  const asksThisNode =
+    settings.probe === undefined && check.split(/[^\w.]+/).some((host) => ownHosts.includes(host));
   if (!asksForProcess && !asksThisNode) return [];
   return [
     `the check of ${name} seems to need ${job} running, but a node starts ${job} only after its check has passed. To test the running service, use --probe instead, or probe in an inventory.`,

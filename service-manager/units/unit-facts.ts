@@ -86,7 +86,7 @@ export function serviceFactsOf(unit: Description, cluster: Facts | null): Servic
   return {
     row,
     term: lock?.holder && state === 'holding' && condition !== 'unproven' ? String(lock.holder.token) : null,
-...(condition === 'starting' && { startingTerm: String(lock?.holder?.token) }),
+    ...(condition === 'starting' && { startingTerm: String(lock?.holder?.token) }),
     failedStarts: countStarts(lifeCycle?.failures ?? []),
   };
 }

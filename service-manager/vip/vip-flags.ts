@@ -1,12 +1,12 @@
 /** The arguments that `bramble vip` and `bramble vip enable` share, and their validation. */
 
-import { PROBE_FLAGS } from '../health/probe-flags.ts';
 import { isIPv4, isIPv6 } from 'node:net';
 import { CLIENT_NAME_FLAG } from '../../host/connection/holder-name.ts';
 import type { Context, Flag } from '../../host/parsing/command.ts';
 import { formatDuration } from '../../host/parsing/durations.ts';
 import { wrongUsage } from '../../host/process/exit.ts';
 import { CHECK_FLAGS, readCheck } from '../health/check-flags.ts';
+import { PROBE_FLAGS } from '../health/probe-flags.ts';
 import { PREFER_FLAGS } from '../service/prefer-flags.ts';
 import { readServiceOptions, type ServiceOptions, STOP_FLAGS } from '../service/service-flags.ts';
 import { GRACE_FLAG, readTtl, TTL_FLAG } from '../supervisor/hold-flags.ts';

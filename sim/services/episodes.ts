@@ -2,14 +2,17 @@
 
 import { READY_POLL_MS } from '../../service-manager/life-cycle/campaign.ts';
 import { BACKOFF_MS_MAX } from '../../service-manager/life-cycle/failures.ts';
+import { HEALTH_EPISODES } from './health-episodes.ts';
 import { mixFaults } from './mixed-faults.ts';
 import { FAILURE_EXIT, KINDS } from './model-program.ts';
-import { HOLDER_WAIT_MS, type ServiceNode, TTL_MS, UNIT_STOP_MS } from './node.ts';
+import { HOLDER_WAIT_MS, type ServiceNode, type Setup, TTL_MS, UNIT_STOP_MS } from './node.ts';
 import type { ServiceStage } from './stage.ts';
 
 export interface Episode {
   /** Whether it may lose more than a crash does, which `status` must then report. */
   readonly mayLose: boolean;
+  /** What it requires of the run's set-up. */
+  readonly needs?: Partial<Setup>;
   play(stage: ServiceStage, holder: ServiceNode): Promise<void>;
 }
 
@@ -30,9 +33,6 @@ function requireSuccessor(
   );
 }
 
-const othersOf = (stage: ServiceStage, holder: ServiceNode): ServiceNode[] =>
-  stage.inAnyOrder().filter((node) => node !== holder);
-
 /** The holder is back within the wait, which begins when two servers are. */
 async function bootInAnyOrder(stage: ServiceStage): Promise<void> {
   for (const node of stage.inAnyOrder()) {
@@ -43,7 +43,7 @@ async function bootInAnyOrder(stage: ServiceStage): Promise<void> {
 
 /** A switch is off, and the holder's link returns last. */
 async function outage(stage: ServiceStage, holder: ServiceNode): Promise<void> {
-  const [healOthers, healHolder] = [stage.cutOff(othersOf(stage, holder)), stage.cutOff([holder])];
+  const [healOthers, healHolder] = [stage.cutOff(stage.othersOf(holder)), stage.cutOff([holder])];
   await stage.pause(stage.prng.between(TTL_MS, 2 * TTL_MS));
   healOthers();
   await stage.pause(stage.prng.between(0, HOLDER_WAIT_MS - 4_000));
@@ -64,7 +64,7 @@ export const EPISODES = {
   'requested-move': {
     mayLose: false,
     async play(stage, holder) {
-      const [target, other] = othersOf(stage, holder) as [ServiceNode, ServiceNode];
+      const [target, other] = stage.othersOf(holder) as [ServiceNode, ServiceNode];
       const { starts } = other;
       holder.disk.failsSaves = stage.prng.chance(0.3);
       const expected = holder.disk.failsSaves || stage.setup.preferred !== null ? holder : target;
@@ -145,7 +145,7 @@ export const EPISODES = {
   'unready-standby': {
     mayLose: false,
     async play(stage, holder) {
-      const [unready] = othersOf(stage, holder) as [ServiceNode];
+      const [unready] = stage.othersOf(holder) as [ServiceNode];
       unready.isProgramMissing = holder.isProgramMissing = true;
       await stage.requireStatus(
         `${unready.name} is not ready`,
@@ -174,4 +174,5 @@ export const EPISODES = {
   },
   restore: { mayLose: false, play: (stage) => stage.restore() },
   'mixed-faults': { mayLose: true, play: mixFaults },
+  ...HEALTH_EPISODES,
 } as const satisfies Record<string, Episode>;

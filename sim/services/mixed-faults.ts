@@ -3,6 +3,7 @@
 import { BrambleError } from '../../core/base/errors.ts';
 import type { Client } from '../../core/client/client.ts';
 import { CommandError } from '../../host/process/exit.ts';
+import { DISK_FAULTS } from '../../service-manager/status/facts.ts';
 import { type ServiceNode, TTL_MS } from './node.ts';
 import type { ServiceStage } from './stage.ts';
 
@@ -46,6 +47,18 @@ const FAULTS: Readonly<Record<string, Fault>> = {
   'failing-check': lasting((node) => raise(node, 'failsCheck')),
   'failing-start': lasting((node) => raise(node, 'failsAtStart')),
   'missing-program': lasting((node) => raise(node, 'isProgramMissing')),
+  'hung-service': (_stage, node) => raise(node, 'isHung'),
+  'crashed-service': (_stage, node) => node.crashService(),
+  'restarted-service': (_stage, node, forMs) => node.restartService(forMs),
+  'failing-probe': lasting((node) => raise(node, 'isProbeWrong')),
+  'failing-disk': lasting(({ disk }, { prng, history }) => {
+    // Together with an outage or a crash, neither the disk nor the cluster can record what is unsaved.
+    history.excuse(disk.content, null, disk.attemptedAtMs);
+    disk.fault = prng.pick(DISK_FAULTS);
+    return () => {
+      disk.fault = null;
+    };
+  }),
   'pulled-plug': lasting((node) => {
     node.cutPower();
     return () => node.boot();

@@ -7,6 +7,7 @@ import { sleep } from '../../core/base/ports.ts';
 import type { Client } from '../../core/client/client.ts';
 import type { LockHandle } from '../../core/client/lock/lock-handle.ts';
 import { type OutageWait, outlastOutage } from '../../core/client/request/retry.ts';
+import { CommandError, EXIT } from '../../host/process/exit.ts';
 import {
   decide,
   type FirstMark,
@@ -16,9 +17,9 @@ import {
 } from '../../service-manager/folder/decision.ts';
 import type { FolderStore, HeldFolder } from '../../service-manager/life-cycle/folder-store.ts';
 import type { Impediment } from '../../service-manager/life-cycle/resource.ts';
+import type { DiskFault } from '../../service-manager/status/facts.ts';
 import { type Head, headKey } from '../../service-manager/status/folders.ts';
 
-export const NAME = 'app';
 export const PATH = '/srv/app';
 /** Long enough for faults to meet a node in the states `starting` and `saving`. */
 const COPY_MS = 150;
@@ -33,16 +34,29 @@ export class Disk {
   /** By path. The other kinds of copies are not reported, and may be deleted. */
   readonly newerCopies = new Map<string, number>();
   failsSaves = false;
+  fault: DiskFault | null = null;
+  /** How long a save pauses the service. */
+  pauseMs = 0;
   /** When the last save that has ended began, whether it has succeeded or not. */
   attemptedAtMs = 0;
+
+  requireAccess(access: 'read' | 'write'): void {
+    if (this.fault === null || (this.fault === 'read-only' && access === 'read')) return;
+    const code = this.fault === 'read-only' ? 'EROFS' : 'EIO';
+    throw Object.assign(new Error(code), { code });
+  }
 
   setAsideAsNewer(): void {
     if (this.content !== null) this.newerCopies.set(`${PATH}/.bramble/newer-${this.content}`, this.content);
   }
 }
 
-export async function readHead(client: Client, wait: OutageWait = {}): Promise<ModelHead | null> {
-  const entry = await outlastOutage(client.clock, () => client.kv.get(headKey(NAME)), wait);
+export async function readHead(
+  client: Client,
+  name: string,
+  wait: OutageWait = {},
+): Promise<ModelHead | null> {
+  const entry = await outlastOutage(client.clock, () => client.kv.get(headKey(name)), wait);
   return entry && JSON.parse(entry.value);
 }
 
@@ -53,38 +67,51 @@ export async function commit(
   onOutage?: () => void,
 ): Promise<void> {
   const head: ModelHead = { ...save, token: lock.token, format: 1, side: 0, from: 0, digest: '', savedAt: 0 };
-  const put = () => client.kv.put(headKey(NAME), JSON.stringify(head), { lock });
+  const put = () => client.kv.put(headKey(lock.name), JSON.stringify(head), { lock });
   await outlastOutage(client.clock, put, { signal: lock.signal, onOutage });
 }
 
 export class ModelFolder implements FolderStore {
   readonly path = PATH;
+  isServicePaused = false;
   readonly #client: Client;
+  readonly #name: string;
   readonly #disk: Disk;
   #isSaved = false;
 
-  constructor(client: Client, disk: Disk) {
+  constructor(client: Client, name: string, disk: Disk) {
+    this.#name = name;
     this.#client = client;
     this.#disk = disk;
   }
 
   async open(signal: AbortSignal): Promise<void> {
-    this.#isSaved = (await readHead(this.#client, { signal })) !== null;
+    this.#isSaved = (await readHead(this.#client, this.#name, { signal })) !== null;
   }
 
   async check(): Promise<Impediment | null> {
-    this.#isSaved ||= (await readHead(this.#client)) !== null;
+    this.#isSaved ||= (await readHead(this.#client, this.#name)) !== null;
     return this.#isSaved || this.#disk.first !== null ? null : { name: 'waiting', mayTry: false };
   }
 
   async lastTerm(): Promise<Held | null> {
-    return this.#disk.marker;
+    return this.#disk.fault === 'io-errors' ? null : this.#disk.marker;
+  }
+
+  async findDiskFault(): Promise<DiskFault | null> {
+    return this.#disk.fault;
+  }
+
+  async markAhead(): Promise<void> {
+    this.#disk.requireAccess('write');
+    this.#disk.marker &&= { ...this.#disk.marker, fingerprint: null, isAhead: true };
   }
 
   async catchUpIfOutdated(): Promise<void> {
-    const head = await readHead(this.#client);
+    const head = await readHead(this.#client, this.#name);
     const [disk, { marker }] = [this.#disk, this.#disk];
     if (head === null || marker === null || !isOutdated(marker, head)) return;
+    disk.requireAccess('write');
     disk.setAsideAsNewer();
     disk.content = head.content;
     disk.marker = {
@@ -96,6 +123,7 @@ export class ModelFolder implements FolderStore {
   }
 
   async listNewerCopies(): Promise<string[]> {
+    this.#disk.requireAccess('read');
     return [...this.#disk.newerCopies.keys()];
   }
 
@@ -104,12 +132,13 @@ export class ModelFolder implements FolderStore {
   async takeOver(lock: LockHandle, signal: AbortSignal, onOutage: () => void): Promise<HeldFolder> {
     const [client, disk, { token }] = [this.#client, this.#disk, lock];
     const { clusterId } = await outlastOutage(client.clock, () => client.status(), { signal });
-    const head = await readHead(client, { signal });
+    const head = await readHead(client, lock.name, { signal });
     await sleep(client.clock, COPY_MS);
     signal.throwIfAborted();
+    if (disk.fault !== null) throw new CommandError('Cannot use the folder', EXIT.no);
     const { marker, first, content } = disk;
     const local = { marker, first, isEmpty: content === null, fingerprint: String(content) };
-    const decision = decide({ name: NAME, clusterId, head, ...local });
+    const decision = decide({ name: lock.name, clusterId, head, ...local });
     if (decision.type === 'wait' || decision.type === 'refuse')
       throw new Error(`a holder must ${decision.type}`);
     const keepsFiles = decision.type !== 'restore';
@@ -117,7 +146,7 @@ export class ModelFolder implements FolderStore {
     if (!keepsFiles) disk.content = (head as ModelHead).content;
     disk.attemptedAtMs = client.clock.now();
     disk.marker = {
-      name: NAME,
+      name: lock.name,
       phase: 'held',
       clusterId,
       firstToken: head?.firstToken ?? token,
@@ -128,12 +157,19 @@ export class ModelFolder implements FolderStore {
       isAhead: keepsFiles ? marker?.isAhead : undefined,
     };
     const saver = this.#createSaver(lock, disk.marker, head?.content ?? null, onOutage);
-    const { saveStopped } = saver;
+    const readPaused = async (): Promise<void> => {
+      this.isServicePaused = true;
+      await sleep(client.clock, disk.pauseMs);
+      this.isServicePaused = false;
+    };
     return {
       term: disk.marker,
       keepsFiles,
       saver,
-      saveRunning: saveStopped,
+      async saveRunning(probe) {
+        if (disk.pauseMs > 0) await (probe?.admitPause(readPaused) ?? readPaused());
+        await saver.saveStopped();
+      },
       isTransient: () => false,
       describeSkipped: () => null,
     };
@@ -150,11 +186,13 @@ export class ModelFolder implements FolderStore {
     let saved = base;
     let number = 0;
     const mark = async (changes: Partial<Held>): Promise<void> => {
-      if (disk.marker?.token === lock.token) disk.marker = { ...disk.marker, ...changes };
+      if (disk.fault === null && disk.marker?.token === lock.token)
+        disk.marker = { ...disk.marker, ...changes };
     };
     const save = async (): Promise<void> => {
       const content = disk.content as number;
       await sleep(client.clock, COPY_MS);
+      disk.requireAccess('read');
       if (disk.failsSaves) throw new Error('the folder is too large');
       if (content === saved) return;
       saved = null;

@@ -4,12 +4,24 @@ import type { Clock, Timer } from '../../core/base/ports.ts';
 import type { LockHandle } from '../../core/client/lock/lock-handle.ts';
 import { type StopState, stopTimes, withStopTimeout } from '../../service-manager/job/watch-protocol.ts';
 import type { Cause } from '../../service-manager/life-cycle/machine.ts';
-import type { Program, StopRequest } from '../../service-manager/life-cycle/program-resource.ts';
+import type {
+  Daemon,
+  DaemonListener,
+  Program,
+  StopRequest,
+} from '../../service-manager/life-cycle/program-resource.ts';
 
 export const GRACE_MS = 1_000;
 export const FAILURE_EXIT = 3;
 const WRITE_EVERY_MS = 400;
 const FAILS_AFTER_MS = 200;
+/** Later than any exit that counts as a failed start. */
+export const LATE_MS = 35_000;
+const DAEMON_POLL_MS = 500;
+const KILLED_EXIT = 137;
+
+export type Defect = 'never-serves' | 'stuck-in-start' | 'crashes-late';
+type TimerName = 'guard' | 'write' | 'exit' | 'start' | 'crash';
 
 /** Each writes once more when it stops by itself. */
 export const KINDS = {
@@ -23,6 +35,12 @@ export const KINDS = {
 export interface Host {
   readonly isProgramMissing: boolean;
   readonly failsAtStart: boolean;
+  readonly defect: Defect | null;
+  /** The time until a daemon reports the start, and from then until the service serves. */
+  readonly activationMs: number;
+  readonly startMs: number;
+  /** A restart ends a hang. */
+  isHung: boolean;
   onStart(): void;
   onKill(): void;
   write(): void;
@@ -32,22 +50,41 @@ interface Run {
   state: StopState;
   isSignalled: boolean;
   isTerminated: boolean;
-  readonly timers: Map<'guard' | 'write' | 'exit', Timer>;
+  /** What a daemon knows, but may not have reported yet. */
+  instance: string | null;
+  servesFromMs: number;
+  readonly timers: Map<TimerName, Timer>;
   end(exitCode: number | null): void;
 }
 
 export class ModelProgram implements Program {
   readonly name = 'the model service';
   readonly ownStopTimeoutMs = null;
+  readonly daemon: Daemon | undefined;
+  #listener: DaemonListener | null = null;
   readonly #clock: Clock;
   readonly #host: Host;
   readonly #kind: (typeof KINDS)[keyof typeof KINDS];
   #run: Run | null = null;
 
-  constructor(clock: Clock, host: Host, kind: keyof typeof KINDS) {
+  constructor(clock: Clock, host: Host, kind: keyof typeof KINDS, hasDaemon: boolean) {
     this.#clock = clock;
     this.#host = host;
     this.#kind = KINDS[kind];
+    if (!hasDaemon) return;
+    this.daemon = {
+      listen: (listener) => {
+        this.#listener = listener;
+      },
+      refresh: async () => this.#listener?.onInstance(this.#run?.instance ?? null),
+    };
+  }
+
+  get serves(): boolean {
+    const [run, { isHung, defect }] = [this.#run, this.#host];
+    if (run === null || run.instance === null || run.isSignalled || this.#clock.now() < run.servesFromMs)
+      return false;
+    return !isHung && (defect === null || defect === 'crashes-late');
   }
 
   get isRunning(): boolean {
@@ -73,6 +110,8 @@ export class ModelProgram implements Program {
       state,
       isSignalled: false,
       isTerminated: false,
+      instance: null,
+      servesFromMs: 0,
       timers: new Map(),
       end: ended.resolve,
     };
@@ -82,6 +121,7 @@ export class ModelProgram implements Program {
     lock.signal.addEventListener('abort', onLost);
     const unsubscribe = lock.onRenewed((deadlineMs) => this.#guard(run, { ...run.state, deadlineMs }));
     this.#guard(run, state);
+    this.#start(run);
     if (this.#kind.isBusy) this.#keepWriting(run);
     if (this.#host.failsAtStart) this.#schedule(run, 'exit', FAILS_AFTER_MS, () => run.end(FAILURE_EXIT));
     const exitCode = await ended.promise;
@@ -111,6 +151,38 @@ export class ModelProgram implements Program {
     });
   }
 
+  /** Like `systemctl restart`. The daemon reports it by itself only once the former process has ended. */
+  restart(stopMs: number): void {
+    const run = this.#run;
+    if (run === null || run.isSignalled || this.daemon === undefined) return;
+    run.instance = null;
+    this.#schedule(run, 'start', stopMs, () => this.#start(run));
+  }
+
+  /** A daemon restarts the service, as with `Restart=on-failure`. */
+  crash(): void {
+    const run = this.#run;
+    if (run === null || run.isSignalled) return;
+    if (this.daemon === undefined) return run.end(KILLED_EXIT);
+    this.#start(run);
+    this.#listener?.onAutomaticRestart();
+  }
+
+  #start(run: Run): void {
+    const host = this.#host;
+    [run.instance, host.isHung] = [null, false];
+    this.#listener?.onInstance(null);
+    const activate = (): void => {
+      if (host.defect === 'stuck-in-start') return this.#schedule(run, 'start', DAEMON_POLL_MS, activate);
+      [run.instance, run.servesFromMs] = [String(this.#clock.now()), this.#clock.now() + host.startMs];
+      this.#listener?.onInstance(run.instance);
+    };
+    this.#schedule(run, 'start', host.activationMs, activate);
+    this.#schedule(run, 'crash', LATE_MS, () => {
+      if (host.defect === 'crashes-late') this.crash();
+    });
+  }
+
   #keepWriting(run: Run): void {
     this.#host.write();
     this.#schedule(run, 'write', WRITE_EVERY_MS, () => this.#keepWriting(run));
@@ -130,7 +202,7 @@ export class ModelProgram implements Program {
     );
   }
 
-  #schedule({ timers }: Run, name: 'guard' | 'write' | 'exit', delayMs: number, callback: () => void): void {
+  #schedule({ timers }: Run, name: TimerName, delayMs: number, callback: () => void): void {
     timers.get(name)?.cancel();
     timers.set(name, this.#clock.after(delayMs, callback));
   }

@@ -1,25 +1,32 @@
 /** A simulated node: its server, its disk, and a unit that runs the real life cycle as systemd would. */
 
+import { sleep } from '../../core/base/ports.ts';
 import { Client } from '../../core/client/client.ts';
 import { outlastOutage } from '../../core/client/request/retry.ts';
+import { CommandError } from '../../host/process/exit.ts';
 import { STOP_SIGNALS } from '../../host/process/signals.ts';
 import { Health } from '../../service-manager/health/health.ts';
 import { assemble, type Role } from '../../service-manager/life-cycle/assemble.ts';
 import type { Candidate } from '../../service-manager/life-cycle/candidate.ts';
 import { explain, type State } from '../../service-manager/life-cycle/machine.ts';
 import { briefly } from '../../service-manager/life-cycle/pause.ts';
+import type { ProbeOptions } from '../../service-manager/life-cycle/probe.ts';
+import type { Site } from '../../service-manager/life-cycle/resource.ts';
 import type { Stage } from '../liveness/stage.ts';
 import { DriftingClock } from '../world/clock.ts';
 import type { Life } from '../world/events.ts';
 import type { ServerProcess } from '../world/server-process.ts';
 import type { History } from './history.ts';
-import { Disk, ModelFolder, NAME } from './model-folder.ts';
-import { GRACE_MS, type Host, type KINDS, ModelProgram } from './model-program.ts';
+import { ModelAddress, ModelKernel } from './model-address.ts';
+import { Disk, ModelFolder } from './model-folder.ts';
+import { type Defect, GRACE_MS, type Host, type KINDS, ModelProgram } from './model-program.ts';
 
 /** The times are about a fifth of the units', so that a seed is quick. */
 export const TTL_MS = 5_000;
 export const HOLDER_WAIT_MS = 12_000;
 export const UNIT_STOP_MS = 10_000;
+export const PROBE = { intervalMs: 1_000, timeoutMs: 500, startTimeoutMs: 8_000 } as const;
+const PROBE_RESPONSE_MS = 20;
 const SAVE_INTERVAL_MS = 1_000;
 const CHECK_INTERVAL_MS = 500;
 const RESTART_MS = 1_000;
@@ -29,10 +36,16 @@ export interface Setup {
   readonly kind: keyof typeof KINDS;
   readonly stopTimeoutMs: number | null;
   readonly preferred: string | null;
+  readonly hasAddress: boolean;
+  /** Whether the service is a unit, and not a command. */
+  readonly hasDaemon: boolean;
+  readonly hasProbe: boolean;
+  readonly probeFailures: number;
 }
 
 export interface Surroundings extends Stage {
   readonly setup: Setup;
+  readonly lockName: string;
   readonly history: History;
   readonly nodes: readonly ServiceNode[];
   onState(node: ServiceNode, state: State): void;
@@ -42,6 +55,13 @@ export class ServiceNode implements Host {
   readonly name: string;
   readonly server: ServerProcess;
   readonly disk = new Disk();
+  readonly kernel: ModelKernel;
+  defect: Defect | null = null;
+  activationMs = 0;
+  startMs = 0;
+  isHung = false;
+  isProbeWrong = false;
+  probeId = '';
   isProgramMissing = false;
   failsAtStart = false;
   failsCheck = false;
@@ -59,6 +79,10 @@ export class ServiceNode implements Host {
     this.#stage = stage;
     this.server = server;
     this.name = server.node;
+    this.kernel = new ModelKernel(stage.cluster.clock, () => {
+      const other = stage.nodes.find((node) => node !== this && node.kernel.hasAddress);
+      if (other !== undefined) stage.runner.fail(`the address is on ${this.name} and on ${other.name}`);
+    });
   }
 
   get state(): State['name'] | 'off' {
@@ -68,6 +92,38 @@ export class ServiceNode implements Host {
   /** A frozen node cannot stop its service, and does so when it resumes. */
   get runsService(): boolean {
     return this.#process?.program.isRunning === true && !this.#process.life.paused;
+  }
+
+  /** The truth with which `status` is compared: whether a client would get a response. */
+  get serves(): boolean {
+    const isReachable = this.kernel.hasAddress || !this.#stage.setup.hasAddress;
+    return this.runsService && isReachable && this.#process?.program.serves === true;
+  }
+
+  /** Ends every fault of the node's own. */
+  repair(): void {
+    [this.isProgramMissing, this.failsAtStart, this.failsCheck, this.isDisabled] = [
+      false,
+      false,
+      false,
+      false,
+    ];
+    [this.isHung, this.isProbeWrong, this.defect, this.activationMs, this.startMs] = [
+      false,
+      false,
+      null,
+      0,
+      0,
+    ];
+    [this.disk.failsSaves, this.disk.fault, this.disk.pauseMs] = [false, null, 0];
+  }
+
+  restartService(stopMs: number): void {
+    if (this.runsService) this.#process?.program.restart(stopMs);
+  }
+
+  crashService(): void {
+    if (this.runsService) this.#process?.program.crash();
   }
 
   onStart(): void {
@@ -80,6 +136,7 @@ export class ServiceNode implements Host {
   }
 
   write(): void {
+    if (this.disk.fault !== null) return;
     this.#stage.runner.results.operations++;
     this.disk.content = this.#stage.history.write(this.disk.content, this.name, this.#stage.now);
   }
@@ -137,6 +194,7 @@ export class ServiceNode implements Host {
     this.#isWanted = false;
     this.crashUnit();
     this.server.kill();
+    void this.kernel.remove();
   }
 
   async freeze(forMs: number): Promise<void> {
@@ -162,7 +220,7 @@ export class ServiceNode implements Host {
   }
 
   #startProcess(): void {
-    const { cluster, runner, setup } = this.#stage;
+    const { cluster, runner, setup, lockName } = this.#stage;
     const life = cluster.newLife(this.name);
     const client = new Client({ ...cluster.ports(life), name: this.name });
     const log = (text: string): void => runner.log?.(`${this.name} unit: ${text}`);
@@ -172,10 +230,14 @@ export class ServiceNode implements Host {
       client.clock.after(CHECK_INTERVAL_MS, check);
     };
     check();
-    const program = new ModelProgram(client.clock, this, setup.kind);
+    const program = new ModelProgram(client.clock, this, setup.kind, setup.hasDaemon);
+    const store = new ModelFolder(client, lockName, this.disk);
     const { preferred: name, stopTimeoutMs } = setup;
-    const site = { client, name: NAME, node: this.name, ttlMs: TTL_MS, warn: log, notice: log };
-    const candidate = assemble(site, this.#role(client, log), {
+    const onDefect = (error: unknown): void =>
+      runner.fail(`a bug in the unit of ${this.name}: ${(error as Error).stack}`);
+    const site = { client, name: lockName, node: this.name, ttlMs: TTL_MS, warn: log, notice: log, onDefect };
+    const candidate = assemble(site, this.#role(site), {
+      probe: setup.hasProbe ? this.#probe(site, store) : null,
       health,
       program,
       stopTimeoutMs,
@@ -183,7 +245,7 @@ export class ServiceNode implements Host {
       preferredNode:
         name === null ? null : { name, isThisNode: name === this.name, afterMs: PREFER_AFTER_MS },
       folder: {
-        store: new ModelFolder(client, this.disk),
+        store,
         intervalMs: SAVE_INTERVAL_MS,
         holderWaitMs: HOLDER_WAIT_MS,
       },
@@ -192,29 +254,43 @@ export class ServiceNode implements Host {
     });
     this.#process = { life, candidate, program };
     void candidate.run().then(async ({ reason, error }) => {
-      if (reason === 'error') runner.fail(`the unit of ${this.name} has failed: ${(error as Error).stack}`);
+      if (reason === 'error' && !(error instanceof CommandError))
+        runner.fail(`the unit of ${this.name} has failed: ${(error as Error).stack}`);
       if (program.isRunning) runner.fail(`the unit of ${this.name} has ended before its service`);
-      await briefly(client.clock, client.close());
+      await briefly(site, client.close());
       if (!life.dead) this.#endProcess();
     });
   }
 
-  #role(client: Client, log: (text: string) => void): Role {
+  #probe({ client }: Site, store: ModelFolder): ProbeOptions {
+    const run = async (): Promise<string | null> => {
+      await sleep(client.clock, PROBE_RESPONSE_MS);
+      if (this.isProbeWrong) return 'exited with 127';
+      if (this.serves && !store.isServicePaused) return null;
+      await sleep(client.clock, PROBE.timeoutMs);
+      return 'did not finish in time';
+    };
+    return { ...PROBE, id: this.probeId, failures: this.#stage.setup.probeFailures, run };
+  }
+
+  #role(site: Site): Role {
+    const { client, name, notice: log } = site;
+    const address = this.#stage.setup.hasAddress ? new ModelAddress(client.clock, this.kernel) : null;
     const onChange = (state: State): void => {
       log(`${state.name} ${explain(state) ?? ''}`);
       this.#stage.onState(this, state);
     };
     return {
       beforeFolder: [],
-      afterFolder: [],
+      afterFolder: address === null ? [] : [address],
       observers: [{ onChange }],
-      address: null,
+      address,
       isLastResort: false,
       waitMs: null,
       isFatal: () => false,
       request: ({ signal, onQueued }) =>
-        outlastOutage(client.clock, () => client.lock(NAME, { ttlMs: TTL_MS, signal, onQueued }), { signal }),
-      release: (lock) => briefly(client.clock, lock.release({ durable: true })),
+        outlastOutage(client.clock, () => client.lock(name, { ttlMs: TTL_MS, signal, onQueued }), { signal }),
+      release: (lock) => briefly(site, lock.release({ durable: true })),
     };
   }
 }

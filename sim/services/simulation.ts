@@ -1,11 +1,11 @@
 /**
  * The service simulation. Three nodes run the real life cycle of `elect` and `vip` (service-manager/life-cycle) for a model service
  * with a folder. Two copies must never run, every loss beyond the promise must be reported and its files kept, and the
- * service must return.
+ * service must return. With a probe, `status` must not keep saying `ok` while the service does not serve.
  */
 
 import { type Run, Runner, type RunOptions, type Steps } from '../runner.ts';
-import { EPISODES } from './episodes.ts';
+import { EPISODES, type Episode } from './episodes.ts';
 import { ServiceStage } from './stage.ts';
 
 const RUN_MS_MAX = 900_000;
@@ -22,11 +22,13 @@ export function simulateServices(options: RunOptions): Steps<Run> {
     throw new Error(`a service run has the scenarios ${EPISODE_NAMES.join(', ')}`);
   const drawn: EpisodeName[] = [runner.prng.pick(EPISODE_NAMES), 'mixed-faults'];
   if (runner.prng.chance(0.5)) drawn.reverse();
+  const names = named.length > 0 ? named : drawn;
+  const needs = Object.assign({}, ...names.map((name) => (EPISODES[name] as Episode).needs));
   return runner.run(
     runner.script(RUN_MS_MAX, async () => {
-      const stage = new ServiceStage(runner);
+      const stage = new ServiceStage(runner, needs);
       let holder = await stage.settle();
-      for (const name of named.length > 0 ? named : drawn) {
+      for (const name of names) {
         stage.recordFault(name, holder.name);
         await EPISODES[name].play(stage, holder);
         holder = await stage.settle();

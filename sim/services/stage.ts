@@ -3,17 +3,21 @@
 import { SNAPSHOT_AFTER_ENTRIES } from '../../core/base/limits.ts';
 import type { Client } from '../../core/client/client.ts';
 import { ELECTIONS_PREFIX } from '../../core/client/recipes/layout.ts';
+import { forgetCrashes } from '../../service-manager/life-cycle/crashes.ts';
+import { ignoreRequestError } from '../../service-manager/life-cycle/errors.ts';
 import { BACKOFF_MS_MAX } from '../../service-manager/life-cycle/failures.ts';
 import type { State } from '../../service-manager/life-cycle/machine.ts';
 import { whileStopped } from '../../service-manager/life-cycle/maintenance.ts';
 import { Move } from '../../service-manager/life-cycle/move.ts';
 import { readLifeCycles } from '../../service-manager/status/life-cycles.ts';
+import { lockOfAddress } from '../../service-manager/status/names.ts';
 import { lockFacts } from '../../service-manager/status/read.ts';
 import { type ServiceRow, serviceRows } from '../../service-manager/status/rows.ts';
 import { Stage } from '../liveness/stage.ts';
 import type { Runner } from '../runner.ts';
 import { History } from './history.ts';
-import { commit, type ModelHead, NAME, PATH, readHead } from './model-folder.ts';
+import { ADDRESS } from './model-address.ts';
+import { commit, type ModelHead, PATH, readHead } from './model-folder.ts';
 import { KINDS } from './model-program.ts';
 import { HOLDER_WAIT_MS, ServiceNode, type Setup, TTL_MS, UNIT_STOP_MS } from './node.ts';
 
@@ -24,9 +28,12 @@ const REPORT_MS_MAX = 15_000;
 const RECOVERY_MS_MAX = UNIT_STOP_MS + 2 * TTL_MS + HOLDER_WAIT_MS + BACKOFF_MS_MAX;
 /** After a failed hand-over, the preferred node waits for a minute. */
 const RETURN_MS_MAX = RECOVERY_MS_MAX + 60_000;
+/** For this long, `status` may say `ok` of a service with a probe that does not serve: a new leader extends a dead holder's lease. */
+const FALSE_OK_MS_MAX = 2 * TTL_MS;
 
 export class ServiceStage extends Stage {
   readonly setup: Setup;
+  readonly lockName: string;
   readonly history = new History();
   readonly nodes: readonly ServiceNode[];
   /** Called after each transition of any node. */
@@ -34,7 +41,7 @@ export class ServiceStage extends Stage {
   /** No fault affects the owner's machine. */
   readonly #owner: Client;
 
-  constructor(runner: Runner) {
+  constructor(runner: Runner, needs: Partial<Setup>) {
     super(runner, [], { servers: 3, snapshotAfterEntries: SNAPSHOT_AFTER_ENTRIES });
     const { prng, cluster } = this;
     this.nodes = cluster.servers.map((server) => new ServiceNode(this, server));
@@ -42,12 +49,19 @@ export class ServiceStage extends Stage {
       kind: prng.pick(Object.keys(KINDS) as Setup['kind'][]),
       stopTimeoutMs: prng.pick([null, 3_000]),
       preferred: prng.chance(0.3) ? prng.pick(this.nodes).name : null,
+      hasAddress: prng.chance(0.5),
+      hasDaemon: prng.chance(0.5),
+      hasProbe: prng.chance(0.5),
+      probeFailures: prng.pick([1, 2, 3]),
+      ...needs,
     };
+    this.lockName = this.setup.hasAddress ? lockOfAddress(ADDRESS) : 'app';
     runner.log?.(JSON.stringify(this.setup));
     const first = prng.pick(this.nodes);
     first.write();
-    first.disk.first = { name: NAME, mayBeEmpty: false };
+    first.disk.first = { name: this.lockName, mayBeEmpty: false };
     this.#owner = this.connect().client;
+    if (this.setup.hasProbe) void this.#compareStatusWithTruth();
   }
 
   get holder(): ServiceNode | undefined {
@@ -57,6 +71,10 @@ export class ServiceStage extends Stage {
   inAnyOrder(): ServiceNode[] {
     const left = [...this.nodes];
     return this.nodes.flatMap(() => left.splice(this.prng.between(0, left.length), 1));
+  }
+
+  othersOf(holder: ServiceNode): ServiceNode[] {
+    return this.inAnyOrder().filter((node) => node !== holder);
   }
 
   /** Cuts these nodes off from all others. Returns the function that heals them. */
@@ -72,23 +90,17 @@ export class ServiceStage extends Stage {
   async settle(): Promise<ServiceNode> {
     const { preferred } = this.setup;
     for (const node of this.nodes) {
-      Object.assign(node, {
-        isProgramMissing: false,
-        failsAtStart: false,
-        failsCheck: false,
-        isDisabled: false,
-      });
-      node.disk.failsSaves = false;
+      node.repair();
       node.boot();
     }
     await this.require(
       'the service runs again',
       RECOVERY_MS_MAX,
-      this.until(() => this.holder !== undefined),
+      this.until(() => this.holder?.serves === true),
     );
     const isSettled = (): boolean =>
       this.nodes.filter(({ state }) => state === 'standby').length === 2 &&
-      this.holder !== undefined &&
+      this.holder?.serves === true &&
       (preferred ?? this.holder.name) === this.holder.name;
     // By then, the standbys have seen the holder renew its lease.
     let [sinceMs, starts] = [this.now, 0];
@@ -97,8 +109,34 @@ export class ServiceStage extends Stage {
         [sinceMs, starts] = [this.now, this.holder?.starts ?? 0];
       return this.now - sinceMs >= 0.8 * TTL_MS;
     };
-    await this.require('every node is back in its place', RETURN_MS_MAX, this.until(isSteady, 200));
+    const untilSteady = async (): Promise<void> => {
+      for (; !isSteady(); await this.pause(200)) await this.#returnToPreferred();
+    };
+    await this.require('every node is back in its place', RETURN_MS_MAX, untilSteady());
+    await this.retry(() => forgetCrashes(this.#owner, this.lockName));
     return this.holder as ServiceNode;
+  }
+
+  /** The owner has repaired the preferred node, and moves the service only if `status` says that this is needed. */
+  async #returnToPreferred(): Promise<void> {
+    const preferred = this.nodes.find(({ name }) => name === this.setup.preferred);
+    if (preferred?.state !== 'standby') return;
+    const { problems } = await this.retry(() => this.#readRow());
+    if (problems.some((text) => text.startsWith('--prefer does not return it')))
+      await this.move(preferred).catch(({ message }: Error) => this.runner.log?.(message));
+  }
+
+  async #compareStatusWithTruth(): Promise<void> {
+    for (let truthfulAtMs = this.now; ; await this.pause(STATUS_POLL_MS)) {
+      const askedAtMs = this.now;
+      const row = this.nodes.some(({ serves }) => serves)
+        ? undefined
+        : await this.#readRow().catch(ignoreRequestError);
+      // Without a majority, `status` says nothing about the service.
+      if (row?.state !== 'ok' || this.now - askedAtMs > STATUS_POLL_MS) truthfulAtMs = this.now;
+      if (this.now - truthfulAtMs > FALSE_OK_MS_MAX)
+        this.runner.fail('status says ok of a service that does not serve');
+    }
   }
 
   /** Requires that `status` soon shows something. */
@@ -117,7 +155,7 @@ export class ServiceStage extends Stage {
     const client = this.#owner;
     const lifeCycles = await readLifeCycles(client, (await client.kv.snapshot(ELECTIONS_PREFIX)).entries);
     const recipes = {
-      elections: [{ name: NAME, value: null }],
+      elections: [{ name: this.lockName, value: null }],
       instances: [],
       jobs: [],
       consumers: [],
@@ -167,16 +205,22 @@ export class ServiceStage extends Stage {
   }
 
   move(to: ServiceNode, client = this.#owner): Promise<unknown> {
-    return new Move(client, { name: NAME, label: NAME, to: to.name, nodes: [], report: () => {} }).run();
+    return new Move(client, {
+      name: this.lockName,
+      label: this.lockName,
+      to: to.name,
+      nodes: [],
+      report: () => {},
+    }).run();
   }
 
   /** Like `folder restore`, which keeps the save that it replaces. Its files count as a write once they are committed. */
   async restore(client = this.#owner): Promise<void> {
     const options = { signal: new AbortController().signal, report: () => {} };
-    await whileStopped(client, NAME, options, async (lock) => {
+    await whileStopped(client, this.lockName, options, async (lock) => {
       if (lock.held && this.nodes.some(({ runsService }) => runsService))
         this.runner.fail('the service runs during a restore');
-      const { content: replaced, firstToken } = (await readHead(client)) as ModelHead;
+      const { content: replaced, firstToken } = (await readHead(client, this.lockName)) as ModelHead;
       const chosen = this.history.write(null, 'the owner', this.now);
       for (const content of [replaced, chosen]) this.history.excuse(content, null);
       await commit(client, lock, { number: 1, firstToken, content: chosen });

@@ -7,7 +7,15 @@ import { inCluster } from '../../support/simulated.ts';
 
 test.serial('a term that ends during the decision leaves no wait behind', (t) =>
   inCluster(async ({ a: client }) => {
-    const site = { client, name: 'a', node: 'pi1', ttlMs: 5_000, warn() {}, notice() {} };
+    const site = {
+      client,
+      name: 'a',
+      node: 'pi1',
+      ttlMs: 5_000,
+      warn() {},
+      notice() {},
+      onDefect: (error: unknown) => t.fail(String(error)),
+    };
     const [lock, status] = [await client.lock('a'), await client.status()];
     const head = { format: 1, token: 0, number: 1, firstToken: 0, side: 0, from: 0, digest: '', savedAt: 0 };
     await client.kv.put(headKey('a'), JSON.stringify(head));

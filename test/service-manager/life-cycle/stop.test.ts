@@ -89,6 +89,9 @@ test('mistakes are refused before connecting', async (t) => {
     ['failover enable a --stop-timeout 0s -- true', /must be 1ms to 1h/],
     ['vip 10.0.0.1 --stop-timeout 1s', /requires -- CMD/],
     ['elect a --holder-wait 1s -- true', /requires --folder/],
+    ['elect a --probe-start-timeout 1m -- true', /requires --probe/],
+    ['vip 10.0.0.1 --probe true --probe-failures 0', /at least 1/],
+    ['failover enable a --probe true --probe-start-timeout 0s -- true', /must be 10ms to 24h/],
   ] as const) {
     const result = await runCli(line.split(' '), { commands });
     t.regex(result.stderr, problem);

@@ -101,7 +101,7 @@ argument_specs:
       bramble_services:
         description: >-
           The services without an address that this node can run. Each entry has a `name`, and a `unit`, `command` or `container`. It may
-          have the flags of `bramble failover enable` with underscores, such as `folder` and `stop_signal`, an `owner` for a missing
+          have the flags of `bramble failover enable` with underscores, such as `folder`, `probe` and `stop_signal`, an `owner` for a missing
           folder, and an `environment`. `first` names a node.
         type: list
         elements: dict

@@ -1,0 +1,62 @@
+/** An address in a model kernel, which removes it when its lifetime ends. The real `keepAddress` extends it. */
+
+import type { Clock } from '../../core/base/ports.ts';
+import type { Resource, Term } from '../../service-manager/life-cycle/resource.ts';
+import { type KernelAddress, keepAddress } from '../../service-manager/vip/lifetime.ts';
+
+export const ADDRESS = '192.0.2.83';
+
+/** It outlasts the node's processes. */
+export class ModelKernel implements KernelAddress {
+  readonly #clock: Clock;
+  readonly #onExtended: () => void;
+  #expiresAtMs = Number.NEGATIVE_INFINITY;
+
+  constructor(clock: Clock, onExtended: () => void) {
+    this.#clock = clock;
+    this.#onExtended = onExtended;
+  }
+
+  get hasAddress(): boolean {
+    return this.#clock.now() < this.#expiresAtMs;
+  }
+
+  async extend(seconds: number): Promise<undefined> {
+    this.#expiresAtMs = this.#clock.now() + seconds * 1_000;
+    this.#onExtended();
+  }
+
+  async remove(): Promise<void> {
+    this.#expiresAtMs = Number.NEGATIVE_INFINITY;
+  }
+
+  announce(): void {}
+}
+
+export class ModelAddress implements Resource {
+  readonly isConnected = true;
+  readonly #clock: Clock;
+  readonly #kernel: ModelKernel;
+  #done = new AbortController();
+  #kept = Promise.resolve();
+
+  constructor(clock: Clock, kernel: ModelKernel) {
+    this.#clock = clock;
+    this.#kernel = kernel;
+  }
+
+  async start({ lock }: Term): Promise<void> {
+    this.#done = new AbortController();
+    this.#kept = keepAddress(
+      this.#kernel,
+      lock,
+      AbortSignal.any([lock.signal, this.#done.signal]),
+      this.#clock,
+    );
+  }
+
+  stop(): Promise<void> {
+    this.#done.abort();
+    return this.#kept;
+  }
+}

@@ -1,0 +1,65 @@
+// `bramble elect --probe` with real processes. sim/services covers the combinations.
+
+import { readFileSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import test from 'ava';
+import { sharedServer, temporaryFolder } from '../../support/processes.ts';
+import { release } from '../../support/releases.ts';
+import { elect, firstFolder, queued, shows } from '../folder/commands.ts';
+
+const shared = sharedServer(test);
+const probing = (node: string, probe: string): string[] => [
+  ...['--client-name', node, '--ttl', '30s'],
+  ...['--probe', probe, '--probe-interval', '300ms', '--probe-timeout', '1m'],
+];
+
+test.serial('only the holder probes, and a service that stops responding moves with its files', async (t) => {
+  const server = shared();
+  const [answers, asked] = [join(temporaryFolder(t), 'answers'), join(temporaryFolder(t), 'asked')];
+  const flags = (node: string) => probing(node, `echo ${node} >>${asked}; grep -q ${node} ${answers}`);
+  const first = elect(server, 'a', await firstFolder(t, server, 'a'), flags('pi1'));
+  await first.line(/^has first$/);
+  const second = elect(server, 'a', temporaryFolder(t), flags('pi2'));
+  await shows(server, 'a', /"state":"starting".*"standbys":\[".*the probe has not passed yet/);
+  writeFileSync(answers, 'pi1');
+  await shows(server, 'a', /"state":"ok"/);
+  t.notRegex(readFileSync(asked, 'utf8'), /pi2/);
+  writeFileSync(answers, 'pi2');
+  await second.line(/^has first -stopped$/);
+  await queued(server, 'a');
+  const move = server.start(['move', 'a', 'pi1']);
+  await move.errorLine(/^Waiting for its start on .*: the probe has not passed yet/);
+  writeFileSync(answers, 'pi1');
+  t.is((await move.ended).code, 0);
+});
+
+test.serial('a wrong probe is tried once on each node that has it, and release 0.13.0 shows that and takes over', async (t) => {
+  const server = shared();
+  const { entry } = await release('588afec6');
+  const command = ['--', 'sh', '-c', 'echo started; exec sleep 600'];
+  const start = (node: string) =>
+    server.start(['elect', 'b', ...probing(node, 'echo secret; exit 9'), '--probe-start-timeout', '1s', ...command]);
+  const first = start('pi1');
+  await first.errorLine(/At the last attempt, the probe exited with 9: secret/);
+  const second = start('pi2');
+  await second.errorLine(/^The service stays running/);
+  const old = server.start(['elect', 'b', '--client-name', 'pi3', ...command], { entry, environment: { BRAMBLE_PROBE: 'false' } });
+  await shows(server, 'b', /"failure","state":"probe failing".*"standbys":\["[^"]+","/);
+  const status = String((await server.run(['status', '--json'], { entry })).stdout);
+  t.regex(status, /"degraded".*on pi2, the probe did not pass within 1s/);
+  t.notRegex(status, /secret/);
+  t.deepEqual([first.stdout, second.stdout, old.stdout], ['started\n', 'started\n', '']);
+  t.is((await server.run(['move', 'b', 'pi3'])).code, 0);
+  await old.line(/^started$/);
+});
+
+test.serial('folder restore warns if the service does not start with the files, and still exits with 0', async (t) => {
+  const server = shared();
+  const [folder, broken] = [await firstFolder(t, server, 'c'), temporaryFolder(t)];
+  const flags = probing('pi1', `grep -q first ${folder}/note`);
+  await elect(server, 'c', folder, flags, 'grep first note || exit 3; exec sleep 600').line(/^first$/);
+  writeFileSync(join(broken, 'note'), 'broken\n');
+  const { code, stderr } = await server.run(['folder', 'restore', 'c', broken, '--folder', folder]);
+  t.regex(stderr, /^Warning: "c" has not started with this version: it has failed on pi1, with exit code 3/m);
+  t.is(code, 0);
+});

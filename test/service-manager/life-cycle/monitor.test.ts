@@ -1,0 +1,82 @@
+// The rules that take too long for an episode of sim/services, on a simulated cluster.
+
+import test, { type ExecutionContext } from 'ava';
+import { UnreachableError, UsageError } from '#core/base/errors.ts';
+import { sleep } from '#core/base/ports.ts';
+import type { Client } from '#core/index.ts';
+import { findMountFault } from '#service-manager/folder/disk-fault.ts';
+import { recordCrash } from '#service-manager/life-cycle/crashes.ts';
+import { poll, scoped } from '#service-manager/life-cycle/pause.ts';
+import type { Site } from '#service-manager/life-cycle/resource.ts';
+import { Runs } from '#service-manager/life-cycle/runs.ts';
+import { CRASHES_MAX, readLifeCycles } from '#service-manager/status/life-cycles.ts';
+import { serviceRows } from '#service-manager/status/rows.ts';
+import { inCluster } from '../../support/simulated.ts';
+
+const siteOf = (t: ExecutionContext, client: Client): Site => ({
+  client,
+  name: 'a',
+  node: 'pi1',
+  ttlMs: 5_000,
+  warn() {},
+  notice() {},
+  onDefect: (error) => t.fail(String(error)),
+});
+
+test.serial('a poll outlasts every error, and reports those that only a bug explains', (t) =>
+  inCluster(async ({ a: client }) => {
+    const bugs = [new TypeError('a is not a function'), new UsageError('the key is invalid')];
+    const [errors, reported] = [[new UnreachableError('no response'), ...bugs], [] as unknown[]];
+    const site = { ...siteOf(t, client), onDefect: (error: unknown) => reported.push(error) };
+    await scoped(new AbortController().signal, (signal, cancel) =>
+      poll(site, 10, signal, async () => (errors.length === 0 ? cancel() : Promise.reject(errors.shift()))),
+    );
+    t.deepEqual(reported, bugs);
+  }),
+);
+
+test.serial('only the latest crashes are kept, each with a TTL', (t) =>
+  inCluster(async ({ a: client }) => {
+    const causes = Array.from({ length: CRASHES_MAX + 2 }, (_, at) => String(at));
+    for (const cause of causes) await recordCrash(siteOf(t, client), cause);
+    const [facts] = await readLifeCycles(client, []);
+    t.deepEqual(facts?.crashes?.map(({ cause }) => cause), causes.slice(2));
+    t.like(await client.kv.ttl('_bramble/life-cycles/a@crash@0'), { ttlMs: 3_600_000 });
+  }),
+);
+
+test.serial('--prefer forgives one failed return, and after a second waits for ten minutes or new settings', (t) =>
+  inCluster(async ({ a: client }) => {
+    const options = { hasProbe: false, recordsFailures: true, preferredNode: { isThisNode: true } };
+    const runs = new Runs(siteOf(t, client), { ...options, settingsId: 'old' });
+    for (let returns = 0; returns < 2; returns++) {
+      t.true(await runs.admitReturn());
+      const lock = await client.lock('a');
+      await runs.prepare({ lock, end() {} });
+      await runs.recordFailure('it crashed', 35_000);
+      await lock.release();
+      await runs.standBy();
+    }
+    t.false(await runs.admitReturn());
+    t.true(await new Runs(siteOf(t, client), { ...options, settingsId: 'new' }).admitReturn());
+    await sleep(client.clock, 601_000);
+    t.true(await runs.admitReturn());
+  }),
+);
+
+test('status points to --probe if a failing check keeps a service from starting', (t) => {
+  const candidates = [{ node: 'pi1', token: 1, state: 'unhealthy', reason: null, warning: null }];
+  const lifeCycles = [{ name: 'a', candidates, failures: [], newerFiles: [] }];
+  const recipes = { elections: [], instances: [], jobs: [], consumers: [], lifeCycles };
+  t.regex(serviceRows({ nodes: [], locks: [], recipes, formatSpan: String })[0]?.remedy ?? '', /--probe/);
+});
+
+test('only the options of the folder’s own file system count as a fault', (t) => {
+  const mountInfo = [
+    '20 1 179:2 / / ro,noatime shared:1 - ext4 /dev/mmcblk0p2 rw,errors=remount-ro',
+    '21 20 259:300 / /srv rw - ext4 /dev/nvme0n1p1 rw,errors=remount-ro,emergency_ro',
+    '22 20 8:1 / /mnt rw - ext4 /dev/sda1 rw,shutdown',
+  ].join('\n');
+  const faults = [0xb302n, 0x11032cn, 0x801n, 0x802n].map((device) => findMountFault(device, mountInfo));
+  t.deepEqual(faults, [null, 'read-only', 'io-errors', null]);
+});
