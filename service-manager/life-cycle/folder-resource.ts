@@ -149,7 +149,7 @@ export class FolderResource implements Resource {
     const saves = this.#saves as Saves;
     const { saver } = saves.held as HeldFolder;
     const isFirst = this.#finalSave === 'due';
-    if (isFirst && stopSignal) void saves.held?.recordStop?.();
+    if (isFirst && stop.signal) void saves.held?.recordStop?.();
     if (!isFirst) await pause(this.#site.client.clock, saves.backoffMs, signal);
     else if (stop.hasRun) await saver.markAhead().catch(tolerateFolder(this.#site));
     signal.throwIfAborted();
@@ -184,6 +184,7 @@ export class FolderResource implements Resource {
     if (saver !== undefined && !isSaved) {
       if (stop.hasRun) await saver.markAhead().catch(tolerateFolder(this.#site));
       isSaved = !(await saver.hasChanges());
+      if (!isSaved) await saves.held?.recordStop?.();
       if (isSaved) await saver.clearAhead().catch(tolerateFolder(this.#site));
     }
     const isAwaited = !isSaved && this.#mayReturn(stop);
