@@ -172,6 +172,10 @@ export class Job {
     return this.#pauser.whilePaused(() => guard.processes(), work);
   }
 
+  get isOrphaned(): boolean {
+    return this.#isWrapperGone;
+  }
+
   /** Whether the wrapper is suspended (Ctrl-Z), which usually means that the job is too. */
   get isSuspended(): boolean {
     return !this.#isWrapperGone && isProcessSuspended(this.#wrapper);

@@ -58,6 +58,7 @@ type RunOutcome =
 export class ManagedJob implements SupervisedJob {
   /** Ctrl-Z stops this process itself, which is a stall. */
   readonly isSuspended = false;
+  readonly isOrphaned = false;
   readonly daemon: Daemon = {
     listen: (listener) => {
       this.#daemonListener = listener;

@@ -38,6 +38,7 @@ export class SupervisedProgram implements Program, Participant {
   /** Null if bramble has stopped it in order to resign, which says nothing about the service. */
   exitCode: number | null = null;
   readonly #options: SupervisedOptions;
+  #term: Term | null = null;
   #isResigning = false;
   #timeoutAtMs = Number.POSITIVE_INFINITY;
   #hasTimedOut = false;
@@ -77,8 +78,15 @@ export class SupervisedProgram implements Program, Participant {
     await this.#options.supervisor.job.whenIdle();
   }
 
-  onChange({ name }: State): void {
-    if (name === 'joining') [this.result, this.exitCode] = [null, null];
+  async prepare(term: Term): Promise<void> {
+    this.#term = term;
+  }
+
+  onChange(state: State): void {
+    if (state.name === 'joining') [this.result, this.exitCode] = [null, null];
+    // If the wrapper has died after the service's end, nobody is left who could give a failing final save up.
+    if (state.name === 'unsaved' && state.stop.reason !== 'orphaned' && this.#options.supervisor.job.isOrphaned)
+      queueMicrotask(() => this.#term?.end({ reason: 'orphaned' }));
   }
 
   async run(lock: LockHandle): ReturnType<Program['run']> {

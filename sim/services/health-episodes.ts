@@ -41,7 +41,11 @@ export const HEALTH_EPISODES = {
       // Nearly every probe then meets a save.
       holder.disk.pauseMs = stage.prng.pick([0, 600]);
       holder.isHung = true;
-      await stage.requireStatus('it hangs', ({ state }) => state === 'probe failing' || stage.holder !== holder || !holder.isHung, 4_000);
+      await stage.requireStatus(
+        'it hangs',
+        ({ state }) => state === 'probe failing' || stage.holder !== holder || !holder.isHung,
+        4_000,
+      );
       await requireServer(stage, isAlone ? [holder] : others, ATTEMPT_MS);
     },
   },

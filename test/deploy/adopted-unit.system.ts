@@ -12,6 +12,20 @@ useCluster(['mosquitto', 'mosquitto-clients', 'iputils-arping'], async (node) =>
 
 step('the recipe adopts a running Mosquitto, which then moves with its retained messages', followRecipe);
 
+step('a move to a node on which the start hook fails says so, and the service returns', async (t) => {
+  await settled();
+  const holder = await holderOf(services[0]!);
+  const target = nodes.find((node) => node !== holder)!;
+  const dropIn = '/etc/systemd/system/mosquitto.service.d/broken.conf';
+  await bed.on(
+    target,
+    `printf '[Service]\\nRestart=no\\nExecStartPre=sh -c "! sleep 3"\\n' >${dropIn}; systemctl daemon-reload`,
+  );
+  const said = await bed.on(holder, `! bramble move mosquitto ${target.name} 2>&1`);
+  t.regex(said, new RegExp(`it now runs on ${holder.name}. It has failed on ${target.name}`));
+  await bed.on(target, `rm ${dropIn}; systemctl daemon-reload`);
+});
+
 step(
   'after a power cut, a standby runs it with the saved messages, and the node returns as a standby',
   async (t) => {

@@ -258,6 +258,37 @@ for (const [title, [scene, steps, others = []]] of Object.entries(TURNS))
     t.is(result?.problems.length, /restore|^$/.test(steps) || scene.force ? 1 : 0);
   });
 
+test('turn: a start may outlast the patience, but a probe that never passes undoes the change', (t) => {
+  const running = facts(null, ['pi2']);
+  const starting = (term: number) => ({ ...running, term: null, startingTerm: String(term) });
+  const unproven = {
+    ...running,
+    term: null,
+    row: { ...running.row, level: 'failure', state: 'probe failing' },
+  };
+  const turn = {
+    unit: UNIT,
+    host: 'pi1',
+    must_run: true,
+    is_first: false,
+    may_wait: false,
+    later: [],
+    undo_on: ['pi2', 'pi1'],
+  };
+  const slowly = (end: object) => [...Array(300).fill(starting(1)), ...Array(300).fill(end)];
+  const endless = Array.from({ length: 600 }, (_, second) => starting(Math.floor(second / 60)));
+  const results = evaluate<{ steps: string }>(
+    'scripted_node.run_turn(args[0])',
+    [slowly(running), slowly(unproven), endless].map((stop) => [
+      { turn, before: HOLDER, stop, restart: STANDBY },
+    ]),
+  );
+  t.deepEqual(
+    results.map(({ steps }) => steps),
+    ['stop apply restart', 'stop restore', 'stop restore'],
+  );
+});
+
 test('inventory: removes nothing beside a misspelt list, but does beside other variables', (t) => {
   const typos = [
     'bramble_service',

@@ -18,7 +18,9 @@ async function holdOnCard(t: Teardown, name: string) {
   await firstFolder(t, server, name, folder);
   const args = ['elect', name, ...as('pi1'), '--folder', folder, '--save-interval', '1h'];
   const start = () =>
-    server.start([...args, '--', 'sh', '-c', 'echo started; exec sleep 600'], { environment: card.environment });
+    server.start([...args, '--', 'sh', '-c', 'echo started; exec sleep 600'], {
+      environment: card.environment,
+    });
   const holder = start();
   await holder.line(/^started$/);
   writeFileSync(join(folder, 'note'), 'second\n');

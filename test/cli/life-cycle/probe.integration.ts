@@ -1,6 +1,6 @@
 // `bramble elect --probe` with real processes. sim/services covers the combinations.
 
-import { readFileSync, writeFileSync } from 'node:fs';
+import { readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import test from 'ava';
 import { sharedServer, temporaryFolder } from '../../support/processes.ts';
@@ -31,35 +31,70 @@ test.serial('only the holder probes, and a service that stops responding moves w
   await move.errorLine(/^Waiting for its start on .*: the probe has not passed yet/);
   writeFileSync(answers, 'pi1');
   t.is((await move.ended).code, 0);
+  for (const candidate of [second, first]) {
+ candidate.kill('SIGTERM');
+ await candidate.ended;
+}
 });
 
-test.serial('a wrong probe is tried once on each node that has it, and release 0.13.0 shows that and takes over', async (t) => {
-  const server = shared();
-  const { entry } = await release('588afec6');
-  const command = ['--', 'sh', '-c', 'echo started; exec sleep 600'];
-  const start = (node: string) =>
-    server.start(['elect', 'b', ...probing(node, 'echo secret; exit 9'), '--probe-start-timeout', '1s', ...command]);
-  const first = start('pi1');
-  await first.errorLine(/At the last attempt, the probe exited with 9: secret/);
-  const second = start('pi2');
-  await second.errorLine(/^The service stays running/);
-  const old = server.start(['elect', 'b', '--client-name', 'pi3', ...command], { entry, environment: { BRAMBLE_PROBE: 'false' } });
-  await shows(server, 'b', /"failure","state":"probe failing".*"standbys":\["[^"]+","/);
-  const status = String((await server.run(['status', '--json'], { entry })).stdout);
-  t.regex(status, /"degraded".*on pi2, the probe did not pass within 1s/);
-  t.notRegex(status, /secret/);
-  t.deepEqual([first.stdout, second.stdout, old.stdout], ['started\n', 'started\n', '']);
-  t.is((await server.run(['move', 'b', 'pi3'])).code, 0);
-  await old.line(/^started$/);
-});
+test.serial(
+  'a wrong probe is tried once on each node that has it, and release 0.13.0 shows that and takes over',
+  async (t) => {
+    const server = shared();
+    const { entry } = await release('588afec6');
+    const command = ['--', 'sh', '-c', 'echo started; exec sleep 600'];
+    const start = (node: string) =>
+      server.start([
+        'elect',
+        'b',
+        ...probing(node, 'echo secret; exit 9'),
+        '--probe-start-timeout',
+        '1s',
+        ...command,
+      ]);
+    const first = start('pi1');
+    await first.errorLine(/At the last attempt, the probe exited with 9: secret/);
+    const second = start('pi2');
+    await second.errorLine(/^The service stays running/);
+    const old = server.start(['elect', 'b', '--client-name', 'pi3', ...command], {
+      entry,
+      environment: { BRAMBLE_PROBE: 'false' },
+    });
+    await shows(server, 'b', /"failure","state":"probe failing".*"standbys":\["[^"]+","/);
+    const status = String((await server.run(['status', '--json'], { entry })).stdout);
+    t.regex(status, /"degraded".*on pi2, the probe did not pass within 1s/);
+    t.notRegex(status, /secret/);
+    t.deepEqual([first.stdout, second.stdout, old.stdout], ['started\n', 'started\n', '']);
+    t.is((await server.run(['move', 'b', 'pi3'])).code, 0);
+    await old.line(/^started$/);
+  },
+);
 
-test.serial('folder restore warns if the service does not start with the files, and still exits with 0', async (t) => {
+test.serial(
+  'folder restore warns if the service does not start with the files, and still exits with 0',
+  async (t) => {
+    const server = shared();
+    const [folder, broken] = [await firstFolder(t, server, 'c'), temporaryFolder(t)];
+    const flags = probing('pi1', `grep -q first ${folder}/note`);
+    await elect(server, 'c', folder, flags, 'grep first note || exit 3; exec sleep 600').line(/^first$/);
+    writeFileSync(join(broken, 'note'), 'broken\n');
+    const { code, stderr } = await server.run(['folder', 'restore', 'c', broken, '--folder', folder]);
+    t.regex(
+      stderr,
+      /^Warning: "c" has not started with this version: it has failed on pi1, with exit code 3/m,
+    );
+    t.is(code, 0);
+  },
+);
+
+test.serial('a holder that is killed while the save of its unresponsive service fails releases the lock', async (t) => {
   const server = shared();
-  const [folder, broken] = [await firstFolder(t, server, 'c'), temporaryFolder(t)];
-  const flags = probing('pi1', `grep -q first ${folder}/note`);
-  await elect(server, 'c', folder, flags, 'grep first note || exit 3; exec sleep 600').line(/^first$/);
-  writeFileSync(join(broken, 'note'), 'broken\n');
-  const { code, stderr } = await server.run(['folder', 'restore', 'c', broken, '--folder', folder]);
-  t.regex(stderr, /^Warning: "c" has not started with this version: it has failed on pi1, with exit code 3/m);
-  t.is(code, 0);
+  const folder = await firstFolder(t, server, 'd');
+  const flags = ['--ttl', '6s', '--save-interval', '1h', '--probe', `test -d ${folder}`, '--probe-interval', '100ms'];
+  const holder = server.start(['elect', 'd', '--folder', folder, ...flags, '--', 'sleep', '600']);
+  await holder.errorLine(/^The probe has passed/);
+  rmSync(folder, { recursive: true });
+  await holder.errorLine(/is not being saved/);
+  holder.kill('SIGKILL');
+  t.is((await server.run(['lock', 'd', '--', 'true'])).code, 0);
 });

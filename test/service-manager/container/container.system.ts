@@ -119,6 +119,25 @@ test.serial(
   },
 );
 
+test.serial('a container’s own health check only warns, and a failing probe restarts it', async (t) => {
+  const health = '--health-cmd false --health-interval 1s --health-retries 1';
+  const { elect, runsOn, history, folder } = await createService(t, POLITE, health);
+  const holder = elect('pi1', [
+    '--probe',
+    `! rm ${folder}/hangs`,
+    '--probe-interval',
+    '1s',
+    '--probe-failures',
+    '1',
+  ]);
+  await holder.errorLine(/^The probe has passed/);
+  await eventually(() => holder.stderr.includes('fails its own health check'), 'bramble warns');
+  await runsOn('pi1');
+  t.deepEqual(history(), ['pi1']);
+  writeFileSync(join(folder, 'hangs'), '');
+  await eventually(() => history().join() === 'pi1,pi1 stops,pi1', 'it restarts');
+});
+
 test.serial('a holder that loses its cable kills a container that ignores its stop signal', async (t) => {
   const { holder, name, runsOn, history } = await holderAndStandby(t, STUBBORN);
   await machine().shell('ip link set pi1 down');

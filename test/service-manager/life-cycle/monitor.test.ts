@@ -40,28 +40,33 @@ test.serial('only the latest crashes are kept, each with a TTL', (t) =>
     const causes = Array.from({ length: CRASHES_MAX + 2 }, (_, at) => String(at));
     for (const cause of causes) await recordCrash(siteOf(t, client), cause);
     const [facts] = await readLifeCycles(client, []);
-    t.deepEqual(facts?.crashes?.map(({ cause }) => cause), causes.slice(2));
-    t.like(await client.kv.ttl('_bramble/life-cycles/a@crash@0'), { ttlMs: 3_600_000 });
+    t.deepEqual(
+      facts?.crashes?.map(({ cause }) => cause),
+      causes.slice(2),
+    );
+    t.is(Math.round(Number(await client.kv.ttl('_bramble/life-cycles/a@crash@0')) / 60_000), 60);
   }),
 );
 
-test.serial('--prefer forgives one failed return, and after a second waits for ten minutes or new settings', (t) =>
-  inCluster(async ({ a: client }) => {
-    const options = { hasProbe: false, recordsFailures: true, preferredNode: { isThisNode: true } };
-    const runs = new Runs(siteOf(t, client), { ...options, settingsId: 'old' });
-    for (let returns = 0; returns < 2; returns++) {
+test.serial(
+  '--prefer forgives one failed return, and after a second waits for ten minutes or new settings',
+  (t) =>
+    inCluster(async ({ a: client }) => {
+      const options = { hasProbe: false, recordsFailures: true, preferredNode: { isThisNode: true } };
+      const runs = new Runs(siteOf(t, client), { ...options, settingsId: 'old' });
+      for (let returns = 0; returns < 2; returns++) {
+        t.true(await runs.admitReturn());
+        const lock = await client.lock('a');
+        await runs.prepare({ lock, end() {} });
+        await runs.recordFailure('it crashed', 35_000);
+        await lock.release();
+        await runs.standBy();
+      }
+      t.false(await runs.admitReturn());
+      t.true(await new Runs(siteOf(t, client), { ...options, settingsId: 'new' }).admitReturn());
+      await sleep(client.clock, 601_000);
       t.true(await runs.admitReturn());
-      const lock = await client.lock('a');
-      await runs.prepare({ lock, end() {} });
-      await runs.recordFailure('it crashed', 35_000);
-      await lock.release();
-      await runs.standBy();
-    }
-    t.false(await runs.admitReturn());
-    t.true(await new Runs(siteOf(t, client), { ...options, settingsId: 'new' }).admitReturn());
-    await sleep(client.clock, 601_000);
-    t.true(await runs.admitReturn());
-  }),
+    }),
 );
 
 test('status points to --probe if a failing check keeps a service from starting', (t) => {

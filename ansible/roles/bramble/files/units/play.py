@@ -9,7 +9,7 @@ import node
 import released
 import snapshot
 from claims import find_duplicates, warn_of_rename
-from guard import describe_unsaved, is_due
+from guard import SlowStarts, describe_unsaved, is_due
 from inventory import Entry, find_leaving, find_mistakes, read_entries
 from model import Json, Plan, Refusal, Row, Unit, can_take_over, describe_row, is_holder, is_running, is_served, run
 from schedule import Candidate, Survey
@@ -143,8 +143,11 @@ def report(request: Json) -> Json:
     """The lines about each declared unit's service."""
     entries = read_entries(request["declaration"])
     deadline = time.monotonic() + (0 if request["is_check"] else min(REPORT_SECONDS, int(request["patience"])))
+    starts = SlowStarts()
     while released.has_rows():
         units = [unit for unit in node.read_units() if unit["id"] in entries]
+        if not request["is_check"] and any(starts.is_starting(unit) for unit in units):
+            deadline = time.monotonic() + REPORT_SECONDS
         if time.monotonic() > deadline or all(is_served(unit["row"]) and (unit["term"] or not unit["lock"]) for unit in units):
             return {"outcomes": {unit["id"]: describe_outcome(entries[unit["id"]], unit["row"]) for unit in units}}
         time.sleep(1)
