@@ -85,7 +85,11 @@ export class SupervisedProgram implements Program, Participant {
   onChange(state: State): void {
     if (state.name === 'joining') [this.result, this.exitCode] = [null, null];
     // If the wrapper has died after the service's end, nobody is left who could give a failing final save up.
-    if (state.name === 'unsaved' && state.stop.reason !== 'orphaned' && this.#options.supervisor.job.isOrphaned)
+    if (
+      state.name === 'unsaved' &&
+      state.stop.reason !== 'orphaned' &&
+      this.#options.supervisor.job.isOrphaned
+    )
       queueMicrotask(() => this.#term?.end({ reason: 'orphaned' }));
   }
 

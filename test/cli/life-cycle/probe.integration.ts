@@ -32,9 +32,9 @@ test.serial('only the holder probes, and a service that stops responding moves w
   writeFileSync(answers, 'pi1');
   t.is((await move.ended).code, 0);
   for (const candidate of [second, first]) {
- candidate.kill('SIGTERM');
- await candidate.ended;
-}
+    candidate.kill('SIGTERM');
+    await candidate.ended;
+  }
 });
 
 test.serial(
@@ -87,14 +87,26 @@ test.serial(
   },
 );
 
-test.serial('a holder that is killed while the save of its unresponsive service fails releases the lock', async (t) => {
-  const server = shared();
-  const folder = await firstFolder(t, server, 'd');
-  const flags = ['--ttl', '6s', '--save-interval', '1h', '--probe', `test -d ${folder}`, '--probe-interval', '100ms'];
-  const holder = server.start(['elect', 'd', '--folder', folder, ...flags, '--', 'sleep', '600']);
-  await holder.errorLine(/^The probe has passed/);
-  rmSync(folder, { recursive: true });
-  await holder.errorLine(/is not being saved/);
-  holder.kill('SIGKILL');
-  t.is((await server.run(['lock', 'd', '--', 'true'])).code, 0);
-});
+test.serial(
+  'a holder that is killed while the save of its unresponsive service fails releases the lock',
+  async (t) => {
+    const server = shared();
+    const folder = await firstFolder(t, server, 'd');
+    const flags = [
+      '--ttl',
+      '6s',
+      '--save-interval',
+      '1h',
+      '--probe',
+      `test -d ${folder}`,
+      '--probe-interval',
+      '100ms',
+    ];
+    const holder = server.start(['elect', 'd', '--folder', folder, ...flags, '--', 'sleep', '600']);
+    await holder.errorLine(/^The probe has passed/);
+    rmSync(folder, { recursive: true });
+    await holder.errorLine(/is not being saved/);
+    holder.kill('SIGKILL');
+    t.is((await server.run(['lock', 'd', '--', 'true'])).code, 0);
+  },
+);
