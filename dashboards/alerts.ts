@@ -2,6 +2,7 @@
 // section for each.
 
 import { RULES_LOADED } from '../agent/metrics/table.ts';
+import { CRASHES_MIN } from '../service-manager/status/life-cycle-row.ts';
 import { ALERT_SCOPE, expressions } from './expressions.ts';
 
 export interface Alert {
@@ -24,8 +25,9 @@ const firing = (names: string): string => `ALERTS{alertname=~"${names}",alertsta
  * changes while a service keeps failing, which would restart the alert.
  */
 const unreportedServices = `(max by (cluster, kind, name) (${[
-  expr.serviceLevel('state!~"overdue|not saved|degraded|no standby"'),
-  `(${expr.serviceLevel('state=~"degraded|no standby"')} unless on (cluster) ${firing('BrambleNodeDown|BrambleNodeUnreachable')})`,
+  expr.serviceLevel('state!~"overdue|not saved|crashing|disk failing|degraded|no standby|starting"'),
+  `${expr.serviceLevel('state="disk failing"')} == 2`,
+  `(${expr.serviceLevel('state=~"degraded|no standby|starting"')} unless on (cluster) ${firing('BrambleNodeDown|BrambleNodeUnreachable')} unless on (cluster, kind, name) ${firing('BrambleServiceNotStarting')})`,
 ].join(' or ')}) unless on (cluster, kind, name) ${expr.asAddressRow(firing('BrambleVip.+'))})`;
 
 /**
@@ -248,6 +250,29 @@ export const ALERTS: readonly Alert[] = [
     expression: `(${expr.folderSaveAge} or 0 * ${expr.folderUnsaved}) and ${expr.folderUnsaved} == 1`,
     forSeconds: 120,
     summary: `Changes to the folder of ${LOCK_TITLE} in {{ $labels.cluster }} are not saved, {{ if $value }}and its last save is {{ $value | humanizeDuration }} old{{ else }}and it has no save{{ end }}; bramble status shows why`,
+  },
+  {
+    name: 'BrambleFolderDiskFailing',
+    severity: 'warning',
+    // BrambleServiceDown reports a holder that cannot leave such a disk.
+    expression: `${expr.serviceDiskFailing} unless on (cluster, kind, name) ${expr.serviceLevel('state="disk failing"')} == 2`,
+    forSeconds: 30,
+    summary: `Node {{ $labels.node }} of {{ $labels.cluster }} cannot run ${ROW_TITLE}, because the disk of its folder is read-only or returns I/O errors`,
+  },
+  {
+    name: 'BrambleServiceCrashing',
+    severity: 'warning',
+    expression: `${expr.serviceCrashes} >= ${CRASHES_MIN}`,
+    forSeconds: 0,
+    summary: `The {{ $labels.kind }} ${ROW_TITLE} of {{ $labels.cluster }} has crashed or hung at least {{ $value }} times within an hour; bramble status shows where`,
+  },
+  {
+    name: 'BrambleServiceNotStarting',
+    severity: 'critical',
+    expression: expr.serviceStarting,
+    // Longer than a probe's default time for a start.
+    forSeconds: 900,
+    summary: `The {{ $labels.kind }} ${ROW_TITLE} of {{ $labels.cluster }} has been starting for 15 minutes; bramble status shows where`,
   },
   {
     name: 'BrambleServiceDown',

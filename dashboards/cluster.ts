@@ -337,14 +337,14 @@ export const cluster = dashboard({
         stateTimeline({
           title: 'Service holder',
           description:
-            'Which node ran each failover service and virtual address, in the colour of its row in "bramble status". The shaded regions are injected faults. Red is bad: the service did not work.',
+            'Which node ran each failover service and virtual address, in the colour of its row in "bramble status". The shaded regions are injected faults. Red is bad: the service did not work. In blue, it was still starting.',
           unit: 'none',
           width: 24,
           axisWidth: 260,
           queries: [
             { expression: expr.titled(expr.serviceHolder, 'row'), legend: '{{title}} on {{holder}}' },
           ],
-          valueLabels: SEVERITIES,
+          valueLabels: { ...SEVERITIES, [-1]: ['starting', 'blue'] },
         }),
         stateTimeline({
           title: 'Address holder',

@@ -325,10 +325,20 @@ function recipeExpressions({ series }: Promql) {
 
 /** Every agent reports the rows of `bramble status`. One without a gateway knows fewer problems, so the worst counts. */
 function serviceExpressions({ series }: Promql) {
+  const byHolder = (inner: string): string => `max by (cluster, kind, name, holder) (${inner})`;
+  const held = byHolder(series('bramble_service_level', 'holder!=""'));
+  const starting = series('bramble_service_level', 'state="starting"');
+  const onlyStarting = `(${held} == 0 and ${byHolder(starting)})`;
   return {
     serviceLevel: (matchers = ''): string =>
       `max by (cluster, kind, name, state) (${series('bramble_service_level', matchers)})`,
-    serviceHolder: `max by (cluster, kind, name, holder) (${series('bramble_service_level', 'holder!=""')})`,
+    /** The level of its row, or -1 while it starts and has no problem. */
+    serviceHolder: `(${onlyStarting} - 1 or ${held})`,
+    serviceStarting: `group by (cluster, kind, name) (${starting})`,
+    serviceStillStarting: `(${onlyStarting} and ${byHolder(`${starting} offset 30s`)} and ${byHolder(`${starting} offset 1m`)})`,
+    serviceCrashes: `max by (cluster, kind, name) (${series('bramble_service_recent_crashes')})`,
+    /** Its label `node` is the node with that disk. */
+    serviceDiskFailing: `max by (cluster, kind, name, node) (label_join(max by (cluster, kind, name, member) (${series('bramble_service_disk_failing')}), "node", "", "member"))`,
     /** Adds the label `title`. `by` says how `inner` names a service: by `address`, by its lock in `name`, or by `kind` and `name`. */
     titled(inner: string, by: 'address' | 'lock' | 'row'): string {
       const label = by === 'address' ? 'address' : 'name';

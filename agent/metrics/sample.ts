@@ -85,8 +85,7 @@ export function buildSample(input: SampleInput): Sample {
   if (input.gateway !== undefined) putGateway(sample, input.gateway);
   if (input.recipes) putRecipes(sample, input.recipes);
   for (const unit of input.units ?? []) if (unit.kind === 'address') putAddress(sample, unit);
-  for (const { level, alias: _, ...labels } of input.verdicts ?? [])
-    sample.put('bramble_service_level', SEVERITIES[level], labels);
+  for (const verdict of input.verdicts ?? []) putVerdict(sample, verdict);
   putTitles(sample, input);
   const { backups, otherServers = [] } = input.view ?? {};
   if (backups !== undefined) sample.put('bramble_backup_copies_ended', backups.haveCopiesEnded ? 1 : 0);
@@ -97,6 +96,13 @@ export function buildSample(input: SampleInput): Sample {
 
 const SEVERITIES = { ok: 0, warning: 1, failure: 2 } as const;
 const ADDRESS_STATES = ['holder', 'standby', 'unhealthy', 'failed', 'stopped', 'unknown'] as const;
+
+function putVerdict(sample: Sample, { level, alias: _, crashes, failingDisks = [], ...labels }: Verdict): void {
+  const { kind, name } = labels;
+  sample.put('bramble_service_level', SEVERITIES[level], labels);
+  if (crashes !== undefined) sample.put('bramble_service_recent_crashes', crashes, { kind, name });
+  for (const member of failingDisks) sample.put('bramble_service_disk_failing', 1, { kind, name, member });
+}
 
 /** Without a leader there are no verdicts, but this node still knows its own units. */
 function putTitles(sample: Sample, { units = [], verdicts = [] }: SampleInput): void {

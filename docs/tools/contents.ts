@@ -24,7 +24,7 @@ const CHAPTERS = [
     title: 'Operations',
     files: 'operations/*.md',
     leadingPages:
-      'raspberry-pi services flashing docker kubernetes cluster security firewall gateway replace-node new-addresses backup-restore automatic-backups upgrade',
+      'raspberry-pi services differences flashing docker kubernetes cluster security firewall gateway replace-node new-addresses backup-restore automatic-backups upgrade',
   },
   {
     title: 'Reference',

@@ -319,13 +319,14 @@ function findRetired({ nodes, locks, recipes }: Facts): Set<string> {
 }
 
 /** A node that has disabled the service no longer fails at it. */
-function withoutDisabledNodes({ nodes, recipes }: Facts, lifeCycle: LifeCycleFacts): LifeCycleFacts {
+export function withoutDisabledNodes({ nodes, recipes }: Facts, lifeCycle: LifeCycleFacts): LifeCycleFacts {
   const disabled = recipes?.setUps?.filter(
     (setUp) => setUp.name === lifeCycle.name && isDisabled(setUp, nodes),
   );
   const remains = ({ node }: { readonly node: string }): boolean =>
     !disabled?.some((setUp) => setUp.node === node);
-  return { ...lifeCycle, failures: lifeCycle.failures.filter(remains) };
+  const { failures, crashes = [], setbacks = [] } = lifeCycle;
+  return { ...lifeCycle, failures: failures.filter(remains), crashes: crashes.filter(remains), setbacks: setbacks.filter(remains) };
 }
 
 /** The rows of the addresses and the elections. */

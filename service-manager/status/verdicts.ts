@@ -4,9 +4,10 @@
  */
 
 import type { LifeCycleFacts, LockFacts, RecipeFacts, SetUpFacts } from './facts.ts';
-import { UNKNOWN_PLACE } from './places.ts';
+import { lockOf, type ServiceId } from './names.ts';
+import { nodeOf, UNKNOWN_PLACE } from './places.ts';
 import { LEVELS } from './row.ts';
-import { type Facts, type ServiceRow, serviceRows } from './rows.ts';
+import { type Facts, type ServiceRow, serviceRows, withoutDisabledNodes } from './rows.ts';
 import { withFailedWorkers } from './worker-rows.ts';
 
 /** Bounds the series that an agent exports. Whatever needs attention comes first. */
@@ -15,6 +16,9 @@ export const VERDICTS_MAX = 100;
 export interface Verdict extends Pick<ServiceRow, 'kind' | 'name' | 'alias' | 'level' | 'state'> {
   /** For an address or an election, the member that holds it, `other`, `unknown` or `nobody`. */
   readonly holder?: string;
+  /** Its crashes in the last hour, and the nodes on which its folder's disk fails. A worse state would hide both. */
+  readonly crashes?: number;
+  readonly failingDisks?: readonly string[];
 }
 
 /** What the gateway passes to its node's agent. It has no value, path or error message. */
@@ -61,6 +65,18 @@ export function publicFacts(recipes: RecipeFacts, locks: readonly LockFacts[]): 
   };
 }
 
+function contestVerdict(facts: Facts, row: ServiceRow): Verdict {
+  const { nodes, recipes } = facts;
+  const [place] = row.on;
+  const isPublic = place === UNKNOWN_PLACE || nodes.some(({ id }) => id === place);
+  const verdict = { ...verdictOf(row), holder: place === undefined ? 'nobody' : isPublic ? place : 'other' };
+  const lifeCycle = recipes?.lifeCycles?.find(({ name }) => name === lockOf(row as ServiceId));
+  if (lifeCycle === undefined) return verdict;
+  const { crashes = [], candidates } = withoutDisabledNodes(facts, lifeCycle);
+  const failing = candidates.flatMap(({ node, diskFault }) => (diskFault === undefined ? [] : (nodeOf({ client: node }, nodes)?.id ?? 'other')));
+  return { ...verdict, crashes: crashes.length, failingDisks: [...new Set(failing)] };
+}
+
 /** `known` is null without a gateway of this release. */
 export function verdicts(facts: Pick<Facts, 'nodes' | 'locks'>, known: PublicFacts | null): Verdict[] {
   // The gateway's facts are some seconds older than the locks, and an election ends with its holder.
@@ -74,13 +90,8 @@ export function verdicts(facts: Pick<Facts, 'nodes' | 'locks'>, known: PublicFac
     lifeCycles: known.lifeCycles,
     setUps: known.setUps ?? [],
   };
-  const contests = serviceRows({ ...facts, recipes, formatSpan: String })
-    .filter(isContest)
-    .map((row): Verdict => {
-      const [place] = row.on;
-      const isPublic = place === UNKNOWN_PLACE || facts.nodes.some(({ id }) => id === place);
-      return { ...verdictOf(row), holder: place === undefined ? 'nobody' : isPublic ? place : 'other' };
-    });
+  const all = { ...facts, recipes, formatSpan: String };
+  const contests = serviceRows(all).filter(isContest).map((row) => contestVerdict(all, row));
   const others = withFailedWorkers(known?.verdicts.map(rowOf) ?? [], facts.nodes).sort(
     (a, b) => LEVELS.indexOf(a.level) - LEVELS.indexOf(b.level),
   );

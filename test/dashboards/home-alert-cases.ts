@@ -46,6 +46,9 @@ const pinned = { [`bramble_vip_pinned${on('n1', ADDRESS)}`]: '1x60' };
 const service = (state: string, values: string) => ({
   [`bramble_service_level${on('n1', `,kind="election",name="web",state="${state}"`)}`]: values,
 });
+const WEB = ',kind="election",name="web"';
+const crashes = (values: string) => ({ [`bramble_service_recent_crashes${on('n1', WEB)}`]: values });
+const failingDisk = { [`bramble_service_disk_failing${on('n1', `${WEB},member="n2"`)}`]: '1x60' };
 const web = { cluster: 'c', kind: 'election', name: 'web' };
 
 export const HOME_ALERT_CASES: readonly AlertCase[] = [
@@ -71,6 +74,16 @@ export const HOME_ALERT_CASES: readonly AlertCase[] = [
       },
     },
   ).map((each) => ({ ...each, at: '6m' })),
+  ...cases('BrambleServiceCrashing',
+    { labels: web, summary: 'The election web of c has crashed or hung at least 3 times within an hour; bramble status shows where' },
+    { 'it has crashed three times': crashes('3x60'), 'it has crashed twice': crashes('2x60') }),
+  ...cases('BrambleServiceNotStarting',
+    { labels: web, summary: 'The election web of c has been starting for 15 minutes; bramble status shows where' },
+    { 'its start hangs': service('starting', '0x200'), 'it starts slowly': service('starting', '_x80 0x120') },
+  ).map((each) => ({ ...each, at: '16m' })),
+  ...cases('BrambleFolderDiskFailing',
+    { labels: { ...web, node: 'n2' }, summary: 'Node n2 of c cannot run web, because the disk of its folder is read-only or returns I/O errors' },
+    { 'a standby has that disk': failingDisk, 'the holder has it': { ...failingDisk, ...service('disk failing', '2x60') } }),
   ...cases(
     'BrambleDiskReadOnly',
     {

@@ -29,6 +29,8 @@ export interface State {
   readonly alerts: Readonly<Record<string, string>>;
   /** A fault that has been active since then. */
   readonly fault: string | null;
+  /** Further series since then, with their values. */
+  readonly series?: Readonly<Record<string, number>>;
 }
 
 const DAY_SECONDS = 86_400;
@@ -71,6 +73,17 @@ export const STATES: readonly State[] = [
   state('card-read-only', { trouble: { readOnly: 'n3' }, alerts: { n3: 'BrambleDiskReadOnly' } }),
   state('link-cut', { trouble: { cut: ['n2', 'n3'] } }),
   state('card-slow', { trouble: { fsyncSeconds: 0.7 }, alerts: { n1: 'BrambleFsyncSlow' } }),
+  state('services-failing', {
+    knownForSeconds: 1_800,
+    alerts: { '': 'BrambleServiceCrashing', n3: 'BrambleFolderDiskFailing' },
+    series: {
+      'bramble_service_level{kind="election",name="nodered",state="crashing",holder="n1"}': 1,
+      'bramble_service_level{kind="election",name="homebridge",state="probe failing",holder="n1"}': 2,
+      'bramble_service_level{kind="address",name="192.168.1.83",state="starting",holder="n2"}': 0,
+      'bramble_service_info{kind="address",name="192.168.1.83",title="mosquitto (192.168.1.83)"}': 1,
+      'bramble_service_disk_failing{kind="election",name="nodered",member="n3"}': 1,
+    },
+  }),
   state('fresh', { knownForSeconds: 60 }),
   state('nine-nodes', { nodes: 9, knownForSeconds: 1_800, trouble: { down: ['n4'] } }),
 ];
@@ -166,6 +179,7 @@ function putCluster(into: Series, counters: Counters, one: State, ago: number, s
   const pause = 'kind="pause",node="n1",peer="none",direction="both",hand="process"';
   if (isPaused) into.set(`bramble_fault_active{${pause}}`, 1);
   if (!isTrouble) return;
+  for (const [name, value] of Object.entries(one.series ?? {})) into.set(name, value);
   if (one.fault !== null) into.set(`bramble_fault_active{${one.fault}}`, 1);
   for (const [node, name] of Object.entries(one.alerts)) {
     into.set(`ALERTS{alertname="${name}",alertstate="firing"${node === '' ? '' : `,node="${node}"`}}`, 1);
