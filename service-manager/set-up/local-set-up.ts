@@ -19,12 +19,12 @@ import { readFolder } from '../folder/folder-flags.ts';
 import { readUnit } from '../job/unit-flag.ts';
 import type { Participant, Site } from '../life-cycle/resource.ts';
 import { aliasOf } from '../status/names.ts';
-import { readTtl } from '../supervisor/hold-flags.ts';
+import { readGrace, readTtl } from '../supervisor/hold-flags.ts';
 import type { Digest } from './file-digests.ts';
 import { type Inspector, type LocalSetUp, type SetUpOptions, SetUpReport } from './set-up-report.ts';
 
 const SHOWN_FLAGS =
-  /^(container|grace|holder-wait|last-resort|prefer|(check|prefer|probe|save|start|stop)-.+)$/;
+  /^(container|holder-wait|last-resort|prefer|(check|prefer|probe|save|start|stop)-.+)$/;
 const LASTING_FLAGS = ['unit', 'container', 'folder', 'probe'];
 const DIGEST_CHARACTERS = 8;
 const IMAGE_INTERVAL_MS = 30_000;
@@ -72,7 +72,7 @@ async function openInspector(context: Context, digest: Digest): Promise<Inspecto
   };
 }
 
-async function readLocalSetUp(context: Context, lock: string): Promise<LocalSetUp | null> {
+export async function readLocalSetUp(context: Context, lock: string): Promise<LocalSetUp | null> {
   const key = await readClientKey(context);
   if (key === null) return null;
   const digest: Digest = (content) =>
@@ -84,11 +84,13 @@ async function readLocalSetUp(context: Context, lock: string): Promise<LocalSetU
   const digestOf = (text: string | null | undefined): string => (text ? digest(text) : '');
   const shown = context.command.flags.filter(({ name }) => SHOWN_FLAGS.test(name));
   const folder = readFolder(context);
+  const graceMs = readGrace(context, readTtl(context));
   return {
     settings: {
       unit: aliasOf(readUnit(context)) ?? '',
       folder: folder?.path ?? '',
       ttl: formatDuration(readTtl(context)),
+      grace: graceMs === null ? '' : formatDuration(graceMs),
       ...Object.fromEntries(shown.map((flag) => [flag.name, textOf(context, flag)])),
     },
     digests: {
