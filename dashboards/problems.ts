@@ -33,7 +33,7 @@ function serviceRows(scope: Scope): string {
   const placeStates = 'no holder|conflict|pinned|last resort';
   const found = [
     expr.serviceLevel(`state!~"${placeStates}|no standby|degraded|overdue|not saved|disk failing"`),
-`${expr.serviceLevel('state="disk failing"')} == ${FAILURE}`,
+    `${expr.serviceLevel('state="disk failing"')} == ${FAILURE}`,
     unlessListed(placeStates, misplaced.join(' or ')),
     unlessListed('no standby', expr.vipWithoutStandby),
     `(${unlessListed('degraded', ['failed', 'stopped', 'unhealthy'].map(expr.vipNodes).join(' or '))} unless on (cluster) ${expr.nodeUp} == 0)`,
@@ -76,8 +76,20 @@ export function problems(scope: Scope): string {
     rows(FAILURE, 'Job is overdue', `${expr.jobOverdue} == 1`, ['name']),
     rows(WARNING, 'Folder is not saved', expr.titled(`${expr.folderUnsaved} == 1`, 'lock'), ['title']),
     serviceRows(scope),
-    rows(WARNING, 'Service is still starting', expr.titled(expr.serviceStillStarting, 'row'), ['title', 'holder'], ' on '),
-    rows(WARNING, 'Disk of folder fails', expr.titled(expr.serviceDiskFailing, 'row'), ['title', 'node'], ' on '),
+    rows(
+      WARNING,
+      'Service is still starting',
+      expr.titled(expr.serviceStillStarting, 'row'),
+      ['title', 'holder'],
+      ' on ',
+    ),
+    rows(
+      WARNING,
+      'Disk of folder fails',
+      expr.titled(expr.serviceDiskFailing, 'row'),
+      ['title', 'node'],
+      ' on ',
+    ),
     rows(FAILURE, 'Disk is read-only', expr.diskReadOnly, node),
     rows(FAILURE, 'Disk is full', `${expr.diskFull} > 0`, node),
     rows(WARNING, 'Gateway is down', `${expr.gatewayUp} == 0`, node),

@@ -97,7 +97,10 @@ export function buildSample(input: SampleInput): Sample {
 const SEVERITIES = { ok: 0, warning: 1, failure: 2 } as const;
 const ADDRESS_STATES = ['holder', 'standby', 'unhealthy', 'failed', 'stopped', 'unknown'] as const;
 
-function putVerdict(sample: Sample, { level, alias: _, crashes, failingDisks = [], ...labels }: Verdict): void {
+function putVerdict(
+  sample: Sample,
+  { level, alias: _, crashes, failingDisks = [], ...labels }: Verdict,
+): void {
   const { kind, name } = labels;
   sample.put('bramble_service_level', SEVERITIES[level], labels);
   if (crashes !== undefined) sample.put('bramble_service_recent_crashes', crashes, { kind, name });

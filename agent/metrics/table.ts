@@ -81,8 +81,17 @@ export const METRICS = {
     'state',
     'holder',
   ),
-  bramble_service_recent_crashes: gauge('How often a service has crashed, or was stopped by its probe, in the last hour. It needs a gateway.', 'kind', 'name'),
-  bramble_service_disk_failing: gauge('1 for each member on which the disk of a service’s folder is read-only or returns I/O errors. It needs a gateway.', 'kind', 'name', 'member'),
+  bramble_service_recent_crashes: gauge(
+    'How often a service has crashed, or was stopped by its probe, in the last hour. It needs a gateway.',
+    'kind',
+    'name',
+  ),
+  bramble_service_disk_failing: gauge(
+    '1 for each member on which the disk of a service’s folder is read-only or returns I/O errors. It needs a gateway.',
+    'kind',
+    'name',
+    'member',
+  ),
   bramble_service_info: gauge(
     '1 for each address or election that runs a unit or a container. Its title has both names, such as "mosquitto (192.168.1.83)".',
     'kind',

@@ -23,8 +23,7 @@ import { readGrace, readTtl } from '../supervisor/hold-flags.ts';
 import type { Digest } from './file-digests.ts';
 import { type Inspector, type LocalSetUp, type SetUpOptions, SetUpReport } from './set-up-report.ts';
 
-const SHOWN_FLAGS =
-  /^(container|holder-wait|last-resort|prefer|(check|prefer|probe|save|start|stop)-.+)$/;
+const SHOWN_FLAGS = /^(container|holder-wait|last-resort|prefer|(check|prefer|probe|save|start|stop)-.+)$/;
 const LASTING_FLAGS = ['unit', 'container', 'folder', 'probe'];
 const DIGEST_CHARACTERS = 8;
 const IMAGE_INTERVAL_MS = 30_000;

@@ -61,7 +61,7 @@ export class SetUpReport implements Participant {
   async standBy(): Promise<void> {
     if (this.#isStarted) return;
     this.#isStarted = true;
-    this.#run().catch((error: Error) => this.#site.warn(`Cannot record this node’s set-up: ${error.stack}`));
+    this.#run().catch((error: unknown) => this.#site.onDefect(error));
   }
 
   async leave(): Promise<void> {

@@ -326,7 +326,12 @@ export function withoutDisabledNodes({ nodes, recipes }: Facts, lifeCycle: LifeC
   const remains = ({ node }: { readonly node: string }): boolean =>
     !disabled?.some((setUp) => setUp.node === node);
   const { failures, crashes = [], setbacks = [] } = lifeCycle;
-  return { ...lifeCycle, failures: failures.filter(remains), crashes: crashes.filter(remains), setbacks: setbacks.filter(remains) };
+  return {
+    ...lifeCycle,
+    failures: failures.filter(remains),
+    crashes: crashes.filter(remains),
+    setbacks: setbacks.filter(remains),
+  };
 }
 
 /** The rows of the addresses and the elections. */

@@ -73,7 +73,9 @@ function contestVerdict(facts: Facts, row: ServiceRow): Verdict {
   const lifeCycle = recipes?.lifeCycles?.find(({ name }) => name === lockOf(row as ServiceId));
   if (lifeCycle === undefined) return verdict;
   const { crashes = [], candidates } = withoutDisabledNodes(facts, lifeCycle);
-  const failing = candidates.flatMap(({ node, diskFault }) => (diskFault === undefined ? [] : (nodeOf({ client: node }, nodes)?.id ?? 'other')));
+  const failing = candidates.flatMap(({ node, diskFault }) =>
+    diskFault === undefined ? [] : (nodeOf({ client: node }, nodes)?.id ?? 'other'),
+  );
   return { ...verdict, crashes: crashes.length, failingDisks: [...new Set(failing)] };
 }
 
@@ -91,7 +93,9 @@ export function verdicts(facts: Pick<Facts, 'nodes' | 'locks'>, known: PublicFac
     setUps: known.setUps ?? [],
   };
   const all = { ...facts, recipes, formatSpan: String };
-  const contests = serviceRows(all).filter(isContest).map((row) => contestVerdict(all, row));
+  const contests = serviceRows(all)
+    .filter(isContest)
+    .map((row) => contestVerdict(all, row));
   const others = withFailedWorkers(known?.verdicts.map(rowOf) ?? [], facts.nodes).sort(
     (a, b) => LEVELS.indexOf(a.level) - LEVELS.indexOf(b.level),
   );

@@ -74,16 +74,38 @@ export const HOME_ALERT_CASES: readonly AlertCase[] = [
       },
     },
   ).map((each) => ({ ...each, at: '6m' })),
-  ...cases('BrambleServiceCrashing',
-    { labels: web, summary: 'The election web of c has crashed or hung at least 3 times within an hour; bramble status shows where' },
-    { 'it has crashed three times': crashes('3x60'), 'it has crashed twice': crashes('2x60') }),
-  ...cases('BrambleServiceNotStarting',
-    { labels: web, summary: 'The election web of c has been starting for 15 minutes; bramble status shows where' },
-    { 'its start hangs': service('starting', '0x200'), 'it starts slowly': service('starting', '_x80 0x120') },
+  ...cases(
+    'BrambleServiceCrashing',
+    {
+      labels: web,
+      summary:
+        'The election web of c has crashed or hung at least 3 times within an hour; bramble status shows where',
+    },
+    { 'it has crashed three times': crashes('3x60'), 'it has crashed twice': crashes('2x60') },
+  ),
+  ...cases(
+    'BrambleServiceNotStarting',
+    {
+      labels: web,
+      summary: 'The election web of c has been starting for 15 minutes; bramble status shows where',
+    },
+    {
+      'its start hangs': service('starting', '0x200'),
+      'it starts slowly': service('starting', '_x80 0x120'),
+    },
   ).map((each) => ({ ...each, at: '16m' })),
-  ...cases('BrambleFolderDiskFailing',
-    { labels: { ...web, node: 'n2' }, summary: 'Node n2 of c cannot run web, because the disk of its folder is read-only or returns I/O errors' },
-    { 'a standby has that disk': failingDisk, 'the holder has it': { ...failingDisk, ...service('disk failing', '2x60') } }),
+  ...cases(
+    'BrambleFolderDiskFailing',
+    {
+      labels: { ...web, node: 'n2' },
+      summary:
+        'Node n2 of c cannot run web, because the disk of its folder is read-only or returns I/O errors',
+    },
+    {
+      'a standby has that disk': failingDisk,
+      'the holder has it': { ...failingDisk, ...service('disk failing', '2x60') },
+    },
+  ),
   ...cases(
     'BrambleDiskReadOnly',
     {

@@ -33,7 +33,13 @@ const withRecipes = (recipes: object, more: object = {}): Situation => ({
 /** Three nodes with units. The first of `queue` holds the lock. */
 function contest(
   kind: string,
-  { queue = ['n1', 'n2', 'n3'], units = [] as object[], life = {}, problem = null as string | null },
+  {
+    queue = ['n1', 'n2', 'n3'],
+    units = [] as object[],
+    life = {},
+    setUps = [] as object[],
+    problem = null as string | null,
+  },
 ) {
   const [name, lock] = kind === 'address' ? ['10.0.0.53', 'vip-10.0.0.53'] : ['web', 'web'];
   const [holder, ...waiters] = queue.map((client) => ({ client, token: 1 }));
@@ -51,14 +57,26 @@ function contest(
   const recipes = {
     elections: holder ? [{ name: lock, value: SECRET }] : [],
     folders: [{ name: lock, savedMsAgo: 1, problem }],
+    setUps: setUps.map((setUp) => ({ name: lock, unit: 'enabled', ...setUp })),
     lifeCycles: [{ name: lock, candidates: [], failures: [], newerFiles: [], ...life }],
   };
   return withRecipes(recipes, { nodes, locks: [{ name: lock, holder: holder ?? null, waiters }] });
 }
 
-const says = (state: string) => ({
-  candidates: [{ node: 'n3', token: 9, state, reason: SECRET, warning: null }],
+const says = (state: string, more = {}) => ({
+  candidates: [{ node: 'n3', token: 9, state, reason: SECRET, warning: null, ...more }],
 });
+const holds = (more: object) => says('holding', { node: 'n1', token: 1, warning: SECRET, ...more });
+const lacksUnit = (node: string) => [
+  { node, parts: [] },
+  { node: 'n3', parts: ['unit'] },
+];
+const failedWorker = {
+  id: 'n1',
+  address: 'n1',
+  units: [],
+  failedWorkers: [{ name: 'q', reason: 'exited with 1' }],
+};
 const unhealthy = { state: 'unhealthy' };
 const job = (more: object) =>
   withRecipes({
@@ -92,7 +110,15 @@ const SITUATIONS: readonly (readonly [string, Situation])[] = [
     ['newer files', contest(kind, { life: { newerFiles: [{ node: 'n2', path: SECRET, key: null }] } })],
     ['failing', contest(kind, { life: { failures: [{ node: 'n1', count: 3, exitCode: 1 }] } })],
     ['waiting', contest(kind, { queue: [], life: says('deferring') })],
+    ['incomplete', contest(kind, { setUps: lacksUnit(kind === 'address' ? 'n1' : 'n2') })],
+    [
+      'probe failing',
+      contest(kind, { life: holds({ condition: kind === 'address' ? 'unproven' : 'faltering' }) }),
+    ],
   ]),
+  ['crashing', contest('address', { life: { crashes: Array(3).fill({ node: 'n2', cause: 'it exited' }) } })],
+  ['disk failing', contest('address', { life: holds({ diskFault: 'io-errors' }) })],
+  ['disk failing', contest('address', { life: says('not-ready', { diskFault: 'read-only' }) })],
   ['last resort', contest('address', { queue: ['n1'], units: [unhealthy, unhealthy, unhealthy] })],
   ['pinned', contest('address', { units: [{ isPermanent: true }] })],
   ['conflict', contest('address', { units: [{ conflict: '02:00:00:00:00:0a' }] })],
@@ -102,6 +128,7 @@ const SITUATIONS: readonly (readonly [string, Situation])[] = [
   ['not running', consumer({})],
   ['trimmed away', consumer({ state: 'trimmed-away' })],
   ['no workers', queue({ workers: [] })],
+  ['worker fails', withRecipes(queue({}).recipes, { nodes: [failedWorker] })],
   ['stalled', queue({ problem: 'stalled' })],
   ['too many delayed', queue({ problem: 'too-many-delayed' })],
   ['parked jobs', queue({ parked: 1 })],
@@ -182,7 +209,7 @@ test('the Health tile has the level of each row, and one alert fires', async (t)
         expr: `group by (cluster, alias) (label_replace(${problems(ALERT_SCOPE)}, "alias", "app", "where", "app [(].+[)].*"))`,
         eval_time: '8m',
         exp_samples: clusters.map(({ name, facts }) => ({
-          labels: `{cluster="${name}"${facts.nodes.length > 0 ? ',alias="app"' : ''}}`,
+          labels: `{cluster="${name}"${facts.nodes[0]?.units.length ? ',alias="app"' : ''}}`,
           value: 1,
         })),
       },

@@ -52,7 +52,12 @@ function panelShows(title: string, pattern: RegExp): Promise<void> {
     const panel = PANELS.find((each) => each.title === title)!;
     const { series, errors } = await prometheus.panelData(panel, { cluster }, { from: to - 1, to });
     if (errors.length > 0) throw new Error(errors.join());
-    return series.map(({ name, labels, points }) => `${name || `${labels.problem} at ${labels.where}`} = ${points.at(-1)?.[1]}`).join('\n');
+    return series
+      .map(
+        ({ name, labels, points }) =>
+          `${name || `${labels.problem} at ${labels.where}`} = ${points.at(-1)?.[1]}`,
+      )
+      .join('\n');
   };
   return shows(title, read, pattern);
 }
@@ -69,21 +74,32 @@ function enableMosquitto(): string {
 useCluster(['mosquitto', 'mosquitto-clients', 'iputils-arping'], async (node) => {
   await bed.on(node, 'apt-get install mosquitto-clients');
   await installMosquitto(node);
-  await bed.on(node, `set -e; echo '${APP}' >/etc/systemd/system/app.service; mkdir -p /srv/app; mount -t tmpfs card /srv/app; echo 1 >/srv/app/note`);
+  await bed.on(
+    node,
+    `set -e; echo '${APP}' >/etc/systemd/system/app.service; mkdir -p /srv/app; mount -t tmpfs card /srv/app; echo 1 >/srv/app/note`,
+  );
 });
 test.after.always(suite.close);
 
 step('nodes that are alike are ok, and doctor finds no difference', async (t) => {
   cluster = (await readStatus()).cluster;
   const folder = temporaryFolder(suite);
-  const targets = nodes.map((node) => ({ targets: [`${node.address}:7710`], labels: { cluster, node: node.name } }));
+  const targets = nodes.map((node) => ({
+    targets: [`${node.address}:7710`],
+    labels: { cluster, node: node.name },
+  }));
   writeFileSync(`${folder}/agents-test.yml`, JSON.stringify(targets));
   prometheus = await startPrometheus(suite, folder);
-  for (const name of ['pi1', 'pi2', 'pi3']) await run(name, `${enableMosquitto()} ${name === 'pi1' ? '--first' : ''}`);
+  for (const name of ['pi1', 'pi2', 'pi3'])
+    await run(name, `${enableMosquitto()} ${name === 'pi1' ? '--first' : ''}`);
   // These two take minutes to show their faults, so they begin now.
   for (const name of ['pi1', 'pi2']) await run(name, `bramble failover enable leaky -- timeout 35 sleep 1d`);
   await run('pi1', 'touch /run/stuck');
-  for (const name of ['pi2', 'pi1']) await run(name, `bramble failover enable app --unit app --folder /srv/app ${name === 'pi2' ? '--first' : ''}`);
+  for (const name of ['pi2', 'pi1'])
+    await run(
+      name,
+      `bramble failover enable app --unit app --folder /srv/app ${name === 'pi2' ? '--first' : ''}`,
+    );
   await rowShows('app', /^ok on pi2, 1 /);
   await run('pi3', 'systemd-run --unit=move bramble move app pi1');
   await rowShows(address(), /^ok on pi1, 2 /);
@@ -97,7 +113,10 @@ step('a frozen Mosquitto shows, and serves again without help', async (t) => {
   await run('pi1', 'systemctl kill --signal=USR1 mosquitto');
   await until('its file has the message', () => run('pi1', 'grep -q kept /var/lib/mosquitto/mosquitto.db'));
   await run('pi1', 'systemctl kill --signal=STOP mosquitto');
-  await Promise.all([rowShows(address(), /^(?!ok).*probe/), panelShows('Problems', /^address: .* at mosquitto/m)]);
+  await Promise.all([
+    rowShows(address(), /^(?!ok).*probe/),
+    panelShows('Problems', /^address: .* at mosquitto/m),
+  ]);
   await rowShows(address(), /^ok on pi[23], 2 /);
   t.is(await run('pi1', `mosquitto_sub -h ${address()} -t kept -C 1 -W 30`), 'yes\n');
 });
@@ -156,9 +175,12 @@ step('a standby without its unit is a problem, and a disabled address is none', 
 
 step('a worker without its log and a failing service show until they are disabled', async (t) => {
   const units = 'bramble-work@sum bramble-failover@broken';
-  await run('pi1', `printf 'WORK_LOG=missing\\nWORK_COMMAND=/bin/true\\n' | install -D -m 600 /dev/stdin /etc/bramble/work/sum.env
+  await run(
+    'pi1',
+    `printf 'WORK_LOG=missing\\nWORK_COMMAND=/bin/true\\n' | install -D -m 600 /dev/stdin /etc/bramble/work/sum.env
     echo FAILOVER_COMMAND=/bin/false | install -D -m 600 /dev/stdin /etc/bramble/failover/broken.env
-    systemctl enable --now ${units}`);
+    systemctl enable --now ${units}`,
+  );
   await rowShows('sum', /^worker fails .*pi1 has a failed unit/);
   await panelShows('Problems', /^queue: worker fails at sum/m);
   await panelShows('Problems', /^election: failing at broken/m);

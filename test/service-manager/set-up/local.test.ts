@@ -35,10 +35,20 @@ test('the spelling of a setting, a default and a node’s name make no differenc
 });
 
 test('a container’s version is its image, and unknown while the engine is down', async (t) => {
-  const container = { Id: 'a'.repeat(64), Name: '/dns', Image: `sha256:${'b'.repeat(64)}`, State: {}, HostConfig: {} };
-  const server = createServer((_, response) => response.end(JSON.stringify({ ...container, ApiVersion: '1.41' })));
+  const container = {
+    Id: 'a'.repeat(64),
+    Name: '/dns',
+    Image: `sha256:${'b'.repeat(64)}`,
+    State: {},
+    HostConfig: {},
+  };
+  const server = createServer((_, response) =>
+    response.end(JSON.stringify({ ...container, ApiVersion: '1.41' })),
+  );
   const path = join(temporaryFolder(t), 's');
-  const { inspector } = await setUpOf(['--insecure', '--container', 'dns'], { DOCKER_HOST: `unix://${path}` });
+  const { inspector } = await setUpOf(['--insecure', '--container', 'dns'], {
+    DOCKER_HOST: `unix://${path}`,
+  });
   t.is(await inspector!.inspect(), null);
   await once(server.listen(path), 'listening');
   t.teardown(() => void server.close());

@@ -227,8 +227,32 @@ groups:
         annotations:
           summary: Changes to the folder of {{ with printf "bramble_service_info{cluster=%q,lock=%q}" $labels.cluster $labels.name | query }}{{ . | first | label "title" }}{{ else }}{{ $labels.name }}{{ end }} in {{ $labels.cluster }} are not saved, {{ if $value }}and its last save is {{ $value | humanizeDuration }} old{{ else }}and it has no save{{ end }}; bramble status shows why
           runbook: docs/operations/runbook.md#bramblefoldernotsaved
+      - alert: BrambleFolderDiskFailing
+        expr: max by (cluster, kind, name, node) (label_join(max by (cluster, kind, name, member) (bramble_service_disk_failing{}), "node", "", "member")) unless on (cluster, kind, name) max by (cluster, kind, name, state) (bramble_service_level{state="disk failing"}) == 2
+        for: 30s
+        labels:
+          severity: warning
+        annotations:
+          summary: Node {{ $labels.node }} of {{ $labels.cluster }} cannot run {{ with printf "bramble_service_info{cluster=%q,kind=%q,name=%q}" $labels.cluster $labels.kind $labels.name | query }}{{ . | first | label "title" }}{{ else }}{{ $labels.name }}{{ end }}, because the disk of its folder is read-only or returns I/O errors
+          runbook: docs/operations/runbook.md#bramblefolderdiskfailing
+      - alert: BrambleServiceCrashing
+        expr: max by (cluster, kind, name) (bramble_service_recent_crashes{}) >= 3
+        for: 0s
+        labels:
+          severity: warning
+        annotations:
+          summary: The {{ $labels.kind }} {{ with printf "bramble_service_info{cluster=%q,kind=%q,name=%q}" $labels.cluster $labels.kind $labels.name | query }}{{ . | first | label "title" }}{{ else }}{{ $labels.name }}{{ end }} of {{ $labels.cluster }} has crashed or hung at least {{ $value }} times within an hour; bramble status shows where
+          runbook: docs/operations/runbook.md#brambleservicecrashing
+      - alert: BrambleServiceNotStarting
+        expr: group by (cluster, kind, name) (bramble_service_level{state="starting"})
+        for: 900s
+        labels:
+          severity: critical
+        annotations:
+          summary: The {{ $labels.kind }} {{ with printf "bramble_service_info{cluster=%q,kind=%q,name=%q}" $labels.cluster $labels.kind $labels.name | query }}{{ . | first | label "title" }}{{ else }}{{ $labels.name }}{{ end }} of {{ $labels.cluster }} has been starting for 15 minutes; bramble status shows where
+          runbook: docs/operations/runbook.md#brambleservicenotstarting
       - alert: BrambleServiceDown
-        expr: (max by (cluster, kind, name) (max by (cluster, kind, name, state) (bramble_service_level{state!~"overdue|not saved|degraded|no standby"}) or (max by (cluster, kind, name, state) (bramble_service_level{state=~"degraded|no standby"}) unless on (cluster) ALERTS{alertname=~"BrambleNodeDown|BrambleNodeUnreachable",alertstate="firing"})) unless on (cluster, kind, name) label_replace(label_join(group by (cluster, address) (ALERTS{alertname=~"BrambleVip.+",alertstate="firing"}), "name", "", "address"), "kind", "address", "", "")) == 2
+        expr: (max by (cluster, kind, name) (max by (cluster, kind, name, state) (bramble_service_level{state!~"overdue|not saved|crashing|disk failing|degraded|no standby|starting"}) or max by (cluster, kind, name, state) (bramble_service_level{state="disk failing"}) == 2 or (max by (cluster, kind, name, state) (bramble_service_level{state=~"degraded|no standby|starting"}) unless on (cluster) ALERTS{alertname=~"BrambleNodeDown|BrambleNodeUnreachable",alertstate="firing"} unless on (cluster, kind, name) ALERTS{alertname=~"BrambleServiceNotStarting",alertstate="firing"})) unless on (cluster, kind, name) label_replace(label_join(group by (cluster, address) (ALERTS{alertname=~"BrambleVip.+",alertstate="firing"}), "name", "", "address"), "kind", "address", "", "")) == 2
         for: 90s
         labels:
           severity: critical
@@ -236,7 +260,7 @@ groups:
           summary: The {{ $labels.kind }} {{ with printf "bramble_service_info{cluster=%q,kind=%q,name=%q}" $labels.cluster $labels.kind $labels.name | query }}{{ . | first | label "title" }}{{ else }}{{ $labels.name }}{{ end }} of {{ $labels.cluster }} is not working; bramble status shows why
           runbook: docs/operations/runbook.md#brambleservicedown
       - alert: BrambleServiceDegraded
-        expr: (max by (cluster, kind, name) (max by (cluster, kind, name, state) (bramble_service_level{state!~"overdue|not saved|degraded|no standby"}) or (max by (cluster, kind, name, state) (bramble_service_level{state=~"degraded|no standby"}) unless on (cluster) ALERTS{alertname=~"BrambleNodeDown|BrambleNodeUnreachable",alertstate="firing"})) unless on (cluster, kind, name) label_replace(label_join(group by (cluster, address) (ALERTS{alertname=~"BrambleVip.+",alertstate="firing"}), "name", "", "address"), "kind", "address", "", "")) > 0 unless on (cluster, kind, name) ALERTS{alertname=~"BrambleServiceDown",alertstate="firing"}
+        expr: (max by (cluster, kind, name) (max by (cluster, kind, name, state) (bramble_service_level{state!~"overdue|not saved|crashing|disk failing|degraded|no standby|starting"}) or max by (cluster, kind, name, state) (bramble_service_level{state="disk failing"}) == 2 or (max by (cluster, kind, name, state) (bramble_service_level{state=~"degraded|no standby|starting"}) unless on (cluster) ALERTS{alertname=~"BrambleNodeDown|BrambleNodeUnreachable",alertstate="firing"} unless on (cluster, kind, name) ALERTS{alertname=~"BrambleServiceNotStarting",alertstate="firing"})) unless on (cluster, kind, name) label_replace(label_join(group by (cluster, address) (ALERTS{alertname=~"BrambleVip.+",alertstate="firing"}), "name", "", "address"), "kind", "address", "", "")) > 0 unless on (cluster, kind, name) ALERTS{alertname=~"BrambleServiceDown",alertstate="firing"}
         for: 300s
         labels:
           severity: warning
