@@ -5,6 +5,7 @@
 
 import { ELECTIONS_PREFIX, hasShape, INTERNAL_PREFIX, parseValue } from '../../core/client/recipes/layout.ts';
 import type { Client, KvEntry } from '../../core/index.ts';
+import type { ByHand } from './by-hand.ts';
 import {
   type CandidateFacts,
   CONDITIONS,
@@ -28,7 +29,7 @@ export const FAILED_RETURNS_MIN = 2;
 
 export const recordKey = (
   lock: string,
-  kind: 'holder' | 'running' | 'failures' | 'successor' | `${'newer' | 'crash' | 'runs'}@${string}`,
+  kind: 'holder' | 'running' | 'failures' | 'successor' | 'stop' | `${'newer' | 'crash' | 'runs'}@${string}`,
 ): string => `${RECORDS_PREFIX}${lock}@${kind}`;
 
 /** Like the key of `reportKey`, it is accepted on a full disk, and skipped by the readers of elections. */
@@ -39,6 +40,8 @@ export interface StateRecord extends Omit<CandidateFacts, 'token'> {
   readonly newer: readonly string[];
   /** Unlike `warning`, which is about the holder's saves, a standby may have it too. */
   readonly programWarning?: string | undefined;
+  /** Only in the state `stopped`, once the owner may start the unit or container. */
+  readonly byHand?: ByHand | undefined;
   /** Whether --prefer names this node. */
   readonly isPreferred?: boolean | undefined;
 }
