@@ -96,6 +96,15 @@ const CALL_COSTS: readonly Cost<CallSituation>[] = [
   },
   {
     cause:
+      'Clients that overload their link hold calls back, so fewer calls complete while its queue builds up.',
+    releases: ['0.12.0'],
+    appliesTo: (situation) =>
+      isHeavy(situation) &&
+      situation.changes.some((change) => change.type === 'low-rate' && change.of === 'clients'),
+    limitsIn: () => ({ callsPerSecond: times(0.7) }),
+  },
+  {
+    cause:
       'An overloaded leader whose disk stalls hands over, as it should. In 0.12.0 it stays, and the locks are lost.',
     releases: ['0.12.0'],
     appliesTo: (situation) =>
@@ -204,6 +213,16 @@ const BATCH_COSTS: readonly Cost<BatchSituation>[] = [
     appliesTo: (situation) =>
       situation.workers.count > 1 && failuresOf(situation).length > 0 && longestJobOf(situation) > 10_000,
     limitsIn: () => ({ parkedGoodJobs: plus(2) }),
+  },
+  {
+    cause:
+      'After a crash, a job with one attempt left may be its cause, so it waits until it can start alone on a worker.',
+    releases: ['0.12.0'],
+    appliesTo: ({ workers, incidents }) =>
+      workers.attempts <= 2 &&
+      workers.concurrency > 1 &&
+      incidents.some(({ type }) => type === 'killed-worker'),
+    limitsIn: (situation) => endsLaterBy(situation.workers.concurrency * longestJobOf(situation)),
   },
   {
     cause: 'A worker may start its reserved jobs for up to a second after their log was deleted.',
