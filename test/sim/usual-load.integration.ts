@@ -81,3 +81,13 @@ for (const [extent, clients, perSecond, bytesPerMs, queueMs] of BANDWIDTH_DROPS)
     for (const result of await samplerOf({ type: 'calls', load, changes })(TODAY, 3))
       t.like(result, { lostLocks: 0, stoppedJobs: 0 });
   });
+
+test.serial(
+  'distant holders keep their locks through a dropout that leaves time for one renewal',
+  async (t) => {
+    const dropout = { type: 'loss', of: 'clients', fraction: 1, atMs: 3_500, forMs: 900 } as const;
+    const changes = [dropout, { ...DELAY, shape: 'step' }] as const;
+    for (const result of await samplerOf({ type: 'calls', load: READS, changes })(TODAY, 4))
+      t.like(result, { lostLocks: 0 });
+  },
+);

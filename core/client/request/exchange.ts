@@ -96,6 +96,7 @@ export class Exchange {
   readonly #startedAt: number;
   #settled = false;
   #timer: Timer | null = null;
+  #lastChanceTimer: Timer | null = null;
   #timerDueAt = Number.POSITIVE_INFINITY;
   /** The attempts up to this one were in flight during a pause of this process. */
   #lastPausedAttempt = 0;
@@ -387,8 +388,18 @@ export class Exchange {
   #onTimeout(): void {
     this.#discardSamplesAfterPause(this.#ports.clock.now());
     this.#timerDueAt = Number.POSITIVE_INFINITY;
-    if (!this.#settled)
-      this.#execute(this.#policy.onTimeout(this, this.#partialResponse?.nextFragmentBy ?? null));
+    if (this.#settled) return;
+    this.#lastChanceTimer ??= this.#scheduleLastChance();
+    this.#execute(this.#policy.onTimeout(this, this.#partialResponse?.nextFragmentBy ?? null));
+  }
+
+  #scheduleLastChance(): Timer | null {
+    const chance = this.#policy.lastChance;
+    if (chance === null) return null;
+    return this.#ports.clock.after(chance.delayMs, () => {
+      // Any response shows that the link works, and the policy then knows better where to send.
+      if (this.refusal === null && !this.acknowledged) this.#transmit(chance.to);
+    });
   }
 
   #updateWindow(attempt: number, body: ResponseBody, now: number): void {
@@ -447,6 +458,7 @@ export class Exchange {
     assert(!this.#settled, () => `request ${this.request} settled twice`);
     this.#settled = true;
     this.#timer?.cancel();
+    this.#lastChanceTimer?.cancel();
     this.#policy.window.leave(this);
     this.#onDone();
     this.#resolve(outcome);

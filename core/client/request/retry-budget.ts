@@ -56,6 +56,10 @@ export class ResponseTime extends RoundTripEstimate {
       : now + RECENT_FACTOR * Math.min(ms, RESEND_CEILING_MS);
   }
 
+  get latestMs(): number {
+    return this.#latestMs;
+  }
+
   expectedMs(now: number): number {
     const pick = now < this.#recentUntil ? Math.max : Math.min;
     const isOutdated = now - this.#latestAt > RESPONSE_TIME_REMEMBERED_MS;

@@ -6,6 +6,7 @@
  * | timeout behind an older request      | yes   | once overtaken (request-window.ts)    | as after a timeout         |
  * | first timeout                        | yes   | at once                               | same server (a)            |
  * | further timeouts                     | yes   | exponential backoff, serialized (b)   | next server from the third |
+ * | a distant lease is about to end      | yes   | once, a round trip before its end     | the first server           |
  * | large request not delivered in time  | yes   | as after a timeout                    | next server                |
  * | large response still arriving        | no    | the deadline is extended              |                            |
  * | ACK (in progress)                    | yes   | after `afterAck` (c)                  | same server                |
@@ -62,7 +63,7 @@ import {
   TRANSFER_BYTES_PER_MS_MIN,
 } from '../../base/limits.ts';
 import type { Clock, Entropy } from '../../base/ports.ts';
-import { DEADLINE_MARGIN_MS, OVERLOAD_DELAY_MS_MAX } from '../../base/timeouts.ts';
+import { DEADLINE_MARGIN_MS, OVERLOAD_DELAY_MS_MAX, RESEND_FLOOR_MS } from '../../base/timeouts.ts';
 import type { Address, Endpoint } from '../../transport/interface.ts';
 import type { RequestBody, ResponseBody } from '../../wire/client-messages.ts';
 import { adaptiveBackoff, type Backoff } from './backoff.ts';
@@ -310,6 +311,18 @@ export class RetryPolicy {
   /** For how long an attempt is neither overdue nor due for its first retransmission, whose timer has jitter. */
   get patienceMs(): number {
     return Math.max(this.overdueMs(this.#ports.clock.now()), 1.1 * this.#timeoutMs);
+  }
+
+  /**
+   * When a renewal makes its last attempt, whatever the budget says; null if it needs none. After a dropout, a poll has
+   * to find the leader first, and a distant client's lease may not last for both round trips.
+   */
+  get lastChance(): { readonly to: Address; readonly delayMs: number } | null {
+    const to = this.#attempts.get(1)?.to;
+    if (to === undefined || !isRenewal(this.#options.body) || this.#backoff.triesMax !== null) return null;
+    const roundTripMs = this.#ports.tracker.estimate(to).latestMs;
+    const delayMs = this.remainingMs - roundTripMs - RESEND_FLOOR_MS;
+    return roundTripMs > RESEND_FLOOR_MS && delayMs > 0 ? { to, delayMs } : null;
   }
 
   /** Sets the retransmission timeout of an attempt that was just sent. */
