@@ -7,27 +7,20 @@
  * - One fenced transaction commits the new save. An interruption therefore leaves the old files or the new ones.
  */
 
-import { join } from 'node:path';
 import { RefusedError } from '../../core/base/errors.ts';
 import type { Client, LockHandle } from '../../core/index.ts';
 import { CommandError, EXIT } from '../../host/process/exit.ts';
-import { areEqualSaves, equalsSave } from '../../service-manager/folder/compare.ts';
+import { areEqualSaves } from '../../service-manager/folder/compare.ts';
 import { Draft } from '../../service-manager/folder/draft.ts';
-import { STATE_FOLDER } from '../../service-manager/folder/exclusions.ts';
-import { exportFolder } from '../../service-manager/folder/export.ts';
 import { DamageError } from '../../service-manager/folder/format.ts';
-import { LocalFolder } from '../../service-manager/folder/local-folder.ts';
-import { makeStateFolder } from '../../service-manager/folder/markers.ts';
+import { keepSave } from '../../service-manager/folder/keep-save.ts';
+import type { LocalFolder } from '../../service-manager/folder/local-folder.ts';
 import { type Entries, replay } from '../../service-manager/folder/replay.ts';
 import { headOf, SaveLogs } from '../../service-manager/folder/save-logs.ts';
-import { type Copy, listCopies, nextAsideName } from '../../service-manager/folder/set-aside.ts';
 import { lastSave } from '../../service-manager/folder/sources.ts';
-import { removeTree } from '../../service-manager/folder/staging.ts';
 import { findUnitOwners } from '../../service-manager/units/unit-container.ts';
 import { reviewPrepared } from './review-folder.ts';
 import { type Snapshot, withOwnersOf } from './snapshot.ts';
-
-const UNFINISHED_COPY = `${STATE_FOLDER}/replacing`;
 
 export interface Replacement {
   readonly client: Client;
@@ -85,34 +78,18 @@ export async function replaceSave(request: Replacement): Promise<string | null> 
 }
 
 async function keepLastSave({ client, lock, home }: Replacement, save: Entries): Promise<string> {
-  // Otherwise each attempt of a restore that keeps failing would add a copy that is never deleted.
-  const last = (await listCopies(home)).find(({ kind }) => kind === 'replaced');
-  if (last !== undefined && (await hasSave(join(home.path, last.path), save).catch(() => false)))
-    return last.name;
   try {
-    await makeStateFolder(home);
-    await removeTree(home, UNFINISHED_COPY);
-    await exportFolder(lastSave(client, lock.name), join(home.path, UNFINISHED_COPY), {
-      keepsJournals: true,
-      owners: await findUnitOwners(lock.name),
-    });
-    return await nameCopy(home, UNFINISHED_COPY, 'replaced');
+    return await keepSave(
+      home,
+      'replaced',
+      save,
+      lastSave(client, lock.name),
+      await findUnitOwners(lock.name),
+    );
   } catch (error) {
     if ((error as NodeJS.ErrnoException).syscall === undefined) throw error;
     throw new Error(
       `this node cannot keep the present files, so they stay in use: ${(error as Error).message}`,
     );
   }
-}
-
-async function hasSave(path: string, save: Entries): Promise<boolean> {
-  const copy = new LocalFolder(path, []);
-  return equalsSave(copy, await copy.list(), save);
-}
-
-/** Makes `path` the next copy of this kind, and resolves to its name. */
-export async function nameCopy(home: LocalFolder, path: string, kind: Copy['kind']): Promise<string> {
-  const name = await nextAsideName(home, kind);
-  await home.rename(path, `${STATE_FOLDER}/${name}`);
-  return name;
 }

@@ -9,10 +9,17 @@ import type { Client } from '../../core/index.ts';
 import { withClient } from '../../host/connection/client.ts';
 import { confirm, notice } from '../../host/io/report.ts';
 import type { Context } from '../../host/parsing/command.ts';
-import { equalsSave } from '../../service-manager/folder/compare.ts';
+import { contentIdOf, equalsSave } from '../../service-manager/folder/compare.ts';
+import { forgetEdits } from '../../service-manager/folder/edits.ts';
 import { STATE_FOLDER } from '../../service-manager/folder/exclusions.ts';
 import { predictCopy, readForecast, readSave } from '../../service-manager/folder/forecast.ts';
-import { findExcess, type LocalFolder, type Place } from '../../service-manager/folder/local-folder.ts';
+import { nameCopy } from '../../service-manager/folder/keep-save.ts';
+import {
+  findExcess,
+  fingerprintOf,
+  type LocalFolder,
+  type Place,
+} from '../../service-manager/folder/local-folder.ts';
 import { readMarker, updateMarker } from '../../service-manager/folder/markers.ts';
 import type { Entries } from '../../service-manager/folder/replay.ts';
 import { countFiles } from '../../service-manager/folder/survey.ts';
@@ -20,7 +27,7 @@ import { whileExclusive } from '../../service-manager/folder/takeover.ts';
 import { Totals } from '../../service-manager/folder/walk.ts';
 import { whileStopped } from '../../service-manager/life-cycle/maintenance.ts';
 import { findFailedStart } from '../../service-manager/life-cycle/next-start.ts';
-import { nameCopy, replaceSave } from './replace-save.ts';
+import { replaceSave } from './replace-save.ts';
 import { takeSnapshot } from './snapshot.ts';
 import { localTime } from './times.ts';
 import {
@@ -125,11 +132,14 @@ async function resolveNewer(context: Context, choice: Choice): Promise<void> {
   );
 }
 
-/** If the owner has chosen this node's unsaved files, they must not be reported as lost to the new save. */
+/** If the owner has chosen this node's unsaved files, they must not be reported as lost or unused. */
 async function resolveAhead(home: LocalFolder, save: Entries): Promise<void> {
   await whileExclusive(home, async () => {
     const marker = await readMarker(home);
-    if (marker?.phase === 'held' && marker.isAhead && (await equalsSave(home, await home.list(), save)))
-      await updateMarker(home, { ...marker, isAhead: undefined });
+    const listing = await home.list();
+    if (marker?.phase !== 'held' || !(await equalsSave(home, listing, save))) return;
+    if (marker.isAhead)
+      await updateMarker(home, { ...marker, isAhead: undefined, contentId: contentIdOf(save) });
+    await forgetEdits(home, marker, fingerprintOf(listing));
   });
 }

@@ -13,7 +13,7 @@ import type { ByteSource } from '../../core/base/byte-streams.ts';
 import { FILE_CHUNK_BYTES, LOGS_MAX } from '../../core/base/limits.ts';
 import { SILENT_LOGGER } from '../../core/base/ports.ts';
 import { atOnce } from '../../core/base/steps.ts';
-import { encodeConfiguration } from '../../core/raft/configuration.ts';
+import { type Configuration, encodeConfiguration } from '../../core/raft/configuration.ts';
 import type { LogEntry } from '../../core/raft/types.ts';
 import { backlogMachine, storedConfiguration } from '../../core/server/replica/initial-state.ts';
 import type { LogInfo } from '../../core/state-machine/commands.ts';
@@ -55,7 +55,7 @@ export async function openStoppedServer(directory: string, backupPath: string): 
   };
   try {
     contents = await readDataDirectory(directory);
-    return { ...(await replayLog(contents, walRecords)), close };
+    return { ...(await capture(contents, walRecords)), close };
   } catch (error) {
     await close();
     if (error instanceof CommandError) throw error;
@@ -87,19 +87,30 @@ function noClusterDataError(directory: string): CommandError {
   return badConfiguration(`${directory} contains no cluster data; set --data to a server’s data directory`);
 }
 
-async function readDataDirectory(directory: string): Promise<Contents> {
+export async function readDataDirectory(
+  directory: string,
+  limits: { logsMax?: number } = {},
+): Promise<Contents> {
   const fileSystem = rootedFileSystem(readOnlyFileSystem(realFileSystem), directory, () => {});
   const storageId = await readIdentity(fileSystem);
   if (storageId === null) throw noClusterDataError(directory);
   // Crash-recovery messages are irrelevant to a backup.
-  const contents = await readContents(fileSystem, { storageId, logger: SILENT_LOGGER, streams: true });
+  const contents = await readContents(fileSystem, {
+    storageId,
+    logger: SILENT_LOGGER,
+    streams: true,
+    ...limits,
+  });
   if (contents.snapshot !== null || contents.log.entries.length > 0 || contents.log.skipped !== null)
     return contents;
   await contents.handles.close();
   throw noClusterDataError(directory);
 }
 
-async function replayLog(contents: Contents, walRecords: WalRecords): Promise<Omit<StoppedServer, 'close'>> {
+export async function replayLog(
+  contents: Contents,
+  walRecords: WalRecords,
+): Promise<{ machine: Machine; configuration: Configuration }> {
   const { snapshot, backlog, log } = contents;
   assert(backlog !== null, 'the directory was not opened for streaming');
   const configuration = storedConfiguration({ snapshot, backlog, entries: log.entries });
@@ -123,6 +134,12 @@ async function replayLog(contents: Contents, walRecords: WalRecords): Promise<Om
   };
   await backlog.readEntries(apply);
   await apply(log.entries);
+  return { machine, configuration };
+}
+
+async function capture(contents: Contents, walRecords: WalRecords): Promise<Omit<StoppedServer, 'close'>> {
+  const { snapshot, log } = contents;
+  const { machine, configuration } = await replayLog(contents, walRecords);
   const last = log.entries.at(-1) ?? log.skipped?.last ?? snapshot;
   assert(last !== null, 'the directory has a membership, but neither a snapshot nor a Raft log entry');
   const payload = {
@@ -136,7 +153,7 @@ async function replayLog(contents: Contents, walRecords: WalRecords): Promise<Om
 }
 
 /** The record files may also hold some records beyond the snapshot, but only the write-ahead log's are certain. */
-async function* readAllRecords(
+export async function* readAllRecords(
   logs: readonly LogInfo[],
   contents: Contents,
   walRecords: WalRecords,

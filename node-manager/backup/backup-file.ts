@@ -155,9 +155,14 @@ export class BackupReader {
       throw wrongUsage(`Cannot read ${path}: ${error.message}`);
     });
     const reader = new BackupReader(path, file);
-    const magic = await reader.#readExactly(MAGIC.length);
-    if (magic.every((byte, offset) => byte === MAGIC[offset])) return reader;
-    throw reader.#corruptionError('it is not a bramble backup');
+    try {
+      const magic = await reader.#readExactly(MAGIC.length);
+      if (magic.every((byte, offset) => byte === MAGIC[offset])) return reader;
+      throw reader.#corruptionError('it is not a bramble backup');
+    } catch (error) {
+      await file.close();
+      throw error;
+    }
   }
 
   #corruptionError(problem: string): CommandError {

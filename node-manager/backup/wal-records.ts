@@ -17,6 +17,8 @@ interface Tail {
   /** The parts of the temporary file that hold the log's older records. */
   readonly extents: { readonly at: number; readonly size: number }[];
   buffer: Writer | null;
+  /** The buffer's bytes, from the first read on. */
+  finished?: Uint8Array;
 }
 
 export class WalRecords {
@@ -72,7 +74,9 @@ export class WalRecords {
       await this.#file?.read(bytes, at);
       yield* recordsIn(bytes);
     }
-    if (tail?.buffer) yield* recordsIn(tail.buffer.finish());
+    if (!tail?.buffer) return;
+    tail.finished ??= tail.buffer.finish();
+    yield* recordsIn(tail.finished);
   }
 
   async close(): Promise<void> {

@@ -1,6 +1,7 @@
 /** Compares a node's files with a save by their content. Times and owners do not count, since they are no data. */
 
-import { readAhead, tryEach } from './file-calls.ts';
+import { createHash } from 'node:crypto';
+import { forEach, readAhead, tryEach } from './file-calls.ts';
 import { BATCH_BYTES, CHUNK_BYTES, type Entry, hashBlocks } from './format.ts';
 import { type Item, type Listing, type LocalFolder, READ_FLAGS } from './local-folder.ts';
 import { costOf, type Entries, type Saved } from './replay.ts';
@@ -58,4 +59,31 @@ export function areEqualSaves(one: Entries, other: Entries): boolean {
       return saved !== undefined && shapeOf(saved.entry) === shapeOf(entry) && saved.hashes.equals(hashes);
     })
   );
+}
+
+/** Identifies a save's content, so that a node can compare its files with a save that it can no longer read. */
+export function contentIdOf(entries: ReadonlyMap<string, Pick<Saved, 'entry' | 'hashes'>>): string {
+  const digest = createHash('sha256');
+  for (const path of [...entries.keys()].sort()) {
+    const { entry, hashes } = entries.get(path) as Saved;
+    digest.update(JSON.stringify([path, shapeOf(entry)])).update(hashes);
+  }
+  return digest.digest('hex').slice(0, 16);
+}
+
+export async function readContentId(
+  folder: LocalFolder,
+  listing: Listing,
+  signal?: AbortSignal,
+): Promise<string> {
+  const entries = new Map<string, Pick<Saved, 'entry' | 'hashes'>>();
+  await forEach([...listing], async ([path, item]) => {
+    const hashes: Buffer[] = [];
+    for await (const chunk of folder.read(path, item)) {
+      signal?.throwIfAborted();
+      hashes.push(hashBlocks(chunk));
+    }
+    entries.set(path, { entry: item.entry, hashes: Buffer.concat(hashes) });
+  });
+  return contentIdOf(entries);
 }

@@ -3,10 +3,11 @@
  *
  * Invariants:
  * - No clock takes part.
- * - A node's files win only if the owner has declared them the first, or if they continue the last save.
+ * - A node's files win only if the owner has declared them the first or taken over by hand, or if they continue the last save.
  * - Files that lose are set aside. Only those that descend from the same first files are ever deleted.
  */
 
+import type { OwnerClaim } from '../life-cycle/folder-store.ts';
 import type { Head, SaveId } from '../status/folders.ts';
 
 /**
@@ -41,6 +42,8 @@ export interface Held extends SaveId {
   readonly base: SaveId | null;
   /** Identifies the files as they were after the final save; null before it. */
   readonly fingerprint: string | null;
+  /** Identifies their content then. Releases up to 0.13.0 do not write it. */
+  readonly contentId?: string | undefined;
   /** Identifies the machine's boot and the disk's mount during the term. Releases up to 0.13.0 do not write it. */
   readonly mountId?: string | undefined;
   /** The files have changes that no save has, beyond what a crash may lose. */
@@ -66,6 +69,7 @@ export interface Situation extends Setting {
   readonly fingerprint: string | null;
   /** Whether a copy of the files would contain one that this user cannot read, and that the saves therefore lack. */
   readonly hasUnreadable?: boolean;
+  readonly claim?: OwnerClaim | undefined;
 }
 
 export type Decision =
@@ -81,6 +85,9 @@ export type Decision =
 
 export function decide(situation: Situation): Decision {
   const { name, clusterId, head, marker, first, isEmpty, fingerprint } = situation;
+  // An empty folder without a marker is probably the mount point of a missing disk.
+  if (situation.claim !== undefined && !(isEmpty && marker === null))
+    return head === null ? { type: 'first' } : { type: 'keep', isFork: !includesSave(situation, head) };
   const owner = [marker?.name, first?.name].find((other) => other !== undefined && other !== name);
   if (owner !== undefined) return { type: 'refuse', owner };
   if (head === null) return { type: first !== null && (!isEmpty || first.mayBeEmpty) ? 'first' : 'wait' };
@@ -106,7 +113,32 @@ export function decide(situation: Situation): Decision {
 
 /** Whether these files were ahead of the saves, and can no longer win, because a later holder has saved. */
 export function isOutdated(marker: Marker | null, head: SaveId): boolean {
-  return marker?.phase === 'held' && marker.isAhead === true && marker.token < head.token;
+  return (
+    marker?.phase === 'held' &&
+    marker.isAhead === true &&
+    marker.token < head.token &&
+    !continuesSave(marker, head)
+  );
+}
+
+export const compareSaves = (one: SaveId, other: SaveId): number =>
+  one.token - other.token || one.number - other.number;
+
+/** The latest save from which the files descend, which may not have committed. */
+export const lastSaveOf = ({ token, number, base }: Held): SaveId | null =>
+  number > 0 ? { token, number } : base;
+
+/** Whether the files descend from this save or a later one. A cluster that was rebuilt keeps the order of its saves. */
+export function includesSave(
+  { name, marker, exclusions }: Situation,
+  head: NonNullable<Situation['head']>,
+): boolean {
+  if (marker?.phase !== 'held' || marker.name !== name || marker.exclusions !== exclusions) return false;
+  const last = lastSaveOf(marker);
+  return (
+    continuesSave(marker, head) ||
+    (marker.firstToken === head.firstToken && last !== null && compareSaves(last, head) > 0)
+  );
 }
 
 export function continuesSave(marker: Held, head: SaveId): boolean {

@@ -2,6 +2,7 @@
 
 import { statfs } from 'node:fs/promises';
 import process from 'node:process';
+import { setTimeout as sleep } from 'node:timers/promises';
 import { LockLostError } from '../../core/base/errors.ts';
 import { escapeControls } from '../../core/base/printable.ts';
 import { outlastOutage } from '../../core/client/request/retry.ts';
@@ -15,13 +16,15 @@ import { writeUnitFile } from '../health/health-file.ts';
 import type { SupervisedJob } from '../job/job.ts';
 import { PauseError } from '../job/job-pause.ts';
 import { readUnit } from '../job/unit-flag.ts';
-import type { FolderStore, HeldFolder } from '../life-cycle/folder-store.ts';
+import type { FolderStore, HeldFolder, OwnerClaim } from '../life-cycle/folder-store.ts';
 import { briefly } from '../life-cycle/pause.ts';
 import { type Impediment, notReady, type Site } from '../life-cycle/resource.ts';
 import type { DiskFault } from '../status/facts.ts';
 import { type Head, headKey, parseHead } from '../status/folders.ts';
+import { ServicePackage } from '../systemd/package.ts';
 import { continuesSave, decide, type Held, isOutdated } from './decision.ts';
 import { findDiskFault } from './disk-fault.ts';
+import { isEdited, markEdits, markIfDifferent, markLeft, markReturned } from './edits.ts';
 import { STATE_FOLDER } from './exclusions.ts';
 import { type FolderOptions, readHistorySize } from './folder-flags.ts';
 import { DamageError, FOLDER_BYTES_MAX, ROOT } from './format.ts';
@@ -30,6 +33,7 @@ import { overruleFirstMark, readFirstMark, readMarker, updateMarker } from './ma
 import { openFolder } from './open-folder.ts';
 import { type Owners, readContainerOwners } from './owners.ts';
 import { recordStop } from './power-cut.ts';
+import { Removal } from './removal.ts';
 import { listRescuedFiles } from './rescue.ts';
 import { findLackOfRoom } from './restore.ts';
 import { SaveLogs } from './save-logs.ts';
@@ -50,6 +54,7 @@ const AMPLE_BYTES = 2 * FOLDER_BYTES_MAX;
  */
 const CATCH_UP_RETRY_MS_MIN = 1_000;
 const CATCH_UP_RETRY_MS_MAX = 3_600_000;
+const PACKAGE_POLL_MS = 1_000;
 
 export class DiskStore implements FolderStore {
   readonly path: string;
@@ -57,6 +62,8 @@ export class DiskStore implements FolderStore {
   readonly #site: Site;
   readonly #options: FolderOptions;
   readonly #job: SupervisedJob;
+  readonly #removal: Removal;
+  readonly #savers = new WeakMap<LockHandle, Saver>();
   /** As it was last opened. A disk may since have been mounted there. */
   #folder: LocalFolder;
   #isSaved = false;
@@ -66,6 +73,8 @@ export class DiskStore implements FolderStore {
   #isWaiting = false;
   #obstacle: string | null = null;
   #listAfterMs = 0;
+  /** Whether this process has looked for changes from the time before it. */
+  #hasReturned = false;
   #catchUpAfterMs = 0;
   #catchUpRetryMs = CATCH_UP_RETRY_MS_MIN;
 
@@ -76,6 +85,8 @@ export class DiskStore implements FolderStore {
     this.#options = options;
     this.#job = job;
     this.#folder = openFolder(context, options);
+    this.#removal = new Removal(new ServicePackage(readUnit(context), context.child?.[0]));
+    if (readUnit(context) !== null) void this.#watchPackage();
   }
 
   get unwatchedFile(): string {
@@ -92,6 +103,7 @@ export class DiskStore implements FolderStore {
     };
     await this.#hasFirstFiles().catch(refuse);
     await markIfUnwatched(folder).catch(() => {});
+    await this.#markReturned().catch(() => {});
     const outage = {
       signal,
       waitMs: hasExplicitTimeout(context) ? 0 : undefined,
@@ -158,6 +170,36 @@ export class DiskStore implements FolderStore {
       await updateMarker(this.#folder, { ...marker, fingerprint: null, isAhead: true });
   }
 
+  markIfDifferent(contentId: string | undefined): Promise<void> {
+    return markIfDifferent(this.#folder, contentId);
+  }
+
+  async markEdits(token: number): Promise<void> {
+    await markEdits(this.#reopen(), this.#site.name, token);
+  }
+
+  async isEdited(signal: AbortSignal): Promise<boolean> {
+    await this.#markReturned();
+    return isEdited(this.#folder, signal);
+  }
+
+  async markLeft(): Promise<void> {
+    if (this.#hasReturned) await markLeft(this.#folder, this.#site.name);
+  }
+
+  async #markReturned(): Promise<void> {
+    if (this.#hasReturned) return;
+    await markReturned(this.#folder, this.#context.environment.BRAMBLE_UNIT !== undefined);
+    this.#hasReturned = true;
+  }
+
+  async #watchPackage(): Promise<never> {
+    for (;;) {
+      await sleep(PACKAGE_POLL_MS, undefined, { ref: false });
+      await this.#removal.poll(this.#folder);
+    }
+  }
+
   async catchUpIfOutdated(signal: AbortSignal): Promise<void> {
     const { client, notice } = this.#site;
     if (client.clock.now() < this.#catchUpAfterMs) return;
@@ -188,23 +230,29 @@ export class DiskStore implements FolderStore {
     writeUnitFile(this.#context, 'unsaved', isUnsaved ? '' : null);
   }
 
-  async takeOver(lock: LockHandle, signal: AbortSignal, onOutage: () => void): Promise<HeldFolder> {
+  async takeOver(
+    lock: LockHandle,
+    signal: AbortSignal,
+    onOutage: () => void,
+    claim?: OwnerClaim,
+  ): Promise<HeldFolder> {
     const { client, notice } = this.#site;
     const folder = await this.#reopenToRestore();
-    const takeover = await takeOver({ client, lock, folder, signal, report: notice }).catch(
-      (error: unknown) => {
-        signal.throwIfAborted();
-        throw error instanceof LockLostError ? error : this.#cannotUse(error);
-      },
-    );
+    const request = { client, lock, folder, signal, claim, removal: this.#removal, report: notice };
+    const takeover = await takeOver(request).catch((error: unknown) => {
+      signal.throwIfAborted();
+      throw error instanceof LockLostError ? error : this.#cannotUse(error);
+    });
     const saver = new Saver({
       ...takeover,
+      predecessor: this.#savers.get(lock),
       logs: new SaveLogs(client, lock, onOutage),
       clock: client.clock,
       historyBytes: readHistorySize(this.#context),
       warn: this.#site.warn,
       hasOtherUser: (readUnit(this.#context) ?? readContainer(this.#context)) !== null,
     });
+    this.#savers.set(lock, saver);
     return {
       saver,
       term: takeover.marker,

@@ -3,6 +3,7 @@
 import { existsSync } from 'node:fs';
 import type { Client } from '../../core/index.ts';
 import { decide, type Situation } from './decision.ts';
+import { predictMarker } from './edits.ts';
 import { LocalFolder, type Place } from './local-folder.ts';
 import { readHead } from './replay.ts';
 import { type Copy, listCopies, nextCopyName } from './set-aside.ts';
@@ -26,7 +27,7 @@ export async function readSave(client: Client, name: string): Promise<Save> {
 export async function readForecast(name: string, place: Place, save: Save | null): Promise<Forecast> {
   const folder = existsSync(place.path) ? new LocalFolder(place.path, place.patterns) : null;
   const local = folder
-    ? await inspect(folder)
+    ? { ...(await inspect(folder)), marker: await predictMarker(folder) }
     : { marker: null, first: null, isEmpty: true, fingerprint: null };
   return {
     situation: { name, exclusions: folder?.exclusions, clusterId: '', head: null, ...save, ...local },

@@ -18,6 +18,8 @@ const { O_CREAT, O_NOFOLLOW, O_NONBLOCK, O_RDONLY, O_WRONLY } = constants;
 const MARKER = `${STATE_FOLDER}/state`;
 const FIRST = `${STATE_FOLDER}/first`;
 const STOPPED = `${STATE_FOLDER}/stopped`;
+const IDLE = `${STATE_FOLDER}/idle`;
+const REMOVED = `${STATE_FOLDER}/removed`;
 const FILE_BYTES = 512;
 
 export const ASIDE_NAME = /^(original|unsaved|previous|newer|damaged|replaced)-(\d{1,9})$/;
@@ -113,6 +115,35 @@ export async function readStopMark(folder: LocalFolder): Promise<string | null> 
 
 export const writeStopMark = (folder: LocalFolder, fingerprint: string): Promise<void> =>
   write(folder, STOPPED, { fingerprint });
+
+/** How a node last saw its files between two terms; see edits.ts. */
+export interface IdleMark {
+  /** Identifies the marker that it belongs to. */
+  readonly term: string;
+  readonly fingerprint: string | null;
+  readonly isEdited: boolean;
+  /** Whether bramble has then left the files to their owner. */
+  readonly isLeft: boolean;
+}
+
+export async function readIdleMark(folder: LocalFolder): Promise<IdleMark | null> {
+  const mark = await read(folder, IDLE);
+  return hasShape(mark, { term: 'string', fingerprint: 'string', isEdited: 'boolean', isLeft: 'boolean' })
+    ? (mark as IdleMark)
+    : null;
+}
+
+export const writeIdleMark = (folder: LocalFolder, mark: IdleMark): Promise<void> =>
+  write(folder, IDLE, mark);
+
+/** Whether the service's package was removed; see removal.ts. */
+export const hasRemovalMark = async (folder: LocalFolder): Promise<boolean> =>
+  (await folder.stat(REMOVED)) !== null;
+export const clearRemovalMark = (folder: LocalFolder): Promise<void> => remove(folder, REMOVED);
+
+export async function writeRemovalMark(folder: LocalFolder): Promise<void> {
+  if (await hasStateFolder(folder)) await write(folder, REMOVED, {});
+}
 
 /**
  * Ends a declaration because the cluster has a save. Otherwise the files would win much later, when the owner deletes

@@ -13,8 +13,6 @@
 
 import { rmdir, statfs, unlink } from 'node:fs/promises';
 import process from 'node:process';
-import { outlastOutage } from '../../core/client/request/retry.ts';
-import type { Client } from '../../core/index.ts';
 import type { Head } from '../status/folders.ts';
 import { findEqual } from './compare.ts';
 import { continuesSave, type Decision } from './decision.ts';
@@ -23,7 +21,7 @@ import { codeOf } from './file-calls.ts';
 import { BLOCK_BYTES, ROOT } from './format.ts';
 import { type Listing, type LocalFolder, parentOf, showPath } from './local-folder.ts';
 import { overruleFirstMark, readMarker, writeMarker } from './markers.ts';
-import { type Chain, type Entries, replay, type Saved } from './replay.ts';
+import type { Chain, Entries, Saved, Sink } from './replay.ts';
 import { deleteCopy, deleteOldCopies, listSpareCopies } from './retention.ts';
 import { nextAsideName, setAside, setAsideWhole } from './set-aside.ts';
 import { Staging } from './staging.ts';
@@ -52,7 +50,10 @@ export async function findLackOfRoom(folder: LocalFolder, head: Head): Promise<s
 }
 
 export interface RestoreRequest {
-  readonly client: Client;
+  /** Writes the save to an empty sink. */
+  read(sink: Sink): Promise<Chain>;
+  /** Repeats a download through an outage of the cluster. */
+  persist?(download: () => Promise<Chain>): Promise<Chain>;
   readonly name: string;
   readonly head: Head;
   readonly folder: LocalFolder;
@@ -75,7 +76,8 @@ export interface Restored {
 }
 
 export async function restore({
-  client,
+  read,
+  persist = (download) => download(),
   name,
   head,
   folder,
@@ -89,17 +91,15 @@ export async function restore({
   let asideName: string | null = null;
   try {
     const download = (): Promise<Chain> =>
-      staging
-        .receive((sink) => replay(client, name, head, { sink, signal }))
-        .catch(async (error: unknown) => {
-          if (!['ENOSPC', 'EDQUOT'].includes(codeOf(error))) throw error;
-          await staging.discard();
-          const [oldest] = await listSpareCopies(folder);
-          if (oldest === undefined || (await findLackOfRoom(folder, head)) !== null) throw error;
-          await deleteCopy(folder, oldest);
-          return download();
-        });
-    const chain = await outlastOutage(client.clock, download, { signal });
+      staging.receive(read).catch(async (error: unknown) => {
+        if (!['ENOSPC', 'EDQUOT'].includes(codeOf(error))) throw error;
+        await staging.discard();
+        const [oldest] = await listSpareCopies(folder);
+        if (oldest === undefined || (await findLackOfRoom(folder, head)) !== null) throw error;
+        await deleteCopy(folder, oldest);
+        return download();
+      });
+    const chain = await persist(download);
     const { included, skipped } = await select(chain.entries, folder);
     const obstacle = immovable.find((path) => included.has(path));
     if (obstacle !== undefined) throw new Error(folder.describeObstacle(obstacle));

@@ -14,7 +14,7 @@ import { RefusedError } from '../../core/base/errors.ts';
 import { isRefusal } from '../../core/client/request/outcome.ts';
 import type { Head } from '../status/folders.ts';
 import { isUnchanged, needsTags, readChanged, withTags } from './chunk-tags.ts';
-import { equalsSave, findEqual } from './compare.ts';
+import { contentIdOf, equalsSave, findEqual } from './compare.ts';
 import type { Held, Setting } from './decision.ts';
 import { type Contents, Draft, findUnsettled } from './draft.ts';
 import { forEach } from './file-calls.ts';
@@ -29,6 +29,7 @@ import {
   showPath,
 } from './local-folder.ts';
 import { removeFirstMark } from './markers.ts';
+import { hasOtherChanges, REMOVAL_PROBLEM, type Removal } from './removal.ts';
 import { type Chain, isLogGone, type Saved } from './replay.ts';
 import { headOf } from './save-logs.ts';
 import { TermMarker } from './term-marker.ts';
@@ -55,6 +56,9 @@ export interface SaverOptions extends HistoryOptions {
   readonly chain: Chain | null;
   /** The service may read files that this process cannot, as a container does. No file is skipped then. */
   readonly hasOtherUser?: boolean;
+  /** The saver before a stop under the same fencing token. A replay would skip batches that repeat its numbers. */
+  readonly predecessor?: Saver | undefined;
+  readonly removal?: Removal | undefined;
 }
 
 interface Capture {
@@ -79,6 +83,8 @@ export class Saver {
   /** False once a sync has failed, after which the marker claims no further save. */
   #isDurable = true;
   #listing: Listing | null = null;
+  /** What the removal of the package has left, if the last save was skipped for that. */
+  #remains: 'saved' | 'changed' | null = null;
   #verifiedAtMs: number;
   #copy: {
     readonly draft: Draft;
@@ -88,7 +94,8 @@ export class Saver {
   } | null = null;
   #copyAfterMs = 0;
 
-  constructor(options: SaverOptions) {
+  constructor({ predecessor, ...options }: SaverOptions) {
+    if (predecessor !== undefined) this.#count = predecessor.#count;
     this.#options = options;
     this.#marker = new TermMarker(options.folder, options.marker, options.identity);
     this.#history = new HistoryKeeper(options);
@@ -110,10 +117,13 @@ export class Saver {
     try {
       await this.#marker.requireFolder();
       const listing = await this.#list();
+      if (await this.#wasPurged(listing)) throw new Error(REMOVAL_PROBLEM);
       if (this.#copy?.isReady === true || (await this.#hasChanged(listing))) {
         const draft = this.#copy?.isReady === true ? this.#copy.draft : await this.#newDraft(this.#chain);
         await this.#learnTags(draft, listing);
-        await this.#save(draft, await pause((resumed) => this.#capture(draft, resumed)), false);
+        const capture = await pause((resumed) => this.#capture(draft, resumed));
+        if (await this.#wasPurged(capture.listing)) throw new Error(REMOVAL_PROBLEM);
+        await this.#save(draft, capture, false);
       }
     } finally {
       // The history must also give way while the saves fail.
@@ -129,6 +139,12 @@ export class Saver {
     await this.#verify();
     await this.#marker.requireFolder();
     const listing = await this.#list();
+    // A retry would only keep the service from moving to a node that has the package.
+    if (this.#chain !== null && (await this.#wasPurged(listing))) {
+      this.#remains = (await hasOtherChanges(folder, listing, this.#chain.entries)) ? 'changed' : 'saved';
+      this.#options.warn?.(`Warning: ${REMOVAL_PROBLEM}, so the last save stays as it is.`);
+      return;
+    }
     const draft = await this.#newDraft(this.#chain);
     // Small files are compared in batches. A large one that has changed would be read twice.
     const equal = await findEqual(folder, listing, draft.entries, CHUNK_BYTES);
@@ -139,9 +155,11 @@ export class Saver {
 
   /** Records that the files are as the last save has them. Call it after the final save. */
   async markSaved(): Promise<void> {
+    if (this.#remains !== null) return this.clearAhead();
     if (this.#listing === null) return;
+    const contentId = this.#chain === null ? undefined : contentIdOf(this.#chain.entries);
     const fingerprint = this.#isDurable ? fingerprintOf(this.#listing) : null;
-    await this.#marker.update({ fingerprint, isAhead: undefined }).catch(() => {});
+    await this.#marker.update({ fingerprint, contentId, isAhead: undefined }).catch(() => {});
   }
 
   /** Durably records that the files have more changes than a crash may lose. It may overlap a save. */
@@ -151,7 +169,7 @@ export class Saver {
 
   /** A failure only causes a needless copy of the kind `newer`. */
   clearAhead(): Promise<void> {
-    return this.#marker.update({ isAhead: undefined }).catch(() => {});
+    return this.#marker.update({ isAhead: this.#remains === 'changed' || undefined }).catch(() => {});
   }
 
   /** Whether the stopped service's files may differ from the last save. It needs no cluster, and may overlap a save. */
@@ -182,6 +200,14 @@ export class Saver {
       .sort()
       .map((path) => Buffer.from(path, 'latin1').toString());
     return listing;
+  }
+
+  async #wasPurged(listing: Listing): Promise<boolean> {
+    const { folder, removal } = this.#options;
+    if (this.#chain !== null && (await removal?.hasDeleted(folder, listing, this.#chain.entries)))
+      return true;
+    this.#remains = null;
+    return false;
   }
 
   async #hasChanged(listing: Listing): Promise<boolean> {
@@ -270,7 +296,8 @@ export class Saver {
     const { token, firstToken } = marker;
     const number = ++this.#count;
     // Without this update, the node only sets its files aside at its next takeover, instead of keeping them.
-    if (this.#isDurable) await this.#marker.update({ number, fingerprint: null }).catch(() => {});
+    if (this.#isDurable)
+      await this.#marker.update({ number, fingerprint: null, contentId: undefined }).catch(() => {});
     const head = headOf(chain, { token, number, firstToken, savedAt });
     const index = draft.options.base === null ? this.#history.retire(this.#chain ?? this.#orphan) : null;
     this.#isInDoubt = true;

@@ -1,15 +1,19 @@
 /** Prepares a folder for a new holder: decides whose files win, restores the save if that wins, and reports it. */
 
+import { RefusedError } from '../../core/base/errors.ts';
 import { outlastOutage } from '../../core/client/request/retry.ts';
 import type { Client, LockHandle } from '../../core/index.ts';
 import { lockFile } from '../../core/storage/fs/flock.ts';
 import { compactDuration } from '../../host/parsing/durations.ts';
 import { shellWord } from '../../host/parsing/paths.ts';
+import type { OwnerClaim } from '../life-cycle/folder-store.ts';
+import { recordRescue } from '../life-cycle/overruled.ts';
 import type { Head } from '../status/folders.ts';
-import { equalsSave } from './compare.ts';
-import { type Decision, decide, isOutdated, type Situation } from './decision.ts';
+import { contentIdOf, equalsSave } from './compare.ts';
+import { type Decision, decide, includesSave, isOutdated, type Situation } from './decision.ts';
 import { STATE_FOLDER } from './exclusions.ts';
 import { DamageError } from './format.ts';
+import { keepSave } from './keep-save.ts';
 import {
   fingerprintOf,
   isImmovable,
@@ -20,35 +24,39 @@ import {
 } from './local-folder.ts';
 import { makeStateFolder, readFirstMark, readMarker, removeFirstMark, writeMarker } from './markers.ts';
 import { findEmptied, findSilentChanges, readMountId, wasCut } from './power-cut.ts';
+import { hasOtherChanges, REMOVAL_PROBLEM, type Removal } from './removal.ts';
 import { type Chain, readHead, replay, type Saved, type Sink } from './replay.ts';
 import { rescue } from './rescue.ts';
-import { type Restored, restore } from './restore.ts';
+import { type Restored, type RestoreRequest, restore } from './restore.ts';
 import type { SaverOptions } from './saver.ts';
+import { lastSave, saveName } from './sources.ts';
 
 export interface TakeoverRequest {
   readonly client: Client;
   readonly lock: Pick<LockHandle, 'name' | 'token'>;
   readonly folder: LocalFolder;
   readonly signal: AbortSignal;
+  readonly claim?: OwnerClaim | undefined;
+  readonly removal?: Removal | undefined;
   report(text: string): void;
 }
 
 export interface Takeover extends Omit<SaverOptions, 'logs' | 'clock'> {
   /** Whether the node's own files have won, which no save may have yet. */
   readonly keepsFiles: boolean;
-  /** Names the files that a power cut has emptied, if no copy on the disk could record that. */
+  /** Names the files that a power cut has emptied, or the save that a rescue has replaced, if no copy on the disk could record that. */
   readonly warning: string | null;
 }
 
-type Local = Pick<Situation, 'marker' | 'first' | 'isEmpty' | 'fingerprint' | 'hasUnreadable'> & {
+export type Local = Pick<Situation, 'marker' | 'first' | 'isEmpty' | 'fingerprint' | 'hasUnreadable'> & {
   /** Null if the folder cannot be listed, because of `error`. */
   readonly listing: Listing | null;
   readonly error: unknown;
 };
 
-export async function inspect(folder: LocalFolder): Promise<Local> {
+export async function inspect(folder: LocalFolder, signal?: AbortSignal): Promise<Local> {
   const marks = { marker: await readMarker(folder), first: await readFirstMark(folder) };
-  return folder.list().then(
+  return folder.list(signal).then(
     (listing) => ({
       ...marks,
       listing,
@@ -102,14 +110,14 @@ export async function whileExclusive<T>(folder: LocalFolder, work: () => Promise
 }
 
 async function takeOverAlone(request: TakeoverRequest): Promise<Takeover> {
-  const { client, lock, folder, signal } = request;
+  const { client, lock, folder, signal, claim, removal } = request;
   const { name, token } = lock;
   const read = () => Promise.all([client.status(), readHead(client, name)]);
   const [{ clusterId }, { head, revision }] = await outlastOutage(client.clock, read, { signal });
   const identity = await folder.identity();
   const local = await inspect(folder);
   const { exclusions } = folder;
-  const situation = { name, exclusions, clusterId, head, ...local };
+  const situation = { name, exclusions, clusterId, head, claim, ...local };
   const decision = decide(situation);
   if (decision.type === 'refuse') throw new Error(describeOtherOwner(folder, decision.owner));
   if (decision.type === 'wait') throw new Error('nothing is saved, and its files are not declared the first');
@@ -121,21 +129,23 @@ async function takeOverAlone(request: TakeoverRequest): Promise<Takeover> {
   let firstToken = token;
   if (head === null) request.report(`The files in ${folder.path} are the first of "${name}".`);
   else if (decision.type === 'restore') restored = await restoreSave(request, head, decision, situation);
-  else if (decision.type === 'keep' && local.marker?.phase === 'held') {
+  else if (decision.type === 'keep') {
     chain = await readChain(request, head);
-    if (chain !== null && (await wasCut(folder, local.marker, local.fingerprint)))
-      ({ restored, warning } = await recoverFromCut(request, head, chain, situation));
+    if (claim === 'rescue') warning = await replaceByRescue(request, head, chain, situation);
+    else if (chain !== null) ({ restored, warning } = await examine(request, head, chain, situation));
     if (restored === null) await keepFiles(request, head);
     const isFork =
       decision.isFork || (chain !== null && local.listing !== null && hasLostMost(chain, local.listing));
-    if (!isFork) firstToken = local.marker.firstToken;
+    if (!isFork && local.marker?.phase === 'held') firstToken = local.marker.firstToken;
   }
   if (restored !== null && head !== null) {
     chain = restored.chain;
+    await removal?.forget(folder);
     firstToken = restored.skipped.length === 0 ? head.firstToken : token;
   }
   const base = head && { token: head.token, number: head.number };
   const keepsFiles = restored === null;
+  const isAhead = claim !== undefined || (local.marker?.phase === 'held' && local.marker.isAhead);
   const marker = {
     name,
     exclusions,
@@ -147,10 +157,10 @@ async function takeOverAlone(request: TakeoverRequest): Promise<Takeover> {
     base,
     fingerprint: null,
     mountId: await readMountId(folder),
-    isAhead: keepsFiles && local.marker?.phase === 'held' ? local.marker.isAhead : undefined,
+    isAhead: (keepsFiles && isAhead) || undefined,
   } as const;
   await writeMarker(folder, marker);
-  return { folder, marker, identity, head, revision, chain, keepsFiles, warning };
+  return { folder, marker, identity, head, revision, chain, keepsFiles, warning, removal };
 }
 
 /** A crash leaves most files in place. An owner who clears a standby does not. */
@@ -162,17 +172,72 @@ function hasLostMost({ entries }: Chain, listing: Listing): boolean {
 const describeAge = ({ savedAt }: Head): string =>
   `${compactDuration(Math.max(0, Date.now() - savedAt))} ago`;
 
-const showPaths = ([first = '', ...more]: readonly string[]): string =>
+export const showPaths = ([first = '', ...more]: readonly string[]): string =>
   `${showPath(first)}${more.length === 0 ? '' : ` and ${more.length} more`}`;
 
-async function keepFiles({ folder, report }: TakeoverRequest, head: Head): Promise<void> {
+async function keepFiles({ folder, claim, report }: TakeoverRequest, head: Head): Promise<void> {
   await removeFirstMark(folder);
-  report(
-    `Keeping the files in ${folder.path}, because they continue the last save, of ${describeAge(head)}.`,
-  );
+  const reason = claim === undefined ? 'they continue' : `after the ${claim} they replace`;
+  report(`Keeping the files in ${folder.path}, because ${reason} the last save, of ${describeAge(head)}.`);
 }
 
-/** Examines files that would win. If some are empty, the save wins, unless that would lose more than a crash may. */
+/** Keeps what rescued files are about to replace. Resolves to a warning if this node has no room for that. */
+async function replaceByRescue(
+  { client, lock, folder, signal, report }: TakeoverRequest,
+  head: Head,
+  chain: Chain | null,
+  situation: Situation & Local,
+): Promise<string | null> {
+  const { name, token } = lock;
+  const { listing } = situation;
+  const past = {
+    token,
+    lastToken: head.token,
+    contentId: chain === null ? undefined : contentIdOf(chain.entries),
+  };
+  await outlastOutage(client.clock, () => recordRescue(client, name, past), { signal }).catch(
+    (error: unknown) => {
+      // Full disks also refuse the save, and must not stop the service.
+      if (!(error instanceof RefusedError)) throw error;
+    },
+  );
+  if (chain === null || includesSave(situation, head)) return null;
+  if (listing !== null && (await equalsSave(folder, listing, chain.entries))) return null;
+  try {
+    const keep = (): Promise<string> => keepSave(folder, 'newer', chain.entries, lastSave(client, name));
+    const copy = await outlastOutage(client.clock, keep, { signal });
+    report(`The rescue began before the last save, which is kept in ${folder.path}/${STATE_FOLDER}/${copy}.`);
+    return null;
+  } catch (error) {
+    signal.throwIfAborted();
+    report(`Cannot keep the last save on this node: ${(error as Error).message}`);
+    return `the rescued files have replaced a newer save. To keep it, run: bramble folder export ${shellWord(name)} DIR --from ${saveName(head)}`;
+  }
+}
+
+/** Files that would win lose after all if a purge or a power cut has destroyed some. */
+async function examine(
+  request: TakeoverRequest,
+  head: Head,
+  chain: Chain,
+  situation: Situation & Local,
+): Promise<{ restored: Restored | null; warning: string | null }> {
+  const { folder, claim, removal, report } = request;
+  const { marker, listing, fingerprint } = situation;
+  const held = marker?.phase === 'held' ? marker : null;
+  if (listing !== null && (await removal?.hasDeleted(folder, listing, chain.entries))) {
+    report(`Warning: ${REMOVAL_PROBLEM}.`);
+    const isNewer = (claim || held?.isAhead) && (await hasOtherChanges(folder, listing, chain.entries));
+    const decision = { type: 'restore', aside: isNewer ? 'newer' : 'unsaved' } as const;
+    return { restored: await restoreSave(request, head, decision, situation), warning: null };
+  }
+  // During a stop, the owner may have emptied a file, or unpacked the marker of an earlier boot.
+  if (claim === undefined && held !== null && (await wasCut(folder, held, fingerprint)))
+    return recoverFromCut(request, head, chain, situation);
+  return { restored: null, warning: null };
+}
+
+/** If some files are empty, the save wins, unless that would lose more than a crash may. */
 async function recoverFromCut(
   request: TakeoverRequest,
   head: Head,
@@ -219,13 +284,14 @@ function readChain({ client, lock, signal }: TakeoverRequest, head: Head): Promi
   );
 }
 
-async function restoreSave(
-  { client, lock, folder, signal, report }: TakeoverRequest,
-  head: Head,
-  { aside }: Extract<Decision, { type: 'restore' }>,
+/** Sets the node's files aside, and moves a save in. The caller then writes the marker. */
+export async function replaceFiles(
+  source: Pick<RestoreRequest, 'folder' | 'head' | 'read' | 'persist' | 'signal'>,
+  aside: Extract<Decision, { type: 'restore' }>['aside'],
   situation: Situation & Local,
 ): Promise<Restored> {
-  const { error, marker, listing } = situation;
+  const { folder } = source;
+  const { name, error, marker, listing } = situation;
   // A former holder's files may well have outgrown the limit. Anything else that large is probably the wrong folder.
   if (error instanceof LimitError && marker === null)
     throw new Error(`${error.message} of its own. Check the path, and move or exclude those files`);
@@ -243,16 +309,18 @@ async function restoreSave(
     const ordinary = decide({ ...situation, marker: { ...marker, isAhead: undefined } });
     return ordinary.type === 'restore' ? ordinary.aside : aside;
   };
-  const restored = await restore({
-    client,
-    name: lock.name,
-    head,
-    folder,
-    chooseAside,
-    immovable,
-    leftovers,
-    signal,
-  });
+  return restore({ ...source, name, chooseAside, immovable, leftovers });
+}
+
+async function restoreSave(
+  { client, lock, folder, signal, report }: TakeoverRequest,
+  head: Head,
+  { aside }: Extract<Decision, { type: 'restore' }>,
+  situation: Situation & Local,
+): Promise<Restored> {
+  const read = (sink: Sink): Promise<Chain> => replay(client, lock.name, head, { sink, signal });
+  const persist = (download: () => Promise<Chain>) => outlastOutage(client.clock, download, { signal });
+  const restored = await replaceFiles({ folder, head, read, persist, signal }, aside, situation);
   const copy =
     restored.aside && ` This node’s former files are in ${folder.path}/${STATE_FOLDER}/${restored.aside}.`;
   report(`Restored ${folder.path} from the save of ${describeAge(head)}.${copy ?? ''}`);

@@ -11,7 +11,7 @@ import type { Held, Setting } from './decision.ts';
 import type { LocalFolder } from './local-folder.ts';
 import { readMarker, updateMarker, writeMarker } from './markers.ts';
 
-type Changes = Partial<Pick<Held, 'number' | 'fingerprint' | 'isAhead'>>;
+type Changes = Partial<Pick<Held, 'number' | 'fingerprint' | 'contentId' | 'isAhead'>>;
 
 export class TermMarker {
   readonly #folder: LocalFolder;

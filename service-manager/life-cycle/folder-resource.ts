@@ -191,6 +191,11 @@ export class FolderResource implements Resource {
     await briefly(this.#site, this.#precedence[isAwaited ? 'markStopped' : 'clear'](lock));
   }
 
+  async leave(): Promise<void> {
+    const { store, unit } = this.#options;
+    if (unit === null || unit.isDisabled) await store.markLeft?.().catch(tolerateFolder(this.#site));
+  }
+
   /** Whether the standbys should wait for this node if its final save fails. */
   #mayReturn(stop: Stop): boolean {
     if (this.#options.unit?.isDisabled || hasFailed(stop) || this.hasDiskFault) return false;

@@ -11,6 +11,9 @@ export interface TermId {
   readonly token: number;
 }
 
+/** The owner has taken over by hand on this node, so its files win. */
+export type OwnerClaim = 'stop' | 'rescue';
+
 export interface FolderStore {
   readonly path: string;
   /** Waits for the cluster, and rejects if the folder's settings are wrong. */
@@ -19,16 +22,28 @@ export interface FolderStore {
   check(): Promise<Impediment | null>;
   /** It writes nothing. A disk that is merely full has no fault. */
   findDiskFault(): Promise<DiskFault | null>;
-  /** The term from which the files are. `isAhead`: they have more unsaved changes than a crash may lose. */
-  lastTerm(): Promise<(TermId & { readonly isAhead?: boolean | undefined }) | null>;
+  /** The term from which the files are. `isAhead`: they have more unsaved changes than a crash may lose. `fingerprint` is null without a final save. */
+  lastTerm(): Promise<
+    (TermId & { readonly isAhead?: boolean | undefined; readonly fingerprint?: string | null }) | null
+  >;
   /** Sets `isAhead` between terms. */
   markAhead(): Promise<void>;
+  /** folder/edits.ts describes these four. */
+  markIfDifferent?(contentId: string | undefined): Promise<void>;
+  markEdits?(token: number): Promise<void>;
+  markLeft?(): Promise<void>;
+  isEdited?(signal: AbortSignal): Promise<boolean>;
   /** If a later holder has saved, moves files that are ahead into a copy, and restores that save. */
   catchUpIfOutdated(signal: AbortSignal): Promise<void>;
   /** The absolute paths of such copies, and of what a takeover has kept after a power cut. */
   listNewerCopies(): Promise<string[]>;
   /** Puts the right files into the folder. `onOutage` is called when a later save waits for the cluster. */
-  takeOver(lock: LockHandle, signal: AbortSignal, onOutage: () => void): Promise<HeldFolder>;
+  takeOver(
+    lock: LockHandle,
+    signal: AbortSignal,
+    onOutage: () => void,
+    claim?: OwnerClaim,
+  ): Promise<HeldFolder>;
   /** Shows this node's commands whether the saves fail. */
   showUnsaved(isUnsaved: boolean): void;
 }

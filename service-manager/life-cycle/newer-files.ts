@@ -14,6 +14,7 @@ import { readClaims } from './claim.ts';
 import type { DiskWatch } from './disk-watch.ts';
 import { tolerateFolder } from './errors.ts';
 import type { FolderStore } from './folder-store.ts';
+import { markAbandonedStop, markUnsavedBeforeRescue } from './overruled.ts';
 import { poll } from './pause.ts';
 import type { Site } from './resource.ts';
 import type { StateReport } from './state-report.ts';
@@ -21,6 +22,10 @@ import type { StateReport } from './state-report.ts';
 const POLL_MS = 3_000;
 /** Another node may write the record just when this one returns. */
 const REREAD_MS = 240_000;
+/** The part of its time for which a standby looks for edits. They are most likely just after it has stopped the service. */
+const EDITS_FRACTION = { early: 1 / 20, later: 1 / 1_000 };
+const EDITS_EARLY_MS = 600_000;
+const EDITS_PAUSE_MS_MAX = 600_000;
 
 type Role = 'holder' | 'standby';
 
@@ -59,6 +64,10 @@ export class NewerFiles {
   #isPassedOver = false;
   /** Whether the record may know of files that the folder's marker does not. */
   #mayBeUnmarked = true;
+  /** The same for the keys of overruled.ts. */
+  #mayBeOverruled = true;
+  #watchedSinceMs = 0;
+  #findEditsAfterMs = 0;
 
   constructor(site: Site, store: FolderStore, report: StateReport, disk: DiskWatch) {
     this.#disk = disk;
@@ -70,6 +79,9 @@ export class NewerFiles {
 
   watch(role: Role, signal: AbortSignal): Promise<void> {
     this.#readAfterMs = 0;
+    this.#mayBeOverruled = true;
+    this.#watchedSinceMs = this.#site.client.clock.now();
+    this.#findEditsAfterMs = 0;
     return poll(this.#site, POLL_MS, signal, () => this.update(role, signal));
   }
 
@@ -88,12 +100,38 @@ export class NewerFiles {
   }
 
   beforeTakeover(): Promise<void> {
+    this.#report.update({ isEdited: undefined });
     this.#idle = this.#idle.then(() => this.#completeMarker()).catch(tolerateFolder(this.#site));
     return this.#idle;
   }
 
-  /** Once the disk is repaired, the files that `reportUnmarked` has named are kept like any newer ones. */
   async #completeMarker(): Promise<void> {
+    await Promise.all([this.#markUnmarked(), this.#markOverruled()]);
+  }
+
+  async #markOverruled(): Promise<void> {
+    if (!this.#mayBeOverruled) return;
+    const [isSettled] = await Promise.all([
+      markUnsavedBeforeRescue(this.#site, this.#store),
+      markAbandonedStop(this.#site, this.#store),
+    ]);
+    this.#mayBeOverruled = !isSettled;
+  }
+
+  async #noteEdits(signal: AbortSignal): Promise<void> {
+    const { clock } = this.#site.client;
+    const startedAtMs = clock.now();
+    if (startedAtMs < this.#findEditsAfterMs || this.#store.isEdited === undefined) return;
+    const isEdited = await this.#store.isEdited(signal).catch(tolerateFolder(this.#site));
+    if (signal.aborted) return;
+    this.#report.update({ isEdited: isEdited || undefined });
+    const fraction = EDITS_FRACTION[startedAtMs - this.#watchedSinceMs < EDITS_EARLY_MS ? 'early' : 'later'];
+    this.#findEditsAfterMs =
+      startedAtMs + Math.min(EDITS_PAUSE_MS_MAX, (clock.now() - startedAtMs) / fraction);
+  }
+
+  /** Once the disk is repaired, the files that `reportUnmarked` has named are kept like any newer ones. */
+  async #markUnmarked(): Promise<void> {
     if (!this.#mayBeUnmarked) return;
     const [entry, term] = await Promise.all([this.#site.client.kv.get(this.#key), this.#store.lastTerm()]);
     const record = entry && parseValue<NewerRecord>(entry, { unmarkedToken: 'number' });
@@ -118,6 +156,7 @@ export class NewerFiles {
     if (runsElsewhere && this.#isPassedOver)
       await store.catchUpIfOutdated(signal).catch(tolerateFolder(this.#site));
     const isPassedOver = (await isAhead()) && (this.#isPassedOver || runsElsewhere);
+    if (role === 'standby') await this.#noteEdits(signal);
     const copies = (await store.listNewerCopies()).slice(0, NEWER_COPIES_MAX);
     // That report may be this node's own.
     if (signal.aborted) return;

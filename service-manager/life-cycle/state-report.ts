@@ -127,8 +127,9 @@ export class StateReport implements Participant {
   async #publish(): Promise<void> {
     const { client, name } = this.#site;
     const { signal } = this.#ended;
-    const { state, newer, programWarning } = this.#record;
-    const isWrong = this.#reportedStates.includes(state) || newer.length > 0 || programWarning !== undefined;
+    const { state, newer, programWarning, isEdited } = this.#record;
+    const isWrong =
+      this.#reportedStates.includes(state) || newer.length > 0 || programWarning !== undefined || isEdited;
     if (this.#serviceLock !== null || !isWrong) {
       this.#standbyLock?.release({ durable: true }).catch(tolerate(this.#site));
       this.#standbyLock = null;

@@ -1,13 +1,12 @@
 /** Finds an adopted unit's package and its settings in /etc. It starts programs only after dpkg has changed something. */
 
-import { tryTool } from '../../host/process/system-tool.ts';
 import type { Installation } from '../status/set-ups.ts';
+import { findOwner, queryDpkg } from '../systemd/package.ts';
 import { programOf, readUnitState, UnitError } from '../systemd/unit-state.ts';
 import { type Digest, FileDigests, stampOf, statOrNull } from './file-digests.ts';
 import type { Inspector } from './set-up-report.ts';
 
 const DPKG_STATUS = '/var/lib/dpkg/status';
-const DPKG_TIMEOUT_MS = 60_000;
 /** A large folder is inspected less often, so that it costs no more than a small one. */
 const INTERVAL_MS_MIN = 10_000;
 const INTERVAL_MS_PER_ENTRY = 250;
@@ -34,23 +33,12 @@ export function ownPaths(unit: string, packageName: string | null, listed: reado
   ].sort();
 }
 
-/** Empty if nothing matches, or if this machine has no dpkg. */
-async function queryDpkg(...args: readonly string[]): Promise<string> {
-  const { stdout, isLate } = await tryTool('dpkg-query', args, DPKG_TIMEOUT_MS);
-  if (isLate) throw new UnitError('dpkg-query does not respond');
-  return stdout;
-}
-
 /** The package of the unit's file, or else that of its program. */
 async function findPackage(unit: string): Promise<{ version: string; roots: string[] }> {
   const state = await readUnitState(unit);
-  // dpkg knows only one of the two names that a file has with a merged /usr.
-  const paths = [state.SourcePath, state.FragmentPath, programOf(state)]
-    .filter((path) => path.startsWith('/'))
-    .flatMap((path) => [path, path.startsWith('/usr/') ? path.slice('/usr'.length) : `/usr${path}`]);
-  const owners = paths.length === 0 ? '' : await queryDpkg('--search', ...paths);
-  const [, fullName, name = ''] = /^(([a-z\d][a-z\d+.-]+)(?::\w+)?)[:,] /m.exec(owners) ?? [];
-  if (fullName === undefined) return { version: '', roots: ownPaths(state.Id, null, []) };
+  const fullName = await findOwner([state.SourcePath, state.FragmentPath, programOf(state)]);
+  if (fullName === null) return { version: '', roots: ownPaths(state.Id, null, []) };
+  const name = fullName.replace(/:.*/, '');
   const version = (await queryDpkg('--show', fullName)).trim().split('\t')[1];
   const listed = (await queryDpkg('--listfiles', fullName)).split('\n');
   return { version: `package ${name} ${version}`, roots: ownPaths(state.Id, name, listed) };

@@ -99,6 +99,8 @@ export type DiskFault = (typeof DISK_FAULTS)[number];
 
 /** What a holder, or a standby in trouble, says about itself. */
 export interface CandidateFacts {
+  /** Whether a standby's files have changed since it last held the service. */
+  readonly isEdited?: true | undefined;
   readonly node: string;
   /** For the holder, the fencing token of the service's lock. */
   readonly token: number;

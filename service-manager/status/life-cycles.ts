@@ -29,7 +29,14 @@ export const FAILED_RETURNS_MIN = 2;
 
 export const recordKey = (
   lock: string,
-  kind: 'holder' | 'running' | 'failures' | 'successor' | 'stop' | `${'newer' | 'crash' | 'runs'}@${string}`,
+  kind:
+    | 'holder'
+    | 'running'
+    | 'failures'
+    | 'successor'
+    | 'stop'
+    | 'rescues'
+    | `${'newer' | 'abandoned' | 'crash' | 'runs'}@${string}`,
 ): string => `${RECORDS_PREFIX}${lock}@${kind}`;
 
 /** Like the key of `reportKey`, it is accepted on a full disk, and skipped by the readers of elections. */
@@ -155,6 +162,7 @@ function factsOf(name: string, entries: readonly KvEntry[]): LifeCycleFacts {
       ...(alias && { alias }),
       ...(condition && { condition }),
       ...(diskFault && { diskFault }),
+      ...(record.isEdited === true && { isEdited: true }),
     });
   }
   const distinct = new Map(newer.map((files) => [`${files.node}\0${files.path}`, files]));

@@ -7,6 +7,7 @@ import { print } from '../../host/io/report.ts';
 import type { Context } from '../../host/parsing/command.ts';
 import { CommandError, EXIT } from '../../host/process/exit.ts';
 import { tryTool } from '../../host/process/system-tool.ts';
+import { markLeft } from '../folder/edits.ts';
 import { LocalFolder, type Place } from '../folder/local-folder.ts';
 import { readFirstMark, readMarker } from '../folder/markers.ts';
 import { listGuards } from '../systemd/guard.ts';
@@ -44,6 +45,9 @@ export async function disableUnit(context: Context, id: UnitId): Promise<number>
   if (!(await announce(context, planChange(present, null, await readFacts(id, 'disable'))))) return EXIT.fine;
   await changeUnitLinks(['disable', '--now', unit]);
   await tryTool('systemctl', ['reset-failed', unit]);
+  // The unit has done this itself, unless it was not running.
+  if (folder !== null && existsSync(folder.path))
+    await markLeft(new LocalFolder(folder.path, folder.patterns), lock).catch(() => {});
   const hasNewestFiles = folder !== null && (wasUnsaved || (await isAhead(folder)));
   const lines = [
     `Disabled ${unit}. Its settings stay; to start it again, run: sudo systemctl enable --now ${unit}`,

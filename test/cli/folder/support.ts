@@ -9,7 +9,7 @@ import { writeFirstMark } from '#service-manager/folder/markers.ts';
 import { SaveLogs } from '#service-manager/folder/save-logs.ts';
 import { type Pause, Saver, type SaverOptions } from '#service-manager/folder/saver.ts';
 import { lastSave } from '#service-manager/folder/sources.ts';
-import { takeOver } from '#service-manager/folder/takeover.ts';
+import { type TakeoverRequest, takeOver } from '#service-manager/folder/takeover.ts';
 import { type Teardown, temporaryFolder } from '../../support/processes.ts';
 
 export type Files = Record<string, string>;
@@ -82,12 +82,19 @@ export class Service {
     return this.hold(path, { patterns });
   }
 
-  async hold(path: string, options: { patterns?: string[]; folder?: LocalFolder; client?: Client } = {}) {
+  async hold(
+    path: string,
+    options: { patterns?: string[]; folder?: LocalFolder; client?: Client } & Pick<
+      TakeoverRequest,
+      'claim' | 'removal'
+    > = {},
+  ) {
     const { patterns = [], folder = new LocalFolder(path, patterns), client = this.client } = options;
     const lock = await client.lock(this.name, { ttlMs: 60_000 });
     const messages: string[] = [];
     try {
       const takeover = await takeOver({
+        ...options,
         client,
         lock,
         folder,

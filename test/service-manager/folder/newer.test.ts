@@ -93,6 +93,7 @@ test('the longest marker fits its sector', async (t) => {
     firstToken: id.token,
     base: id,
     fingerprint: 'f'.repeat(32),
+    contentId: 'f'.repeat(16),
     isAhead: true,
     wasDeclared: true,
     mountId: 'f'.repeat(12),
