@@ -25,7 +25,7 @@ const firing = (names: string): string => `ALERTS{alertname=~"${names}",alertsta
  * changes while a service keeps failing, which would restart the alert.
  */
 const unreportedServices = `(max by (cluster, kind, name) (${[
-  expr.serviceLevel('state!~"overdue|not saved|crashing|disk failing|degraded|no standby|starting"'),
+  expr.serviceLevel('state!~"overdue|not saved|rescued|crashing|disk failing|degraded|no standby|starting"'),
   `${expr.serviceLevel('state="disk failing"')} == 2`,
   `(${expr.serviceLevel('state=~"degraded|no standby|starting"')} unless on (cluster) ${firing('BrambleNodeDown|BrambleNodeUnreachable')} unless on (cluster, kind, name) ${firing('BrambleServiceNotStarting')})`,
 ].join(' or ')}) unless on (cluster, kind, name) ${expr.asAddressRow(firing('BrambleVip.+'))})`;
@@ -273,6 +273,13 @@ export const ALERTS: readonly Alert[] = [
     // Longer than a probe's default time for a start.
     forSeconds: 900,
     summary: `The {{ $labels.kind }} ${ROW_TITLE} of {{ $labels.cluster }} has been starting for 15 minutes; bramble status shows where`,
+  },
+  {
+    name: 'BrambleServiceRescued',
+    severity: 'warning',
+    expression: expr.rescueAge,
+    forSeconds: 60,
+    summary: `Node {{ $labels.node }} of {{ $labels.cluster }} is rescuing ${ROW_TITLE}, which has no saves or failover until a majority is back`,
   },
   {
     name: 'BrambleServiceDown',

@@ -337,14 +337,27 @@ export const cluster = dashboard({
         stateTimeline({
           title: 'Service holder',
           description:
-            'Which node ran each failover service and virtual address, in the colour of its row in "bramble status". The shaded regions are injected faults. Red is bad: the service did not work. In blue, it was still starting.',
+            'Which node ran each failover service and virtual address, in the colour of its row in "bramble status". The shaded regions are injected faults. Red is bad: the service did not work. In blue, it was still starting, or its owner had stopped it.',
           unit: 'none',
           width: 24,
           axisWidth: 260,
           queries: [
             { expression: expr.titled(expr.serviceHolder, 'row'), legend: '{{title}} on {{holder}}' },
           ],
-          valueLabels: { ...SEVERITIES, [-1]: ['starting', 'blue'] },
+          valueLabels: { ...SEVERITIES, [-1]: ['starting', 'blue'], [-2]: ['stopped', 'blue'] },
+        }),
+        timeSeries({
+          title: 'Stops and rescues',
+          description:
+            'How long each "bramble failover stop" and each rescue has lasted. A stop is intended. A long rescue is bad, because nothing is saved meanwhile.',
+          unit: 's',
+          width: 24,
+          min: 0,
+          softMax: 60,
+          queries: [
+            { expression: expr.titled(expr.stopAge, 'row'), legend: '{{title}} stopped' },
+            { expression: expr.titled(expr.rescueAge, 'row'), legend: '{{title}} rescued on {{node}}' },
+          ],
         }),
         stateTimeline({
           title: 'Address holder',

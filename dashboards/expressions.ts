@@ -328,12 +328,17 @@ function serviceExpressions({ series }: Promql) {
   const byHolder = (inner: string): string => `max by (cluster, kind, name, holder) (${inner})`;
   const held = byHolder(series('bramble_service_level', 'holder!=""'));
   const starting = series('bramble_service_level', 'state="starting"');
+  const stopAge = `max by (cluster, kind, name) (${series('bramble_service_stop_age_seconds')})`;
+  const rescueAge = `max by (cluster, kind, name, node) (time() - ${series('bramble_service_rescue_start_timestamp_seconds')})`;
+  const rescued = byHolder(`label_join(0 * ${rescueAge} + 1, "holder", "", "node")`);
   const onlyStarting = `(${held} == 0 and ${byHolder(starting)})`;
   return {
     serviceLevel: (matchers = ''): string =>
       `max by (cluster, kind, name, state) (${series('bramble_service_level', matchers)})`,
-    /** The level of its row, or -1 while it starts and has no problem. */
-    serviceHolder: `(${onlyStarting} - 1 or ${held})`,
+    /** The level of its row. Without a problem, -1 while it starts, and -2 during a stop. */
+    serviceHolder: `(${onlyStarting} - 1 or (${held} == 0 and on (cluster, kind, name) ${stopAge}) - 2 or ${held} or ${rescued})`,
+    stopAge,
+    rescueAge,
     serviceStarting: `group by (cluster, kind, name) (${starting})`,
     serviceStillStarting: `(${onlyStarting} and ${byHolder(`${starting} offset 30s`)} and ${byHolder(`${starting} offset 1m`)})`,
     serviceCrashes: `max by (cluster, kind, name) (${series('bramble_service_recent_crashes')})`,

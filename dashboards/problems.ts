@@ -32,7 +32,7 @@ function serviceRows(scope: Scope): string {
   const misplaced = [`${expr.vipHolders} == 0`, expr.vipConflict, expr.vipPinned, expr.vipLastResort];
   const placeStates = 'no holder|conflict|pinned|last resort';
   const found = [
-    expr.serviceLevel(`state!~"${placeStates}|no standby|degraded|overdue|not saved|disk failing"`),
+    expr.serviceLevel(`state!~"${placeStates}|no standby|degraded|overdue|not saved|disk failing|rescued"`),
     `${expr.serviceLevel('state="disk failing"')} == ${FAILURE}`,
     unlessListed(placeStates, misplaced.join(' or ')),
     unlessListed('no standby', expr.vipWithoutStandby),
@@ -76,6 +76,7 @@ export function problems(scope: Scope): string {
     rows(FAILURE, 'Job is overdue', `${expr.jobOverdue} == 1`, ['name']),
     rows(WARNING, 'Folder is not saved', expr.titled(`${expr.folderUnsaved} == 1`, 'lock'), ['title']),
     serviceRows(scope),
+    rows(WARNING, 'Service is rescued', expr.titled(expr.rescueAge, 'row'), ['title', 'node'], ' on '),
     rows(
       WARNING,
       'Service is still starting',
@@ -105,5 +106,6 @@ export function problems(scope: Scope): string {
     rows(WARNING, 'Alert is firing', firing, ['alertname', 'node'], ' '),
     rows(NONE, 'No problem', `${reporting} unless on (cluster) ${firing}`),
   ].join(' or ');
-  return `${known} or on (cluster) (${otherwise})`;
+  const stops = rows(NONE, 'Stopped by its owner', expr.titled(expr.stopAge, 'row'), ['title']);
+  return `${known} or on (cluster) (${otherwise}) or ${stops}`;
 }

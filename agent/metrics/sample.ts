@@ -85,6 +85,12 @@ export function buildSample(input: SampleInput): Sample {
   if (input.gateway !== undefined) putGateway(sample, input.gateway);
   if (input.recipes) putRecipes(sample, input.recipes);
   for (const unit of input.units ?? []) if (unit.kind === 'address') putAddress(sample, unit);
+  for (const { kind, name, rescue } of input.units ?? [])
+    if (rescue)
+      sample.put('bramble_service_rescue_start_timestamp_seconds', rescue.startedAt / 1_000, {
+        kind,
+        name,
+      });
   for (const verdict of input.verdicts ?? []) putVerdict(sample, verdict);
   putTitles(sample, input);
   const { backups, otherServers = [] } = input.view ?? {};
@@ -99,11 +105,13 @@ const ADDRESS_STATES = ['holder', 'standby', 'unhealthy', 'failed', 'stopped', '
 
 function putVerdict(
   sample: Sample,
-  { level, alias: _, crashes, failingDisks = [], ...labels }: Verdict,
+  { level, alias: _, crashes, failingDisks = [], stoppedMsAgo, ...labels }: Verdict,
 ): void {
   const { kind, name } = labels;
   sample.put('bramble_service_level', SEVERITIES[level], labels);
   if (crashes !== undefined) sample.put('bramble_service_recent_crashes', crashes, { kind, name });
+  if (stoppedMsAgo !== undefined)
+    sample.put('bramble_service_stop_age_seconds', stoppedMsAgo / 1_000, { kind, name });
   for (const member of failingDisks) sample.put('bramble_service_disk_failing', 1, { kind, name, member });
 }
 

@@ -92,6 +92,16 @@ export const METRICS = {
     'name',
     'member',
   ),
+  bramble_service_stop_age_seconds: gauge(
+    'The time since bramble failover stop, for as long as a service is stopped. It needs a gateway.',
+    'kind',
+    'name',
+  ),
+  bramble_service_rescue_start_timestamp_seconds: gauge(
+    'When a rescue began on this node, in Unix time, for as long as it lasts. It needs no majority.',
+    'kind',
+    'name',
+  ),
   bramble_service_info: gauge(
     '1 for each address or election that runs a unit or a container. Its title has both names, such as "mosquitto (192.168.1.83)".',
     'kind',

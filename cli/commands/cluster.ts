@@ -2,6 +2,7 @@
 
 import type { ClusterStatus } from '../../core/index.ts';
 import { CLIENT_COMMAND, withClient } from '../../host/connection/client.ts';
+import type { Output } from '../../host/io/output.ts';
 import { describeDatagramSize, pathSizes } from '../../host/io/path-sizes.ts';
 import { columns } from '../../host/io/record-text.ts';
 import { adviseTtl, describeSlowness, slowness } from '../../host/io/slowness.ts';
@@ -123,7 +124,7 @@ export const STATUS: Command = {
       if (status.servers.some((server) => server.status?.insecure === true)) {
         output.message('This cluster is insecure: anyone who can send it a datagram has full access.');
       }
-    });
+    }).catch((error: unknown) => showOwnRescues(output).then(() => Promise.reject(error)));
   },
 };
 
@@ -157,4 +158,9 @@ function memberRows(status: ClusterStatus): string[][] {
     ]);
   }
   return rows;
+}
+
+async function showOwnRescues(output: Output): Promise<void> {
+  const { readOwnRescues, serviceLines } = await import('../../service-manager/status/summary.ts');
+  for (const line of serviceLines(await readOwnRescues(), output)) output.message(line);
 }

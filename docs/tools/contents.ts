@@ -18,13 +18,13 @@ const CHAPTERS = [
     title: 'Recipes',
     files: 'recipes/*.md',
     leadingPages:
-      'adopt-service container-service virtual-ip dns-filter failover-service stateful-service change-service earlier-files health-checks work-queue cron-once config-reload leader-election service-discovery semaphore log-consumer running testing',
+      'adopt-service container-service virtual-ip dns-filter failover-service stateful-service change-service stop-service earlier-files health-checks work-queue cron-once config-reload leader-election service-discovery semaphore log-consumer running testing',
   },
   {
     title: 'Operations',
     files: 'operations/*.md',
     leadingPages:
-      'raspberry-pi services differences flashing docker kubernetes cluster security firewall gateway replace-node new-addresses backup-restore automatic-backups upgrade',
+      'raspberry-pi services differences flashing docker kubernetes cluster security firewall gateway rescue replace-node new-addresses backup-restore automatic-backups upgrade',
   },
   {
     title: 'Reference',

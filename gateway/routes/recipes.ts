@@ -4,6 +4,7 @@ import type { Client } from 'bramble';
 import * as z from 'zod';
 import { isLocalAddress } from '../../http/local-addresses.ts';
 import { paced } from '../../http/paced.ts';
+import { BY_HAND } from '../../service-manager/status/by-hand.ts';
 import { CONDITIONS, DISK_FAULTS, locksOf } from '../../service-manager/status/facts.ts';
 import { lockFacts, readRecipes } from '../../service-manager/status/read.ts';
 import { publicFacts } from '../../service-manager/status/verdicts.ts';
@@ -58,6 +59,8 @@ const candidate = {
   alias: text.optional(),
   condition: z.enum(CONDITIONS).optional(),
   diskFault: z.enum(DISK_FAULTS).optional(),
+  isEdited: z.boolean().optional(),
+  byHand: z.enum(BY_HAND).optional(),
 };
 const crash = { node: text, cause: text };
 const LifeCycle = z
@@ -70,6 +73,7 @@ const LifeCycle = z
     newerFiles: z.array(
       z.object({ node: text, path: text, key: text.nullable() }).meta({ id: 'NewerFiles' }),
     ),
+    stop: z.object({ node: text, stoppedMsAgo: z.number() }).meta({ id: 'ServiceStop' }).optional(),
     crashes: z.array(z.object(crash).meta({ id: 'ServiceCrash' })).optional(),
     setbacks: z
       .array(

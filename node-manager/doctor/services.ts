@@ -10,7 +10,7 @@ import { withoutAlias } from '../../service-manager/status/row.ts';
 import { type Facts, listed, type ServiceRow, serviceRows } from '../../service-manager/status/rows.ts';
 import { partiesOf, placeSetUps } from '../../service-manager/status/set-up-row.ts';
 import { readSetUps, type SetUp } from '../../service-manager/status/set-ups.ts';
-import { attempt, readServiceFacts } from '../../service-manager/status/summary.ts';
+import { attempt, readOwnRescues, readServiceFacts } from '../../service-manager/status/summary.ts';
 import { showUnits, type UnitStatus } from '../../service-manager/status/units.ts';
 import { type Finding, ok, warning } from './finding.ts';
 
@@ -24,15 +24,23 @@ export const assessUnits = (units: ReadonlyMap<string, UnitStatus>): Finding[] =
       warning('unit', `${name} has failed: ${reason}`, `see journalctl -u ${name}, then restart the unit`),
     );
 
-/** A finding for each address, and for the first of the other rows that need attention. */
+/** A service that every node has disabled has the same state, but no holder. */
+const isStoppedByOwner = ({ level, state, on }: ServiceRow): boolean =>
+  level === 'ok' && state === 'stopped' && on.length > 0;
+
+/** A finding for each address and each stop, and for the first of the other rows that need attention. */
 export function assessServices(rows: readonly ServiceRow[]): Finding[] {
   // Without a majority, every state is unknown, and the findings about the cluster say why.
   const needy = rows.filter(
-    ({ kind, level, state }) => kind !== 'address' && level !== 'ok' && state !== 'unknown',
+    ({ kind, level, state, remedy }) =>
+      kind !== 'address' && level !== 'ok' && (state !== 'unknown' || remedy),
   );
   const more = `${needy.length - FINDINGS_MAX} more need attention`;
   return [
-    ...assessAddresses(rows),
+    ...assessAddresses(rows.filter((row) => !isStoppedByOwner(row))),
+    ...rows
+      .filter(isStoppedByOwner)
+      .map((row) => ok(row.kind, escapeControls(`${titleOf(row)}: ${row.details.join('; ')}`))),
     ...needy
       .slice(0, FINDINGS_MAX)
       .map(({ kind, state, problems, remedy, ...names }) =>
@@ -61,6 +69,7 @@ export function assessAddresses(rows: readonly ServiceRow[]): Finding[] {
       return warn(`the holder of ${title} is unknown, because its lock cannot be read`);
     if (state === 'conflict') return warn(`two machines have ${title}`);
     if (state === 'pinned') return warn(`${title} has no failover`);
+    if (state === 'rescued' || (state === 'stopped' && level !== 'ok')) return warn(`${title} is ${state}`);
     if (state === 'stopped') return ok('address', `${title} is not in use, and its folder is still saved`);
     if (on.length === 0) return warn(`nobody holds ${title}`);
     const held = `${listed(on)} holds ${title}`;
@@ -102,7 +111,11 @@ export async function checkServices(
   { showsAliases = false } = {},
 ): Promise<Finding[]> {
   const findings = [...aboutCluster, ...assessUnits(await showUnits(['bramble*']))];
-  if (!aboutCluster.some(({ about }) => about === 'leader')) return findings;
+  const withoutCluster = async (): Promise<Finding[]> => [
+    ...assessServices(await readOwnRescues()),
+    ...findings,
+  ];
+  if (!aboutCluster.some(({ about }) => about === 'leader')) return withoutCluster();
   try {
     const security = keyFile === null ? { insecure: true } : { keyFile };
     const client = await connect({ servers: [...servers], timeoutMs: TIMEOUT_MS, ...security });
@@ -112,7 +125,7 @@ export async function checkServices(
     return isLeaderless ? [...services, ...findings] : [...findings, ...services];
   } catch (error) {
     // The checks of the cluster report why it does not respond.
-    if (error instanceof BrambleError) return findings;
+    if (error instanceof BrambleError) return withoutCluster();
     throw error;
   }
 }

@@ -34,8 +34,8 @@ import { openFolder } from './open-folder.ts';
 import { type Owners, readContainerOwners } from './owners.ts';
 import { recordStop } from './power-cut.ts';
 import { Removal } from './removal.ts';
-import { listRescuedFiles } from './rescue.ts';
 import { findLackOfRoom } from './restore.ts';
+import { listSalvagedFiles } from './salvage.ts';
 import { SaveLogs } from './save-logs.ts';
 import { Saver } from './saver.ts';
 import { listNewerCopies } from './set-aside.ts';
@@ -223,7 +223,7 @@ export class DiskStore implements FolderStore {
     // The copies in a folder that is not mounted have not been dealt with.
     if ((await this.#folder.children(ROOT)).length === 0) throw new Error('the folder is empty');
     const copies = (await listNewerCopies(this.#folder)).map((copy) => `${STATE_FOLDER}/${copy}`);
-    return [...(await listRescuedFiles(this.#folder)), ...copies].map((path) => `${this.path}/${path}`);
+    return [...(await listSalvagedFiles(this.#folder)), ...copies].map((path) => `${this.path}/${path}`);
   }
 
   showUnsaved(isUnsaved: boolean): void {

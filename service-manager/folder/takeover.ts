@@ -26,8 +26,8 @@ import { makeStateFolder, readFirstMark, readMarker, removeFirstMark, writeMarke
 import { findEmptied, findSilentChanges, readMountId, wasCut } from './power-cut.ts';
 import { hasOtherChanges, REMOVAL_PROBLEM, type Removal } from './removal.ts';
 import { type Chain, readHead, replay, type Saved, type Sink } from './replay.ts';
-import { rescue } from './rescue.ts';
 import { type Restored, type RestoreRequest, restore } from './restore.ts';
+import { salvage } from './salvage.ts';
 import type { SaverOptions } from './saver.ts';
 import { lastSave, saveName } from './sources.ts';
 
@@ -131,8 +131,9 @@ async function takeOverAlone(request: TakeoverRequest): Promise<Takeover> {
   else if (decision.type === 'restore') restored = await restoreSave(request, head, decision, situation);
   else if (decision.type === 'keep') {
     chain = await readChain(request, head);
-    if (claim === 'rescue') warning = await replaceByRescue(request, head, chain, situation);
-    else if (chain !== null) ({ restored, warning } = await examine(request, head, chain, situation));
+    if (chain !== null) ({ restored, warning } = await examine(request, head, chain, situation));
+    if (restored === null && claim === 'rescue')
+      warning = await replaceByRescue(request, head, chain, situation);
     if (restored === null) await keepFiles(request, head);
     const isFork =
       decision.isFork || (chain !== null && local.listing !== null && hasLostMost(chain, local.listing));
@@ -266,7 +267,7 @@ async function recoverFromCut(
   }
   try {
     const download = (sink: Sink): Promise<Chain> => replay(client, lock.name, head, { sink, signal });
-    const path = await outlastOutage(client.clock, () => rescue(folder, emptied, download), { signal });
+    const path = await outlastOutage(client.clock, () => salvage(folder, emptied, download), { signal });
     report(`The saved content of the empty files is in ${folder.path}/${path}.`);
     return { restored: null, warning: null };
   } catch (error) {

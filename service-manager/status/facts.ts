@@ -3,6 +3,8 @@
  * and each node's systemd units. The console receives these types as JSON.
  */
 
+import type { ByHand } from './by-hand.ts';
+
 /** The instance of `bramble-vip@` or `bramble-failover@` that is enabled on a node. */
 export interface Unit {
   readonly kind: 'address' | 'election';
@@ -23,6 +25,10 @@ export interface Unit {
   readonly isPermanent?: boolean | undefined;
   /** The MAC address of another machine that has the address while this node holds it. */
   readonly conflict?: string | undefined;
+  /** True if an address without an alias has a folder or a command. Only root can see a command. */
+  readonly hasService?: boolean | undefined;
+  /** Present for as long as a rescue lasts on this node. `isRunning`: the service runs without its lock. */
+  readonly rescue?: { readonly startedAt: number; readonly isRunning: boolean } | undefined;
 }
 
 /** A problem, and what the owner should do about it. A remedy's further lines are commands. */
@@ -99,8 +105,6 @@ export type DiskFault = (typeof DISK_FAULTS)[number];
 
 /** What a holder, or a standby in trouble, says about itself. */
 export interface CandidateFacts {
-  /** Whether a standby's files have changed since it last held the service. */
-  readonly isEdited?: true | undefined;
   readonly node: string;
   /** For the holder, the fencing token of the service's lock. */
   readonly token: number;
@@ -110,6 +114,10 @@ export interface CandidateFacts {
   /** Release 0.13.0 reports neither of these. */
   readonly condition?: Condition | undefined;
   readonly diskFault?: DiskFault | undefined;
+  /** Whether a standby's files have changed since it last held the service. */
+  readonly isEdited?: true | undefined;
+  /** Only the node of a stop has it. */
+  readonly byHand?: ByHand | undefined;
   /** What is wrong with its service, or what its saves leave out. */
   readonly warning: string | null;
   /** As in Unit. Release 0.13.0 does not report it. */
@@ -151,6 +159,8 @@ export interface LifeCycleFacts {
   readonly candidates: readonly CandidateFacts[];
   readonly failures: readonly FailureFacts[];
   readonly newerFiles: readonly NewerFilesFacts[];
+  /** Present from `failover stop` until `failover start`. */
+  readonly stop?: { readonly node: string; readonly stoppedMsAgo: number } | undefined;
   /** Those of the last hour, the latest last. Both lists are absent if they would be empty. */
   readonly crashes?: readonly CrashFacts[] | undefined;
   readonly setbacks?: readonly SetbackFacts[] | undefined;

@@ -1,11 +1,11 @@
 /** Explains the files that a node keeps because of a power cut. It reports them like newer files, by their paths. No IO. */
 
 const DAMAGED = /\/\.bramble\/damaged-\d+$/;
-const RESCUED = /\/\.bramble\/rescued-\d+\/(.+)$/s;
+const SALVAGED = /\/\.bramble\/salvaged-\d+\/(.+)$/s;
 
 /** Null for any other path. */
 export function describePowerCut(path: string, node: string): string | null {
-  const file = RESCUED.exec(path)?.[1];
+  const file = SALVAGED.exec(path)?.[1];
   if (file !== undefined)
     return `"${file}" was empty after a power cut, and the service continued with it; its saved content is in ${path} on ${node}`;
   return DAMAGED.test(path)
@@ -14,7 +14,7 @@ export function describePowerCut(path: string, node: string): string | null {
 }
 
 export function remedyForPowerCut(path: string, node: string): string | null {
-  if (RESCUED.test(path))
+  if (SALVAGED.test(path))
     return `if the service needs that content, copy it over the empty file on the holder, and restart the service. Then delete it from .bramble on ${node}`;
   return DAMAGED.test(path)
     ? `that copy may also have the changes of the last seconds. Take what you need from it on ${node}, and then delete it or move it out of the folder`

@@ -31,15 +31,15 @@ const TROUBLES: ReadonlyMap<string, string> = new Map([
 export const describeDiskFault = (fault: DiskFault): string =>
   `the folder’s disk ${fault === 'read-only' ? 'is read-only' : 'returns I/O errors'}`;
 
-const templateOf = ({ kind }: ServiceRow): string =>
+export const templateOf = ({ kind }: ServiceRow): string =>
   kind === 'address' ? 'bramble-vip' : 'bramble-failover';
 
 export const countStarts = (failures: readonly FailureFacts[]): number =>
   failures.reduce((sum, { count }) => sum + count, 0);
 
 /** Whether the service is meant to run, even if it has no holder and no known unit. */
-export const isInUse = ({ candidates, failures }: LifeCycleFacts): boolean =>
-  candidates.length > 0 || countStarts(failures) >= FAILED_STARTS_MIN;
+export const isInUse = ({ candidates, failures, stop }: LifeCycleFacts): boolean =>
+  stop !== undefined || candidates.length > 0 || countStarts(failures) >= FAILED_STARTS_MIN;
 
 export const holderOf = (
   facts: LifeCycleFacts | undefined,
@@ -55,7 +55,13 @@ export function withLifeCycle(
 ): ServiceRow {
   if (facts === undefined) return row;
   const holder = holderOf(facts, lock);
-  const known = withStates(row, facts, holder, nameOf);
+  // A stop explains why the standbys wait, and is how an owner repairs a service that fails.
+  const current = facts.stop && {
+    ...facts,
+    failures: [],
+    candidates: facts.candidates.filter(({ state }) => state !== 'deferring'),
+  };
+  const known = withStates(row, current ?? facts, holder, nameOf);
   if (row.state === 'stopped') return known;
   return withPointerToProbe(
     withCondition(withHistory(known, facts, holder, nameOf), facts, holder, nameOf),
@@ -171,7 +177,8 @@ function withStates(
       ...(warning === null ? [] : [warning]),
     ]),
   ];
-  const isChanging = holder !== undefined && holder.state !== 'holding' && !TROUBLES.has(holder.state);
+  const isChanging =
+    holder !== undefined && !['holding', 'stopped'].includes(holder.state) && !TROUBLES.has(holder.state);
   const change = isChanging
     ? [holder.state + (holder.reason === null ? '' : `, because ${holder.reason}`)]
     : [];

@@ -5,7 +5,7 @@
 
 import { ELECTIONS_PREFIX, hasShape, INTERNAL_PREFIX, parseValue } from '../../core/client/recipes/layout.ts';
 import type { Client, KvEntry } from '../../core/index.ts';
-import type { ByHand } from './by-hand.ts';
+import { BY_HAND, parseStop } from './by-hand.ts';
 import {
   type CandidateFacts,
   CONDITIONS,
@@ -47,8 +47,6 @@ export interface StateRecord extends Omit<CandidateFacts, 'token'> {
   readonly newer: readonly string[];
   /** Unlike `warning`, which is about the holder's saves, a standby may have it too. */
   readonly programWarning?: string | undefined;
-  /** Only in the state `stopped`, once the owner may start the unit or container. */
-  readonly byHand?: ByHand | undefined;
   /** Whether --prefer names this node. */
   readonly isPreferred?: boolean | undefined;
 }
@@ -136,6 +134,13 @@ function historyOf(entries: readonly KvEntry[]): Pick<LifeCycleFacts, 'crashes' 
   return { ...(crashes.length > 0 && { crashes }), ...(setbacks.length > 0 && { setbacks }) };
 }
 
+function stopOf(name: string, entries: readonly KvEntry[]): Pick<LifeCycleFacts, 'stop'> {
+  const stop = parseStop(entries.find(({ key }) => key === recordKey(name, 'stop')) ?? null);
+  return stop === null
+    ? {}
+    : { stop: { node: shorten(stop.node), stoppedMsAgo: Math.max(0, Date.now() - stop.stoppedAt) } };
+}
+
 function factsOf(name: string, entries: readonly KvEntry[]): LifeCycleFacts {
   const candidates: CandidateFacts[] = [];
   const failures: FailureFacts[] = [];
@@ -153,6 +158,7 @@ function factsOf(name: string, entries: readonly KvEntry[]): LifeCycleFacts {
     const alias = aliasOf(record.alias);
     const condition = CONDITIONS.find((each) => each === record.condition);
     const diskFault = DISK_FAULTS.find((each) => each === record.diskFault);
+    const byHand = BY_HAND.find((each) => each === record.byHand);
     candidates.push({
       node: shorten(record.node),
       token: Number.parseInt(token ?? '', 10) || 0,
@@ -161,12 +167,20 @@ function factsOf(name: string, entries: readonly KvEntry[]): LifeCycleFacts {
       warning: textOrNull(record.programWarning) ?? textOrNull(record.warning),
       ...(alias && { alias }),
       ...(condition && { condition }),
+      ...(byHand && { byHand }),
       ...(diskFault && { diskFault }),
       ...(record.isEdited === true && { isEdited: true }),
     });
   }
   const distinct = new Map(newer.map((files) => [`${files.node}\0${files.path}`, files]));
-  return { name, candidates, failures, newerFiles: [...distinct.values()], ...historyOf(entries) };
+  return {
+    name,
+    candidates,
+    failures,
+    newerFiles: [...distinct.values()],
+    ...historyOf(entries),
+    ...stopOf(name, entries),
+  };
 }
 
 /** `elections` has the keys below ELECTIONS_PREFIX. */
@@ -178,7 +192,7 @@ export async function readLifeCycles(
   // A running node's own report comes last, and so replaces its lasting record.
   const byName = Map.groupBy(
     [...entries, ...elections],
-    ({ key }) => /^_bramble\/[^/]+\/([^@]+)@(state@|newer@|crash@|runs@|failures$)/.exec(key)?.[1],
+    ({ key }) => /^_bramble\/[^/]+\/([^@]+)@(state@|newer@|crash@|runs@|failures$|stop$)/.exec(key)?.[1],
   );
   return [...byName].flatMap(([name, own]) => (name === undefined ? [] : factsOf(name, own)));
 }

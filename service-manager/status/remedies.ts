@@ -4,7 +4,7 @@
  */
 
 import type { ClusterStatus } from '../../core/client/admin/status.ts';
-import type { Advice, NewerFilesFacts } from './facts.ts';
+import type { Advice, NewerFilesFacts, Unit } from './facts.ts';
 import { remedyForPowerCut } from './kept-files.ts';
 
 /** Servers probe each other several times in this time. */
@@ -40,6 +40,45 @@ export const adviseOnConflict = (address: string, mac: string): Advice => ({
   remedy: `find that MAC address in the router’s list of devices, and remove the address from that machine. If it runs bramble, run there:\n  sudo systemctl disable --now bramble-vip@${word(address, 'ADDRESS')}`,
 });
 
+/** A lock's name may be longer than a `word`. */
+const serviceWord = (name: string): string => (/^\w[\w.:@/-]{0,127}$/.test(name) ? name : 'NAME');
+const rescueCommand = (name: string): string => `sudo bramble failover rescue ${serviceWord(name)}`;
+export const startCommand = (name: string): string => `bramble failover start ${serviceWord(name)}`;
+
+export function adviseToRescue(
+  name: string,
+  { id, isPermanent, device }: Unit & { readonly id: string },
+): Advice {
+  const unpin = isPermanent ? `\n  sudo ip address delete ${onInterface(name, device)}` : '';
+  return {
+    text: 'without a majority of the servers, no node starts the service',
+    remedy: `if the other nodes are off or dead, and not merely cut off, run the service on ${word(id, 'one node')} alone. It fails over again once a majority is back. Run there:${unpin}\n  ${rescueCommand(name)}`,
+  };
+}
+
+export const adviseOnRescue = (name: string, nodes: readonly string[], age: string): Advice => ({
+  text: `its rescue on ${nodes.join(' and ')} began ${age} ago, and it has no saves or failover meanwhile`,
+  remedy: `bring back a majority of the servers, which ends the rescue and saves its files. To stop the service before that, run ${rescueCommand(name)} --end on ${word(nodes.at(-1), 'that node')}`,
+});
+
+export const adviseOnIdleRescue = (unit: string, name: string, node: string, age: string): Advice => ({
+  text: `its rescue on ${node} began ${age} ago, but the service does not run`,
+  remedy: `if this lasts, the service fails, or another machine has its address. To see why, run on ${word(node, 'that node')}:\n  sudo journalctl -u ${unit}@${serviceWord(name)}`,
+});
+
+export const adviseOnRunByHand = (name: string, node: string): Advice => ({
+  text: `it has run by hand on ${node} for over an hour, without saves or failover`,
+  remedy: `end the stop, which saves the files and restarts the service:\n  ${startCommand(name)}`,
+});
+
+export const adviseOnAbsentStop = (name: string, node: string): Advice => ({
+  text: `${node} has its files, but does not hold it`,
+  remedy: `switch ${word(node, 'that node')} on, or start bramble’s unit there. If it is dead, ${startCommand(name)} NODE resumes on another node from the last save, without any edits`,
+});
+
+export const noteEditedFiles = (name: string, node: string): string =>
+  `the files on ${node} were edited, but are not in use (sudo bramble folder restore ${serviceWord(name)} this-node there would replace the service’s files with them)`;
+
 /** `node` has the address's unit. Without the announcement, clients keep sending to the dead holder for a while. */
 export const adviseWithoutMajority = (
   address: string,
@@ -47,7 +86,7 @@ export const adviseWithoutMajority = (
   device: string | undefined,
 ): Advice => ({
   text: 'without a majority of the servers, no node takes the address',
-  remedy: `to restore the service at once, add the address by hand on ${word(node, 'one node that runs it')}. First check that ping ${word(address, 'ADDRESS')} gets no reply, or two machines will have it. It cannot fail over until you undo this:\n  sudo ip address add ${onInterface(address, device)}\n  sudo arping -U -c 2 -I ${word(device, 'INTERFACE')} ${word(address, 'ADDRESS')}\n  # to undo: sudo ip address delete ${onInterface(address, device)}`,
+  remedy: `to restore the service at once, add the address by hand on ${word(node, 'one node that runs it')}. First check that ping ${word(address, 'ADDRESS')} gets no reply, or two machines will have it. If bramble also starts the service, run ${rescueCommand(address)} there instead. The address cannot fail over until you undo this:\n  sudo ip address add ${onInterface(address, device)}\n  sudo arping -U -c 2 -I ${word(device, 'INTERFACE')} ${word(address, 'ADDRESS')}\n  # to undo: sudo ip address delete ${onInterface(address, device)}`,
 });
 
 export const adviseOnPinnedAddress = (address: string, node: string, device: string | undefined): Advice => ({

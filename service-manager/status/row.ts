@@ -10,6 +10,7 @@ type HolderState = 'no holder' | 'no leader' | 'no standby' | 'degraded' | 'inco
 type AddressState = 'last resort' | 'pinned' | 'conflict';
 type LifeCycleState = 'failing' | 'waiting' | 'not saved' | 'newer files' | (typeof TRANSITIONS)[number];
 type ServiceState = 'probe failing' | 'disk failing' | 'crashing';
+type ByHandState = 'run by hand' | 'rescued';
 type JobState = 'failed' | 'lost' | 'overdue';
 type ReaderState = 'idle' | 'not running' | 'trimmed' | 'log replaced' | 'log deleted';
 type QueueState = 'no workers' | 'worker fails' | 'parked jobs' | 'stalled' | 'too many delayed';
@@ -22,6 +23,7 @@ export type RowState =
   | AddressState
   | LifeCycleState
   | ServiceState
+  | ByHandState
   | JobState
   | ReaderState
   | QueueState;

@@ -3,6 +3,7 @@
  * No IO, so that it also runs in a browser.
  */
 
+import { runsService, withEdits, withRescue, withStop } from './by-hand-row.ts';
 import type {
   Advice,
   FolderFacts,
@@ -196,7 +197,9 @@ function addressRow(facts: Facts, row: ServiceRow): ServiceRow {
     units.find((unit) => unit.device && unit.state !== 'unhealthy') ??
     units.find((unit) => unit.device) ??
     {};
-  if (isLeaderless && on.length === 0) return advised(row, adviseWithoutMajority(name, id, device));
+  // `withRescue` advises on the others.
+  if (isLeaderless && on.length === 0 && !units.some((unit) => runsService(unit) || unit.rescue))
+    return advised(row, adviseWithoutMajority(name, id, device));
   const isUnhealthy = units.length > 0 && units.every((unit) => unit.state === 'unhealthy');
   if (state === 'last resort' || (state === 'no holder' && isUnhealthy))
     return { ...row, remedy: remedyForFailingCheck(name) };
@@ -373,7 +376,9 @@ function contestRows(facts: Facts): ServiceRow[] {
         known,
         placeSetUps(setUpsOf.get(lock) ?? [], partiesOf(locks.get(lock)), facts.nodes),
       );
-      return facts.isRollout ? { ...known, problems: compared.problems } : compared;
+      const judged = facts.isRollout ? { ...known, problems: compared.problems } : compared;
+      const noted = withEdits(judged, lifeCycles.get(lock), nameOf);
+      return withRescue(facts, withStop(facts, noted, lifeCycles.get(lock), locks.get(lock), nameOf));
     });
 }
 

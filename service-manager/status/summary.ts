@@ -134,6 +134,13 @@ export async function readServices(
   return serviceRows(await readServiceFacts(client, status, handshakeMs));
 }
 
+/** The rows of this machine's rescues, for when not even its own server responds. */
+export async function readOwnRescues(): Promise<ServiceRow[]> {
+  const units = (await readNodeUnits()).units.filter(({ rescue }) => rescue);
+  const nodes = [{ id: hostname(), address: hostname(), isDown: false, units }];
+  return serviceRows({ nodes, locks: null, recipes: null, isLeaderless: true, formatSpan: compactDuration });
+}
+
 /** A table of the first rows; empty without any. On a terminal that is too narrow, the details follow their row. */
 export function serviceLines(
   rows: readonly ServiceRow[],

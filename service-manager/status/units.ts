@@ -9,10 +9,14 @@ import { BlockList, isIPv4 } from 'node:net';
 import { networkInterfaces } from 'node:os';
 import { join } from 'node:path';
 import process from 'node:process';
+import { parseValue } from '../../core/client/recipes/layout.ts';
 import { flagsOf, readArguments } from '../../host/installation/exec-start.ts';
+import { NodeConfig } from '../../host/installation/node-config.ts';
+import { CONFIG_FOLDER } from '../../host/installation/paths.ts';
 import { tryTool } from '../../host/process/system-tool.ts';
+import { type RescueRecord, rescuePath } from './by-hand.ts';
 import type { FailedWorker, Unit } from './facts.ts';
-import { aliasOf, type NamedService } from './names.ts';
+import { aliasOf, lockOf, type NamedService } from './names.ts';
 
 const UNIT_FILES = 'etc/systemd/system';
 export const ENABLED_UNITS = `${UNIT_FILES}/multi-user.target.wants`;
@@ -95,15 +99,35 @@ export function withAddresses(units: readonly Unit[]): Unit[] {
 const list = (folder: string): Promise<string[]> => readdir(folder).catch(() => []);
 
 /** Any user may read the drop-ins, whether or not the unit runs. `file` is the unit's name. */
-async function readNames(root: string, file: string): Promise<NamedService> {
-  const { address, election = '' } = UNIT_NAME.exec(file)?.groups ?? {};
-  const name = address ?? election;
+async function readFlags(root: string, file: string, name: string): Promise<readonly string[]> {
   const folder = join(root, UNIT_FILES, `${file}.d`);
   const dropIns = (await list(folder)).filter((each) => each.endsWith('.conf')).sort();
   const texts = await Promise.all(
     dropIns.map((each) => readFile(join(folder, each), 'utf8').catch(() => '')),
   );
-  const flags = flagsOf(readArguments(name, texts, {}));
+  return flagsOf(readArguments(name, texts, {}));
+}
+
+async function hasFolderOrCommand(root: string, file: string, address: string): Promise<boolean> {
+  const settings = new NodeConfig(join(root, CONFIG_FOLDER)).unitFiles('vip');
+  const text = settings.find(({ name }) => name === `${address}.env`)?.text ?? '';
+  return (
+    /^\s*VIP_COMMAND=["' ]*[^"'\s]/m.test(text) || (await readFlags(root, file, address)).includes('--folder')
+  );
+}
+
+/** Null without a rescue. A damaged record still counts as one. */
+async function readRescueStart(root: string, lock: string): Promise<number | null> {
+  const value = await readFile(join(root, rescuePath(lock)), 'utf8').catch(() => null);
+  return value === null
+    ? null
+    : (parseValue<RescueRecord>({ value }, { startedAt: 'number' })?.startedAt ?? 0);
+}
+
+async function readNames(root: string, file: string): Promise<NamedService> {
+  const { address, election = '' } = UNIT_NAME.exec(file)?.groups ?? {};
+  const name = address ?? election;
+  const flags = await readFlags(root, file, name);
   const alias = aliasOf(flags.findLast((_, at) => ['--unit', '--container'].includes(flags[at - 1] ?? '')));
   return { kind: address === undefined ? 'election' : 'address', name, ...(alias && { alias }) };
 }
@@ -149,10 +173,21 @@ export async function readNodeUnits(root = '/'): Promise<NodeUnits> {
     // systemd removes this folder when the unit stops, which also shows on a machine without D-Bus.
     const folder = join(root, 'run', file.split('@')[0] as string, names.name);
     const status = statuses.get(file) ?? { state: existsSync(folder) ? 'running' : 'unknown', reason: null };
-    const basics = { ...names, hasAddress: false, ...status };
+    const phase = (await readFile(join(folder, 'state'), 'utf8').catch(() => '')).trim();
+    const startedAt = await readRescueStart(root, lockOf(names));
+    const hasService =
+      names.kind === 'address' && !names.alias && (await hasFolderOrCommand(root, file, names.name));
+    const basics = {
+      ...names,
+      hasAddress: false,
+      ...status,
+      ...(hasService && { hasService }),
+      ...(startedAt !== null && { rescue: { startedAt, isRunning: phase === 'rescuing' } }),
+    };
     const unit = names.kind === 'address' ? await withAddressFacts(basics, folder) : basics;
     const marker = join(folder, 'unhealthy');
-    if (status.state !== 'running' || !existsSync(marker)) return unit;
+    // The check of a service that its owner has stopped may well fail.
+    if (status.state !== 'running' || phase === 'stopped' || !existsSync(marker)) return unit;
     const text = (await readFile(marker, 'utf8').catch(() => '')).trim().slice(0, REASON_CHARACTERS_MAX);
     return { ...unit, state: 'unhealthy', reason: `the check ${text || 'fails'}` };
   });

@@ -19,6 +19,7 @@ export interface Verdict extends Pick<ServiceRow, 'kind' | 'name' | 'alias' | 'l
   /** Its crashes in the last hour, and the nodes on which its folder's disk fails. A worse state would hide both. */
   readonly crashes?: number;
   readonly failingDisks?: readonly string[];
+  readonly stoppedMsAgo?: number;
 }
 
 /** What the gateway passes to its node's agent. It has no value, path or error message. */
@@ -72,11 +73,16 @@ function contestVerdict(facts: Facts, row: ServiceRow): Verdict {
   const verdict = { ...verdictOf(row), holder: place === undefined ? 'nobody' : isPublic ? place : 'other' };
   const lifeCycle = recipes?.lifeCycles?.find(({ name }) => name === lockOf(row as ServiceId));
   if (lifeCycle === undefined) return verdict;
-  const { crashes = [], candidates } = withoutDisabledNodes(facts, lifeCycle);
+  const { crashes = [], candidates, stop } = withoutDisabledNodes(facts, lifeCycle);
   const failing = candidates.flatMap(({ node, diskFault }) =>
     diskFault === undefined ? [] : (nodeOf({ client: node }, nodes)?.id ?? 'other'),
   );
-  return { ...verdict, crashes: crashes.length, failingDisks: [...new Set(failing)] };
+  return {
+    ...verdict,
+    crashes: crashes.length,
+    failingDisks: [...new Set(failing)],
+    ...(stop && { stoppedMsAgo: stop.stoppedMsAgo }),
+  };
 }
 
 /** `known` is null without a gateway of this release. */

@@ -41,6 +41,8 @@ interface ServiceFacts {
   readonly term: string | null;
   /** The same while the holder waits for the service's daemon or its probe. Otherwise absent. */
   readonly startingTerm?: string;
+  /** Present from `failover stop` until `failover start`. */
+  readonly isStopped?: true;
   /** The recent ones, on all nodes. */
   readonly failedStarts: number;
 }
@@ -87,6 +89,7 @@ export function serviceFactsOf(unit: Description, cluster: Facts | null): Servic
     row,
     term: lock?.holder && state === 'holding' && condition !== 'unproven' ? String(lock.holder.token) : null,
     ...(condition === 'starting' && { startingTerm: String(lock?.holder?.token) }),
+    ...(lifeCycle?.stop && { isStopped: true }),
     failedStarts: countStarts(lifeCycle?.failures ?? []),
   };
 }

@@ -52,6 +52,7 @@ test('dashboards: the panels of optional features are in collapsed rows', (t) =>
     committed(name).panels.flatMap(({ panels = [] }) => panels.map(({ title }) => title));
   t.deepEqual(collapsed('cluster'), [
     'Service holder',
+    'Stops and rescues',
     'Address holder',
     'Job overdue',
     'Consumer lag',

@@ -75,6 +75,17 @@ export const HOME_ALERT_CASES: readonly AlertCase[] = [
     },
   ).map((each) => ({ ...each, at: '6m' })),
   ...cases(
+    'BrambleServiceRescued',
+    {
+      labels: { ...web, node: 'n1' },
+      summary: 'Node n1 of c is rescuing web, which has no saves or failover until a majority is back',
+    },
+    {
+      'a rescue lasts': { [`bramble_service_rescue_start_timestamp_seconds${on('n1', WEB)}`]: '0x60' },
+      'it has ended': { [`bramble_service_rescue_start_timestamp_seconds${on('n1', WEB)}`]: '0x20 stale' },
+    },
+  ),
+  ...cases(
     'BrambleServiceCrashing',
     {
       labels: web,

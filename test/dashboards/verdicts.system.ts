@@ -77,6 +77,7 @@ const failedWorker = {
   units: [],
   failedWorkers: [{ name: 'q', reason: 'exited with 1' }],
 };
+const stop = { node: 'n1', stoppedMsAgo: 1 };
 const unhealthy = { state: 'unhealthy' };
 const job = (more: object) =>
   withRecipes({
@@ -119,6 +120,9 @@ const SITUATIONS: readonly (readonly [string, Situation])[] = [
   ['crashing', contest('address', { life: { crashes: Array(3).fill({ node: 'n2', cause: 'it exited' }) } })],
   ['disk failing', contest('address', { life: holds({ diskFault: 'io-errors' }) })],
   ['disk failing', contest('address', { life: says('not-ready', { diskFault: 'read-only' }) })],
+  ['stopped', contest('election', { queue: [], life: { stop, ...says('deferring') } })],
+  ['run by hand', contest('address', { life: { stop, ...holds({ state: 'stopped', byHand: 'overdue' }) } })],
+  ['rescued', contest('address', { units: [{ rescue: { startedAt: 1, isRunning: true } }] })],
   ['last resort', contest('address', { queue: ['n1'], units: [unhealthy, unhealthy, unhealthy] })],
   ['pinned', contest('address', { units: [{ isPermanent: true }] })],
   ['conflict', contest('address', { units: [{ conflict: '02:00:00:00:00:0a' }] })],

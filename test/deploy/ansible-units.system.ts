@@ -129,6 +129,7 @@ const facts = (state: string | null, nodes: string[], more = {}) => ({
 const HOLDER = facts('holding', ['pi1', 'pi2']);
 const STANDBY = facts('standby', ['pi2', 'pi1']);
 const UNHEALTHY = facts('unhealthy', ['pi2']);
+const STOPPED = { isStopped: true, term: null };
 const EARLY = { later: ['pi2'], undo_on: ['pi3', 'pi1'] };
 
 test('plan: names what a removal or a rename stops, and what two services share', (t) => {
@@ -221,6 +222,14 @@ const TURNS: Readonly<Record<string, [{ turn?: object; [step: string]: unknown }
   'a proven change stays although the former holder cannot take it': [
     { before: HOLDER, stop: facts(null, ['pi2']), restart: UNHEALTHY },
     'stop apply restart restore',
+  ],
+  'the node of a stop changes in place': [
+    { before: facts('stopped', ['pi1', 'pi2'], STOPPED) },
+    'apply restart',
+  ],
+  'a standby of a stopped service waits for no proof': [
+    { before: facts('standby', ['pi2', 'pi1'], STOPPED), restart: facts('deferring', [], STOPPED) },
+    'apply restart',
   ],
   'a holder without a standby changes in place': [{ before: facts('holding', ['pi1']) }, 'apply restart'],
   'a holder without a standby gets its settings back': [
@@ -456,4 +465,22 @@ test('the script for a node has each module, after those that it imports', (t) =
       readFileSync(join(MODULES, `${name}.py`), 'utf8'),
       new RegExp(`^(from|import) (${sent.slice(at).join('|')})\\b`, 'm'),
     );
+});
+
+test('guard: a rollback refuses during a stop or a rescue, on any node', (t) => {
+  const cases = [
+    STOPPED,
+    { state: 'stopped', row: null },
+    { state: 'rescuing' },
+    { row: { state: 'rescued' } },
+    {},
+  ];
+  const problems = evaluate<string[]>(
+    'guard.describe_by_hand(args)',
+    cases.map((more) => [{ ...STANDBY, name: 'app', lock: 'app', ...more }]),
+  );
+  t.deepEqual(
+    problems.map((each) => /failover (\w+) app/.exec(each.join())?.[1]),
+    ['start', 'start', 'rescue', 'rescue', undefined],
+  );
 });

@@ -49,8 +49,8 @@ test.serial(
 test.serial('newer files stay, and status names the empty one', async (t) => {
   const { name, path, found } = await afterCut(t, { isAhead: true });
   t.is(found, 'has');
-  await shows(server(), name, /note\\" was empty after a power cut.*rescued-1\/note/);
-  t.deepEqual(readCopies(path), { 'rescued-1': { note: 'good' } });
+  await shows(server(), name, /note\\" was empty after a power cut.*salvaged-1\/note/);
+  t.deepEqual(readCopies(path), { 'salvaged-1': { note: 'good' } });
 });
 
 test.serial('on a full card, the service starts, and status names the empty file', async (t) => {

@@ -8,7 +8,7 @@ import { FOLDER_BYTES_MAX } from '#service-manager/folder/format.ts';
 import { LocalFolder } from '#service-manager/folder/local-folder.ts';
 import { readMarker, writeMarker } from '#service-manager/folder/markers.ts';
 import { recordStop } from '#service-manager/folder/power-cut.ts';
-import { listRescuedFiles } from '#service-manager/folder/rescue.ts';
+import { listSalvagedFiles } from '#service-manager/folder/salvage.ts';
 import { listNewerCopies } from '#service-manager/folder/set-aside.ts';
 import { type Files, readCopies, readFiles, Service, writeFiles } from '../../cli/folder/support.ts';
 import { connectTo, sharedServer } from '../../support/processes.ts';
@@ -64,10 +64,10 @@ test.serial(
     await boot();
     await service.hold(path);
     t.deepEqual([readFiles(path), await service.saved()], [LOCAL, LOCAL]);
-    t.deepEqual(readCopies(path), { 'rescued-1': { 'data/devices': 'good' } });
-    t.deepEqual(await listRescuedFiles(folder), ['.bramble/rescued-1/data/devices']);
-    rmSync(join(path, '.bramble/rescued-1/data/devices'));
-    t.deepEqual(await listRescuedFiles(folder), []);
+    t.deepEqual(readCopies(path), { 'salvaged-1': { 'data/devices': 'good' } });
+    t.deepEqual(await listSalvagedFiles(folder), ['.bramble/salvaged-1/data/devices']);
+    rmSync(join(path, '.bramble/salvaged-1/data/devices'));
+    t.deepEqual(await listSalvagedFiles(folder), []);
   },
 );
 
@@ -76,7 +76,7 @@ test.serial('files above the size limit stay too', async (t) => {
   truncateSync(join(path, 'note'), FOLDER_BYTES_MAX + 1);
   await boot();
   await t.throwsAsync(service.hold(path), { name: 'LimitError' }, 'only the save fails');
-  t.deepEqual(readCopies(path), { 'rescued-1': { 'data/devices': 'good' } });
+  t.deepEqual(readCopies(path), { 'salvaged-1': { 'data/devices': 'good' } });
 });
 
 test.serial(
@@ -114,7 +114,7 @@ test.serial(
     const { service, path, boot } = await holding(t, saved, filled([...transient, ...data], ''));
     await boot({ mountId: 'earlier', isAhead: true });
     await service.hold(path);
-    t.deepEqual(readCopies(path), { 'rescued-1': filled(data, 'x') });
+    t.deepEqual(readCopies(path), { 'salvaged-1': filled(data, 'x') });
   },
 );
 

@@ -75,7 +75,7 @@ test(`in ${CUTS} power cuts, no service starts with an empty file that the save 
       const startsEmpty = (await holder.line(/^found/)) === 'found 0' && Boolean(saved);
       const facts = (await readLifeCycles(client, [])).find((each) => each.name === name);
       const reported = facts?.newerFiles.map((files) => files.path).join() ?? '';
-      if (startsEmpty) t.regex(reported, /rescued-1\/data/, what);
+      if (startsEmpty) t.regex(reported, /salvaged-1\/data/, what);
       else if (wasEmptied) t.regex(reported, /damaged-1/, what);
       else if (name === 'sqlite') t.is(reported, '', what);
       counts.emptied += Number(wasEmptied);

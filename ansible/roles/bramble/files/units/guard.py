@@ -7,7 +7,7 @@ import time
 import node
 import released
 from inventory import find_leaving, read_entries
-from model import Json, Refusal, Row, Unit, can_take_over, describe_row, is_running, is_served, nodes_of, run
+from model import Json, Refusal, Row, Unit, can_take_over, describe_row, is_rescued, is_running, is_served, is_stopped, nodes_of, run
 
 # A service that fails at its start looks well for a moment.
 GOOD_POLLS = 3
@@ -46,6 +46,19 @@ def describe_unsaved(units: list[Unit]) -> list[str]:
     ]
 
 
+def describe_by_hand(units: list[Unit]) -> list[str]:
+    """An earlier release would start a stopped service, and stop a rescued one."""
+    problems = []
+    for unit in filter(is_in_use, units):
+        name = unit["name"]
+        if is_stopped(unit):
+            problems.append(f"Cannot roll back while {name} is stopped. First run: bramble failover start {name}")
+        if is_rescued(unit) or node.has_rescue(unit):
+            remedy = f"Bring back a majority, or run on its node: sudo bramble failover rescue {name} --end"
+            problems.append(f"Cannot roll back during the rescue of {name}. {remedy}")
+    return problems
+
+
 def check(request: Json) -> Json:
     """Finds what forbids a change. It stops `all` units, or those that `declaration` changes, and may install `version`."""
     stopped = units = node.read_units(with_rows=False)
@@ -61,6 +74,8 @@ def check(request: Json) -> Json:
         stopped = [unit for unit in units if unit["id"] in changed or unit in leaving or unit["isOutdated"]]
     problems = describe_unsaved(stopped)
     version, package = request.get("version", ""), request.get("package", "")
+    if request.get("is_rollback") or (version and released.release_of(version) < released.release_of(released.installed_version())):
+        problems += describe_by_hand(node.read_units())
     for unit in units if version else []:
         feature = released.missing_feature(unit["template"], unit["needs"], version, package)
         if feature and is_in_use(unit):
@@ -84,7 +99,7 @@ def regression(before: Row | None, after: Row | None, member: str, has_new_setti
     verdict = describe_row(after)
     if not is_served(after) or after["state"] in ("starting", "stopping", "saving"):
         return verdict
-    if has_new_settings or before["state"] == "last resort":
+    if has_new_settings or before["state"] in ("last resort", "rescued") or after["state"] == "run by hand":
         return None
     if member in nodes_of(before) and member not in nodes_of(after):
         return f"{member} has not rejoined it, and {verdict}"

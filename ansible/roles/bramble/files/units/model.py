@@ -36,6 +36,7 @@ class Row(TypedDict):
 
 class OptionalUnitFacts(TypedDict, total=False):
     startingTerm: str
+    isStopped: bool
 
 
 class Unit(OptionalUnitFacts):
@@ -106,6 +107,15 @@ def is_running(unit: Unit) -> bool:
     return unit["process"] in ("active", "activating")
 
 
+def is_stopped(unit: Unit) -> bool:
+    """Whether the owner has stopped its service. Without a response from the cluster, only the node with the files knows."""
+    return unit.get("isStopped", False) or unit["state"] == "stopped"
+
+
+def is_rescued(unit: Unit) -> bool:
+    return unit["state"] == "rescuing" or (unit["row"] is not None and unit["row"]["state"] == "rescued")
+
+
 def is_served(row: Row | None) -> bool:
     return row is not None and row["level"] != "failure" and len(row["on"]) > 0
 
@@ -128,4 +138,6 @@ def can_take_over(unit: Unit, node: str) -> bool:
         return False
     if unit["state"] is None:
         return node in nodes_of(unit["row"])
+    if unit["state"] in ("stopped", "rescuing", "deferring"):
+        return is_stopped(unit) or is_rescued(unit)
     return unit["state"] in ("standby", "holding", "last-resort") or (unit["state"] == "unhealthy" and unit["isLastResort"])

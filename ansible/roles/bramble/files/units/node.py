@@ -73,6 +73,10 @@ def delete_file(path: str) -> None:
     sync_settings()
 
 
+def has_rescue(unit: Unit) -> bool:
+    return Path(f"/var/lib/bramble-rescue/{unit['lock']}/rescue.json").exists()
+
+
 def list_guards(unit: str = "*.service") -> list[str]:
     return [str(path) for path in Path("/etc/systemd/system").glob(f"{unit}.d/zz-bramble-guard.conf")]
 

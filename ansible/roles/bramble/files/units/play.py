@@ -11,7 +11,7 @@ import snapshot
 from claims import find_duplicates, warn_of_rename
 from guard import SlowStarts, describe_unsaved, is_due
 from inventory import Entry, find_leaving, find_mistakes, read_entries
-from model import Json, Plan, Refusal, Row, Unit, can_take_over, describe_row, is_holder, is_running, is_served, run
+from model import Json, Plan, Refusal, Row, Unit, can_take_over, describe_row, is_holder, is_running, is_served, is_stopped, run
 from schedule import Candidate, Survey
 
 # The report gives a service that has just been set up this long to find a holder.
@@ -29,6 +29,12 @@ def find_former(entry: Entry, leaving: list[Unit]) -> Unit | None:
 def has_holder(unit: Unit) -> bool:
     """Without a row, only the holder knows."""
     return is_served(unit["row"]) if unit["row"] else unit["state"] == "holding"
+
+
+def would_abandon_folder(entry: Entry, unit: Unit) -> bool:
+    """Whatever the folder has at the end of a stop becomes the save."""
+    old, new = unit["folder"] or "", entry.text("folder")
+    return unit["state"] == "stopped" and "" not in (old, new) and PurePath(old) != PurePath(new)
 
 
 def describe_candidate(request: Json, entry: Entry, plan: Plan, unit: Unit | None, former: Unit | None) -> Candidate:
@@ -93,6 +99,16 @@ def survey(request: Json) -> Json:
     conflicts, duplicates = find_duplicates(list(entries.values()), undeclared, [name for name in entries if name not in units])
     found["warnings"] += duplicates
     found["problems"] = conflicts + describe_unsaved(leaving + outdated + [units[name] for name in due if name in units])
+    found["problems"] += [
+        f"{former['name']} is stopped, and would start under its new name. First run: bramble failover start {former['name']}"
+        for former in formers.values()
+        if former and is_stopped(former)
+    ]
+    found["problems"] += [
+        f"{unit['name']} is stopped, and would resume with the files of another folder. First run: bramble failover start {unit['name']}"
+        for name, unit in units.items()
+        if name in entries and would_abandon_folder(entries[name], unit)
+    ]
     found["ending"] = [unit["id"] for unit in leaving if has_holder(unit) and unit not in formers.values()]
     found.update({"candidates": candidates, "has_removals": bool(leaving), "has_outdated": bool(outdated), "is_planned": True})
     return {"survey": found, "changed": due + [unit["id"] for unit in leaving + outdated] if request["is_check"] else []}
@@ -139,6 +155,10 @@ def describe_outcome(entry: Entry, row: Row | None) -> list[str]:
     return lines
 
 
+def is_settled(unit: Unit) -> bool:
+    return is_stopped(unit) or (is_served(unit["row"]) and bool(unit["term"] or not unit["lock"]))
+
+
 def report(request: Json) -> Json:
     """The lines about each declared unit's service."""
     entries = read_entries(request["declaration"])
@@ -148,7 +168,7 @@ def report(request: Json) -> Json:
         units = [unit for unit in node.read_units() if unit["id"] in entries]
         if not request["is_check"] and any(starts.is_starting(unit) for unit in units):
             deadline = time.monotonic() + REPORT_SECONDS
-        if time.monotonic() > deadline or all(is_served(unit["row"]) and (unit["term"] or not unit["lock"]) for unit in units):
+        if time.monotonic() > deadline or all(map(is_settled, units)):
             return {"outcomes": {unit["id"]: describe_outcome(entries[unit["id"]], unit["row"]) for unit in units}}
         time.sleep(1)
     return {"outcomes": {}}

@@ -14,7 +14,7 @@ import released
 import snapshot
 from guard import GOOD_POLLS, SlowStarts, describe_unsaved
 from inventory import read_entries
-from model import Json, Refusal, Unit, can_take_over, describe_row, is_holder, is_running, is_served, nodes_of, run
+from model import Json, Refusal, Unit, can_take_over, describe_row, is_holder, is_rescued, is_running, is_served, is_stopped, nodes_of, run
 from schedule import Turn
 
 # A service has proved its settings once it has run for this long on one node.
@@ -125,6 +125,8 @@ class NodeTurn:
         turn, is_last = self.turn, not self.turn["later"]
         was_holder = before is not None and is_holder(before, self.member)
         was_fit = turn["must_run"] and before is not None and can_take_over(before, self.member)
+        if before and (is_stopped(before) or is_rescued(before)):
+            self.needs_proof = was_holder = False
         if before and self.needs_proof and (was_holder or is_last) and not turn["is_first"] and not self.is_forced:
             has_successor = bool(set(nodes_of(before["row"])) - {self.member, *turn["later"]})
             if has_successor and (problem := self.hand_over(before)):
@@ -132,6 +134,9 @@ class NodeTurn:
         changed, self.notes = node.apply(turn["host"], [self.entry])
         self.changed += changed
         unit = self.read()
+        if is_stopped(unit):
+            self.needs_proof = False
+            self.notes = [*self.notes, f"{self.entry.name} stays stopped, so its settings are untested until bramble failover start."]
         if unit["isOutdated"] or not is_running(unit):
             self.changed = [self.entry.id]
             if self.entry.text("check") and snapshot.find_unadopted(self.entry, before):

@@ -251,8 +251,16 @@ groups:
         annotations:
           summary: The {{ $labels.kind }} {{ with printf "bramble_service_info{cluster=%q,kind=%q,name=%q}" $labels.cluster $labels.kind $labels.name | query }}{{ . | first | label "title" }}{{ else }}{{ $labels.name }}{{ end }} of {{ $labels.cluster }} has been starting for 15 minutes; bramble status shows where
           runbook: docs/operations/runbook.md#brambleservicenotstarting
+      - alert: BrambleServiceRescued
+        expr: max by (cluster, kind, name, node) (time() - bramble_service_rescue_start_timestamp_seconds{})
+        for: 60s
+        labels:
+          severity: warning
+        annotations:
+          summary: Node {{ $labels.node }} of {{ $labels.cluster }} is rescuing {{ with printf "bramble_service_info{cluster=%q,kind=%q,name=%q}" $labels.cluster $labels.kind $labels.name | query }}{{ . | first | label "title" }}{{ else }}{{ $labels.name }}{{ end }}, which has no saves or failover until a majority is back
+          runbook: docs/operations/runbook.md#brambleservicerescued
       - alert: BrambleServiceDown
-        expr: (max by (cluster, kind, name) (max by (cluster, kind, name, state) (bramble_service_level{state!~"overdue|not saved|crashing|disk failing|degraded|no standby|starting"}) or max by (cluster, kind, name, state) (bramble_service_level{state="disk failing"}) == 2 or (max by (cluster, kind, name, state) (bramble_service_level{state=~"degraded|no standby|starting"}) unless on (cluster) ALERTS{alertname=~"BrambleNodeDown|BrambleNodeUnreachable",alertstate="firing"} unless on (cluster, kind, name) ALERTS{alertname=~"BrambleServiceNotStarting",alertstate="firing"})) unless on (cluster, kind, name) label_replace(label_join(group by (cluster, address) (ALERTS{alertname=~"BrambleVip.+",alertstate="firing"}), "name", "", "address"), "kind", "address", "", "")) == 2
+        expr: (max by (cluster, kind, name) (max by (cluster, kind, name, state) (bramble_service_level{state!~"overdue|not saved|rescued|crashing|disk failing|degraded|no standby|starting"}) or max by (cluster, kind, name, state) (bramble_service_level{state="disk failing"}) == 2 or (max by (cluster, kind, name, state) (bramble_service_level{state=~"degraded|no standby|starting"}) unless on (cluster) ALERTS{alertname=~"BrambleNodeDown|BrambleNodeUnreachable",alertstate="firing"} unless on (cluster, kind, name) ALERTS{alertname=~"BrambleServiceNotStarting",alertstate="firing"})) unless on (cluster, kind, name) label_replace(label_join(group by (cluster, address) (ALERTS{alertname=~"BrambleVip.+",alertstate="firing"}), "name", "", "address"), "kind", "address", "", "")) == 2
         for: 90s
         labels:
           severity: critical
@@ -260,7 +268,7 @@ groups:
           summary: The {{ $labels.kind }} {{ with printf "bramble_service_info{cluster=%q,kind=%q,name=%q}" $labels.cluster $labels.kind $labels.name | query }}{{ . | first | label "title" }}{{ else }}{{ $labels.name }}{{ end }} of {{ $labels.cluster }} is not working; bramble status shows why
           runbook: docs/operations/runbook.md#brambleservicedown
       - alert: BrambleServiceDegraded
-        expr: (max by (cluster, kind, name) (max by (cluster, kind, name, state) (bramble_service_level{state!~"overdue|not saved|crashing|disk failing|degraded|no standby|starting"}) or max by (cluster, kind, name, state) (bramble_service_level{state="disk failing"}) == 2 or (max by (cluster, kind, name, state) (bramble_service_level{state=~"degraded|no standby|starting"}) unless on (cluster) ALERTS{alertname=~"BrambleNodeDown|BrambleNodeUnreachable",alertstate="firing"} unless on (cluster, kind, name) ALERTS{alertname=~"BrambleServiceNotStarting",alertstate="firing"})) unless on (cluster, kind, name) label_replace(label_join(group by (cluster, address) (ALERTS{alertname=~"BrambleVip.+",alertstate="firing"}), "name", "", "address"), "kind", "address", "", "")) > 0 unless on (cluster, kind, name) ALERTS{alertname=~"BrambleServiceDown",alertstate="firing"}
+        expr: (max by (cluster, kind, name) (max by (cluster, kind, name, state) (bramble_service_level{state!~"overdue|not saved|rescued|crashing|disk failing|degraded|no standby|starting"}) or max by (cluster, kind, name, state) (bramble_service_level{state="disk failing"}) == 2 or (max by (cluster, kind, name, state) (bramble_service_level{state=~"degraded|no standby|starting"}) unless on (cluster) ALERTS{alertname=~"BrambleNodeDown|BrambleNodeUnreachable",alertstate="firing"} unless on (cluster, kind, name) ALERTS{alertname=~"BrambleServiceNotStarting",alertstate="firing"})) unless on (cluster, kind, name) label_replace(label_join(group by (cluster, address) (ALERTS{alertname=~"BrambleVip.+",alertstate="firing"}), "name", "", "address"), "kind", "address", "", "")) > 0 unless on (cluster, kind, name) ALERTS{alertname=~"BrambleServiceDown",alertstate="firing"}
         for: 300s
         labels:
           severity: warning

@@ -1,5 +1,5 @@
 /**
- * Keeps the saved content of emptied files on a node whose own files stay in use. Such a folder `rescued-N` has only those
+ * Keeps the saved content of emptied files on a node whose own files stay in use. Such a folder `salvaged-N` has only those
  * files, so it is no version that `folder restore` offers.
  */
 
@@ -10,7 +10,7 @@ import type { Chain, Saved, Sink } from './replay.ts';
 import { Staging } from './staging.ts';
 import { walk } from './walk.ts';
 
-const PREFIX = `${STATE_FOLDER}/rescued-`;
+const PREFIX = `${STATE_FOLDER}/salvaged-`;
 
 async function listFolders(folder: LocalFolder): Promise<string[]> {
   const paths = (await unlessMissing(folder.children(STATE_FOLDER))) ?? [];
@@ -18,7 +18,7 @@ async function listFolders(folder: LocalFolder): Promise<string[]> {
 }
 
 /** Resolves to the new folder's relative path. */
-export async function rescue(
+export async function salvage(
   folder: LocalFolder,
   paths: readonly string[],
   download: (sink: Sink) => Promise<Chain>,
@@ -47,7 +47,7 @@ export async function rescue(
 }
 
 /** The relative paths of the files that the owner has yet to move or delete, as text. */
-export async function listRescuedFiles(folder: LocalFolder): Promise<string[]> {
+export async function listSalvagedFiles(folder: LocalFolder): Promise<string[]> {
   const files: string[] = [];
   for (const root of await listFolders(folder))
     await walk(folder, root, ({ path, type }) => {

@@ -1,0 +1,71 @@
+// How `status` and `doctor` show a stop, a rescue and a standby's edited files.
+
+import test from 'ava';
+import { assessServices } from '#node-manager/doctor/services.ts';
+import { rescuePath } from '#service-manager/status/by-hand.ts';
+import type { CandidateFacts, Unit } from '#service-manager/status/facts.ts';
+import { serviceRows } from '#service-manager/status/rows.ts';
+import { readUnits } from '#service-manager/status/units.ts';
+import { writeFiles } from '../../cli/folder/support.ts';
+import { temporaryFolder } from '../../support/processes.ts';
+
+const formatSpan = (ms: number): string => `${Math.round(ms / 3_600_000)} h`;
+const UNIT: Unit = { kind: 'election', name: 'web', state: 'running', reason: null, hasAddress: false };
+const STOP = { stop: { node: 'n1', stoppedMsAgo: 7_200_000 } };
+
+function rowsWith(queue: string[], report: Partial<CandidateFacts>, more = {}) {
+  const [holder = null, ...waiters] = queue.map((client) => ({ client, token: 1 }));
+  const candidates = [{ node: 'n1', token: 1, state: 'stopped', reason: null, warning: null, ...report }];
+  const lifeCycles = [{ name: 'web', candidates, failures: [], newerFiles: [], ...more }];
+  return serviceRows({
+    nodes: ['n1', 'n2'].map((id) => ({ id, address: id, isDown: false, units: [UNIT] })),
+    locks: [{ name: 'web', holder, waiters }],
+    recipes: { elections: [], instances: [], jobs: [], consumers: [], lifeCycles },
+    formatSpan,
+  });
+}
+
+test('a stop is intended, unless its node is away or it has run by hand for an hour', (t) => {
+  const failures = [{ node: 'n1', count: 3, exitCode: 1 }];
+  const rows = rowsWith(['n1', 'n2'], { byHand: 'running' }, { ...STOP, failures });
+  t.like(rows, [{ level: 'ok', state: 'stopped', on: ['n1'], problems: { length: 0 } }]);
+  t.like(assessServices(rows), [{ state: 'ok' }]);
+  t.regex(
+    JSON.stringify(assessServices(rows)),
+    /2 h ago, with its files on n1; runs by hand.*failover start web/,
+  );
+  t.like(rowsWith(['n1'], { byHand: 'overdue' }, STOP), [{ level: 'warning', state: 'run by hand' }]);
+  const [away] = rowsWith([], { node: 'n2', token: 2, state: 'deferring' }, STOP);
+  t.like(away, { level: 'warning', state: 'stopped', problems: { length: 1 } });
+  t.regex(away!.remedy!, /failover start web NODE/);
+});
+
+test('a standby’s edited files are a note, and no problem', (t) => {
+  const [row] = rowsWith(['n1', 'n2'], { node: 'n2', token: 2, state: 'standby', isEdited: true });
+  t.like(row, { level: 'ok', state: 'ok' });
+  t.regex(row!.details.join(), /on n2 .*not in use.*folder restore web this-node/);
+});
+
+for (const [template, name, lock] of [
+  ['failover', 'web', 'web'],
+  ['vip', '10.0.0.83', 'vip-10.0.0.83'],
+] as const)
+  test(`without a majority, ${name} has the rescue as its remedy, and then as its state`, async (t) => {
+    const root = temporaryFolder(t);
+    const rowsAfter = async (files: Record<string, string>) => {
+      writeFiles(root, files);
+      const nodes = [{ id: 'n3', address: 'n3', isDown: false, units: await readUnits(root) }];
+      return serviceRows({ nodes, locks: null, recipes: null, isLeaderless: true, formatSpan });
+    };
+    const before = await rowsAfter({
+      [`etc/systemd/system/multi-user.target.wants/bramble-${template}@${name}.service`]: '',
+      [`etc/bramble/vip/${name}.env`]: 'VIP_COMMAND="mosquitto -v"\n',
+    });
+    t.deepEqual(before[0]?.remedy?.split('\n').slice(1), [`  sudo bramble failover rescue ${name}`]);
+    t.regex(JSON.stringify(assessServices(before)), /failover rescue/);
+    const record = JSON.stringify({ startedAt: Date.now() - 3_600_000, source: null });
+    t.like(await rowsAfter({ [rescuePath(lock)]: record }), [{ level: 'failure', state: 'rescued' }]);
+    const rows = await rowsAfter({ [`run/bramble-${template}/${name}/state`]: 'rescuing\n' });
+    t.like(rows, [{ level: 'warning', state: 'rescued', on: ['n3'], problems: { length: 1 } }]);
+    t.regex(JSON.stringify(assessServices(rows)), /rescue on n3 began 1 h ago/);
+  });
