@@ -126,12 +126,17 @@ export async function measureNodeMemory(
   }
 }
 
-const BACKUP_RECORD_BYTES = 65_536;
+const LARGE_RECORD_BYTES = 65_536;
+
+/** Appends records of this total size, unless the cluster has them. */
+export async function fillWithRecords(cluster: Cluster, sizeBytes: number): Promise<void> {
+  const records = Math.ceil(sizeBytes / LARGE_RECORD_BYTES);
+  await cluster.runRound(workload('scan', 1, { sizeBytes: LARGE_RECORD_BYTES, records }), 0.01);
+}
 
 /** Fills the cluster with records of this total size, unless it has them, and times a backup into a synced file. */
 export async function measureBackup(cluster: Cluster, file: string, sizeBytes: number): Promise<Sample> {
-  const records = Math.ceil(sizeBytes / BACKUP_RECORD_BYTES);
-  await cluster.runRound(workload('scan', 1, { sizeBytes: BACKUP_RECORD_BYTES, records }), 0.01);
+  await fillWithRecords(cluster, sizeBytes);
   // The servers are still writing the records to their files.
   await sleep(1_000);
   const { command, args } = cluster.backupCommand(file);

@@ -7,6 +7,7 @@ import { formatNumber } from './format.ts';
 import { LOOPBACK } from './network.ts';
 import { measureNodeCost } from './node-cost.ts';
 import {
+  fillWithRecords,
   measureBackup,
   measureFailover,
   measureIdle,
@@ -125,6 +126,13 @@ async function bulkRows(run: Run): Promise<void> {
   }
   await run.resetClusters({ network: LOOPBACK });
   if (network !== LOOPBACK) await compareWorkloads(run, [LARGE_APPENDS_ON_LOOPBACK], WITHOUT_TLS);
+  await run.resetClusters();
+  const title = `memory 40 s after ${scaled(60)} MB of appends`;
+  await run.compare({ id: 'memory-bulk', title, systems: WITHOUT_TLS }, async (cluster) => {
+    await fillWithRecords(cluster, scaled(60e6));
+    await sleep(small ? 0 : 40_000);
+    return measureMemory(cluster);
+  });
   await run.resetClusters();
   const megabytes = scaled(200);
   const row = { id: 'backup', title: `backup of ${megabytes} MB`, systems: WITHOUT_TLS };

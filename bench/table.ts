@@ -63,12 +63,17 @@ const LINES: readonly Line[] = [
     [id, 'leaderPercent', '% of a core', ' leader: CPU'],
     [id, 'followerPercent', '% of a core', ' follower: CPU'],
   ]),
-  ...['memory-fresh', 'memory-loaded', 'memory-rested', 'memory-sessions', 'memory-node'].flatMap(
-    (id): Line[] => [
-      [id, 'privateMebibytes', 'MiB', ': private'],
-      [id, 'residentMebibytes', 'MiB', ': resident'],
-    ],
-  ),
+  ...[
+    'memory-fresh',
+    'memory-loaded',
+    'memory-rested',
+    'memory-bulk',
+    'memory-sessions',
+    'memory-node',
+  ].flatMap((id): Line[] => [
+    [id, 'privateMebibytes', 'MiB', ': private'],
+    [id, 'residentMebibytes', 'MiB', ': resident'],
+  ]),
   ['idle-node', 'nodePercent', '% of a core', ': CPU'],
   ['idle-node', 'privateMebibytes', 'MiB', ': private memory'],
   ['startup-put', 'timesNode', '× `node -e 0`', ': duration'],

@@ -59,6 +59,8 @@ export const DELAYED_REPLIES_MS = 1_000;
 export const SATURATED_QUORUM_MS = 1_000;
 /** A leader keeps the entries that an unresponsive member lacks in memory for this long. */
 export const ENTRIES_AWAIT_MEMBER_MS = 1_000;
+/** The same for recent entries that would go only because of their size. It covers a restart, or a dropout of Wi-Fi. */
+export const LARGE_ENTRIES_AWAIT_MEMBER_MS = 30_000;
 /** If nothing arrives from a member's configured address for this long, the member may have moved. */
 export const MOVED_AFTER_MS = 2_000;
 /** A follower reports its distances at this interval. */

@@ -620,13 +620,13 @@ export class Raft {
   /**
    * Drops applied entries up to `index` from memory without a snapshot; the write-ahead log still has them. A member
    * that lacks them gets a snapshot of the applied state. Keeps the newest `retainedBytes` of entries and, like
-   * `compact`, those that a member still lacks, unless it has been unresponsive for ENTRIES_AWAIT_MEMBER_MS.
+   * `compact`, those that a member still lacks, unless it has been unresponsive for `awaitMs`.
    */
-  forget(index: number, retainedBytes: number, now: number): void {
+  forget(index: number, retainedBytes: number, now: number, awaitMs = ENTRIES_AWAIT_MEMBER_MS): void {
     const last = Math.min(index, this.durableIndex);
     if (last <= this.log.snapshotIndex) return;
     const unneededUpTo = Math.min(
-      this.#leadership.neededFrom(last, now - ENTRIES_AWAIT_MEMBER_MS),
+      this.#leadership.neededFrom(last, now - awaitMs),
       this.log.fittingFrom(last, retainedBytes),
     );
     this.#local.compact(Math.max(unneededUpTo, this.log.fittingFrom(last, RETAINED_BYTES_MAX)));

@@ -11,7 +11,7 @@ import type { ByteSource, StreamReader } from '../../../base/byte-streams.ts';
 import { LOGS_MAX } from '../../../base/limits.ts';
 import type { Logger } from '../../../base/ports.ts';
 import type { Steps } from '../../../base/steps.ts';
-import { FOLLOWER_STUCK_MS, TRIM_SETTLE_MS } from '../../../base/timeouts.ts';
+import { FOLLOWER_STUCK_MS, LARGE_ENTRIES_AWAIT_MEMBER_MS, TRIM_SETTLE_MS } from '../../../base/timeouts.ts';
 import { decodeConfiguration, encodeConfiguration } from '../../../raft/configuration.ts';
 import type { Raft } from '../../../raft/raft.ts';
 import type { ServerId } from '../../../raft/types.ts';
@@ -60,6 +60,8 @@ const LOG_IN_MEMORY_BYTES = 24 * 1_048_576;
 /** Beside a small state, the log in memory shrinks to this size, plus BUSY_LOG_ENTRIES unless the cluster is idle. */
 const LOG_IN_MEMORY_BYTES_MIN = 1_048_576;
 const BUSY_LOG_ENTRIES = 5_000;
+/** Those entries may take this part of LOG_IN_MEMORY_BYTES. A process keeps much of its peak memory after the load. */
+const BUSY_LOG_FRACTION = 1 / 8;
 
 export class Snapshots implements SnapshotSource, SnapshotTarget<IncomingState> {
   readonly #options: SnapshotsOptions;
@@ -212,6 +214,8 @@ export class Snapshots implements SnapshotSource, SnapshotTarget<IncomingState> 
     else if (this.#schedule.outgrowsMemory(appliedIndex - raft.snapshotIndex))
       raft.forget(appliedIndex, bytesMax, clock.now());
     raft.forget(isIdle ? appliedIndex : appliedIndex - BUSY_LOG_ENTRIES, bytesMin, clock.now());
+    const busyBytes = bytesMin + BUSY_LOG_FRACTION * bytesMax;
+    raft.forget(appliedIndex, busyBytes, clock.now(), LARGE_ENTRIES_AWAIT_MEMBER_MS);
   }
 
   /**
