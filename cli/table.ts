@@ -4,6 +4,7 @@ import type { Command } from '../host/parsing/command.ts';
 import { AUTO_BACKUP_DISABLE, AUTO_BACKUP_ENABLE } from './commands/auto-backup.ts';
 import { BACKUP, RESTORE } from './commands/backup.ts';
 import { BENCH } from './commands/bench.ts';
+import { BY_HAND_COMMANDS } from './commands/by-hand.ts';
 import { CHECK_HEALTH, RUN_CHECK } from './commands/check-health.ts';
 import { PING, STATUS } from './commands/cluster.ts';
 import { CLUSTER_VERSION_RAISE, CLUSTER_VERSION_SHOW } from './commands/cluster-version.ts';
@@ -66,6 +67,7 @@ export const COMMANDS: readonly Command[] = [
   VIP,
   VIP_ENABLE,
   FAILOVER_ENABLE,
+  ...BY_HAND_COMMANDS,
   ...UNIT_COMMANDS,
   MOVE,
   FOLDER_INIT,

@@ -1,10 +1,9 @@
 /** `bramble move`: sends a service or an address to another node. */
 
 import { CLIENT_COMMAND, CONNECTION_EXITS, withClient } from '../../host/connection/client.ts';
-import { confirm, notice } from '../../host/io/report.ts';
+import { confirm } from '../../host/io/report.ts';
 import type { Command } from '../../host/parsing/command.ts';
 import { EXIT } from '../../host/process/exit.ts';
-import { aliasOf, lockOf, titleOf } from '../../service-manager/status/names.ts';
 
 export const MOVE: Command = {
   ...CLIENT_COMMAND,
@@ -22,36 +21,16 @@ export const MOVE: Command = {
   ],
   examples: ['bramble move 192.168.1.53', 'bramble move mosquitto pi2'],
   async run(context) {
-    const [word = '', to = null] = context.positionals.map((each) => each.trim());
-    const [{ Move }, { readNodes }, { isTaken, readReportedNames, resolveService }] = await Promise.all([
+    const [{ Move }, { findService }] = await Promise.all([
       import('../../service-manager/life-cycle/move.ts'),
-      import('../../service-manager/status/summary.ts'),
-      import('../../service-manager/status/aliases.ts'),
+      import('../../service-manager/service/find-service.ts'),
     ]);
-    const { readSetUps } = await import('../../service-manager/status/set-ups.ts');
     return withClient(
       context,
       async (client) => {
-        // This refuses an invalid name before it becomes part of another.
-        if (aliasOf(word) === undefined) await client.locks.find(word);
-        const isOwnName = await isTaken(client, word);
-        const { nodes } = await readNodes(await client.status());
-        const known = [...nodes.flatMap(({ units }) => units), ...(await readReportedNames(client))];
-        const service = resolveService(word, isOwnName ? [] : known);
-        const name = lockOf(service);
-        await client.locks.find(name);
-        const alias =
-          service.alias ?? aliasOf(known.find((each) => lockOf(each) === name && each.alias)?.alias);
-        const label = context.output.errorIsTerminal ? titleOf({ ...service, alias }) : word;
-        const moved = await new Move(client, {
-          name,
-          label,
-          to,
-          nodes,
-          setUps: await readSetUps(client, name),
-          report: (text) => notice(context, text),
-        }).run();
-        await confirm(context, { name: service.name, ...moved }, `${label} runs on ${moved.to}.`);
+        const options = await findService(context, client);
+        const moved = await new Move(client, options).run();
+        await confirm(context, { name: options.ownName, ...moved }, `${options.label} runs on ${moved.to}.`);
       },
       { endless: true },
     );

@@ -19,6 +19,7 @@ import { Fuse } from './fuse.ts';
 
 const START_MS_MAX = 60_000;
 const EXIT_POLL_MS = 250;
+const BY_HAND_POLL_MS = 1_000;
 const LATE_START_POLL_MS = 50;
 /** `docker restart` starts the container again within this time. If the lock had been released, it would run twice. */
 const RESTART_MS_MAX = 2_000;
@@ -55,6 +56,23 @@ export class ContainerRun implements ManagedRun {
   async serve(listener: DaemonListener | null): Promise<number> {
     await this.#start();
     return this.#follow(listener);
+  }
+
+  /** An update replaces the container, so it may be missing for a while, and then has another id. */
+  async permit(onRunning: (isRunning: boolean) => void): Promise<never> {
+    const signal = this.#timer.due;
+    await this.#container.reserve();
+    for (; ; await sleep(BY_HAND_POLL_MS, undefined, { signal })) {
+      const state = await this.#container.inspect().catch(() => null);
+      signal.throwIfAborted();
+      // A container that was renamed while it runs stays under the lease until it has been stopped.
+      if (state !== null && state.id !== this.#id) {
+        if (this.processes().length > 0) throw new ContainerError('it was replaced while it ran');
+        this.#id = state.id;
+        if (!this.#armFuse()) throw new ContainerError('/bin/sh cannot be started');
+      }
+      onRunning(state === null ? this.processes().length > 0 : state.pid !== null);
+    }
   }
 
   async stop(onStuck: (processes: readonly ListedProcess[]) => void): Promise<boolean> {

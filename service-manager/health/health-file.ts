@@ -31,7 +31,7 @@ export const hasUnitSettled = (address: string): boolean =>
 export function holdsService(folder = '/run/bramble-{vip,failover}'): boolean {
   return globSync(`${folder}/*/state`).some((path) => {
     try {
-      return /^(holding|last-resort|stopping)$/m.test(readFileSync(path, 'utf8'));
+      return /^(holding|last-resort|stopping|stopped|rescuing)$/m.test(readFileSync(path, 'utf8'));
     } catch {
       // The unit has just stopped.
       return false;

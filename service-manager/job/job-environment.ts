@@ -21,8 +21,12 @@ export function enclosingLocks(environment: Context['environment']): ReadonlyMap
   return new Map([...outer, [BRAMBLE_LOCK, BRAMBLE_TOKEN] as const].filter(([lock]) => lock !== ''));
 }
 
-export function jobVariables(context: Context, name: string, token: number): Variables {
-  const variables = { BRAMBLE_LOCK: name, BRAMBLE_TOKEN: String(token), ...connectionVariables(context) };
+export function jobVariables(context: Context, name: string, token: number | null): Variables {
+  const variables = {
+    BRAMBLE_LOCK: name,
+    BRAMBLE_TOKEN: token?.toString() ?? null,
+    ...connectionVariables(context),
+  };
   const outer = [...enclosingLocks(context.environment)].map((entry) => entry.join('='));
   return outer.length > 0 ? { ...variables, BRAMBLE_OUTER_LOCKS: outer.join(',') } : variables;
 }

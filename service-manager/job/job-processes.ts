@@ -165,7 +165,7 @@ function fileContains(path: string, id: string): boolean {
 }
 
 /** Parses proc_pid_stat(5). The command name is in parentheses, and may itself contain parentheses. */
-function readStat(pid: number | string): Stat | null {
+export function readStat(pid: number | string): Stat | null {
   let text: string;
   try {
     text = readFileSync(`/proc/${pid}/stat`, 'latin1');

@@ -2,9 +2,9 @@
 
 import { constants } from 'node:os';
 import { LockLostError } from '../../core/base/errors.ts';
-import type { LockHandle } from '../../core/index.ts';
 import type { Output } from '../../host/io/output.ts';
 import { EXIT } from '../../host/process/exit.ts';
+import type { Lease } from '../life-cycle/resource.ts';
 import { describeTermination } from './daemon-clients.ts';
 import type { JobEnd } from './job.ts';
 import type { ListedProcess } from './job-processes.ts';
@@ -14,7 +14,7 @@ export class JobReporter {
   readonly #name: string;
   readonly #program: string;
   /** Null until the lock is held. */
-  lock: LockHandle | null = null;
+  lock: Lease | null = null;
   #isLossReported = false;
 
   constructor(options: { readonly output: Output; readonly name: string; readonly program: string }) {
@@ -87,10 +87,10 @@ export class JobReporter {
   }
 }
 
-export function lockLostError(name: string, lock: LockHandle): LockLostError {
+export function lockLostError(name: string, lock: Lease): LockLostError {
   const reason: unknown = lock.signal.reason;
   if (reason instanceof LockLostError) return reason;
   return new LockLostError(
-    `Lost lock "${name}" (token ${lock.token}): its lease could not be renewed in time`,
+    `Lost lock "${name}" (token ${lock.token ?? 'none'}): its lease could not be renewed in time`,
   );
 }

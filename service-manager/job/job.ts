@@ -74,6 +74,8 @@ export interface JobListeners {
 /** What a supervisor needs of a job, which is CMD, a unit or a container. */
 export interface SupervisedJob extends Omit<Job, 'close'> {
   readonly daemon?: Daemon;
+  /** With a daemon: like `run`, but the owner starts and stops the service. */
+  permit?(lease: JobLease, onRunning: (isRunning: boolean) => void): Promise<JobEnd>;
   close(): Promise<void> | void;
   /** Why it could not start now, unless it is a command. */
   findProblem?(): string | null;

@@ -19,6 +19,7 @@ import { JobPauser, notRunningError } from './job-pause.ts';
 import type { ListedProcess } from './job-processes.ts';
 import { StopTimer } from './stop-timer.ts';
 import { trimHeapPeriodically } from './trim-heap.ts';
+import type { JobLease } from './watch-protocol.ts';
 
 /** One run under one lease. `serve`, `stop` and `finish` are called once each, in that order. */
 export interface ManagedRun {
@@ -30,6 +31,8 @@ export interface ManagedRun {
   onRenewed(): void;
   /** Starts the service, and resolves to its exit code. Once the timer is due, it must start nothing. */
   serve(listener: DaemonListener | null): Promise<number>;
+  /** Takes the place of `serve`: lets the owner start and stop the service, and rejects when that must end. */
+  permit(onRunning: (isRunning: boolean) => void): Promise<never>;
   /** Gives that listener the present state. */
   refresh?(): Promise<void>;
   /** Resolves when the service has no process, to whether it had to be killed. */
@@ -105,7 +108,18 @@ export class ManagedJob implements SupervisedJob {
     return this.#problem && `${this.#service.label} cannot run: ${this.#problem}`;
   }
 
-  async run(request: Parameters<SupervisedJob['run']>[0]): Promise<JobEnd> {
+  run(request: Parameters<SupervisedJob['run']>[0]): Promise<JobEnd> {
+    return this.#run(request, (run) => run.serve(this.#daemonListener));
+  }
+
+  permit(lease: JobLease, onRunning: (isRunning: boolean) => void): Promise<JobEnd> {
+    return this.#run(lease, (run) => run.permit(onRunning));
+  }
+
+  async #run(
+    request: JobLease & { readonly unwatchedFile?: string | undefined },
+    serve: (run: ManagedRun) => Promise<number>,
+  ): Promise<JobEnd> {
     const timer = new StopTimer(request);
     const run = this.#service.createRun(timer, request.unwatchedFile);
     this.#current = { run, timer };
@@ -116,7 +130,7 @@ export class ManagedJob implements SupervisedJob {
     const outcome = await Promise.race<RunOutcome>([
       untilAborted(timer.due).then(() => ({ type: 'stop-due' })),
       previous
-        .then(() => run.serve(this.#daemonListener))
+        .then(() => serve(run))
         .then(
           (exitCode) => ({ type: 'exited', exitCode }),
           ({ message }: Error) => (timer.due.aborted ? { type: 'stop-due' } : { type: 'error', message }),

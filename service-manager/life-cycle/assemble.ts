@@ -1,6 +1,7 @@
 /** Builds the life cycle of one service on one node. The command line and the simulator differ only in what they pass. */
 
 import type { Health } from '../health/health.ts';
+import { ByHandResource } from './by-hand.ts';
 import { Candidate, type CandidateOptions } from './candidate.ts';
 import { Claim } from './claim.ts';
 import { Failures } from './failures.ts';
@@ -11,12 +12,16 @@ import { MoveRequests } from './move-request.ts';
 import { Preference, type PreferenceOptions, type PreferredNode } from './preference.ts';
 import { Probe, type ProbeOptions } from './probe.ts';
 import { type Program, type ProgramOptions, ProgramResource } from './program-resource.ts';
+import { Rescue, type RescueOrder } from './rescue.ts';
+import { RescueClaims } from './rescue-claims.ts';
 import type { Participant, Resource, Site } from './resource.ts';
 import { Runs } from './runs.ts';
 import { StateReport } from './state-report.ts';
+import { Stops, type StopsOptions } from './stops.ts';
 
 /** What differs between `elect` and `vip`. */
-export interface Role extends Omit<CandidateOptions, 'site' | 'resources' | 'health' | 'claims' | 'traits'> {
+export interface Role
+  extends Omit<CandidateOptions, 'site' | 'resources' | 'health' | 'claims' | 'traits' | 'stops' | 'rescue'> {
   /** The resources that start before the folder, and between the folder and the program. */
   readonly beforeFolder: readonly Resource[];
   readonly afterFolder: readonly Resource[];
@@ -33,7 +38,12 @@ export interface Parts extends Pick<ProgramOptions, 'graceMs' | 'stopTimeoutMs'>
   readonly alias?: string | undefined;
   /** Identifies the command line. */
   readonly settingsId: string;
-  readonly unit: (FolderResourceOptions['unit'] & ProgramOptions['unit']) | null;
+  readonly unit:
+    | (FolderResourceOptions['unit'] &
+        ProgramOptions['unit'] &
+        StopsOptions['unit'] & { readonly hasJustBooted: boolean })
+    | null;
+  readonly rescueOrder: RescueOrder | null;
 }
 
 const present = <T>(...items: (T | null)[]): T[] => items.filter((item) => item !== null);
@@ -44,7 +54,12 @@ export function assemble(site: Site, role: Role, parts: Parts): Candidate {
   const probe = parts.probe && new Probe(site.client.clock, parts.probe);
   const report = new StateReport(site, node, parts.alias, unit !== null && parts.program !== null);
   parts.program?.watchWarning?.((warning) => report.setProgramWarning(warning));
-  const folder = parts.folder && new FolderResource(site, { ...parts.folder, report, unit, probe });
+  const rescue = parts.rescueOrder && new Rescue(site, parts.rescueOrder);
+  // A plain election leaves the work to its caller, so bramble could not stop it.
+  const stops =
+    (parts.program ?? address) && new Stops(site, { path: parts.folder?.store.path ?? null, rescue, unit });
+  const folder =
+    parts.folder && new FolderResource(site, { ...parts.folder, report, unit, probe, stops, rescue });
   const program =
     parts.program && new ProgramResource(site, parts.program, { graceMs, stopTimeoutMs, folder, unit });
   const failures =
@@ -68,18 +83,30 @@ export function assemble(site: Site, role: Role, parts: Parts): Candidate {
     report,
     runs,
   });
+  const byHand = new ByHandResource(site, program, report);
   return new Candidate({
     ...role,
     site,
     health,
+    stops,
+    rescue,
     traits: { hasProgram: program !== null, outlastsLoss: address !== null },
-    resources: present<Resource>(...role.beforeFolder, folder, ...role.afterFolder, program),
+    resources: present<Resource>(
+      ...role.beforeFolder,
+      folder,
+      rescue,
+      stops,
+      ...role.afterFolder,
+      program,
+      byHand,
+    ),
     observers: present<Participant>(
       report,
       failures,
       runs,
       monitor,
       new MoveRequests(site),
+      program && unit && new RescueClaims(site, rescue, unit.hasJustBooted),
       ...role.observers,
     ),
     claims: present(

@@ -70,7 +70,11 @@ export class Campaign {
     for (;;) {
       const impediment = await this.#findImpediment();
       signal.throwIfAborted();
-      const isOnlyToSave = impediment?.mayTry === false && resources.some(({ owesSave }) => owesSave);
+      const isOnlyToSave =
+        impediment?.mayTry === false &&
+        !impediment.binds &&
+        !this.#insists &&
+        resources.some(({ owesSave }) => owesSave);
       this.#report({ name: impediment?.name ?? 'joining', detail: impediment?.detail });
       const lock = await scoped(signal, (attempt, cancel) => {
         const changed = this.#untilChange(impediment, attempt, cancel);
@@ -85,6 +89,10 @@ export class Campaign {
       });
       if (lock !== null) return { lock, isOnlyToSave };
     }
+  }
+
+  get #insists(): boolean {
+    return this.#options.participants.some(({ insists }) => insists);
   }
 
   /** What is left of --wait, if that is at least `waitMsMin`. */
@@ -114,6 +122,11 @@ export class Campaign {
     const { participants, isLastResort } = this.#options;
     const results = await Promise.all(participants.map((participant) => participant.check?.()));
     const found = results.flatMap((result) => result ?? []);
+    const binding = found.find(({ binds }) => binds);
+    if (binding !== undefined && this.#leftMs() === 0)
+      throw new CommandError(`Cannot acquire lock "${this.#options.site.name}": ${binding.detail}`, EXIT.no);
+    if (binding !== undefined) return binding;
+    if (this.#insists) return found.find(({ name, mayTry }) => name === 'not-ready' && !mayTry) ?? null;
     const waiting = found.find(({ name }) => name === 'waiting');
     if (waiting !== undefined && this.#leftMs(FOLDER_WAIT_MS_MIN) === 0) throw this.#timedOut('waiting');
     if (waiting !== undefined) return waiting;
@@ -126,8 +139,8 @@ export class Campaign {
 
   /** Cancels the attempt when the impediment is no longer `current`. */
   async #untilChange(current: Impediment | null, attempt: AbortSignal, cancel: () => void): Promise<null> {
-    if (current === null) onAbort(this.#health.failed, attempt, cancel);
-    else if (current.name === 'unhealthy') void this.#health.whenHealthy(attempt).then(cancel);
+    if (current === null && !this.#insists) onAbort(this.#health.failed, attempt, cancel);
+    else if (current?.name === 'unhealthy') void this.#health.whenHealthy(attempt).then(cancel);
     for (;;) {
       const delayMs = current === null ? READY_POLL_MS : IMPEDED_POLL_MS;
       await pause(this.#options.site.client.clock, Math.min(delayMs, this.#leftMs() || delayMs), attempt);

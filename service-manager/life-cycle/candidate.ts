@@ -7,17 +7,22 @@
 import { LockLostError } from '../../core/base/errors.ts';
 import type { LockHandle } from '../../core/index.ts';
 import { untilAborted } from '../../host/process/stop-signal.ts';
-import { Campaign, type CampaignOptions } from './campaign.ts';
+import { Campaign, type CampaignOptions, type Grant } from './campaign.ts';
 import { tolerateFolder } from './errors.ts';
 import { watchForRelief } from './last-resort.ts';
-import { type Event, INITIAL, type State, type Stop, step, type Traits } from './machine.ts';
+import { LocalLease } from './local-lease.ts';
+import { type Event, INITIAL, keepsLock, type State, type Stop, step, type Traits } from './machine.ts';
 import { onAbort, pause, poll, unlessAborted } from './pause.ts';
-import type { Participant, Resource, Term } from './resource.ts';
+import type { Rescue } from './rescue.ts';
+import type { Lease, Participant, Resource, Term } from './resource.ts';
 
 const SAVE_RETRY_MS = 1_000;
 
 export interface CandidateOptions extends Omit<CampaignOptions, 'participants'> {
   readonly traits: Traits;
+  /** Both are also among the resources. */
+  readonly stops: { readonly keepsStopped: boolean } | null;
+  readonly rescue: Rescue | null;
   /** The participants that have nothing to start. */
   readonly observers: readonly Participant[];
   /** Called when this node keeps the lock as a last resort. */
@@ -30,13 +35,20 @@ export interface CandidateOptions extends Omit<CampaignOptions, 'participants'> 
 const phaseOf = (state: State): string =>
   state.name === 'unsaved' ? 'saving' : 'stop' in state || 'hasRun' in state ? state.name : 'campaigning';
 
+function endIfLost({ lock, end }: Term<Lease>): void {
+  if (lock.signal.aborted) end({ reason: 'lease', error: lock.signal.reason });
+}
+
+function fail({ end }: Term<Lease>, signal: AbortSignal, error: unknown): void {
+  if (!signal.aborted) end({ reason: error instanceof LockLostError ? 'lease' : 'error', error });
+}
+
 export class Candidate {
   readonly #options: CandidateOptions;
   readonly #participants: readonly Participant[];
   #state = INITIAL;
   #phase = new AbortController();
-  /** The resources that have started, in order. */
-  #started: Resource[] = [];
+  readonly #started = new Set<Resource>();
   #waitingSinceMs: number;
   #nextSignal = Promise.withResolvers<NodeJS.Signals>();
 
@@ -74,10 +86,15 @@ export class Candidate {
           if (!signal.aborted) this.#send({ type: 'campaigning', state });
         },
       );
-      const grant = await unlessAborted(campaign.run(signal), signal).catch((error: unknown) =>
-        this.#send({ type: 'stop', cause: { reason: 'error', error } }),
-      );
-      if (grant && !signal.aborted) await this.#serve(grant.lock, grant.isOnlyToSave);
+      const granted = campaign.run(signal);
+      const rescueDue = this.#options.rescue?.untilDue(signal).then(() => 'rescue-due' as const);
+      const outcome = await unlessAborted(
+        rescueDue ? Promise.race([granted, rescueDue]) : granted,
+        signal,
+      ).catch((error: unknown) => this.#send({ type: 'stop', cause: { reason: 'error', error } }));
+      if (!outcome || signal.aborted) continue;
+      if (outcome === 'rescue-due') await this.#rescue(granted);
+      else await this.#serve(outcome.lock, outcome.isOnlyToSave);
     }
     return this.#state.stop;
   }
@@ -87,6 +104,9 @@ export class Candidate {
     const state = step(before, event, this.#options.traits);
     if (state === before) return;
     this.#state = state;
+    // The folder is the owner's from now on, so no later stop saves it.
+    if (state.name === 'stopped')
+      for (const each of this.#started) if (each.savesOnStop) this.#started.delete(each);
     if (phaseOf(state) !== phaseOf(before)) {
       this.#phase = new AbortController();
       phase.abort();
@@ -94,21 +114,28 @@ export class Candidate {
     for (const participant of this.#participants) participant.onChange?.(state);
   }
 
-  async #serve(lock: LockHandle, isOnlyToSave: boolean): Promise<void> {
-    const over = new AbortController();
-    const term: Term = {
+  #beginTerm<Lock extends Lease>(type: 'granted' | 'rescue-due', lock: Lock, over: AbortSignal): Term<Lock> {
+    const term: Term<Lock> = {
       lock,
       end: (cause) => {
-        if (!over.signal.aborted) this.#send({ type: 'stop', cause });
+        if (!over.aborted) this.#send({ type: 'stop', cause });
       },
     };
-    this.#send({ type: 'granted' });
-    onAbort(lock.signal, over.signal, () => term.end({ reason: 'lease', error: lock.signal.reason }));
+    this.#send({ type });
+    onAbort(lock.signal, over, () => endIfLost(term));
+    return term;
+  }
+
+  async #serve(lock: LockHandle, isOnlyToSave: boolean): Promise<void> {
+    const over = new AbortController();
+    const term = this.#beginTerm('granted', lock, over.signal);
     if (!isOnlyToSave) this.#watchForResignation(term, over.signal);
+    if (this.#state.name === 'starting') await this.#prepare(term, isOnlyToSave, this.#phase.signal);
     for (let state = this.#state; state.name !== 'released'; state = this.#state) {
       const { signal } = this.#phase;
       if (state.name === 'starting') await this.#start(term, isOnlyToSave, signal);
-      else if (!('stop' in state)) await untilAborted(signal);
+      else if (state.name === 'stopped') await this.#stayStopped(term, signal);
+      else if (!('stop' in state)) await this.#hold(term, signal);
       else if (state.name === 'stopping') await this.#stopUntilSave(signal);
       else await this.#save(term, signal);
     }
@@ -116,14 +143,39 @@ export class Candidate {
     await this.#release(term);
   }
 
+  /** Runs the service without the lock. That cancels the campaign, whose grant may coincide with it. */
+  async #rescue(granted: Promise<Grant>): Promise<void> {
+    const { site, resources } = this.#options;
+    granted.then(({ lock }) => lock.release({ durable: true })).catch(tolerateFolder(site));
+    const over = new AbortController();
+    const term = this.#beginTerm('rescue-due', new LocalLease(site, over.signal), over.signal);
+    const { signal } = this.#phase;
+    const wanted = resources.filter(({ rescue }) => rescue !== undefined);
+    await this.#startEach(wanted, term, signal, (resource) => resource.rescue?.(term, signal));
+    await untilAborted(signal);
+    await this.#stopWithoutSave();
+    this.#send({ type: 'stopped', mustSave: false });
+    over.abort();
+    for (const participant of this.#participants.toReversed())
+      await participant.finishRescue?.(term, this.#stop);
+    this.#send({ type: 'released' });
+  }
+
   get #stop(): Stop {
     return (this.#state as Extract<State, { stop: Stop }>).stop;
   }
 
+  get #inStopOrder(): Resource[] {
+    return this.#options.resources.filter((resource) => this.#started.has(resource)).reverse();
+  }
+
   #watchForResignation(term: Term, over: AbortSignal): void {
     const { site, health, isLastResort, claims } = this.#options;
-    const onUnhealthy = (): void => term.end({ reason: 'unhealthy' });
-    const onLastResort = (): void => this.#options.onLastResort?.();
+    const unlessChosen = (act: () => void) => (): void => {
+      if (!this.#participants.some(({ insists }) => insists)) act();
+    };
+    const onUnhealthy = unlessChosen(() => term.end({ reason: 'unhealthy' }));
+    const onLastResort = unlessChosen(() => this.#options.onLastResort?.());
     if (isLastResort) void watchForRelief(site, health, over, { onRelief: onUnhealthy, onLastResort });
     else onAbort(health.failed, over, onUnhealthy);
     // A service that ignores the user's signal still has to give way.
@@ -133,37 +185,82 @@ export class Candidate {
     for (const claim of claims) void claim.watchAsHolder(term, over, mayYield);
   }
 
-  async #start(term: Term, isOnlyToSave: boolean, signal: AbortSignal): Promise<void> {
+  async #prepare(term: Term, isOnlyToSave: boolean, signal: AbortSignal): Promise<void> {
     const { resources, observers } = this.#options;
     const wanted = resources.filter(({ savesOnStop }) => savesOnStop || !isOnlyToSave);
+    const admitted = Promise.all(this.#participants.map((each) => each.admit?.(term, signal)));
+    const prepared = [...wanted, ...observers].map((each) => each.prepare?.(term, signal, admitted));
+    await unlessAborted(Promise.all([admitted, ...prepared]), signal).catch((error: unknown) =>
+      fail(term, signal, error),
+    );
+    if (signal.aborted || !this.#options.stops?.keepsStopped) return;
+    if (isOnlyToSave) term.end({ reason: 'deferred' });
+    else this.#send({ type: 'found-stopped' });
+  }
+
+  async #start(term: Term, isOnlyToSave: boolean, signal: AbortSignal): Promise<void> {
+    const wanted = this.#options.resources.filter(({ owesSave, whileStopped }) =>
+      isOnlyToSave ? owesSave : whileStopped !== 'only',
+    );
+    await this.#startEach(wanted, term, signal, (resource) => resource.start(term, signal));
+    if (signal.aborted) return;
+    if (isOnlyToSave) term.end({ reason: 'deferred' });
+    else this.#send({ type: 'started' });
+  }
+
+  async #hold(term: Term, signal: AbortSignal): Promise<void> {
+    const { health, isLastResort } = this.#options;
+    // The check may have failed earlier in this term, when a stop or a rescue overruled it.
+    if (!isLastResort)
+      onAbort(health.failed, signal, () => signal.aborted || term.end({ reason: 'unhealthy' }));
+    await untilAborted(signal);
+  }
+
+  async #stayStopped(term: Term, signal: AbortSignal): Promise<void> {
+    const wanted = this.#options.resources.filter(({ whileStopped }) => whileStopped !== undefined);
+    await this.#startEach(wanted, term, signal, (resource) => resource.start(term, signal));
+    await untilAborted(signal);
+  }
+
+  /** Skips those that have never stopped, such as the folder after a failed hand-over. */
+  async #startEach(
+    wanted: readonly Resource[],
+    term: Term<Lease>,
+    signal: AbortSignal,
+    start: (resource: Resource) => Promise<void> | undefined,
+  ): Promise<void> {
+    // The state `stopping` takes no notice of a lost lock.
+    endIfLost(term);
     try {
-      // After a failed hand-over, the folder has never stopped.
-      if (this.#started.length === 0) {
-        const prepared = [...wanted, ...observers].map((each) => each.prepare?.(term, signal));
-        await unlessAborted(Promise.all(prepared), signal);
+      for (const resource of wanted) {
+        if (signal.aborted || this.#started.has(resource)) continue;
+        await start(resource);
+        this.#started.add(resource);
       }
-      for (const resource of wanted.slice(this.#started.length)) {
-        if (signal.aborted || (isOnlyToSave && !resource.owesSave)) break;
-        await resource.start(term, signal);
-        this.#started.push(resource);
-      }
-      if (signal.aborted) return;
-      if (isOnlyToSave) term.end({ reason: 'deferred' });
-      else this.#send({ type: 'started' });
     } catch (error) {
-      if (!signal.aborted) term.end({ reason: error instanceof LockLostError ? 'lease' : 'error', error });
+      fail(term, signal, error);
     }
   }
 
   async #stopUntilSave(signal: AbortSignal): Promise<void> {
-    while (this.#started.length > 0 && this.#started.at(-1)?.savesOnStop !== true)
-      await this.#started.pop()?.stop(this.#stop, signal);
-    this.#send({ type: 'stopped', mustSave: this.#started.length > 0 });
+    for (const resource of this.#inStopOrder) {
+      if (resource.savesOnStop) return this.#send({ type: 'stopped', mustSave: true });
+      if (resource.whileStopped === 'too' && keepsLock(this.#stop)) continue;
+      this.#started.delete(resource);
+      await resource.stop(this.#stop, signal);
+    }
+    this.#send({ type: 'stopped', mustSave: false });
+  }
+
+  async #stopWithoutSave(): Promise<void> {
+    for (const resource of this.#inStopOrder)
+      if (resource.savesOnStop !== true) await resource.stop(this.#stop, this.#phase.signal);
+    this.#started.clear();
   }
 
   async #save({ lock, end }: Term, signal: AbortSignal): Promise<void> {
     const { clock } = this.#options.site.client;
-    const folder = this.#started.at(-1) as Resource;
+    const folder = this.#inStopOrder.find(({ savesOnStop }) => savesOnStop) as Resource;
     if (lock.signal.aborted) end({ reason: 'lease' });
     void pause(clock, lock.ttlMs, signal).then(() =>
       poll(this.#options.site, SAVE_RETRY_MS, signal, async () => this.#send({ type: 'save-overdue' })),
@@ -180,8 +277,7 @@ export class Candidate {
 
   async #release(term: Term): Promise<void> {
     this.#nextSignal = Promise.withResolvers();
-    for (const resource of this.#started.splice(0).reverse())
-      if (resource.savesOnStop !== true) await resource.stop(this.#stop, this.#phase.signal);
+    await this.#stopWithoutSave();
     for (const participant of this.#participants.toReversed()) await participant.finish?.(term, this.#stop);
     await this.#options.release(term.lock, this.#stop, this.#nextSignal.promise);
     if (this.#stop.reason !== 'deferred') this.#waitingSinceMs = this.#options.site.client.clock.now();

@@ -33,7 +33,7 @@ export interface ClaimKind {
 export async function readClaims(
   client: Client,
   name: string,
-  reason: ClaimKind['reason'],
+  reason: ClaimKind['reason'] | 'rescue' | 'stoppable',
 ): Promise<LockInfo['grants']> {
   const grants = (await client.locks.find(companionLock(name, reason)))?.grants ?? [];
   return grants.filter(({ remainingMs }) => remainingMs > 0);

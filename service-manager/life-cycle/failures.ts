@@ -7,7 +7,7 @@ import type { LockHandle } from '../../core/index.ts';
 import { EXIT } from '../../host/process/exit.ts';
 import { type Failure, parseFailures, recordKey } from '../status/life-cycles.ts';
 import { tolerate } from './errors.ts';
-import type { State, Stop } from './machine.ts';
+import type { Cause, State, Stop } from './machine.ts';
 import { briefly, pause, poll, scoped } from './pause.ts';
 import type { Impediment, Participant, Site, Term } from './resource.ts';
 
@@ -24,7 +24,7 @@ const NODES_MAX = 16;
 /** systemd and Ctrl-C also signal the service, which may exit before this process has noticed its own signal. */
 const STOPPED_EXITS: readonly number[] = [EXIT.fine, EXIT.signalBase + 2, EXIT.signalBase + 15];
 
-export const hasFailed = ({ exitCode }: Stop): boolean => !STOPPED_EXITS.includes(exitCode ?? EXIT.fine);
+export const hasFailed = ({ exitCode }: Cause): boolean => !STOPPED_EXITS.includes(exitCode ?? EXIT.fine);
 
 export interface FailureOptions {
   /** Identifies the command line, so that a corrected one starts at once. */

@@ -10,7 +10,7 @@ import { CommandError } from '../../host/process/exit.ts';
 import { DiskWatch } from './disk-watch.ts';
 import { tolerateFolder } from './errors.ts';
 import { hasFailed } from './failures.ts';
-import type { FolderStore, HeldFolder } from './folder-store.ts';
+import type { FolderStore, HeldFolder, OwnerClaim } from './folder-store.ts';
 import { isHandOver, type State, type Stop } from './machine.ts';
 import { NewerFiles, reportAbsentFiles } from './newer-files.ts';
 import { briefly, pause, unlessAborted } from './pause.ts';
@@ -22,11 +22,14 @@ import type { StateReport } from './state-report.ts';
 
 /** After a final save has failed, the service is not stopped for the preferred node again for this long. */
 const HANDOVER_RETRY_MS = 60_000;
+const CLAIM_POLL_MS = 250;
 
 export interface FolderResourceOptions {
   readonly store: FolderStore;
   readonly report: StateReport;
   readonly probe: Probe | null;
+  readonly stops: { readonly insists: boolean; readonly isKnown: boolean } | null;
+  readonly rescue: { readonly insists: boolean } | null;
   readonly intervalMs: number;
   /** How long a standby waits for a holder that could not make its final save. */
   readonly holderWaitMs: number;
@@ -80,19 +83,27 @@ export class FolderResource implements Resource {
     store.showUnsaved(false);
     await this.#disk.examine(null);
     await Promise.all([this.#precedence.standBy(await store.lastTerm(), signal), store.open(signal)]);
-    void this.#newerFiles.watch('standby', signal);
+    void this.#watchAsStandby(signal);
   }
 
   async check(): Promise<Impediment | null> {
     return this.#precedence.impediment ?? (await this.#disk.check()) ?? this.#options.store.check();
   }
 
-  async prepare(term: Term, signal: AbortSignal): Promise<void> {
+  async prepare(term: Term, signal: AbortSignal, admitted: Promise<unknown>): Promise<void> {
     this.#term = term;
     const { lock, end } = term;
     const { store } = this.#options;
-    if (await this.#precedence.mustDefer(lock, await store.lastTerm(), signal)) end({ reason: 'deferred' });
+    const isExempt = () => admitted.then(() => signal.aborted || this.#claim !== undefined);
+    if (await this.#precedence.mustDefer(lock, await store.lastTerm(), signal, isExempt))
+      end({ reason: 'deferred' });
     else if (!signal.aborted) this.#saves = new Saves(this.#site, store, lock);
+  }
+
+  /** An interrupted way back may have saved the files. */
+  async rescue(): Promise<void> {
+    await this.#previousSave;
+    await this.#options.store.markAhead();
   }
 
   async start({ lock, end }: Term, signal: AbortSignal): Promise<void> {
@@ -102,10 +113,12 @@ export class FolderResource implements Resource {
     signal.throwIfAborted();
     const startedAtMs = clock.now();
     const onOutage = (): void => saves.report('the cluster does not respond');
-    const held = await this.#options.store.takeOver(lock, signal, onOutage).catch((error: unknown) => {
-      if (error instanceof CommandError) end({ reason: 'error', error, exitCode: error.exit });
-      throw error;
-    });
+    const held = await this.#options.store
+      .takeOver(lock, signal, onOutage, this.#claim)
+      .catch((error: unknown) => {
+        if (error instanceof CommandError) end({ reason: 'error', error, exitCode: error.exit });
+        throw error;
+      });
     saves.held = held;
     this.#finalSave = 'due';
     const steps = [
@@ -134,6 +147,11 @@ export class FolderResource implements Resource {
     saves.isStopping = state.name === 'stopping';
     if (state.name === 'holding') void this.#saveRegularly(saves);
     if (state.name === 'saving') this.#running.abort();
+    if (state.name === 'stopped') {
+      saves.held = null;
+      // The stop's own record now keeps the standbys waiting.
+      void this.#precedence.clear(saves.lock);
+    }
     if (state.name === 'unsaved')
       this.#site.warn('Keeping the lock until the final save has committed. Another signal gives it up.');
     if (state.name === 'released' && state.stop.isAbandoned)
@@ -194,6 +212,20 @@ export class FolderResource implements Resource {
   async leave(): Promise<void> {
     const { store, unit } = this.#options;
     if (unit === null || unit.isDisabled) await store.markLeft?.().catch(tolerateFolder(this.#site));
+  }
+
+  /** Why this node's files win, whatever their marker says. */
+  get #claim(): OwnerClaim | undefined {
+    const { stops, rescue } = this.#options;
+    if (rescue?.insists) return 'rescue';
+    return stops?.insists ? 'stop' : undefined;
+  }
+
+  /** Files that the owner has chosen have not lost, and must not be moved into a copy. */
+  async #watchAsStandby(signal: AbortSignal): Promise<void> {
+    while (!signal.aborted && (this.#claim !== undefined || this.#options.stops?.isKnown === false))
+      await pause(this.#site.client.clock, CLAIM_POLL_MS, signal);
+    await this.#newerFiles.watch('standby', signal);
   }
 
   /** Whether the standbys should wait for this node if its final save fails. */

@@ -6,6 +6,7 @@
  * - Every path from `starting` to `released` passes through `stopping`, so the lock outlasts the resources.
  * - After a signal that stops the service, only the final save, another signal or the lease's end releases the lock.
  * - A hand-over, as to the preferred node or for `bramble move`, releases the lock only after a final save.
+ * - `rescuing` is the only state in which the service runs without the lock, and no state with the lock leads to it.
  *
  * The timers that kill a service before its lease ends (job/job-guard.ts, container/fuse.ts) do not depend on it.
  */
@@ -32,6 +33,10 @@ export const REASONS = {
   moved: { isFinal: false, text: 'bramble move has requested that' },
   maintenance: { isFinal: false, text: 'a command needs the service stopped' },
   deferred: { isFinal: false, text: 'another node goes first' },
+  owner: { isFinal: false, text: 'bramble failover stop has requested that' },
+  resumed: { isFinal: false, text: 'bramble failover start has requested that' },
+  majority: { isFinal: false, text: 'a majority responds again, so the service restarts under its lock' },
+  rival: { isFinal: false, text: 'another node holds the lock' },
 } as const;
 
 export interface Cause {
@@ -65,7 +70,8 @@ interface Ending {
   readonly stop: Stop;
 }
 
-type Serving = { readonly name: 'starting' | 'holding'; readonly hasRun: boolean };
+/** In `stopped`, the node keeps the lock and the address, and leaves the program and its files to the owner. */
+type Serving = { readonly name: 'starting' | 'holding' | 'stopped' | 'rescuing'; readonly hasRun: boolean };
 
 export type State = Campaigning | Serving | Ending;
 
@@ -74,6 +80,8 @@ export type Event =
   | { readonly type: 'signal'; readonly signal: NodeJS.Signals }
   | { readonly type: 'stop'; readonly cause: Cause }
   | { readonly type: 'stopped'; readonly mustSave: boolean }
+  /** The owner has ordered a rescue and no majority responds; the new holder finds the service stopped on its node. */
+  | { readonly type: 'rescue-due' | 'found-stopped' }
   /** `save-overdue` repeats once the final save has taken one TTL. */
   | { readonly type: 'granted' | 'started' | 'saved' | 'save-failed' | 'save-overdue' | 'released' };
 
@@ -85,6 +93,7 @@ export interface Traits {
 }
 
 export const INITIAL: State = { name: 'joining' };
+const STOPPED: State = { name: 'stopped', hasRun: false };
 
 /** Returns the same object if the event changes nothing. */
 export function step(state: State, event: Event, traits: Traits): State {
@@ -98,13 +107,17 @@ export function step(state: State, event: Event, traits: Traits): State {
     case 'deferring':
       return whileCampaigning(state, event, traits);
     case 'starting':
-    case 'holding': {
-      if (event.type === 'started') return { name: 'holding', hasRun: true };
+    case 'holding':
+    case 'stopped':
+    case 'rescuing': {
+      if (state.name === 'starting' && event.type === 'started') return { name: 'holding', hasRun: true };
+      if (state.name === 'starting' && event.type === 'found-stopped') return STOPPED;
       const stop = beginStop(event, state.hasRun, traits);
       return stop === null ? state : { name: 'stopping', stop };
     }
     case 'stopping':
-      if (event.type === 'stopped') return { ...state, name: event.mustSave ? 'saving' : 'released' };
+      if (event.type === 'stopped')
+        return event.mustSave ? { ...state, name: 'saving' } : afterStop(state.stop);
       return amend(state, event, traits);
     case 'saving':
     case 'unsaved':
@@ -121,6 +134,7 @@ export function step(state: State, event: Event, traits: Traits): State {
 
 function whileCampaigning(state: Campaigning, event: Event, traits: Traits): State {
   if (event.type === 'granted') return { name: 'starting', hasRun: false };
+  if (event.type === 'rescue-due') return { name: 'rescuing', hasRun: true };
   if (event.type === 'campaigning')
     return event.state.name === state.name && event.state.detail === state.detail ? state : event.state;
   const stop = beginStop(event, false, traits);
@@ -129,6 +143,15 @@ function whileCampaigning(state: Campaigning, event: Event, traits: Traits): Sta
 
 /** The service may work where it is, so such a stop must lose nothing. */
 export const isHandOver = ({ reason }: Stop): boolean => ['preferred', 'moved', 'unproven'].includes(reason);
+
+/** Whether this stop leads into the state `stopped` or out of it, within one term. */
+export const keepsLock = ({ reason, isFinal }: Stop): boolean =>
+  !isFinal && (reason === 'owner' || reason === 'resumed');
+
+function afterStop(stop: Stop): State {
+  if (!keepsLock(stop)) return { name: 'released', stop };
+  return stop.reason === 'owner' ? STOPPED : { name: 'starting', hasRun: false };
+}
 
 const endsProcess = (signal: NodeJS.Signals, hasRun: boolean, { hasProgram }: Traits): boolean =>
   !(hasProgram && hasRun) || STOP_SIGNALS.includes(signal);
@@ -152,7 +175,8 @@ function amend(state: Ending, event: Event, traits: Traits): State {
   if (event.type !== 'stop' || event.cause.reason === 'lease') return state;
   const { cause } = event;
   const { isFinal } = REASONS[cause.reason];
-  if (cause.reason === 'orphaned' || isHandOver(stop))
+  const hasLostAddress = keepsLock(stop) && (cause.reason === 'error' || cause.reason === 'disconnected');
+  if (cause.reason === 'orphaned' || isHandOver(stop) || hasLostAddress)
     return withStop({ ...cause, isFinal: stop.isFinal || isFinal });
   if (cause.reason === 'exited') return stop.isFinal ? state : withStop({ isFinal });
   return stop.reason === 'signal' && !stop.isUrged ? withStop({ isUrged: true }) : state;
@@ -161,10 +185,12 @@ function amend(state: Ending, event: Event, traits: Traits): State {
 function whileSaving(state: Ending, event: Event, traits: Traits): State {
   const { name, stop } = state;
   const abandoned: State = { name: 'released', stop: { ...stop, isAbandoned: true } };
-  if (event.type === 'saved' || (event.type === 'stop' && event.cause.reason === 'lease'))
-    return { name: 'released', stop };
+  if (event.type === 'saved') return afterStop(stop);
+  if (event.type === 'stop' && event.cause.reason === 'lease') return { name: 'released', stop };
   if (event.type === 'signal' && name === 'unsaved') return abandoned;
   if (event.type !== 'save-failed' && event.type !== 'save-overdue') return amend(state, event, traits);
+  // The owner may be stopping the service in order to repair what keeps it from being saved.
+  if (keepsLock(stop)) return event.type === 'save-failed' ? afterStop(stop) : state;
   if (!stop.hasRun) return abandoned;
   if (stop.signal !== null && stop.reason !== 'orphaned')
     return name === 'unsaved' ? state : { name: 'unsaved', stop };

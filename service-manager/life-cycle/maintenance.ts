@@ -11,6 +11,7 @@ import { type ClaimKind, companionLock, findClaim } from './claim.ts';
 import { forgetCrashes } from './crashes.ts';
 import { ignoreRequestError } from './errors.ts';
 import { pause, scoped } from './pause.ts';
+import { refuseIfStopped } from './stops.ts';
 
 export const MAINTENANCE: ClaimKind = {
   reason: 'maintenance',
@@ -50,6 +51,7 @@ export async function whileStopped<T>(
     .catch((error: unknown) => Promise.reject(options.signal.aborted ? options.signal.reason : error))
     .finally(() => void claim.release().catch(ignoreRequestError));
   try {
+    await refuseIfStopped(client, name, `change the save of "${name}"`);
     const result = await work(lock);
     // This ends the backoff of a service that kept failing.
     await client.kv.delete(recordKey(name, 'failures'), { lock }).catch(ignoreRequestError);
@@ -86,6 +88,7 @@ async function requireProgress(
   let first: { token: number; atMs: number; remainingMs: number } | null = null;
   for (; !signal.aborted; await pause(clock, POLL_MS, signal)) {
     claim.signal.throwIfAborted();
+    await refuseIfStopped(client, name, `change the save of "${name}"`);
     const { grants: [holder] = [], waiters = [] } =
       (await client.locks.list()).find(({ lock }) => lock === name) ?? {};
     if (holder === undefined) continue;

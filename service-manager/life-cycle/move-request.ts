@@ -29,7 +29,7 @@ export const moveLock = (name: string): string => companionLock(name, 'move');
 export const moveKey = (name: string): string => `${ELECTIONS_PREFIX}${name}@move`;
 
 export async function requestSuccessor(
-  { client, name }: Site,
+  { client, name }: Pick<Site, 'client' | 'name'>,
   lock: LockHandle,
   session: number,
 ): Promise<void> {

@@ -6,12 +6,13 @@ import type { Client, LockHandle, LockInfo } from '../../core/index.ts';
 import { CommandError, EXIT } from '../../host/process/exit.ts';
 import { compareForMove } from '../status/differences.ts';
 import type { NodeFacts, Party } from '../status/facts.ts';
-import { nodeOf, placeOf } from '../status/places.ts';
+import { hostOf, nodeOf, placeOf } from '../status/places.ts';
 import type { SetUp } from '../status/set-ups.ts';
 import { ignoreRequestError } from './errors.ts';
 import { HolderView, hasStarted, isLaunched, REPORT_MS, type View } from './holder-view.ts';
 import { MOVE_POLL_MS, type MoveRequest, moveKey, moveLock } from './move-request.ts';
 import { shortName } from './preference.ts';
+import { refuseIfStopped } from './stops.ts';
 
 const TTL_MS = 10_000;
 /** Within this time, a holder has reacted, and a standby has taken a free lock. */
@@ -30,6 +31,13 @@ export interface MoveOptions {
   report(text: string): void;
 }
 
+/** `name` is a member's name, a host name, a client name or an IP address. */
+export function isNamed(party: Party, name: string, nodes: readonly NodeFacts[]): boolean {
+  const node = nodeOf(party, nodes);
+  const names = [node?.id, node?.hostName, party.client, hostOf(party.address ?? node?.address)];
+  return names.some((each) => each && shortName(each) === shortName(name));
+}
+
 export class Move {
   readonly #client: Client;
   readonly #options: MoveOptions;
@@ -43,20 +51,21 @@ export class Move {
 
   /** Resolves to the former and the new holder, which are the same if the service already ran on the named node. */
   async run(): Promise<{ from: string; to: string }> {
-    const { name, label, to } = this.#options;
+    const { name, label, to, nodes } = this.#options;
     const lock = await this.#client
       .lock(moveLock(name), { try: true, ttlMs: TTL_MS })
       .catch((error: unknown) => {
         throw isRefusal(error, 'lock-is-held') ? this.#error('another move is in progress') : error;
       });
     try {
+      await refuseIfStopped(this.#client, name, `move ${label}`);
       const view = await this.#view.until(
         ({ holder, record, forMs }) => !holder || record !== null || forMs > REPORT_MS,
       );
       const { holder } = view;
       if (holder === undefined) throw this.#error('no node holds it; bramble status lists the services');
       const from = this.#nameOf(holder);
-      if (to !== null && this.#isNamed(holder, to)) {
+      if (to !== null && isNamed(holder, to, nodes)) {
         const isDoubtful = view.record?.state === 'starting' || view.record?.condition === 'unproven';
         return { from, to: isDoubtful ? await this.#untilStarted(holder, holder, lock) : from };
       }
@@ -89,7 +98,7 @@ export class Move {
     // A dead client stays in the queue until its session expires.
     const living = waiters.filter((waiter) => nodeOf(waiter, nodes)?.isDown !== true);
     const compare = (waiter: Party) => compareForMove(setUps, [holder as Party, waiter], nodes);
-    const named = living.filter((waiter) => to === null || this.#isNamed(waiter, to));
+    const named = living.filter((waiter) => to === null || isNamed(waiter, to, nodes));
     const target = named.find((waiter) => !compare(waiter).lacksPart) ?? named[0];
     if (target !== undefined) {
       const { differences } = compare(target);
@@ -150,12 +159,6 @@ export class Move {
     throw this.#error(
       `it now runs ${place}. It has failed on ${this.#nameOf(target)}, or a standby of an earlier release was first; see bramble status`,
     );
-  }
-
-  #isNamed(party: Party, name: string): boolean {
-    const node = nodeOf(party, this.#options.nodes);
-    const names = [node?.id, node?.hostName, party.client, party.address?.replace(/:\d+$/, '')];
-    return names.some((each) => each !== undefined && shortName(each) === shortName(name));
   }
 
   #nameOf(party: Party): string {

@@ -74,20 +74,26 @@ export class Precedence {
     return { name: 'deferring', detail, mayTry: false };
   }
 
-  /** Resolves to whether this node, which now has the lock, must give it up and wait. */
-  async mustDefer(lock: LockHandle, own: TermId | null, signal: AbortSignal): Promise<boolean> {
+  /** Resolves to whether this node, which now has the lock, must give it up and wait. The owner's choice `isExempt`. */
+  async mustDefer(
+    lock: LockHandle,
+    own: TermId | null,
+    signal: AbortSignal,
+    isExempt = async () => false,
+  ): Promise<boolean> {
     const { client, name } = this.#site;
     const waitedFor = this.#wait?.mark.token;
     [this.#wait, this.#known] = [null, {}];
     const mark = await this.#readMark(signal);
     signal.throwIfAborted();
     this.isAwaited = mark !== null && isOwn(mark, own);
-    if (mark === null || this.isAwaited) return false;
+    // The witness has stopped polling, so it would take a wait for a rescue's claim for an outage.
+    const sawEnd = mark !== null && this.#witness?.sawEndOf(mark.token);
+    if ((await isExempt()) || mark === null || this.isAwaited) return false;
     // A wait that began after the end of this term would have no countdown.
     const read = <T>(request: () => Promise<T>): Promise<T> =>
       outlastOutage(client.clock, request, { signal }).finally(() => signal.throwIfAborted());
-    const hasDied =
-      this.#witness?.sawEndOf(mark.token) && (await read(() => client.kv.get(recordKey(name, 'running'))));
+    const hasDied = sawEnd && (await read(() => client.kv.get(recordKey(name, 'running'))));
     // A mark from a backup names a node whose files would lose anyway.
     if (!hasDied && (await read(() => client.status())).clusterId === mark.clusterId) {
       if (waitedFor !== mark.token && this.#waitMs > 0) {

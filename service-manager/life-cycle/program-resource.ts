@@ -3,9 +3,10 @@
  * then a reported kill. A lease that ends earlier overrides the timeout, by timers that do not depend on this code.
  */
 
-import type { LockHandle } from '../../core/index.ts';
+import { serviceOfLock } from '../status/names.ts';
+import { hasFailed } from './failures.ts';
 import type { Cause, State, Stop } from './machine.ts';
-import { type Impediment, notReady, type Resource, type Site, type Term } from './resource.ts';
+import { type Impediment, type Lease, notReady, type Resource, type Site, type Term } from './resource.ts';
 
 export const STOP_TIMEOUT_MS_MAX = 3_600_000;
 /** systemd's default, which `enable --folder` also sets. */
@@ -48,7 +49,9 @@ export interface Program {
   /** Reports a problem that does not keep it from running, or null once that is gone. */
   watchWarning?(listener: (warning: string | null) => void): void;
   /** Resolves when none of its processes is left. */
-  run(lock: LockHandle): Promise<{ readonly cause: Cause; readonly wasKilled: boolean }>;
+  run(lock: Lease): Promise<{ readonly cause: Cause; readonly wasKilled: boolean }>;
+  /** Like `run`, but leaves every start to the owner, who may begin once `onRunning` is called. It needs a daemon. */
+  permit?(lock: Lease, onRunning: (isRunning: boolean) => void): Promise<void>;
   stop(request: StopRequest): void;
 }
 
@@ -67,6 +70,7 @@ export class ProgramResource implements Resource {
   /** Null unless the program runs. */
   #ended: Promise<void> | null = null;
   #unitStopMs: number | null = null;
+  #isHolding = false;
 
   constructor(site: Site, program: Program, options: ProgramOptions) {
     this.#site = site;
@@ -78,7 +82,20 @@ export class ProgramResource implements Resource {
     return notReady(await this.#program.findProblem());
   }
 
-  async start({ lock, end }: Term): Promise<void> {
+  rescue(term: Term<Lease>): Promise<void> {
+    return this.start(term);
+  }
+
+  /** Resolves when the permission has ended, which `stop` also does. */
+  async permit(lock: Lease, onRunning: (isRunning: boolean) => void): Promise<void> {
+    if (this.#program.daemon === undefined) return;
+    this.#ended = Promise.resolve(this.#program.permit?.(lock, onRunning)).then(() => {
+      this.#ended = null;
+    });
+    await this.#ended;
+  }
+
+  async start({ lock, end }: Term<Lease>): Promise<void> {
     const { name } = this.#program;
     this.#ended = this.#program.run(lock).then(({ cause, wasKilled }) => {
       this.#ended = null;
@@ -86,6 +103,7 @@ export class ProgramResource implements Resource {
         this.#site.warn(
           `Warning: ${name} did not stop in time, so it was killed. --stop-signal and --stop-timeout set how it is stopped, and --grace its time when the lease ends.`,
         );
+      if (cause.reason === 'exited' && !hasFailed(cause)) this.#pointToStop();
       end(cause);
     });
     // D-Bus may be gone when the machine shuts down.
@@ -100,10 +118,19 @@ export class ProgramResource implements Resource {
   }
 
   onChange(state: State): void {
+    this.#isHolding = state.name === 'holding';
     if (state.name !== 'stopping' || state.stop.signal === null || this.#ended === null) return;
     const timeoutMs = this.#timeoutAfterSignalMs();
     if (timeoutMs !== null) this.#program.stop({ isSignalled: true, timeoutMs });
     else if (state.stop.isUrged) this.#program.stop({ isSignalled: false, timeoutMs });
+  }
+
+  /** An owner who has used `systemctl stop` or `docker stop` probably did not want a failover. */
+  #pointToStop(): void {
+    if (!this.#isHolding || this.#program.daemon === undefined || this.#options.unit === null) return;
+    this.#site.warn(
+      `The service fails over, because ${this.#program.name} has stopped. To stop it without a failover, as for an edit or an update, run: bramble failover stop ${serviceOfLock(this.#site.name).name}`,
+    );
   }
 
   async #readUnitTimeout(): Promise<void> {

@@ -13,9 +13,9 @@ const POLL_MS_MIN = 250;
 const OUTAGE_MS_MIN = 2_000;
 const OUTAGE_FRACTION = 1 / 4;
 /** One extension of a lease proves nothing: a new leader may grant it, or the renewal may have waited in a buffer. */
-const RENEWALS_OF_SURVIVOR = 2;
+export const RENEWALS_OF_SURVIVOR = 2;
 /** Half of what a renewal adds, as a part of the TTL. */
-const RENEWAL_FRACTION_MIN = 1 / 8;
+export const RENEWAL_FRACTION_MIN = 1 / 8;
 
 type Grant = LockInfo['grants'][number];
 

@@ -1,17 +1,36 @@
 /** The systemd unit in which this process runs. */
 
-import { lstatSync } from 'node:fs';
+import { existsSync, lstatSync, readFileSync, realpathSync } from 'node:fs';
+import process from 'node:process';
 import { tryTool } from '../../host/process/system-tool.ts';
+import { readStat } from '../job/job-processes.ts';
 import { ENABLED_UNITS } from '../status/units.ts';
 import { parseTimeSpan } from '../systemd/time-span.ts';
 
 const SYSTEMCTL_TIMEOUT_MS = 5_000;
+/** In hundredths of a second. A boot may wait two minutes for the network before it starts the unit. */
+const BOOT_TICKS_MAX = 18_000;
+const MOUNTS = '/proc/self/mountinfo';
+
+/** What is mounted at `path`. That changes when someone renames or deletes the folder behind a bind mount. */
+function readMountsAt(path: string | undefined): string {
+  if (path === undefined || !existsSync(MOUNTS)) return '';
+  const mounts = readFileSync(MOUNTS, 'utf8')
+    .split('\n')
+    .map((line) => line.split(' '));
+  const escaped = path.replaceAll('\\', '\\134').replaceAll(' ', '\\040');
+  return mounts.flatMap(([, , device, root, point]) => (point === escaped ? `${device} ${root}` : [])).join();
+}
 
 export class OwnUnit {
   readonly #name: string;
   readonly wasEnabled: boolean;
+  readonly #folder: string | undefined;
+  readonly #mounts: string;
 
-  constructor(name: string) {
+  constructor(name: string, folder?: string) {
+    this.#folder = folder && existsSync(folder) ? realpathSync(folder) : folder;
+    this.#mounts = readMountsAt(this.#folder);
     this.#name = name;
     this.wasEnabled = this.#isEnabled();
   }
@@ -19,6 +38,19 @@ export class OwnUnit {
   /** `systemctl disable --now` removes the link before it stops the unit. */
   get isDisabled(): boolean {
     return this.wasEnabled && !this.#isEnabled();
+  }
+
+  /** It goes by the start of process 1, because a container has its host's uptime. */
+  get hasJustBooted(): boolean {
+    const [first = 0, own = Number.POSITIVE_INFINITY] = [1, process.pid].map(
+      (pid) => readStat(pid)?.startedAtTicks,
+    );
+    return own - first < BOOT_TICKS_MAX;
+  }
+
+  /** systemd mounts the folder into the unit's sandbox only at its start. */
+  get hasStaleFolder(): boolean {
+    return readMountsAt(this.#folder) !== this.#mounts;
   }
 
   /** Null if systemd does not respond. */

@@ -83,6 +83,7 @@ export async function runElect(
 /** Publishes the leader's value. Its key ends with the grant. */
 function proclamation(client: Client, value: string | null): Resource {
   return {
+    whileStopped: 'too',
     start: ({ lock }, signal) =>
       unlessAborted(
         value === null ? markElection(client, lock) : client.elections.proclaim(lock, value),

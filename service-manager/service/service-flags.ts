@@ -50,6 +50,8 @@ export interface StopOptions {
 }
 
 export interface ServiceOptions extends StopOptions {
+  /** For a rescue: why this node cannot add the service's address. */
+  readonly findAddressObstacle?: () => Promise<string | null>;
   readonly ttlMs: number;
   readonly graceMs: number | null;
   readonly check: Check | null;

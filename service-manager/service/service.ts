@@ -22,6 +22,7 @@ import { reportSetUp } from '../set-up/local-set-up.ts';
 import { aliasOf } from '../status/names.ts';
 import type { Supervisor } from '../supervisor/supervisor.ts';
 import { OwnUnit } from './own-unit.ts';
+import { openRescueOrder } from './rescue-order.ts';
 import type { ServiceOptions } from './service-flags.ts';
 import { StateLog } from './state-log.ts';
 import { SupervisedProgram } from './supervised-program.ts';
@@ -109,7 +110,7 @@ export class Service {
       supervisor &&
       new SupervisedProgram({ context, client, supervisor, folder: folder?.path ?? null, runOptions });
     const unitName = context.environment.BRAMBLE_UNIT;
-    const unit = unitName === undefined ? null : new OwnUnit(unitName);
+    const unit = unitName === undefined ? null : new OwnUnit(unitName, folder?.path);
     const commandLine = JSON.stringify([context.child, supervisor?.program, folder]);
     const observers = [
       ...role.observers,
@@ -132,6 +133,7 @@ export class Service {
         stopTimeoutMs: options.stopTimeoutMs,
         settingsId: hash('sha256', commandLine).slice(0, 4),
         unit,
+        rescueOrder: unit && openRescueOrder(site, options.findAddressObstacle),
       },
     );
     supervisor?.allSignals.setHandler((signal) => candidate.signal(signal));

@@ -1,15 +1,15 @@
 /** CMD or a container, as the life cycle sees it, and the exit code that follows from its last run. */
 
 import { constants } from 'node:os';
-import type { Client, LockHandle } from '../../core/index.ts';
+import type { Client } from '../../core/index.ts';
 import type { Context } from '../../host/parsing/command.ts';
 import { EXIT } from '../../host/process/exit.ts';
 import type { JobEnd } from '../job/job.ts';
 import { findStartProblem } from '../job/start-problem.ts';
 import type { Cause, State, Stop } from '../life-cycle/machine.ts';
-import { unlessSlow } from '../life-cycle/pause.ts';
+import { onAbort, unlessSlow } from '../life-cycle/pause.ts';
 import type { Daemon, Program, StopRequest } from '../life-cycle/program-resource.ts';
-import type { Participant, Term } from '../life-cycle/resource.ts';
+import type { Lease, Participant, Term } from '../life-cycle/resource.ts';
 import type { RunOptions, RunResult, Supervisor } from '../supervisor/supervisor.ts';
 
 export interface SupervisedOptions {
@@ -83,7 +83,7 @@ export class SupervisedProgram implements Program, Participant {
   }
 
   onChange(state: State): void {
-    if (state.name === 'joining') [this.result, this.exitCode] = [null, null];
+    if (state.name === 'joining' || state.name === 'stopped') [this.result, this.exitCode] = [null, null];
     // If the wrapper has died after the service's end, nobody is left who could give a failing final save up.
     if (
       state.name === 'unsaved' &&
@@ -93,7 +93,7 @@ export class SupervisedProgram implements Program, Participant {
       queueMicrotask(() => this.#term?.end({ reason: 'orphaned' }));
   }
 
-  async run(lock: LockHandle): ReturnType<Program['run']> {
+  async run(lock: Lease): ReturnType<Program['run']> {
     const { client, supervisor } = this.#options;
     this.#isResigning = false;
     this.result = await supervisor.run(client, lock, this.#options.runOptions());
@@ -104,6 +104,21 @@ export class SupervisedProgram implements Program, Participant {
     return { cause: causeOf(end), wasKilled: end.type === 'ended' && end.wasKilled === true };
   }
 
+  async permit(lock: Lease, onRunning: (isRunning: boolean) => void): Promise<void> {
+    const { job } = this.#options.supervisor;
+    const { graceMs = null, stopSignal } = this.#options.runOptions();
+    const ended = job.permit?.(
+      { ttlMs: lock.ttlMs, deadlineMs: lock.deadline, graceMs, stopSignal },
+      onRunning,
+    );
+    const over = new AbortController();
+    const unsubscribe = lock.onRenewed((deadlineMs) => job.setDeadline(deadlineMs));
+    onAbort(lock.signal, over.signal, () => job.terminate());
+    await ended;
+    over.abort();
+    unsubscribe();
+  }
+
   stop(request: StopRequest): void {
     const { client, supervisor } = this.#options;
     this.#isResigning ||= !request.isSignalled;
@@ -112,7 +127,11 @@ export class SupervisedProgram implements Program, Participant {
     supervisor.job.stop(request);
   }
 
-  async finish({ lock }: Term, { isAbandoned, signal }: Stop): Promise<void> {
+  finishRescue(term: Term<Lease>, stop: Stop): Promise<void> {
+    return this.finish(term, stop);
+  }
+
+  async finish({ lock }: Term<Lease>, { isAbandoned, signal }: Stop): Promise<void> {
     if (this.result === null) return;
     const { end, isStopped, exitCode } = this.result;
     const isLost = lock.signal.aborted;

@@ -11,7 +11,7 @@ import process from 'node:process';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { assert } from '../../core/base/assert.ts';
 import { quoteExcerpt } from '../../core/base/excerpt.ts';
-import type { Client, LockHandle } from '../../core/index.ts';
+import type { Client } from '../../core/index.ts';
 import { nodeClock } from '../../core/node/clock.ts';
 import { withClient } from '../../host/connection/client.ts';
 import { holderName } from '../../host/connection/holder-name.ts';
@@ -37,6 +37,7 @@ import { warnIfProcessOne } from '../job/process-one.ts';
 import { readUnit } from '../job/unit-flag.ts';
 import type { CaptureRequest } from '../job/watch-protocol.ts';
 import { WrapperConnection } from '../job/wrapper-connection.ts';
+import type { Lease } from '../life-cycle/resource.ts';
 
 /** How long requests may still take after a signal that arrives while CMD is not running. It outlasts a failover. */
 const INTERRUPT_GRACE_MS = 2_000;
@@ -200,7 +201,7 @@ export class Supervisor {
   }
 
   /** Runs CMD once, and terminates it if `lock` is lost. */
-  async run(client: Client, lock: LockHandle, options: RunOptions = {}): Promise<RunResult> {
+  async run(client: Client, lock: Lease, options: RunOptions = {}): Promise<RunResult> {
     const { job, program } = this;
     const { graceMs = null, timeLimitMs = null, variables, input, capture } = options;
     const reporter = new JobReporter({ output: this.#context.output, name: lock.name, program });
@@ -313,7 +314,7 @@ function runResult(end: JobEnd, reporter: JobReporter): RunResult {
  */
 function createYieldCheck(options: {
   readonly client: Client;
-  readonly lock: LockHandle;
+  readonly lock: Lease;
   readonly needsWaiter: boolean;
   readonly isSuspended: () => boolean;
 }): () => Promise<boolean> {

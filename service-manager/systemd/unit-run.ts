@@ -46,6 +46,11 @@ function exitCodeOf({ Result, ExecMainCode, ExecMainStatus }: UnitState): number
     : EXIT.no;
 }
 
+async function requireFuse({ lease }: AdoptedUnit): Promise<void> {
+  if (!(await lease.isArmed().catch(() => true)))
+    throw new UnitError('someone has stopped the unit that enforces its lease');
+}
+
 export interface UnitRunOptions {
   readonly timer: StopTimer;
   readonly unwatchedFile: string | undefined;
@@ -84,23 +89,8 @@ export class UnitRun implements ManagedRun {
 
   async serve(listener: DaemonListener | null): Promise<number> {
     this.#listener = listener;
-    const { timer, unwatchedFile, report } = this.#options;
-    const unit = await this.#options.prepare();
-    timer.due.throwIfAborted();
-    this.#unit = unit;
-    // Its folder may just have been restored under it, so it cannot simply continue.
-    if (unit.hasProcesses) throw new UnitError('it was started without bramble');
-    this.#armed = unit.lease.arm(timer.state, unit.cgroupFolder, unwatchedFile);
-    await this.#armed;
-    // On a standby, the starts that the guard skips can exhaust the limit of a socket.
-    const triggers = await Promise.all(unitList(unit.state.TriggeredBy).map(readUnitState));
-    const failed = triggers.flatMap(({ Id, ActiveState }) => (ActiveState === 'failed' ? Id : []));
-    // This also resets the limit on starts. It fails if systemd has unloaded the unit.
-    await systemctl('reset-failed', '--', unit.id, ...failed).catch(() => {});
-    timer.check();
-    timer.due.throwIfAborted();
-    unit.lease.grant();
-    this.isStarted = true;
+    const { report } = this.#options;
+    const { unit, failed } = await this.#grant();
     // systemd refuses to start a socket whose service already runs.
     await systemctl('start', '--no-block', '--', ...failed, unit.id);
     const exitCode = await this.#follow(unit);
@@ -108,6 +98,22 @@ export class UnitRun implements ManagedRun {
       `${unit.id} has ${exitCode === EXIT.fine ? 'stopped' : 'failed'}. For the cause, run: journalctl -u ${unit.id}`,
     );
     return exitCode;
+  }
+
+  async permit(onRunning: (isRunning: boolean) => void): Promise<never> {
+    const { timer } = this.#options;
+    const { unit } = await this.#grant();
+    for (
+      let checkAtMs = nodeClock.now() + STEADY_POLL_MS;
+      ;
+      await sleep(POLL_MS, undefined, { signal: timer.due })
+    ) {
+      if (!unit.lease.isHeld && !timer.due.aborted) timer.requestStop(null);
+      onRunning(unit.hasProcesses);
+      if (nodeClock.now() < checkAtMs) continue;
+      checkAtMs = nodeClock.now() + STEADY_POLL_MS;
+      await requireFuse(unit);
+    }
   }
 
   async stop(onStuck: (processes: readonly ListedProcess[]) => void): Promise<boolean> {
@@ -128,6 +134,28 @@ export class UnitRun implements ManagedRun {
     const unit = this.#unit;
     const state = unit && (await readUnitState(unit.id).catch(() => null));
     if (unit !== null && state !== null && !this.#options.timer.due.aborted) this.#observe(unit, state);
+  }
+
+  /** Arms the fuse, and lets the unit start. `failed` are its sockets and other triggers that need a start too. */
+  async #grant(): Promise<{ unit: AdoptedUnit; failed: string[] }> {
+    const { timer, unwatchedFile } = this.#options;
+    const unit = await this.#options.prepare();
+    timer.due.throwIfAborted();
+    this.#unit = unit;
+    // Its folder may just have been restored under it, so it cannot simply continue.
+    if (unit.hasProcesses) throw new UnitError('it was started without bramble');
+    this.#armed = unit.lease.arm(timer.state, unit.cgroupFolder, unwatchedFile);
+    await this.#armed;
+    // On a standby, the starts that the guard skips can exhaust the limit of a socket.
+    const triggers = await Promise.all(unitList(unit.state.TriggeredBy).map(readUnitState));
+    const failed = triggers.flatMap(({ Id, ActiveState }) => (ActiveState === 'failed' ? Id : []));
+    // This also resets the limit on starts. It fails if systemd has unloaded the unit.
+    await systemctl('reset-failed', '--', unit.id, ...failed).catch(() => {});
+    timer.check();
+    timer.due.throwIfAborted();
+    unit.lease.grant();
+    this.isStarted = true;
+    return { unit, failed };
   }
 
   #observe(unit: AdoptedUnit, state: UnitState): void {
@@ -178,8 +206,7 @@ export class UnitRun implements ManagedRun {
       if (this.#observed?.ActiveState !== 'active') return false;
       await sleep(POLL_MS, undefined, { signal: this.#options.timer.due });
     }
-    if (!(await unit.lease.isArmed().catch(() => true)))
-      throw new UnitError('someone has stopped the unit that enforces its lease');
+    await requireFuse(unit);
     return true;
   }
 }

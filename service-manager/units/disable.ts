@@ -10,6 +10,7 @@ import { tryTool } from '../../host/process/system-tool.ts';
 import { markLeft } from '../folder/edits.ts';
 import { LocalFolder, type Place } from '../folder/local-folder.ts';
 import { readFirstMark, readMarker } from '../folder/markers.ts';
+import { removeRescueOrder } from '../service/rescue-order.ts';
 import { listGuards } from '../systemd/guard.ts';
 import { announce } from './change.ts';
 import { lockOfUnit, parseDescription, type UnitId, unitName } from './description.ts';
@@ -44,6 +45,7 @@ export async function disableUnit(context: Context, id: UnitId): Promise<number>
     );
   if (!(await announce(context, planChange(present, null, await readFacts(id, 'disable'))))) return EXIT.fine;
   await changeUnitLinks(['disable', '--now', unit]);
+  removeRescueOrder(lock);
   await tryTool('systemctl', ['reset-failed', unit]);
   // The unit has done this itself, unless it was not running.
   if (folder !== null && existsSync(folder.path))

@@ -17,16 +17,17 @@ import { badConfiguration } from '../../host/process/exit.ts';
 import { writeUnitFile } from '../health/health-file.ts';
 import type { State, Stop } from '../life-cycle/machine.ts';
 import { unlessAborted } from '../life-cycle/pause.ts';
-import type { Impediment, Resource, Term } from '../life-cycle/resource.ts';
+import type { Impediment, Lease, Resource, Term } from '../life-cycle/resource.ts';
 import { lockOfAddress } from '../status/names.ts';
 import { adviseOnConflict } from '../status/remedies.ts';
 import { watchForConflict } from './conflict.ts';
 import { keepAddress } from './lifetime.ts';
-import { chooseInterface, listLinks, VirtualAddress } from './network.ts';
+import { chooseInterface, listLinks, requireInterface, VirtualAddress } from './network.ts';
 import { FIRST_PROBE_MS, TAKEOVER_PROBE_MS, Vacancy } from './vacancy.ts';
 import type { VipOptions } from './vip-flags.ts';
 
 export class AddressResource implements Resource {
+  readonly whileStopped = 'too';
   readonly #context: Context;
   readonly #client: Client;
   readonly #options: VipOptions;
@@ -102,16 +103,28 @@ export class AddressResource implements Resource {
   }
 
   async start(term: Term, signal: AbortSignal): Promise<void> {
-    const [{ lock }, virtual, done] = [term, this.#onDevice(), new AbortController()];
-    const end = AbortSignal.any([lock.signal, done.signal]);
+    const { lock } = term;
     // These values only inform, so the address does not depend on the writes.
     this.#client.elections.proclaim(lock, this.#node).catch(() => {});
-    this.#vacancy.recordHolder(virtual, lock).catch(() => {});
+    this.#vacancy.recordHolder(this.#onDevice(), lock).catch(() => {});
+    await this.#add(term, lock, signal);
+  }
+
+  /** The rescue's own checks have found the address vacant. */
+  async rescue(term: Term<Lease>, signal: AbortSignal): Promise<void> {
+    this.#device = requireInterface(await listLinks(), this.#options.address, this.#options.device);
+    await this.#add(term, null, signal);
+  }
+
+  /** `lock` is null in a rescue. */
+  async #add(term: Term<Lease>, lock: LockHandle | null, signal: AbortSignal): Promise<void> {
+    const [virtual, done] = [this.#onDevice(), new AbortController()];
+    const end = AbortSignal.any([term.lock.signal, done.signal]);
     void virtual.added.then(() =>
       this.#report('holding', `Holding ${virtual.address} on ${virtual.device}.`),
     );
     void watchForConflict(virtual, end, (mac) => this.#reportConflict(lock, mac));
-    const kept = keepAddress(virtual, lock, end, nodeClock).catch((error: unknown) =>
+    const kept = keepAddress(virtual, term.lock, end, nodeClock).catch((error: unknown) =>
       this.#fail(term, error),
     );
     this.#held = { done, kept };
@@ -124,7 +137,11 @@ export class AddressResource implements Resource {
     writeUnitFile(this.#context, 'conflict', null);
   }
 
-  async finish(_term: Term, { isFinal, error }: Stop): Promise<void> {
+  finishRescue(term: Term<Lease>, stop: Stop): Promise<void> {
+    return this.finish(term, stop);
+  }
+
+  async finish(_term: Term<Lease>, { isFinal, error }: Stop): Promise<void> {
     const { address } = this.#options;
     if (this.#held !== null) this.#report('released', `Released ${address}.`);
     this.#held = null;
@@ -146,12 +163,12 @@ export class AddressResource implements Resource {
     return new VirtualAddress(this.#options.address, this.#device as string);
   }
 
-  #fail(term: Term, error: unknown): void {
+  #fail(term: Term<Lease>, error: unknown): void {
     term.end({ reason: this.isConnected ? 'error' : 'disconnected', error });
   }
 
   /** The agent reads the file, and `status` on any machine reads the election's key. */
-  #reportConflict(lock: LockHandle, mac: string | null): void {
+  #reportConflict(lock: LockHandle | null, mac: string | null): void {
     const { address } = this.#options;
     const advice = mac === null ? null : adviseOnConflict(address, mac);
     this.#context.output.message(
@@ -160,6 +177,7 @@ export class AddressResource implements Resource {
         : `Warning: ${advice.text}. This node keeps it. To fix that, ${advice.remedy.replace(/\n +/, ' ')}`,
     );
     writeUnitFile(this.#context, 'conflict', mac);
+    if (lock === null) return;
     const value = JSON.stringify({ value: this.#node, token: lock.token, conflict: mac ?? undefined });
     this.#client.kv.put(ELECTIONS_PREFIX + lock.name, value, { lock, bound: true }).catch(() => {});
   }

@@ -79,8 +79,9 @@ export function chooseInterface(links: readonly Link[], address: string, only: s
 }
 
 /** Like `chooseInterface`, but throws if there is none. */
-export function requireInterface(links: readonly Link[], address: string, only: string | null): void {
-  if (chooseInterface(links, address, only) !== null) return;
+export function requireInterface(links: readonly Link[], address: string, only: string | null): string {
+  const chosen = chooseInterface(links, address, only);
+  if (chosen !== null) return chosen;
   const subnets = links.flatMap(({ ifname, addr_info }) =>
     addr_info.map(({ local, prefixlen }) => `${local}/${prefixlen} on ${ifname}`),
   );
@@ -89,6 +90,14 @@ export function requireInterface(links: readonly Link[], address: string, only: 
     `Cannot use ${address}: ${subject} connected to its subnet. This machine has ${subnets.join(', ')}. If the network has changed, disable bramble-vip@${address}, and run bramble vip enable with an address in the new subnet`,
     EXIT.no,
   );
+}
+
+/** Why this machine cannot add the address now. It needs no cluster, so every reply counts, also that of a proxy. */
+export async function findAddressObstacle(address: string, only: string | null): Promise<string | null> {
+  const device = chooseInterface(await listLinks(), address, only);
+  if (device === null) return `no interface is connected to the subnet of ${address}`;
+  const mac = await new VirtualAddress(address, device).probe(0);
+  return mac && `the machine with the MAC address ${mac} has ${address}, and may be running the service`;
 }
 
 export class VirtualAddress implements KernelAddress {

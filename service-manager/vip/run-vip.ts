@@ -17,7 +17,7 @@ import { Service } from '../service/service.ts';
 import { lockOfAddress } from '../status/names.ts';
 import { type Supervisor, supervise } from '../supervisor/supervisor.ts';
 import { AddressResource } from './address-resource.ts';
-import { checkRequirements, listLinks, requireInterface } from './network.ts';
+import { checkRequirements, findAddressObstacle, listLinks, requireInterface } from './network.ts';
 import type { VipOptions } from './vip-flags.ts';
 
 const FULL_DISK_RETRY_MS = 2_000;
@@ -26,7 +26,10 @@ export async function runVip(context: Context, options: VipOptions): Promise<num
   await checkRequirements();
   requireInterface(await listLinks(), options.address, options.device);
   notice(context, describeCheck(options.check));
-  const service = await Service.open(context, lockOfAddress(options.address), options);
+  const service = await Service.open(context, lockOfAddress(options.address), {
+    ...options,
+    findAddressObstacle: () => findAddressObstacle(options.address, options.device),
+  });
   const name = service.node;
   const createCandidate = (client: Client, supervisor: Supervisor | null): Candidate => {
     const address = new AddressResource(context, client, options, name);

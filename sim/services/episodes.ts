@@ -6,6 +6,7 @@ import { HEALTH_EPISODES } from './health-episodes.ts';
 import { mixFaults } from './mixed-faults.ts';
 import { FAILURE_EXIT, KINDS } from './model-program.ts';
 import { HOLDER_WAIT_MS, type ServiceNode, type Setup, TTL_MS, UNIT_STOP_MS } from './node.ts';
+import { OWNER_EPISODES } from './owner-episodes.ts';
 import type { ServiceStage } from './stage.ts';
 
 export interface Episode {
@@ -175,4 +176,5 @@ export const EPISODES = {
   restore: { mayLose: false, play: (stage) => stage.restore() },
   'mixed-faults': { mayLose: true, play: mixFaults },
   ...HEALTH_EPISODES,
+  ...OWNER_EPISODES,
 } as const satisfies Record<string, Episode>;

@@ -34,6 +34,10 @@ export class History {
       if (!kept.has(write) && write.atMs >= sinceMs) this.#excused.add(write);
   }
 
+  includes(content: number | null, id: number): boolean {
+    return this.#branch(content).some((write) => write.id === id);
+  }
+
   /** Withdraws the excuse of this write. */
   insist(id: number): void {
     this.#excused.delete(this.#writes[id] as Write);

@@ -3,6 +3,7 @@
 import { BrambleError } from '../../core/base/errors.ts';
 import type { Client } from '../../core/client/client.ts';
 import { CommandError } from '../../host/process/exit.ts';
+import { NO_MAJORITY_MS } from '../../service-manager/life-cycle/rescue.ts';
 import { DISK_FAULTS } from '../../service-manager/status/facts.ts';
 import { type ServiceNode, TTL_MS } from './node.ts';
 import type { ServiceStage } from './stage.ts';
@@ -70,6 +71,21 @@ const FAULTS: Readonly<Record<string, Fault>> = {
   },
   'interrupted-restore': interrupted((stage, _node, client) => stage.restore(client)),
   'interrupted-move': interrupted((stage, node, client) => stage.move(node, client)),
+  'stop-and-edit': interrupted(async (stage, _node, client) => {
+    await stage.command(null, client).stop(0);
+    const stopped = stage.nodes.find(({ state }) => state === 'stopped');
+    stopped?.edit('in-place');
+    if (stage.prng.chance(0.5)) stopped?.startByHand();
+  }),
+  'interrupted-start': interrupted((stage, node, client) => stage.command(node, client).start()),
+  async 'rescue-in-partition'(stage, node, forMs) {
+    const save = await stage.readHead();
+    const heal = stage.cutOff(stage.prng.pick([[node], stage.nodes]));
+    await stage.pause(NO_MAJORITY_MS);
+    await node.rescue(save);
+    await stage.pause(NO_MAJORITY_MS / 2 + forMs);
+    heal();
+  },
 };
 
 export async function mixFaults(stage: ServiceStage): Promise<void> {

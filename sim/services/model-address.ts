@@ -1,13 +1,14 @@
 /** An address in a model kernel, which removes it when its lifetime ends. The real `keepAddress` extends it. */
 
 import type { Clock } from '../../core/base/ports.ts';
-import type { Resource, Term } from '../../service-manager/life-cycle/resource.ts';
+import type { Lease, Resource, Term } from '../../service-manager/life-cycle/resource.ts';
 import { type KernelAddress, keepAddress } from '../../service-manager/vip/lifetime.ts';
 
 export const ADDRESS = '192.0.2.83';
 
 /** It outlasts the node's processes. */
 export class ModelKernel implements KernelAddress {
+  removals = 0;
   readonly #clock: Clock;
   readonly #onExtended: () => void;
   #expiresAtMs = Number.NEGATIVE_INFINITY;
@@ -27,6 +28,7 @@ export class ModelKernel implements KernelAddress {
   }
 
   async remove(): Promise<void> {
+    this.removals++;
     this.#expiresAtMs = Number.NEGATIVE_INFINITY;
   }
 
@@ -35,6 +37,7 @@ export class ModelKernel implements KernelAddress {
 
 export class ModelAddress implements Resource {
   readonly isConnected = true;
+  readonly whileStopped = 'too';
   readonly #clock: Clock;
   readonly #kernel: ModelKernel;
   #done = new AbortController();
@@ -45,7 +48,11 @@ export class ModelAddress implements Resource {
     this.#kernel = kernel;
   }
 
-  async start({ lock }: Term): Promise<void> {
+  rescue(term: Term<Lease>): Promise<void> {
+    return this.start(term);
+  }
+
+  async start({ lock }: Term<Lease>): Promise<void> {
     this.#done = new AbortController();
     this.#kept = keepAddress(
       this.#kernel,

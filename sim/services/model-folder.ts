@@ -9,13 +9,17 @@ import type { LockHandle } from '../../core/client/lock/lock-handle.ts';
 import { type OutageWait, outlastOutage } from '../../core/client/request/retry.ts';
 import { CommandError, EXIT } from '../../host/process/exit.ts';
 import {
+  compareSaves,
   decide,
   type FirstMark,
   type Held,
+  includesSave,
   isOutdated,
+  lastSaveOf,
   type Setting,
 } from '../../service-manager/folder/decision.ts';
-import type { FolderStore, HeldFolder } from '../../service-manager/life-cycle/folder-store.ts';
+import type { FolderStore, HeldFolder, OwnerClaim } from '../../service-manager/life-cycle/folder-store.ts';
+import { recordRescue } from '../../service-manager/life-cycle/overruled.ts';
 import type { Impediment } from '../../service-manager/life-cycle/resource.ts';
 import type { DiskFault } from '../../service-manager/status/facts.ts';
 import { type Head, headKey } from '../../service-manager/status/folders.ts';
@@ -25,6 +29,7 @@ export const PATH = '/srv/app';
 const COPY_MS = 150;
 
 export type ModelHead = Head & { readonly content: number };
+export type StoredHead = ModelHead & { readonly clusterId: string };
 
 /** What outlasts a node's processes. */
 export class Disk {
@@ -46,8 +51,31 @@ export class Disk {
     throw Object.assign(new Error(code), { code });
   }
 
-  setAsideAsNewer(): void {
-    if (this.content !== null) this.newerCopies.set(`${PATH}/.bramble/newer-${this.content}`, this.content);
+  setAsideAsNewer(content = this.content): void {
+    if (content !== null) this.newerCopies.set(`${PATH}/.bramble/newer-${content}`, content);
+  }
+
+  /** Like folder/newest-files.ts. `save` is the last one on this node's server. */
+  installNewest(name: string, { clusterId, firstToken, token, number, content }: StoredHead): void {
+    const { marker } = this;
+    const [own, base] = [marker && lastSaveOf(marker), { token, number }];
+    const running = { fingerprint: null, isAhead: true } as const;
+    if (marker !== null && own !== null && compareSaves(own, base) >= 0) {
+      this.marker = { ...marker, ...running };
+      return;
+    }
+    if (marker?.isAhead) this.setAsideAsNewer();
+    this.content = content;
+    this.marker = {
+      name,
+      phase: 'held',
+      clusterId,
+      firstToken,
+      token: marker?.token ?? 0,
+      number: 0,
+      base,
+      ...running,
+    };
   }
 }
 
@@ -107,6 +135,29 @@ export class ModelFolder implements FolderStore {
     this.#disk.marker &&= { ...this.#disk.marker, fingerprint: null, isAhead: true };
   }
 
+  async markIfDifferent(contentId: string | undefined): Promise<void> {
+    const { marker, content } = this.#disk;
+    if (marker !== null && (marker.base?.token ?? 0) <= marker.token && String(content) !== contentId)
+      await this.markAhead();
+  }
+
+  async markEdits(token: number): Promise<void> {
+    const disk = this.#disk;
+    disk.requireAccess('write');
+    if (disk.marker === null || disk.marker.token < token)
+      disk.marker = {
+        name: this.#name,
+        phase: 'held',
+        clusterId: '',
+        firstToken: token,
+        token,
+        number: 0,
+        base: null,
+        fingerprint: null,
+      };
+    if (disk.marker.fingerprint !== String(disk.content)) await this.markAhead();
+  }
+
   async catchUpIfOutdated(): Promise<void> {
     const head = await readHead(this.#client, this.#name);
     const [disk, { marker }] = [this.#disk, this.#disk];
@@ -129,16 +180,28 @@ export class ModelFolder implements FolderStore {
 
   showUnsaved(): void {}
 
-  async takeOver(lock: LockHandle, signal: AbortSignal, onOutage: () => void): Promise<HeldFolder> {
+  async takeOver(
+    lock: LockHandle,
+    signal: AbortSignal,
+    onOutage: () => void,
+    claim?: OwnerClaim,
+  ): Promise<HeldFolder> {
     const [client, disk, { token }] = [this.#client, this.#disk, lock];
     const { clusterId } = await outlastOutage(client.clock, () => client.status(), { signal });
     const head = await readHead(client, lock.name, { signal });
+    if (claim === 'rescue' && head !== null) {
+      const past = { token, lastToken: head.token, contentId: String(head.content) };
+      await outlastOutage(client.clock, () => recordRescue(client, lock.name, past), { signal });
+    }
     await sleep(client.clock, COPY_MS);
     signal.throwIfAborted();
     if (disk.fault !== null) throw new CommandError('Cannot use the folder', EXIT.no);
     const { marker, first, content } = disk;
     const local = { marker, first, isEmpty: content === null, fingerprint: String(content) };
-    const decision = decide({ name: lock.name, clusterId, head, ...local });
+    const situation = { name: lock.name, clusterId, head, claim, ...local };
+    const decision = decide(situation);
+    if (claim === 'rescue' && head !== null && !includesSave(situation, head))
+      disk.setAsideAsNewer(head.content);
     if (decision.type === 'wait' || decision.type === 'refuse')
       throw new Error(`a holder must ${decision.type}`);
     const keepsFiles = decision.type !== 'restore';
@@ -154,7 +217,7 @@ export class ModelFolder implements FolderStore {
       number: 0,
       base: head && { token: head.token, number: head.number },
       fingerprint: null,
-      isAhead: keepsFiles ? marker?.isAhead : undefined,
+      isAhead: (keepsFiles && (claim !== undefined || marker?.isAhead)) || undefined,
     };
     const saver = this.#createSaver(lock, disk.marker, head?.content ?? null, onOutage);
     const readPaused = async (): Promise<void> => {
@@ -177,14 +240,14 @@ export class ModelFolder implements FolderStore {
 
   #createSaver(
     lock: LockHandle,
-    { firstToken }: Held,
+    { firstToken, base: last }: Held,
     base: number | null,
     onOutage: () => void,
   ): HeldFolder['saver'] {
     const [client, disk] = [this.#client, this.#disk];
     /** Null while a commit is in doubt. */
     let saved = base;
-    let number = 0;
+    let number = last?.token === lock.token ? last.number : 0;
     const mark = async (changes: Partial<Held>): Promise<void> => {
       if (disk.fault === null && disk.marker?.token === lock.token)
         disk.marker = { ...disk.marker, ...changes };

@@ -1,15 +1,16 @@
 /** A model service under a guard that has the real one's times, and like it does not depend on the life cycle. */
 
 import type { Clock, Timer } from '../../core/base/ports.ts';
-import type { LockHandle } from '../../core/client/lock/lock-handle.ts';
 import { type StopState, stopTimes, withStopTimeout } from '../../service-manager/job/watch-protocol.ts';
 import type { Cause } from '../../service-manager/life-cycle/machine.ts';
+import { unlessAborted } from '../../service-manager/life-cycle/pause.ts';
 import type {
   Daemon,
   DaemonListener,
   Program,
   StopRequest,
 } from '../../service-manager/life-cycle/program-resource.ts';
+import type { Lease } from '../../service-manager/life-cycle/resource.ts';
 
 export const GRACE_MS = 1_000;
 export const FAILURE_EXIT = 3;
@@ -66,6 +67,8 @@ export class ModelProgram implements Program {
   readonly #host: Host;
   readonly #kind: (typeof KINDS)[keyof typeof KINDS];
   #run: Run | null = null;
+  /** Resolves to whether the owner has started the service. */
+  #permission: PromiseWithResolvers<boolean> | null = null;
 
   constructor(clock: Clock, host: Host, kind: keyof typeof KINDS, hasDaemon: boolean) {
     this.#clock = clock;
@@ -95,7 +98,7 @@ export class ModelProgram implements Program {
     return this.#host.isProgramMissing ? 'the program is missing' : null;
   }
 
-  async run(lock: LockHandle): ReturnType<Program['run']> {
+  async run(lock: Lease): ReturnType<Program['run']> {
     const state = {
       ttlMs: lock.ttlMs,
       graceMs: GRACE_MS,
@@ -134,7 +137,21 @@ export class ModelProgram implements Program {
     return { cause, wasKilled: exitCode === null };
   }
 
+  async permit(lock: Lease, onRunning: (isRunning: boolean) => void): Promise<void> {
+    this.#permission = Promise.withResolvers();
+    onRunning(false);
+    if (!(await unlessAborted(this.#permission.promise, lock.signal))) return;
+    onRunning(true);
+    await this.run(lock);
+  }
+
+  /** Like `systemctl start`, which the guard skips without a permission. */
+  startByHand(): void {
+    this.#permission?.resolve(true);
+  }
+
   stop({ isSignalled, timeoutMs }: StopRequest): void {
+    this.#permission?.resolve(false);
     if (this.#run === null) return;
     const state = withStopTimeout(this.#run.state, this.#clock.now(), timeoutMs);
     this.#guard(this.#run, isSignalled ? state : { ...state, stopRequestedAtMs: this.#clock.now() });

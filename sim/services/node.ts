@@ -18,7 +18,7 @@ import type { Life } from '../world/events.ts';
 import type { ServerProcess } from '../world/server-process.ts';
 import type { History } from './history.ts';
 import { ModelAddress, ModelKernel } from './model-address.ts';
-import { Disk, ModelFolder } from './model-folder.ts';
+import { Disk, ModelFolder, type StoredHead } from './model-folder.ts';
 import { type Defect, GRACE_MS, type Host, type KINDS, ModelProgram } from './model-program.ts';
 
 /** The times are about a fifth of the units', so that a seed is quick. */
@@ -31,6 +31,7 @@ const SAVE_INTERVAL_MS = 1_000;
 const CHECK_INTERVAL_MS = 500;
 const RESTART_MS = 1_000;
 const PREFER_AFTER_MS = 2_000;
+const BOOT_MS = 2_000;
 
 export interface Setup {
   readonly kind: keyof typeof KINDS;
@@ -48,6 +49,8 @@ export interface Surroundings extends Stage {
   readonly lockName: string;
   readonly history: History;
   readonly nodes: readonly ServiceNode[];
+  /** Whether no partition separates them. */
+  areConnected(one: ServiceNode, other: ServiceNode): boolean;
   onState(node: ServiceNode, state: State): void;
 }
 
@@ -66,11 +69,21 @@ export class ServiceNode implements Host {
   failsAtStart = false;
   failsCheck = false;
   isDisabled = false;
+  readonly hasStaleFolder = false;
+  /** Whether the owner's order of a rescue is on the disk. */
+  isRescuing = false;
+  /** Whether the service and the address were last started by a rescue. The stage checks the time of such a copy. */
+  isWithoutLock = false;
   /** How often the service was started here, and how often it was killed instead of stopping by itself. */
   starts = 0;
   kills = 0;
   readonly #stage: Surroundings;
   #isWanted = false;
+  #hasRescuedAddress = false;
+  /** False during a stop or a rescue, whose writes not even a crash may lose. */
+  #isSaving = false;
+  /** Null while the node is off. */
+  #bootedAtMs: number | null = Number.NEGATIVE_INFINITY;
   #thawedAtMs = Number.NEGATIVE_INFINITY;
   #process: { readonly life: Life; readonly candidate: Candidate; readonly program: ModelProgram } | null =
     null;
@@ -80,7 +93,8 @@ export class ServiceNode implements Host {
     this.server = server;
     this.name = server.node;
     this.kernel = new ModelKernel(stage.cluster.clock, () => {
-      const other = stage.nodes.find((node) => node !== this && node.kernel.hasAddress);
+      this.#hasRescuedAddress = this.isWithoutLock;
+      const other = this.#excluded.find((node) => node.kernel.hasAddress && !node.#hasRescuedAddress);
       if (other !== undefined) stage.runner.fail(`the address is on ${this.name} and on ${other.name}`);
     });
   }
@@ -141,13 +155,62 @@ export class ServiceNode implements Host {
     this.disk.content = this.#stage.history.write(this.disk.content, this.name, this.#stage.now);
   }
 
+  /** The owner changes the files of a stopped service, perhaps by replacing its folder. */
+  edit(how: 'in-place' | 'old-marker' | 'no-marker'): void {
+    const { disk } = this;
+    if (disk.fault !== null) return;
+    this.write();
+    if (how === 'no-marker') disk.marker = null;
+    if (how === 'old-marker') disk.marker &&= { ...disk.marker, token: 0, number: 1, base: null };
+  }
+
+  startByHand(): void {
+    const process = this.#process;
+    if (process !== null) this.#stage.cluster.events.soon(process.life, () => process.program.startByHand());
+  }
+
+  /** Like `failover rescue`, once that has found no majority. */
+  async rescue(save: StoredHead): Promise<void> {
+    if (this.#bootedAtMs === null || this.#findRescueObstacle() !== null) return;
+    await this.stopUnit();
+    if (this.#bootedAtMs === null || this.#process !== null) return;
+    if (this.disk.fault === null) {
+      this.disk.installNewest(this.#stage.lockName, save);
+      this.isRescuing = true;
+    }
+    this.boot();
+  }
+
+  async endRescue(): Promise<void> {
+    this.isRescuing = false;
+    await this.stopUnit();
+    this.boot();
+  }
+
+  get hasJustBooted(): boolean {
+    return this.#stage.now - (this.#bootedAtMs ?? 0) < BOOT_MS;
+  }
+
+  #findRescueObstacle(): string | null {
+    const reachable = this.#stage.nodes.filter(
+      (node) => node !== this && this.#stage.areConnected(this, node),
+    );
+    return reachable.find(({ kernel, state }) => kernel.hasAddress || state === 'rescuing')?.name ?? null;
+  }
+
+  /** The nodes that the lock keeps from running beside this one. */
+  get #excluded(): ServiceNode[] {
+    return this.#stage.nodes.filter((node) => node !== this && !node.isWithoutLock && !this.isWithoutLock);
+  }
+
   #requireAlone(): void {
-    const other = this.#stage.nodes.find((node) => node !== this && node.runsService);
+    const other = this.#excluded.find((node) => node.runsService);
     if (other !== undefined) this.#stage.runner.fail(`the service runs on ${this.name} and on ${other.name}`);
   }
 
   boot(): void {
     this.server.start();
+    this.#bootedAtMs ??= this.#stage.now;
     this.#isWanted = true;
     if (this.#process === null) this.#startProcess();
   }
@@ -179,13 +242,14 @@ export class ServiceNode implements Host {
     await this.stopUnit();
     const { life } = this.server;
     this.server.stop();
+    this.#bootedAtMs = null;
     await this.#stage.until(() => life?.dead !== false);
   }
 
   /** A crash may lose what no save has had a chance to read. */
   crashUnit(): void {
     const { disk, state } = this;
-    if (['holding', 'stopping'].includes(state))
+    if (['holding', 'stopping'].includes(state) && this.#isSaving)
       this.#stage.history.excuse(disk.content, null, disk.attemptedAtMs);
     this.#endProcess();
   }
@@ -194,6 +258,7 @@ export class ServiceNode implements Host {
     this.#isWanted = false;
     this.crashUnit();
     this.server.kill();
+    this.#bootedAtMs = null;
     void this.kernel.remove();
   }
 
@@ -251,6 +316,14 @@ export class ServiceNode implements Host {
       },
       settingsId: '',
       unit: this,
+      rescueOrder: this.isRescuing
+        ? {
+            findObstacle: async () => this.#findRescueObstacle(),
+            remove: () => {
+              this.isRescuing = false;
+            },
+          }
+        : null,
     });
     this.#process = { life, candidate, program };
     void candidate.run().then(async ({ reason, error }) => {
@@ -278,6 +351,8 @@ export class ServiceNode implements Host {
     const address = this.#stage.setup.hasAddress ? new ModelAddress(client.clock, this.kernel) : null;
     const onChange = (state: State): void => {
       log(`${state.name} ${explain(state) ?? ''}`);
+      if ('hasRun' in state)
+        [this.isWithoutLock, this.#isSaving] = [state.name === 'rescuing', state.name === 'holding'];
       this.#stage.onState(this, state);
     };
     return {

@@ -9,6 +9,9 @@ import { BACKOFF_MS_MAX } from '../../service-manager/life-cycle/failures.ts';
 import type { State } from '../../service-manager/life-cycle/machine.ts';
 import { whileStopped } from '../../service-manager/life-cycle/maintenance.ts';
 import { Move } from '../../service-manager/life-cycle/move.ts';
+import { moveLock } from '../../service-manager/life-cycle/move-request.ts';
+import { StopStart } from '../../service-manager/life-cycle/stop-start.ts';
+import { readStop } from '../../service-manager/life-cycle/stops.ts';
 import { readLifeCycles } from '../../service-manager/status/life-cycles.ts';
 import { lockOfAddress } from '../../service-manager/status/names.ts';
 import { lockFacts } from '../../service-manager/status/read.ts';
@@ -17,7 +20,7 @@ import { Stage } from '../liveness/stage.ts';
 import type { Runner } from '../runner.ts';
 import { History } from './history.ts';
 import { ADDRESS } from './model-address.ts';
-import { commit, type ModelHead, PATH, readHead } from './model-folder.ts';
+import { commit, type ModelHead, PATH, readHead, type StoredHead } from './model-folder.ts';
 import { KINDS } from './model-program.ts';
 import { HOLDER_WAIT_MS, ServiceNode, type Setup, TTL_MS, UNIT_STOP_MS } from './node.ts';
 
@@ -30,6 +33,8 @@ const RECOVERY_MS_MAX = UNIT_STOP_MS + 2 * TTL_MS + HOLDER_WAIT_MS + BACKOFF_MS_
 const RETURN_MS_MAX = RECOVERY_MS_MAX + 60_000;
 /** For this long, `status` may say `ok` of a service with a probe that does not serve: a new leader extends a dead holder's lease. */
 const FALSE_OK_MS_MAX = 2 * TTL_MS;
+/** For this long after a rescuing node can reach a majority again, it may still run a second copy. */
+const TWO_COPIES_MS_MAX = TTL_MS + 10_000;
 
 export class ServiceStage extends Stage {
   readonly setup: Setup;
@@ -40,6 +45,7 @@ export class ServiceStage extends Stage {
   onState: (node: ServiceNode, state: State) => void = () => {};
   /** No fault affects the owner's machine. */
   readonly #owner: Client;
+  readonly #cuts = new Set<readonly ServiceNode[]>();
 
   constructor(runner: Runner, needs: Partial<Setup>) {
     super(runner, [], { servers: 3, snapshotAfterEntries: SNAPSHOT_AFTER_ENTRIES });
@@ -61,6 +67,7 @@ export class ServiceStage extends Stage {
     first.write();
     first.disk.first = { name: this.lockName, mayBeEmpty: false };
     this.#owner = this.connect().client;
+    for (const node of this.nodes) void this.#limitTwoCopies(node);
     if (this.setup.hasProbe) void this.#compareStatusWithTruth();
   }
 
@@ -81,9 +88,59 @@ export class ServiceStage extends Stage {
   cutOff(nodes: readonly ServiceNode[]): () => void {
     const othersOf = (node: ServiceNode) => this.nodes.flatMap((other) => (other === node ? [] : other.name));
     const heals = nodes.map((node) => this.cluster.network.partition([node.name], othersOf(node)));
+    const cut = [...nodes];
+    this.#cuts.add(cut);
     return () => {
+      this.#cuts.delete(cut);
       for (const heal of heals) heal();
     };
+  }
+
+  areConnected(one: ServiceNode, other: ServiceNode): boolean {
+    return ![...this.#cuts].some((cut) => cut.includes(one) || cut.includes(other));
+  }
+
+  async #limitTwoCopies(node: ServiceNode): Promise<void> {
+    const isBeside = (other: ServiceNode): boolean =>
+      other !== node && other.runsService && this.areConnected(node, other);
+    for (let aloneAtMs = this.now; ; await this.pause(STATUS_POLL_MS)) {
+      if (!node.isWithoutLock || !node.runsService || !this.nodes.some(isBeside)) aloneAtMs = this.now;
+      if (this.now - aloneAtMs > TWO_COPIES_MS_MAX)
+        this.runner.fail(`the rescue on ${node.name} continues beside another copy`);
+    }
+  }
+
+  async readHead(): Promise<StoredHead> {
+    const head = (await readHead(this.#owner, this.lockName)) as ModelHead;
+    return { ...head, clusterId: (await this.retry(() => this.#owner.status())).clusterId };
+  }
+
+  async readSave(): Promise<number | null> {
+    return (await readHead(this.#owner, this.lockName))?.content ?? null;
+  }
+
+  /** `failover stop` and `failover start`. */
+  command(to: ServiceNode | null = null, client = this.#owner): StopStart {
+    return new StopStart(client, {
+      name: this.lockName,
+      label: this.lockName,
+      to: to?.name ?? null,
+      nodes: [],
+      report: () => {},
+    });
+  }
+
+  /** The request of a command that was killed lasts until its lock expires. */
+  async #endStop(): Promise<void> {
+    const [client, name] = [this.#owner, this.lockName];
+    const isRequested = async () =>
+      (await client.locks.find(moveLock(name)))?.grants.some(({ remainingMs }) => remainingMs > 0);
+    while (await this.retry(async () => (await isRequested()) || (await readStop(client, name)))) {
+      await this.command()
+        .start()
+        .catch(({ message }: Error) => this.runner.log?.(message));
+      await this.pause(STATUS_POLL_MS);
+    }
   }
 
   /** Ends every fault, and waits until one node runs the service and the others stand by. */
@@ -93,6 +150,7 @@ export class ServiceStage extends Stage {
       node.repair();
       node.boot();
     }
+    await this.require('a stop can be ended', RETURN_MS_MAX, this.#endStop());
     await this.require(
       'the service runs again',
       RECOVERY_MS_MAX,
@@ -100,6 +158,7 @@ export class ServiceStage extends Stage {
     );
     const isSettled = (): boolean =>
       this.nodes.filter(({ state }) => state === 'standby').length === 2 &&
+      !this.nodes.some(({ isRescuing }) => isRescuing) &&
       this.holder?.serves === true &&
       (preferred ?? this.holder.name) === this.holder.name;
     // By then, the standbys have seen the holder renew its lease.
@@ -218,7 +277,7 @@ export class ServiceStage extends Stage {
   async restore(client = this.#owner): Promise<void> {
     const options = { signal: new AbortController().signal, report: () => {} };
     await whileStopped(client, this.lockName, options, async (lock) => {
-      if (lock.held && this.nodes.some(({ runsService }) => runsService))
+      if (lock.held && this.nodes.some(({ runsService, isWithoutLock }) => runsService && !isWithoutLock))
         this.runner.fail('the service runs during a restore');
       const { content: replaced, firstToken } = (await readHead(client, this.lockName)) as ModelHead;
       const chosen = this.history.write(null, 'the owner', this.now);

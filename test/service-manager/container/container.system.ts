@@ -119,6 +119,28 @@ test.serial(
   },
 );
 
+test.serial('during a stop, the owner may run the container, which ends with bramble', async (t) => {
+  const { name, elect, runsOn, history, isRunning } = await createService(t, POLITE);
+  const holder = elect('pi1');
+  await runsOn('pi1');
+  const command = async (verb: string) =>
+    t.like(await start(t, 'pi2', [...BRAMBLE, 'failover', verb, name]).ended, { code: 0 });
+  const stopAndRunByHand = async (): Promise<void> => {
+    await command('stop');
+    t.false(await isRunning('pi1'));
+    await machine().shell(`docker start ${name}-pi1`);
+    await runsOn('pi1');
+  };
+  await stopAndRunByHand();
+  await command('start');
+  await runsOn('pi1');
+  t.deepEqual(history(), ['pi1', 'pi1 stops', 'pi1', 'pi1 stops', 'pi1']);
+  await stopAndRunByHand();
+  t.notRegex(holder.stderr, /does not hold the lock/);
+  signal(holder, 'SIGKILL');
+  await eventually(async () => !(await isRunning('pi1')), 'the fuse kills the container');
+});
+
 test.serial('a container’s own health check only warns, and a failing probe restarts it', async (t) => {
   const health = '--health-cmd false --health-interval 1s --health-retries 1';
   const { elect, runsOn, history, folder } = await createService(t, POLITE, health);

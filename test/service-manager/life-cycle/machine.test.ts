@@ -6,7 +6,16 @@ import { type Event, INITIAL, REASONS, type State, step } from '#service-manager
 
 const TRAITS = { hasProgram: true, outlastsLoss: false };
 const CAMPAIGNING = ['joining', 'standby', 'waiting', 'unhealthy', 'not-ready', 'backing-off', 'deferring'];
-const OUTCOMES = ['granted', 'started', 'saved', 'save-failed', 'save-overdue', 'released'];
+const OUTCOMES = [
+  'granted',
+  'started',
+  'saved',
+  'save-failed',
+  'save-overdue',
+  'released',
+  'rescue-due',
+  'found-stopped',
+];
 const EVENTS = Object.fromEntries([
   ...CAMPAIGNING.map((name) => [`is-${name}`, { type: 'campaigning', state: { name } }]),
   ...['SIGTERM', 'SIGHUP'].map((signal) => [signal, { type: 'signal', signal }]),
@@ -62,6 +71,23 @@ test('only an address without a program outlasts the loss of its lock', (t) => {
   const events = 'lease stopped lease released';
   t.is(after(events, { hasProgram: false, outlastsLoss: true }).name, 'joining');
   t.is(after(events, { hasProgram: true, outlastsLoss: true }).name, 'ended');
+});
+
+test('an owner’s stop keeps the lock even if its save fails, and a signal then releases it', (t) => {
+  for (const outcome of ['saved', 'save-overdue save-failed'])
+    t.is(after(`owner stopped ${outcome}`).name, 'stopped');
+  t.is(after('owner SIGTERM stopped saved released').name, 'ended');
+});
+
+test('only a node without the lock begins a rescue, and it stops the service before anything else', (t) => {
+  const all = transitions();
+  t.deepEqual(
+    distinct(all.flatMap(({ from, to }) => (to.name === 'rescuing' ? from.name : []))),
+    distinct(CAMPAIGNING),
+  );
+  t.deepEqual(distinct(all.flatMap(({ from, to }) => (from.name === 'rescuing' ? to.name : []))), [
+    'stopping',
+  ]);
 });
 
 test('the manual explains every state', (t) => {

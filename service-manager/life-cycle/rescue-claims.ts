@@ -1,0 +1,85 @@
+/**
+ * Makes a candidate give way to a node that has rescued the service (rescue.ts). That node can claim the lock only once
+ * a majority responds, so a candidate that has just booted or lacked a majority leaves it a few seconds for that.
+ *
+ * Invariant: any other takeover only reads the claim, beside its other reads.
+ */
+
+import { ELECTIONS_PREFIX } from '../../core/client/recipes/layout.ts';
+import { outlastOutage } from '../../core/client/request/retry.ts';
+import { readClaims } from './claim.ts';
+import { tolerate } from './errors.ts';
+import { pause, poll } from './pause.ts';
+import type { Impediment, Participant, Site, Term } from './resource.ts';
+
+export const CLAIM_WAIT_MS = 4_000;
+const POLL_MS = 2_000;
+const WAITING_POLL_MS = 250;
+/** Longer than a poll's interval and a leader election together, and shorter than the checks that precede a rescue. */
+const RESPONSE_GAP_MS_MAX = 7_000;
+
+export class RescueClaims implements Participant {
+  readonly #site: Site;
+  readonly #own: { readonly insists: boolean } | null;
+  #hasJustBooted: boolean;
+  #isClaimed = false;
+  #respondedAtMs = 0;
+  #waitUntilMs = Number.NEGATIVE_INFINITY;
+
+  /** `own` is this node's rescue. */
+  constructor(site: Site, own: { readonly insists: boolean } | null, hasJustBooted: boolean) {
+    this.#site = site;
+    this.#own = own;
+    this.#hasJustBooted = hasJustBooted;
+  }
+
+  async standBy(signal: AbortSignal): Promise<void> {
+    this.#respondedAtMs = this.#site.client.clock.now();
+    void poll(this.#site, POLL_MS, signal, async () => {
+      await this.#read();
+      if (this.#isWaiting && (await this.#runsElsewhere()) && !signal.aborted)
+        this.#waitUntilMs = Number.NEGATIVE_INFINITY;
+    });
+  }
+
+  async check(): Promise<Impediment | null> {
+    return this.#isClaimed && !this.#own?.insists
+      ? {
+          name: 'deferring',
+          detail: 'another node has rescued the service, and goes first',
+          mayTry: false,
+          binds: true,
+        }
+      : null;
+  }
+
+  async admit({ end }: Term, signal: AbortSignal): Promise<void> {
+    const { clock } = this.#site.client;
+    for (; !this.#own?.insists && !signal.aborted; await pause(clock, WAITING_POLL_MS, signal)) {
+      await outlastOutage(clock, () => this.#read(), { signal }).catch(tolerate(this.#site));
+      if (this.#isClaimed) return end({ reason: 'deferred' });
+      if (!this.#isWaiting) return;
+    }
+  }
+
+  get #isWaiting(): boolean {
+    return this.#site.client.clock.now() < this.#waitUntilMs;
+  }
+
+  async #read(): Promise<void> {
+    const { client, name } = this.#site;
+    this.#isClaimed = (await readClaims(client, name, 'rescue')).length > 0;
+    const nowMs = client.clock.now();
+    if (this.#hasJustBooted || nowMs - this.#respondedAtMs > RESPONSE_GAP_MS_MAX)
+      this.#waitUntilMs = nowMs + CLAIM_WAIT_MS;
+    [this.#hasJustBooted, this.#respondedAtMs] = [false, nowMs];
+  }
+
+  /** A holder writes the election's key once its own wait is over. Taking over from such a holder is an ordinary move. */
+  async #runsElsewhere(): Promise<boolean> {
+    const { client, name } = this.#site;
+    if ((await client.kv.get(ELECTIONS_PREFIX + name)) === null) return false;
+    const { grants = [] } = (await client.locks.list()).find(({ lock }) => lock === name) ?? {};
+    return grants.some(({ address, remainingMs }) => address !== undefined && remainingMs > 0);
+  }
+}

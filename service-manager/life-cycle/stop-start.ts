@@ -1,0 +1,235 @@
+/** `bramble failover stop` and `failover start`: they make their request (stops.ts), and wait for the outcome. */
+
+import { escapeControls } from '../../core/base/printable.ts';
+import { SESSION_TIMEOUT_MS } from '../../core/base/timeouts.ts';
+import { isRefusal } from '../../core/client/request/outcome.ts';
+import type { Client, LockHandle } from '../../core/index.ts';
+import { CommandError, EXIT } from '../../host/process/exit.ts';
+import type { StopRecord } from '../status/by-hand.ts';
+import { recordKey } from '../status/life-cycles.ts';
+import { lockOf, serviceOfLock } from '../status/names.ts';
+import { nodeOf, placeOf } from '../status/places.ts';
+import { companionLock, readClaims } from './claim.ts';
+import { forgetCrashes } from './crashes.ts';
+import { ignoreRequestError } from './errors.ts';
+import { HolderView, isLaunched, REPORT_MS, type View } from './holder-view.ts';
+import { isNamed, Move, type MoveOptions } from './move.ts';
+import { MOVE_POLL_MS, moveLock, requestSuccessor } from './move-request.ts';
+import { findFailedStart } from './next-start.ts';
+import { abandonStop, type OwnerRequest, readStop, requestKey } from './stops.ts';
+
+const TTL_MS = 10_000;
+/** Within this time, a candidate has reacted to a request. */
+const REACTION_MS = 5 * MOVE_POLL_MS;
+/** Within this time, systemd has restarted a unit, and that has taken a free lock. */
+const RESTART_MS = 20_000;
+/** A lock that has had more holders than this is going round. */
+const HOLDERS_MAX = 16;
+/** The stopped node's unit restarts once if its folder was replaced. */
+const RESUMING_TERMS_MAX = 2;
+
+export interface Outcome {
+  readonly node: string;
+  /** A clause about that node. */
+  readonly warning: string | null;
+}
+
+const describeUnsaved = (problem: string | null): string | null =>
+  problem && `the files are not saved: ${problem}`;
+
+export class StopStart {
+  readonly #client: Client;
+  readonly #options: MoveOptions;
+  #verb: 'stop' | 'start' = 'stop';
+
+  constructor(client: Client, options: MoveOptions) {
+    this.#client = client;
+    this.#options = options;
+  }
+
+  /** Resolves once the owner may edit the files. `stoppedAt` is the time of day. */
+  stop(stoppedAt: number): Promise<Outcome & StopRecord> {
+    const [client, { name, label, report }] = [this.#client, this.#options];
+    return this.#exclusively('stop', async (lock) => {
+      if ((await readStop(client, name)) === null) {
+        await this.#requireCandidates(lock);
+        report(`Stopping ${label}.`);
+        await this.#request(lock, { type: 'stop', stoppedAt });
+        await this.#endBackoff();
+      }
+      const tokens = new Set<number | undefined>();
+      const { holder, record, problem } = await this.#until(lock, (view) => {
+        if (view.record?.byHand !== undefined || tokens.add(view.holder?.token).size > HOLDERS_MAX)
+          return true;
+        if (view.holder === undefined)
+          return view.forMs > (this.#options.setUps?.length === 0 ? REPORT_MS : RESTART_MS);
+        // If the holder has died, the next one reacts.
+        return isLaunched(view) && view.forMs > REACTION_MS + view.holder.ttlMs;
+      });
+      const stop = await readStop(client, name);
+      if (stop === null)
+        throw this.#error(
+          holder === undefined
+            ? 'no node holds it; bramble status lists the services'
+            : `the journal of its unit on ${placeOf(holder, this.#options.nodes)} says why`,
+        );
+      return {
+        ...stop,
+        warning: record?.byHand === undefined ? 'bramble’s unit does not respond' : describeUnsaved(problem),
+      };
+    });
+  }
+
+  /** Resolves once the service has started, or to null if it is disabled on every node. */
+  async start(): Promise<Outcome | null> {
+    const [client, { name, to, nodes, setUps = [], report }] = [this.#client, this.#options];
+    const isDisabled = setUps.length > 0 && setUps.every(({ unit }) => unit === 'disabled');
+    await this.#exclusively('start', async (lock) => {
+      const stop = await readStop(client, name);
+      if (stop === null) return;
+      await Promise.all([this.#endBackoff(), forgetCrashes(client, name)]);
+      if (isDisabled) return this.#withServiceLock(stop, (service) => abandonStop(client, service, stop));
+      const isElsewhere = to !== null && !isNamed({ client: stop.node }, to, nodes);
+      if (await this.#resume(lock, stop, isElsewhere)) return;
+      if (to === null)
+        throw this.#error(
+          `${stop.node}, which has its files, does not respond. Start that node and its unit. To resume from the last save instead, without any edits, run: bramble failover start ${serviceOfLock(name).name} NODE`,
+        );
+      await this.#resumeOn(to, stop);
+    });
+    if (isDisabled) return null;
+    const failure = await findFailedStart(client, name, report);
+    if (failure !== null) throw this.#error(`it is no longer stopped, but ${failure}; see bramble status`);
+    const { holder, problem } = await new HolderView(client, name).until(() => true);
+    if (holder === undefined)
+      throw this.#error('it is not stopped, but no node holds it; see bramble status');
+    if (to === null || isNamed(holder, to, nodes))
+      return { node: placeOf(holder, nodes), warning: describeUnsaved(problem) };
+    return { node: (await new Move(client, this.#options).run()).to, warning: null };
+  }
+
+  /** A candidate of an earlier release would start the service as soon as the stopped node reboots. */
+  async #requireCandidates(lock: LockHandle): Promise<void> {
+    const [client, { name, nodes, setUps = [] }] = [this.#client, this.#options];
+    const refusal = (who: string): CommandError =>
+      this.#error(
+        `${who} runs an earlier release, or no service under that lock, and would ignore the stop. Upgrade bramble there and restart its unit, or disable that unit. Nothing was changed`,
+      );
+    const withUnit = nodes.filter(({ units }) => units.some((unit) => lockOf(unit) === name));
+    const unrecorded = withUnit.find(
+      ({ id }) => !setUps.some(({ node }) => isNamed({ client: id }, node, nodes)),
+    );
+    // A set-up may have the node's --client-name.
+    if (unrecorded !== undefined && withUnit.length > setUps.length) throw refusal(unrecorded.id);
+    // The record names its node, so a namesake would resume with its own stale files.
+    if (withUnit.length > setUps.length)
+      throw this.#error('two of its nodes have the same host name. Rename one, and restart its unit');
+    await this.#request(lock, { type: 'check' });
+    // A dead client stays in the queue until its session expires.
+    const deadlineMs = client.clock.now() + SESSION_TIMEOUT_MS + REACTION_MS;
+    await this.#until(lock, async ({ holder, waiters }) => {
+      const impeded = (await client.locks.list()).find(
+        (each) => each.lock === companionLock(name, 'standbys'),
+      );
+      const parties = [
+        holder ?? [],
+        waiters,
+        impeded?.grants.filter(({ remainingMs }) => remainingMs > 0) ?? [],
+      ].flat();
+      const sessions = (await readClaims(client, name, 'stoppable')).map(({ session }) => session);
+      const silent = parties.find(
+        (party) => !sessions.includes(party.session) && !nodeOf(party, nodes)?.isDown,
+      );
+      if (silent !== undefined && client.clock.now() > deadlineMs) throw refusal(placeOf(silent, nodes));
+      return silent === undefined;
+    });
+  }
+
+  /** Resolves to false if the stopped node does not respond. */
+  async #resume(lock: LockHandle, { node }: StopRecord, isPresumedDead: boolean): Promise<boolean> {
+    const hasEnded = async (): Promise<boolean> =>
+      (await readStop(this.#client, this.#options.name)) === null;
+    const terms = new Set<number>();
+    await this.#request(lock, { type: 'start' });
+    await this.#until(lock, async ({ holder, record, forMs }) => {
+      if (await hasEnded()) return true;
+      if (holder === undefined) return forMs > RESTART_MS || (isPresumedDead && terms.size === 0);
+      if (record?.node === node && terms.add(holder.token).size > RESUMING_TERMS_MAX)
+        throw this.#error(
+          `${node} cannot use its files, so it stays stopped. The journal of its unit there says why`,
+        );
+      return (record?.state === 'stopped' || record?.node !== node) && forMs > REACTION_MS;
+    });
+    return hasEnded();
+  }
+
+  /** The standbys return to the queue while this command has the lock. */
+  #resumeOn(to: string, stop: StopRecord): Promise<void> {
+    const [client, { name, nodes, report }] = [this.#client, this.#options];
+    return this.#withServiceLock(stop, async (lock) => {
+      const findTarget = ({ waiters }: View) => waiters.findLast((waiter) => isNamed(waiter, to, nodes));
+      const target = findTarget(
+        await this.#until(lock, (view) => findTarget(view) !== undefined || view.forMs > REACTION_MS),
+      );
+      if (target === undefined) throw this.#error(`${to} is not standing by; bramble status may say why`);
+      await requestSuccessor({ client, name }, lock, target.session);
+      await abandonStop(client, lock, stop);
+      if (stop.path !== null)
+        report(
+          escapeControls(
+            `Resuming from the last save. If ${stop.path} was edited on ${stop.node}, that node keeps it as newer files.`,
+          ),
+        );
+    });
+  }
+
+  async #withServiceLock(stop: StopRecord, work: (lock: LockHandle) => Promise<void>): Promise<void> {
+    const [client, { name }] = [this.#client, this.#options];
+    const waitMs = REACTION_MS + ((await client.locks.find(name))?.grants[0]?.ttlMs ?? 0);
+    const lock = await client.lock(name, { ttlMs: TTL_MS, waitMs }).catch((error: unknown) => {
+      throw isRefusal(error, 'wait-cancelled') || isRefusal(error, 'lock-is-held')
+        ? this.#error('a node still holds its lock; see bramble status')
+        : error;
+    });
+    try {
+      // The stopped node may have returned and resumed meanwhile.
+      if ((await readStop(client, name))?.token === stop.token) await work(lock);
+    } finally {
+      await lock.release({ durable: true }).catch(ignoreRequestError);
+    }
+  }
+
+  async #exclusively<T>(verb: 'stop' | 'start', work: (lock: LockHandle) => Promise<T>): Promise<T> {
+    this.#verb = verb;
+    const lock = await this.#client
+      .lock(moveLock(this.#options.name), { try: true, ttlMs: TTL_MS })
+      .catch((error: unknown) => {
+        throw isRefusal(error, 'lock-is-held')
+          ? this.#error('another move, stop or start is in progress')
+          : error;
+      });
+    return work(lock).finally(() => lock.release({ durable: true }).catch(ignoreRequestError));
+  }
+
+  async #request(lock: LockHandle, request: OwnerRequest): Promise<void> {
+    await this.#client.kv.put(requestKey(this.#options.name), JSON.stringify(request), { lock, bound: true });
+  }
+
+  async #endBackoff(): Promise<void> {
+    await this.#client.kv.delete(recordKey(this.#options.name, 'failures')).catch(ignoreRequestError);
+  }
+
+  #until(lock: LockHandle, isDone: (view: View) => boolean | Promise<boolean>): Promise<View> {
+    return new HolderView(this.#client, this.#options.name).until((view) => {
+      lock.signal.throwIfAborted();
+      return isDone(view);
+    });
+  }
+
+  #error(reason: string): CommandError {
+    return new CommandError(
+      escapeControls(`Cannot ${this.#verb} ${this.#options.label}: ${reason}`),
+      EXIT.no,
+    );
+  }
+}

@@ -1,0 +1,239 @@
+/**
+ * How candidates honour `failover stop` and `failover start` (stop-start.ts). Such a command holds the lock NAME.move,
+ * with an ephemeral key that has its request, so one that is interrupted leaves nothing pending. The holder records a
+ * stop in a lasting key. As a resource, this starts right after the folder, because both changes of that key need it.
+ *
+ * Invariants:
+ * - Only a holder of the service's lock changes the record, and every holder reads it before it touches a file.
+ * - The record names a node whose folder had the service's files, and stays until that node has taken them over again.
+ */
+
+import { escapeControls } from '../../core/base/printable.ts';
+import { ELECTIONS_PREFIX, parseValue } from '../../core/client/recipes/layout.ts';
+import { isRefusal } from '../../core/client/request/outcome.ts';
+import { outlastOutage } from '../../core/client/request/retry.ts';
+import type { Client, LockHandle } from '../../core/index.ts';
+import { CommandError, EXIT } from '../../host/process/exit.ts';
+import { parseStop, type StopRecord } from '../status/by-hand.ts';
+import { recordKey } from '../status/life-cycles.ts';
+import { serviceOfLock } from '../status/names.ts';
+import { companionLock } from './claim.ts';
+import { tolerate } from './errors.ts';
+import type { State } from './machine.ts';
+import { MOVE_POLL_MS, moveLock } from './move-request.ts';
+import { recordAbandonedStop } from './overruled.ts';
+import { poll, scoped, unlessAborted } from './pause.ts';
+import type { Impediment, Resource, Site, Term } from './resource.ts';
+
+const POLL_MS = 1_000;
+
+/** A candidate acknowledges any request by sharing the lock NAME.stoppable, and `check` asks for nothing else. */
+export type OwnerRequest =
+  | { readonly type: 'check' | 'start' }
+  | { readonly type: 'stop'; readonly stoppedAt: number };
+
+export const requestKey = (name: string): string => `${ELECTIONS_PREFIX}${name}@request`;
+
+export const readStop = async (client: Client, name: string): Promise<StopRecord | null> =>
+  parseStop(await client.kv.get(recordKey(name, 'stop')));
+
+export async function refuseIfStopped(client: Client, name: string, action: string): Promise<void> {
+  const stop = await readStop(client, name);
+  if (stop === null) return;
+  const remedy = `First run: bramble failover start ${serviceOfLock(name).name}`;
+  throw new CommandError(
+    escapeControls(`Cannot ${action}: it is stopped on ${stop.node}. ${remedy}`),
+    EXIT.no,
+  );
+}
+
+async function deleteRecord(client: Client, lock: LockHandle, kind: 'stop' | 'holder'): Promise<void> {
+  await client.kv.delete(recordKey(lock.name, kind), { lock }).catch((error: unknown) => {
+    if (!isRefusal(error, 'no-such-key')) throw error;
+  });
+}
+
+/** Ends a stop without its node, which keeps and reports any edits when it returns. */
+export async function abandonStop(
+  client: Client,
+  lock: LockHandle,
+  { node, path, token }: StopRecord,
+): Promise<void> {
+  if (path !== null) await recordAbandonedStop(client, lock.name, node, token);
+  await deleteRecord(client, lock, 'holder');
+  await deleteRecord(client, lock, 'stop');
+}
+
+export interface StopsOptions {
+  readonly path: string | null;
+  /** A rescue is the owner's later decision, so it ends a stop. */
+  readonly rescue: { readonly insists: boolean } | null;
+  /** Whether this process's sandbox still shows a folder that the owner has replaced. */
+  readonly unit: { readonly hasStaleFolder: boolean } | null;
+}
+
+export class Stops implements Resource {
+  readonly #site: Site;
+  readonly #options: StopsOptions;
+  readonly #left = new AbortController();
+  #isWatching = false;
+  /** As it was last read or written. */
+  #record: StopRecord | null | undefined;
+  /** Whether the stopped node or a command has the lock, so that this node can wait in the queue. */
+  #isTaken = false;
+  #isResuming = false;
+  #request: OwnerRequest | null = null;
+  #acknowledgement: LockHandle | null = null;
+  #term: Term | null = null;
+  #state: State['name'] = 'joining';
+
+  constructor(site: Site, options: StopsOptions) {
+    this.#site = site;
+    this.#options = options;
+  }
+
+  /** Whether the service is stopped on this node. Another folder on it does not have the service's files. */
+  get insists(): boolean {
+    return this.#record?.node === this.#site.node && this.#record.path === this.#options.path;
+  }
+
+  get isKnown(): boolean {
+    return this.#record !== undefined;
+  }
+
+  get keepsStopped(): boolean {
+    return this.insists && !this.#isResuming;
+  }
+
+  async standBy(signal: AbortSignal): Promise<void> {
+    const { client, name } = this.#site;
+    if (!this.#isWatching)
+      void poll(this.#site, MOVE_POLL_MS, this.#left.signal, () => this.#honourRequest());
+    [this.#isWatching, this.#isTaken] = [true, false];
+    if (this.#record === null) return;
+    let seenToken: number | undefined;
+    void scoped(signal, (stopped, cancel) =>
+      poll(this.#site, POLL_MS, stopped, async () => {
+        const record = await this.#read(stopped);
+        const token = (record && (await client.locks.find(name)))?.grants.find(
+          ({ remainingMs }) => remainingMs > 0,
+        )?.token;
+        if (stopped.aborted) return;
+        // Another standby has the lock for a moment when it passes it on.
+        [this.#record, this.#isTaken, seenToken] = [
+          record,
+          token !== undefined && token === seenToken,
+          token,
+        ];
+        if (record === null) cancel();
+      }),
+    );
+  }
+
+  async check(): Promise<Impediment | null> {
+    if (!this.#record || this.insists || this.#isTaken || this.#options.rescue?.insists) return null;
+    return {
+      name: 'deferring',
+      detail: `the service is stopped on ${escapeControls(this.#record.node)}`,
+      mayTry: false,
+      binds: true,
+    };
+  }
+
+  async admit(term: Term, signal: AbortSignal): Promise<void> {
+    const { client } = this.#site;
+    [this.#term, this.#isResuming] = [term, false];
+    const [record, request] = await Promise.all([
+      this.#read(signal),
+      this.#readRequest().catch(tolerate(this.#site)),
+    ]);
+    signal.throwIfAborted();
+    [this.#record, this.#request] = [record, request ?? null];
+    if (record === null) return;
+    if (this.#options.rescue?.insists)
+      await this.#end(term, () =>
+        this.insists ? deleteRecord(client, term.lock, 'stop') : abandonStop(client, term.lock, record),
+      );
+    else if (!this.insists) term.end({ reason: 'deferred' });
+  }
+
+  /** A service that fails at once is stopped here, since it never runs until the next poll. */
+  async start(term: Term, signal: AbortSignal): Promise<void> {
+    if (this.#isResuming)
+      await unlessAborted(
+        this.#end(term, () => deleteRecord(this.#site.client, term.lock, 'stop')),
+        signal,
+      );
+    else if (this.#request?.type === 'stop')
+      await unlessAborted(this.#begin(term, this.#request.stoppedAt), signal);
+    else if (this.insists) term.end({ reason: 'owner' });
+    this.#isResuming = false;
+  }
+
+  async stop(): Promise<void> {}
+
+  onChange({ name }: State): void {
+    this.#state = name;
+  }
+
+  async leave(): Promise<void> {
+    this.#left.abort();
+  }
+
+  async #honourRequest(): Promise<void> {
+    const { client, name } = this.#site;
+    const { signal } = this.#left;
+    // Unlike a read of the key, a lock listing lets a cluster idle.
+    const request = (await client.locks.find(moveLock(name))) && (await this.#readRequest());
+    this.#request = request;
+    if (request?.type === 'stop' && this.#state === 'holding')
+      await this.#begin(this.#term as Term, request.stoppedAt);
+    if (request?.type === 'start' && this.#state === 'stopped') this.#resume(this.#term as Term);
+    if (request !== null && !this.#acknowledgement?.held)
+      this.#acknowledgement = await client.lock(companionLock(name, 'stoppable'), { shared: true, signal });
+    if (request === null && this.#acknowledgement?.held)
+      await this.#acknowledgement.release({ durable: true });
+  }
+
+  async #begin({ lock, end }: Term, stoppedAt: number): Promise<void> {
+    const { client, name, node } = this.#site;
+    const record: StopRecord = { node, path: this.#options.path, token: lock.token, stoppedAt };
+    const put = () => client.kv.put(recordKey(name, 'stop'), JSON.stringify(record), { lock });
+    // If the term ends meanwhile, the next campaign finds out whether the write has taken effect.
+    this.#record = undefined;
+    try {
+      await outlastOutage(client.clock, put, { signal: lock.signal });
+      if (lock.held) this.#record = record;
+      end({ reason: 'owner' });
+    } catch (error) {
+      tolerate(this.#site)(error);
+      this.#site.warn(`Cannot record the stop: ${(error as Error).message}`);
+    }
+  }
+
+  #resume({ end }: Term): void {
+    const { path, unit } = this.#options;
+    if (unit?.hasStaleFolder)
+      return end({
+        reason: 'error',
+        error: new CommandError(`Restarting, because ${path} was replaced`, EXIT.no),
+      });
+    this.#isResuming = true;
+    end({ reason: 'resumed' });
+  }
+
+  async #end({ lock }: Term, remove: () => Promise<void>): Promise<void> {
+    await outlastOutage(this.#site.client.clock, remove, { signal: lock.signal });
+    if (lock.held) this.#record = null;
+  }
+
+  #read(signal: AbortSignal): Promise<StopRecord | null> {
+    const { client, name } = this.#site;
+    return outlastOutage(client.clock, () => readStop(client, name), { signal });
+  }
+
+  async #readRequest(): Promise<OwnerRequest | null> {
+    const entry = await this.#site.client.kv.get(requestKey(this.#site.name));
+    return entry && parseValue<OwnerRequest>(entry, { type: 'string' });
+  }
+}

@@ -1,0 +1,30 @@
+/** Finds the service that `move`, `failover stop` or `failover start` names, and what those need to know of the nodes. */
+
+import type { Client } from '../../core/index.ts';
+import { notice } from '../../host/io/report.ts';
+import type { Context } from '../../host/parsing/command.ts';
+import type { MoveOptions } from '../life-cycle/move.ts';
+import { isTaken, readReportedNames, resolveService } from '../status/aliases.ts';
+import { aliasOf, lockOf, titleOf } from '../status/names.ts';
+import { readSetUps } from '../status/set-ups.ts';
+import { readNodes } from '../status/summary.ts';
+
+/** The command's arguments are NAME and perhaps NODE. `ownName` is the service's name for scripts. */
+export async function findService(
+  context: Context,
+  client: Client,
+): Promise<MoveOptions & { readonly ownName: string }> {
+  const [word = '', to = null] = context.positionals.map((each) => each.trim());
+  // This refuses an invalid name before it becomes part of another.
+  if (aliasOf(word) === undefined) await client.locks.find(word);
+  const isOwnName = await isTaken(client, word);
+  const { nodes } = await readNodes(await client.status());
+  const known = [...nodes.flatMap(({ units }) => units), ...(await readReportedNames(client))];
+  const service = resolveService(word, isOwnName ? [] : known);
+  const name = lockOf(service);
+  await client.locks.find(name);
+  const alias = service.alias ?? aliasOf(known.find((each) => lockOf(each) === name && each.alias)?.alias);
+  const label = context.output.errorIsTerminal ? titleOf({ ...service, alias }) : word;
+  const setUps = await readSetUps(client, name);
+  return { name, ownName: service.name, label, to, nodes, setUps, report: (text) => notice(context, text) };
+}
