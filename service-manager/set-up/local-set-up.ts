@@ -2,7 +2,7 @@
  * Reads from a command line the settings that should be the same on every node of a service.
  *
  * Invariant: a command line or a file may contain a password, so only its digest leaves this node. That digest is made
- * with the encryption key, so that whoever has only an API token or a backup cannot test guesses against it.
+ * with the encryption key, so that an API token or a backup is not enough to test guesses against it.
  */
 
 import { createHmac } from 'node:crypto';
