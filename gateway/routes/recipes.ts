@@ -74,6 +74,7 @@ const LifeCycle = z
       z.object({ node: text, path: text, key: text.nullable() }).meta({ id: 'NewerFiles' }),
     ),
     stop: z.object({ node: text, stoppedMsAgo: z.number() }).meta({ id: 'ServiceStop' }).optional(),
+    isUnannounced: z.boolean().optional(),
     crashes: z.array(z.object(crash).meta({ id: 'ServiceCrash' })).optional(),
     setbacks: z
       .array(

@@ -4,9 +4,10 @@ import { BrambleError, UsageError } from '../../core/base/errors.ts';
 import { CommandError } from '../../host/process/exit.ts';
 import type { Site } from './resource.ts';
 
-/** A refusal, an outage, or a request that was cancelled, also by the end of the process. */
+/** A refusal, an outage, or a request that was cancelled, also by the end of its term or of the process. */
 function isRequestError(error: unknown): boolean {
-  if (error instanceof UsageError) return /the client (is|was) closed$/.test(error.message);
+  if (error instanceof UsageError)
+    return /the client (is|was) closed$|\(token \d+\) was released/.test(error.message);
   return error instanceof BrambleError || (error instanceof Error && error.name === 'AbortError');
 }
 

@@ -164,6 +164,8 @@ export interface LifeCycleFacts {
   /** Those of the last hour, the latest last. Both lists are absent if they would be empty. */
   readonly crashes?: readonly CrashFacts[] | undefined;
   readonly setbacks?: readonly SetbackFacts[] | undefined;
+  /** True if it has a probe, and no holder has announced its term, as when the lock has gone to a dead standby. */
+  readonly isUnannounced?: boolean | undefined;
 }
 
 export const PARTS = ['unit', 'container', 'command', 'folder'] as const;

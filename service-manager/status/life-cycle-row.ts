@@ -115,7 +115,7 @@ function withHistory(
 /** Adds the verdict on the disks, and on the service that the holder has launched. Their nodes have given the reasons. */
 function withCondition(
   row: ServiceRow,
-  { candidates }: LifeCycleFacts,
+  { candidates, isUnannounced }: LifeCycleFacts,
   holder: CandidateFacts | undefined,
   nameOf: (node: string) => string,
 ): ServiceRow {
@@ -131,7 +131,8 @@ function withCondition(
   if (holder?.condition === 'unproven') return { ...row, level: 'failure', ...ofProbe(holder) };
   if (!isVague(row)) return row;
   if (holder?.condition === 'faltering') return { ...row, level: 'warning', ...ofProbe(holder) };
-  if (holder?.condition === 'starting') return { ...row, state: 'starting' };
+  if (holder === undefined ? isUnannounced : holder.condition === 'starting')
+    return { ...row, state: 'starting' };
   const standby = candidates.find(({ diskFault }) => diskFault);
   return standby === undefined ? row : { ...row, level: 'warning', ...ofDisk(standby) };
 }

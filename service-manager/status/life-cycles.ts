@@ -113,7 +113,7 @@ function newerFiles(node: string, paths: unknown, key: string | null): NewerFile
 
 const crashOf = ({ node, cause }: CrashFacts): CrashFacts => ({ node: shorten(node), cause: shorten(cause) });
 
-function historyOf(entries: readonly KvEntry[]): Pick<LifeCycleFacts, 'crashes' | 'setbacks'> {
+function historyOf(entries: readonly KvEntry[], isAnnounced: boolean): Partial<LifeCycleFacts> {
   const ofKind = (kind: string): KvEntry[] =>
     entries.filter(({ key }) => key.split('@')[1] === kind).sort((a, b) => a.revision - b.revision);
   const crashes = ofKind('crash')
@@ -131,7 +131,11 @@ function historyOf(entries: readonly KvEntry[]): Pick<LifeCycleFacts, 'crashes' 
         isHeldBack: isHeldBack(run),
       }),
     );
-  return { ...(crashes.length > 0 && { crashes }), ...(setbacks.length > 0 && { setbacks }) };
+  return {
+    ...(crashes.length > 0 && { crashes }),
+    ...(setbacks.length > 0 && { setbacks }),
+    ...(!isAnnounced && runs.some(({ hasProbe }) => hasProbe) && { isUnannounced: true }),
+  };
 }
 
 function stopOf(name: string, entries: readonly KvEntry[]): Pick<LifeCycleFacts, 'stop'> {
@@ -141,7 +145,7 @@ function stopOf(name: string, entries: readonly KvEntry[]): Pick<LifeCycleFacts,
     : { stop: { node: shorten(stop.node), stoppedMsAgo: Math.max(0, Date.now() - stop.stoppedAt) } };
 }
 
-function factsOf(name: string, entries: readonly KvEntry[]): LifeCycleFacts {
+function factsOf(name: string, entries: readonly KvEntry[], isAnnounced: boolean): LifeCycleFacts {
   const candidates: CandidateFacts[] = [];
   const failures: FailureFacts[] = [];
   const newer: NewerFilesFacts[] = [];
@@ -178,7 +182,7 @@ function factsOf(name: string, entries: readonly KvEntry[]): LifeCycleFacts {
     candidates,
     failures,
     newerFiles: [...distinct.values()],
-    ...historyOf(entries),
+    ...historyOf(entries, isAnnounced),
     ...stopOf(name, entries),
   };
 }
@@ -194,5 +198,8 @@ export async function readLifeCycles(
     [...entries, ...elections],
     ({ key }) => /^_bramble\/[^/]+\/([^@]+)@(state@|newer@|crash@|runs@|failures$|stop$)/.exec(key)?.[1],
   );
-  return [...byName].flatMap(([name, own]) => (name === undefined ? [] : factsOf(name, own)));
+  const keys = new Set(elections.map(({ key }) => key));
+  return [...byName].flatMap(([name, own]) =>
+    name === undefined ? [] : factsOf(name, own, keys.has(ELECTIONS_PREFIX + name)),
+  );
 }

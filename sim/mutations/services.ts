@@ -216,4 +216,11 @@ export const SERVICES: readonly Mutation[] = [
     from: 'return renewals >= RENEWALS_OF_SURVIVOR;',
     to: 'return false;',
   },
+  {
+    ...episode('dead-waiters'),
+    title: 'a service whose lock has gone to a dead standby is ok',
+    file: 'service-manager/status/life-cycles.ts',
+    from: 'isUnannounced: true',
+    to: 'isUnannounced: false',
+  },
 ];

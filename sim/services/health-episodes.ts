@@ -49,6 +49,15 @@ export const HEALTH_EPISODES = {
       await requireServer(stage, isAlone ? [holder] : others, ATTEMPT_MS);
     },
   },
+  'dead-waiters': {
+    mayLose: false,
+    needs: { hasProbe: true },
+    async play(stage) {
+      // Their former processes stay in the queue, and each gets the lock for a TTL. The stage watches `status`.
+      for (const node of stage.nodes) node.crashUnit();
+      await requireServer(stage, stage.nodes, 2 * ATTEMPT_MS);
+    },
+  },
   'harmless-pauses': {
     mayLose: false,
     needs: { hasProbe: true, hasDaemon: true },
