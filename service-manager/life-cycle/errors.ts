@@ -7,7 +7,7 @@ import type { Site } from './resource.ts';
 /** A refusal, an outage, or a request that was cancelled, also by the end of its term or of the process. */
 function isRequestError(error: unknown): boolean {
   if (error instanceof UsageError)
-    return /the client (is|was) closed$|\(token \d+\) was released/.test(error.message);
+    return /the client (is|was) closed$|\(token \d+\) (was|is being) released/.test(error.message);
   return error instanceof BrambleError || (error instanceof Error && error.name === 'AbortError');
 }
 

@@ -50,12 +50,15 @@ export const HEALTH_EPISODES = {
     },
   },
   'dead-waiters': {
-    mayLose: false,
+    mayLose: true,
     needs: { hasProbe: true },
     async play(stage) {
-      // Their former processes stay in the queue, and each gets the lock for a TTL. The stage watches `status`.
-      for (const node of stage.nodes) node.crashUnit();
-      await requireServer(stage, stage.nodes, 2 * ATTEMPT_MS);
+      // Their former processes stay in the queue, and may each get the lock for a TTL. The stage watches `status`.
+      for (let round = 0; round < 4; round++) {
+        for (const node of stage.nodes) node.crashUnit();
+        await stage.pause(stage.prng.between(2_000, 4_000));
+      }
+      await requireServer(stage, stage.nodes, 4 * ATTEMPT_MS);
     },
   },
   'harmless-pauses': {
