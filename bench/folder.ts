@@ -172,6 +172,8 @@ async function largeDatabase(): Promise<void> {
   // Zeros cost as much to read and to hash as any other content, and shorten the first save.
   fs.writeFileSync(join(folder, 'data'), Buffer.alloc(120 * 2 ** 20));
   const holder = elect('database', folder, '2s');
+  // Each line that is read adds listeners.
+  holder.stdout?.setMaxListeners(0);
   await nextLine(holder, 'the service');
   await sleep(9_000);
   const pausesMs: number[] = [];
