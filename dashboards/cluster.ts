@@ -357,6 +357,10 @@ export const cluster = dashboard({
           queries: [
             { expression: expr.titled(expr.stopAge, 'row'), legend: '{{title}} stopped' },
             { expression: expr.titled(expr.rescueAge, 'row'), legend: '{{title}} rescued on {{node}}' },
+            {
+              expression: `0 * ${expr.knowsLeader} unless on (cluster) (${expr.stopAge} or ${expr.rescueAge})`,
+              legend: 'none',
+            },
           ],
         }),
         stateTimeline({

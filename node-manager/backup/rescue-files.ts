@@ -2,6 +2,7 @@
 
 import { existsSync } from 'node:fs';
 import { readdir } from 'node:fs/promises';
+import { hostname } from 'node:os';
 import { join } from 'node:path';
 import process from 'node:process';
 import { escapeControls } from '../../core/base/printable.ts';
@@ -48,13 +49,16 @@ export async function findRescueFiles(
   const folder = openFolder(context, place, owners);
   // A temporary file gets the cluster's records.
   const umask = process.umask(0o077);
-  return findRescueFilesIn(folder, name, stores).finally(() => process.umask(umask));
+  return findRescueFilesIn(folder, name, stores, [hostname(), thisNode.read('server')?.node]).finally(() =>
+    process.umask(umask),
+  );
 }
 
 export async function findRescueFilesIn(
   folder: LocalFolder,
   name: string,
   { data, backups }: { readonly data: string; readonly backups: string },
+  nodeNames: readonly (string | undefined)[] = [],
 ): Promise<RescueFiles> {
   const warnings: string[] = [];
   const warn = (text: string): void => void warnings.push(escapeControls(text));
@@ -90,13 +94,16 @@ export async function findRescueFilesIn(
         `${causes.join('; ')}. Copy a backup of the cluster into ${backups}, or use another node`,
       );
     }
+    // During a stop, the owner may have replaced the folder with files that descend from no save.
+    const mayBeEdited = nodeNames.some((node) => node !== undefined && node === server?.stoppedOn);
+    const chosen: NewestFiles = mayBeEdited ? { ...files, aside: 'newer' } : files;
     return {
       origin: files.save?.origin ?? 'this-node',
       savedAt: files.savedAt,
       description: describe(folder, files),
       warnings,
       install: () =>
-        installNewest(folder, name, files).catch((error: Error) => Promise.reject(refuse(error.message))),
+        installNewest(folder, name, chosen).catch((error: Error) => Promise.reject(refuse(error.message))),
       close,
     };
   } catch (error) {

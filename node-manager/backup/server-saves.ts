@@ -13,14 +13,17 @@ import { logName } from '../../service-manager/folder/format.ts';
 import type { StoredSave } from '../../service-manager/folder/newest-files.ts';
 import { type Logs, replay } from '../../service-manager/folder/replay.ts';
 import { NoSaveError } from '../../service-manager/folder/sources.ts';
+import { parseStop } from '../../service-manager/status/by-hand.ts';
 import { headKey } from '../../service-manager/status/folders.ts';
+import { recordKey } from '../../service-manager/status/life-cycles.ts';
 import { readAllRecords, readDataDirectory, replayLog } from './backup-directory.ts';
 import { decodeHead } from './backup-saves.ts';
 import { WalRecords } from './wal-records.ts';
 
 const ATTEMPTS_MAX = 3;
 
-type OpenSave = StoredSave & { close(): Promise<void> };
+/** `stoppedOn` is the node on which the owner has stopped the service. */
+type OpenSave = StoredSave & { readonly stoppedOn: string | null; close(): Promise<void> };
 
 export async function findSaveOnServer(directory: string, name: string): Promise<OpenSave> {
   for (let attempt = 1; ; attempt++) {
@@ -57,7 +60,16 @@ async function openSave(directory: string, name: string): Promise<OpenSave> {
     };
     const { signal } = new AbortController();
     const read: StoredSave['read'] = (sink) => replay(logs, name, head, { sink, signal });
-    return { origin: 'server', path: directory, clusterId: configuration.clusterId, head, read, close };
+    const stoppedOn = parseStop(machine.kv.get(recordKey(name, 'stop')))?.node ?? null;
+    return {
+      origin: 'server',
+      path: directory,
+      clusterId: configuration.clusterId,
+      head,
+      read,
+      stoppedOn,
+      close,
+    };
   } catch (error) {
     await close();
     throw error;

@@ -39,7 +39,7 @@ export interface NewestFiles {
   readonly save: StoredSave | null;
   /** When they were last saved, in milliseconds since 1970. */
   readonly savedAt: number;
-  /** Why the node's own files are set aside although they are as new. */
+  /** The kind of copy that the node's own files need, if their marker does not tell. */
   readonly aside?: AsideKind;
 }
 

@@ -16,7 +16,7 @@ export interface StopRecord {
   readonly stoppedAt: number;
 }
 
-export const parseStop = (entry: KvEntry | null): StopRecord | null =>
+export const parseStop = (entry: Pick<KvEntry, 'value'> | null): StopRecord | null =>
   entry && parseValue<StopRecord>(entry, { node: 'string', token: 'number', stoppedAt: 'number' });
 
 /** Whether the owner runs a stopped service's unit or container. `overdue`: for an hour, and so without saves. */

@@ -22,6 +22,7 @@ import { catchUp, takeOver } from '#service-manager/folder/takeover.ts';
 import type { FolderStore } from '#service-manager/life-cycle/folder-store.ts';
 import { markUnsavedBeforeRescue } from '#service-manager/life-cycle/overruled.ts';
 import type { Site } from '#service-manager/life-cycle/resource.ts';
+import { recordKey } from '#service-manager/status/life-cycles.ts';
 import { type Files, readCopies, readFiles, Service, writeFiles } from '../../cli/folder/support.ts';
 import { bramble, connectTo, freePort, sharedServer, startServer } from '../../support/processes.ts';
 
@@ -38,7 +39,7 @@ async function saveElsewhere(service: Service, files: Files): Promise<void> {
 }
 
 async function rescue(service: Service, path: string, { data = server().dataDir, backups = NOWHERE } = {}) {
-  const files = await findRescueFilesIn(open(path), service.name, { data, backups });
+  const files = await findRescueFilesIn(open(path), service.name, { data, backups }, ['pi1']);
   await files.install().finally(files.close);
   return files;
 }
@@ -132,6 +133,18 @@ test.serial(
     t.deepEqual([readFiles(path), readCopies(path)], [{ a: '1' }, { 'damaged-1': { a: '' } }]);
   },
 );
+
+test.serial('a rescue on the node of a stop keeps a replaced folder as newer', async (t) => {
+  const service = await newService(t);
+  await service.first({ a: '1' });
+  await service.client.kv.put(
+    recordKey(service.name, 'stop'),
+    JSON.stringify({ node: 'pi1', token: 1, stoppedAt: 1 }),
+  );
+  const path = service.node({ a: 'unpacked' });
+  await rescue(service, path);
+  t.deepEqual([readFiles(path), readCopies(path)], [{ a: '1' }, { 'newer-1': { a: 'unpacked' } }]);
+});
 
 const EDITS: Record<string, (path: string, old: string) => void> = {
   'edited in place': () => {},
