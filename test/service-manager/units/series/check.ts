@@ -81,7 +81,7 @@ async function checkStep(id: UnitId, step: Step): Promise<void> {
   const result = await perform(current, id, step);
   const after = readFiles();
   assert.equal(result.code, dryRun.code, result.messages.join());
-  const isReleased = step.type !== 'set' && !/history.size/i.test(JSON.stringify([step, before]));
+  const isReleased = step.type !== 'set' && !/history.size|probe/i.test(JSON.stringify([step, before]));
   if (isReleased) {
     resetFiles(before);
     const { code, json, messages } = await perform(released, id, step);
@@ -159,7 +159,8 @@ try {
       const file = `/etc/bramble/${settingsFile(id)}`;
       if (random.chance(0.25) && existsSync(file)) appendFileSync(file, `${random.pick(HAND_EDITS)}\n`);
       const present = readSettings(id);
-      const step = drawStep(random, id, present, at > STEPS / 2);
+      // Release 0.13.0 has no probe, so most series go without one, and can be compared with it.
+      const step = drawStep(random, id, present, at > STEPS / 2, seed % 7 === 1);
       await checkStep(id, step).catch((cause: unknown) => {
         throw new Error(`Seed ${seed}, ${unitName(id)}: ${JSON.stringify({ present, step })}`, { cause });
       });

@@ -60,11 +60,17 @@ export interface Step {
 }
 
 /** `enable` refuses to change a declared unit, so entries begin later in a series. */
-export function drawStep(random: Prng, { template }: UnitId, present: Values, hasEntries: boolean): Step {
+export function drawStep(
+  random: Prng,
+  { template }: UnitId,
+  present: Values,
+  hasEntries: boolean,
+  hasProbes: boolean,
+): Step {
   const types = ['enable', 'set', 'set', 'disable', ...Array(3).fill(hasEntries ? 'entry' : 'enable')];
   const type: Step['type'] = template === 'work' ? 'entry' : random.pick(types);
   if (type === 'disable' || random.chance(0.08)) return { type, values: {}, unset: [], isFirst: false };
-  const names = settingsOf(template);
+  const names = settingsOf(template).filter((name) => hasProbes || !name.startsWith('probe'));
   const isJob = (name: SettingName): boolean => JOBS.some((job) => job === name);
   const share = type === 'set' ? 0.12 : 0.35;
   const drawn: Values = Object.fromEntries(
