@@ -52,8 +52,8 @@ export const SERVICES: readonly Mutation[] = [
     ...episode('restore'),
     title: 'a holder releases its lock before its service has stopped',
     file: `${FOLDER}/program-resource.ts`,
-    from: 'await this.#ended;',
-    to: '',
+    from: 'this.#timeoutMs() });\n    await this.#ended;',
+    to: 'this.#timeoutMs() });',
   },
   {
     ...episode('hang'),
