@@ -153,7 +153,9 @@ export class Move {
       throw this.#error(
         `it now runs on ${this.#nameOf(holder)}, but its probe has not passed; see bramble status`,
       );
-    const isAnother = this.#options.to === null && holder?.session !== former.session;
+    const { to, nodes } = this.#options;
+    // The target may have been a former process of the named node.
+    const isAnother = holder?.session !== former.session && (to === null || isNamed(holder ?? {}, to, nodes));
     if (holder !== undefined && (holder.session === target.session || isAnother)) return this.#nameOf(holder);
     const place = holder === undefined ? 'nowhere' : `on ${this.#nameOf(holder)}`;
     throw this.#error(
