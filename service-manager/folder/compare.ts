@@ -61,10 +61,19 @@ export function areEqualSaves(one: Entries, other: Entries): boolean {
   );
 }
 
+/** A query of an SQLite database may leave its index and an empty log behind, neither of which has data. */
+function isLeftByQuery(path: string, entries: ReadonlyMap<string, Pick<Saved, 'entry'>>): boolean {
+  const [, database, suffix] = /^(.+)-(shm|wal)$/.exec(path) ?? [];
+  const entry = entries.get(path)?.entry;
+  if (database === undefined || entries.get(database)?.entry.type !== 'file') return false;
+  return entry?.type === 'file' && (suffix === 'shm' || entry.size === 0);
+}
+
 /** Identifies a save's content, so that a node can compare its files with a save that it can no longer read. */
 export function contentIdOf(entries: ReadonlyMap<string, Pick<Saved, 'entry' | 'hashes'>>): string {
   const digest = createHash('sha256');
   for (const path of [...entries.keys()].sort()) {
+    if (isLeftByQuery(path, entries)) continue;
     const { entry, hashes } = entries.get(path) as Saved;
     digest.update(JSON.stringify([path, shapeOf(entry)])).update(hashes);
   }

@@ -49,6 +49,22 @@ export async function findLackOfRoom(folder: LocalFolder, head: Head): Promise<s
   return `its disk lacks the ${Math.ceil(neededBytes / 2 ** 20)} MiB that a restore needs`;
 }
 
+/** Leaves out what a later save of the chain deletes or cuts off, so that the sink needs room only for `result`. */
+function limitTo(result: Entries, sink: Sink): Sink {
+  const ifKept = async (path: string, action: (finalSize: number) => Promise<void>): Promise<void> => {
+    const entry = result.get(path)?.entry;
+    if (entry?.type === 'file') await action(entry.size);
+  };
+  return {
+    resize: (path, size) => ifKept(path, (finalSize) => sink.resize(path, Math.min(size, finalSize))),
+    write: (path, at, data) =>
+      ifKept(path, async (finalSize) => {
+        if (at < finalSize) await sink.write(path, at, data.subarray(0, finalSize - at));
+      }),
+    remove: (path) => ifKept(path, () => sink.remove(path)),
+  };
+}
+
 export interface RestoreRequest {
   /** Writes the save to an empty sink. */
   read(sink: Sink): Promise<Chain>;
@@ -90,16 +106,21 @@ export async function restore({
   const staging = new Staging(folder);
   let asideName: string | null = null;
   try {
-    const download = (): Promise<Chain> =>
-      staging.receive(read).catch(async (error: unknown) => {
-        if (!['ENOSPC', 'EDQUOT'].includes(codeOf(error))) throw error;
-        await staging.discard();
-        const [oldest] = await listSpareCopies(folder);
-        if (oldest === undefined || (await findLackOfRoom(folder, head)) !== null) throw error;
-        await deleteCopy(folder, oldest);
-        return download();
-      });
-    const chain = await persist(download);
+    /** `result` has the save's entries. It costs another download, so only a lack of room justifies it. */
+    const download = (result?: Entries): Promise<Chain> =>
+      staging
+        .receive((sink) => read(result ? limitTo(result, sink) : sink))
+        .catch(async (error: unknown) => {
+          if (!['ENOSPC', 'EDQUOT'].includes(codeOf(error))) throw error;
+          await staging.discard();
+          if ((await findLackOfRoom(folder, head)) !== null) throw error;
+          if (result === undefined) return download((await read(limitTo(new Map(), staging))).entries);
+          const [oldest] = await listSpareCopies(folder);
+          if (oldest === undefined) throw error;
+          await deleteCopy(folder, oldest);
+          return download(result);
+        });
+    const chain = await persist(() => download());
     const { included, skipped } = await select(chain.entries, folder);
     const obstacle = immovable.find((path) => included.has(path));
     if (obstacle !== undefined) throw new Error(folder.describeObstacle(obstacle));

@@ -269,3 +269,12 @@ for (const role of ['holder', 'standby', 'stopped'])
       );
     },
   );
+
+test.serial('a query of a standby’s SQLite database is no edit, but a write to its log is', async (t) => {
+  const { path, stop } = await (await newService(t)).first({ 'app.db': 'rows' });
+  await stop();
+  writeFiles(path, { 'app.db-shm': 'index', 'app.db-wal': '' });
+  t.false(await isEdited(open(path)));
+  writeFiles(path, { 'app.db-wal': 'row' });
+  t.true(await isEdited(open(path)));
+});

@@ -125,3 +125,15 @@ test.serial('deleting a copy spares a folder that was bind-mounted into the serv
   await t.throwsAsync(deleteCopy(folder, copy!), { message: /is a mount point/ });
   t.deepEqual(readFiles(photos), { only: 'copy' });
 });
+
+test.serial('a restore needs no room for what the service has since deleted or cut off', async (t) => {
+  const service = new Service(t, await connectTo(t, await startServer(t)));
+  const log = randomBytes(2e6);
+  const holder = await service.first({ download: randomBytes(2e6), log, empty: '' });
+  rmSync(join(holder.path, 'download'));
+  writeFiles(holder.path, { log: log.subarray(0, 10_000) });
+  await holder.stop();
+  const small = mount(t, '1m');
+  await service.hold(small);
+  t.deepEqual(readFiles(small), readFiles(holder.path));
+});
