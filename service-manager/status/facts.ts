@@ -70,7 +70,7 @@ export interface LockFacts {
   /** How long the holder has had the lock. Only an agent knows that. */
   readonly age?: { readonly ms: number; readonly isLowerBound: boolean } | null | undefined;
   /** The head of the queue. */
-  readonly waiters: readonly Party[];
+  readonly waiters: readonly (Party & { readonly session?: number | undefined })[];
 }
 
 export interface JobFacts {
@@ -139,6 +139,8 @@ export interface CrashFacts {
 
 /** A node's last run, if its failure still matters. */
 export interface SetbackFacts extends CrashFacts {
+  /** The session in which the node last held the lock or waited for it. */
+  readonly session?: number | undefined;
   /** Whether it is a failed start, since which the service has worked on no node. */
   readonly isLatest: boolean;
   /** Whether --prefer waits before it returns the service to this node. */

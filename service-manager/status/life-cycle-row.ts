@@ -64,7 +64,7 @@ export function withLifeCycle(
   const known = withStates(row, current ?? facts, holder, nameOf);
   if (row.state === 'stopped') return known;
   return withPointerToProbe(
-    withCondition(withHistory(known, facts, holder, nameOf), facts, holder, nameOf),
+    withCondition(withHistory(known, facts, lock, holder, nameOf), facts, holder, nameOf),
     facts,
   );
 }
@@ -77,16 +77,20 @@ const isVague = ({ level, state }: ServiceRow): boolean =>
 function withHistory(
   row: ServiceRow,
   { name, crashes = [], setbacks = [] }: LifeCycleFacts,
+  lock: LockFacts | undefined,
   holder: CandidateFacts | undefined,
   nameOf: (node: string) => string,
 ): ServiceRow {
   const isUnproven = holder?.condition === 'starting' || holder?.condition === 'unproven';
   const [problems, details] = [[...row.problems], [...row.details]];
   let verdict: Partial<ServiceRow> = {};
-  for (const { node, cause, isLatest, isHeldBack } of setbacks) {
+  for (const { node, session, cause, isLatest, isHeldBack } of setbacks) {
     // The record outlasts a node's part in the service. A standby that is no member has its address after its name.
     const place = nameOf(node);
-    if (node === holder?.node || !row.standbys.some((standby) => standby.split(' (')[0] === place)) continue;
+    const isListed = row.standbys.some((standby) => standby.split(' (')[0] === place);
+    // The row may know a standby only by its program's name, or by that of its member.
+    const isQueued = session !== undefined && lock?.waiters.some((waiter) => waiter.session === session);
+    if (node === holder?.node || !(isListed || (isQueued && row.standbys.length > 0))) continue;
     if (isLatest && isUnproven) problems.push(`its start on ${place} failed, because ${cause}`);
     else if (isHeldBack) {
       problems.push(`--prefer does not return it to ${place} for now, where ${cause}`);

@@ -79,6 +79,7 @@ export const parseRun = (entry: KvEntry): RunRecord | null =>
   parseValue<RunRecord>(entry, {
     node: 'string',
     cause: 'string',
+    session: 'number',
     isPreferred: 'boolean',
     workedToken: 'number',
     passedToken: 'number',
@@ -127,6 +128,7 @@ function historyOf(entries: readonly KvEntry[], isAnnounced: boolean): Partial<L
     .map(
       (run): SetbackFacts => ({
         ...crashOf(run),
+        session: run.session,
         isLatest: run.failedToken > lastWorked,
         isHeldBack: isHeldBack(run),
       }),

@@ -25,7 +25,7 @@ export function lockFacts({ lock, grants, waiters }: LockInfo): LockFacts {
       grant === undefined
         ? null
         : { ...partyOf(grant), token: grant.token, renewedMsAgo: grant.ttlMs - grant.remainingMs },
-    waiters: waiters.slice(0, WAITERS_MAX).map(partyOf),
+    waiters: waiters.slice(0, WAITERS_MAX).map((waiter) => ({ ...partyOf(waiter), session: waiter.session })),
   };
 }
 

@@ -110,3 +110,15 @@ test.serial(
     t.is((await server.run(['lock', 'd', '--', 'true'])).code, 0);
   },
 );
+
+test.serial('status reports that --prefer waits for a node that it lists under another name', async (t) => {
+  const server = shared();
+  const start = (node: string, probe: string, ...flags: string[]) =>
+    server.start(['elect', 'e', ...probing(node, probe), '--prefer', 'pi2', ...flags, '--', 'sleep', '600']);
+  const preferred = start('pi2', 'false', '--probe-start-timeout', '1s');
+  await preferred.errorLine(/^The service stays running/);
+  start('pi1', 'true');
+  await shows(server, 'e', /"degraded".*--prefer does not return it to pi2/);
+  preferred.kill('SIGTERM');
+  await t.notThrowsAsync(shows(server, 'e', /"state":"ok"/));
+});
