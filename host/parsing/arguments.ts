@@ -190,7 +190,10 @@ function checkPositionals(
     );
   }
   if (supplied.length > countMax) {
-    const hint = command.child === undefined ? '' : '; put -- before the command to run';
+    const hint =
+      command.child === undefined
+        ? '; quote a value that has spaces'
+        : '; quote a value that has spaces, and put -- before the command to run';
     throw wrongUsage(
       `${commandName(command)}: unexpected argument ${quoteExcerpt(supplied[countMax])}${hint}; usage: ${usageLine(command)}`,
     );

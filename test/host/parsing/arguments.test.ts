@@ -68,7 +68,7 @@ const wrong: readonly (readonly [string, readonly string[], RegExp])[] = [
   ['a fraction for an integer', ['probe', '--limit', '1.5'], /--limit must be a non-negative integer/],
   ['a negative integer', ['probe', '--limit=-1'], /--limit must be a non-negative integer/],
   ['an empty string', ['probe', '--name='], /--name must not be empty/],
-  ['an extra argument', ['probe', 'a', 'b'], /unexpected argument "b"/],
+  ['an extra argument', ['probe', 'a', 'b'], /unexpected argument "b"; quote a value that has spaces/],
   ['an unknown command', ['prob'], /unknown command "prob"; did you mean probe\?/],
   ['an unknown command with no close match', ['zzzzzz'], /bramble help lists the commands/],
 ];
