@@ -196,7 +196,14 @@ export const SERVICES: readonly Mutation[] = [
     to: 'if (false) await recordAbandonedStop',
   },
   {
-    ...episode('rescue'),
+    ...episode('late-claim'),
+    title: 'every takeover waits for the claim of a rescue',
+    file: `${FOLDER}/rescue-claims.ts`,
+    from: 'const { clock } = this.#site.client;',
+    to: 'const { clock } = this.#site.client; this.#hasJustBooted = true;',
+  },
+  {
+    ...episode('late-claim'),
     title: 'a returning node does not wait for the claim of a rescue',
     file: `${FOLDER}/rescue-claims.ts`,
     from: 'if (!this.#isWaiting) return;',

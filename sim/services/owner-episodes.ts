@@ -1,6 +1,7 @@
 /** Episodes in which the owner takes over by hand, with `failover stop`, `start` and `rescue`. */
 
 import { NO_MAJORITY_MS } from '../../service-manager/life-cycle/rescue.ts';
+import { CLAIM_WAIT_MS } from '../../service-manager/life-cycle/rescue-claims.ts';
 import type { Episode } from './episodes.ts';
 import { HOLDER_WAIT_MS, type ServiceNode, TTL_MS } from './node.ts';
 import type { ServiceStage } from './stage.ts';
@@ -118,6 +119,39 @@ export const OWNER_EPISODES = {
       );
       if (!history.includes(await stage.readSave(), rescued))
         throw new Error('the rescued files have not become the save');
+    },
+  },
+  // The lock is free when the others return, and they have a majority just before the rescuing node does.
+  'late-claim': {
+    mayLose: false,
+    async play(stage, holder) {
+      await stage.pause(CLAIM_WAIT_MS);
+      await holder.stopUnit();
+      await stage.require(
+        'an ordinary takeover waits for no claim',
+        CLAIM_WAIT_MS / 2,
+        stage.until(() => stage.holder !== undefined),
+      );
+      for (const node of stage.nodes) await node.stopUnit();
+      const [last, ...others] = stage.inAnyOrder() as [ServiceNode, ...ServiceNode[]];
+      const [save, starts] = [await stage.readHead(), countStarts(others)];
+      const [healLast, healOthers] = [stage.cutOff([last]), stage.cutOff(others)];
+      const staysOn = stage.prng.chance(0.5);
+      for (const node of others) await (staysOn ? node.boot() : node.powerOff());
+      await stage.pause(NO_MAJORITY_MS);
+      await last.rescue(save);
+      await untilRescued(stage, last);
+      healOthers();
+      for (const node of others) node.boot();
+      await stage.until(() => others.some(({ state }) => state === 'starting'));
+      await stage.pause(stage.prng.between(0, CLAIM_WAIT_MS / 4));
+      healLast();
+      await stage.require(
+        'the rescue ends',
+        WAY_BACK_MS_MAX,
+        stage.until(() => !last.isRescuing),
+      );
+      if (countStarts(others) > starts) throw new Error('a returning node has not waited for the claim');
     },
   },
   'mistaken-rescue': {
