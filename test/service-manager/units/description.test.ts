@@ -41,7 +41,10 @@ test('a typed file and a drop-in give the whole description', (t) => {
 });
 
 test('the description has every flag that vip enable saves', (t) => {
-  t.deepEqual([...VIP_FLAGS.map(({ name }) => name), 'command'].sort(), SETTINGS.vip.toSorted());
+  t.deepEqual(
+    [...VIP_FLAGS.map(({ name }) => name), 'command', 'history-size'].sort(),
+    SETTINGS.vip.toSorted(),
+  );
 });
 
 test('an owner’s own command line takes precedence', (t) => {
