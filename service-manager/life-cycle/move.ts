@@ -12,6 +12,7 @@ import { ignoreRequestError } from './errors.ts';
 import { HolderView, hasStarted, isLaunched, REPORT_MS, type View } from './holder-view.ts';
 import { MOVE_POLL_MS, type MoveRequest, moveKey, moveLock } from './move-request.ts';
 import { shortName } from './preference.ts';
+import { readRuns } from './runs.ts';
 import { refuseIfStopped } from './stops.ts';
 
 const TTL_MS = 10_000;
@@ -128,7 +129,7 @@ export class Move {
 
   /** Resolves to the new holder's name. */
   async #untilStarted(
-    former: { session: number },
+    former: { session: number; token: number },
     target: LockInfo['waiters'][number],
     lock: LockHandle,
   ): Promise<string> {
@@ -158,8 +159,15 @@ export class Move {
     const isAnother = holder?.session !== former.session && (to === null || isNamed(holder ?? {}, to, nodes));
     if (holder !== undefined && (holder.session === target.session || isAnother)) return this.#nameOf(holder);
     const place = holder === undefined ? 'nowhere' : `on ${this.#nameOf(holder)}`;
+    const runs = await readRuns(this.#client, this.#options.name).catch(ignoreRequestError);
+    // The target has another session once its unit has restarted.
+    const failed = runs?.find(
+      ({ session, node, failedToken }) =>
+        failedToken >= former.token && (session === target.session || isNamed(target, node, nodes)),
+    );
+    const cause = failed ? `because ${failed.cause}` : 'or a standby of an earlier release was first';
     throw this.#error(
-      `it now runs ${place}. It has failed on ${this.#nameOf(target)}, or a standby of an earlier release was first; see bramble status`,
+      `it now runs ${place}. It has failed on ${this.#nameOf(target)}, ${cause}; see bramble status`,
     );
   }
 

@@ -8,7 +8,7 @@
 import { utf8 } from '../../core/base/bytes.ts';
 import { crc32c } from '../../core/base/crc32c.ts';
 import { outlastOutage } from '../../core/client/request/retry.ts';
-import type { LockHandle } from '../../core/index.ts';
+import type { Client, LockHandle } from '../../core/index.ts';
 import {
   FAILED_RETURNS_MIN,
   isHeldBack,
@@ -44,6 +44,11 @@ interface Standby {
 
 const lastPassOf = (records: readonly RunRecord[]): number =>
   Math.max(0, ...records.map(({ passedToken }) => passedToken));
+
+export async function readRuns(client: Client, name: string): Promise<RunRecord[]> {
+  const { entries } = await client.kv.snapshot(recordKey(name, 'runs@'));
+  return entries.flatMap((entry) => parseRun(entry) ?? []);
+}
 
 export class Runs implements Participant {
   readonly #site: Site;
@@ -131,7 +136,7 @@ export class Runs implements Participant {
       const delayMs = RETURN_DELAY_MS_MIN * RETURN_DELAY_FACTOR ** (own.failedReturns - FAILED_RETURNS_MIN);
       if (clock.now() - this.#waitingSinceMs < Math.min(delayMs, RETURN_DELAY_MS_MAX)) return false;
       // A probe that has passed nowhere since may be wrong, and must not move the service again.
-      if (own.hasProbe && own.failedToken > lastPassOf(await this.#readAll())) {
+      if (own.hasProbe && own.failedToken > lastPassOf(await readRuns(this.#site.client, this.#site.name))) {
         this.#waitingSinceMs = clock.now();
         return false;
       }
@@ -201,16 +206,11 @@ export class Runs implements Participant {
     return this.#own;
   }
 
-  async #readAll(): Promise<RunRecord[]> {
-    const { entries } = await this.#site.client.kv.snapshot(recordKey(this.#site.name, 'runs@'));
-    return entries.flatMap((entry) => parseRun(entry) ?? []);
-  }
-
   /** They are in the order of the queue. Those of earlier releases have no record. */
   async #readStandbys(): Promise<Standby[]> {
     const [lock, records] = await Promise.all([
       this.#site.client.locks.find(this.#site.name),
-      this.#readAll(),
+      readRuns(this.#site.client, this.#site.name),
     ]);
     return (lock?.waiters ?? []).map(({ session }) => {
       const {

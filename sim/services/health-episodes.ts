@@ -102,7 +102,7 @@ export const HEALTH_EPISODES = {
       target.defect = stage.prng.pick(['never-serves', 'stuck-in-start', null] as const);
       target.failsAtStart = target.defect === null;
       const outcome = await stage.move(target).then(() => null, String);
-      if (outcome === null || !holder.serves || other.starts > starts)
+      if (!outcome?.includes(', because ') || !holder.serves || other.starts > starts)
         throw new Error(`a failed move has ended on ${stage.holder?.name}, with ${outcome}`);
     },
   },
