@@ -5,17 +5,9 @@ import { BACKOFF_MS_MAX } from '../../service-manager/life-cycle/failures.ts';
 import { HEALTH_EPISODES } from './health-episodes.ts';
 import { mixFaults } from './mixed-faults.ts';
 import { FAILURE_EXIT, KINDS } from './model-program.ts';
-import { HOLDER_WAIT_MS, type ServiceNode, type Setup, TTL_MS, UNIT_STOP_MS } from './node.ts';
+import { HOLDER_WAIT_MS, type ServiceNode, TTL_MS, UNIT_STOP_MS } from './node.ts';
 import { OWNER_EPISODES } from './owner-episodes.ts';
-import type { ServiceStage } from './stage.ts';
-
-export interface Episode {
-  /** Whether it may lose more than a crash does, which `status` must then report. */
-  readonly mayLose: boolean;
-  /** What it requires of the run's set-up. */
-  readonly needs?: Partial<Setup>;
-  play(stage: ServiceStage, holder: ServiceNode): Promise<void>;
-}
+import type { Episode, ServiceStage } from './stage.ts';
 
 /** A leader election, a standby's retry and its restore. */
 const TAKEOVER_MS_MAX = 5_000;

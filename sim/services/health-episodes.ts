@@ -4,10 +4,9 @@ import { READY_POLL_MS } from '../../service-manager/life-cycle/campaign.ts';
 import { DISK_POLL_MS } from '../../service-manager/life-cycle/disk-watch.ts';
 import { DISK_FAULTS } from '../../service-manager/status/facts.ts';
 import { CRASHES_MIN } from '../../service-manager/status/life-cycle-row.ts';
-import type { Episode } from './episodes.ts';
 import { type Defect, LATE_MS } from './model-program.ts';
 import { PROBE, type ServiceNode, UNIT_STOP_MS } from './node.ts';
-import type { ServiceStage } from './stage.ts';
+import type { Episode, ServiceStage } from './stage.ts';
 
 /** A start that uses up its time, its stop, and the next takeover. */
 const ATTEMPT_MS = PROBE.startTimeoutMs + UNIT_STOP_MS;

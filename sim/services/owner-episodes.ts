@@ -2,9 +2,8 @@
 
 import { NO_MAJORITY_MS } from '../../service-manager/life-cycle/rescue.ts';
 import { CLAIM_WAIT_MS } from '../../service-manager/life-cycle/rescue-claims.ts';
-import type { Episode } from './episodes.ts';
 import { HOLDER_WAIT_MS, type ServiceNode, TTL_MS } from './node.ts';
-import type { ServiceStage } from './stage.ts';
+import type { Episode, ServiceStage } from './stage.ts';
 
 /** A dead standby stays in the lock's queue until its session expires. */
 const WAY_BACK_MS_MAX = 60_000;

@@ -5,8 +5,8 @@
  */
 
 import { type Run, Runner, type RunOptions, type Steps } from '../runner.ts';
-import { EPISODES, type Episode } from './episodes.ts';
-import { ServiceStage } from './stage.ts';
+import { EPISODES } from './episodes.ts';
+import { type Episode, ServiceStage } from './stage.ts';
 
 const RUN_MS_MAX = 900_000;
 

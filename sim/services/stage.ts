@@ -36,6 +36,14 @@ const FALSE_OK_MS_MAX = 2 * TTL_MS;
 /** For this long after a rescuing node can reach a majority again, it may still run a second copy. */
 const TWO_COPIES_MS_MAX = TTL_MS + 10_000;
 
+export interface Episode {
+  /** Whether it may lose more than a crash does, which `status` must then report. */
+  readonly mayLose: boolean;
+  /** What it requires of the run's set-up. */
+  readonly needs?: Partial<Setup>;
+  play(stage: ServiceStage, holder: ServiceNode): Promise<void>;
+}
+
 export class ServiceStage extends Stage {
   readonly setup: Setup;
   readonly lockName: string;
