@@ -4,7 +4,6 @@
  */
 
 import { parseValue } from '../../core/client/recipes/layout.ts';
-import type { KvEntry } from '../../core/index.ts';
 
 export interface StopRecord {
   /** The node that has the files, and its folder. */
@@ -16,7 +15,7 @@ export interface StopRecord {
   readonly stoppedAt: number;
 }
 
-export const parseStop = (entry: Pick<KvEntry, 'value'> | null): StopRecord | null =>
+export const parseStop = (entry: { readonly value: string } | null): StopRecord | null =>
   entry && parseValue<StopRecord>(entry, { node: 'string', token: 'number', stoppedAt: 'number' });
 
 /** Whether the owner runs a stopped service's unit or container. `overdue`: for an hour, and so without saves. */
