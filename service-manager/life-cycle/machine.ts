@@ -36,7 +36,7 @@ export const REASONS = {
   owner: { isFinal: false, text: 'bramble failover stop has requested that' },
   resumed: { isFinal: false, text: 'bramble failover start has requested that' },
   majority: { isFinal: false, text: 'a majority responds again, so the service restarts under its lock' },
-  rival: { isFinal: false, text: 'another node holds the lock' },
+  rival: { isFinal: false, text: 'another node has the service' },
 } as const;
 
 export interface Cause {

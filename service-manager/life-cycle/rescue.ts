@@ -6,7 +6,7 @@
  * 3. When the service's lock is vacant, the node stops the service and campaigns. Its files win the takeover.
  * 4. As a resource, this starts after the folder, and ends the rescue.
  *
- * Invariant: if another client keeps the lock although the claim is in place, the rescue ends for good.
+ * Invariant: if another client keeps the lock despite the claim, or keeps an earlier claim, the rescue ends for good.
  */
 
 import type { LockHandle, LockInfo } from '../../core/index.ts';
@@ -42,7 +42,8 @@ export class Rescue implements Resource {
   #silentMs = 0;
   #vacantMs = 0;
   #claim: LockHandle | null = null;
-  #holder: { readonly token: number; readonly expiresByMs: number; readonly renewals: number } | null = null;
+  /** The grants of other clients, by fencing token. */
+  readonly #seen = new Map<number, { readonly expiresByMs: number; readonly renewals: number }>();
   #ownToken = 0;
   /** Null unless the service runs without the lock. */
   #term: Term<Lease> | null = null;
@@ -111,10 +112,17 @@ export class Rescue implements Resource {
     const { client, name } = this.#site;
     const { signal } = this.#ended;
     const sentAtMs = client.clock.now();
-    const { grants = [], waiters = [] } = (await client.locks.list()).find(({ lock }) => lock === name) ?? {};
+    const locks = await client.locks.list();
     this.#silentMs = 0;
+    const { grants = [], waiters = [] } = locks.find(({ lock }) => lock === name) ?? {};
     const holder = grants.find(({ remainingMs }) => remainingMs > 0);
+    const claims = locks.find(({ lock }) => lock === companionLock(name, 'rescue'))?.grants ?? [];
+    for (const token of this.#seen.keys())
+      if (![...grants, ...claims].some((grant) => grant.token === token)) this.#seen.delete(token);
     if (this.#isRival(holder, sentAtMs)) return this.#giveUp('another node holds the service’s lock');
+    // Otherwise two rescues would both run until the dead nodes have left the lock.
+    if (claims.some((claim) => claim.token < (this.#claim?.token ?? 0) && this.#isRival(claim, sentAtMs)))
+      return this.#giveUp('another node has also rescued the service, and has claimed it first');
     if (!this.#claim?.held) {
       this.#claim = await client.lock(companionLock(name, 'rescue'), {
         shared: true,
@@ -122,7 +130,7 @@ export class Rescue implements Resource {
         signal,
       });
       // A holder that waits for the claim renews its lease too.
-      this.#holder = null;
+      this.#seen.clear();
       if (signal.aborted) await this.#claim.release({ durable: true });
       return;
     }
@@ -136,13 +144,13 @@ export class Rescue implements Resource {
   #isRival(grant: LockInfo['grants'][number] | undefined, sentAtMs: number): boolean {
     if (grant?.address === undefined || grant.token === this.#ownToken) return false;
     const { token, remainingMs, ttlMs } = grant;
-    const before = this.#holder?.token === token ? this.#holder : null;
+    const before = this.#seen.get(token) ?? null;
     const hasRenewed =
       before !== null && sentAtMs + remainingMs - before.expiresByMs > ttlMs * RENEWAL_FRACTION_MIN;
     const renewals = (before?.renewals ?? 0) + Number(hasRenewed);
     // On a slow link, one renewal may not show between two responses, but several do.
     if (before === null || hasRenewed)
-      this.#holder = { token, expiresByMs: this.#site.client.clock.now() + remainingMs, renewals };
+      this.#seen.set(token, { expiresByMs: this.#site.client.clock.now() + remainingMs, renewals });
     return renewals >= RENEWALS_OF_SURVIVOR;
   }
 

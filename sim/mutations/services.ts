@@ -217,6 +217,13 @@ export const SERVICES: readonly Mutation[] = [
     to: '',
   },
   {
+    ...episode('two-rescues'),
+    title: 'two rescues both continue until the lock is vacant',
+    file: `${FOLDER}/rescue.ts`,
+    from: 'this.#isRival(claim, sentAtMs)',
+    to: 'false',
+  },
+  {
     ...episode('mistaken-rescue'),
     title: 'a rescue continues beside another holder',
     file: `${FOLDER}/rescue.ts`,

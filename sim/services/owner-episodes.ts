@@ -153,6 +153,31 @@ export const OWNER_EPISODES = {
       if (countStarts(others) > starts) throw new Error('a returning node has not waited for the claim');
     },
   },
+  // A dead waiter with a long TTL keeps the lock from becoming vacant.
+  'two-rescues': {
+    mayLose: true,
+    async play(stage) {
+      const [rescuers, save] = [stage.inAnyOrder().slice(1), await stage.readHead()];
+      const { client, life } = stage.connect();
+      void client.lock(stage.lockName, { ttlMs: 6 * TTL_MS });
+      await stage.pause(1_000);
+      life.dead = true;
+      const heal = stage.cutOff(stage.nodes);
+      for (const node of stage.nodes) node.crashUnit();
+      await stage.pause(NO_MAJORITY_MS);
+      for (const node of rescuers) {
+        await node.rescue(save);
+        await untilRescued(stage, node);
+        node.write();
+      }
+      heal();
+      await stage.require(
+        'both rescues end',
+        WAY_BACK_MS_MAX,
+        stage.until(() => !rescuers.some(({ isRescuing }) => isRescuing)),
+      );
+    },
+  },
   'mistaken-rescue': {
     mayLose: true,
     async play(stage) {
