@@ -35,7 +35,7 @@ test('an alias names a service, unless a save, a backup or a folder has that nam
   t.regex(`${(await run('history', 'broker')).stdout}`, /last-save/);
   t.regex(
     `${(await run('history', 'broker', '--backup', backup)).stdout}`,
-    /^VERSION.*\n.*both.backup.* 7 B\n$/,
+    /^VERSION.*\n.*both.backup.* 7 B *\n$/,
   );
 
   await report('second');
