@@ -11,17 +11,19 @@ interface DatagramSizeGroup {
 }
 
 /**
- * Groups the paths by datagram size, smallest first. Omits servers that do not report sizes, and paths to members that
- * the leader cannot reach, whose measurements are stale.
+ * Groups the paths by datagram size, smallest first. Omits servers that do not report sizes, and paths from and to
+ * members that the leader cannot reach, whose measurements are stale.
  */
 export function pathSizes(status: ClusterStatus): readonly DatagramSizeGroup[] {
   const sizes = new Map<string, DatagramSizeGroup>();
+  const cutOff = status.members.flatMap(({ id, reachable }) =>
+    status.leader === null || reachable ? [] : id,
+  );
   for (const { status: view } of status.servers) {
     const metrics = new Map(view?.metrics.map(({ name, value }) => [name, value]));
-    for (const { id, reachable } of status.members) {
-      if (status.leader !== null && !reachable) continue;
+    for (const { id } of status.members) {
       const bytes = metrics.get(`peer_datagram_bytes.${id}`);
-      if (view === null || bytes === undefined) continue;
+      if (view === null || bytes === undefined || cutOff.includes(id) || cutOff.includes(view.node)) continue;
       const lostBytes = metrics.get(`peer_datagram_lost_bytes.${id}`) ?? 0;
       const key = `${bytes} ${lostBytes}`;
       const size = sizes.get(key) ?? { bytes, lostBytes, paths: [] };
