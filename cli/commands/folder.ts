@@ -7,6 +7,7 @@ import type { Command, Context, Flag } from '../../host/parsing/command.ts';
 import { CLIENT_FLAGS } from '../../host/parsing/flags.ts';
 import { fromFolder } from '../../host/parsing/paths.ts';
 import { EXIT } from '../../host/process/exit.ts';
+import { labelOf } from '../history/label.ts';
 import type { Lookup } from '../history/service-name.ts';
 import { parseTime, TIME_EXAMPLES } from '../history/times.ts';
 
@@ -59,7 +60,11 @@ export const FOLDER_INIT: Command = {
     const name = await findLock(context, { reach: 'node', folder: path, isNew: true });
     const { declareFirst } = await import('../../service-manager/folder/open-folder.ts');
     await declareFirst(context, name, { path, patterns: [] }, context.settings.switch('allow-empty'));
-    await confirm(context, { name, folder: path }, `Declared the files in ${path} the first of "${name}".`);
+    await confirm(
+      context,
+      { name, folder: path },
+      `Declared the files in ${path} the first of "${labelOf(context, name)}".`,
+    );
     return EXIT.fine;
   },
 };
@@ -209,7 +214,11 @@ export const FOLDER_DELETE: Command = {
     const { deleteSaves } = await import('../../service-manager/folder/delete.ts');
     return withClient(context, async (client) => {
       await deleteSaves(client, name);
-      await confirm(context, { name }, `Deleted the saves of "${name}". The files on the nodes remain.`);
+      await confirm(
+        context,
+        { name },
+        `Deleted the saves of "${labelOf(context, name)}". The files on the nodes remain.`,
+      );
     });
   },
 };

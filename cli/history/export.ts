@@ -10,13 +10,14 @@ import { exportFolder } from '../../service-manager/folder/export.ts';
 import type { Source } from '../../service-manager/folder/sources.ts';
 import { countFiles } from '../../service-manager/folder/survey.ts';
 import { findUnitOwners } from '../../service-manager/units/unit-container.ts';
+import { labelOf } from './label.ts';
 import { backupSource, choose, failing, LAST_SAVE } from './versions.ts';
 
 export async function exportVersion(context: Context, name: string, path: string): Promise<number> {
   const [version, backup] = [context.settings.text('from'), context.settings.text('backup')];
   if (version !== null && backup !== null)
     throw wrongUsage('bramble folder export: --from and --backup are mutually exclusive');
-  const fail = failing(`Cannot export "${name}" to ${path}`);
+  const fail = failing(`Cannot export "${labelOf(context, name)}" to ${path}`);
   const copy = async (source: Source): Promise<number> => {
     const owners = await findUnitOwners(name);
     const { savedAt, files } = await exportFolder(source, path, { owners }).catch(fail);

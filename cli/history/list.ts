@@ -21,6 +21,7 @@ import { listSaves, NoSaveError, saveName, untilUnchanged } from '../../service-
 import type { Summary } from '../../service-manager/folder/summaries.ts';
 import { formatSize } from '../../service-manager/folder/survey.ts';
 import { measure, Totals } from '../../service-manager/folder/walk.ts';
+import { labelOf } from './label.ts';
 import { notableSaves } from './notable-saves.ts';
 import { localTime } from './times.ts';
 import { describeError, findPlace, isIncomplete, LAST_SAVE, openPlace, THIS_NODE } from './versions.ts';
@@ -165,7 +166,7 @@ export async function listHistory(context: Context, name: string): Promise<numbe
   const rows = history.merge();
   if (rows.length === 0)
     throw new CommandError(
-      `This node has found no files of "${name}". Name a service as bramble status does`,
+      `This node has found no files of "${labelOf(context, name)}". Name a service as bramble status does`,
       EXIT.no,
     );
   await printList(context, rows, {

@@ -27,6 +27,7 @@ import { whileExclusive } from '../../service-manager/folder/takeover.ts';
 import { Totals } from '../../service-manager/folder/walk.ts';
 import { whileStopped } from '../../service-manager/life-cycle/maintenance.ts';
 import { findFailedStart } from '../../service-manager/life-cycle/next-start.ts';
+import { labelOf } from './label.ts';
 import { replaceSave } from './replace-save.ts';
 import { takeSnapshot } from './snapshot.ts';
 import { localTime } from './times.ts';
@@ -42,7 +43,7 @@ import {
 } from './versions.ts';
 
 export function restoreVersion(context: Context, name: string, version: string): Promise<number> {
-  const fail = failing(`Cannot restore "${name}" from ${version}`);
+  const fail = failing(`Cannot restore "${labelOf(context, name)}" from ${version}`);
   return withClient(context, (client) => restore(context, client, name, version).catch(fail), {
     endless: true,
   });
@@ -50,6 +51,7 @@ export function restoreVersion(context: Context, name: string, version: string):
 
 async function restore(context: Context, client: Client, name: string, version: string): Promise<void> {
   const { settings, output, environment } = context;
+  const label = labelOf(context, name);
   warnOfNamesake(context, version);
   const place = findPlace(context, name);
   const choice = await choose(
@@ -70,7 +72,11 @@ async function restore(context: Context, client: Client, name: string, version: 
   const preparedBy =
     choice.type === 'other' ? [0, process.geteuid?.() ?? 0, Number(environment.SUDO_UID ?? 0)] : null;
   // A signal closes the client, which releases the lock.
-  const options = { signal: new AbortController().signal, report: (text: string) => notice(context, text) };
+  const options = {
+    label,
+    signal: new AbortController().signal,
+    report: (text: string) => notice(context, text),
+  };
   const replaced = await whileStopped(client, name, options, async (lock) => {
     const copy = await replaceSave({
       client,
@@ -86,7 +92,7 @@ async function restore(context: Context, client: Client, name: string, version: 
   });
   const source = snapshot.name === undefined ? version : `${snapshot.name} of ${localTime(snapshot.savedAt)}`;
   const lines = [
-    `Restored ${countFiles(totals.files)} from ${source}. The next holder starts "${name}" with this version.`,
+    `Restored ${countFiles(totals.files)} from ${source}. The next holder starts "${label}" with this version.`,
     ...(replaced === null
       ? []
       : [
@@ -100,8 +106,8 @@ async function restore(context: Context, client: Client, name: string, version: 
   );
   // The files are restored in any case, which is what the exit code says.
   const warning = await findFailedStart(client, name, options.report).then(
-    (problem) => problem && `"${name}" has not started with this version: ${problem}`,
-    (error: unknown) => `it is unknown whether "${name}" has started: ${describeError(error)}`,
+    (problem) => problem && `"${label}" has not started with this version: ${problem}`,
+    (error: unknown) => `it is unknown whether "${label}" has started: ${describeError(error)}`,
   );
   if (warning !== null) output.message(escapeControls(`Warning: ${warning}. See bramble status.`));
 }

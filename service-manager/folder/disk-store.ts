@@ -21,6 +21,7 @@ import { briefly } from '../life-cycle/pause.ts';
 import { type Impediment, notReady, type Site } from '../life-cycle/resource.ts';
 import type { DiskFault } from '../status/facts.ts';
 import { type Head, headKey, parseHead } from '../status/folders.ts';
+import { aliasOf } from '../status/names.ts';
 import { ServicePackage } from '../systemd/package.ts';
 import { continuesSave, decide, type Held, isOutdated } from './decision.ts';
 import { findDiskFault } from './disk-fault.ts';
@@ -60,6 +61,7 @@ export class DiskStore implements FolderStore {
   readonly path: string;
   readonly #context: Context;
   readonly #site: Site;
+  readonly #label: string;
   readonly #options: FolderOptions;
   readonly #job: SupervisedJob;
   readonly #removal: Removal;
@@ -82,6 +84,7 @@ export class DiskStore implements FolderStore {
     this.path = options.path;
     this.#context = context;
     this.#site = site;
+    this.#label = aliasOf(readUnit(context) ?? readContainer(context)) ?? site.name;
     this.#options = options;
     this.#job = job;
     this.#folder = openFolder(context, options);
@@ -138,7 +141,7 @@ export class DiskStore implements FolderStore {
     if (!(await this.#hasFirstFiles()) && !this.#isSaved) {
       const command = `bramble folder init ${shellWord(name)} ${shellWord(this.path)}`;
       if (!this.#isWaiting)
-        warn(`Waiting for the first files of "${name}". On the node that has them, run: ${command}`);
+        warn(`Waiting for the first files of "${this.#label}". On the node that has them, run: ${command}`);
       this.#isWaiting = true;
       return { name: 'waiting', detail: 'no node has declared its files the first', mayTry: false };
     }
@@ -238,7 +241,16 @@ export class DiskStore implements FolderStore {
   ): Promise<HeldFolder> {
     const { client, notice } = this.#site;
     const folder = await this.#reopenToRestore();
-    const request = { client, lock, folder, signal, claim, removal: this.#removal, report: notice };
+    const request = {
+      label: this.#label,
+      client,
+      lock,
+      folder,
+      signal,
+      claim,
+      removal: this.#removal,
+      report: notice,
+    };
     const takeover = await takeOver(request).catch((error: unknown) => {
       signal.throwIfAborted();
       throw error instanceof LockLostError ? error : this.#cannotUse(error);

@@ -34,6 +34,8 @@ import { lastSave, saveName } from './sources.ts';
 export interface TakeoverRequest {
   readonly client: Client;
   readonly lock: Pick<LockHandle, 'name' | 'token'>;
+  /** What messages call the service; by default, the name of its lock. */
+  readonly label?: string;
   readonly folder: LocalFolder;
   readonly signal: AbortSignal;
   readonly claim?: OwnerClaim | undefined;
@@ -127,7 +129,8 @@ async function takeOverAlone(request: TakeoverRequest): Promise<Takeover> {
   let warning: string | null = null;
   // With a new first token, every other node sets its files aside for good.
   let firstToken = token;
-  if (head === null) request.report(`The files in ${folder.path} are the first of "${name}".`);
+  if (head === null)
+    request.report(`The files in ${folder.path} are the first of "${request.label ?? name}".`);
   else if (decision.type === 'restore') restored = await restoreSave(request, head, decision, situation);
   else if (decision.type === 'keep') {
     chain = await readChain(request, head);

@@ -28,6 +28,8 @@ const HOLDER_REACTION_MS = 3 * MAINTENANCE.pollMs;
 const STANDBY_REACTION_MS = SESSION_TIMEOUT_MS + HOLDER_REACTION_MS;
 
 export interface MaintenanceOptions {
+  /** What messages call the service; by default, the name of its lock. */
+  readonly label?: string;
   readonly signal: AbortSignal;
   report(text: string): void;
 }
@@ -44,7 +46,8 @@ export async function whileStopped<T>(
   const claimOptions = { shared: true, ttlMs, signal: options.signal };
   const claim = await client.lock(companionLock(name, MAINTENANCE.reason), claimOptions);
   const lock = await scoped(options.signal, (signal) => {
-    const onQueued = (): void => options.report(`Waiting for the holder of "${name}" to stop the service.`);
+    const onQueued = (): void =>
+      options.report(`Waiting for the holder of "${options.label ?? name}" to stop the service.`);
     const acquired = client.lock(name, { ttlMs, signal, onQueued });
     return Promise.race([acquired, requireProgress(client, name, claim, signal).then(() => acquired)]);
   })
