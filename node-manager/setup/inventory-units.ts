@@ -77,7 +77,7 @@ export async function describeUnits(
   if (units.length > 0 && process.getuid?.() !== 0) {
     notice(
       context,
-      `This inventory lacks ${units.map(unitName).join(', ')}, which site.yml will leave unchanged if you have set them up by hand, and otherwise disable. For a complete inventory, run this command with sudo.`,
+      `This inventory lacks ${units.map(({ name }) => name).join(', ')}, because only root can read the settings. What you have set up by hand keeps running without an entry. If site.yml has set it up, run this command with sudo, because the next play would otherwise disable it.`,
     );
     return new Map();
   }

@@ -77,7 +77,14 @@ export async function surveyFolder({ path, patterns }: Place): Promise<Survey> {
     (each) => NEVER_SAVED.test(each) || (!folder.isExcluded(each) && ++seen > ENTRIES_MAX),
   );
   const paths = included.map((found) => found.path);
-  const size = `${path} has ${seen > ENTRIES_MAX ? 'at least ' : ''}${formatSize(totals.bytes)} of the ${FOLDER_BYTES_MAX / 2 ** 20} MiB, and ${count(totals.entries - 1)} of the ${count(FOLDER_ENTRIES_MAX)} files and folders, that can follow a service.`;
+  const [bytesMax, entriesMax] = [
+    `${FOLDER_BYTES_MAX / 2 ** 20} MiB`,
+    `${count(FOLDER_ENTRIES_MAX)} files and folders`,
+  ];
+  const size =
+    totals.files === 0 && excluded.length === 0
+      ? `${path} has no files yet. What the service writes there, also when it stops, will follow it, up to ${bytesMax} and ${entriesMax}.`
+      : `${path} has ${seen > ENTRIES_MAX ? 'at least ' : ''}${formatSize(totals.bytes)} of the ${bytesMax}, and ${count(totals.entries - 1)} of the ${entriesMax}, that can follow a service.`;
   return {
     excess: findExcess(totals),
     notes: [

@@ -69,9 +69,11 @@ export function readTest(context: Context, kind: 'check' | 'probe', flags: reado
 
 export const readCheck = (context: Context): Check | null => readTest(context, 'check', CHECK_FLAGS);
 
-/** The message at a candidate's start. It shows whether a check that the owner meant to set has arrived. */
-export function describeCheck(check: Check | null): string {
-  return check === null
-    ? 'No health check is set (--check or BRAMBLE_CHECK), so this node always counts as healthy.'
-    : `Health check: ${check.command}`;
+/** The message at a candidate's start. It shows whether the tests that the owner meant to set have arrived. */
+export function describeTests({ check, probe }: Readonly<Record<'check' | 'probe', Check | null>>): string {
+  const lines = [check && `Health check: ${check.command}`, probe && `Probe: ${probe.command}`];
+  return (
+    lines.filter(Boolean).join('\n') ||
+    'No health check is set (--check or BRAMBLE_CHECK), so this node always counts as healthy.'
+  );
 }

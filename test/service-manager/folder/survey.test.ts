@@ -30,6 +30,13 @@ test('it names the size, the effect of each pattern, and the links that lead out
   t.is((await surveyFolder({ path, patterns: [] })).excess, 'it has more than 128 MiB');
 });
 
+test('it says that a folder has no files yet, unless a pattern hides them', async (t) => {
+  const noteOn = async (names: string[]) =>
+    (await surveyFolder({ path: folderWith(t, names), patterns: ['*.db'] })).notes[0]!;
+  t.regex(await noteOn([]), /has no files yet\. .* up to 128 MiB and 20,000 files/);
+  t.regex(await noteOn(['a.db']), /has 0 B of/);
+});
+
 for (const [kind, names, pattern] of [
   ['LevelDB', ['CURRENT', 'MANIFEST-000002', '000003.log'], '*.log'],
   ['PostgreSQL', ['PG_VERSION', 'base/1/PG_VERSION', 'pg_wal/0001'], 'db/pg_wal/*'],
