@@ -10,21 +10,35 @@ export interface Chapter {
   readonly pages: readonly { readonly title: string; readonly path: string }[];
 }
 
+/** The pages about services, from several folders, in the order in which an owner needs them. */
+const SERVICE_PAGES = [
+  'docs/recipes/adopt-service.md',
+  'docs/recipes/container-service.md',
+  'docs/recipes/failover-service.md',
+  'docs/recipes/virtual-ip.md',
+  'docs/operations/services.md',
+  'docs/recipes/maintain-service.md',
+  'docs/recipes/recover-service.md',
+  'docs/recipes/earlier-files.md',
+  'docs/concepts/services.md',
+];
+
 /** `leadingPages` lists the pages that open a chapter, in reading order. The other pages follow alphabetically. */
 const CHAPTERS = [
   { title: 'Start', files: '*.md', leadingPages: 'tutorial getting-started install how-it-works' },
-  { title: 'Concepts', files: 'concepts/*.md', leadingPages: 'guarantees locks logs key-value services' },
+  { title: 'Services', paths: SERVICE_PAGES },
+  { title: 'Concepts', files: 'concepts/*.md', leadingPages: 'guarantees locks logs key-value' },
   {
     title: 'Recipes',
     files: 'recipes/*.md',
     leadingPages:
-      'adopt-service container-service virtual-ip dns-filter failover-service stateful-service change-service stop-service earlier-files health-checks work-queue cron-once config-reload leader-election service-discovery semaphore log-consumer running testing',
+      'dns-filter health-checks work-queue cron-once config-reload leader-election service-discovery semaphore log-consumer running testing',
   },
   {
     title: 'Operations',
     files: 'operations/*.md',
     leadingPages:
-      'raspberry-pi services differences flashing docker kubernetes cluster security firewall gateway rescue replace-node new-addresses backup-restore automatic-backups upgrade',
+      'raspberry-pi flashing docker kubernetes cluster security firewall gateway replace-node new-addresses backup-restore automatic-backups upgrade',
   },
   {
     title: 'Reference',
@@ -39,17 +53,23 @@ const CHAPTERS = [
   },
 ];
 
+function pathsOf(files: string, leadingPages: string): string[] {
+  const order = leadingPages.split(' ');
+  const rank = (path: string): number => order.indexOf(basename(path, '.md')) + 1 || order.length + 1;
+  return globSync(`docs/${files}`, { cwd: ROOT })
+    .filter((path) => path !== 'docs/README.md' && !SERVICE_PAGES.includes(path))
+    .sort()
+    .sort((left, right) => rank(left) - rank(right));
+}
+
 export function chapters(): Chapter[] {
-  return CHAPTERS.map(({ title, files, leadingPages }) => {
-    const order = leadingPages.split(' ');
-    const rank = (path: string): number => order.indexOf(basename(path, '.md')) + 1 || order.length + 1;
-    const pages = globSync(`docs/${files}`, { cwd: ROOT })
-      .filter((path) => path !== 'docs/README.md')
-      .sort()
-      .sort((left, right) => rank(left) - rank(right))
-      .map((path) => ({ path, title: /^# (.*)/m.exec(readText(path))?.[1] ?? basename(path) }));
-    return { title, pages };
-  }).filter(({ pages }) => pages.length > 0);
+  return CHAPTERS.map((chapter) => ({
+    title: chapter.title,
+    pages: (chapter.paths ?? pathsOf(chapter.files, chapter.leadingPages)).map((path) => ({
+      path,
+      title: /^# (.*)/m.exec(readText(path))?.[1] ?? basename(path),
+    })),
+  })).filter(({ pages }) => pages.length > 0);
 }
 
 export function contentsList(): string {

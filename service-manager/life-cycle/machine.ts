@@ -1,6 +1,6 @@
 /**
  * The life cycle of a service on one node, which `elect` and `vip` share. It is pure: candidate.ts does the work of each
- * state, and reports the outcome as an event. docs/concepts/services.md draws it.
+ * state, and reports the outcome as an event. docs/internals/service-life-cycle.md draws it.
  *
  * Invariants:
  * - Every path from `starting` to `released` passes through `stopping`, so the lock outlasts the resources.

@@ -63,8 +63,8 @@ test.serial('enable warns of dropped settings first, and its command restores th
 test.serial(
   'the manual’s commands keep the other settings, and restart the unit only for new ones',
   async (t) => {
-    const [, block] = /```sh\n(.*?)```/s.exec(
-      readFileSync(join(ROOT, 'docs/recipes/change-service.md'), 'utf8'),
+    const [, block] = /```sh\n(sudo bramble failover set .*?)```/s.exec(
+      readFileSync(join(ROOT, 'docs/recipes/maintain-service.md'), 'utf8'),
     )!;
     t.regex(await on(1, block!), /Restart .*\nUnset check\.\nThis was a dry run/);
     t.regex(await on(1, SHOW), /\d --prefer pi1 --unit mosquitto --folder \/srv\/wrong$/m);

@@ -49,8 +49,8 @@ const inProject = (node: TestNode, lines: string): Promise<string> =>
 const INSPECT = `docker inspect --format '{{.HostConfig.RestartPolicy.Name}} {{.State.Status}}' wiki`;
 
 /** The recipe's block that has this text. */
-function recipe(text: string): string {
-  const page = readFileSync(join(ROOT, 'docs/recipes/container-service.md'), 'utf8');
+function recipe(text: string, path = 'docs/recipes/container-service.md'): string {
+  const page = readFileSync(join(ROOT, path), 'utf8');
   const blocks = [...page.matchAll(/^```\w+\n(.*?)\n```/gms)].map(([, code]) => code!);
   return blocks.find((code) => code.includes(text))!.replaceAll('192.168.1.84', wikiAddress());
 }
@@ -139,7 +139,7 @@ step('one command on each node adopts a running Compose service, with all that i
 step('the recipe updates the image, and the files keep their numeric owner', async (t) => {
   const wiki = composeService(wikiAddress());
   const update = `sed -i 's/.*restart:.*/${recipe('restart:')}/' compose.yaml
-    ${recipe('compose pull').replace(/.*pull.*/, IMPORT_COMPOSE_IMAGE)}`;
+    ${recipe('compose pull', 'docs/recipes/maintain-service.md').replace(/.*pull.*/, IMPORT_COMPOSE_IMAGE)}`;
   for (const node of nodes.slice(1)) t.regex(await inProject(node, update), /Recreated/);
   await settled();
   await run(`bramble move ${wikiAddress()}`);

@@ -102,7 +102,7 @@ test.after.always(async () => {
 
 test.serial('the template: the recipe’s commands run the service on one node, without root', async (t) => {
   const page = readFileSync(new URL('../../docs/recipes/failover-service.md', import.meta.url), 'utf8');
-  await onAll(/```sh\n(sudo [^`]+)```/.exec(page)![1]!);
+  await onAll(/```sh\n(sudo mkdir [^`]+)```/.exec(page)![1]!);
   const active = await activeNode();
   await twoStandbys();
   const users = await onAll('ps -C python3 -o uid=; true');

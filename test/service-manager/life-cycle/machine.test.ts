@@ -91,7 +91,10 @@ test('only a node without the lock begins a rescue, and it stops the service bef
 });
 
 test('the manual explains every state', (t) => {
-  const page = readFileSync(new URL('../../../docs/concepts/services.md', import.meta.url), 'utf8');
+  const page = readFileSync(
+    new URL('../../../docs/internals/service-life-cycle.md', import.meta.url),
+    'utf8',
+  );
   const explained = [...page.matchAll(/^\| `([a-z-]+)` \|/gm)].map(([, name]) => name!);
   t.deepEqual(distinct(explained), distinct(transitions().map(({ from }) => from.name)));
 });
