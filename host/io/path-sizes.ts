@@ -12,13 +12,11 @@ interface DatagramSizeGroup {
 
 /**
  * Groups the paths by datagram size, smallest first. Omits servers that do not report sizes, and paths from and to
- * members that the leader cannot reach, whose measurements are stale.
+ * members that are unreachable, whose measurements are stale.
  */
 export function pathSizes(status: ClusterStatus): readonly DatagramSizeGroup[] {
   const sizes = new Map<string, DatagramSizeGroup>();
-  const cutOff = status.members.flatMap(({ id, reachable }) =>
-    status.leader === null || reachable ? [] : id,
-  );
+  const cutOff = status.members.flatMap(({ id, reachable }) => (reachable ? [] : id));
   for (const { status: view } of status.servers) {
     const metrics = new Map(view?.metrics.map(({ name, value }) => [name, value]));
     for (const { id } of status.members) {

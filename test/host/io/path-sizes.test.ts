@@ -16,4 +16,5 @@ test('pathSizes: omits paths from and to an unreachable server', (t) => {
     servers: ['n1', 'n2'].map((node) => ({ address: `${node}:1`, status: { node, metrics }, problem: null })),
   } as unknown as ClusterStatus;
   t.deepEqual(pathSizes(status).map(describeDatagramSize), ['datagrams of 1452 bytes arrive: n2 → n3']);
+  t.deepEqual(pathSizes({ ...status, leader: null }), pathSizes(status));
 });
