@@ -1,6 +1,7 @@
 /** An address in a model kernel, which removes it when its lifetime ends. The real `keepAddress` extends it. */
 
 import type { Clock } from '../../core/base/ports.ts';
+import { onAbort } from '../../service-manager/life-cycle/pause.ts';
 import type { Lease, Resource, Term } from '../../service-manager/life-cycle/resource.ts';
 import { type KernelAddress, keepAddress } from '../../service-manager/vip/lifetime.ts';
 
@@ -53,13 +54,11 @@ export class ModelAddress implements Resource {
   }
 
   async start({ lock }: Term<Lease>): Promise<void> {
-    this.#done = new AbortController();
-    this.#kept = keepAddress(
-      this.#kernel,
-      lock,
-      AbortSignal.any([lock.signal, this.#done.signal]),
-      this.#clock,
-    );
+    const done = new AbortController();
+    this.#done = done;
+    // Node would retain a signal from `AbortSignal.any`, and with it the whole simulation, after the run.
+    onAbort(lock.signal, done.signal, () => done.abort());
+    this.#kept = keepAddress(this.#kernel, lock, done.signal, this.#clock);
   }
 
   stop(): Promise<void> {
