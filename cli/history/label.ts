@@ -1,3 +1,5 @@
+/** Names a service in the messages of the `folder` commands. */
+
 import type { Context } from '../../host/parsing/command.ts';
 
 /**
