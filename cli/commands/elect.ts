@@ -11,7 +11,7 @@ import { CLIENT_FLAGS } from '../../host/parsing/flags.ts';
 import { EXIT, wrongUsage } from '../../host/process/exit.ts';
 import { CONTAINER_FLAG, CONTAINER_HELP, runsJob } from '../../service-manager/container/container-flags.ts';
 import { FOLDER_FLAGS, FOLDER_HELP } from '../../service-manager/folder/folder-flags.ts';
-import { CHECK_FLAGS, describeTests } from '../../service-manager/health/check-flags.ts';
+import { announceCheck, CHECK_FLAGS } from '../../service-manager/health/check-flags.ts';
 import { PROBE_FLAGS, PROBE_HELP } from '../../service-manager/health/probe-flags.ts';
 import { UNIT_FLAG, UNIT_HELP } from '../../service-manager/job/unit-flag.ts';
 import { PREFER_FLAGS } from '../../service-manager/service/prefer-flags.ts';
@@ -115,7 +115,7 @@ async function campaign(context: Context, name: string): Promise<number> {
   const { check } = options;
   // Only a unit's journal and a terminal show the check. cron would mail it, with any password in it.
   if (context.environment.BRAMBLE_UNIT !== undefined || (check !== null && context.output.errorIsTerminal))
-    notice(context, describeTests(options));
+    announceCheck(context, options);
   // Imported lazily: the wrapper process (job/wrapper.ts) also loads this file, and does not need these modules.
   return (await import('../../service-manager/service/run-elect.ts')).runElect(context, name, value, options);
 }

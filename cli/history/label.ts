@@ -7,4 +7,4 @@ import type { Context } from '../../host/parsing/command.ts';
  * have typed, whereas a script may look for that of the lock.
  */
 export const labelOf = ({ output, positionals }: Context, lock: string): string =>
-  output.errorIsTerminal ? (positionals[0] as string).trim() : lock;
+  output.isTerminal || output.errorIsTerminal ? (positionals[0] as string).trim() : lock;

@@ -1,5 +1,6 @@
 /** The flags of a health check, and their validation. */
 
+import { notice } from '../../host/io/report.ts';
 import { commandName } from '../../host/parsing/arguments.ts';
 import type { Context, Flag } from '../../host/parsing/command.ts';
 import { wrongUsage } from '../../host/process/exit.ts';
@@ -69,11 +70,18 @@ export function readTest(context: Context, kind: 'check' | 'probe', flags: reado
 
 export const readCheck = (context: Context): Check | null => readTest(context, 'check', CHECK_FLAGS);
 
-/** The message at a candidate's start. It shows whether the tests that the owner meant to set have arrived. */
-export function describeTests({ check, probe }: Readonly<Record<'check' | 'probe', Check | null>>): string {
-  const lines = [check && `Health check: ${check.command}`, probe && `Probe: ${probe.command}`];
-  return (
-    lines.filter(Boolean).join('\n') ||
-    'No health check is set (--check or BRAMBLE_CHECK), so this node always counts as healthy.'
-  );
+/**
+ * Shows at a candidate's start whether a check that the owner meant to set has arrived. A service with a probe rarely
+ * needs one, so its absence is then not mentioned.
+ */
+export function announceCheck(
+  context: Context,
+  { check, probe }: Readonly<Record<'check' | 'probe', Check | null>>,
+): void {
+  if (check !== null) notice(context, `Health check: ${check.command}`);
+  else if (probe === null)
+    notice(
+      context,
+      'No health check is set (--check or BRAMBLE_CHECK), so this node always counts as healthy.',
+    );
 }

@@ -24,7 +24,8 @@ export async function findService(
   const name = lockOf(service);
   await client.locks.find(name);
   const alias = service.alias ?? aliasOf(known.find((each) => lockOf(each) === name && each.alias)?.alias);
-  const label = context.output.errorIsTerminal ? titleOf({ ...service, alias }) : word;
+  const { isTerminal, errorIsTerminal } = context.output;
+  const label = isTerminal || errorIsTerminal ? titleOf({ ...service, alias }) : word;
   const setUps = await readSetUps(client, name);
   return { name, ownName: service.name, label, to, nodes, setUps, report: (text) => notice(context, text) };
 }

@@ -5,12 +5,11 @@ import { isRefusal } from '../../core/client/request/outcome.ts';
 import { outlastOutage, retry } from '../../core/client/request/retry.ts';
 import type { Client } from '../../core/index.ts';
 import { outageReporter, withClient } from '../../host/connection/client.ts';
-import { notice } from '../../host/io/report.ts';
 import type { Context } from '../../host/parsing/command.ts';
 import { EXIT } from '../../host/process/exit.ts';
 import { stopSignal, untilAborted } from '../../host/process/stop-signal.ts';
 import { runsJob } from '../container/container-flags.ts';
-import { describeTests } from '../health/check-flags.ts';
+import { announceCheck } from '../health/check-flags.ts';
 import type { Role } from '../life-cycle/assemble.ts';
 import type { Candidate } from '../life-cycle/candidate.ts';
 import { Service } from '../service/service.ts';
@@ -25,7 +24,7 @@ const FULL_DISK_RETRY_MS = 2_000;
 export async function runVip(context: Context, options: VipOptions): Promise<number> {
   await checkRequirements();
   requireInterface(await listLinks(), options.address, options.device);
-  notice(context, describeTests(options));
+  announceCheck(context, options);
   const service = await Service.open(context, lockOfAddress(options.address), {
     ...options,
     findAddressObstacle: () => findAddressObstacle(options.address, options.device),
