@@ -1,7 +1,8 @@
 /** Adds to the row of an address or an election what its owner has done by hand: a stop, a rescue or an edit. No IO. */
 
-import type { LifeCycleFacts, LockFacts, NodeFacts, Unit } from './facts.ts';
+import type { LifeCycleFacts, LockFacts, NodeFacts, RecipeFacts, Unit } from './facts.ts';
 import { holderOf, templateOf } from './life-cycle-row.ts';
+import { UNKNOWN_PLACE } from './places.ts';
 import {
   adviseOnAbsentStop,
   adviseOnIdleRescue,
@@ -18,6 +19,8 @@ const OUTLASTS_STOP: readonly RowState[] = ['conflict', 'pinned', 'not saved', '
 
 interface Surroundings {
   readonly nodes: readonly NodeFacts[];
+  readonly locks: readonly LockFacts[] | null;
+  readonly recipes: RecipeFacts | null;
   readonly isLeaderless?: boolean;
   readonly formatSpan: (ms: number) => string;
 }
@@ -37,7 +40,7 @@ export function withEdits(
 }
 
 export function withStop(
-  { formatSpan }: Surroundings,
+  { recipes, formatSpan }: Surroundings,
   row: ServiceRow,
   facts: LifeCycleFacts | undefined,
   lock: LockFacts | undefined,
@@ -46,8 +49,9 @@ export function withStop(
   if (facts?.stop === undefined) return row;
   const { node, stoppedMsAgo } = facts.stop;
   const [place, holder] = [nameOf(node), holderOf(facts, lock)];
+  const hasFolder = recipes?.folders?.some(({ name }) => name === facts.name) === true;
   const details = [
-    `stopped by its owner ${formatSpan(stoppedMsAgo)} ago, with its files on ${place}`,
+    `stopped by its owner ${formatSpan(stoppedMsAgo)} ago, ${hasFolder ? 'with its files ' : ''}on ${place}`,
     ...(holder?.byHand === 'running' ? ['runs by hand, without saves'] : []),
     `to resume, run: ${startCommand(row.name)}`,
     ...row.details,
@@ -71,12 +75,15 @@ export function withStop(
   if (OUTLASTS_STOP.includes(row.state)) return { ...row, details };
   const { remedy: _, ...known } = row;
   if (isPresent) return { ...known, level: 'ok', state: 'stopped', details };
-  const { text, remedy } = adviseOnAbsentStop(row.name, place);
+  const { text, remedy } = adviseOnAbsentStop(row.name, place, hasFolder);
   return { ...known, level: 'warning', state: 'stopped', details, problems: [text, ...row.problems], remedy };
 }
 
 /** Only the nodes know of a rescue, so this needs no majority. */
-export function withRescue({ nodes, isLeaderless, formatSpan }: Surroundings, row: ServiceRow): ServiceRow {
+export function withRescue(
+  { nodes, locks, isLeaderless, formatSpan }: Surroundings,
+  row: ServiceRow,
+): ServiceRow {
   const units = nodes.flatMap(({ id, isDown, units }) =>
     units.flatMap((unit) =>
       unit.kind === row.kind && unit.name === row.name && !isDown ? { ...unit, id } : [],
@@ -97,7 +104,7 @@ export function withRescue({ nodes, isLeaderless, formatSpan }: Surroundings, ro
   const isIdle = isLeaderless === true && !rescue.isRunning;
   const { text, remedy } = isIdle
     ? adviseOnIdleRescue(templateOf(row), row.name, rescue.id, age)
-    : adviseOnRescue(row.name, on, age);
+    : adviseOnRescue(row.name, on, age, locks !== null && !isLeaderless);
   const problems = [text, ...row.problems];
   if (row.state === 'conflict') return { ...row, problems };
   return {
@@ -105,6 +112,8 @@ export function withRescue({ nodes, isLeaderless, formatSpan }: Surroundings, ro
     level: isIdle || on.length > 1 ? 'failure' : 'warning',
     state: 'rescued',
     on,
+    // The sessions from before the outage stay in the queue until they expire, and the new leader cannot name them.
+    standbys: row.standbys.filter((place) => place !== UNKNOWN_PLACE),
     problems,
     remedy,
   };

@@ -56,10 +56,20 @@ export function adviseToRescue(
   };
 }
 
-export const adviseOnRescue = (name: string, nodes: readonly string[], age: string): Advice => ({
-  text: `its rescue on ${nodes.join(' and ')} began ${age} ago, and it has no saves or failover meanwhile`,
-  remedy: `bring back a majority of the servers, which ends the rescue and saves its files. To stop the service before that, run ${rescueCommand(name)} --end on ${word(nodes.at(-1), 'that node')}`,
-});
+export function adviseOnRescue(
+  name: string,
+  nodes: readonly string[],
+  age: string,
+  hasMajority: boolean,
+): Advice {
+  const node = word(nodes.at(-1), 'that node');
+  return {
+    text: `its rescue on ${nodes.join(' and ')} began ${age} ago, and it has no saves or failover meanwhile`,
+    remedy: hasMajority
+      ? `a majority is back, so wait for the rescue to end by itself. If that takes minutes, check that ${node} reaches the servers, with sudo bramble doctor there`
+      : `bring back a majority of the servers, which ends the rescue and saves its files. To stop the service before that, run ${rescueCommand(name)} --end on ${node}`,
+  };
+}
 
 export const adviseOnIdleRescue = (unit: string, name: string, node: string, age: string): Advice => ({
   text: `its rescue on ${node} began ${age} ago, but the service does not run`,
@@ -71,9 +81,9 @@ export const adviseOnRunByHand = (name: string, node: string): Advice => ({
   remedy: `end the stop, which saves the files and restarts the service:\n  ${startCommand(name)}`,
 });
 
-export const adviseOnAbsentStop = (name: string, node: string): Advice => ({
-  text: `${node} has its files, but does not hold it`,
-  remedy: `switch ${word(node, 'that node')} on, or start bramble’s unit there. If it is dead, ${startCommand(name)} NODE resumes on another node from the last save, without any edits`,
+export const adviseOnAbsentStop = (name: string, node: string, hasFolder: boolean): Advice => ({
+  text: `${node} has ${hasFolder ? 'its files' : 'stopped it'}, but does not hold it`,
+  remedy: `switch ${word(node, 'that node')} on, or start bramble’s unit there. If it is dead, ${startCommand(name)} NODE resumes on another node${hasFolder ? ' from the last save, without any edits' : ''}`,
 });
 
 export const noteEditedFiles = (name: string, node: string): string =>

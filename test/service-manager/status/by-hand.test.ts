@@ -11,16 +11,17 @@ import { temporaryFolder } from '../../support/processes.ts';
 
 const formatSpan = (ms: number): string => `${Math.round(ms / 3_600_000)} h`;
 const UNIT: Unit = { kind: 'election', name: 'web', state: 'running', reason: null, hasAddress: false };
+const FOLDER = { name: 'web', savedMsAgo: 0, problem: null };
 const STOP = { stop: { node: 'n1', stoppedMsAgo: 7_200_000 } };
 
-function rowsWith(queue: string[], report: Partial<CandidateFacts>, more = {}) {
+function rowsWith(queue: string[], report: Partial<CandidateFacts>, more = {}, folders = [FOLDER]) {
   const [holder = null, ...waiters] = queue.map((client) => ({ client, token: 1 }));
   const candidates = [{ node: 'n1', token: 1, state: 'stopped', reason: null, warning: null, ...report }];
   const lifeCycles = [{ name: 'web', candidates, failures: [], newerFiles: [], ...more }];
   return serviceRows({
     nodes: ['n1', 'n2'].map((id) => ({ id, address: id, isDown: false, units: [UNIT] })),
     locks: [{ name: 'web', holder, waiters }],
-    recipes: { elections: [], instances: [], jobs: [], consumers: [], lifeCycles },
+    recipes: { elections: [], instances: [], jobs: [], consumers: [], lifeCycles, folders },
     formatSpan,
   });
 }
@@ -38,6 +39,27 @@ test('a stop is intended, unless its node is away or it has run by hand for an h
   const [away] = rowsWith([], { node: 'n2', token: 2, state: 'deferring' }, STOP);
   t.like(away, { level: 'warning', state: 'stopped', problems: { length: 1 } });
   t.regex(away!.remedy!, /failover start web NODE/);
+});
+
+test('the stop of a service without a folder mentions no files', (t) => {
+  for (const queue of [['n1', 'n2'], []]) {
+    const text = JSON.stringify(rowsWith(queue, {}, STOP, []));
+    t.regex(text, /stopped by its owner 2 h ago, on n1/);
+    t.notRegex(text, /files|save/);
+  }
+});
+
+test('once a majority is back, a rescue asks only to wait, and lists no dead session as a standby', (t) => {
+  const rescue = { startedAt: 0, source: null, isRunning: true };
+  const nodes = [{ id: 'n3', address: 'n3', isDown: false, units: [{ ...UNIT, rescue }] }];
+  const facts = { nodes, recipes: null, formatSpan };
+  t.regex(serviceRows({ ...facts, locks: null, isLeaderless: true })[0]!.remedy!, /^bring back a majority/);
+  const [row] = serviceRows({
+    ...facts,
+    locks: [{ name: 'web', holder: null, waiters: [{}, { client: 'n1' }] }],
+  });
+  t.regex(row!.remedy!, /^a majority is back, so wait/);
+  t.deepEqual(row!.standbys, ['n1']);
 });
 
 test('a standby’s edited files are a note, and no problem', (t) => {
