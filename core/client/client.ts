@@ -33,7 +33,7 @@ import type { LogRecord } from './data/log-record.ts';
 import { commitTransaction } from './data/transaction.ts';
 import { Leases } from './lock/leases.ts';
 import type { LockHandle } from './lock/lock.ts';
-import { findLock, listIncidents, listLocks } from './lock/lock-list.ts';
+import { findLock, findLocks, listIncidents, listLocks } from './lock/lock-list.ts';
 import { forceRelease, Locks } from './lock/locks.ts';
 import { checkLockName, checkNonNegativeInteger, formatValue, unlessIndex } from './options/arguments.ts';
 import type {
@@ -129,6 +129,8 @@ export class Client {
     list(limit?: number): Promise<LockInfo[]>;
     /** Reads one lock, without its slots and its clients' names and addresses. Null if it is neither held nor waited for. */
     find(name: string): Promise<LockInfo | null>;
+    /** Like `find` for several locks, with one request for neighbouring names. Returns those that are in use, sorted by name. */
+    findMany(names: readonly string[]): Promise<LockInfo[]>;
     /**
      * Lists the incidents with late holders and waiters that the first seed server recorded as the leader, after the
      * incident `since`. The server keeps the latest 100.
@@ -220,6 +222,10 @@ export class Client {
       find: async (name) => {
         checkLockName(name, `Cannot read lock "${name}"`);
         return findLock(this.#reader, name);
+      },
+      findMany: async (names) => {
+        for (const name of names) checkLockName(name, `Cannot read lock "${name}"`);
+        return findLocks(this.#reader, names);
       },
       incidents: (since) => listIncidents(this.#reader, since),
       forceRelease: (name: string, options?: object, collection?: unknown) =>

@@ -13,12 +13,17 @@ export interface ToolResult {
   readonly isLate?: boolean;
 }
 
-/** The program receives SIGINT after `timeoutMs`; 0 means never. A failure to start it is a `problem` too. */
-export function tryTool(name: string, args: readonly string[], timeoutMs = 0): Promise<ToolResult> {
+/** The program receives SIGINT after `timeoutMs`; 0 means never. `signal` ends it too. A failure to start it is a `problem` too. */
+export function tryTool(
+  name: string,
+  args: readonly string[],
+  timeoutMs = 0,
+  signal?: AbortSignal,
+): Promise<ToolResult> {
   const env = { ...process.env, LC_ALL: 'C' };
   return new Promise<ToolResult>((resolve) => {
     // The `timeout` option would discard what the program prints on that signal.
-    const child = execFile(programPath(name), args, { env }, (error, stdout, stderr) => {
+    const child = execFile(programPath(name), args, { env, signal }, (error, stdout, stderr) => {
       clearTimeout(timer);
       const problem = error === null ? null : stderr.trim() || error.message.trim();
       resolve({ stdout, problem, isLate: child.killed });

@@ -8,7 +8,7 @@
 
 import { setTimeout as sleep } from 'node:timers/promises';
 import { formatDuration } from '../../host/parsing/durations.ts';
-import { type ListedProcess, listCgroupProcesses, runState } from '../job/job-processes.ts';
+import { hasExited, type ListedProcess, listCgroupProcesses } from '../job/job-processes.ts';
 import type { ManagedRun } from '../job/managed-job.ts';
 import type { StopTimer } from '../job/stop-timer.ts';
 import { requestedKillTime } from '../job/watch-protocol.ts';
@@ -140,7 +140,7 @@ export class ContainerRun implements ManagedRun {
       this.pid = pid;
       this.#armFuse();
       if (isVisible) listener?.onInstance(String(pid));
-      while (isVisible && runState(pid) !== 'exited') await sleep(EXIT_POLL_MS, undefined, { signal });
+      while (isVisible && !hasExited(pid)) await sleep(EXIT_POLL_MS, undefined, { signal });
       listener?.onInstance(null);
       await sleep(RESTART_MS_MAX, undefined, { signal });
     }

@@ -19,6 +19,7 @@ import { readUnit } from '../job/unit-flag.ts';
 import type { FolderStore, HeldFolder, OwnerClaim } from '../life-cycle/folder-store.ts';
 import { briefly } from '../life-cycle/pause.ts';
 import { type Impediment, notReady, type Site } from '../life-cycle/resource.ts';
+import { msUntilTick } from '../life-cycle/ticks.ts';
 import type { DiskFault } from '../status/facts.ts';
 import { type Head, headKey, parseHead } from '../status/folders.ts';
 import { aliasOf } from '../status/names.ts';
@@ -198,7 +199,7 @@ export class DiskStore implements FolderStore {
 
   async #watchPackage(): Promise<never> {
     for (;;) {
-      await sleep(PACKAGE_POLL_MS, undefined, { ref: false });
+      await sleep(msUntilTick(this.#site.client.clock, PACKAGE_POLL_MS), undefined, { ref: false });
       await this.#removal.poll(this.#folder);
     }
   }

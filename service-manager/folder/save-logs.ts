@@ -83,6 +83,23 @@ export class SaveLogs {
     return (await this.#recordAt(side, from))?.data.equals(start) === true;
   }
 
+  /** Whether one server has this head and the beginning of this chain. Its stale reads let the cluster stay idle. */
+  async seemsToHave(revision: number, { side, from, start }: Chain): Promise<boolean> {
+    const reads = Promise.all([
+      this.#client.kv.get(headKey(this.#lock.name), { stale: true }),
+      this.#client.read(this.#log(side), { from, limit: 1, stale: true }),
+    ]);
+    return reads.then(
+      ([
+        head,
+        {
+          records: [first],
+        },
+      ]) => head?.revision === revision && first !== undefined && Buffer.compare(first.data, start) === 0,
+      () => false,
+    );
+  }
+
   /** Creates the log for a new chain. Refuses a log of that name that has a user's records. */
   async prepare(side: number): Promise<void> {
     const log = this.#log(side);

@@ -112,8 +112,12 @@ export class Saver {
 
   /** Saves the changes, if there are any, while CMD runs. No two saves may overlap. */
   async saveRunning(pause: Pause): Promise<void> {
-    const { clock } = this.#options;
-    if (clock.now() - this.#verifiedAtMs >= VERIFY_INTERVAL_MS) await this.#verify();
+    const { clock, logs } = this.#options;
+    if (clock.now() - this.#verifiedAtMs >= VERIFY_INTERVAL_MS) {
+      if (!this.#isInDoubt && this.#chain !== null && (await logs.seemsToHave(this.#revision, this.#chain)))
+        this.#verifiedAtMs = clock.now();
+      else await this.#verify();
+    }
     try {
       await this.#marker.requireFolder();
       const listing = await this.#list();

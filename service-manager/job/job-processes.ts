@@ -94,6 +94,10 @@ export function runState(pid: number): 'running' | 'stopped' | 'exited' {
   return living.every((state) => state === 'T' || state === 't') ? 'stopped' : 'running';
 }
 
+/** Cheap enough to be polled, because it reads the other threads only once the first has ended. */
+export const hasExited = (pid: number): boolean =>
+  readStat(`${pid}/task/${pid}`) === null && runState(pid) === 'exited';
+
 function threadStates(pid: number): (string | undefined)[] {
   try {
     return readdirSync(`/proc/${pid}/task`).map((thread) => readStat(`${pid}/task/${thread}`)?.state);

@@ -7,12 +7,14 @@
 
 import process from 'node:process';
 import { setTimeout as sleep } from 'node:timers/promises';
+import { nodeClock } from '../../core/node/clock.ts';
 import type { Context } from '../../host/parsing/command.ts';
 import { EXIT } from '../../host/process/exit.ts';
 import { isUnderNohup } from '../../host/process/nohup.ts';
 import { Signals, STOP_SIGNALS } from '../../host/process/signals.ts';
 import { untilAborted } from '../../host/process/stop-signal.ts';
 import type { Daemon, DaemonListener, StopRequest } from '../life-cycle/program-resource.ts';
+import { msUntilTick } from '../life-cycle/ticks.ts';
 import type { JobEnd, JobListeners, SupervisedJob } from './job.ts';
 import { signalProcess } from './job-guard.ts';
 import { JobPauser, notRunningError } from './job-pause.ts';
@@ -215,7 +217,8 @@ export class ManagedJob implements SupervisedJob {
     let due = new AbortController();
     void service.watchStarts?.(this.#closed.signal, () => due.abort());
     for (;;) {
-      await sleep(service.inspectIntervalMs, undefined, { signal: due.signal, ref: false }).catch(() => {});
+      const delayMs = msUntilTick(nodeClock, service.inspectIntervalMs);
+      await sleep(delayMs, undefined, { signal: due.signal, ref: false }).catch(() => {});
       if (this.#closed.signal.aborted) return;
       due = new AbortController();
       const runCount = this.#current === null ? this.#runCount : null;

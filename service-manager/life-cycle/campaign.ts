@@ -13,6 +13,7 @@ import { acquireWhenVacant } from './last-resort.ts';
 import type { Campaigning } from './machine.ts';
 import { onAbort, pause, scoped, unlessAborted } from './pause.ts';
 import type { Impediment, Participant, Resource, Site } from './resource.ts';
+import { msUntilTick } from './ticks.ts';
 
 /** How often a standby checks that it is still ready, and an impeded node whether it can return. */
 export const READY_POLL_MS = 5_000;
@@ -142,8 +143,9 @@ export class Campaign {
     if (current === null && !this.#insists) onAbort(this.#health.failed, attempt, cancel);
     else if (current?.name === 'unhealthy') void this.#health.whenHealthy(attempt).then(cancel);
     for (;;) {
-      const delayMs = current === null ? READY_POLL_MS : IMPEDED_POLL_MS;
-      await pause(this.#options.site.client.clock, Math.min(delayMs, this.#leftMs() || delayMs), attempt);
+      const { clock } = this.#options.site.client;
+      const delayMs = current === null ? msUntilTick(clock, READY_POLL_MS) : IMPEDED_POLL_MS;
+      await pause(clock, Math.min(delayMs, this.#leftMs() || delayMs), attempt);
       if (attempt.aborted) return null;
       const found = await this.#findImpediment();
       if (JSON.stringify(found) !== JSON.stringify(current)) cancel();

@@ -11,11 +11,8 @@
 
 import { NAME_BYTES_MAX } from '../../core/base/limits.ts';
 import type { Client, LockInfo } from '../../core/index.ts';
-import { poll } from './pause.ts';
 import type { Site, Term } from './resource.ts';
-
-/** Every standby polls for as long as it stands by, which is nearly always. */
-const WAITER_POLL_MS_MIN = 1_000;
+import { IDLE_POLL_MS, pollOnTicks, readLock } from './ticks.ts';
 
 /** A lock that goes with the lock `name`. Long names may share one, so its holders must not exclude each other. */
 export const companionLock = (name: string, purpose: string): string =>
@@ -24,6 +21,7 @@ export const companionLock = (name: string, purpose: string): string =>
 export interface ClaimKind {
   /** Also the suffix of the claim's lock. */
   readonly reason: 'preferred' | 'maintenance';
+  /** How often the holder looks for a claim. */
   readonly pollMs: number;
   /** What the holder says when it resigns. */
   readonly notice: string;
@@ -35,7 +33,7 @@ export async function readClaims(
   name: string,
   reason: ClaimKind['reason'] | 'rescue' | 'stoppable',
 ): Promise<LockInfo['grants']> {
-  const grants = (await client.locks.find(companionLock(name, reason)))?.grants ?? [];
+  const grants = (await readLock(client, companionLock(name, reason)))?.grants ?? [];
   return grants.filter(({ remainingMs }) => remainingMs > 0);
 }
 
@@ -68,9 +66,14 @@ export class Claim {
   }
 
   /** `beforePoll` shares the poll's timer. */
-  watchAsWaiter(signal: AbortSignal, stepBack: () => void, beforePoll = () => {}): Promise<void> {
+  watchAsWaiter(
+    signal: AbortSignal,
+    stepBack: () => void,
+    beforePoll = () => {},
+    intervalMs = () => IDLE_POLL_MS,
+  ): Promise<void> {
     const { client, name } = this.#site;
-    return poll(this.#site, Math.max(WAITER_POLL_MS_MIN, this.#kind.pollMs), signal, async () => {
+    return pollOnTicks(this.#site, intervalMs, signal, async () => {
       beforePoll();
       if (signal.aborted) return;
       const claim = await findClaim(client, name, this.#kind);
@@ -82,7 +85,7 @@ export class Claim {
 
   watchAsHolder(term: Term, signal: AbortSignal, mayYield: () => boolean): Promise<void> {
     const { client, name } = this.#site;
-    return poll(this.#site, this.#kind.pollMs, signal, async () => {
+    return pollOnTicks(this.#site, this.#kind.pollMs, signal, async () => {
       if (!mayYield() || (await findClaim(client, name, this.#kind))?.position !== 0) return;
       if (signal.aborted || !mayYield()) return;
       this.#site.notice(this.#kind.notice);

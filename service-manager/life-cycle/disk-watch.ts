@@ -5,10 +5,10 @@ import { describeDiskFault } from '../status/life-cycle-row.ts';
 import { READY_POLL_MS } from './campaign.ts';
 import { tolerateFolder } from './errors.ts';
 import type { FolderStore } from './folder-store.ts';
-import { pause } from './pause.ts';
 import type { Impediment, Site, Term } from './resource.ts';
 import type { Saves } from './saves.ts';
 import type { StateReport } from './state-report.ts';
+import { nextTick } from './ticks.ts';
 
 export const DISK_POLL_MS = 5_000;
 const FAULTY_POLL_MS = 1_000;
@@ -54,7 +54,7 @@ export class DiskWatch {
       const hasStandby = [...seenAtMs.values()].some((atMs) => nowMs - atMs >= STANDBY_MS_MIN);
       if (hasStandby && !signal.aborted) term.end({ reason: 'disk' });
     };
-    for (; !signal.aborted; await pause(client.clock, this.fault ? FAULTY_POLL_MS : DISK_POLL_MS, signal))
+    for (; !signal.aborted; await nextTick(client.clock, this.fault ? FAULTY_POLL_MS : DISK_POLL_MS, signal))
       await step().catch(tolerateFolder(this.#site));
   }
 }

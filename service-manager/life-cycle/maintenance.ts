@@ -12,10 +12,11 @@ import { forgetCrashes } from './crashes.ts';
 import { ignoreRequestError } from './errors.ts';
 import { pause, scoped } from './pause.ts';
 import { refuseIfStopped } from './stops.ts';
+import { IDLE_POLL_MS } from './ticks.ts';
 
 export const MAINTENANCE: ClaimKind = {
   reason: 'maintenance',
-  pollMs: 2_000,
+  pollMs: IDLE_POLL_MS,
   notice: 'Stopping the service, because a command needs its folder.',
 };
 

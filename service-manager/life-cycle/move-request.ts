@@ -13,10 +13,11 @@ import { recordKey } from '../status/life-cycles.ts';
 import { companionLock } from './claim.ts';
 import { tolerate } from './errors.ts';
 import type { State } from './machine.ts';
-import { briefly, poll } from './pause.ts';
+import { briefly } from './pause.ts';
 import type { Participant, Site, Term } from './resource.ts';
+import { IDLE_POLL_MS, pollOnTicks, readLock } from './ticks.ts';
 
-export const MOVE_POLL_MS = 2_000;
+export const MOVE_POLL_MS = IDLE_POLL_MS;
 /** A successor of an earlier release does not delete the key. */
 const SUCCESSOR_TTL_MS = 15_000;
 
@@ -79,7 +80,7 @@ export class MoveRequests implements Participant {
     if (name !== 'holding') return;
     this.#holding = new AbortController();
     const [{ signal }, { lock, end }] = [this.#holding, this.#term as Term];
-    void poll(this.#site, MOVE_POLL_MS, signal, async () => {
+    void pollOnTicks(this.#site, MOVE_POLL_MS, signal, async () => {
       const request = await this.#read();
       if (request?.from !== lock.token || request.revision === this.#honouredRevision) return;
       if (!(await this.#isWaiting(request)) || signal.aborted) return;
@@ -92,7 +93,7 @@ export class MoveRequests implements Participant {
   /** Unlike a read of the key, a lock listing lets a cluster idle. */
   async #read(): Promise<StoredRequest | null> {
     const { client, name } = this.#site;
-    return (await client.locks.find(moveLock(name))) && parseRequest(await client.kv.get(moveKey(name)));
+    return (await readLock(client, moveLock(name))) && parseRequest(await client.kv.get(moveKey(name)));
   }
 
   async #isWaiting(request: MoveRequest): Promise<boolean> {

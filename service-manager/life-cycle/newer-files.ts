@@ -15,11 +15,14 @@ import type { DiskWatch } from './disk-watch.ts';
 import { tolerateFolder } from './errors.ts';
 import type { FolderStore } from './folder-store.ts';
 import { markAbandonedStop, markUnsavedBeforeRescue } from './overruled.ts';
-import { poll } from './pause.ts';
 import type { Site } from './resource.ts';
 import type { StateReport } from './state-report.ts';
+import { pollOnTicks } from './ticks.ts';
 
 const POLL_MS = 3_000;
+/** Newer files come from a change of roles. Some time after that, a node that has none only looks for edits. */
+const QUIET_AFTER_MS = 60_000;
+const QUIET_POLL_MS = 10_000;
 /** Another node may write the record just when this one returns. */
 const REREAD_MS = 240_000;
 /** The part of its time for which a standby looks for edits. They are most likely just after it has stopped the service. */
@@ -67,6 +70,7 @@ export class NewerFiles {
   /** The same for the keys of overruled.ts. */
   #mayBeOverruled = true;
   #watchedSinceMs = 0;
+  #quietFromMs = 0;
   #findEditsAfterMs = 0;
 
   constructor(site: Site, store: FolderStore, report: StateReport, disk: DiskWatch) {
@@ -82,7 +86,10 @@ export class NewerFiles {
     this.#mayBeOverruled = true;
     this.#watchedSinceMs = this.#site.client.clock.now();
     this.#findEditsAfterMs = 0;
-    return poll(this.#site, POLL_MS, signal, () => this.update(role, signal));
+    this.#quietFromMs = this.#watchedSinceMs + QUIET_AFTER_MS;
+    const intervalMs = (): number =>
+      this.#site.client.clock.now() < this.#quietFromMs ? POLL_MS : QUIET_POLL_MS;
+    return pollOnTicks(this.#site, intervalMs, signal, () => this.update(role, signal));
   }
 
   /** After a failure, the next call is the retry. `mustRead`: the record may have been changed elsewhere. */
@@ -147,21 +154,23 @@ export class NewerFiles {
     const store = this.#store;
     const isAhead = async (): Promise<boolean> =>
       role === 'standby' && (await store.lastTerm())?.isAhead === true;
+    const wasAhead = await isAhead();
     // `folder restore` may be about to read the folder, from the time of its claim until the service runs again.
     const runsElsewhere =
-      (await isAhead()) &&
+      wasAhead &&
       (await readClaims(client, name, 'maintenance')).length === 0 &&
       (await client.kv.get(reportKey(name))) !== null;
     // Catching up with a large folder takes a while, so one update reports the files, and the next moves them.
     if (runsElsewhere && this.#isPassedOver)
       await store.catchUpIfOutdated(signal).catch(tolerateFolder(this.#site));
-    const isPassedOver = (await isAhead()) && (this.#isPassedOver || runsElsewhere);
+    const isPassedOver = (this.#isPassedOver || runsElsewhere) && (await isAhead());
     if (role === 'standby') await this.#noteEdits(signal);
     const copies = (await store.listNewerCopies()).slice(0, NEWER_COPIES_MAX);
     // That report may be this node's own.
     if (signal.aborted) return;
     this.#isPassedOver = isPassedOver;
     const paths = [...(isPassedOver ? [store.path] : []), ...copies];
+    if (wasAhead || paths.length > 0) this.#quietFromMs = client.clock.now() + QUIET_AFTER_MS;
     const record: NewerRecord | null = paths.length === 0 ? null : { node, paths };
     // Full disks refuse the lasting key, but not the node's ephemeral one.
     for (const path of this.#report.update({ newer: paths }) ? paths : []) {
@@ -170,9 +179,11 @@ export class NewerFiles {
     }
     const value = record && JSON.stringify(record);
     if (value === this.#recorded && client.clock.now() < this.#readAfterMs) return;
+    // A stale read lets the cluster stay idle. It suffices for a routine check, because the next one corrects it.
+    const stale = value === this.#recorded && this.#readAfterMs > 0;
     this.#readAfterMs = client.clock.now() + REREAD_MS;
     this.#recorded = undefined;
-    if (value !== ((await client.kv.get(this.#key))?.value ?? null))
+    if (value !== ((await client.kv.get(this.#key, { stale }))?.value ?? null))
       await (value === null ? client.kv.delete(this.#key) : client.kv.put(this.#key, value));
     this.#recorded = value;
   }

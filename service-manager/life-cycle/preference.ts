@@ -7,12 +7,15 @@ import { tolerate } from './errors.ts';
 import { poll, scoped } from './pause.ts';
 import type { Site, Term } from './resource.ts';
 import type { Runs } from './runs.ts';
+import { IDLE_POLL_MS, readLock } from './ticks.ts';
 
 const PREFERRED: ClaimKind = {
   reason: 'preferred',
   pollMs: 500,
   notice: 'Handing over to the preferred node.',
 };
+/** How often a standby looks for a claim while it expects one. */
+const EXPECTANT_POLL_MS = 1_000;
 /** A longer pause between two responses means that the node had lost the cluster. A leader election is shorter. */
 const RESPONSE_GAP_MS_MAX = 3_000;
 
@@ -40,6 +43,9 @@ export interface PreferenceOptions {
 export class Preference extends Claim {
   readonly #site: Site;
   readonly #options: PreferenceOptions;
+  /** The waiters' sessions at the last poll. */
+  #queue = '';
+  #claimExpectedByMs = 0;
 
   constructor(site: Site, options: PreferenceOptions) {
     super(site, PREFERRED);
@@ -49,9 +55,15 @@ export class Preference extends Claim {
 
   override async watchAsWaiter(signal: AbortSignal, stepBack: () => void): Promise<void> {
     await scoped(signal, (asOther, cancel) =>
-      super.watchAsWaiter(asOther, stepBack, () => {
-        if (this.#options.node.isThisNode) cancel();
-      }),
+      super.watchAsWaiter(
+        asOther,
+        stepBack,
+        () => {
+          if (this.#options.node.isThisNode) cancel();
+          else this.#observeQueue().catch(tolerate(this.#site));
+        },
+        () => (this.#site.client.clock.now() < this.#claimExpectedByMs ? EXPECTANT_POLL_MS : IDLE_POLL_MS),
+      ),
     );
     await this.#claim(signal);
   }
@@ -64,6 +76,15 @@ export class Preference extends Claim {
       signal,
       () => !node.isThisNode && folder?.mayMove !== false && mayYield(),
     );
+  }
+
+  /** Any node that joins the queue may be the preferred one, whose claim then follows. */
+  async #observeQueue(): Promise<void> {
+    const { client, name } = this.#site;
+    const queue = (await readLock(client, name))?.waiters.map(({ session }) => session).join() ?? '';
+    if (queue !== this.#queue)
+      this.#claimExpectedByMs = client.clock.now() + this.#options.node.afterMs + RESPONSE_GAP_MS_MAX;
+    this.#queue = queue;
   }
 
   async #claim(signal: AbortSignal): Promise<void> {

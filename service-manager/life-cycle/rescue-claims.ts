@@ -9,11 +9,11 @@ import { ELECTIONS_PREFIX } from '../../core/client/recipes/layout.ts';
 import { outlastOutage } from '../../core/client/request/retry.ts';
 import { readClaims } from './claim.ts';
 import { tolerate } from './errors.ts';
-import { pause, poll } from './pause.ts';
+import { pause } from './pause.ts';
 import type { Impediment, Participant, Site, Term } from './resource.ts';
+import { IDLE_POLL_MS, pollOnTicks } from './ticks.ts';
 
 export const CLAIM_WAIT_MS = 4_000;
-const POLL_MS = 2_000;
 const WAITING_POLL_MS = 250;
 /** Longer than a poll's interval and a leader election together, and shorter than the checks that precede a rescue. */
 const RESPONSE_GAP_MS_MAX = 7_000;
@@ -35,7 +35,7 @@ export class RescueClaims implements Participant {
 
   async standBy(signal: AbortSignal): Promise<void> {
     this.#respondedAtMs = this.#site.client.clock.now();
-    void poll(this.#site, POLL_MS, signal, async () => {
+    void pollOnTicks(this.#site, IDLE_POLL_MS, signal, async () => {
       await this.#read();
       if (this.#isWaiting && (await this.#runsElsewhere()) && !signal.aborted)
         this.#waitUntilMs = Number.NEGATIVE_INFINITY;

@@ -24,6 +24,7 @@ import { MOVE_POLL_MS, moveLock } from './move-request.ts';
 import { recordAbandonedStop } from './overruled.ts';
 import { poll, scoped, unlessAborted } from './pause.ts';
 import type { Impediment, Resource, Site, Term } from './resource.ts';
+import { pollOnTicks, readLock } from './ticks.ts';
 
 const POLL_MS = 1_000;
 
@@ -108,7 +109,7 @@ export class Stops implements Resource {
   async standBy(signal: AbortSignal): Promise<void> {
     const { client, name } = this.#site;
     if (!this.#isWatching)
-      void poll(this.#site, MOVE_POLL_MS, this.#left.signal, () => this.#honourRequest());
+      void pollOnTicks(this.#site, MOVE_POLL_MS, this.#left.signal, () => this.#honourRequest());
     [this.#isWatching, this.#isTaken] = [true, false];
     if (this.#record === null) return;
     let seenToken: number | undefined;
@@ -184,7 +185,7 @@ export class Stops implements Resource {
     const { client, name } = this.#site;
     const { signal } = this.#left;
     // Unlike a read of the key, a lock listing lets a cluster idle.
-    const request = (await client.locks.find(moveLock(name))) && (await this.#readRequest());
+    const request = (await readLock(client, moveLock(name))) && (await this.#readRequest());
     this.#request = request;
     if (request?.type === 'stop' && this.#state === 'holding')
       await this.#begin(this.#term as Term, request.stoppedAt);

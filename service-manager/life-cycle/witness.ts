@@ -4,8 +4,8 @@
  */
 
 import type { LockInfo } from '../../core/index.ts';
-import { poll } from './pause.ts';
 import type { Site } from './resource.ts';
+import { IDLE_POLL_MS, pollOnTicks, readLock } from './ticks.ts';
 
 const POLLS_PER_TTL = 10;
 const POLL_MS_MIN = 250;
@@ -31,14 +31,14 @@ export class Witness {
 
   constructor(site: Site) {
     this.#site = site;
-    this.#pollMs = Math.max(POLL_MS_MIN, site.ttlMs / POLLS_PER_TTL);
+    this.#pollMs = Math.max(POLL_MS_MIN, Math.min(IDLE_POLL_MS, site.ttlMs / POLLS_PER_TTL));
     this.#respondedAtMs = site.client.clock.now();
   }
 
   /** Resolves after the first poll, which must precede this node's request, because that ends an expired lease. */
   observe(signal: AbortSignal): Promise<void> {
     return new Promise((resolve) => {
-      void poll(this.#site, this.#pollMs, signal, () => this.#poll().finally(resolve));
+      void pollOnTicks(this.#site, this.#pollMs, signal, () => this.#poll().finally(resolve));
     });
   }
 
@@ -56,7 +56,7 @@ export class Witness {
   async #poll(): Promise<void> {
     const { client, name } = this.#site;
     const sentAtMs = client.clock.now();
-    const grant = (await client.locks.find(name))?.grants[0];
+    const grant = (await readLock(client, name))?.grants[0];
     const [before, wasCutOff] = [this.#seen, this.#isCutOff()];
     this.#respondedAtMs = client.clock.now();
     this.#seen = { token: grant?.token, expiresByMs: this.#respondedAtMs + (grant?.remainingMs ?? 0) };

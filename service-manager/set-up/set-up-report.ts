@@ -11,6 +11,7 @@ import { OLD_VALUE_BYTES_MAX } from '../../core/base/limits.ts';
 import { parseValue } from '../../core/client/recipes/layout.ts';
 import { briefly, pause } from '../life-cycle/pause.ts';
 import type { Participant, Site } from '../life-cycle/resource.ts';
+import { nextTick } from '../life-cycle/ticks.ts';
 import { type Installation, type SetUpRecord, setUpKey, setUpPrefix } from '../status/set-ups.ts';
 
 const RETRY_MS = 30_000;
@@ -80,8 +81,10 @@ export class SetUpReport implements Participant {
     while (!signal.aborted) {
       this.#installation = (await local.inspector?.inspect()) ?? this.#installation;
       if (signal.aborted) return;
-      const delayMs = (await this.#record(local)) ? (local.inspector?.intervalMs ?? REREAD_MS) : RETRY_MS;
-      await pause(this.#site.client.clock, delayMs, signal);
+      const { clock } = this.#site.client;
+      if (!(await this.#record(local))) await pause(clock, RETRY_MS, signal);
+      else if (local.inspector === null) await pause(clock, REREAD_MS, signal);
+      else await nextTick(clock, local.inspector.intervalMs, signal);
     }
   }
 

@@ -78,15 +78,31 @@ function interfaceFor(address: string): string | undefined {
   return Object.entries(networkInterfaces()).find(([, entries]) => entries?.some(isInSubnet))?.[0];
 }
 
+/** The interface on which someone has added this address without a lifetime. */
+export async function findPermanent(address: string): Promise<string | undefined> {
+  const args = ['-oneline', '-4', 'address', 'show', 'to', address, 'permanent'];
+  return (await tryTool('ip', args, SYSTEMCTL_TIMEOUT_MS)).stdout.split(/\s+/)[1];
+}
+
+/** The reads that start a program. */
+export interface UnitTools {
+  showUnits(names: readonly string[]): Promise<Map<string, UnitStatus>>;
+  findPermanent(address: string, isHolding: boolean): Promise<string | undefined>;
+}
+
 /** Adds the facts that only the unit of an address has. `folder` is its runtime directory. */
-async function withAddressFacts(unit: Unit, folder: string): Promise<Unit> {
+async function withAddressFacts(
+  unit: Unit,
+  folder: string,
+  isHolding: boolean,
+  tools: UnitTools,
+): Promise<Unit> {
   const device = interfaceFor(unit.name);
   const known = device === undefined ? unit : { ...unit, device };
   const conflict = (await readFile(join(folder, 'conflict'), 'utf8').catch(() => '')).trim().slice(0, 17);
   if (conflict !== '') return { ...known, conflict };
   if (!withAddresses([unit])[0]?.hasAddress) return known;
-  const args = ['-oneline', '-4', 'address', 'show', 'to', unit.name, 'permanent'];
-  const [, permanentOn] = (await tryTool('ip', args, SYSTEMCTL_TIMEOUT_MS)).stdout.split(/\s+/);
+  const permanentOn = await tools.findPermanent(unit.name, isHolding);
   return permanentOn === undefined ? known : { ...known, device: permanentOn, isPermanent: true };
 }
 
@@ -157,13 +173,17 @@ export interface NodeUnits {
 export const readUnits = async (root = '/'): Promise<Unit[]> => (await readNodeUnits(root)).units;
 
 /** The enabled units. `root` is the folder that holds the machine's /etc and /run. */
-export async function readNodeUnits(root = '/'): Promise<NodeUnits> {
+export async function readNodeUnits(
+  root = '/',
+  tools: UnitTools = { showUnits, findPermanent },
+): Promise<NodeUnits> {
   const files = (await list(join(root, ENABLED_UNITS))).filter((file) => UNIT_NAME.test(file));
   const workers = await readWorkers(root);
   const fileOf = (worker: string): string => `bramble-work@${worker}.service`;
   const all = [...files, ...workers.map(fileOf)];
   // This machine's systemd knows nothing about the units below another root.
-  const statuses = root === '/' && all.length > 0 ? await showUnits(all) : new Map<string, UnitStatus>();
+  const statuses =
+    root === '/' && all.length > 0 ? await tools.showUnits(all) : new Map<string, UnitStatus>();
   const failedWorkers = workers.flatMap((name) => {
     const { state, reason, isRestarting } = statuses.get(fileOf(name)) ?? {};
     return state === 'failed' || isRestarting ? { name, reason: reason ?? 'it keeps restarting' } : [];
@@ -184,7 +204,8 @@ export async function readNodeUnits(root = '/'): Promise<NodeUnits> {
       ...(hasService && { hasService }),
       ...(startedAt !== null && { rescue: { startedAt, isRunning: phase === 'rescuing' } }),
     };
-    const unit = names.kind === 'address' ? await withAddressFacts(basics, folder) : basics;
+    const unit =
+      names.kind === 'address' ? await withAddressFacts(basics, folder, phase === 'holding', tools) : basics;
     const marker = join(folder, 'unhealthy');
     // The check of a service that its owner has stopped may well fail.
     if (status.state !== 'running' || phase === 'stopped' || !existsSync(marker)) return unit;

@@ -56,11 +56,11 @@ export class AdoptedUnit {
   }
 
   /** Throws a UnitError unless the unit is suitable, and could start now. */
-  static async open(name: string): Promise<AdoptedUnit> {
+  static async open(name: string, readState = readUnitState): Promise<AdoptedUnit> {
     if (!existsSync('/run/systemd/system') || !existsSync(`${CGROUPS}/cgroup.controllers`))
       throw new UnitError('--unit needs systemd with cgroup version 2');
     if (process.geteuid?.() !== 0) throw new UnitError('only root can control it, so run bramble with sudo');
-    const state = await readUnitState(name);
+    const state = await readState(name);
     const problem = findUnitProblem(state);
     if (problem !== null) throw new UnitError(problem);
     const program = programOf(state);

@@ -11,7 +11,7 @@
  * Invariant: `held-by-this-node` exists only while the fuse runs, and a renewal never recreates it.
  */
 
-import { existsSync, mkdirSync, renameSync, rmSync, writeFileSync } from 'node:fs';
+import { existsSync, mkdirSync, readFileSync, renameSync, rmSync, writeFileSync } from 'node:fs';
 import { uptime } from 'node:os';
 import process from 'node:process';
 import { nodeClock } from '../../core/node/clock.ts';
@@ -108,6 +108,12 @@ export class UnitLease {
   }
 
   async isArmed(): Promise<boolean> {
+    try {
+      const events = readFileSync(`/sys/fs/cgroup/system.slice/${this.#fuse}/cgroup.events`, 'latin1');
+      if (events.includes('populated 1')) return true;
+    } catch {
+      // Only systemd knows whether it has stopped, is restarting, or is in another slice.
+    }
     const state = await systemctl('show', '--property=ActiveState', '--value', this.#fuse);
     return state.startsWith('activ');
   }

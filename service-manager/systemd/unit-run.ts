@@ -8,10 +8,11 @@ import { rm } from 'node:fs/promises';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { nodeClock } from '../../core/node/clock.ts';
 import { EXIT } from '../../host/process/exit.ts';
-import { type ListedProcess, runState } from '../job/job-processes.ts';
+import { hasExited, type ListedProcess } from '../job/job-processes.ts';
 import type { ManagedRun } from '../job/managed-job.ts';
 import type { StopTimer } from '../job/stop-timer.ts';
 import type { DaemonListener } from '../life-cycle/program-resource.ts';
+import { nextTick } from '../life-cycle/ticks.ts';
 import type { AdoptedUnit } from './adopted-unit.ts';
 import {
   cgroupOf,
@@ -201,10 +202,12 @@ export class UnitRun implements ManagedRun {
 
   /** Resolves to false as soon as the main process has ended, or `refresh` has found the unit restarting. */
   async #staysUp(unit: AdoptedUnit, pid: number): Promise<boolean> {
+    const { due } = this.#options.timer;
     for (const endMs = nodeClock.now() + STEADY_POLL_MS; nodeClock.now() < endMs; ) {
-      if (pid === 0 ? !unit.hasProcesses : runState(pid) === 'exited') return false;
+      if (pid === 0 ? !unit.hasProcesses : hasExited(pid)) return false;
       if (this.#observed?.ActiveState !== 'active') return false;
-      await sleep(POLL_MS, undefined, { signal: this.#options.timer.due });
+      await nextTick(nodeClock, POLL_MS, due);
+      due.throwIfAborted();
     }
     await requireFuse(unit);
     return true;

@@ -17,6 +17,7 @@ const PROPERTIES = [
     'UnitFileState',
     'FragmentPath',
     'SourcePath',
+    'DropInPaths',
   ] as const),
   ...(['ConsistsOf', 'Wants', 'WantedBy', 'RequiredBy', 'BoundBy', 'UpheldBy', 'TriggeredBy'] as const),
   ...(['ActiveState', 'Job', 'MainPID', 'ControlGroup', 'NRestarts', 'Result', 'ConditionResult'] as const),

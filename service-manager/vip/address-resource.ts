@@ -38,6 +38,7 @@ export class AddressResource implements Resource {
   #device: string | null = null;
   /** Ends the observation of the holders. */
   #observing = new AbortController();
+  #hasEnded = false;
   #isChecked = false;
   #probeMs = FIRST_PROBE_MS;
   /** Null unless the address has been started in this term. */
@@ -81,11 +82,13 @@ export class AddressResource implements Resource {
     this.#device = chosen;
     this.#observing.abort();
     this.#observing = new AbortController();
-    void this.#vacancy.observeHolders(this.#onDevice(), lockOfAddress(address), this.#observing.signal);
+    if (!this.#hasEnded)
+      void this.#vacancy.observeHolders(this.#onDevice(), lockOfAddress(address), this.#observing.signal);
     return null;
   }
 
   onChange(state: State): void {
+    this.#hasEnded = state.name === 'ended';
     if ('stop' in state || 'hasRun' in state) this.#observing.abort();
     if (state.name === 'holding') this.#holding.resolve();
     if (state.name === 'unhealthy') this.#probeMs = FIRST_PROBE_MS;

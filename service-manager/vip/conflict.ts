@@ -11,6 +11,8 @@ const PROBE_INTERVAL_MS = 5_000;
 const PROBE_MS = 1_000;
 /** A conflict begins with two replies among this many probes, and ends when none of them has one. */
 const PROBES_KEPT = 4;
+/** While nobody replies, one process sends this many probes. It thus ends by itself if bramble is killed. */
+const SERIES_PROBES = 12;
 
 /** Linux also answers for the address on this machine's other interfaces, such as Wi-Fi. */
 const isOwn = (mac: string): boolean =>
@@ -27,7 +29,10 @@ export async function watchForConflict(
   let reported: string | null = null;
   for (;;) {
     await sleep(intervalMs, undefined, { ref: false });
-    const reply = end.aborted ? null : await virtual.probe(PROBE_MS).catch(() => null);
+    const series = replies.every((mac) => mac === null)
+      ? { count: SERIES_PROBES, intervalMs, end }
+      : undefined;
+    const reply = end.aborted ? null : await virtual.probe(PROBE_MS, series).catch(() => null);
     if (end.aborted) return;
     const mac = reply === null || isOwn(reply) ? null : reply;
     // A single reply may come from an access point with proxy ARP that has not yet learned of the last move.

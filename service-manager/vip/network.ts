@@ -100,6 +100,13 @@ export async function findAddressObstacle(address: string, only: string | null):
   return mac && `the machine with the MAC address ${mac} has ${address}, and may be running the service`;
 }
 
+interface ProbeSeries {
+  readonly count: number;
+  /** `arping` takes only whole seconds. */
+  readonly intervalMs: number;
+  readonly end: AbortSignal;
+}
+
 export class VirtualAddress implements KernelAddress {
   readonly address: string;
   readonly device: string;
@@ -160,10 +167,16 @@ export class VirtualAddress implements KernelAddress {
     void tryTool('arping', ['-U', '-c', '1', '-I', this.device, this.address]);
   }
 
-  /** Sends an ARP probe (RFC 5227), and resolves to the MAC address that replies within `waitMs`, or to null. */
-  async probe(waitMs: number): Promise<string | null> {
-    const args = ['-D', '-c', '1', '-I', this.device, this.address];
-    const { stdout, problem } = await tryTool('arping', args, waitMs);
+  /**
+   * Sends an ARP probe (RFC 5227), and resolves to the MAC address that replies within `waitMs`, or to null. A `series`
+   * repeats the probe until the first reply, with one process.
+   */
+  async probe(waitMs: number, series?: ProbeSeries): Promise<string | null> {
+    const { count = 1, intervalMs = 0, end } = series ?? {};
+    const interval = series === undefined ? [] : ['-i', String(intervalMs / 1_000)];
+    const args = ['-D', '-c', String(count), ...interval, '-I', this.device, this.address];
+    const { stdout, problem } = await tryTool('arping', args, (count - 1) * intervalMs + waitMs, end);
+    if (end?.aborted) return null;
     if (/^Sent [1-9]/m.test(stdout)) return /\[([0-9A-F:]+)\]/i.exec(stdout)?.[1]?.toLowerCase() ?? null;
     // On a busy machine, the time can be over before arping has sent anything. Without a limit, it waits for a second.
     if (waitMs > 0) return this.probe(0);

@@ -12,6 +12,7 @@ import type { Client, LockHandle } from '../../core/index.ts';
 import { nodeClock } from '../../core/node/clock.ts';
 import { CommandError, EXIT } from '../../host/process/exit.ts';
 import { untilAborted } from '../../host/process/stop-signal.ts';
+import { IDLE_POLL_MS, nextTick, readLock } from '../life-cycle/ticks.ts';
 import type { VirtualAddress } from './network.ts';
 import { respondsAt } from './responder.ts';
 
@@ -19,7 +20,6 @@ import { respondsAt } from './responder.ts';
 export const TAKEOVER_PROBE_MS = 200;
 /** The first holder waits longer, because a sleeping Wi-Fi device replies late. */
 export const FIRST_PROBE_MS = 1_000;
-const OBSERVE_INTERVAL_MS = 2_000;
 const FORMER_HOLDERS_MAX = 16;
 
 export class Vacancy {
@@ -62,7 +62,7 @@ export class Vacancy {
     let publishedToken: number | null = null;
     const observe = async (): Promise<void> => {
       // Polling a key would keep the cluster from becoming idle, and a lock listing does not.
-      const token = (await this.#client.locks.find(election))?.grants[0]?.token;
+      const token = (await readLock(this.#client, election))?.grants[0]?.token;
       if (token === undefined || token === this.#observed?.token) return;
       if (token !== publishedToken) {
         const leader = await this.#client.elections.leader(election);
@@ -72,7 +72,7 @@ export class Vacancy {
       const mac = await virtual.probe(FIRST_PROBE_MS);
       if (mac !== null && !end.aborted) this.#observed = { token, mac };
     };
-    for (; !end.aborted; await sleep(OBSERVE_INTERVAL_MS, undefined, { ref: false }))
+    for (; !end.aborted; await nextTick(this.#client.clock, IDLE_POLL_MS, end))
       await observe().catch(() => {});
   }
 

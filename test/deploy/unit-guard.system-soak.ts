@@ -1,6 +1,7 @@
 // `--unit` with a service that does its best to outlive its lease.
 
 import type { TestNode } from '../support/nodes/bed.ts';
+import { WAIT_TIMEOUT_MS } from '../support/processes.ts';
 import {
   bed,
   census,
@@ -137,6 +138,47 @@ step('a standby restores a removed guard, and is not ready without its unit', as
     `${standby.name} is not ready: unit app.service cannot run: systemd has no such unit`,
   );
   await bed.on(standby, 'mv /srv/app.service /etc/systemd/system; systemctl daemon-reload');
+  await settled();
+});
+
+step('an idle standby and its agent do not start systemctl, and still notice a change', async () => {
+  const holder = await holderOf(SERVICE);
+  const standby = otherThan(holder);
+  await bed.on(
+    standby,
+    `set -e; cp /usr/bin/systemctl /usr/lib/systemctl
+    printf '%s\\n' '#!/bin/sh' 'logger --tag counted -- "$*"; exec /usr/lib/systemctl "$@"' | install /dev/stdin /usr/bin/systemctl`,
+  );
+  const count = '$(journalctl --quiet --identifier=counted | wc -l)';
+  const untilIdle = () =>
+    until(
+      'an inspection passes without systemctl',
+      () => bed.on(standby, `before=${count}; sleep 12; [ ${count} = $before ]`),
+      3 * WAIT_TIMEOUT_MS,
+    );
+  await untilIdle();
+  await bed.on(standby, `systemctl stop ${SERVICE.unit}`);
+  await shows(
+    standby,
+    `journalctl --identifier=counted | sed '0,/stop bramble/d'`,
+    'show.*bramble-failover@app',
+  );
+  await bed.on(standby, `systemctl start ${SERVICE.unit}`);
+  await settled();
+  await untilIdle();
+  await bed.on(
+    standby,
+    'mv /usr/lib/systemctl /usr/bin; mv /etc/systemd/system/app.service /srv; systemctl mask app',
+  );
+  await shows(holder, 'bramble status', 'it is masked');
+  await bed.on(standby, 'mv /srv/app.service /etc/systemd/system; systemctl daemon-reload');
+  await settled();
+});
+
+step('a holder gives the unit up if someone stops the unit that enforces its lease', async () => {
+  const holder = await holderOf(SERVICE);
+  await bed.on(holder, 'systemctl stop lease-of-app');
+  await holderOf(SERVICE, holder, 2 * WAIT_TIMEOUT_MS);
   await settled();
 });
 

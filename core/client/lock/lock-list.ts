@@ -7,6 +7,7 @@ import { checkNonNegativeInteger } from '../options/arguments.ts';
 import type { Reader } from '../request/reader.ts';
 
 const LIST_CONTEXT = { action: 'Cannot list the locks' };
+const FIND_PAGE_LOCKS = 16;
 
 /** Lists up to `limit` locks, sorted by name. */
 export async function listLocks(reader: Reader, limit = Number.POSITIVE_INFINITY): Promise<LockInfo[]> {
@@ -19,12 +20,31 @@ export async function listLocks(reader: Reader, limit = Number.POSITIVE_INFINITY
 /** Returns one lock without its clients' names and addresses, or null if it has no holders and no waiters. */
 export async function findLock(reader: Reader, name: string, signal?: AbortSignal): Promise<LockInfo | null> {
   for (let after = name.slice(0, -1); ; ) {
-    const body = { type: 'lock-list', after, limit: 16 } as const;
+    const body = { type: 'lock-list', after, limit: FIND_PAGE_LOCKS } as const;
     const { locks, more } = await reader.read({ ...LIST_CONTEXT, lock: name }, body, signal);
     const next = locks.find(({ lock }) => lock >= name);
     if (next !== undefined || !more) return next?.lock === name ? next : null;
     after = locks.at(-1)?.lock ?? name;
   }
+}
+
+/** Like `findLock` for several locks, of which it leaves out the unused ones. Those on one page share a request. */
+export async function findLocks(reader: Reader, names: readonly string[]): Promise<LockInfo[]> {
+  const found: LockInfo[] = [];
+  let wanted = names.toSorted();
+  for (let after = ''; wanted[0] !== undefined; ) {
+    const before = wanted[0].slice(0, -1);
+    const body = {
+      type: 'lock-list',
+      after: before > after ? before : after,
+      limit: FIND_PAGE_LOCKS,
+    } as const;
+    const { locks, more } = await reader.read({ ...LIST_CONTEXT, lock: wanted[0] }, body);
+    found.push(...locks.filter(({ lock }) => wanted.includes(lock)));
+    after = locks.at(-1)?.lock ?? wanted[0];
+    wanted = more ? wanted.filter((name) => name > after) : [];
+  }
+  return found;
 }
 
 async function readLocks(

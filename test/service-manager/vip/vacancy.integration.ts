@@ -1,5 +1,6 @@
 import test from 'ava';
 import type { Client } from '#core/index.ts';
+import { nodeClock } from '#core/node/clock.ts';
 import type { VirtualAddress } from '#service-manager/vip/network.ts';
 import { Vacancy } from '#service-manager/vip/vacancy.ts';
 import { eventually } from '../../support/processes.ts';
@@ -7,15 +8,15 @@ import { eventually } from '../../support/processes.ts';
 for (const mac of ['02:00:00:00:00:01', null])
   test(`a standby whose probe finds ${mac} reads each holder once, so that the cluster becomes idle`, async (t) => {
     let [token, listings, reads] = [1, 0, 0];
-    const find = async () => {
+    const findMany = async () => {
       listings += 1;
-      return { grants: [{ token }] };
+      return [{ lock: 'vip', grants: [{ token }] }];
     };
     const leader = async () => {
       reads += 1;
       return { token, value: 'pi1' };
     };
-    const client = { locks: { find }, elections: { leader } } as unknown as Client;
+    const client = { clock: nodeClock, locks: { findMany }, elections: { leader } } as unknown as Client;
     const virtual = { probe: async () => mac } as unknown as VirtualAddress;
     const end = new AbortController();
     t.teardown(() => end.abort());

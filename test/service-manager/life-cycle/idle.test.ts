@@ -1,0 +1,135 @@
+// What an idle service asks of the cluster, counted in simulated time.
+
+import test from 'ava';
+import type { Client } from '#core/index.ts';
+import { Health } from '#service-manager/health/health.ts';
+import { assemble } from '#service-manager/life-cycle/assemble.ts';
+import type { Candidate } from '#service-manager/life-cycle/candidate.ts';
+import { nextTick, readLock } from '#service-manager/life-cycle/ticks.ts';
+import { Disk, ModelFolder } from '#sim/services/model-folder.ts';
+import { GRACE_MS, type Host, KINDS, ModelProgram } from '#sim/services/model-program.ts';
+import { inCluster } from '../../support/simulated.ts';
+
+const [NAME, TTL_MS, PREFER_AFTER_MS] = ['app', 30_000, 30_000];
+const ignore = (): void => {};
+
+/** A unit with a folder and the default times, which prefers pi1. */
+function startUnit(client: Client, node: string, isFirst: boolean): Candidate {
+  const disk = new Disk();
+  if (isFirst) [disk.content, disk.first] = [1, { name: NAME, mayBeEmpty: false }];
+  const host = {
+    defect: null,
+    activationMs: 0,
+    startMs: 0,
+    onStart: ignore,
+    onKill: ignore,
+    write: ignore,
+  } as Host;
+  const health = new Health(1, ignore);
+  health.record(null);
+  const onDefect = (error: unknown): never => {
+    throw error;
+  };
+  const candidate = assemble(
+    { client, name: NAME, node, ttlMs: TTL_MS, warn: ignore, notice: ignore, onDefect },
+    {
+      beforeFolder: [],
+      afterFolder: [],
+      observers: [],
+      address: null,
+      isLastResort: false,
+      waitMs: null,
+      isFatal: () => false,
+      request: ({ signal, onQueued }) => client.lock(NAME, { ttlMs: TTL_MS, signal, onQueued }),
+      release: async (lock) => void (await lock.release()),
+    },
+    {
+      health,
+      probe: null,
+      stopTimeoutMs: null,
+      graceMs: GRACE_MS,
+      settingsId: '',
+      rescueOrder: null,
+      program: new ModelProgram(client.clock, host, Object.keys(KINDS)[0] as keyof typeof KINDS, true),
+      preferredNode: { name: 'pi1', isThisNode: node === 'pi1', afterMs: PREFER_AFTER_MS },
+      folder: { store: new ModelFolder(client, NAME, disk), intervalMs: 5_000, holderWaitMs: 60_000 },
+      unit: {
+        isDisabled: false,
+        hasStaleFolder: false,
+        hasJustBooted: false,
+        readStopTimeoutMs: async () => 90_000,
+      },
+    },
+  );
+  void candidate.run();
+  return candidate;
+}
+
+/** Counts the client's reads from now on, by method. */
+function countReads({ locks, kv }: Client): Record<string, number> {
+  const counts: Record<string, number> = {};
+  const count = (object: object, name: string): void => {
+    const method = Reflect.get(object, name).bind(object);
+    Reflect.set(object, name, (...args: unknown[]) => {
+      counts[name] = (counts[name] ?? 0) + 1;
+      return method(...args);
+    });
+  };
+  for (const name of ['find', 'findMany', 'list']) count(locks, name);
+  for (const name of ['get', 'snapshot']) count(kv, name);
+  return counts;
+}
+
+test.serial('an idle holder and its standbys each list their locks every 2 s, and read no key', (t) =>
+  inCluster(async ({ cluster, a, b, pause }) => {
+    const clients = [a, b, cluster.connect().client];
+    const units = clients.map((client, index) => startUnit(client, `pi${index + 1}`, index === 0));
+    await pause(60_000);
+    const counts = clients.map(countReads);
+    await pause(60_000);
+    t.deepEqual(
+      units.map(({ state }) => state.name),
+      ['holding', 'standby', 'standby'],
+    );
+    t.deepEqual(counts, Array(3).fill({ findMany: 30 }));
+  }),
+);
+
+test.serial('a standby looks for a claim every second once another node has joined the queue', (t) =>
+  inCluster(async ({ cluster, a, b, pause, until }) => {
+    startUnit(a, 'pi2', true);
+    startUnit(b, 'pi3', false);
+    await pause(60_000);
+    const preferred = startUnit(cluster.connect().client, 'pi1', false);
+    await pause(PREFER_AFTER_MS - 10_000);
+    const counts = countReads(b);
+    await pause(10_000);
+    t.is(counts.findMany, 10);
+    await until(() => preferred.state.name === 'holding');
+  }),
+);
+
+test.serial('a tick still comes for the others when one of its waiters has left', (t) =>
+  inCluster(async ({ a: { clock } }) => {
+    const [leaving, staying] = [new AbortController(), new AbortController()];
+    const waits = [leaving, staying].map(({ signal }) => nextTick(clock, 1_000, signal));
+    leaving.abort();
+    await t.notThrowsAsync(Promise.all(waits));
+  }),
+);
+
+test.serial('reads that share a request find what single ones do, also across pages', (t) =>
+  inCluster(async ({ a: client }) => {
+    const between = Array.from({ length: 40 }, (_, index) => `app-${index}`);
+    for (const name of ['ap', 'app', ...between, 'app.move', 'z']) await client.lock(name);
+    for (const names of [['z', 'app.move', 'app', 'app.rescue', 'app', 'a', 'zz'], ['apq'], between]) {
+      const shared = await Promise.all(names.map((name) => readLock(client, name)));
+      const single = await Promise.all(names.map((name) => client.locks.find(name)));
+      t.deepEqual(
+        shared.map((lock) => lock?.grants[0]?.token),
+        single.map((lock) => lock?.grants[0]?.token),
+      );
+    }
+    t.deepEqual(await client.locks.findMany([]), []);
+  }),
+);
