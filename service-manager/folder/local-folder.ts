@@ -125,16 +125,22 @@ export class LocalFolder {
   readonly isExcluded: IsExcluded;
   /** Identifies the patterns. */
   readonly exclusions: string | undefined;
-  readonly owners: Owners;
+  #owners: Owners | undefined;
   readonly #prefix: string;
 
-  constructor(path: string, patterns: readonly string[], owners = readOwners()) {
+  constructor(path: string, patterns: readonly string[], owners?: Owners) {
     this.path = fs.realpathSync(path);
     this.isExcluded = compileExclusions(patterns);
     this.exclusions =
       patterns.length === 0 ? undefined : hash('sha256', patterns.toSorted().join()).slice(0, 16);
-    this.owners = owners;
+    this.#owners = owners;
     this.#prefix = Buffer.from(this.path).toString('latin1');
+  }
+
+  /** They are read at their first use, because a standby opens its folder for every check. */
+  get owners(): Owners {
+    this.#owners ??= readOwners();
+    return this.#owners;
   }
 
   /** The absolute form of a path in the folder. A string is cheaper, but cannot have arbitrary bytes. */

@@ -67,7 +67,9 @@ export async function showUnits(names: readonly string[]): Promise<Map<string, U
   return parseUnits(problem === null ? stdout : '');
 }
 
-function interfaceFor(address: string): string | undefined {
+type Interfaces = ReturnType<typeof networkInterfaces>;
+
+function interfaceFor(address: string, interfaces: Interfaces): string | undefined {
   const isInSubnet = ({ family, cidr }: { family: string; cidr: string | null }): boolean => {
     if (family !== 'IPv4' || cidr === null || !isIPv4(address)) return false;
     const [own = '', prefix] = cidr.split('/');
@@ -75,7 +77,7 @@ function interfaceFor(address: string): string | undefined {
     subnet.addSubnet(own, Number(prefix));
     return subnet.check(address);
   };
-  return Object.entries(networkInterfaces()).find(([, entries]) => entries?.some(isInSubnet))?.[0];
+  return Object.entries(interfaces).find(([, entries]) => entries?.some(isInSubnet))?.[0];
 }
 
 /** The interface on which someone has added this address without a lifetime. */
@@ -95,20 +97,21 @@ async function withAddressFacts(
   unit: Unit,
   folder: string,
   isHolding: boolean,
+  interfaces: Interfaces,
   tools: UnitTools,
 ): Promise<Unit> {
-  const device = interfaceFor(unit.name);
+  const device = interfaceFor(unit.name, interfaces);
   const known = device === undefined ? unit : { ...unit, device };
   const conflict = (await readFile(join(folder, 'conflict'), 'utf8').catch(() => '')).trim().slice(0, 17);
   if (conflict !== '') return { ...known, conflict };
-  if (!withAddresses([unit])[0]?.hasAddress) return known;
+  if (!withAddresses([unit], interfaces)[0]?.hasAddress) return known;
   const permanentOn = await tools.findPermanent(unit.name, isHolding);
   return permanentOn === undefined ? known : { ...known, device: permanentOn, isPermanent: true };
 }
 
 /** Updates `hasAddress`, which changes more often than a unit's state. */
-export function withAddresses(units: readonly Unit[]): Unit[] {
-  const own = units.length === 0 ? [] : Object.values(networkInterfaces()).flat();
+export function withAddresses(units: readonly Unit[], interfaces?: Interfaces): Unit[] {
+  const own = units.length === 0 ? [] : Object.values(interfaces ?? networkInterfaces()).flat();
   return units.map((unit) => ({ ...unit, hasAddress: own.some((one) => one?.cidr === `${unit.name}/32`) }));
 }
 
@@ -188,6 +191,7 @@ export async function readNodeUnits(
     const { state, reason, isRestarting } = statuses.get(fileOf(name)) ?? {};
     return state === 'failed' || isRestarting ? { name, reason: reason ?? 'it keeps restarting' } : [];
   });
+  const interfaces = files.length === 0 ? {} : networkInterfaces();
   const units = files.map(async (file): Promise<Unit> => {
     const names = await readNames(root, file);
     // systemd removes this folder when the unit stops, which also shows on a machine without D-Bus.
@@ -205,12 +209,14 @@ export async function readNodeUnits(
       ...(startedAt !== null && { rescue: { startedAt, isRunning: phase === 'rescuing' } }),
     };
     const unit =
-      names.kind === 'address' ? await withAddressFacts(basics, folder, phase === 'holding', tools) : basics;
+      names.kind === 'address'
+        ? await withAddressFacts(basics, folder, phase === 'holding', interfaces, tools)
+        : basics;
     const marker = join(folder, 'unhealthy');
     // The check of a service that its owner has stopped may well fail.
     if (status.state !== 'running' || phase === 'stopped' || !existsSync(marker)) return unit;
     const text = (await readFile(marker, 'utf8').catch(() => '')).trim().slice(0, REASON_CHARACTERS_MAX);
     return { ...unit, state: 'unhealthy', reason: `the check ${text || 'fails'}` };
   });
-  return { units: withAddresses(await Promise.all(units)), workers, failedWorkers };
+  return { units: withAddresses(await Promise.all(units), interfaces), workers, failedWorkers };
 }
