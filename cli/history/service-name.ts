@@ -99,9 +99,11 @@ async function ownsFiles(context: Context, word: string, lock: string, lookup: L
 export async function findLock(context: Context, lookup: Lookup): Promise<string> {
   const word = (context.positionals[0] as string).trim();
   const given = context.settings.text('folder');
-  if (given !== null && (await lockOfFolder(fromFolder(context.folder, given))) === word)
-    return lockNamed(word);
+  const follows = given === null ? null : await lockOfFolder(fromFolder(context.folder, given));
+  if (follows === word) return lockNamed(word);
   const known = await readUnitNames();
+  // A folder that follows no service can belong only to one of this node's units, so the cluster has nothing to add.
+  if (follows === undefined && servicesWithAlias(word, known).length === 0) return lockNamed(word);
   if (lookup.reach !== 'node' && mayBeAlias(word, known))
     await withClient(context, async (client) => {
       known.push(...(await readClusterNames(client, word, lookup)));
