@@ -1,12 +1,13 @@
 // What a folder that follows its service costs: bytes and pause for a small change, time for a restore, memory for a
-// save, writes to the disk, and the cost of many small files. It runs the real commands against three local servers, on
-// Linux, in about two minutes.
+// save, writes to the disk, the cost of many small files, and the outage of `bramble move`. It runs the real commands
+// against three local servers, on Linux, in a few minutes.
 //
-//     node_modules/.bin/node bench/folder.ts [small] [large] [database] [many]
+//     node_modules/.bin/node bench/folder.ts [small] [large] [database] [many] [move]
 //
-// BRAMBLE_BENCH_ENTRY names the entry file of another release, to measure that instead.
+// BRAMBLE_BENCH_ENTRY names the entry file of another release, to measure that instead. BRAMBLE_BENCH_BASE names one
+// to measure as well, afterwards.
 
-import type { ChildProcess } from 'node:child_process';
+import { type ChildProcess, execFileSync } from 'node:child_process';
 import { randomBytes } from 'node:crypto';
 import * as fs from 'node:fs';
 import { tmpdir } from 'node:os';
@@ -17,17 +18,27 @@ import { connect } from '#core/index.ts';
 import { headKey } from '#service-manager/status/folders.ts';
 import { randomFreePorts } from '../lab/local/ports.ts';
 import { localServers, serverArguments } from '../lab/local/servers.ts';
-import { readProcesses } from './process-tree.ts';
+import { readProcesses, totalCpuSeconds, treeOf } from './process-tree.ts';
 import { nextLine, readUsage, start, stderrTail, stop, stopAll, withTimeout } from './processes.ts';
 import { median } from './results.ts';
 
 const ENTRY = process.env.BRAMBLE_BENCH_ENTRY ?? join(import.meta.dirname, '../bin/main.js');
+const { BRAMBLE_BENCH_BASE: BASE, ...ENVIRONMENT } = process.env;
+const MOVES = 3;
 const SAVES = 20;
 const SAVES_PER_DAY = 86_400 / 5;
 /** Prints a line when it starts, and for each line of input the longest time since the last in which it did not run. */
 const SERVICE = `let last = performance.now(), longest = 0;
   setInterval(() => { const now = performance.now(); longest = Math.max(longest, now - last); last = now; }, 1);
   process.stdin.on('data', () => { console.log(longest); longest = 0; });
+  console.log('started');`;
+/** Changes 4 KiB of a file when it is stopped, so that each move has a final save. */
+const writerOf = (file: string): string => `process.once('SIGTERM', () => {
+    console.log('stopped');
+    fs.writeFileSync(${JSON.stringify(file)}, require('node:crypto').randomBytes(4096), { flag: 'r+' });
+    process.exit();
+  });
+  setInterval(() => {}, 60000);
   console.log('started');`;
 
 const root = fs.mkdtempSync(join(tmpdir(), 'bramble-folder-'));
@@ -61,7 +72,7 @@ async function newFolder(name: string, files: Readonly<Record<string, number>> |
   return path;
 }
 
-function elect(name: string, folder: string | null, interval = '200ms'): ChildProcess {
+function elect(name: string, folder: string | null, interval = '200ms', service = SERVICE): ChildProcess {
   const flags = folder === null ? [] : ['--folder', folder, '--save-interval', interval];
   const connection = ['--servers', addresses.join(), '--key-file', keyFile];
   return bramble(
@@ -74,7 +85,7 @@ function elect(name: string, folder: string | null, interval = '200ms'): ChildPr
     '--',
     process.execPath,
     '-e',
-    SERVICE,
+    service,
   );
 }
 
@@ -211,14 +222,19 @@ async function restoreAndMemory(): Promise<void> {
 }
 
 /** Like Node-RED's folder with its node_modules: 16,000 entries in 85 MiB. */
-async function manyFiles(): Promise<void> {
-  const folder = await newFolder('many', { flows: 4_096 });
+async function newFolderOfMany(name: string): Promise<string> {
+  const folder = await newFolder(name, { flows: 4_096 });
   for (let index = 0; index < 2_000; index++) {
     const path = join(folder, `node_modules/package${index >> 2}`, index % 4 === 0 ? '' : `lib${index % 4}`);
     fs.mkdirSync(path, { recursive: true });
     for (let file = 0; file < 7; file++)
       fs.writeFileSync(join(path, `${file}.js`), randomBytes(1_061).toString('hex').repeat(3));
   }
+  return folder;
+}
+
+async function manyFiles(): Promise<void> {
+  const folder = await newFolderOfMany('many');
   const holder = elect('many', folder, '5s');
   await nextLine(holder, 'the service');
   await sleep(7_000);
@@ -240,8 +256,68 @@ async function manyFiles(): Promise<void> {
   await stop(back.standby, 'SIGTERM');
 }
 
-const parts = { small: smallChanges, large: restoreAndMemory, database: largeDatabase, many: manyFiles };
+/** From the service's stop to its start on the other node. The CPU time is that of both nodes and the servers. */
+async function outageOfMove(label: string, name: string, first: string, file: string): Promise<void> {
+  const second = await newFolder(name, null);
+  const startOn = (folder: string) => elect(name, folder, '5s', writerOf(join(folder, file)));
+  let holder = startOn(first);
+  await nextLine(holder, 'the service', 300);
+  let standby = startOn(second);
+  const readTimes = () => {
+    const processes = readProcesses();
+    const trees = [holder, standby, ...serverProcesses].flatMap(({ pid }) => treeOf(pid, processes));
+    return { wall: performance.now() / 1_000, cpu: totalCpuSeconds(trees) };
+  };
+  const seconds: Record<string, number>[] = [];
+  for (; seconds.length < MOVES; [holder, standby] = [standby, holder]) {
+    await until('a standby', async () => (await client.locks.find(name))?.waiters.length === 1);
+    const began = readTimes();
+    const [stopped, started, ended] = await Promise.all([
+      nextLine(holder, 'the holder', 300).then(readTimes),
+      nextLine(standby, 'the standby', 300).then(readTimes),
+      run('move', name, '--servers', addresses.join(), '--key-file', keyFile).then(readTimes),
+    ]);
+    execFileSync('diff', ['-rq', '-x', '.bramble', first, second]);
+    seconds.push({
+      outage: started.wall - stopped.wall,
+      'CPU time within the outage': started.cpu - stopped.cpu,
+      'the whole command': ended.wall - began.wall,
+    });
+  }
+  for (const what of Object.keys(seconds[0] ?? {}))
+    report(
+      `a planned move of ${label}, ${what}`,
+      1_000 * median(seconds.flatMap((each) => each[what] ?? [])),
+      'ms',
+    );
+  for (const node of [standby, holder]) await stop(node, 'SIGTERM');
+}
+
+async function plannedMoves(): Promise<void> {
+  const folder = await newFolder('move-large', { data: 0 });
+  // Like a database, it compresses to about a third.
+  for (let bytes = 0; bytes < 120 * 2 ** 20; bytes += 16_384)
+    fs.appendFileSync(join(folder, 'data'), randomBytes(4_096).toString('hex').repeat(2));
+  await outageOfMove('120 MiB', 'move-large', folder, 'data');
+  await outageOfMove('16,000 entries', 'move-many', await newFolderOfMany('move-many'), 'flows');
+}
+
+const parts = {
+  small: smallChanges,
+  large: restoreAndMemory,
+  database: largeDatabase,
+  many: manyFiles,
+  move: plannedMoves,
+};
 for (const [name, measure] of Object.entries(parts))
   if (process.argv.length === 2 || process.argv.includes(name)) await measure();
 await client.close();
+if (BASE !== undefined) {
+  stopAll();
+  console.log(`\nWith ${BASE}:`);
+  execFileSync(process.execPath, process.argv.slice(1), {
+    env: { ...ENVIRONMENT, BRAMBLE_BENCH_ENTRY: BASE },
+    stdio: 'inherit',
+  });
+}
 process.exit(0);

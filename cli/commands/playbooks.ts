@@ -127,4 +127,23 @@ const RELEASE_UNITS: Command = {
   },
 };
 
-export const PLAYBOOK_COMMANDS = [UNIT_FACTS, PLAN_UNITS, APPLY_UNITS, RELEASE_UNITS];
+const PREPARE_MOVE: Command = {
+  ...CLIENT_COMMAND,
+  words: ['prepare-move'],
+  hidden: true,
+  summary: 'Have the next standby of a service download its folder',
+  details: ['The playbooks run this command before they stop the holder’s unit or reboot its node.'],
+  positionals: [{ name: 'NAME' }],
+  examples: ['bramble prepare-move mosquitto'],
+  async run(context) {
+    const { Move } = await import('../../service-manager/life-cycle/move.ts');
+    const { findService } = await import('../../service-manager/service/find-service.ts');
+    return withClient(
+      context,
+      async (client) => new Move(client, await findService(context, client)).prepareNext(),
+      { endless: true },
+    );
+  },
+};
+
+export const PLAYBOOK_COMMANDS = [UNIT_FACTS, PLAN_UNITS, APPLY_UNITS, RELEASE_UNITS, PREPARE_MOVE];

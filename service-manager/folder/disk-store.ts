@@ -35,13 +35,14 @@ import { overruleFirstMark, readFirstMark, readMarker, updateMarker } from './ma
 import { openFolder } from './open-folder.ts';
 import { type Owners, readContainerOwners } from './owners.ts';
 import { recordStop } from './power-cut.ts';
+import { Prefetch } from './prefetch.ts';
 import { Removal } from './removal.ts';
 import { findLackOfRoom } from './restore.ts';
 import { listSalvagedFiles } from './salvage.ts';
 import { SaveLogs } from './save-logs.ts';
 import { Saver } from './saver.ts';
 import { listNewerCopies } from './set-aside.ts';
-import { catchUp, describeOtherOwner, describeOverruledFirst, inspect, takeOver } from './takeover.ts';
+import { catchUp, describeOtherOwner, describeOverruledFirst, inspect } from './takeover.ts';
 import { markIfUnwatched, UNWATCHED_FILE } from './unwatched.ts';
 
 /** The part of its time for which a standby lists its whole folder, and the longest pause between two listings. */
@@ -66,6 +67,7 @@ export class DiskStore implements FolderStore {
   readonly #options: FolderOptions;
   readonly #job: SupervisedJob;
   readonly #removal: Removal;
+  readonly #prefetch: Prefetch;
   readonly #savers = new WeakMap<LockHandle, Saver>();
   /** As it was last opened. A disk may since have been mounted there. */
   #folder: LocalFolder;
@@ -88,6 +90,7 @@ export class DiskStore implements FolderStore {
     this.#label = aliasOf(readUnit(context) ?? readContainer(context)) ?? site.name;
     this.#options = options;
     this.#job = job;
+    this.#prefetch = new Prefetch(site.client, site.name);
     this.#folder = openFolder(context, options);
     this.#removal = new Removal(new ServicePackage(readUnit(context), context.child?.[0]));
     if (readUnit(context) !== null) void this.#watchPackage();
@@ -136,6 +139,8 @@ export class DiskStore implements FolderStore {
   async #check(): Promise<Impediment | null> {
     const { name, warn, notice } = this.#site;
     const folder = this.#reopen();
+    // A process that was killed may have left a download behind.
+    if (!this.#prefetch.isActive) await this.discardPrefetched();
     const { bavail, bsize } = await statfs(folder.path);
     if (!this.#isSaved || bavail * bsize < AMPLE_BYTES) await this.#refreshHead();
     // A node that could only refuse the lock does not queue for it.
@@ -153,8 +158,9 @@ export class DiskStore implements FolderStore {
       await overruleFirstMark(folder);
       notice(describeOverruledFirst(folder, name));
     }
-    const problem =
-      (this.#head && (await findLackOfRoom(folder, this.#head))) ?? (await this.#findObstacle());
+    // A prefetch occupies the very room that the restore needs.
+    const head = this.#prefetch.isActive ? null : this.#head;
+    const problem = (head && (await findLackOfRoom(folder, head))) ?? (await this.#findObstacle());
     if (problem !== null) throw new Error(problem);
     return null;
   }
@@ -206,7 +212,7 @@ export class DiskStore implements FolderStore {
 
   async catchUpIfOutdated(signal: AbortSignal): Promise<void> {
     const { client, notice } = this.#site;
-    if (client.clock.now() < this.#catchUpAfterMs) return;
+    if (client.clock.now() < this.#catchUpAfterMs || this.#prefetch.isActive) return;
     await this.#readHead();
     const [folder, head] = [this.#folder, this.#head];
     if (head === null || !isOutdated(await readMarker(folder), head) || (await findLackOfRoom(folder, head)))
@@ -234,6 +240,14 @@ export class DiskStore implements FolderStore {
     writeUnitFile(this.#context, 'unsaved', isUnsaved ? '' : null);
   }
 
+  async prefetch(signal: AbortSignal, onProgress: (fraction: number) => void): Promise<void> {
+    await this.#prefetch.download(this.#reopen(), signal, onProgress);
+  }
+
+  discardPrefetched(): Promise<void> {
+    return this.#prefetch.discard(this.#folder);
+  }
+
   async takeOver(
     lock: LockHandle,
     signal: AbortSignal,
@@ -252,7 +266,7 @@ export class DiskStore implements FolderStore {
       removal: this.#removal,
       report: notice,
     };
-    const takeover = await takeOver(request).catch((error: unknown) => {
+    const takeover = await this.#prefetch.takeOver(request).catch((error: unknown) => {
       signal.throwIfAborted();
       throw error instanceof LockLostError ? error : this.#cannotUse(error);
     });

@@ -148,53 +148,64 @@ interface ReplayOptions {
   readonly observer?: Observer;
 }
 
-export async function replay(
+export function replay(
   logs: Logs,
   name: string,
   head: SavePosition,
   { sink, signal, observer }: ReplayOptions,
 ): Promise<Chain> {
-  const log = logName(name, head.side);
-  const tree = new Tree(sink, observer);
-  const batches = new Batches();
-  let start: Buffer | null = null;
-  let digest = '';
-  let baseBytes: number | null = null;
-  let [bytes, storedBytes, largestBytes] = [0, 0, 0];
-  try {
-    for await (const { offset, data } of logs.tail(log, { from: head.from, signal })) {
-      const record = Buffer.from(data);
-      start ??= record;
-      for (const accepted of batches.add(record)) {
-        digest = extendDigest(digest, accepted);
-        bytes += costOf(await tree.apply(accepted));
-        storedBytes += costOf(accepted.length);
-        if (decodeHeader(accepted)?.kind !== 'commit') continue;
-        largestBytes = Math.max(largestBytes, tree.state.bytes);
-        observer?.onSave(digest, tree.state);
-      }
-      if (decodeHeader(record)?.kind !== 'commit') continue;
-      baseBytes ??= bytes;
-      if (digest !== head.digest) continue;
-      const { side, from } = head;
-      const entries = tree.finish();
-      return {
-        side,
-        from,
-        end: offset + 1,
-        start,
-        digest,
-        baseBytes,
-        addedBytes: bytes - baseBytes,
-        storedBytes,
-        largestBytes,
-        entries,
-      };
-    }
-  } catch (error) {
-    throw isLogGone(error) ? new DamageError(`the log ${log} was deleted or trimmed`) : error;
+  return new Replay(logs, name, sink, observer).advance(head, signal);
+}
+
+/** A replay that can continue to a later save of its chain, unless it has failed. */
+export class Replay {
+  readonly #logs: Logs;
+  readonly #name: string;
+  readonly #observer: Observer | undefined;
+  readonly #tree: Tree;
+  readonly #batches = new Batches();
+  #chain: Chain | null = null;
+
+  constructor(logs: Logs, name: string, sink: Sink | null, observer?: Observer) {
+    this.#logs = logs;
+    this.#name = name;
+    this.#observer = observer;
+    this.#tree = new Tree(sink, observer);
   }
-  throw new DamageError(`the log ${log} does not contain the last save`);
+
+  /** This also changes the entries of the previous result. */
+  async advance(head: SavePosition, signal: AbortSignal): Promise<Chain> {
+    const [tree, before, { side, from }] = [this.#tree, this.#chain, head];
+    if (before !== null && (before.side !== side || before.from !== from))
+      throw new Error('the holder has begun a new chain');
+    if (before?.digest === head.digest) return before;
+    const log = logName(this.#name, side);
+    let { start, baseBytes, digest = '', storedBytes = 0, largestBytes = 0 }: Partial<Chain> = before ?? {};
+    let bytes = before === null ? 0 : before.baseBytes + before.addedBytes;
+    try {
+      for await (const { offset, data } of this.#logs.tail(log, { from: before?.end ?? from, signal })) {
+        const record = Buffer.from(data);
+        start ??= record;
+        for (const accepted of this.#batches.add(record)) {
+          digest = extendDigest(digest, accepted);
+          bytes += costOf(await tree.apply(accepted));
+          storedBytes += costOf(accepted.length);
+          if (decodeHeader(accepted)?.kind !== 'commit') continue;
+          largestBytes = Math.max(largestBytes, tree.state.bytes);
+          this.#observer?.onSave(digest, tree.state);
+        }
+        if (decodeHeader(record)?.kind !== 'commit') continue;
+        baseBytes ??= bytes;
+        if (digest !== head.digest) continue;
+        const sizes = { baseBytes, addedBytes: bytes - baseBytes, storedBytes, largestBytes };
+        this.#chain = { side, from, end: offset + 1, start, digest, ...sizes, entries: tree.finish() };
+        return this.#chain;
+      }
+    } catch (error) {
+      throw isLogGone(error) ? new DamageError(`the log ${log} was deleted or trimmed`) : error;
+    }
+    throw new DamageError(`the log ${log} does not contain the last save`);
+  }
 }
 
 /**

@@ -30,15 +30,22 @@ import { measure, Totals } from './walk.ts';
 /** The blocks and inodes of the state folder, the marker, the staging folder and the copy's folder. */
 const OVERHEAD = 4;
 
-/** Why a restore of this save would not fit now; null if it would, or if the node would keep its files. */
-export async function findLackOfRoom(folder: LocalFolder, head: Head): Promise<string | null> {
+/**
+ * Why a restore of this save would not fit now; null if it would, or if the node would keep its files. A prefetch needs
+ * the room in any case, and beside the spare copies.
+ */
+export async function findLackOfRoom(
+  folder: LocalFolder,
+  head: Head,
+  { isPrefetch = false } = {},
+): Promise<string | null> {
   const marker = await readMarker(folder);
-  if (marker?.phase === 'held' && continuesSave(marker, head)) return null;
+  if (!isPrefetch && marker?.phase === 'held' && continuesSave(marker, head)) return null;
   const { bavail, bfree, blocks, bsize, ffree, files } = await statfs(folder.path);
   const neededBytes = ((Number(head.blocks) || 1) + OVERHEAD) * BLOCK_BYTES;
   // A file system without a fixed number of inodes or blocks reports a total of 0.
   let freeBytes = blocks === 0 ? neededBytes : (process.geteuid?.() === 0 ? bfree : bavail) * bsize;
-  const spare = await listSpareCopies(folder);
+  const spare = isPrefetch ? [] : await listSpareCopies(folder);
   if (files > 0 && ffree <= OVERHEAD && spare.length === 0)
     return 'its disk has no free inodes for a restore';
   for (const { path } of spare)
@@ -65,7 +72,14 @@ function limitTo(result: Entries, sink: Sink): Sink {
   };
 }
 
+/** A save that is already downloaded and verified; see prefetch.ts. */
+export interface Prefetched {
+  readonly chain: Chain;
+  readonly staging: Staging;
+}
+
 export interface RestoreRequest {
+  readonly prefetched?: Prefetched | null | undefined;
   /** Writes the save to an empty sink. */
   read(sink: Sink): Promise<Chain>;
   /** Repeats a download through an outage of the cluster. */
@@ -92,6 +106,7 @@ export interface Restored {
 }
 
 export async function restore({
+  prefetched,
   read,
   persist = (download) => download(),
   name,
@@ -103,7 +118,7 @@ export async function restore({
   signal,
 }: RestoreRequest): Promise<Restored> {
   const { exclusions } = folder;
-  const staging = new Staging(folder);
+  const staging = prefetched?.staging ?? new Staging(folder);
   let asideName: string | null = null;
   try {
     /** `result` has the save's entries. It costs another download, so only a lack of room justifies it. */
@@ -120,7 +135,7 @@ export async function restore({
           await deleteCopy(folder, oldest);
           return download(result);
         });
-    const chain = await persist(() => download());
+    const chain = prefetched?.chain ?? (await persist(() => download()));
     const { included, skipped } = await select(chain.entries, folder);
     const obstacle = immovable.find((path) => included.has(path));
     if (obstacle !== undefined) throw new Error(folder.describeObstacle(obstacle));
@@ -135,7 +150,7 @@ export async function restore({
       ['file', 'link'].includes(included.get(path)?.entry.type ?? '');
     await setAsideWhole(folder, [...remaining].filter(isInTheWay));
     await writeMarker(folder, { name, exclusions, phase: 'filling' });
-    await staging.place(included, remaining);
+    await staging.place(included, remaining, folder.owners);
     const stamped = await withStamps(chain, included, skipped, folder);
     await deleteOldCopies(folder, new Totals(included.values()).blocks * BLOCK_BYTES).catch(() => {});
     return { chain: stamped, aside: hasCopy ? asideName : null, skipped };

@@ -7,10 +7,11 @@
  * - It creates no device, and no setuid or setgid file.
  */
 
+import { hash } from 'node:crypto';
 import { chmod, type FileHandle, mkdir, open, readFile, symlink, unlink } from 'node:fs/promises';
 import process from 'node:process';
 import { STATE_FOLDER } from './exclusions.ts';
-import { callEach, forEach } from './file-calls.ts';
+import { callEach, forEach, tryEach } from './file-calls.ts';
 import { BATCH_BYTES, CHUNK_BYTES, type Entry, ROOT } from './format.ts';
 import { type LocalFolder, parentOf, showPath } from './local-folder.ts';
 import { makeStateFolder } from './markers.ts';
@@ -88,8 +89,6 @@ export class Staging implements Sink {
   }
 
   async discard(): Promise<void> {
-    this.#writing = this.#writing.catch(() => {});
-    await this.#close();
     this.#names.clear();
     this.#batch.clear();
     await removeTree(this.#folder, STAGING);
@@ -125,21 +124,45 @@ export class Staging implements Sink {
     await makeStateFolder(this.#folder);
     await this.discard();
     await mkdir(this.#folder.at(STAGING), 0o700);
-    const result = await download(this);
-    await this.#flush();
-    await this.#writing;
-    return result;
+    return this.receiveMore(download);
+  }
+
+  /** Adds to the staged files. However it ends, no write is in flight and no file is open afterwards. */
+  async receiveMore<T>(download: (sink: Sink) => Promise<T>): Promise<T> {
+    try {
+      const result = await download(this);
+      await this.#flush();
+      await this.#writing;
+      return result;
+    } finally {
+      this.#writing = this.#writing.catch(() => {});
+      await this.#close();
+    }
+  }
+
+  /** Differs after a staged file was changed, replaced or deleted. */
+  async fingerprint(): Promise<string> {
+    const paths = [...this.#names.values()].map((name) => this.#folder.at(name));
+    const lines = await tryEach<string>('lstat', paths, { bigint: true });
+    if (lines.some((line) => line instanceof Error)) throw new Error('a downloaded file is missing');
+    return hash('sha256', lines.join());
+  }
+
+  sync(): Promise<void> {
+    return this.#folder.sync([...this.#names.values()]);
   }
 
   /** Moves the entries, in which a folder precedes its content, into place. `existing` has the folders that are there. */
-  async place(entries: ReadonlyMap<string, Saved>, existing: ReadonlySet<string>): Promise<void> {
+  async place(
+    entries: ReadonlyMap<string, Saved>,
+    existing: ReadonlySet<string>,
+    { users, groups } = this.#folder.owners,
+  ): Promise<void> {
     const folder = this.#folder;
-    await this.#close();
     const ofType = (type: Entry['type']): string[] =>
       [...entries].flatMap(([path, { entry }]) => (entry.type === type ? path : []));
     const attributesOf = (path: string): Attributes => {
       const { entry } = entries.get(path) as Saved;
-      const { users, groups } = folder.owners;
       // bramble itself must still be able to enter the folder.
       const mode = path === ROOT ? entry.mode | 0o700 : entry.mode;
       const owner = { uid: users.idOf(entry.user, entry.uid), gid: groups.idOf(entry.group, entry.gid) };

@@ -26,7 +26,7 @@ import { makeStateFolder, readFirstMark, readMarker, removeFirstMark, writeMarke
 import { findEmptied, findSilentChanges, readMountId, wasCut } from './power-cut.ts';
 import { hasOtherChanges, REMOVAL_PROBLEM, type Removal } from './removal.ts';
 import { type Chain, readHead, replay, type Saved, type Sink } from './replay.ts';
-import { type Restored, type RestoreRequest, restore } from './restore.ts';
+import { type Prefetched, type Restored, type RestoreRequest, restore } from './restore.ts';
 import { salvage } from './salvage.ts';
 import type { SaverOptions } from './saver.ts';
 import { lastSave, saveName } from './sources.ts';
@@ -40,6 +40,8 @@ export interface TakeoverRequest {
   readonly signal: AbortSignal;
   readonly claim?: OwnerClaim | undefined;
   readonly removal?: Removal | undefined;
+  /** Brings an earlier download up to this save. Resolves to null if there is none that can be used. */
+  readonly prefetched?: (head: Head) => Promise<Prefetched | null>;
   report(text: string): void;
 }
 
@@ -133,7 +135,7 @@ async function takeOverAlone(request: TakeoverRequest): Promise<Takeover> {
     request.report(`The files in ${folder.path} are the first of "${request.label ?? name}".`);
   else if (decision.type === 'restore') restored = await restoreSave(request, head, decision, situation);
   else if (decision.type === 'keep') {
-    chain = await readChain(request, head);
+    chain = (await request.prefetched?.(head))?.chain ?? (await readChain(request, head));
     if (chain !== null) ({ restored, warning } = await examine(request, head, chain, situation));
     if (restored === null && claim === 'rescue')
       warning = await replaceByRescue(request, head, chain, situation);
@@ -290,7 +292,7 @@ function readChain({ client, lock, signal }: TakeoverRequest, head: Head): Promi
 
 /** Sets the node's files aside, and moves a save in. The caller then writes the marker. */
 export async function replaceFiles(
-  source: Pick<RestoreRequest, 'folder' | 'head' | 'read' | 'persist' | 'signal'>,
+  source: Pick<RestoreRequest, 'folder' | 'head' | 'read' | 'persist' | 'signal' | 'prefetched'>,
   aside: Extract<Decision, { type: 'restore' }>['aside'],
   situation: Situation & Local,
 ): Promise<Restored> {
@@ -317,14 +319,15 @@ export async function replaceFiles(
 }
 
 async function restoreSave(
-  { client, lock, folder, signal, report }: TakeoverRequest,
+  { client, lock, folder, signal, prefetched, report }: TakeoverRequest,
   head: Head,
   { aside }: Extract<Decision, { type: 'restore' }>,
   situation: Situation & Local,
 ): Promise<Restored> {
   const read = (sink: Sink): Promise<Chain> => replay(client, lock.name, head, { sink, signal });
   const persist = (download: () => Promise<Chain>) => outlastOutage(client.clock, download, { signal });
-  const restored = await replaceFiles({ folder, head, read, persist, signal }, aside, situation);
+  const source = { folder, head, read, persist, signal, prefetched: await prefetched?.(head) };
+  const restored = await replaceFiles(source, aside, situation);
   const copy =
     restored.aside && ` This node’s former files are in ${folder.path}/${STATE_FOLDER}/${restored.aside}.`;
   report(`Restored ${folder.path} from the save of ${describeAge(head)}.${copy ?? ''}`);

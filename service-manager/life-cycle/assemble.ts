@@ -10,6 +10,7 @@ import { MAINTENANCE } from './maintenance.ts';
 import { Monitor } from './monitor.ts';
 import { MoveRequests } from './move-request.ts';
 import { Preference, type PreferenceOptions, type PreferredNode } from './preference.ts';
+import { Preparation } from './preparation.ts';
 import { Probe, type ProbeOptions } from './probe.ts';
 import { type Program, type ProgramOptions, ProgramResource } from './program-resource.ts';
 import { Rescue, type RescueOrder } from './rescue.ts';
@@ -55,9 +56,11 @@ export function assemble(site: Site, role: Role, parts: Parts): Candidate {
   const report = new StateReport(site, node, parts.alias, unit !== null && parts.program !== null);
   parts.program?.watchWarning?.((warning) => report.setProgramWarning(warning));
   const rescue = parts.rescueOrder && new Rescue(site, parts.rescueOrder);
+  const preparation = parts.folder && new Preparation(site, parts.folder.store, report);
   // A plain election leaves the work to its caller, so bramble could not stop it.
   const stops =
-    (parts.program ?? address) && new Stops(site, { path: parts.folder?.store.path ?? null, rescue, unit });
+    (parts.program ?? address) &&
+    new Stops(site, { path: parts.folder?.store.path ?? null, preparation, rescue, unit });
   const folder =
     parts.folder && new FolderResource(site, { ...parts.folder, report, unit, probe, stops, rescue });
   const program =
@@ -105,12 +108,13 @@ export function assemble(site: Site, role: Role, parts: Parts): Candidate {
       failures,
       runs,
       monitor,
+      preparation,
       new MoveRequests(site),
       program && unit && new RescueClaims(site, rescue, unit.hasJustBooted),
       ...role.observers,
     ),
     claims: present(
-      node && new Preference(site, { node, health, address, folder, runs }),
+      node && new Preference(site, { node, health, address, folder, runs, preparation }),
       folder && new Claim(site, MAINTENANCE),
     ),
   });

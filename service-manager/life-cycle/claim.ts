@@ -31,7 +31,7 @@ export interface ClaimKind {
 export async function readClaims(
   client: Client,
   name: string,
-  reason: ClaimKind['reason'] | 'rescue' | 'stoppable',
+  reason: ClaimKind['reason'] | 'rescue' | 'stoppable' | 'standbys',
 ): Promise<LockInfo['grants']> {
   const grants = (await readLock(client, companionLock(name, reason)))?.grants ?? [];
   return grants.filter(({ remainingMs }) => remainingMs > 0);

@@ -37,6 +37,10 @@ export interface FolderStore {
   catchUpIfOutdated(signal: AbortSignal): Promise<void>;
   /** The absolute paths of such copies, and of what a takeover has kept after a power cut. */
   listNewerCopies(): Promise<string[]>;
+  /** Downloads the last save for the next takeover, and leaves the node's own files alone. */
+  prefetch(signal: AbortSignal, onProgress: (fraction: number) => void): Promise<void>;
+  /** Deletes what no takeover has used of that. It never rejects. */
+  discardPrefetched(): Promise<void>;
   /** Puts the right files into the folder. `onOutage` is called when a later save waits for the cluster. */
   takeOver(
     lock: LockHandle,

@@ -12,12 +12,15 @@ import { ignoreRequestError } from './errors.ts';
 import { HolderView, hasStarted, isLaunched, REPORT_MS, type View } from './holder-view.ts';
 import { MOVE_POLL_MS, type MoveRequest, moveKey, moveLock } from './move-request.ts';
 import { shortName } from './preference.ts';
+import { prepareStandby } from './prepare-standby.ts';
 import { readRuns } from './runs.ts';
 import { refuseIfStopped } from './stops.ts';
 
 const TTL_MS = 10_000;
 /** Within this time, a holder has reacted, and a standby has taken a free lock. */
 const REACTION_MS = 5 * MOVE_POLL_MS;
+/** A failover that has interrupted the preparation gets this long to end. */
+const SETTLE_MS_MAX = 120_000;
 /** A lock that has had more holders than this is going round. */
 const HOLDERS_MAX = 16;
 
@@ -30,7 +33,12 @@ export interface MoveOptions {
   readonly nodes: readonly NodeFacts[];
   readonly setUps?: readonly SetUp[];
   report(text: string): void;
+  /** Shows a line that the next one replaces. */
+  progress?(text: string): void;
 }
+
+type Holder = LockInfo['grants'][number];
+type Waiter = LockInfo['waiters'][number];
 
 /** `name` is a member's name, a host name, a client name or an IP address. */
 export function isNamed(party: Party, name: string, nodes: readonly NodeFacts[]): boolean {
@@ -42,7 +50,7 @@ export function isNamed(party: Party, name: string, nodes: readonly NodeFacts[])
 export class Move {
   readonly #client: Client;
   readonly #options: MoveOptions;
-  readonly #view: HolderView;
+  #view: HolderView;
 
   constructor(client: Client, options: MoveOptions) {
     this.#client = client;
@@ -51,8 +59,37 @@ export class Move {
   }
 
   /** Resolves to the former and the new holder, which are the same if the service already ran on the named node. */
-  async run(): Promise<{ from: string; to: string }> {
-    const { name, label, to, nodes } = this.#options;
+  run(): Promise<{ from: string; to: string }> {
+    const { label, to, nodes, setUps = [], report } = this.#options;
+    return this.#exclusively(async (lock, view) => {
+      const holder = this.#holderOf(view);
+      const from = this.#nameOf(holder);
+      if (to !== null && isNamed(holder, to, nodes)) {
+        const isDoubtful = view.record?.state === 'starting' || view.record?.condition === 'unproven';
+        return { from, to: isDoubtful ? await this.#untilStarted(holder, holder, lock) : from };
+      }
+      const target = this.#chooseTarget(view, from);
+      const { differences } = compareForMove(setUps, [holder, target], nodes);
+      if (differences.length > 0) report(`Warning: the nodes differ: ${differences.join('; ')}.`);
+      report(`Moving ${label} from ${from} to ${this.#nameOf(target)}.`);
+      const hasWaited = await this.#prepare(lock, view, target, false);
+      const moved = hasWaited
+        ? this.#checkAndHandOver(holder, target, lock)
+        : this.#handOver(holder, target, lock);
+      return { from, to: await moved };
+    });
+  }
+
+  /** Only prepares the standby that takes over when the holder's unit stops, which the caller is about to cause. */
+  prepareNext(): Promise<void> {
+    return this.#exclusively(async (lock, view) => {
+      const [next] = this.#livingWaiters(view);
+      if (next !== undefined) await this.#prepare(lock, view, next, true);
+    });
+  }
+
+  async #exclusively<T>(work: (lock: LockHandle, view: View) => Promise<T>): Promise<T> {
+    const { name, label } = this.#options;
     const lock = await this.#client
       .lock(moveLock(name), { try: true, ttlMs: TTL_MS })
       .catch((error: unknown) => {
@@ -63,26 +100,61 @@ export class Move {
       const view = await this.#view.until(
         ({ holder, record, forMs }) => !holder || record !== null || forMs > REPORT_MS,
       );
-      const { holder } = view;
-      if (holder === undefined) throw this.#error('no node holds it; bramble status lists the services');
-      const from = this.#nameOf(holder);
-      if (to !== null && isNamed(holder, to, nodes)) {
-        const isDoubtful = view.record?.state === 'starting' || view.record?.condition === 'unproven';
-        return { from, to: isDoubtful ? await this.#untilStarted(holder, holder, lock) : from };
-      }
-      const target = this.#chooseTarget(view, from);
-      const request: MoveRequest = { from: holder.token, session: target.session };
-      await this.#client.kv.put(moveKey(name), JSON.stringify(request), { lock, bound: true });
-      this.#options.report(`Moving ${label} from ${from} to ${this.#nameOf(target)}.`);
-      await this.#untilReleased(request, from, lock);
-      return { from, to: await this.#untilStarted(holder, target, lock) };
+      return await work(lock, view);
     } finally {
       if (lock.held) await lock.release({ durable: true }).catch(ignoreRequestError);
     }
   }
 
-  #chooseTarget(view: View, from: string): LockInfo['waiters'][number] {
-    const { holder, waiters, record, problem } = view;
+  #prepare(lock: LockHandle, view: View, target: Waiter, isForLater: boolean): Promise<boolean> {
+    const standby = { standby: this.#nameOf(target), session: target.session, isForLater };
+    return prepareStandby(this.#client, lock, view, { ...this.#options, ...standby });
+  }
+
+  /** During the preparation, the service may have moved for another reason, or the target may have left. */
+  async #checkAndHandOver(former: Holder, target: Waiter, lock: LockHandle): Promise<string> {
+    const [{ clock }, { name }] = [this.#client, this.#options];
+    const deadlineMs = clock.now() + SETTLE_MS_MAX;
+    const view = await this.#view.until((view) => {
+      const isUnreported = view.record === null && view.forMs > REACTION_MS;
+      return isLaunched(view) || isUnreported || clock.now() > deadlineMs;
+    });
+    const holder = this.#holderOf(view);
+    if (this.#hasArrived(holder, former, target)) return this.#untilStarted(former, target, lock);
+    // The holder's time to react counts from here.
+    this.#view = new HolderView(this.#client, name);
+    return this.#handOver(holder, this.#chooseTarget(view, this.#nameOf(holder)), lock);
+  }
+
+  async #handOver(holder: Holder, target: Waiter, lock: LockHandle): Promise<string> {
+    const [{ name, progress }, from] = [this.#options, this.#nameOf(holder)];
+    const request: MoveRequest = { from: holder.token, session: target.session };
+    await this.#client.kv.put(moveKey(name), JSON.stringify(request), { lock, bound: true });
+    progress?.(`Stopping the service on ${from}`);
+    await this.#untilReleased(request, from, lock);
+    progress?.(`Starting the service on ${this.#nameOf(target)}`);
+    return this.#untilStarted(holder, target, lock);
+  }
+
+  #holderOf({ holder }: View): Holder {
+    if (holder === undefined) throw this.#error('no node holds it; bramble status lists the services');
+    return holder;
+  }
+
+  /** A dead client stays in the queue until its session expires. */
+  #livingWaiters({ waiters }: View): Waiter[] {
+    return waiters.filter((waiter) => nodeOf(waiter, this.#options.nodes)?.isDown !== true);
+  }
+
+  #hasArrived(holder: Holder, former: Holder, target: Waiter): boolean {
+    const { to, nodes } = this.#options;
+    // The target may have been a former process of the named node.
+    const isAnother = holder.session !== former.session && (to === null || isNamed(holder, to, nodes));
+    return holder.session === target.session || isAnother;
+  }
+
+  #chooseTarget(view: View, from: string): Waiter {
+    const { holder, record, problem } = view;
     const { to, nodes, setUps = [] } = this.#options;
     if (record === null)
       throw this.#error(
@@ -96,17 +168,11 @@ export class Move {
       throw this.#error(
         `--prefer would return it to ${from}. Stop its unit there instead, or prefer another node`,
       );
-    // A dead client stays in the queue until its session expires.
-    const living = waiters.filter((waiter) => nodeOf(waiter, nodes)?.isDown !== true);
+    const living = this.#livingWaiters(view);
     const compare = (waiter: Party) => compareForMove(setUps, [holder as Party, waiter], nodes);
     const named = living.filter((waiter) => to === null || isNamed(waiter, to, nodes));
     const target = named.find((waiter) => !compare(waiter).lacksPart) ?? named[0];
-    if (target !== undefined) {
-      const { differences } = compare(target);
-      if (differences.length > 0)
-        this.#options.report(`Warning: the nodes differ: ${differences.join('; ')}.`);
-      return target;
-    }
+    if (target !== undefined) return target;
     const others =
       living.length === 0 ? '' : `, only ${living.map((waiter) => this.#nameOf(waiter)).join(' and ')}`;
     throw this.#error(
@@ -128,11 +194,7 @@ export class Move {
   }
 
   /** Resolves to the new holder's name. */
-  async #untilStarted(
-    former: { session: number; token: number },
-    target: LockInfo['waiters'][number],
-    lock: LockHandle,
-  ): Promise<string> {
+  async #untilStarted(former: Holder, target: Waiter, lock: LockHandle): Promise<string> {
     const tokens = new Set<number>();
     let awaitedToken = 0;
     const { holder, record } = await this.#view.until(async (view) => {
@@ -154,10 +216,8 @@ export class Move {
       throw this.#error(
         `it now runs on ${this.#nameOf(holder)}, but its probe has not passed; see bramble status`,
       );
-    const { to, nodes } = this.#options;
-    // The target may have been a former process of the named node.
-    const isAnother = holder?.session !== former.session && (to === null || isNamed(holder ?? {}, to, nodes));
-    if (holder !== undefined && (holder.session === target.session || isAnother)) return this.#nameOf(holder);
+    if (holder !== undefined && this.#hasArrived(holder, former, target)) return this.#nameOf(holder);
+    const { nodes } = this.#options;
     const place = holder === undefined ? 'nowhere' : `on ${this.#nameOf(holder)}`;
     const runs = await readRuns(this.#client, this.#options.name).catch(ignoreRequestError);
     // The target has another session once its unit has restarted.

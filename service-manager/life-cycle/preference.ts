@@ -5,6 +5,7 @@ import type { Health } from '../health/health.ts';
 import { Claim, type ClaimKind, companionLock } from './claim.ts';
 import { tolerate } from './errors.ts';
 import { poll, scoped } from './pause.ts';
+import type { Preparation } from './preparation.ts';
 import type { Site, Term } from './resource.ts';
 import type { Runs } from './runs.ts';
 import { IDLE_POLL_MS, readLock } from './ticks.ts';
@@ -38,6 +39,8 @@ export interface PreferenceOptions {
   readonly address: { readonly isConnected: boolean } | null;
   /** The holder resigns only while its saves succeed. */
   readonly folder: { readonly mayMove: boolean } | null;
+  /** The preferred node downloads the folder before it claims the lock. */
+  readonly preparation: Preparation | null;
 }
 
 export class Preference extends Claim {
@@ -89,11 +92,12 @@ export class Preference extends Claim {
 
   async #claim(signal: AbortSignal): Promise<void> {
     const { client, name } = this.#site;
-    const { node, health, address, runs } = this.#options;
+    const { node, health, address, runs, preparation } = this.#options;
     let claim = null as LockHandle | null;
     const withdraw = async (): Promise<void> => {
       if (claim?.held) await claim.release().catch(tolerate(this.#site));
     };
+    let isPrepared: (() => boolean) | null = null;
     let steadySince = client.clock.now();
     let respondedAt = steadySince;
     let { failedChecks } = health;
@@ -107,9 +111,11 @@ export class Preference extends Claim {
       respondedAt = now;
       failedChecks = health.failedChecks;
       if (!isSteady) {
-        steadySince = now;
+        [steadySince, isPrepared] = [now, null];
         await withdraw();
       } else if (now - steadySince >= node.afterMs && !claim?.held && (await runs.admitReturn())) {
+        isPrepared ??= preparation === null ? () => true : await preparation.beginForClaim();
+        if (!isPrepared?.()) return;
         claim = await client.lock(companionLock(name, PREFERRED.reason), { shared: true, signal });
       }
     });

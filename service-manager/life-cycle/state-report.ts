@@ -1,6 +1,7 @@
 /**
  * Publishes this node's state for `status`, in an ephemeral key. A holder binds it to the service's lock. A standby has
- * one only while something is wrong, and holds the shared lock NAME.standbys for it, so an idle standby costs nothing.
+ * one only while something is wrong or it prepares a move, and holds the shared lock NAME.standbys for it, so an idle
+ * standby costs nothing.
  */
 
 import { isOutage } from '../../core/client/request/retry.ts';
@@ -127,10 +128,10 @@ export class StateReport implements Participant {
   async #publish(): Promise<void> {
     const { client, name } = this.#site;
     const { signal } = this.#ended;
-    const { state, newer, programWarning, isEdited } = this.#record;
+    const { state, newer, programWarning, isEdited, preparation } = this.#record;
     const isWrong =
       this.#reportedStates.includes(state) || newer.length > 0 || programWarning !== undefined || isEdited;
-    if (this.#serviceLock !== null || !isWrong) {
+    if (this.#serviceLock !== null || !(isWrong || preparation)) {
       this.#standbyLock?.release({ durable: true }).catch(tolerate(this.#site));
       this.#standbyLock = null;
     } else if (!this.#standbyLock?.held) {

@@ -23,6 +23,7 @@ import type { State } from './machine.ts';
 import { MOVE_POLL_MS, moveLock } from './move-request.ts';
 import { recordAbandonedStop } from './overruled.ts';
 import { poll, scoped, unlessAborted } from './pause.ts';
+import type { Preparation, PrepareRequest } from './preparation.ts';
 import type { Impediment, Resource, Site, Term } from './resource.ts';
 import { pollOnTicks, readLock } from './ticks.ts';
 
@@ -30,6 +31,7 @@ const POLL_MS = 1_000;
 
 /** A candidate acknowledges any request by sharing the lock NAME.stoppable, and `check` asks for nothing else. */
 export type OwnerRequest =
+  | PrepareRequest
   | { readonly type: 'check' | 'start' }
   | { readonly type: 'stop'; readonly stoppedAt: number };
 
@@ -67,6 +69,8 @@ export async function abandonStop(
 
 export interface StopsOptions {
   readonly path: string | null;
+  /** It shares this poll for requests, so that it costs an idle standby nothing. */
+  readonly preparation: Preparation | null;
   /** A rescue is the owner's later decision, so it ends a stop. */
   readonly rescue: { readonly insists: boolean } | null;
   /** Whether this process's sandbox still shows a folder that the owner has replaced. */
@@ -194,6 +198,10 @@ export class Stops implements Resource {
       this.#acknowledgement = await client.lock(companionLock(name, 'stoppable'), { shared: true, signal });
     if (request === null && this.#acknowledgement?.held)
       await this.#acknowledgement.release({ durable: true });
+    await this.#options.preparation?.onRequest(
+      request?.type === 'prepare' ? request : null,
+      this.#acknowledgement,
+    );
   }
 
   async #begin({ lock, end }: Term, stoppedAt: number): Promise<void> {

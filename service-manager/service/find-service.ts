@@ -27,5 +27,6 @@ export async function findService(
   const { isTerminal, errorIsTerminal } = context.output;
   const label = isTerminal || errorIsTerminal ? titleOf({ ...service, alias }) : word;
   const setUps = await readSetUps(client, name);
-  return { name, ownName: service.name, label, to, nodes, setUps, report: (text) => notice(context, text) };
+  const report = (text: string): void => notice(context, text);
+  return { name, ownName: service.name, label, to, nodes, setUps, report, progress: context.output.progress };
 }

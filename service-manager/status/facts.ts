@@ -116,6 +116,8 @@ export interface CandidateFacts {
   readonly diskFault?: DiskFault | undefined;
   /** Whether a standby's files have changed since it last held the service. */
   readonly isEdited?: true | undefined;
+  /** Whether a standby downloads the folder for a planned move, or has done so. */
+  readonly isPreparing?: true | undefined;
   /** Only the node of a stop has it. */
   readonly byHand?: ByHand | undefined;
   /** What is wrong with its service, or what its saves leave out. */

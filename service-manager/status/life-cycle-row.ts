@@ -187,6 +187,9 @@ function withStates(
   const change = isChanging
     ? [holder.state + (holder.reason === null ? '' : `, because ${holder.reason}`)]
     : [];
+  const preparations = candidates.flatMap(({ node, isPreparing }) =>
+    isPreparing ? `preparing a move to ${nameOf(node)}` : [],
+  );
   // After a reboot, a node's former process stays in the queue until its session expires.
   const unready = candidates.flatMap(({ node, state }) => (state === 'not-ready' ? nameOf(node) : []));
   const standbys = row.standbys.filter((node) => !unready.includes(node));
@@ -194,7 +197,7 @@ function withStates(
     ...row,
     standbys,
     problems: [...problems, ...row.problems],
-    details: [...change, ...row.details],
+    details: [...change, ...preparations, ...row.details],
   };
   if (last !== undefined) {
     const remedy = remedyForFailingService(templateOf(row), row.name, nameOf(last.node));

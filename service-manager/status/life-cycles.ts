@@ -42,7 +42,18 @@ export const recordKey = (
 /** Like the key of `reportKey`, it is accepted on a full disk, and skipped by the readers of elections. */
 export const stateKey = (lock: string, token: number): string => `${ELECTIONS_PREFIX}${lock}@state@${token}`;
 
-export interface StateRecord extends Omit<CandidateFacts, 'token'> {
+/** How far a standby has downloaded the folder for a planned move. */
+export interface PreparationRecord {
+  /** That of the command's request; absent for --prefer. */
+  readonly id?: number | undefined;
+  /** It is 100 only when the standby is ready. */
+  readonly percent: number;
+  /** Why the download has failed. */
+  readonly problem?: string;
+}
+
+export interface StateRecord extends Omit<CandidateFacts, 'token' | 'isPreparing'> {
+  readonly preparation?: PreparationRecord | undefined;
   /** As `paths` in a NewerRecord. */
   readonly newer: readonly string[];
   /** Unlike `warning`, which is about the holder's saves, a standby may have it too. */
@@ -176,6 +187,7 @@ function factsOf(name: string, entries: readonly KvEntry[], isAnnounced: boolean
       ...(byHand && { byHand }),
       ...(diskFault && { diskFault }),
       ...(record.isEdited === true && { isEdited: true }),
+      ...(record.preparation && !record.preparation.problem && { isPreparing: true }),
     });
   }
   const distinct = new Map(newer.map((files) => [`${files.node}\0${files.path}`, files]));

@@ -237,4 +237,25 @@ export const SERVICES: readonly Mutation[] = [
     from: 'isUnannounced: true',
     to: 'isUnannounced: false',
   },
+  {
+    ...episode('prepared-return'),
+    title: 'the preferred node claims the lock before it has the folder',
+    file: `${FOLDER}/preference.ts`,
+    from: 'if (!isPrepared?.()) return;',
+    to: '',
+  },
+  {
+    ...episode('abandoned-preparation'),
+    title: 'the download of an abandoned move stays on the disk',
+    file: `${FOLDER}/preparation.ts`,
+    from: 'current.id !== request?.id',
+    to: 'false',
+  },
+  {
+    ...episode('disturbed-preparation'),
+    title: 'a move waits for its preparation without a limit',
+    file: `${FOLDER}/prepare-standby.ts`,
+    from: 'elapsedMs < PREPARATION_MS_MAX',
+    to: 'true',
+  },
 ];

@@ -7,6 +7,7 @@ import { mixFaults } from './mixed-faults.ts';
 import { FAILURE_EXIT, KINDS } from './model-program.ts';
 import { HOLDER_WAIT_MS, type ServiceNode, TTL_MS, UNIT_STOP_MS } from './node.ts';
 import { OWNER_EPISODES } from './owner-episodes.ts';
+import { PREPARED_EPISODES } from './prepared-episodes.ts';
 import type { Episode, ServiceStage } from './stage.ts';
 
 /** A leader election, a standby's retry and its restore. */
@@ -169,4 +170,5 @@ export const EPISODES = {
   'mixed-faults': { mayLose: true, play: mixFaults },
   ...HEALTH_EPISODES,
   ...OWNER_EPISODES,
+  ...PREPARED_EPISODES,
 } as const satisfies Record<string, Episode>;

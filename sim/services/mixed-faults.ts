@@ -71,6 +71,7 @@ const FAULTS: Readonly<Record<string, Fault>> = {
   },
   'interrupted-restore': interrupted((stage, _node, client) => stage.restore(client)),
   'interrupted-move': interrupted((stage, node, client) => stage.move(node, client)),
+  'prepared-standby': interrupted((stage, _node, client) => stage.prepareNext(client)),
   'stop-and-edit': interrupted(async (stage, _node, client) => {
     await stage.command(null, client).stop(0);
     const stopped = stage.nodes.find(({ state }) => state === 'stopped');

@@ -27,6 +27,8 @@ import { type Head, headKey } from '../../service-manager/status/folders.ts';
 export const PATH = '/srv/app';
 /** Long enough for faults to meet a node in the states `starting` and `saving`. */
 const COPY_MS = 150;
+export const PREFETCH_MS = 1_500;
+const LARGE_BLOCKS = 30_000;
 
 export type ModelHead = Head & { readonly content: number };
 export type StoredHead = ModelHead & { readonly clusterId: string };
@@ -44,6 +46,11 @@ export class Disk {
   pauseMs = 0;
   /** When the last save that has ended began, whether it has succeeded or not. */
   attemptedAtMs = 0;
+  /** What is there of the download for a planned move, and whether the last takeover has found it whole. */
+  prefetched: 'part' | 'whole' | null = null;
+  wasPrepared = false;
+  prefetchMs = PREFETCH_MS;
+  failsPrefetch = false;
 
   requireAccess(access: 'read' | 'write'): void {
     if (this.fault === null || (this.fault === 'read-only' && access === 'read')) return;
@@ -91,7 +98,7 @@ export async function readHead(
 export async function commit(
   client: Client,
   lock: LockHandle,
-  save: Pick<ModelHead, 'number' | 'firstToken' | 'content'>,
+  save: Pick<ModelHead, 'number' | 'firstToken' | 'content' | 'blocks'>,
   onOutage?: () => void,
 ): Promise<void> {
   const head: ModelHead = { ...save, token: lock.token, format: 1, side: 0, from: 0, digest: '', savedAt: 0 };
@@ -105,9 +112,13 @@ export class ModelFolder implements FolderStore {
   readonly #client: Client;
   readonly #name: string;
   readonly #disk: Disk;
+  readonly #blocks: number;
   #isSaved = false;
+  #downloads: Promise<unknown> = Promise.resolve();
 
-  constructor(client: Client, name: string, disk: Disk) {
+  constructor(client: Client, name: string, disk: Disk, isLarge = false) {
+    disk.prefetched = null;
+    this.#blocks = isLarge ? LARGE_BLOCKS : 1;
     this.#name = name;
     this.#client = client;
     this.#disk = disk;
@@ -180,6 +191,28 @@ export class ModelFolder implements FolderStore {
 
   showUnsaved(): void {}
 
+  prefetch(signal: AbortSignal, onProgress: (fraction: number) => void): Promise<void> {
+    const disk = this.#disk;
+    const download = this.#downloads.then(async () => {
+      for (let doneMs = 0; disk.prefetched !== 'whole' && doneMs < disk.prefetchMs; doneMs += COPY_MS) {
+        signal.throwIfAborted();
+        disk.requireAccess('write');
+        if (disk.failsPrefetch) throw new Error('no space left on device');
+        disk.prefetched = 'part';
+        onProgress(doneMs / disk.prefetchMs);
+        await sleep(this.#client.clock, COPY_MS);
+      }
+      disk.prefetched = 'whole';
+    });
+    this.#downloads = download.catch(() => (disk.prefetched = null));
+    return download;
+  }
+
+  async discardPrefetched(): Promise<void> {
+    await this.#downloads;
+    this.#disk.prefetched = null;
+  }
+
   async takeOver(
     lock: LockHandle,
     signal: AbortSignal,
@@ -187,6 +220,8 @@ export class ModelFolder implements FolderStore {
     claim?: OwnerClaim,
   ): Promise<HeldFolder> {
     const [client, disk, { token }] = [this.#client, this.#disk, lock];
+    disk.wasPrepared = disk.prefetched === 'whole';
+    await this.#downloads;
     const { clusterId } = await outlastOutage(client.clock, () => client.status(), { signal });
     const head = await readHead(client, lock.name, { signal });
     if (claim === 'rescue' && head !== null) {
@@ -260,7 +295,7 @@ export class ModelFolder implements FolderStore {
       if (content === saved) return;
       saved = null;
       await mark({ number: ++number });
-      await commit(client, lock, { number, firstToken, content }, onOutage);
+      await commit(client, lock, { number, firstToken, content, blocks: this.#blocks }, onOutage);
       [saved, disk.first] = [content, null];
     };
     return {

@@ -18,7 +18,7 @@ import type { Life } from '../world/events.ts';
 import type { ServerProcess } from '../world/server-process.ts';
 import type { History } from './history.ts';
 import { ModelAddress, ModelKernel } from './model-address.ts';
-import { Disk, ModelFolder, type StoredHead } from './model-folder.ts';
+import { Disk, ModelFolder, PREFETCH_MS, type StoredHead } from './model-folder.ts';
 import { type Defect, GRACE_MS, type Host, type KINDS, ModelProgram } from './model-program.ts';
 
 /** The times are about a fifth of the units', so that a seed is quick. */
@@ -42,6 +42,8 @@ export interface Setup {
   readonly hasDaemon: boolean;
   readonly hasProbe: boolean;
   readonly probeFailures: number;
+  /** Whether the folder is large enough for its moves to be prepared. */
+  readonly isLarge: boolean;
 }
 
 export interface Surroundings extends Stage {
@@ -130,6 +132,7 @@ export class ServiceNode implements Host {
       0,
     ];
     [this.disk.failsSaves, this.disk.fault, this.disk.pauseMs] = [false, null, 0];
+    [this.disk.failsPrefetch, this.disk.prefetchMs] = [false, PREFETCH_MS];
   }
 
   restartService(stopMs: number): void {
@@ -296,7 +299,7 @@ export class ServiceNode implements Host {
     };
     check();
     const program = new ModelProgram(client.clock, this, setup.kind, setup.hasDaemon);
-    const store = new ModelFolder(client, lockName, this.disk);
+    const store = new ModelFolder(client, lockName, this.disk, setup.isLarge);
     const { preferred: name, stopTimeoutMs } = setup;
     const onDefect = (error: unknown): void =>
       runner.fail(`a bug in the unit of ${this.name}: ${(error as Error).stack}`);

@@ -8,7 +8,7 @@ import { ignoreRequestError } from '../../service-manager/life-cycle/errors.ts';
 import { BACKOFF_MS_MAX } from '../../service-manager/life-cycle/failures.ts';
 import type { State } from '../../service-manager/life-cycle/machine.ts';
 import { whileStopped } from '../../service-manager/life-cycle/maintenance.ts';
-import { Move } from '../../service-manager/life-cycle/move.ts';
+import { Move, type MoveOptions } from '../../service-manager/life-cycle/move.ts';
 import { moveLock } from '../../service-manager/life-cycle/move-request.ts';
 import { StopStart } from '../../service-manager/life-cycle/stop-start.ts';
 import { readStop } from '../../service-manager/life-cycle/stops.ts';
@@ -67,6 +67,7 @@ export class ServiceStage extends Stage {
       hasDaemon: prng.chance(0.5),
       hasProbe: prng.chance(0.5),
       probeFailures: prng.pick([1, 2, 3]),
+      isLarge: runner.seed % 4 !== 0,
       ...needs,
     };
     this.lockName = this.setup.hasAddress ? lockOfAddress(ADDRESS) : 'app';
@@ -129,13 +130,11 @@ export class ServiceStage extends Stage {
 
   /** `failover stop` and `failover start`. */
   command(to: ServiceNode | null = null, client = this.#owner): StopStart {
-    return new StopStart(client, {
-      name: this.lockName,
-      label: this.lockName,
-      to: to?.name ?? null,
-      nodes: [],
-      report: () => {},
-    });
+    return new StopStart(client, this.#optionsFor(to));
+  }
+
+  #optionsFor(to: ServiceNode | null): MoveOptions {
+    return { name: this.lockName, label: this.lockName, to: to?.name ?? null, nodes: [], report: () => {} };
   }
 
   /** The request of a command that was killed lasts until its lock expires. */
@@ -272,13 +271,12 @@ export class ServiceStage extends Stage {
   }
 
   move(to: ServiceNode, client = this.#owner): Promise<unknown> {
-    return new Move(client, {
-      name: this.lockName,
-      label: this.lockName,
-      to: to.name,
-      nodes: [],
-      report: () => {},
-    }).run();
+    return new Move(client, this.#optionsFor(to)).run();
+  }
+
+  /** Like a playbook before it restarts the holder's unit. */
+  prepareNext(client = this.#owner): Promise<void> {
+    return new Move(client, this.#optionsFor(null)).prepareNext();
   }
 
   /** Like `folder restore`, which keeps the save that it replaces. Its files count as a write once they are committed. */

@@ -64,6 +64,7 @@ const FINITE: readonly Step[] = [
   ['folder delete absent', /No folder is saved/, 1],
   ['folder rename absent other', /No folder is saved/, 1],
   ['move absent n1', /no node holds it/, 1],
+  ['prepare-move absent', /^$/],
   ['log delete jobs', /jobs/],
   ['once list --json', /^$/],
   ['once delete absent', /does not exist/, 4],

@@ -39,7 +39,7 @@ def run_turn(scene: dict[str, Any]) -> dict[str, Any]:
     def read_units(with_rows: bool = True) -> list[Any]:
         facts = scene[[step for step in ["before", *steps] if step in scene][-1]]
         facts = facts[clock[0] % len(facts)] if isinstance(facts, list) else facts
-        return [{**facts, "isOutdated": steps[-1:] == ["apply"]}]
+        return [{"name": "app", "folder": None, **facts, "isOutdated": steps[-1:] == ["apply"]}]
 
     time.sleep, time.monotonic = sleep, lambda: clock[0]
     node.read_units = read_units
@@ -49,6 +49,7 @@ def run_turn(scene: dict[str, Any]) -> dict[str, Any]:
     released.has_rows = lambda: True
     snapshot.take = lambda *_: None
     snapshot.restore = lambda _: steps.append("restore") or []
+    node.run = lambda *command: steps.append(" ".join(command[-2:]))
     turn.run = lambda *command: steps.append("move" if "move" in command else command[1])
     declaration = {"vip": [], "failover": [{"name": "app"}], "work": []}
     request = {"node": "pi1", "patience": 120, "force": scene.get("force", False), "turn": scene["turn"], "declaration": declaration}

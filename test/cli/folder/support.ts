@@ -6,6 +6,7 @@ import type { Client } from '#core/index.ts';
 import { exportFolder } from '#service-manager/folder/export.ts';
 import { LocalFolder } from '#service-manager/folder/local-folder.ts';
 import { writeFirstMark } from '#service-manager/folder/markers.ts';
+import type { Prefetch } from '#service-manager/folder/prefetch.ts';
 import { SaveLogs } from '#service-manager/folder/save-logs.ts';
 import { type Pause, Saver, type SaverOptions } from '#service-manager/folder/saver.ts';
 import { lastSave } from '#service-manager/folder/sources.ts';
@@ -84,7 +85,7 @@ export class Service {
 
   async hold(
     path: string,
-    options: { patterns?: string[]; folder?: LocalFolder; client?: Client } & Pick<
+    options: { patterns?: string[]; folder?: LocalFolder; client?: Client; prefetch?: Prefetch } & Pick<
       TakeoverRequest,
       'claim' | 'removal'
     > = {},
@@ -93,7 +94,7 @@ export class Service {
     const lock = await client.lock(this.name, { ttlMs: 60_000 });
     const messages: string[] = [];
     try {
-      const takeover = await takeOver({
+      const takeover = await (options.prefetch ?? { takeOver }).takeOver({
         ...options,
         client,
         lock,

@@ -1,9 +1,14 @@
 // `bramble move` with real candidates. sim/services has it beside faults.
 
+import { existsSync, statSync } from 'node:fs';
+import { open } from 'node:fs/promises';
+import { join } from 'node:path';
 import test from 'ava';
+import { STAGING } from '#service-manager/folder/staging.ts';
 import { eventually, sharedServer, temporaryFolder } from '../../support/processes.ts';
 import { release } from '../../support/releases.ts';
-import { elect, firstFolder, queued } from '../folder/commands.ts';
+import { elect, firstFolder, queued, shows } from '../folder/commands.ts';
+import { readFiles, writeFiles } from '../folder/support.ts';
 
 const shared = sharedServer(test);
 
@@ -42,3 +47,42 @@ test.serial('a move is refused with its reason', async (t) => {
     t.is(code, 1);
   }
 });
+
+test.serial(
+  'a standby downloads a large folder before a restart or a move, unless its release is earlier',
+  async (t) => {
+    const server = shared();
+    const [one, two] = [await firstFolder(t, server, 'large'), temporaryFolder(t)];
+    writeFiles(one, { data: Buffer.alloc(2e6, 'data') });
+    writeFiles(two, { note: 'own' });
+    const first = elect(server, 'large', one, ['--client-name', 'pi1']);
+    await first.line(/^has first$/);
+    const second = elect(server, 'large', two, ['--client-name', 'pi2']);
+    await queued(server, 'large');
+    t.like(await server.run(['prepare-move', 'large']), { code: 0, stderr: '' });
+    await shows(server, 'large', /"state":"ok".*preparing a move to pi2/);
+    t.deepEqual([readFiles(two), readFiles(one).note], [{ note: 'own' }, 'first\n']);
+    const large = await open(join(two, STAGING, '0'));
+    t.teardown(() => large.close());
+    first.kill('SIGTERM');
+    await second.line(/^has first -stopped$/);
+    t.is(statSync(join(two, 'data')).ino, (await large.stat()).ino);
+
+    const third = elect(server, 'large', one, ['--client-name', 'pi1']);
+    await queued(server, 'large');
+    t.like(await server.run(['move', 'large']), { code: 0 });
+    await third.line(/^has first -stopped -stopped$/);
+    t.regex(third.stderr, /for a planned move\.\nRestored/);
+    t.false([one, two].some((folder) => existsSync(join(folder, STAGING))));
+
+    second.kill('SIGTERM');
+    await second.ended;
+    server.start(['elect', 'large', '--folder', two, '--', 'sleep', '600'], {
+      entry: (await release('588afec6')).entry,
+    });
+    await queued(server, 'large');
+    const { code, stderr } = await server.run(['move', 'large']);
+    t.notRegex(stderr, /in advance/);
+    t.deepEqual([code, readFiles(two)], [0, readFiles(one)]);
+  },
+);

@@ -2,14 +2,16 @@
 
 import { execFileSync, spawnSync } from 'node:child_process';
 import { randomBytes } from 'node:crypto';
-import { mkdirSync, readdirSync, rmSync } from 'node:fs';
+import { mkdirSync, readdirSync, renameSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
+import { setTimeout as sleep } from 'node:timers/promises';
 import test, { type ExecutionContext } from 'ava';
 import { LocalFolder } from '#service-manager/folder/local-folder.ts';
 import { readHead } from '#service-manager/folder/replay.ts';
 import { findLackOfRoom } from '#service-manager/folder/restore.ts';
 import { deleteCopy } from '#service-manager/folder/retention.ts';
 import { listCopies } from '#service-manager/folder/set-aside.ts';
+import { READY_POLL_MS } from '#service-manager/life-cycle/campaign.ts';
 import { elect, exported, firstFolder, shows } from '../../cli/folder/commands.ts';
 import { readCopies, readFiles, Service, writeFiles } from '../../cli/folder/support.ts';
 import { connectTo, eventually, startServer, temporaryFolder } from '../../support/processes.ts';
@@ -136,4 +138,34 @@ test.serial('a restore needs no room for what the service has since deleted or c
   const small = mount(t, '1m');
   await service.hold(small);
   t.deepEqual(readFiles(small), readFiles(holder.path));
+});
+
+test.serial('a move also works if its preparation fills the standby’s disk, or does not fit', async (t) => {
+  const server = await startServer(t);
+  const first = await firstFolder(t, server, 'tight');
+  writeFiles(first, { data: Buffer.alloc(2e6, 1) });
+  await elect(server, 'tight', first).line(/^has first$/);
+  const start = async (node: string) => {
+    const folder = mount(t, '3m');
+    const standby = elect(server, 'tight', folder, ['--client-name', node]);
+    await shows(server, 'tight', new RegExp(`standbys?: [^"]*${node}`));
+    return { folder, standby };
+  };
+  const { folder, standby } = await start('pi2');
+  await server.run(['prepare-move', 'tight']);
+  // A standby checks its room at this interval, and nothing shows a check that passes.
+  await sleep(READY_POLL_MS);
+  t.like(await server.run(['move', 'tight', 'pi2']), { code: 0 });
+  t.regex(standby.stderr, /planned move\.\nRestored/);
+  // The chain now has a file that the last save lacks, and for which only a restore needs no room.
+  execFileSync('mount', ['-o', 'remount,size=8m', folder]);
+  const isSaved = async () => 'temporary' in readFiles(await exported(t, server, 'tight'));
+  writeFiles(folder, { '.bramble/draft': Buffer.alloc(2e6, 2) });
+  renameSync(join(folder, '.bramble/draft'), join(folder, 'temporary'));
+  await eventually(isSaved, 'the file is saved');
+  rmSync(join(folder, 'temporary'));
+  const last = await start('pi3');
+  const { code, stderr } = await server.run(['move', 'tight', 'pi3']);
+  t.regex(stderr, /could not copy the folder in advance: .*no space left/);
+  t.deepEqual([code, readFiles(last.folder)], [0, readFiles(folder)]);
 });

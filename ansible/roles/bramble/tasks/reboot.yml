@@ -36,6 +36,12 @@
           upgrade: dist
           cache_valid_time: 0
 
+- name: Prepare the moves of the node's services
+  ansible.builtin.include_tasks: units.yml
+  vars:
+    bramble_request: { action: prepare, rows: "{{ bramble_result.rows | default({}) }}" }
+  when: bramble_found.units and not ansible_check_mode
+
 - name: Move the leadership away
   ansible.builtin.include_tasks: step-down.yml
 

@@ -90,6 +90,12 @@ def record(_: Json) -> Json:
     return {"rows": {unit["id"]: unit["row"] for unit in node.read_baseline() if unit["row"]}}
 
 
+def prepare(request: Json) -> Json:
+    """Shortens the outages of a reboot. It passes `rows` on to the wait after that reboot."""
+    node.prepare_moves(node.read_units(with_rows=False))
+    return {"rows": request["rows"]}
+
+
 def regression(before: Row | None, after: Row | None, member: str, has_new_settings: bool) -> str | None:
     """Says how a service is worse than before. While new settings reach one node after another, it only has to run."""
     if before is None or not is_served(before):
@@ -153,6 +159,7 @@ def restart(request: Json) -> Json:
     changed = [unit["id"] for unit in due]
     before = request.get("rows") or (record(request)["rows"] if due else {})
     if changed:
+        node.prepare_moves(due)
         run("systemctl", "restart", "--", *changed)
     notes = node.release_adopted(reconfigured)
     watched = [unit for unit in units if unit in due or (request.get("rows") and is_in_use(unit))]

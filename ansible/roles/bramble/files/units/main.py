@@ -18,6 +18,7 @@ from turn import take_turn
 ACTIONS: dict[str, Callable[[Json], Json]] = {
     "check": guard.check,
     "record": guard.record,
+    "prepare": guard.prepare,
     "restart": guard.restart,
     "survey": play.survey,
     "schedule": schedule,

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import json
 import time
+from concurrent.futures import ThreadPoolExecutor
 from contextlib import suppress
 from pathlib import Path
 from typing import Any
@@ -13,6 +14,8 @@ from inventory import Entry, declare
 from model import WRONG_USAGE, Plan, Refusal, Unit, call, is_running, run, sync_settings
 
 BASELINE_SECONDS = 20
+# The command limits its own wait to a minute, unless the cluster stops responding.
+PREPARATION_SECONDS = 75
 
 
 def call_program(*arguments: str, request: object = None) -> tuple[Any, list[str]]:
@@ -56,6 +59,14 @@ def apply(host: str, entries: list[Entry]) -> tuple[list[str], list[str]]:
     if outcomes is None:
         return [entry.id for entry in entries if released.apply_address(entry)], []
     return [outcome["unit"] for outcome in outcomes if outcome["isChanged"]], messages
+
+
+def prepare_moves(units: list[Unit]) -> None:
+    """Has standbys download the folders of the services that these units hold. A failure only makes the outage longer."""
+    names = [unit["name"] for unit in units if unit["state"] == "holding" and unit["folder"]]
+    with ThreadPoolExecutor() as pool:
+        for name in names:
+            pool.submit(run, "timeout", str(PREPARATION_SECONDS), "bramble", "prepare-move", name)
 
 
 def disable(unit: str) -> None:

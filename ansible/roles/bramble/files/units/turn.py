@@ -108,6 +108,7 @@ class NodeTurn:
 
     def hand_over(self, before: Unit) -> str | None:
         """Leaves the service to the changed nodes. `bramble move` cannot do that for a preferred node or an earlier release."""
+        node.prepare_moves([before])
         run("systemctl", "stop", self.entry.id)
         self.changed = [self.entry.id]
         problem = self.await_service(before)
@@ -141,6 +142,7 @@ class NodeTurn:
             self.changed = [self.entry.id]
             if self.entry.text("check") and snapshot.find_unadopted(self.entry, before):
                 self.stop_unadopted()
+            node.prepare_moves([unit])
             run("systemctl", "restart", self.entry.id)
             self.notes += node.release_adopted([unit])
         if problem := self.await_unit(was_fit):

@@ -1,0 +1,77 @@
+/** A command's part in preparing a move: it asks a standby to download the folder (preparation.ts), and waits for that. */
+
+import { escapeControls } from '../../core/base/printable.ts';
+import { parseValue } from '../../core/client/recipes/layout.ts';
+import type { Client, LockHandle } from '../../core/index.ts';
+import { formatDuration } from '../../host/parsing/durations.ts';
+import { type PreparationRecord, type StateRecord, stateKey } from '../status/life-cycles.ts';
+import { readClaims } from './claim.ts';
+import { ignoreRequestError } from './errors.ts';
+import { HolderView, type View } from './holder-view.ts';
+import { MOVE_POLL_MS } from './move-request.ts';
+import { isWorthPreparing, PREPARATION_MS_MAX, type PrepareRequest } from './preparation.ts';
+import { requestKey } from './stops.ts';
+
+/** A standby that has not reacted by then runs an earlier release, or is dead. */
+const REACTION_MS = MOVE_POLL_MS + 2_000;
+
+export interface StandbyOptions extends Pick<PrepareRequest, 'session' | 'isForLater'> {
+  /** The service's lock, and the standby's name in messages. */
+  readonly name: string;
+  readonly standby: string;
+  report(text: string): void;
+  progress?(text: string): void;
+}
+
+/** Waiting only helps while the service works. Release 0.13.0 reports no condition, and earlier ones no state. */
+const isServing = ({ record }: View): boolean =>
+  record === null ||
+  (record.state === 'holding' && (record.condition ?? 'working') === 'working' && !record.diskFault);
+
+async function readProgress(
+  client: Client,
+  name: string,
+  { id, session }: PrepareRequest,
+): Promise<PreparationRecord | null> {
+  for (const grant of await readClaims(client, name, 'standbys')) {
+    const entry = grant.session === session ? await client.kv.get(stateKey(name, grant.token)) : null;
+    const progress = entry && parseValue<StateRecord>(entry, {})?.preparation;
+    if (progress?.id === id) return progress;
+  }
+  return null;
+}
+
+/** `lock` is NAME.move. Resolves to whether it has waited, after which `before` is out of date. */
+export async function prepareStandby(
+  client: Client,
+  lock: LockHandle,
+  before: View,
+  { name, standby, session, isForLater, report, progress: show }: StandbyOptions,
+): Promise<boolean> {
+  if (!isServing(before) || !(await isWorthPreparing(client, name))) return false;
+  const request: PrepareRequest = { type: 'prepare', id: lock.token, session, isForLater };
+  const wait = async (): Promise<void> => {
+    await client.kv.put(requestKey(name), JSON.stringify(request), { lock, bound: true });
+    const startedAtMs = client.clock.now();
+    await new HolderView(client, name).until(async (view) => {
+      const isWaiting = view.waiters.some((waiter) => waiter.session === session);
+      if (!lock.held || !isWaiting || view.holder?.token !== before.holder?.token || !isServing(view))
+        return true;
+      const elapsedMs = client.clock.now() - startedAtMs;
+      const progress = await readProgress(client, name, request);
+      show?.(`Copying the folder to ${standby} while the service runs: ${progress?.percent ?? 0} %`);
+      if (progress === null) return elapsedMs > REACTION_MS;
+      if (progress.percent === 100) return true;
+      if (progress.problem === undefined && elapsedMs < PREPARATION_MS_MAX) return false;
+      const cause = progress.problem ?? `it needs more than ${formatDuration(PREPARATION_MS_MAX)}`;
+      report(
+        escapeControls(
+          `The outage will be longer, because ${standby} could not copy the folder in advance: ${cause}.`,
+        ),
+      );
+      return true;
+    });
+  };
+  await wait().catch(ignoreRequestError);
+  return true;
+}
