@@ -145,10 +145,12 @@ test.serial('a move also works if its preparation fills the standby’s disk, or
   const first = await firstFolder(t, server, 'tight');
   writeFiles(first, { data: Buffer.alloc(2e6, 1) });
   await elect(server, 'tight', first).line(/^has first$/);
+  const client = await connectTo(t, server);
   const start = async (node: string) => {
     const folder = mount(t, '3m');
     const standby = elect(server, 'tight', folder, ['--client-name', node]);
-    await shows(server, 'tight', new RegExp(`standbys?: [^"]*${node}`));
+    const isQueued = async () => (await client.locks.list()).some(({ waiters }) => waiters.some((each) => each.client === node));
+    await eventually(isQueued, `${node} stands by`);
     return { folder, standby };
   };
   const { folder, standby } = await start('pi2');
