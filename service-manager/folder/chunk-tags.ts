@@ -33,6 +33,28 @@ export function tagOf(chunk: Buffer): string {
   return cipher.getAuthTag().toString('latin1');
 }
 
+/** The tags that remain true when a replay gives a file this size. */
+export function tagsAfterResize(old: Saved | undefined, size: number): Saved['tags'] {
+  if (size <= CHUNK_BYTES) return undefined;
+  const oldSize = old?.entry.type === 'file' ? old.entry.size : 0;
+  if (size === oldSize) return old?.tags;
+  const kept = Math.floor(Math.min(size, oldSize) / CHUNK_BYTES);
+  return Array.from({ length: Math.ceil(size / CHUNK_BYTES) }, (_, index) =>
+    index < kept ? old?.tags?.[index] : undefined,
+  );
+}
+
+/** Tags a chunk that a replay writes whole, so that the next final save need not hash it within an outage. */
+export function tagWrite({ tags }: Saved, size: number, at: number, data: Buffer): void {
+  if (tags === undefined) return;
+  const isWhole = at % CHUNK_BYTES === 0 && data.length === Math.min(CHUNK_BYTES, size - at);
+  tags.fill(
+    isWhole ? tagOf(data) : undefined,
+    Math.floor(at / CHUNK_BYTES),
+    Math.ceil((at + data.length) / CHUNK_BYTES),
+  );
+}
+
 /** Yields the chunks for which `isNeeded` holds, and null for the others, whose memory it reuses. */
 async function* sift(
   folder: LocalFolder,
@@ -90,7 +112,7 @@ export async function isUnchanged(
   }
 }
 
-/** A restored file has no tags yet. This adds those of the chunks that still match, and needs no pause. */
+/** A restored file may lack tags. This adds those of the chunks that still match, and needs no pause. */
 export async function withTags(folder: LocalFolder, path: string, item: Item, saved: Saved): Promise<Saved> {
   const tags: (string | undefined)[] = [];
   const learn = (chunk: Buffer, index: number): boolean => {

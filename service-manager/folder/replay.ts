@@ -12,6 +12,7 @@ import { RefusedError } from '../../core/base/errors.ts';
 import { isRefusal } from '../../core/client/request/outcome.ts';
 import type { Client } from '../../core/index.ts';
 import { type Head, headKey, parseHead } from '../status/folders.ts';
+import { tagsAfterResize, tagWrite } from './chunk-tags.ts';
 import {
   BLOCK_BYTES,
   blockCount,
@@ -40,7 +41,7 @@ export interface Saved {
   /** Of each block of a file. */
   readonly hashes: Buffer;
   /** Of each chunk of a large file, as far as this process knows them; see chunk-tags.ts. */
-  readonly tags?: readonly (string | undefined)[] | undefined;
+  readonly tags?: (string | undefined)[] | undefined;
   /** The stamp of the local entry that was last compared with it; empty if none was. */
   readonly stamp: string;
   /** Whether an equal stamp proves that the content is equal too. */
@@ -301,7 +302,8 @@ class Tree {
     const length = blockCount(size) * HASH_BYTES;
     const hashes =
       old?.hashes.length === length ? old.hashes : Buffer.concat([old?.hashes ?? Buffer.alloc(0)], length);
-    this.#entries.set(path, { entry, hashes, stamp: '', isSettled: false });
+    const tags = this.#sink === null ? undefined : tagsAfterResize(old, size);
+    this.#entries.set(path, { entry, hashes, tags, stamp: '', isSettled: false });
     if (entry.type === 'file' && size !== oldSize) await this.#sink?.resize(path, size);
   }
 
@@ -313,6 +315,7 @@ class Tree {
       throw new DamageError(`a block lies outside ${showPath(path)}`);
     const hashes = this.#observer?.hashBlocks(data) ?? hashBlocks(data);
     hashes.copy(saved.hashes, (at / BLOCK_BYTES) * HASH_BYTES);
+    tagWrite(saved, size, at, data);
     await this.#sink?.write(path, at, data);
   }
 }

@@ -215,7 +215,7 @@ async function withStamps(
   const listing = await folder.list();
   const entries = new Map(chain.entries);
   const unlisted = new Set([...skipped, ...listing.unreadable.keys()]);
-  for (const [path, { entry, hashes }] of included) {
+  for (const [path, { entry, hashes, tags }] of included) {
     if (unlisted.has(path) || unlisted.has(parentOf(path))) {
       unlisted.add(path);
       continue;
@@ -224,7 +224,7 @@ async function withStamps(
     const sizeOf = (one: typeof entry): number => (one.type === 'file' ? one.size : 0);
     if (item?.entry.type !== entry.type || sizeOf(item.entry) !== sizeOf(entry))
       throw new Error(`another program has changed ${showPath(path)} during the restore`);
-    entries.set(path, { entry: item.entry, hashes, stamp: item.stamp, isSettled: true });
+    entries.set(path, { entry: item.entry, hashes, tags, stamp: item.stamp, isSettled: true });
   }
   return { ...chain, entries };
 }

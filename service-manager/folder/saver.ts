@@ -233,7 +233,7 @@ export class Saver {
   async #learnTags({ entries }: Draft, listing: Listing): Promise<void> {
     for (const [path, item] of findUnsettled(listing, entries)) {
       const saved = entries.get(path);
-      if (saved !== undefined && saved.tags === undefined && needsTags(saved))
+      if (saved !== undefined && needsTags(saved) && (saved.tags?.includes(undefined) ?? true))
         entries.set(path, await withTags(this.#options.folder, path, item, saved));
     }
   }

@@ -213,7 +213,10 @@ const TURNS: Readonly<Record<string, [{ turn?: object; [step: string]: unknown }
     { before: { ...HOLDER, folder: '/a' }, stop: facts(null, ['pi2']), restart: STANDBY },
     'prepare-move app stop apply restart',
   ],
-  'a standby with a folder prepares no move': [{ turn: EARLY, before: { ...STANDBY, folder: '/a' } }, 'apply restart'],
+  'a standby with a folder prepares no move': [
+    { turn: EARLY, before: { ...STANDBY, folder: '/a' } },
+    'apply restart',
+  ],
   'the holder resumes if no changed node takes over': [
     { before: HOLDER, stop: facts(null, []) },
     'stop restore',

@@ -149,7 +149,8 @@ test.serial('a move also works if its preparation fills the standby’s disk, or
   const start = async (node: string) => {
     const folder = mount(t, '3m');
     const standby = elect(server, 'tight', folder, ['--client-name', node]);
-    const isQueued = async () => (await client.locks.list()).some(({ waiters }) => waiters.some((each) => each.client === node));
+    const isQueued = async () =>
+      (await client.locks.list()).some(({ waiters }) => waiters.some((each) => each.client === node));
     await eventually(isQueued, `${node} stands by`);
     return { folder, standby };
   };

@@ -101,6 +101,24 @@ test.serial('chunks that move, return, grow or are cut are saved as they are', a
   }
 });
 
+test.serial('after a restore, a chunk that returns to its earlier content is saved', async (t) => {
+  const big = Buffer.alloc(3 * CHUNK_BYTES, 'abc');
+  const changes = [
+    (path: string) => overwrite(path, CHUNK_BYTES + 5_000, Buffer.from('other')),
+    (path: string) => fs.truncateSync(path, CHUNK_BYTES + 4_096),
+  ];
+  for (const change of changes) {
+    const service = await newService(t);
+    const first = await service.first({ big });
+    change(join(first.path, 'big'));
+    await first.stop();
+    const second = await service.hold(service.node());
+    writeFiles(second.path, { big });
+    await second.stop();
+    t.true((await service.saved()).big === big.toString('latin1'));
+  }
+});
+
 test.serial('a write that leaves the stamp as it was is saved in the next round', async (t) => {
   const service = await newService(t);
   await (await service.first({ a: 'one' })).stop();
