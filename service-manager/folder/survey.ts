@@ -118,7 +118,7 @@ function describePrograms(included: readonly string[]): string[] {
     .filter(([, entries]) => entries >= PROGRAM_ENTRIES_MIN)
     .map(
       ([path, entries]) =>
-        `${showPath(path)} has ${count(entries)} program files and folders, which slow every save and move. If you install them on each node, add --exclude ${basename(path)}.`,
+        `${showPath(path)} has ${count(entries)} program files and folders, which slow every save and move. If you install them on each node, and the service never adds any itself, add --exclude ${basename(path)}.`,
     );
 }
 

@@ -11,6 +11,7 @@ const PROPERTIES = [
   ...(['Id', 'LoadState', 'Type', 'Slice', 'ExecStart', 'ExecCondition', 'TimeoutStopUSec'] as const),
   ...([
     'PAMName',
+    'RemainAfterExit',
     'RootDirectory',
     'RootImage',
     'Transient',
@@ -94,8 +95,10 @@ export function findUnitProblem(state: UnitState): string | null {
   return null;
 }
 
-function describeStarter({ ConsistsOf, Wants }: UnitState): string {
+function describeStarter({ ConsistsOf, Wants, RemainAfterExit }: UnitState): string {
   const parts = unitList(ConsistsOf || Wants).filter((name) => name.endsWith('.service'));
+  if (parts.length === 0 && RemainAfterExit === 'yes')
+    return 'it only sets something up, so it has no process that bramble could stop. Name the unit that keeps running, or run this one on every node and move only an address, without --unit';
   if (parts.length === 0)
     return 'it only runs a command and ends. Name the unit that keeps running, or use bramble once for a periodic job';
   const flags = parts.sort().map((name) => `--unit ${basename(name, '.service')}`);

@@ -62,4 +62,5 @@ test('it names a large folder of program files', async (t) => {
   ]);
   const { notes } = await surveyFolder({ path, patterns: [] });
   t.regex(notes.slice(1).join('\n'), /^"app\/node_modules" has 1,002 .* --exclude node_modules\.$/);
+  t.regex(notes[1]!, /the service never adds any itself/);
 });

@@ -39,6 +39,9 @@ test('a unit that bramble could not stop is refused with what to use instead', (
   const cases: [Record<string, string>, RegExp][] = [
     [{ Type: 'oneshot', ConsistsOf: 'postgresql@17-main.service' }, /Use --unit postgresql@17-main$/],
     [{ Type: 'oneshot', Wants: 'network-online.target' }, /Name the unit that keeps running/],
+    [{ Type: 'oneshot', RemainAfterExit: 'no' }, /bramble once for a periodic job$/],
+    [{ Type: 'oneshot', RemainAfterExit: 'yes' }, /move only an address, without --unit$/],
+    [{ Type: 'oneshot', RemainAfterExit: 'yes', ConsistsOf: 'a.service' }, /Use --unit a$/],
     [{ Type: 'oneshot', ...runs('/usr/bin/docker compose up -d') }, /--container NAME/],
     [runs('/bin/sh -c cd /srv ; docker run app'), /--container NAME/],
     [runs('/usr/bin/podman run app'), /Podman/],
