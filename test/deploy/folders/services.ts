@@ -18,7 +18,7 @@ export interface Service {
   list(holder: TestNode, other: TestNode): Promise<string[]>;
 }
 
-const onAddress = (address: string) => ({ lock: `vip-${address}`, unit: `bramble-vip@${address}` });
+export const onAddress = (address: string) => ({ lock: `vip-${address}`, unit: `bramble-vip@${address}` });
 
 export function mosquitto(bed: Bed, address: string): Service {
   return {
