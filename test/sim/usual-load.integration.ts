@@ -20,6 +20,7 @@ const FOREIGN_DELAYS: readonly [string, Load, Change, waitMsMax: number][] = [
   ['a delay that builds up', READS, { ...DELAY, shape: 'ramp' }, 700],
   ['a delay of writes', { ...READS, call: 'write', perSecond: 40 }, { ...DELAY, shape: 'ramp' }, 400],
   ['a delay between the servers', { ...READS, perSecond: 100 }, { ...DELAY, of: 'servers', shape: 'ramp' }, 700],
+  ['a varying delay between the servers', { ...READS, clients: 20, perSecond: 550 }, { ...DELAY, of: 'servers', roundTripMs: 120 }, 700],
   ['the loss of the near follower', READS, { type: 'near-follower-off', roundTripMs: 120, atMs: 1_000 }, 500],
   ['a read has gone to the dead follower', { ...READS, perSecond: 50 }, { type: 'near-follower-off', roundTripMs: 500, atMs: 2_400 }, 1_500],
 ];

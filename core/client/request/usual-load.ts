@@ -25,6 +25,8 @@ const SUDDEN_FACTOR = 1.8;
 const STEADY_SLOPE = 0.4;
 /** Smaller differences of time say nothing about a slope. */
 const NOISE_MS = 40;
+/** Behind a distant majority, a read waits up to a heartbeat interval for its round, so less growth shows no queue. */
+const JITTER_MS = 60;
 /** A level delay changes by less than this fraction of the time that passes. */
 const LEVEL_SLOPE = 0.15;
 /** Loads that differ by this factor would meet clearly different delays in a queue of their own. */
@@ -120,10 +122,11 @@ export class UsualLoad {
     if (isSteady && this.#evidence === 'none') this.#evidence = 'steady';
     // A response shows the queue as it was a round trip ago.
     const unseenMs = (ms * grownMs) / Math.max(apartMs, onset.ms);
-    const isSteep = grownMs > Math.max(NOISE_MS, STEADY_SLOPE * apartMs);
+    const isSteep = grownMs > STEADY_SLOPE * apartMs;
     // A slight overload looks like any other delay that builds up, so a smaller window has to tell them apart.
     const growthMsMax = onset.isSudden || this.#evidence === 'foreign' ? USUAL_LOAD_DELAY_MS : NOISE_MS;
-    if (isSteep || grownMs + unseenMs > growthMsMax) this.#withdrawn ??= { at: sentAt + ms, load, ms };
+    if (grownMs > JITTER_MS && (isSteep || grownMs + unseenMs > growthMsMax))
+      this.#withdrawn ??= { at: sentAt + ms, load, ms };
     // If a sudden delay stays level while requests add up, they form no queue, even if their rate is high.
     const spanMs = Math.min(apartMs, ms);
     const isLevel = spanMs >= REQUEST_QUEUE_DELAY_MS && Math.abs(grownMs) < LEVEL_SLOPE * spanMs;
