@@ -42,6 +42,7 @@ export function warnOfChange(change: Change): string[] {
     ...droppedSettings(change),
     ...replacedJob(change),
     ...doubtfulFolder(change),
+    ...unsavedExclusions(change),
     ...endangeredFiles(change),
     ...overriddenSettings(change),
     ...unreachedVariables(wanted),
@@ -115,6 +116,17 @@ function doubtfulFolder({ present, wanted, facts }: Change): string[] {
   return facts.runsWithoutFolder && (facts.isFirst || !facts.folder?.situation.head)
     ? [`${to} is created empty, although ${job} already runs. ${advice}`]
     : [];
+}
+
+/** The holder's final save still has the former patterns, so the next holder would lack those files. */
+function unsavedExclusions({ present, wanted: { name, folder } }: Change): string[] {
+  if (folder === null || present?.folder?.path !== folder.path) return [];
+  const removed = present.folder.patterns.filter((pattern) => !folder.patterns.includes(pattern));
+  if (removed.length === 0) return [];
+  const service = shellWord(name);
+  return [
+    `the files that match ${removed.map(shellWord).join(', ')} are not saved until the holder has this change, and its restart moves the service without them. To keep them, change the holder between bramble failover stop ${service} and bramble failover start ${service}.`,
+  ];
 }
 
 /** Null unless the folder has files that lose to the save. */

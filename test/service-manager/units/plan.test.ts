@@ -139,6 +139,15 @@ test('a dropped setting gets the command that restores it, unless the owner has 
   t.is(warningsOf(present, { unit: 'notes' }, { origin: 'set', named: ['folder'] }), '');
 });
 
+test('a removed exclusion gets a warning that its files are not saved yet, and an added one none', (t) => {
+  const [wider, narrower] = [
+    { ...RIGHT, exclude: 'a,b' },
+    { ...RIGHT, exclude: 'a' },
+  ];
+  t.regex(warningsOf(wider, narrower), /^the files that match b are not saved .*failover stop notes/);
+  t.is(warningsOf(narrower, wider), '');
+});
+
 test('what a play prints has no password', (t) => {
   const [present, wanted] = [
     describe({ check: 'ping hunter1' }, 'KEY=hunter2'),
