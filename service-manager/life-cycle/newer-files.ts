@@ -146,6 +146,14 @@ export class NewerFiles {
     this.#mayBeUnmarked = false;
   }
 
+  /** The lock and the report of this node's own last term outlast a process that was killed. */
+  async #hasLaterHolder(): Promise<boolean> {
+    const { client, name } = this.#site;
+    if ((await client.kv.get(reportKey(name))) === null) return false;
+    const [lock, term] = await Promise.all([client.locks.find(name), this.#store.lastTerm()]);
+    return lock?.grants.some(({ token }) => token !== term?.token) === true;
+  }
+
   async #update(role: Role, signal: AbortSignal): Promise<void> {
     // What a failed disk says must not end a report.
     if (this.#disk.fault !== null) return;
@@ -159,7 +167,7 @@ export class NewerFiles {
     const runsElsewhere =
       wasAhead &&
       (await readClaims(client, name, 'maintenance')).length === 0 &&
-      (await client.kv.get(reportKey(name))) !== null;
+      (await this.#hasLaterHolder());
     // Catching up with a large folder takes a while, so one update reports the files, and the next moves them.
     if (runsElsewhere && this.#isPassedOver)
       await store.catchUpIfOutdated(signal).catch(tolerateFolder(this.#site));

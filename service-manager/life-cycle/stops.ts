@@ -164,6 +164,9 @@ export class Stops implements Resource {
 
   /** A service that fails at once is stopped here, since it never runs until the next poll. */
   async start(term: Term, signal: AbortSignal): Promise<void> {
+    // The command may have ended during the takeover.
+    if (this.#request?.type === 'stop')
+      this.#request = (await unlessAborted(this.#readRequest().catch(tolerate(this.#site)), signal)) ?? null;
     if (this.#isResuming)
       await unlessAborted(
         this.#end(term, () => deleteRecord(this.#site.client, term.lock, 'stop')),

@@ -6,9 +6,12 @@ import { sleep } from '#core/base/ports.ts';
 import type { Client } from '#core/index.ts';
 import { findMountFault } from '#service-manager/folder/disk-fault.ts';
 import { recordCrash } from '#service-manager/life-cycle/crashes.ts';
+import { NewerFiles } from '#service-manager/life-cycle/newer-files.ts';
 import { poll, scoped } from '#service-manager/life-cycle/pause.ts';
 import type { Site } from '#service-manager/life-cycle/resource.ts';
 import { Runs } from '#service-manager/life-cycle/runs.ts';
+import { readStop, requestKey, Stops } from '#service-manager/life-cycle/stops.ts';
+import { reportKey } from '#service-manager/status/folders.ts';
 import { CRASHES_MAX, readLifeCycles } from '#service-manager/status/life-cycles.ts';
 import { serviceRows } from '#service-manager/status/rows.ts';
 import { inCluster } from '../../support/simulated.ts';
@@ -32,6 +35,51 @@ test.serial('a poll outlasts every error, and reports those that only a bug expl
       poll(site, 10, signal, async () => (errors.length === 0 ? cancel() : Promise.reject(errors.shift()))),
     );
     t.deepEqual(reported, bugs);
+  }),
+);
+
+for (const isWithdrawn of [true, false])
+  test.serial(
+    `a stop that is ${isWithdrawn ? 'withdrawn during a takeover has no' : 'still requested after a takeover takes'} effect`,
+    (t) =>
+      inCluster(async ({ a: client }) => {
+        const stops = new Stops(siteOf(t, client), {
+          path: null,
+          preparation: null,
+          rescue: null,
+          unit: null,
+        });
+        const lock = await client.lock('a');
+        const term = { lock, end() {} } as never;
+        await client.kv.put(requestKey('a'), JSON.stringify({ type: 'stop', stoppedAt: 1 }));
+        await stops.admit(term, lock.signal);
+        if (isWithdrawn) await client.kv.delete(requestKey('a'));
+        await stops.start(term, lock.signal);
+        t.is((await readStop(client, 'a')) === null, isWithdrawn);
+      }),
+  );
+
+test.serial('unsaved files are reported under a later holder, but not under their own term’s lock', (t) =>
+  inCluster(async ({ a: client }) => {
+    const own = await client.lock('a');
+    const store = {
+      path: '/srv/a',
+      lastTerm: async () => ({ token: own.token, isAhead: true }),
+      listNewerCopies: async () => [],
+    };
+    const reports: unknown[] = [];
+    const report = { update: (change: unknown) => reports.push(change) };
+    const files = new NewerFiles(
+      siteOf(t, client),
+      store as never,
+      report as never,
+      { fault: null } as never,
+    );
+    await client.kv.put(reportKey('a'), '{}');
+    await files.update('standby', own.signal);
+    await own.release();
+    await files.update('standby', (await client.lock('a')).signal);
+    t.deepEqual(reports, [{ newer: [] }, { newer: ['/srv/a'] }]);
   }),
 );
 
