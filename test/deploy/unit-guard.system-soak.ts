@@ -179,6 +179,9 @@ step('a holder gives the unit up if someone stops the unit that enforces its lea
   const holder = await holderOf(SERVICE);
   await bed.on(holder, 'systemctl stop lease-of-app');
   await holderOf(SERVICE, holder, 2 * WAIT_TIMEOUT_MS);
+  // With those of the other steps, `status` would report the crashes for an hour.
+  for (const record of ['crash@', 'failures'])
+    await bed.ssh(holder, `bramble kv delete --prefix _bramble/life-cycles/app@${record}`);
   await settled();
 });
 
