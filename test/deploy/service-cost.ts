@@ -39,7 +39,7 @@ async function install(bed: Bed, node: TestNode, deb: string): Promise<void> {
 async function adopt(bed: Bed, holder: TestNode, index: number): Promise<void> {
   const name = `app${index}`;
   const flags = `--unit ${name} --folder /var/lib/${name} --prefer ${holder.name}`;
-  for (const node of new Set([holder, ...nodesOf(bed)]))
+  for (const node of [holder, ...nodesOf(bed).filter(({ name }) => name !== holder.name)])
     await bed.on(
       node,
       `set -e; printf '[Service]\\nExecStart=sleep 1d\\n' >/etc/systemd/system/${name}.service
