@@ -10,12 +10,21 @@ const NEEDS = { preferred: null, isLarge: true } as const;
 const NOTICE_MS_MAX = MOVE_POLL_MS + 2_000;
 const MOVE_MS_MAX = NOTICE_MS_MAX + UNIT_STOP_MS + 2 * TTL_MS;
 
+/** Earlier faults may have left a download, or a dead process in the queue, which nothing can prepare. */
+async function clearLeftovers(stage: ServiceStage): Promise<void> {
+  while ((await stage.countWaiters()) > 2) await stage.pause(1_000);
+  const prepared = stage.nodes.filter(({ disk }) => disk.prefetched !== null);
+  for (const node of prepared) await node.stopUnit();
+  if (prepared.length > 0) await stage.settle();
+}
+
 /** Lets `cause` move the service, which must keep running until its next node has the folder. */
 async function requirePrepared(
   stage: ServiceStage,
   holder: ServiceNode,
   cause: () => unknown,
 ): Promise<void> {
+  await clearLeftovers(stage);
   const downloadMs = stage.prng.pick([100, 3_000, 12_000]);
   for (const { disk } of stage.nodes) [disk.prefetchMs, disk.wasPrepared] = [downloadMs, false];
   const watch = async (): Promise<void> => {
@@ -33,6 +42,7 @@ async function requirePrepared(
 
 /** Begins a move whose download outlasts the time limit. `outcome` resolves to its error, if it has one. */
 async function beginSlowMove(stage: ServiceStage, holder: ServiceNode) {
+  await clearLeftovers(stage);
   const [target, other] = stage.othersOf(holder) as [ServiceNode, ServiceNode];
   const { client, life } = stage.connect();
   target.disk.prefetchMs = 2 * PREPARATION_MS_MAX;
@@ -76,6 +86,7 @@ export const PREPARED_EPISODES = {
     mayLose: false,
     needs: { ...NEEDS, preferred: 'n1' },
     async play(stage, preferred) {
+      await clearLeftovers(stage);
       await preferred.stopUnit();
       await stage.until(() => stage.holder?.serves === true);
       await requirePrepared(stage, stage.holder as ServiceNode, () => preferred.boot());

@@ -124,6 +124,11 @@ export class ServiceStage extends Stage {
     return { ...head, clusterId: (await this.retry(() => this.#owner.status())).clusterId };
   }
 
+  /** It includes dead processes until their sessions expire. */
+  async countWaiters(): Promise<number> {
+    return (await this.retry(() => this.#owner.locks.find(this.lockName)))?.waiters.length ?? 0;
+  }
+
   async readSave(): Promise<number | null> {
     return (await readHead(this.#owner, this.lockName))?.content ?? null;
   }
