@@ -25,8 +25,6 @@ const SUDDEN_FACTOR = 1.8;
 const STEADY_SLOPE = 0.4;
 /** Smaller differences of time say nothing about a slope. */
 const NOISE_MS = 40;
-/** Behind a distant majority, a read waits up to a heartbeat interval for its round, so less growth shows no queue. */
-const JITTER_MS = 60;
 /** A level delay changes by less than this fraction of the time that passes. */
 const LEVEL_SLOPE = 0.15;
 /** Loads that differ by this factor would meet clearly different delays in a queue of their own. */
@@ -35,6 +33,8 @@ const LOAD_FACTOR = 3;
 const LARGE_LOAD = 12;
 /** A delay has remained if it is still this fraction of the longest one. */
 const REMAINING_FRACTION = 0.9;
+/** Behind a distant majority, the longest delay includes up to this wait for the next round of heartbeats. */
+const JITTER_MS = 50;
 /** A lossy link drops less than this fraction of the recent requests, and a queue that endangers renewals more. */
 const LOSSY_FRACTION = 0.3;
 /** A queue was not full if its delay has since grown by this factor. */
@@ -122,11 +122,10 @@ export class UsualLoad {
     if (isSteady && this.#evidence === 'none') this.#evidence = 'steady';
     // A response shows the queue as it was a round trip ago.
     const unseenMs = (ms * grownMs) / Math.max(apartMs, onset.ms);
-    const isSteep = grownMs > STEADY_SLOPE * apartMs;
+    const isSteep = grownMs > Math.max(NOISE_MS, STEADY_SLOPE * apartMs);
     // A slight overload looks like any other delay that builds up, so a smaller window has to tell them apart.
     const growthMsMax = onset.isSudden || this.#evidence === 'foreign' ? USUAL_LOAD_DELAY_MS : NOISE_MS;
-    if (grownMs > JITTER_MS && (isSteep || grownMs + unseenMs > growthMsMax))
-      this.#withdrawn ??= { at: sentAt + ms, load, ms };
+    if (isSteep || grownMs + unseenMs > growthMsMax) this.#withdrawn ??= { at: sentAt + ms, load, ms };
     // If a sudden delay stays level while requests add up, they form no queue, even if their rate is high.
     const spanMs = Math.min(apartMs, ms);
     const isLevel = spanMs >= REQUEST_QUEUE_DELAY_MS && Math.abs(grownMs) < LEVEL_SLOPE * spanMs;
@@ -152,7 +151,8 @@ export class UsualLoad {
     const isLarge = withdrawn.load >= LARGE_LOAD;
     const isReduced =
       sentAt > withdrawn.at + (isLarge ? ms / 2 : ms) && load <= Math.max(1, withdrawn.load / LOAD_FACTOR);
-    if (!isReduced || ms < REMAINING_FRACTION * withdrawn.ms) return;
+    const remainingMs = Math.min(REMAINING_FRACTION * withdrawn.ms, withdrawn.ms - (isLarge ? 0 : JITTER_MS));
+    if (!isReduced || ms < remainingMs) return;
     // A shared queue that overflows may stay full at a smaller load too, but it cannot grow.
     if (ms < OUTGROWN_FACTOR * (withdrawn.overflowMs ?? 0)) return;
     if (isLarge) this.#provenPerMs = Math.max(this.#provenPerMs, withdrawn.load / withdrawn.ms);
