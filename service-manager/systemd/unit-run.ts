@@ -193,7 +193,7 @@ export class UnitRun implements ManagedRun {
         this.pid = Number(state.MainPID);
         if (isActive && (await this.#staysUp(unit, this.pid))) forgivenRestarts = Number(state.NRestarts);
         aliveAtMs = nodeClock.now();
-      } else if (isActive || isAtRest(state)) {
+      } else if ((isActive && state.MainPID === '0') || isAtRest(state)) {
         // A unit that never had a process was skipped, or a dependency has failed.
         if (nodeClock.now() - aliveAtMs > REST_MS_MAX) return this.pid === null ? failure : exitCodeOf(state);
       } else if (nodeClock.now() - aliveAtMs > PENDING_MS_MAX) return failure;
