@@ -1,7 +1,7 @@
 /** Abort signals for the commands that run until they are stopped. */
 
-import { once } from 'node:events';
 import process from 'node:process';
+import { whenAborted } from '../../core/client/callbacks.ts';
 import type { Context } from '../parsing/command.ts';
 import { isUnderNohup } from './nohup.ts';
 import { watchParentPipe } from './parent-pipe.ts';
@@ -19,8 +19,11 @@ export function stopSignal(context: Pick<Context, 'onEnd'>): AbortSignal {
   return stop.signal;
 }
 
-/** Resolves when one of `signals` is aborted. */
+/** Resolves when one of `signals` is aborted. With `AbortSignal.any`, Node would retain an abandoned caller for ever. */
 export async function untilAborted(...signals: AbortSignal[]): Promise<void> {
-  const signal = AbortSignal.any(signals);
-  if (!signal.aborted) await once(signal, 'abort');
+  if (signals.some(({ aborted }) => aborted)) return;
+  const { promise, resolve } = Promise.withResolvers<void>();
+  const subscriptions = signals.map((signal) => whenAborted(signal, () => resolve()));
+  await promise;
+  for (const unsubscribe of subscriptions) unsubscribe();
 }

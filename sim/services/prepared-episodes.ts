@@ -47,6 +47,7 @@ async function beginSlowMove(stage: ServiceStage, holder: ServiceNode) {
   const { client, life } = stage.connect();
   target.disk.prefetchMs = 2 * PREPARATION_MS_MAX;
   const outcome = stage.move(target, client).then(() => null, String);
+  void outcome.then((error) => error && stage.runner.log?.(error));
   await stage.requireStatus('a move is being prepared', ({ details }) =>
     details.includes(`preparing a move to ${target.name}`),
   );
