@@ -42,6 +42,23 @@ test('NameAnnouncer: the client sends its own name with its first lock, and a ho
   await settled(clock, client.close());
 });
 
+test('NameAnnouncer: the client repeats its own name after a timeout, until the leader has it', async (t) => {
+  let [isSilent, responses] = [true, 0];
+  const introduce: typeof keptAlive.introduce = (request, reply) => {
+    if (isSilent) return;
+    responses++;
+    keptAlive.introduce(request, reply);
+  };
+  const { clock, servers, client } = oneServer({ introduce }, { name: 'pi1' });
+  await settled(clock, client.lock('files', { holder: 'alice' }));
+  await pass(clock, 25_000, 100);
+  isSilent = false;
+  await pass(clock, 25_000, 100);
+  t.is(responses, 1);
+  t.deepEqual(announced(servers).at(-1)?.names, [{ owner: 0, name: 'pi1' }]);
+  await settled(clock, client.close());
+});
+
 test('NameAnnouncer: the client sends a new leader the names that are still in use', async (t) => {
   let leader = A;
   const second = willing(keptAlive);

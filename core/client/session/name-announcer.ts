@@ -107,6 +107,9 @@ export class NameAnnouncer {
     });
     void exchange.outcome.then((outcome) => {
       if (lacksFeature(outcome, 'client-names')) this.#isUnsupported = true;
+      // The same server may lead after an outage. The owners' names are too many to repeat under overload.
+      const own = names.filter(({ owner }) => owner === 0);
+      if (outcome.type === 'timed-out' && this.#sessions.has(session)) this.#announce(session, own);
     });
   }
 }
