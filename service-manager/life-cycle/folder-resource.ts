@@ -6,7 +6,7 @@
  * on this node, or are kept and reported.
  */
 
-import { CommandError } from '../../host/process/exit.ts';
+import { CommandError, EXIT } from '../../host/process/exit.ts';
 import { DiskWatch } from './disk-watch.ts';
 import { tolerateFolder } from './errors.ts';
 import { hasFailed } from './failures.ts';
@@ -103,7 +103,11 @@ export class FolderResource implements Resource {
   /** An interrupted way back may have saved the files. */
   async rescue(): Promise<void> {
     await this.#previousSave;
-    await this.#options.store.markAhead();
+    const { store } = this.#options;
+    await store.markAhead().catch((error: Error) => {
+      tolerateFolder(this.#site)(error);
+      throw new CommandError(`Cannot rescue the service with ${store.path}: ${error.message}`, EXIT.no);
+    });
   }
 
   async start({ lock, end }: Term, signal: AbortSignal): Promise<void> {
