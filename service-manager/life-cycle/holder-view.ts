@@ -11,6 +11,7 @@ const POLL_MS = 250;
 export const REPORT_MS = 3_000;
 /** The service counts as started once it has worked for this long. */
 const STEADY_MS = 1_000;
+const RENEWAL_WAIT_MS_MAX = 60_000;
 
 export interface View {
   readonly holder: LockInfo['grants'][number] | undefined;
@@ -27,9 +28,13 @@ export interface View {
 export const isLaunched = ({ record }: View): boolean =>
   record?.state === 'holding' || record?.condition === 'starting';
 
+/** A dead standby may still get the lock, and reports nothing either, but it does not renew its lease. */
+const isAlive = ({ ttlMs, remainingMs }: NonNullable<View['holder']>, forMs: number): boolean =>
+  remainingMs > ttlMs - forMs + ttlMs / 8 || forMs > RENEWAL_WAIT_MS_MAX;
+
 /** Release 0.13.0 reports no condition, and earlier ones no state. */
 export function hasStarted({ holder, record, forMs }: View): boolean {
-  if (record === null) return holder !== undefined && forMs > REPORT_MS;
+  if (record === null) return holder !== undefined && forMs > REPORT_MS && isAlive(holder, forMs);
   return record.state === 'holding' && (record.condition ?? 'working') === 'working' && forMs >= STEADY_MS;
 }
 

@@ -12,7 +12,7 @@ import { ignoreRequestError } from './errors.ts';
 import { HolderView, hasStarted, isLaunched, REPORT_MS, type View } from './holder-view.ts';
 import { MOVE_POLL_MS, type MoveRequest, moveKey, moveLock } from './move-request.ts';
 import { shortName } from './preference.ts';
-import { prepareStandby } from './prepare-standby.ts';
+import { type PreparationOutcome, prepareStandby } from './prepare-standby.ts';
 import { readRuns } from './runs.ts';
 import { refuseIfStopped } from './stops.ts';
 
@@ -72,10 +72,13 @@ export class Move {
       const { differences } = compareForMove(setUps, [holder, target], nodes);
       if (differences.length > 0) report(`Warning: the nodes differ: ${differences.join('; ')}.`);
       report(`Moving ${label} from ${from} to ${this.#nameOf(target)}.`);
-      const hasWaited = await this.#prepare(lock, view, target, false);
-      const moved = hasWaited
-        ? this.#checkAndHandOver(holder, target, lock)
-        : this.#handOver(holder, target, lock);
+      const outcome = await this.#prepare(lock, view, target, false);
+      if (outcome === 'lost')
+        throw this.#error(`${this.#nameOf(target)} has stopped responding, so it stays on ${from}`);
+      const moved =
+        outcome === 'waited'
+          ? this.#checkAndHandOver(holder, target, lock)
+          : this.#handOver(holder, target, lock);
       return { from, to: await moved };
     });
   }
@@ -106,7 +109,7 @@ export class Move {
     }
   }
 
-  #prepare(lock: LockHandle, view: View, target: Waiter, isForLater: boolean): Promise<boolean> {
+  #prepare(lock: LockHandle, view: View, target: Waiter, isForLater: boolean): Promise<PreparationOutcome> {
     const standby = { standby: this.#nameOf(target), session: target.session, isForLater };
     return prepareStandby(this.#client, lock, view, { ...this.#options, ...standby });
   }

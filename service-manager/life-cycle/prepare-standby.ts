@@ -41,18 +41,24 @@ async function readProgress(
   return null;
 }
 
-/** `lock` is NAME.move. Resolves to whether it has waited, after which `before` is out of date. */
+/** `lost`: the standby began, and then stopped responding. Its session may stay in the queue for a while. */
+export type PreparationOutcome = 'skipped' | 'waited' | 'lost';
+
+/** `lock` is NAME.move. Unless the preparation is skipped, `before` is out of date afterwards. */
 export async function prepareStandby(
   client: Client,
   lock: LockHandle,
   before: View,
   { name, standby, session, isForLater, report, progress: show }: StandbyOptions,
-): Promise<boolean> {
-  if (!isServing(before) || !(await isWorthPreparing(client, name))) return false;
+): Promise<PreparationOutcome> {
+  if (!isServing(before) || !(await isWorthPreparing(client, name))) return 'skipped';
+  let outcome: PreparationOutcome = 'waited';
   const request: PrepareRequest = { type: 'prepare', id: lock.token, session, isForLater };
   const wait = async (): Promise<void> => {
     await client.kv.put(requestKey(name), JSON.stringify(request), { lock, bound: true });
     const startedAtMs = client.clock.now();
+    let hasResponded = false;
+    let silentSinceMs: number | null = startedAtMs;
     await new HolderView(client, name).until(async (view) => {
       const isWaiting = view.waiters.some((waiter) => waiter.session === session);
       if (!lock.held || !isWaiting || view.holder?.token !== before.holder?.token || !isServing(view))
@@ -60,7 +66,18 @@ export async function prepareStandby(
       const elapsedMs = client.clock.now() - startedAtMs;
       const progress = await readProgress(client, name, request);
       show?.(`Copying the folder to ${standby} while the service runs: ${progress?.percent ?? 0} %`);
-      if (progress === null) return elapsedMs > REACTION_MS;
+      if (progress === null) {
+        silentSinceMs ??= client.clock.now();
+        const isOverdue = client.clock.now() - silentSinceMs > REACTION_MS;
+        // A standby acknowledges the request before it has any progress to report.
+        const isAlive = (await readClaims(client, name, 'stoppable')).some(
+          (claim) => claim.session === session,
+        );
+        hasResponded ||= isAlive;
+        if (isOverdue && hasResponded && !isAlive) outcome = 'lost';
+        return isOverdue;
+      }
+      [hasResponded, silentSinceMs] = [true, null];
       if (progress.percent === 100) return true;
       if (progress.problem === undefined && elapsedMs < PREPARATION_MS_MAX) return false;
       const cause = progress.problem ?? `it needs more than ${formatDuration(PREPARATION_MS_MAX)}`;
@@ -73,5 +90,5 @@ export async function prepareStandby(
     });
   };
   await wait().catch(ignoreRequestError);
-  return true;
+  return outcome;
 }

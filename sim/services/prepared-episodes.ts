@@ -113,6 +113,19 @@ export const PREPARED_EPISODES = {
       await Promise.all([requireArrival(stage, target, outcome), cause]);
     },
   },
+  'dead-target': {
+    mayLose: false,
+    needs: NEEDS,
+    async play(stage, holder) {
+      const { target, outcome } = await beginSlowMove(stage, holder);
+      await stage.pause(1_000);
+      const { starts } = holder;
+      target.cutPower();
+      const error = await stage.require('the move ends', MOVE_MS_MAX, outcome);
+      if (error === null || stage.holder !== holder || holder.starts > starts)
+        throw new Error(`a move to a node that died in its preparation has stopped the service: ${error}`);
+    },
+  },
   'abandoned-preparation': {
     mayLose: false,
     needs: NEEDS,
