@@ -173,7 +173,8 @@ export class Move {
       );
     const living = this.#livingWaiters(view);
     const compare = (waiter: Party) => compareForMove(setUps, [holder as Party, waiter], nodes);
-    const named = living.filter((waiter) => to === null || isNamed(waiter, to, nodes));
+    // A node's crashed process stays in the queue, ahead of the one that has replaced it.
+    const named = to === null ? living : living.filter((waiter) => isNamed(waiter, to, nodes)).reverse();
     const target = named.find((waiter) => !compare(waiter).lacksPart) ?? named[0];
     if (target !== undefined) return target;
     const others =
