@@ -150,12 +150,15 @@ export async function listLocks(user: User): Promise<void> {
   const grants = user.workload.singleton(Grants);
   const limit = user.prng.chance(0.2) ? 1 : undefined;
   const only = limit !== undefined && user.prng.chance(0.5) ? user.prng.pick(LOCKS) : undefined;
+  const isMany = only === LOCKS[0];
   const call = await (only === undefined
     ? user.call(['locks.list', limit], () => user.client.locks.list(limit))
-    : user.call(['locks.find', only], async () => {
-        const found = await user.client.locks.find(only);
-        return found === null ? [] : [found];
-      }));
+    : isMany
+      ? user.call(['locks.findMany', LOCKS], () => user.client.locks.findMany(LOCKS))
+      : user.call(['locks.find', only], async () => {
+          const found = await user.client.locks.find(only);
+          return found === null ? [] : [found];
+        }));
   if (call.type !== 'ok') return;
   const listedLocks = new Map(
     call.value.flatMap(({ lock, grants }) => grants.map(({ token }) => [token, lock])),
@@ -164,7 +167,7 @@ export async function listLocks(user: User): Promise<void> {
     for (const { token, grant, firstKnownAtMs, heldUntilMs, endedByMs } of grants.records.values()) {
       const isCertain =
         firstKnownAtMs < call.fromMs && heldUntilMs > call.toMs && !grants.wasForced(grant.lock, call.toMs);
-      const isAskedFor = limit === undefined || grant.lock === only;
+      const isAskedFor = limit === undefined || (isMany ? LOCKS : [only]).some((name) => name === grant.lock);
       if (isCertain && isAskedFor && listedLocks.get(token) !== grant.lock)
         return `${call.label} lacks token ${token}`;
       if (endedByMs < call.fromMs && listedLocks.has(token))
