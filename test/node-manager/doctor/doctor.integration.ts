@@ -121,13 +121,16 @@ test('doctor: rates the host’s disk, clock, buffers and power', (t) => {
 
 test('doctor: reports an unresponsive member, a version mismatch and a missing leader', (t) => {
   const metrics = [
-    { name: 'peer_datagram_bytes.n3', value: 1_232 },
-    { name: 'peer_datagram_lost_bytes.n3', value: 1_372 },
+    { name: 'peer_datagram_bytes.n2', value: 1_232 },
+    { name: 'peer_datagram_lost_bytes.n2', value: 1_372 },
   ];
   const server = { node: 'n1', version: '2', health: 'ok', metrics };
   const status = {
     leader: null,
-    members: [{ id: 'n3', address: 'c:1' }],
+    members: [
+      { id: 'n2', address: 'b:1', reachable: true },
+      { id: 'n3', address: 'c:1' },
+    ],
     servers: [
       { address: 'a:1', status: server, problem: null },
       { address: 'b:1', status: { ...server, node: 'n2', version: '1', metrics: [] }, problem: null },
@@ -139,7 +142,7 @@ test('doctor: reports an unresponsive member, a version mismatch and a missing l
     'ok n1 is healthy',
     'wrong no leader, so writes are unavailable',
     'warning n3 (c:1): no answer',
-    'ok datagrams of 1232 bytes arrive, those of 1372 bytes are lost: n1 → n3 (a tunnel or DSL link lowers the path MTU; the servers adapt)',
+    'ok datagrams of 1232 bytes arrive, those of 1372 bytes are lost: n1 → n2 (a tunnel or DSL link lowers the path MTU; the servers adapt)',
     'warning n2 runs 1, this program is 2',
   ]);
   const removed = assessCluster({ ...status, leader: 'n2' }, 'n4', '1').map(({ text }) => text);
