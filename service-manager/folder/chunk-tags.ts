@@ -9,9 +9,8 @@
  */
 
 import { createCipheriv, randomBytes } from 'node:crypto';
-import { BLOCK_BYTES, CHUNK_BYTES, HASH_BYTES, hashBlocks } from './format.ts';
+import { BLOCK_BYTES, CHUNK_BYTES, HASH_BYTES, hashBlocks, type Saved } from './format.ts';
 import type { Item, LocalFolder } from './local-folder.ts';
-import type { Saved } from './replay.ts';
 
 const KEY = randomBytes(32);
 const NONCE = Buffer.alloc(12);

@@ -174,3 +174,16 @@ function isEntry(entry: Entry | null | undefined): boolean {
   if (entry.type === 'file') return hasAttributes && isWithin(entry.size, FOLDER_BYTES_MAX);
   return hasAttributes && (entry.type === 'link' ? isBytes(entry.target, 4_095) : entry.type === 'folder');
 }
+
+/** An entry as a chain has it. */
+export interface Saved {
+  readonly entry: Entry;
+  /** Of each block of a file. */
+  readonly hashes: Buffer;
+  /** Of each chunk of a large file, as far as this process knows them; see chunk-tags.ts. */
+  readonly tags?: (string | undefined)[] | undefined;
+  /** The stamp of the local entry that was last compared with it; empty if none was. */
+  readonly stamp: string;
+  /** Whether an equal stamp proves that the content is equal too. */
+  readonly isSettled: boolean;
+}

@@ -29,24 +29,14 @@ import {
   logName,
   type Operation,
   ROOT,
+  type Saved,
 } from './format.ts';
 import { parentOf, showPath } from './local-folder.ts';
 
 /** While a save is applied, the files that grow may come before those that shrink. */
 const SLACK = 2;
 
-/** An entry as a chain has it. */
-export interface Saved {
-  readonly entry: Entry;
-  /** Of each block of a file. */
-  readonly hashes: Buffer;
-  /** Of each chunk of a large file, as far as this process knows them; see chunk-tags.ts. */
-  readonly tags?: (string | undefined)[] | undefined;
-  /** The stamp of the local entry that was last compared with it; empty if none was. */
-  readonly stamp: string;
-  /** Whether an equal stamp proves that the content is equal too. */
-  readonly isSettled: boolean;
-}
+export type { Saved };
 
 /** By path. */
 export type Entries = ReadonlyMap<string, Saved>;

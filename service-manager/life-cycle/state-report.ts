@@ -13,7 +13,6 @@ import { companionLock } from './claim.ts';
 import { tolerate } from './errors.ts';
 import { explain, type State } from './machine.ts';
 import { onAbort, pause, scoped } from './pause.ts';
-import type { PreferredNode } from './preference.ts';
 import type { Participant, Site, Term } from './resource.ts';
 
 /** A shorter state is not worth a write to the servers' SD cards. */
@@ -25,7 +24,7 @@ const REPORTED_BY_STANDBY: readonly string[] = ['waiting', 'not-ready', 'backing
 
 export class StateReport implements Participant {
   readonly #site: Site;
-  readonly #preferred: PreferredNode | null;
+  readonly #preferred: { readonly isThisNode: boolean } | null;
   readonly #reportedStates: readonly string[];
   readonly #ended = new AbortController();
   #record: StateRecord;
@@ -42,7 +41,7 @@ export class StateReport implements Participant {
   /** `mayCheckOwnService`: a failing check is reported too, so that `status` can point to --probe. */
   constructor(
     site: Site,
-    preferred: PreferredNode | null,
+    preferred: { readonly isThisNode: boolean } | null,
     alias: string | undefined,
     mayCheckOwnService: boolean,
   ) {
