@@ -11,6 +11,7 @@ const POLL_MS = 250;
 export const REPORT_MS = 3_000;
 /** The service counts as started once it has worked for this long. */
 const STEADY_MS = 1_000;
+/** A holder with a long TTL renews too rarely for a command to wait for that. */
 const RENEWAL_WAIT_MS_MAX = 60_000;
 
 export interface View {
@@ -28,13 +29,19 @@ export interface View {
 export const isLaunched = ({ record }: View): boolean =>
   record?.state === 'holding' || record?.condition === 'starting';
 
-/** A dead standby may still get the lock, and reports nothing either, but it does not renew its lease. */
-const isAlive = ({ ttlMs, remainingMs }: NonNullable<View['holder']>, forMs: number): boolean =>
-  remainingMs > ttlMs - forMs + ttlMs / 8 || forMs > RENEWAL_WAIT_MS_MAX;
+/** Whether a lease that had at most `formerMs` left, `elapsedMs` ago, has been renewed since. */
+export const hasRenewed = (
+  { ttlMs, remainingMs }: LockInfo['grants'][number],
+  formerMs: number,
+  elapsedMs: number,
+): boolean => remainingMs > formerMs - elapsedMs + ttlMs / 8;
 
 /** Release 0.13.0 reports no condition, and earlier ones no state. */
 export function hasStarted({ holder, record, forMs }: View): boolean {
-  if (record === null) return holder !== undefined && forMs > REPORT_MS && isAlive(holder, forMs);
+  if (holder === undefined) return false;
+  // A dead standby may still get the lock, and reports nothing either, but it does not renew its lease.
+  if (record === null)
+    return forMs > (hasRenewed(holder, holder.ttlMs, forMs) ? REPORT_MS : RENEWAL_WAIT_MS_MAX);
   return record.state === 'holding' && (record.condition ?? 'working') === 'working' && forMs >= STEADY_MS;
 }
 

@@ -10,6 +10,7 @@ import { placeOf } from '../status/places.ts';
 import { type ClaimKind, companionLock, findClaim } from './claim.ts';
 import { forgetCrashes } from './crashes.ts';
 import { ignoreRequestError } from './errors.ts';
+import { hasRenewed } from './holder-view.ts';
 import { pause, scoped } from './pause.ts';
 import { refuseIfStopped } from './stops.ts';
 import { IDLE_POLL_MS } from './ticks.ts';
@@ -98,8 +99,7 @@ async function requireProgress(
     if (holder === undefined) continue;
     if (first?.token !== holder.token) first = { ...holder, atMs: clock.now() };
     const elapsedMs = clock.now() - first.atMs;
-    const hasRenewed = holder.remainingMs > first.remainingMs - elapsedMs + holder.ttlMs / 8;
-    if (elapsedMs < HOLDER_REACTION_MS || !hasRenewed) continue;
+    if (elapsedMs < HOLDER_REACTION_MS || !hasRenewed(holder, first.remainingMs, elapsedMs)) continue;
     const keys = await Promise.all(
       [stateKey(name, holder.token), reportKey(name)].map((key) => client.kv.get(key)),
     );
