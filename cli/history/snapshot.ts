@@ -3,9 +3,9 @@
  * damaged causes no outage, and so that no takeover can delete it meanwhile.
  */
 
-import { CHUNK_BYTES, type Entry, ROOT } from '../../service-manager/folder/format.ts';
+import { CHUNK_BYTES, type Entry, ROOT, type Saved } from '../../service-manager/folder/format.ts';
 import { parentOf } from '../../service-manager/folder/local-folder.ts';
-import type { Entries, Saved, Sink } from '../../service-manager/folder/replay.ts';
+import type { Entries, Sink } from '../../service-manager/folder/replay.ts';
 import { type Source, untilUnchanged, type Version } from '../../service-manager/folder/sources.ts';
 
 export interface Snapshot extends Version {

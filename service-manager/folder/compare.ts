@@ -2,9 +2,9 @@
 
 import { createHash } from 'node:crypto';
 import { forEach, readAhead, tryEach } from './file-calls.ts';
-import { BATCH_BYTES, CHUNK_BYTES, type Entry, hashBlocks } from './format.ts';
+import { BATCH_BYTES, CHUNK_BYTES, type Entry, hashBlocks, type Saved } from './format.ts';
 import { type Item, type Listing, type LocalFolder, READ_FLAGS } from './local-folder.ts';
-import { costOf, type Entries, type Saved } from './replay.ts';
+import { costOf, type Entries } from './replay.ts';
 
 const shapeOf = (entry: Entry): string | number | null =>
   entry.type === 'file' ? entry.size : entry.type === 'link' ? entry.target : null;

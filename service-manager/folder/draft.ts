@@ -20,10 +20,11 @@ import {
   type Header,
   hashBlocks,
   type Operation,
+  type Saved,
   type SaveNote,
 } from './format.ts';
 import type { Item } from './local-folder.ts';
-import { type Chain, costOf, type Entries, type Saved } from './replay.ts';
+import { type Chain, costOf, type Entries } from './replay.ts';
 import { Totals } from './walk.ts';
 
 type Content = Pick<Saved, 'hashes' | 'tags'>;

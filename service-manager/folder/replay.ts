@@ -36,8 +36,6 @@ import { parentOf, showPath } from './local-folder.ts';
 /** While a save is applied, the files that grow may come before those that shrink. */
 const SLACK = 2;
 
-export type { Saved };
-
 /** By path. */
 export type Entries = ReadonlyMap<string, Saved>;
 

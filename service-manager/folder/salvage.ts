@@ -4,9 +4,9 @@
  */
 
 import { STATE_FOLDER } from './exclusions.ts';
-import { ROOT } from './format.ts';
+import { ROOT, type Saved } from './format.ts';
 import { type LocalFolder, parentOf, unlessMissing } from './local-folder.ts';
-import type { Chain, Saved, Sink } from './replay.ts';
+import type { Chain, Sink } from './replay.ts';
 import { Staging } from './staging.ts';
 import { walk } from './walk.ts';
 

@@ -18,7 +18,7 @@ import { contentIdOf, equalsSave, findEqual } from './compare.ts';
 import type { Held, Setting } from './decision.ts';
 import { type Contents, Draft, findUnsettled } from './draft.ts';
 import { forEach } from './file-calls.ts';
-import { CHUNK_BYTES } from './format.ts';
+import { CHUNK_BYTES, type Saved } from './format.ts';
 import { HistoryKeeper, type HistoryOptions } from './history-keeper.ts';
 import {
   ChangedError,
@@ -30,7 +30,7 @@ import {
 } from './local-folder.ts';
 import { removeFirstMark } from './markers.ts';
 import { hasOtherChanges, REMOVAL_PROBLEM, type Removal } from './removal.ts';
-import { type Chain, isLogGone, type Saved } from './replay.ts';
+import { type Chain, isLogGone } from './replay.ts';
 import { headOf } from './save-logs.ts';
 import { TermMarker } from './term-marker.ts';
 

@@ -3,11 +3,11 @@
 import type { Client } from '../../core/index.ts';
 import { CommandError, EXIT } from '../../host/process/exit.ts';
 import type { Head } from '../status/folders.ts';
-import { DamageError, hashBlocks } from './format.ts';
+import { DamageError, hashBlocks, type Saved } from './format.ts';
 import { readIndex } from './history-index.ts';
 import { ChangedError, fingerprintOf, type LocalFolder, showPath } from './local-folder.ts';
 import { readMarker } from './markers.ts';
-import { type Entries, readHead, replay, type Saved, type SavePosition, type Sink } from './replay.ts';
+import { type Entries, readHead, replay, type SavePosition, type Sink } from './replay.ts';
 import { type Summarized, type Summary, summarize } from './summaries.ts';
 import { Totals } from './walk.ts';
 

@@ -12,10 +12,10 @@ import { chmod, type FileHandle, mkdir, open, readFile, symlink, unlink } from '
 import process from 'node:process';
 import { STATE_FOLDER } from './exclusions.ts';
 import { callEach, forEach, tryEach } from './file-calls.ts';
-import { BATCH_BYTES, CHUNK_BYTES, type Entry, ROOT } from './format.ts';
+import { BATCH_BYTES, CHUNK_BYTES, type Entry, ROOT, type Saved } from './format.ts';
 import { type LocalFolder, parentOf, showPath } from './local-folder.ts';
 import { makeStateFolder } from './markers.ts';
-import type { Saved, Sink } from './replay.ts';
+import type { Sink } from './replay.ts';
 import { byDepth, walk } from './walk.ts';
 
 export const STAGING = `${STATE_FOLDER}/incoming`;

@@ -1,8 +1,8 @@
 /** Describes each save of a chain: when it was made, what it had, and what it changed. */
 
 import { crc32 } from 'node:zlib';
-import { BLOCK_BYTES, blockCount, type Entry, HASH_BYTES, type Operation } from './format.ts';
-import { type Entries, type Logs, type Observer, replay, type Saved, type SavePosition } from './replay.ts';
+import { BLOCK_BYTES, blockCount, type Entry, HASH_BYTES, type Operation, type Saved } from './format.ts';
+import { type Entries, type Logs, type Observer, replay, type SavePosition } from './replay.ts';
 
 const CHANGED_PATHS_MAX = 100;
 

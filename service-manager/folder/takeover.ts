@@ -12,7 +12,7 @@ import type { Head } from '../status/folders.ts';
 import { contentIdOf, equalsSave } from './compare.ts';
 import { type Decision, decide, includesSave, isOutdated, type Situation } from './decision.ts';
 import { STATE_FOLDER } from './exclusions.ts';
-import { DamageError } from './format.ts';
+import { DamageError, type Saved } from './format.ts';
 import { keepSave } from './keep-save.ts';
 import {
   fingerprintOf,
@@ -25,7 +25,7 @@ import {
 import { makeStateFolder, readFirstMark, readMarker, removeFirstMark, writeMarker } from './markers.ts';
 import { findEmptied, findSilentChanges, readMountId, wasCut } from './power-cut.ts';
 import { hasOtherChanges, REMOVAL_PROBLEM, type Removal } from './removal.ts';
-import { type Chain, readHead, replay, type Saved, type Sink } from './replay.ts';
+import { type Chain, readHead, replay, type Sink } from './replay.ts';
 import { type Prefetched, type Restored, type RestoreRequest, restore } from './restore.ts';
 import { salvage } from './salvage.ts';
 import type { SaverOptions } from './saver.ts';
