@@ -15,6 +15,7 @@ import { declareFirst } from '../folder/open-folder.ts';
 import { hasUnitSettled } from '../health/health-file.ts';
 import { readUnit } from '../job/unit-flag.ts';
 import { STATE_PREFIX } from '../service/state-log.ts';
+import { readUnitState, type UnitState } from '../systemd/unit-state.ts';
 import { type Description, lockOfUnit, unitName } from './description.ts';
 import { dropInText, type Instance, setDropIn } from './drop-in.ts';
 import { INVENTORY_LISTS } from './entry.ts';
@@ -163,14 +164,24 @@ async function activate(
   );
 }
 
+/** A change of the members restarts every unit, also just after a join. Only a restart after an exit counts in NRestarts. */
+const isRestartedByCommand = ({ ActiveState, Job, NRestarts }: UnitState): boolean =>
+  NRestarts === '0' && (ActiveState === 'active' || Job !== '');
+
 /** Resolves to the messages of the unit's current run, once it has settled or exited, or has stayed undecided for too long. */
 async function awaitStart(instance: Instance): Promise<{ messages: string[]; hasExited: boolean }> {
   const { waitMs, settledMessage } = STARTS[instance.template];
-  const run = await readProperty(instance, 'InvocationID');
+  let run = await readProperty(instance, 'InvocationID');
   for (const deadline = performance.now() + waitMs; ; await sleep(POLL_MS)) {
     const hasExited =
       (await readProperty(instance, 'ActiveState')) !== 'active' ||
       (await readProperty(instance, 'InvocationID')) !== run;
+    const state = hasExited ? await readUnitState(unitName(instance)) : null;
+    if (state !== null && isRestartedByCommand(state)) {
+      if (performance.now() > deadline) return { messages: [], hasExited: false };
+      run = state.InvocationID;
+      continue;
+    }
     // The unit writes its message first, so the journal has that if the unit has settled by now.
     const hadSettled = instance.template === 'vip' && hasUnitSettled(instance.name);
     await tryTool('journalctl', ['--sync']);

@@ -127,3 +127,14 @@ test.serial('a change does not need the cluster', async (t) => {
   t.regex(await on(1, `${SET} --folder /srv/right`), /did not respond.*folder restore/);
   t.regex(await on(1, 'bramble failover disable mosquitto.service'), /^Disabled bramble-vip@/);
 });
+
+test.serial('enable follows a restart by another command, but reports a unit that exits', async (t) => {
+  const enableBeside = (name: string, action: string): Promise<string> =>
+    on(
+      1,
+      `unit=bramble-failover@${name}; (until systemctl is-active -q $unit; do sleep 0.1; done; ${action} $unit) &
+      bramble failover enable ${name} -- sleep 1d; echo "exit code $?"; wait`,
+    );
+  t.regex(await enableBeside('restarted', 'sleep 1; systemctl try-restart'), /exit code 0$/m);
+  t.regex(await enableBeside('killed', 'systemctl kill --signal KILL'), /has exited.*\nexit code 1$/m);
+});
