@@ -156,6 +156,8 @@ function describeReach({ saves, saveCount }: History): string {
 
 export async function listHistory(context: Context, name: string): Promise<number> {
   const history = new History(context);
+  // Each save is read, which takes a while for a large folder.
+  context.output.progress('Reading the saves…');
   await history.attempt('the last save', () =>
     withClient(context, (client) => history.addClusterSaves(client, name)),
   );
@@ -163,6 +165,7 @@ export async function listHistory(context: Context, name: string): Promise<numbe
   await history.attempt('this node’s copies', async () =>
     history.addCopies(await openPlace(findPlace(context, name), name)),
   );
+  context.output.progress('');
   const rows = history.merge();
   if (rows.length === 0)
     throw new CommandError(

@@ -10,7 +10,7 @@ interface Changes {
   /** The files and links that the save added, changed or deleted, the largest change first, up to a limit. */
   readonly changed: readonly string[];
   readonly changedFiles: number;
-  /** The size of the blocks that differ from the save before. */
+  /** The size of the blocks that differ from the save before, and of what it deleted or cut off. */
   readonly changedBytes: number;
 }
 
@@ -33,6 +33,10 @@ function checksumBlocks(data: Buffer): Buffer {
 }
 
 const isFile = (entry: Entry | undefined): boolean => entry !== undefined && entry.type !== 'folder';
+const sizeOf = (entry: Entry | undefined): number => (entry?.type === 'file' ? entry.size : 0);
+/** A database that is emptied and compacted has few new blocks, but must not look like a small change. */
+const lostBytes = (old: Entry | undefined, entry: Entry | undefined): number =>
+  Math.max(0, sizeOf(old) - sizeOf(entry));
 
 /** The size of the blocks that differ; null if the entries are equal. Owners' numbers differ between nodes. */
 function compare(old: Saved | undefined, { entry, hashes }: Saved): number | null {
@@ -48,14 +52,14 @@ function compare(old: Saved | undefined, { entry, hashes }: Saved): number | nul
     each.type === 'link' ? each.target : `${each.mode} ${each.type === 'file' && each.size}`;
   return bytes === 0 && old !== undefined && traits(old.entry) === traits(entry)
     ? null
-    : Math.min(bytes, entry.type === 'file' ? entry.size : 0);
+    : Math.min(bytes, sizeOf(entry)) + lostBytes(old?.entry, entry);
 }
 
 /** A chain begins with the whole folder, so only a comparison with the chain before it shows what has changed. */
 function findChanges(before: Entries, after: Entries): Map<string, number> {
   const changes = new Map<string, number>();
   for (const [path, { entry }] of before)
-    if (isFile(entry) && !isFile(after.get(path)?.entry)) changes.set(path, 0);
+    if (isFile(entry) && !isFile(after.get(path)?.entry)) changes.set(path, sizeOf(entry));
   for (const [path, saved] of after) {
     const bytes = isFile(saved.entry) ? compare(before.get(path), saved) : null;
     if (bytes !== null) changes.set(path, bytes);
@@ -85,7 +89,8 @@ class Tally {
     if (isFile(old) || isFile(entry))
       this.bytesByPath.set(
         path,
-        (this.bytesByPath.get(path) ?? 0) + (operation.type === 'write' ? operation.length : 0),
+        (this.bytesByPath.get(path) ?? 0) +
+          (operation.type === 'write' ? operation.length : lostBytes(old, entry)),
       );
     if (entry !== undefined && entry.mtimeUs !== old?.mtimeUs)
       this.#modifiedAt.push(Math.floor(entry.mtimeUs / 1_000));

@@ -1,5 +1,6 @@
 // A history of several chains, with the real commands of this release and of earlier ones.
 
+import { rmSync, truncateSync } from 'node:fs';
 import { join } from 'node:path';
 import test, { type ExecutionContext } from 'ava';
 import { logName } from '#service-manager/folder/format.ts';
@@ -49,8 +50,19 @@ test.serial('the history and the backups follow a rename, and a time names a sav
   const { stderr } = await folder('restore', 'renamed', '20 minutes ago', '--folder', home);
   t.regex(stderr, new RegExp(`^Restored 1 file from ${before.at(-1)!.version} of `, 'm'));
   const table = `${(await folder('history', 'renamed', ...flags)).stdout}`;
-  t.regex(table, /^last-save .* restored: note, large \(4 B\)$/m);
+  t.regex(table, /^last-save .* restored: large, note \(6\.7 MiB\)$/m);
   t.regex(table, /saves reach back to .*, 2h\w* ago/);
+});
+
+test.serial('a save that shortens or deletes a file shows as a change of that size', async (t) => {
+  const service = new Service(t, await connectTo(t, server()));
+  const holder = await service.first({ database: Buffer.alloc(409_600, 1), index: Buffer.alloc(8_192, 1) });
+  truncateSync(join(holder.path, 'database'), 4_096);
+  await holder.save();
+  rmSync(join(holder.path, 'index'));
+  await holder.save();
+  const [deleted, shortened] = await listVersions(server(), service.name, ['--all']);
+  t.like([deleted, shortened], [{ changedBytes: 8_192 }, { changedBytes: 405_504 }]);
 });
 
 test.serial('a damaged chain hides no other, and a restore over it keeps them', async (t) => {
