@@ -29,6 +29,8 @@ const STARTING_INTERVAL_MS_MAX = 1_000;
 /** An earlier exit is only a failed start, whose report ends as soon as the owner has repaired the service. */
 const CRASH_AFTER_MS_MIN = 5_000;
 const NOT_STARTED = 'its unit or container has not started';
+/** The shell's exit codes for a command that it cannot execute or find. Waiting longer rarely helps then. */
+const CANNOT_RUN = /^exited with 12[67]\b/;
 const FAILURES: readonly Stop['reason'][] = ['unresponsive', 'unproven', 'disk', 'error'];
 
 /** A probe's output may have a secret, so only this node's journal gets it. */
@@ -59,6 +61,7 @@ export class Monitor implements Participant, DaemonListener {
   /** For how long it worked before it last went down, unless that has been counted as a crash. */
   #lastRunMs = 0;
   #failedProbes = 0;
+  #hasReportedCannotRun = false;
 
   constructor(site: Site, options: MonitorOptions) {
     this.#site = site;
@@ -124,6 +127,7 @@ export class Monitor implements Participant, DaemonListener {
   }
 
   #awaitStart(): void {
+    this.#hasReportedCannotRun = false;
     this.#enter('starting', this.#instance === null ? NOT_STARTED : 'the probe has not passed yet');
     if (this.#instance !== null && this.#options.probe === null) this.#onWorking();
   }
@@ -159,10 +163,19 @@ export class Monitor implements Participant, DaemonListener {
       if (this.#condition !== 'working') this.#site.notice('The probe has passed.');
       return this.#onWorking();
     }
+    if (this.#condition === 'starting' && CANNOT_RUN.test(problem)) this.#reportCannotRun(problem);
     if (!this.#isUp) return this.#onStillStarting(probe, `the probe ${problem}`, signal);
     if (++this.#failedProbes <= probe.options.failures) this.#site.warn(`Warning: the probe ${problem}`);
     this.#enter('faltering', `the probe ${withoutOutput(problem)}`);
     if (this.#failedProbes >= probe.options.failures) this.#stopUnresponsive();
+  }
+
+  /** A misspelt probe would otherwise look like a slow start until the start timeout. */
+  #reportCannotRun(problem: string): void {
+    if (this.#hasReportedCannotRun) return;
+    this.#hasReportedCannotRun = true;
+    this.#site.warn(`Warning: the probe ${problem}`);
+    this.#enter('starting', `the probe’s command is missing or not executable (${withoutOutput(problem)})`);
   }
 
   /** On a failing disk, the service could not start again, and disk-watch.ts waits for a standby. */

@@ -122,3 +122,14 @@ test.serial('status reports that --prefer waits for a node that it lists under a
   preferred.kill('SIGTERM');
   await t.notThrowsAsync(shows(server, 'e', /"state":"ok"/));
 });
+
+test.serial('a probe whose command is missing is named at once, and passes once that exists', async (t) => {
+  const server = shared();
+  const probe = join(temporaryFolder(t), 'probe');
+  const holder = server.start(['elect', 'f', ...probing('pi1', probe), '--', 'sleep', '600']);
+  await holder.errorLine(/^Warning: the probe exited with 127: .*probe/);
+  await shows(server, 'f', /"state":"starting".*command is missing or not executable \(exited with 127\)/);
+  writeFileSync(probe, '#!/bin/sh\n', { mode: 0o755 });
+  await shows(server, 'f', /"state":"ok"/);
+  t.is(holder.stderr.match(/exited with 127/g)?.length, 1);
+});
