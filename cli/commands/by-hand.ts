@@ -50,11 +50,13 @@ const STOP: Command = {
       const { node, path } = outcome;
       warnOf(context, outcome);
       const files = path === null ? '' : `, which has its files in ${path}`;
+      // On a node, only root can read the encryption key.
+      const sudo = context.environment.SUDO_UID === undefined ? '' : 'sudo ';
       await print(
         context,
         { name, node, folder: path },
         escapeControls(
-          `${label} is stopped on ${node}${files}. To resume, run: bramble failover start ${name}`,
+          `${label} is stopped on ${node}${files}. To resume, run: ${sudo}bramble failover start ${name}`,
         ),
       );
     }),

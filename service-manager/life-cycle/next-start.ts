@@ -31,6 +31,7 @@ export async function findFailedStart(
   };
   await new HolderView(client, name).until(async (view) => {
     problem = await findProblem(view);
+    if (problem === null && hasStarted(view) && isReported) report('The service has started.');
     if (problem !== null || hasStarted(view)) return true;
     if (isLaunched(view)) launched = view;
     if (view.holder === undefined && view.waiters.length === 0)

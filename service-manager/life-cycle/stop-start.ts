@@ -70,7 +70,7 @@ export class StopStart {
       if (stop === null)
         throw this.#error(
           holder === undefined
-            ? 'no node holds it; bramble status lists the services'
+            ? 'no node holds it, or no service has that name; bramble status lists the services'
             : `the journal of its unit on ${placeOf(holder, this.#options.nodes)} says why`,
         );
       return {

@@ -177,7 +177,7 @@ export function remedyForUnresponsive({ leader, members, servers }: ClusterStatu
   // A node with an empty disk cannot join without a leader.
   const replace = leader === null ? '' : '. If it is dead, join a new node with its name and address';
   return isUp
-    ? `the other servers reach ${id}, so a firewall probably blocks its UDP port for this machine. Run sudo bramble doctor on ${id}`
+    ? `the other servers reach ${id}, so a firewall probably blocks its UDP port for this machine, unless ${id} has only just failed. Run sudo bramble doctor on ${id}`
     : `switch ${id} on, or run sudo bramble doctor there, which finds a stopped server, a firewall or a new address${replace}`;
 }
 

@@ -86,7 +86,7 @@ step(
     watch([mosquitto(bed, address())]);
     t.regex(
       await run('pi3', 'bramble failover stop mosquitto'),
-      /is stopped on pi1, which has its files in \/var\/lib\/mosquitto/,
+      /is stopped on pi1, which has its files in \/var\/lib\/mosquitto.* run: sudo bramble failover start/,
     );
     await run('pi1', '! pgrep -x mosquitto && systemctl start mosquitto');
     await publish('pi3', 'edit');
