@@ -1,10 +1,11 @@
 // The logic with which the role bramble plans, proves and guards changes to units. changes.system-soak.ts has real nodes.
 
 import { execFileSync } from 'node:child_process';
-import { globSync, readFileSync } from 'node:fs';
+import { globSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import test from 'ava';
 import { ROOT } from '../../deploy/build/places.ts';
+import { temporaryFolder } from '../support/processes.ts';
 
 const MODULES = join(ROOT, 'ansible/roles/bramble/files/units');
 const UNIT = 'bramble-failover@app.service';
@@ -158,6 +159,7 @@ test('plan: names what a removal or a rename stops, and what two services share'
     [{}, [{ name: 'new', unit: 'other' }], /^Warning: .* stops on all of them/],
     [{}, [{ ...renamed, unit: 'mqtt.service', folder: '/srv/a/' }], /^$/],
     [{}, [{ ...renamed, unit: 'other' }], stops],
+    [{ template: 'vip' }, [renamed], /^Warning: .* clients no longer reach the service at app\.$/],
     [{}, [{ ...renamed, ...container }], stops],
     [{}, [{ ...renamed, unit: null, command: 'mqtt' }], stops],
     [{ needs: ['--container'] }, [{ ...renamed, ...container, container: 'other' }], stops],
@@ -304,6 +306,20 @@ test('turn: a start may outlast the patience, but a probe that never passes undo
     results.map(({ steps }) => steps),
     ['stop apply restart', 'stop restore', 'stop restore'],
   );
+});
+
+test('undo: the command in its warning puts back the files that the play has set aside', (t) => {
+  const folder = join(temporaryFolder(t), 'my settings');
+  const [earlier, copy] = [`${folder}/.bramble/original-1`, `${folder}/.bramble/original-2`];
+  for (const path of [earlier, copy]) mkdirSync(path, { recursive: true });
+  writeFileSync(join(copy, 'app.conf'), 'own');
+  const [replaced, untouched, sameFolder] = evaluate<string[]>(
+    'play.snapshot.warn_of_replaced_files(inventory.Entry("failover", {"name": "app", "folder": args[0]}), args[1])',
+    [[earlier], [earlier, copy], null].map((copies) => [folder, copies]),
+  );
+  t.deepEqual([replaced?.length, untouched, sameFolder], [1, [], []]);
+  execFileSync('sh', ['-c', replaced![0]!.split('sudo ')[1]!]);
+  t.is(readFileSync(join(folder, 'app.conf'), 'utf8'), 'own');
 });
 
 test('inventory: removes nothing beside a misspelt list, but does beside other variables', (t) => {

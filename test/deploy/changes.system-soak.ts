@@ -158,6 +158,15 @@ step('the command in the plan brings back the files of a corrected folder', asyn
   await isServed();
 });
 
+step('an undone change of the folder says how to put its files back', async (t) => {
+  await onAll('mkdir /srv/photos; echo cat >/srv/photos/cat');
+  const mistake = { ...NOTES, folder: '/srv/photos', probe: 'false', probe_start_timeout: '1s' };
+  const { output } = ends(t, await declare(mistake), 'failed', /does not pass its probe/);
+  const command = /sudo cp -a \S+ \/srv\/photos/.exec(output)![0];
+  t.deepEqual(await onAll(`${command}; cat /srv/photos/cat`), Array(3).fill('cat\n'));
+  await isServed();
+});
+
 step('a forced play warns of the service that now runs nowhere', async (t) => {
   const variables = {
     bramble_services: [{ ...NOTES, folder: '/srv/notes', check: 'false' }],

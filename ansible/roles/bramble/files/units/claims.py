@@ -51,6 +51,8 @@ def warn_of_rename(former: Unit, entry: Entry) -> list[str]:
     """The program plans a rename as a removal and a new unit, so it does not compare the two."""
     before, after = of_unit(former), of_entry(entry)
     warnings = []
+    if former["template"] == "vip":
+        warnings.append(f"{entry.name} replaces {former['name']}, so clients no longer reach the service at {former['name']}.")
     for field, value in before.items():
         if after.get(field) != value:
             effect = "no longer runs on this node." if field in JOBS else "is no longer saved."

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import json
+import shlex
 import shutil
 from pathlib import Path
 
@@ -30,6 +31,23 @@ def find_unadopted(entry: Entry, present: Unit | None) -> Json | None:
     return None
 
 
+def list_originals(entry: Entry) -> list[str]:
+    """The copies in which this node has set aside files that no save has."""
+    return sorted(map(str, Path(entry.text("folder"), ".bramble").glob("original-*")))
+
+
+def warn_of_replaced_files(entry: Entry, earlier_copies: list[str] | None) -> list[str]:
+    """A takeover in a wrong folder, such as the one with the service's settings, outlasts the undo and may break the node."""
+    path = entry.text("folder")
+    copies = [] if earlier_copies is None else [copy for copy in list_originals(entry) if copy not in earlier_copies]
+    return [
+        f"Warning: {path} still has the saved files of {entry.name}, because its own were set aside during the play. To put those back, "
+        f"delete everything in it but .bramble and any excluded files, and run on this node: "
+        f"sudo cp -a {shlex.quote(copy + '/.')} {shlex.quote(path)}"
+        for copy in copies
+    ]
+
+
 def take(entry: Entry, unit: Unit | None) -> None:
     FOLDER.mkdir(0o700, exist_ok=True)
     folder = FOLDER / entry.id
@@ -39,6 +57,8 @@ def take(entry: Entry, unit: Unit | None) -> None:
         if path.exists():
             shutil.copy(path, folder)
     state = {"is_enabled": unit and unit["isEnabled"], "is_running": unit and is_running(unit), **(find_unadopted(entry, unit) or {})}
+    if entry.text("folder") and Path(entry.text("folder")) != Path((unit and unit["folder"]) or ""):
+        state["copies"] = list_originals(entry)
     (folder / "state").write_text(json.dumps(state))
 
 
@@ -66,7 +86,8 @@ def restore(entry: Entry) -> list[str]:
     errors = [f"Warning: {result.stderr.strip()}" for command in commands if (result := call(*command)).returncode != 0]
     sync_settings()
     shutil.rmtree(folder)
-    return [f"{entry.name} is set up as before the play.", *errors, *node.release_adopted(units)]
+    warnings = warn_of_replaced_files(entry, state.get("copies"))
+    return [f"{entry.name} is set up as before the play.", *warnings, *errors, *node.release_adopted(units)]
 
 
 def discard_all() -> None:

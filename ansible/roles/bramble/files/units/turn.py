@@ -69,6 +69,8 @@ class NodeTurn:
                 problem = "it has exited"
             elif was_fit and not is_fit:
                 problem = f"this node can no longer take over, and {describe_row(unit['row'])}"
+                if unit["state"] == "unhealthy" and self.entry.job:
+                    problem += ". A check must pass while the service is stopped, so use probe to test the service itself"
             else:
                 good_polls += 1
                 continue
@@ -104,7 +106,8 @@ class NodeTurn:
             keeps_failing = max(ended_terms, unit["failedStarts"] - before["failedStarts"]) >= starts_max
             is_unproven = row is not None and row["state"] == "probe failing" and not is_served(row)
             if keeps_failing or is_unproven or seconds > min(deadline, held_at + HOPELESS_SECONDS):
-                return f"the service does not keep running with the new settings, and {describe_row(row)}"
+                failure = "pass its probe" if is_unproven else "keep running"
+                return f"the service does not {failure} with the new settings, and {describe_row(row)}"
 
     def hand_over(self, before: Unit) -> str | None:
         """Leaves the service to the changed nodes. `bramble move` cannot do that for a preferred node or an earlier release."""
