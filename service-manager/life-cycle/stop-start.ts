@@ -55,10 +55,13 @@ export class StopStart {
         await this.#requireCandidates(lock);
         report(`Stopping ${label}.`);
         await this.#request(lock, { type: 'stop', stoppedAt });
-        await this.#endBackoff();
       }
       const tokens = new Set<number | undefined>();
-      const { holder, record, problem } = await this.#until(lock, (view) => {
+      let wasHeld = true;
+      const { holder, record, problem } = await this.#until(lock, async (view) => {
+        // A holder that fails meanwhile records every failure again, so only a vacant lock is the time for this.
+        if (wasHeld && view.holder === undefined) await this.#endBackoff();
+        wasHeld = view.holder !== undefined;
         if (view.record?.byHand !== undefined || tokens.add(view.holder?.token).size > HOLDERS_MAX)
           return true;
         if (view.holder === undefined)

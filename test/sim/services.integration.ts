@@ -12,3 +12,8 @@ for (const [seed, name] of EPISODE_NAMES.entries())
 test.serial('a seed replays its run', async (t) => {
   t.deepEqual(await runServicesSeed(1), await runServicesSeed(1));
 });
+
+test.serial('a stop ends the backoff although the holder fails just after the request', async (t) => {
+  const result = await runServicesSeed(1_759_741_665_253);
+  t.like(result, { failure: null, faults: { 'stop-of-failing-service': 1 } });
+});
