@@ -112,6 +112,17 @@ const CALL_COSTS: readonly Cost<CallSituation>[] = [
       situation.changes.some((change) => 'name' in change && change.name === 'stalling-disks'),
     limitsIn: () => ({ elections: plus(1.2) }),
   },
+  {
+    cause:
+      'A dropout between the servers that outlasts the election timeout costs an election, as in 0.13.0.',
+    releases: ['0.12.0'],
+    appliesTo: (situation) =>
+      isHeavy(situation) &&
+      situation.changes.some(
+        (change) => change.type === 'loss' && change.of === 'servers' && change.fraction === 1,
+      ),
+    limitsIn: () => ({ elections: plus(1.2) }),
+  },
 ];
 
 // --- batches ---------------------------------------------------------------------------------------------------------
