@@ -96,12 +96,12 @@ const CALL_COSTS: readonly Cost<CallSituation>[] = [
   },
   {
     cause:
-      'Clients that overload their link hold calls back, so fewer calls complete while its queue builds up.',
+      'Clients that overload their link hold calls back, so those wait longer and fewer complete while its queue builds up.',
     releases: ['0.12.0'],
     appliesTo: (situation) =>
       isHeavy(situation) &&
       situation.changes.some((change) => change.type === 'low-rate' && change.of === 'clients'),
-    limitsIn: () => ({ callsPerSecond: times(0.7) }),
+    limitsIn: () => ({ callsPerSecond: times(0.7), loadWaitMs: times(1.5) }),
   },
   {
     cause:
