@@ -42,7 +42,7 @@ def warn_of_replaced_files(entry: Entry, earlier_copies: list[str] | None) -> li
     copies = [] if earlier_copies is None else [copy for copy in list_originals(entry) if copy not in earlier_copies]
     return [
         f"Warning: {path} still has the saved files of {entry.name}, because its own were set aside during the play. To put those back, "
-        f"delete everything in it but .bramble and any excluded files, and run on this node: "
+        "stop any program that uses the folder, move everything but .bramble and any excluded files out of it, and run on this node: "
         f"sudo cp -a {shlex.quote(copy + '/.')} {shlex.quote(path)}"
         for copy in copies
     ]
