@@ -10,6 +10,15 @@ import type { Outcome, StopStart } from '../../service-manager/life-cycle/stop-s
 
 const NAME_HELP = 'NAME is a service’s name or address, or the name of its unit or container.';
 
+/** Handles a command's error. A rescue explains why no majority responds, and its row says how to end it. */
+export const showingOwnRescues =
+  ({ output }: Context) =>
+  async (error: unknown): Promise<never> => {
+    const { readOwnRescues, serviceLines } = await import('../../service-manager/status/summary.ts');
+    for (const line of serviceLines(await readOwnRescues(), output)) output.message(line);
+    throw error;
+  };
+
 async function withService(
   context: Context,
   use: (service: StopStart, name: string, label: string) => Promise<void>,
@@ -25,7 +34,7 @@ async function withService(
       await use(new StopStart(client, options), options.ownName, options.label);
     },
     { endless: true },
-  );
+  ).catch(showingOwnRescues(context));
 }
 
 function warnOf({ output }: Context, outcome: Outcome | null): void {

@@ -2,7 +2,6 @@
 
 import type { ClusterStatus } from '../../core/index.ts';
 import { CLIENT_COMMAND, withClient } from '../../host/connection/client.ts';
-import type { Output } from '../../host/io/output.ts';
 import { describeDatagramSize, pathSizes } from '../../host/io/path-sizes.ts';
 import { columns } from '../../host/io/record-text.ts';
 import { adviseTtl, describeSlowness, slowness } from '../../host/io/slowness.ts';
@@ -12,6 +11,7 @@ import type { Command } from '../../host/parsing/command.ts';
 import { humanDuration } from '../../host/parsing/durations.ts';
 import { remedyForHealth, remedyForUnresponsive } from '../../service-manager/status/remedies.ts';
 import { withoutAlias } from '../../service-manager/status/row.ts';
+import { showingOwnRescues } from './by-hand.ts';
 
 export const PING: Command = {
   ...CLIENT_COMMAND,
@@ -124,7 +124,7 @@ export const STATUS: Command = {
       if (status.servers.some((server) => server.status?.insecure === true)) {
         output.message('This cluster is insecure: anyone who can send it a datagram has full access.');
       }
-    }).catch((error: unknown) => showOwnRescues(output).then(() => Promise.reject(error)));
+    }).catch(showingOwnRescues(context));
   },
 };
 
@@ -158,9 +158,4 @@ function memberRows(status: ClusterStatus): string[][] {
     ]);
   }
   return rows;
-}
-
-async function showOwnRescues(output: Output): Promise<void> {
-  const { readOwnRescues, serviceLines } = await import('../../service-manager/status/summary.ts');
-  for (const line of serviceLines(await readOwnRescues(), output)) output.message(line);
 }

@@ -4,6 +4,7 @@ import { CLIENT_COMMAND, CONNECTION_EXITS, withClient } from '../../host/connect
 import { confirm } from '../../host/io/report.ts';
 import type { Command } from '../../host/parsing/command.ts';
 import { EXIT } from '../../host/process/exit.ts';
+import { showingOwnRescues } from './by-hand.ts';
 
 export const MOVE: Command = {
   ...CLIENT_COMMAND,
@@ -34,6 +35,6 @@ export const MOVE: Command = {
         await confirm(context, { name: options.ownName, ...moved }, `${options.label} runs on ${moved.to}.`);
       },
       { endless: true },
-    );
+    ).catch(showingOwnRescues(context));
   },
 };
