@@ -191,6 +191,19 @@ test('plan: names what a removal or a rename stops, and what two services share'
     t.regex([...problems, ...warnings].join('\n'), cases[at]![2], JSON.stringify(cases[at]));
 });
 
+test('remove: says how to run a unit without bramble, unless another entry adopts it', (t) => {
+  const unit = { id: UNIT, name: 'app', job: 'mqtt', needs: ['--unit'], folder: '/srv/a' };
+  const declared = [{ ...unit, isDeclared: true, declaredFiles: [] }];
+  t.like(
+    evaluate('scripted_node.run_removal(*args)', [
+      [declared, [{ name: 'new', unit: 'mqtt.service' }]],
+      [declared, [{ name: 'new', container: 'mqtt', folder: '/srv/a' }]],
+      [declared, []],
+    ]),
+    [[], ['app'], ['app']].map((notes) => ({ changed: [UNIT], released: ['app'], notes })),
+  );
+});
+
 /** The scene for scripted_node.py, the steps of pi1, and the other nodes that must undo their turns. */
 const TURNS: Readonly<Record<string, [{ turn?: object; [step: string]: unknown }, string, string[]?]>> = {
   'a standby that can no longer take over gets its settings back': [

@@ -1,4 +1,4 @@
-"""Runs a survey or a turn of the role bramble on the node pi1 of a scripted cluster, whose clock advances only by sleeping."""
+"""Runs a survey, a removal or a turn of the role bramble on the node pi1 of a scripted cluster, whose clock advances only by sleeping."""
 
 from __future__ import annotations
 
@@ -26,6 +26,22 @@ def run_plan(units: list[Any], entries: list[Any]) -> dict[str, Any]:
     snapshot.find_unadopted = lambda *_: None
     declaration = {"host": "pi1", "vip": [], "failover": entries, "work": [], "variables": []}
     return schedule.schedule({"surveys": [play.survey({"node": "pi1", "is_check": False, "declaration": declaration})["survey"]]})
+
+
+def run_removal(units: list[Any], entries: list[Any]) -> dict[str, Any]:
+    """Removes the units that these entries of bramble_services lack. Each released unit has its name as its note."""
+    released_names: list[str] = []
+
+    def release_adopted(leaving: list[Any]) -> list[str]:
+        names = [unit["name"] for unit in leaving]
+        released_names.extend(names)
+        return names
+
+    node.read_units = lambda with_rows: units
+    node.disable = play.run = lambda *_: None
+    node.release_adopted = release_adopted
+    declaration = {"host": "pi1", "vip": [], "failover": entries, "work": [], "variables": []}
+    return {**play.remove({"declaration": declaration}), "released": released_names}
 
 
 def run_turn(scene: dict[str, Any]) -> dict[str, Any]:

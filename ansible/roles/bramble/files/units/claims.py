@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from collections.abc import Iterable
 from itertools import combinations
 from pathlib import PurePath
 
@@ -23,6 +24,11 @@ def of_entry(entry: Entry) -> dict[str, str]:
 def of_unit(unit: Unit) -> dict[str, str]:
     adopted, container = (unit["job"] if f"--{job}" in unit["needs"] else None for job in JOBS)
     return normalize(adopted, container, unit["folder"])
+
+
+def is_adopted_again(former: Unit, entries: Iterable[Entry]) -> bool:
+    adopted = of_unit(former).get("unit")
+    return adopted is not None and any(of_entry(entry).get("unit") == adopted for entry in entries)
 
 
 def find_duplicates(entries: list[Entry], undeclared: list[Unit], added: list[str]) -> tuple[list[str], list[str]]:

@@ -8,7 +8,7 @@ from pathlib import PurePath
 import node
 import released
 import snapshot
-from claims import find_duplicates, warn_of_rename
+from claims import find_duplicates, is_adopted_again, warn_of_rename
 from guard import SlowStarts, describe_unsaved, is_due
 from inventory import Entry, find_leaving, find_mistakes, read_entries
 from model import Json, Plan, Refusal, Row, Unit, can_take_over, describe_row, is_holder, is_running, is_served, is_stopped, run
@@ -123,7 +123,11 @@ def remove(request: Json) -> Json:
         for path in reversed(unit["declaredFiles"]):
             node.delete_file(path)
     run("systemctl", "daemon-reload")
-    return {"changed": [unit["id"] for unit in units], "notes": node.release_adopted(units)}
+    entries = read_entries(request["declaration"]).values()
+    renamed = [unit for unit in units if is_adopted_again(unit, entries)]
+    # The notes say how to run a service without bramble, which does not apply to one that only changes its name.
+    node.release_adopted(renamed)
+    return {"changed": [unit["id"] for unit in units], "notes": node.release_adopted([unit for unit in units if unit not in renamed])}
 
 
 def finish(request: Json) -> Json:
