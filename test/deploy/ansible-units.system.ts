@@ -194,13 +194,15 @@ test('plan: names what a removal or a rename stops, and what two services share'
 test('remove: says how to run a unit without bramble, unless another entry adopts it', (t) => {
   const unit = { id: UNIT, name: 'app', job: 'mqtt', needs: ['--unit'], folder: '/srv/a' };
   const declared = [{ ...unit, isDeclared: true, declaredFiles: [] }];
+  const note = 'Warning: mqtt.service keeps its guard: a bramble process on this node still runs it';
   t.like(
     evaluate('scripted_node.run_removal(*args)', [
       [declared, [{ name: 'new', unit: 'mqtt.service' }]],
       [declared, [{ name: 'new', container: 'mqtt', folder: '/srv/a' }]],
       [declared, []],
+      [[{ ...declared[0], note }], [{ name: 'new', unit: 'mqtt.service' }]],
     ]),
-    [[], ['app'], ['app']].map((notes) => ({ changed: [UNIT], released: ['app'], notes })),
+    [[], ['app'], ['app'], [note]].map((notes) => ({ changed: [UNIT], released: ['app'], notes })),
   );
 });
 

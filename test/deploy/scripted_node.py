@@ -29,13 +29,12 @@ def run_plan(units: list[Any], entries: list[Any]) -> dict[str, Any]:
 
 
 def run_removal(units: list[Any], entries: list[Any]) -> dict[str, Any]:
-    """Removes the units that these entries of bramble_services lack. Each released unit has its name as its note."""
+    """Removes the units that these entries of bramble_services lack. Each released unit has its `note`, or else its name."""
     released_names: list[str] = []
 
     def release_adopted(leaving: list[Any]) -> list[str]:
-        names = [unit["name"] for unit in leaving]
-        released_names.extend(names)
-        return names
+        released_names.extend(unit["name"] for unit in leaving)
+        return [unit.get("note", unit["name"]) for unit in leaving]
 
     node.read_units = lambda with_rows: units
     node.disable = play.run = lambda *_: None

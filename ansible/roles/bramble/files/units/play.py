@@ -125,9 +125,10 @@ def remove(request: Json) -> Json:
     run("systemctl", "daemon-reload")
     entries = read_entries(request["declaration"]).values()
     renamed = [unit for unit in units if is_adopted_again(unit, entries)]
-    # The notes say how to run a service without bramble, which does not apply to one that only changes its name.
-    node.release_adopted(renamed)
-    return {"changed": [unit["id"] for unit in units], "notes": node.release_adopted([unit for unit in units if unit not in renamed])}
+    # The other notes say how to run a service without bramble, which does not apply to one that only changes its name.
+    failures = [note for note in node.release_adopted(renamed) if "keeps its guard" in note]
+    notes = node.release_adopted([unit for unit in units if unit not in renamed])
+    return {"changed": [unit["id"] for unit in units], "notes": failures + notes}
 
 
 def finish(request: Json) -> Json:
