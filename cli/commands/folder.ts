@@ -10,6 +10,7 @@ import { EXIT } from '../../host/process/exit.ts';
 import { labelOf } from '../history/label.ts';
 import type { Lookup } from '../history/service-name.ts';
 import { parseTime, TIME_EXAMPLES } from '../history/times.ts';
+import { showingOwnRescues } from './by-hand.ts';
 
 const NAME_HELP = 'NAME is the virtual address, the election, or the unit or container that it runs.';
 const TIME_HELP = `A time, such as ${TIME_EXAMPLES}, means the cluster’s last save up to then.`;
@@ -189,11 +190,9 @@ export const FOLDER_RESTORE: Command = {
   async run(context) {
     const { restoreVersion } = await import('../history/restore.ts');
     const version = context.positionals[1] as string;
-    return restoreVersion(
-      context,
-      await findLock(context, { reach: 'agents', source: () => version }),
-      version,
-    );
+    return findLock(context, { reach: 'agents', source: () => version })
+      .then((name) => restoreVersion(context, name, version))
+      .catch(showingOwnRescues(context));
   },
 };
 

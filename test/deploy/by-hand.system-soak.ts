@@ -139,8 +139,8 @@ step(
 step('a rescue can be ended, continues after a reboot, and the last holder returns last', async (t) => {
   await loseOthersAndRescue();
   await publish('pi3', 'second');
-  for (const command of ['failover stop', 'move'])
-    t.regex(await refusal('pi3', `bramble ${command} mosquitto --timeout 3s`), /failover rescue \S+ --end/);
+  for (const command of ['failover stop mosquitto', 'move mosquitto', 'folder restore mosquitto last-save'])
+    t.regex(await refusal('pi3', `bramble ${command} --timeout 3s`), /failover rescue \S+ --end/);
   await run('pi3', 'bramble failover rescue mosquitto --end && ! pgrep -x mosquitto');
   t.regex(await run('pi3', 'bramble failover rescue mosquitto --yes && sync'), /own files/);
   await cutAndBoot('pi3');
