@@ -202,6 +202,8 @@ async function runRound({ workload, seconds, warmUpSeconds, gateway }: RoundRequ
   let phase: 'warm-up' | 'measuring' | 'done' = 'warm-up';
   const loops = Promise.all(
     Array.from({ length: workload.clients }, async (_, index) => {
+      // A worker is in the middle of a job by now, and the rest of that job would count as a whole one.
+      if (workload.jobMs) await operation(index);
       while (phase !== 'done') {
         const startedAt = performance.now();
         await operation(index);
