@@ -16,6 +16,13 @@ export function manualSteps(page: string, text: string): string[] {
   return block[1]!.split('\n');
 }
 
+/** What a terminal leaves of this output: a line of progress is erased by the text that follows it. */
+const asShown = (output: string): string =>
+  output
+    .split('\n')
+    .map((line) => line.split('\r\x1b[K').at(-1)!.replaceAll('\r', ''))
+    .join('\n');
+
 export class Laptop {
   readonly folder: string;
   /** The nodes by name, at their current addresses. */
@@ -37,7 +44,7 @@ export class Laptop {
   async type(line: string, code = 0): Promise<string> {
     this.#typed.push(line);
     const answer = await this.run(line);
-    const output = `${answer.stdout}${answer.stderr}`.replaceAll('\r', '');
+    const output = asShown(`${answer.stdout}${answer.stderr}`);
     if (answer.code !== code) throw new Error(`"${line}" ended with ${answer.code}: ${output}`);
     return output;
   }
