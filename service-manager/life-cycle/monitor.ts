@@ -118,17 +118,17 @@ export class Monitor implements Participant, DaemonListener {
     return this.#condition === 'working' || this.#condition === 'faltering';
   }
 
-  #enter(condition: Condition | null, reason: string | null = null): void {
+  #enter(condition: Condition | null, reason: string | null = null, trouble: string | null = reason): void {
     const [nowMs, before, wasUp] = [this.#site.client.clock.now(), this.#condition, this.#isUp];
     this.#condition = condition;
     if (wasUp && !this.#isUp) this.#lastRunMs = nowMs - this.#sinceMs;
     if (before === null || wasUp !== this.#isUp) this.#sinceMs = nowMs;
-    this.#options.report.setCondition(condition, reason);
+    this.#options.report.setCondition(condition, reason, trouble);
   }
 
   #awaitStart(): void {
     this.#hasReportedCannotRun = false;
-    this.#enter('starting', this.#instance === null ? NOT_STARTED : 'the probe has not passed yet');
+    this.#enter('starting', this.#instance === null ? NOT_STARTED : 'the probe has not passed yet', null);
     if (this.#instance !== null && this.#options.probe === null) this.#onWorking();
   }
 
@@ -163,7 +163,7 @@ export class Monitor implements Participant, DaemonListener {
       if (this.#condition !== 'working') this.#site.notice('The probe has passed.');
       return this.#onWorking();
     }
-    if (this.#condition === 'starting' && CANNOT_RUN.test(problem)) this.#reportCannotRun(problem);
+    if (this.#condition === 'starting') this.#reportWhetherProbeRuns(problem);
     if (!this.#isUp) return this.#onStillStarting(probe, `the probe ${problem}`, signal);
     if (++this.#failedProbes <= probe.options.failures) this.#site.warn(`Warning: the probe ${problem}`);
     this.#enter('faltering', `the probe ${withoutOutput(problem)}`);
@@ -171,11 +171,13 @@ export class Monitor implements Participant, DaemonListener {
   }
 
   /** A misspelt probe would otherwise look like a slow start until the start timeout. */
-  #reportCannotRun(problem: string): void {
-    if (this.#hasReportedCannotRun) return;
+  #reportWhetherProbeRuns(problem: string): void {
+    if (CANNOT_RUN.test(problem) === this.#hasReportedCannotRun) return;
+    if (this.#hasReportedCannotRun) return this.#awaitStart();
     this.#hasReportedCannotRun = true;
     this.#site.warn(`Warning: the probe ${problem}`);
-    this.#enter('starting', `the probe’s command is missing or not executable (${withoutOutput(problem)})`);
+    const reason = `the probe’s command is missing or not executable (${withoutOutput(problem)})`;
+    this.#enter('starting', reason, 'the probe cannot run');
   }
 
   /** On a failing disk, the service could not start again, and disk-watch.ts waits for a standby. */

@@ -30,6 +30,8 @@ export class StateReport implements Participant {
   #record: StateRecord;
   /** Why the service is in its condition. */
   #conditionReason: string | null = null;
+  /** What the owner must know about that. A start that is merely slow has none. */
+  #trouble: string | null = null;
   #serviceLock: LockHandle | null = null;
   #standbyLock: LockHandle | null = null;
   #published = '';
@@ -61,8 +63,9 @@ export class StateReport implements Participant {
     this.update({ state: state.name, reason: explain(state), isPreferred: this.#preferred?.isThisNode });
   }
 
-  setCondition(condition: Condition | null, reason: string | null): void {
+  setCondition(condition: Condition | null, reason: string | null, trouble: string | null): void {
     if (condition === (this.#record.condition ?? null) && reason === this.#conditionReason) return;
+    this.#trouble = trouble;
     [this.#record, this.#conditionReason] = [{ ...this.#record, condition: condition ?? undefined }, reason];
     void this.#publishSoon();
     // `status` must neither say `starting` of a service that works, nor `ok` of one that does not.
@@ -88,13 +91,10 @@ export class StateReport implements Participant {
   #describe(): StateRecord {
     const { node, condition, diskFault } = this.#record;
     if (condition === undefined) return this.#record;
-    const isStarting = condition === 'starting';
-    const troubles = [diskFault && describeDiskFault(diskFault), !isStarting && this.#conditionReason].filter(
-      Boolean,
-    );
+    const troubles = [diskFault && describeDiskFault(diskFault), this.#trouble].filter(Boolean);
     return {
       ...this.#record,
-      ...(isStarting && { state: 'starting', reason: this.#conditionReason }),
+      ...(condition === 'starting' && { state: 'starting', reason: this.#conditionReason }),
       ...(troubles.length > 0 && { programWarning: `on ${node}, ${troubles.join(', and ')}` }),
     };
   }

@@ -95,7 +95,7 @@ function withHistory(
     else if (isHeldBack) {
       problems.push(`--prefer does not return it to ${place} for now, where ${cause}`);
       verdict = { remedy: remedyForHeldBackNode(row.name, place) };
-    } else details.push(`last start on ${place} failed`);
+    } else details.push(`last start on ${place} failed, so test it with bramble move`);
   }
   const last = crashes.at(-1);
   if (last !== undefined && crashes.length >= CRASHES_MIN) {

@@ -45,7 +45,7 @@ export function elect(
 }
 
 export async function rowOf(server: TestServer, name: string): Promise<ServiceRow | undefined> {
-  const { services } = JSON.parse((await server.run(['status', '--json'])).stdout.toString());
+  const { services = [] } = JSON.parse((await server.run(['status', '--json'])).stdout.toString());
   return (services as ServiceRow[]).find((row) => row.name === name);
 }
 

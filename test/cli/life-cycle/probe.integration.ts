@@ -1,6 +1,6 @@
 // `bramble elect --probe` with real processes. sim/services covers the combinations.
 
-import { readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { readFileSync, renameSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import test from 'ava';
 import { sharedServer, temporaryFolder } from '../../support/processes.ts';
@@ -128,8 +128,36 @@ test.serial('a probe whose command is missing is named at once, and passes once 
   const probe = join(temporaryFolder(t), 'probe');
   const holder = server.start(['elect', 'f', ...probing('pi1', probe), '--', 'sleep', '600']);
   await holder.errorLine(/^Warning: the probe exited with 127: .*probe/);
-  await shows(server, 'f', /"state":"starting".*command is missing or not executable \(exited with 127\)/);
-  writeFileSync(probe, '#!/bin/sh\n', { mode: 0o755 });
+  await shows(server, 'f', /"warning","state":"starting".*missing or not executable \(exited with 127\)/);
+  writeFileSync(`${probe}.new`, `#!/bin/sh\ntest -e ${probe}.passes\n`, { mode: 0o755 });
+  renameSync(`${probe}.new`, probe);
+  await shows(server, 'f', /"ok","state":"starting".*the probe has not passed yet/);
+  writeFileSync(`${probe}.passes`, '');
   await shows(server, 'f', /"state":"ok"/);
   t.is(holder.stderr.match(/exited with 127/g)?.length, 1);
+});
+
+test.serial('status notes a standby’s failed start until the service has started there', async (t) => {
+  const server = shared();
+  const broken = join(temporaryFolder(t), 'broken');
+  const start = (node: string) => {
+    const isRepaired = `test ! -e ${broken}.${node}`;
+    const command = `${isRepaired} && exec sleep 600`;
+    return server.start(['elect', 'g', ...probing(node, isRepaired), '--', 'sh', '-c', command]);
+  };
+  writeFileSync(`${broken}.pi2`, '');
+  start('pi1');
+  await shows(server, 'g', /"state":"ok"/);
+  const failing = start('pi2');
+  await queued(server, 'g');
+  t.is((await server.run(['move', 'g', 'pi2'])).code, 1);
+  await failing.ended;
+  rmSync(`${broken}.pi2`);
+  start('pi2');
+  await shows(server, 'g', /"state":"ok".*last start on pi2 failed, so test it with bramble move/);
+  for (const node of ['pi2', 'pi1']) {
+    await queued(server, 'g');
+    t.is((await server.run(['move', 'g', node])).code, 0);
+  }
+  await shows(server, 'g', /^(?!.*last start).*"state":"ok".*"standbys":\["/);
 });
