@@ -130,7 +130,8 @@ async function isFutureCopy(
 async function resolveNewer(context: Context, choice: Choice): Promise<void> {
   if (choice.type !== 'copy' || !/^(newer|damaged)-/.test(choice.name)) return;
   await nameCopy(choice.home, `${STATE_FOLDER}/${choice.name}`, 'original').then(
-    (name) => notice(context, `The copy ${choice.name} is now named ${name}.`),
+    (name) =>
+      notice(context, `The copy ${choice.name} is now named ${name}, so that status no longer reports it.`),
     (error: unknown) =>
       context.output.message(
         `Warning: ${choice.name} is reported until you delete it: ${describeError(error)}`,

@@ -31,7 +31,8 @@ import { localTime, parseTime, TIME_EXAMPLES } from './times.ts';
 
 export const LAST_SAVE = 'last-save';
 export const THIS_NODE = 'this-node';
-export const NO_FOLDER = 'no unit on this node names the service’s folder, so pass it with --folder';
+export const NO_FOLDER =
+  'no unit on this node has a folder for a service of that name. Check the name in bramble status, or pass the folder with --folder';
 
 export type Choice =
   | { readonly type: 'save'; sourceIn(client: Client): Source }

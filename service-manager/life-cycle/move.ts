@@ -24,6 +24,8 @@ const SETTLE_MS_MAX = 120_000;
 /** A lock that has had more holders than this is going round. */
 const HOLDERS_MAX = 16;
 
+export const NOT_HELD = 'no node holds it, or no service has that name; bramble status lists the services';
+
 export interface MoveOptions {
   /** The lock's name, and the service's name in messages. */
   readonly name: string;
@@ -140,7 +142,7 @@ export class Move {
   }
 
   #holderOf({ holder }: View): Holder {
-    if (holder === undefined) throw this.#error('no node holds it; bramble status lists the services');
+    if (holder === undefined) throw this.#error(NOT_HELD);
     return holder;
   }
 

@@ -13,7 +13,7 @@ import { companionLock, readClaims } from './claim.ts';
 import { forgetCrashes } from './crashes.ts';
 import { ignoreRequestError } from './errors.ts';
 import { HolderView, isLaunched, REPORT_MS, type View } from './holder-view.ts';
-import { isNamed, Move, type MoveOptions } from './move.ts';
+import { isNamed, Move, type MoveOptions, NOT_HELD } from './move.ts';
 import { MOVE_POLL_MS, moveLock, requestSuccessor } from './move-request.ts';
 import { findFailedStart } from './next-start.ts';
 import { abandonStop, type OwnerRequest, readStop, requestKey } from './stops.ts';
@@ -73,7 +73,7 @@ export class StopStart {
       if (stop === null)
         throw this.#error(
           holder === undefined
-            ? 'no node holds it, or no service has that name; bramble status lists the services'
+            ? NOT_HELD
             : `the journal of its unit on ${placeOf(holder, this.#options.nodes)} says why`,
         );
       return {
@@ -105,7 +105,9 @@ export class StopStart {
     if (failure !== null) throw this.#error(`it is no longer stopped, but ${failure}; see bramble status`);
     const { holder, problem } = await new HolderView(client, name).until(() => true);
     if (holder === undefined)
-      throw this.#error('it is not stopped, but no node holds it; see bramble status');
+      throw this.#error(
+        setUps.length === 0 ? NOT_HELD : 'it is not stopped, but no node holds it; see bramble status',
+      );
     if (to === null || isNamed(holder, to, nodes))
       return { node: placeOf(holder, nodes), warning: describeUnsaved(problem) };
     return { node: (await new Move(client, this.#options).run()).to, warning: null };

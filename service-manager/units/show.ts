@@ -8,6 +8,7 @@ import { print } from '../../host/io/report.ts';
 import type { Context } from '../../host/parsing/command.ts';
 import { shellWord } from '../../host/parsing/paths.ts';
 import { CommandError, EXIT } from '../../host/process/exit.ts';
+import { aliasOf } from '../status/names.ts';
 import {
   type Description,
   formatEnableCommand,
@@ -20,10 +21,16 @@ import { describeOwner } from './folder-owner.ts';
 import { enabledUnits, isSetUp, ownersDropIns, readDescription, settingsFile } from './installed.ts';
 import { isAdopted } from './unit-container.ts';
 
+function nameWithAlias(id: UnitId): string {
+  const { unit, container } = readDescription(id);
+  const alias = aliasOf(unit ?? container);
+  return alias === undefined ? unitName(id) : `${unitName(id)} (${alias})`;
+}
+
 export function requireDescription(context: Context, unit: UnitId): Description {
   requireRoot(context);
   if (isSetUp(unit)) return readDescription(unit);
-  const others = enabledUnits().map(unitName).join(', ') || 'none';
+  const others = enabledUnits().map(nameWithAlias).join(', ') || 'none';
   throw new CommandError(`${unitName(unit)} is not set up on this node, which has ${others}`, EXIT.no);
 }
 

@@ -12,6 +12,13 @@ useCluster(['mosquitto', 'mosquitto-clients', 'iputils-arping'], async (node) =>
 
 step('the recipe adopts a running Mosquitto, which then moves with its retained messages', followRecipe);
 
+step('a mistyped name is refused with a pointer to the right one', async (t) => {
+  const refusal = (command: string): Promise<string> => bed.on(nodes[0]!, `! bramble ${command} 2>&1`);
+  t.regex(await refusal('failover show mosquito'), /which has .*\.service \(mosquitto\)/);
+  t.regex(await refusal('folder restore mosquito last-save'), /Check the name in bramble status/);
+  t.regex(await refusal('move mosquito'), /no service has that name/);
+});
+
 step('a move to a node on which the start hook fails says so, and the service returns', async (t) => {
   await settled();
   const holder = await holderOf(services[0]!);

@@ -39,7 +39,7 @@ test('a stopped service resumes with its edits, or elsewhere from its save', asy
 test('a name that nobody holds can be neither stopped nor started', async (t) => {
   for (const verb of ['stop', 'start']) {
     const { code, stderr } = await shared().run(['failover', verb, 'typo']);
-    t.regex(stderr, /no node holds it/);
+    t.regex(stderr, /no node holds it, or no service has that name/);
     t.is(code, 1);
   }
 });
