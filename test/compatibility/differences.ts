@@ -155,6 +155,12 @@ export const DIFFERENCES: readonly Difference[] = [
     edits: [['isTableFull(error)', "['too-many-keys', 'values-full'].includes(error.reason)"]],
   },
   {
+    kind: 'internals',
+    reason: 'The release’s internal rename rewords only the error class of its own release.',
+    releases: ['588afec6'],
+    edits: [['{ message: /"old" has a holder/ }', '{ message: /"old": timed out waiting/ }']],
+  },
+  {
     kind: 'corrected',
     reason:
       'Jobs that lost their worker together have their last attempts apart, so that one cannot get the other parked.',
