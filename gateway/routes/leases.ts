@@ -61,18 +61,18 @@ export interface LeaseStreamOptions {
 export async function holdByLease(call: Call, { lock, lease, waitMs }: LeaseStreamOptions): Promise<Stream> {
   const { client, clock, leaseStreams, stopping } = call.parts;
   const options = { lease, once: true, ...lockOptionsOf(call) };
-  const openedAt = clock.now();
-  const deadline = openedAt + (waitMs ?? Number.POSITIVE_INFINITY);
+  const openedAt = leaseStreams.now();
+  const deadline = clock.now() + (waitMs ?? Number.POSITIVE_INFINITY);
   const unregisterStream = leaseStreams.attach(lease);
   /**
    * Unregisters the stream, and releases the lease if the wait expired or the client disconnected. After any other
    * failure the lease stays, because it may hold another lock, or this lock through another stream.
    */
-  const detach = async (cause: unknown, disconnectedAt = clock.now()): Promise<void> => {
+  const detach = async (cause: unknown, disconnectedAt = leaseStreams.now()): Promise<void> => {
     const shouldRelease =
       cause === WAIT_EXPIRED || (cause instanceof ClientDisconnected && !cause.isUnresponsive);
     if (!unregisterStream() || !shouldRelease || stopping.aborted) return;
-    await client.leases.releaseUnlessRenewed(lease, clock.now() - disconnectedAt).catch(() => {});
+    await client.leases.releaseUnlessRenewed(lease, leaseStreams.now() - disconnectedAt).catch(() => {});
   };
   const waitExpiredProblem = () =>
     refused(CODES.notHolder, 'wait-cancelled', `Cannot acquire lock "${lock}": the wait is over`);

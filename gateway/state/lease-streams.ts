@@ -1,11 +1,12 @@
 /**
  * Tracks one gateway's `?lease=` streams, and estimates when a connection broke.
  *
- * A gateway notices a closed connection immediately, unless it stalls. The client may have disconnected at any time
- * during a stall, and renewed its lease through another gateway since.
+ * A gateway notices a closed connection immediately, unless it stalls or its machine is suspended. The client may
+ * have disconnected at any time during a stall, and renewed its lease through another gateway since.
  */
 
 import type { Clock, Timer } from 'bramble';
+import { timeWithSuspends } from '../../core/base/suspend-aware-timers.ts';
 
 const TICK_MS = 100;
 /** A tick that comes this long after the previous one ends a stall. */
@@ -14,6 +15,8 @@ const STALL_MS = 300;
 const BACKLOG_MS = 1_000;
 
 export class LeaseStreams {
+  /** The time that `earliestDisconnectAt` uses. It also runs while the machine is suspended. */
+  readonly now: () => number;
   readonly #clock: Clock;
   /** The open streams of each lease, the oldest first. */
   readonly #streams = new Map<string, readonly symbol[]>();
@@ -24,7 +27,8 @@ export class LeaseStreams {
   /** Ticks even without streams, because a request may arrive and be abandoned during a stall. */
   constructor(clock: Clock) {
     this.#clock = clock;
-    this.#lastTickAt = clock.now();
+    this.now = timeWithSuspends(clock);
+    this.#lastTickAt = this.now();
     this.#timer = clock.after(TICK_MS, () => this.#tick());
   }
 
@@ -52,7 +56,7 @@ export class LeaseStreams {
   }
 
   #detectStall(): number {
-    const now = this.#clock.now();
+    const now = this.now();
     if (now - this.#lastTickAt > STALL_MS) {
       const continuesStall = this.#lastTickAt - this.#stall.until < STALL_MS;
       this.#stall = { from: continuesStall ? this.#stall.from : this.#lastTickAt, until: now };

@@ -92,7 +92,7 @@ export const CLIENTS: readonly Mutation[] = [
   },
   {
     title: 'a client does not renew immediately after a suspension',
-    file: 'core/client/session/suspend-aware-timers.ts',
+    file: 'core/base/suspend-aware-timers.ts',
     from: '- sleptMsBefore > SLEPT_MS_MIN;',
     to: '- sleptMsBefore > Number.POSITIVE_INFINITY;',
     within: 20,

@@ -112,6 +112,28 @@ test('releaseUnlessRenewed keeps a lease that was renewed within the time, or jo
   t.deepEqual(results, [false, true, 0, false, true]);
 });
 
+test('releaseUnlessRenewed counts the time for which its machine is suspended, and still releases an idle lease', async (t) => {
+  const results = await inCluster(async ({ cluster, a, pause }) => {
+    const { client, life } = cluster.connect({ host: { name: 'laptop', now: () => cluster.events.now } });
+    await client.leases.acquire('oven', { lease, ttlMs: 60_000 });
+    const results = [];
+    for (const isRenewed of [true, false]) {
+      await pause(5_000);
+      const heal = cluster.isolate(life.name);
+      const released = client.leases.releaseUnlessRenewed(lease, 1_000);
+      await pause(10);
+      cluster.events.sleep(life);
+      if (isRenewed) await a.leases.renew(lease);
+      await pause(5_000);
+      heal();
+      cluster.events.resume(life);
+      results.push(await released);
+    }
+    return results;
+  });
+  t.deepEqual(results, [false, true]);
+});
+
 test('an acquire without a wait gets a free lock although slow disks delay its entry', async (t) => {
   const tokens = await inCluster(async ({ cluster, a }) => {
     await a.kv.put('a', 'b');

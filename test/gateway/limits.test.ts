@@ -25,6 +25,22 @@ test('LeaseStreams: a connection that is seen closed after a stall may have brok
   t.is(streams.earliestDisconnectAt(), now());
 });
 
+test('LeaseStreams: a suspend of the machine counts as a stall, but the rounding of the uptime does not', (t) => {
+  let sleptMs = 0;
+  const clock = Object.assign(new ManualClock(), { sleptMs: () => sleptMs });
+  const streams = new LeaseStreams(clock);
+  const uncertainMs = () => streams.now() - streams.earliestDisconnectAt();
+  for (sleptMs of [900, 0, 900, 0]) {
+    clock.advance(100);
+    t.is(uncertainMs(), 0);
+  }
+  sleptMs = 60_000;
+  clock.advance(200);
+  t.is(uncertainMs(), 60_200);
+  clock.advance(1_000);
+  t.is(uncertainMs(), 0);
+});
+
 test('LeaseStreams: only the newest stream of a lease may release it', (t) => {
   const streams = new LeaseStreams(new ManualClock());
   const [older, newer] = [streams.attach('a'), streams.attach('a')];

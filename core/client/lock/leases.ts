@@ -17,6 +17,7 @@ import {
   TTL_DEFAULT_MS,
   WAITER_MISSED_INTERVALS,
 } from '../../base/limits.ts';
+import { timeWithSuspends } from '../../base/suspend-aware-timers.ts';
 import type { Operation } from '../../state-machine/commands.ts';
 import type { RequestBody, RequestHints, ResponseBody } from '../../wire/client-messages.ts';
 import {
@@ -181,9 +182,9 @@ export class Leases {
     const errorContext = { action: 'Cannot release the lease' };
     checkLease(lease, errorContext.action);
     checkWait(withinMs, errorContext.action);
-    const { clock } = this.#channel;
-    const since = clock.now() - withinMs;
-    const hints = () => ({ unlessRenewedWithinMs: Math.min(COUNTER_MAX, Math.ceil(clock.now() - since)) });
+    const now = timeWithSuspends(this.#channel.clock);
+    const since = now() - withinMs;
+    const hints = () => ({ unlessRenewedWithinMs: Math.min(COUNTER_MAX, Math.ceil(now() - since)) });
     try {
       const outcome = await this.#start({ type: 'lease', lease, action: 'end' }, hints).outcome;
       if (outcome.type === 'response') return false;

@@ -28,6 +28,7 @@ import {
 } from '../../base/errors.ts';
 import { CLOCK_DRIFT_MAX, NO_LEADER_PAUSE_MS, RENEW_FRACTION } from '../../base/limits.ts';
 import type { Timer } from '../../base/ports.ts';
+import { afterDelayOrWake, hasSleptSince } from '../../base/suspend-aware-timers.ts';
 import type { LockMode, OperationResult } from '../../state-machine/commands.ts';
 import { observedAbortController, runCallback } from '../callbacks.ts';
 import { checkFunction, checkMode } from '../options/arguments.ts';
@@ -38,7 +39,6 @@ import { afterDoubt } from '../request/indefinite-errors.ts';
 import { type RequestContext, refusal } from '../request/outcome.ts';
 import type { Session } from '../session/session.ts';
 import { type PerformOptions, RELEASE_DEFERRED, type Sessions } from '../session/sessions.ts';
-import { afterDelayOrWake, hasSleptSince } from '../session/suspend-aware-timers.ts';
 import type { LockHandle, ReenterOptions, ReleaseOptions } from './lock-handle.ts';
 import type { GroupConfirmation, Renewable, RenewalGroup } from './renewal-group.ts';
 

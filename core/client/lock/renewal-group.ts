@@ -18,9 +18,9 @@ import { ChurnSet } from '../../base/churn.ts';
 import { lacksFeature } from '../../base/features.ts';
 import { CLOCK_DRIFT_MAX, RENEW_FRACTION, RENEWAL_TOKENS_MAX } from '../../base/limits.ts';
 import type { Clock, Timer } from '../../base/ports.ts';
+import { hasSleptSince, SUSPEND_POLL_MS } from '../../base/suspend-aware-timers.ts';
 import type { Exchange, Outcome } from '../request/exchange.ts';
 import type { Session } from '../session/session.ts';
-import { hasSleptSince, SUSPEND_POLL_MS } from '../session/suspend-aware-timers.ts';
 
 /** How long locks renew themselves after the servers have refused a group. By then they may have been upgraded. */
 const UNSUPPORTED_MS = 60_000;

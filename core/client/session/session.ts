@@ -13,6 +13,7 @@ import { assert } from '../../base/assert.ts';
 import { CODES } from '../../base/codes.ts';
 import { KEEP_ALIVE_MS, MEMBER_DISCOVERY_DELAY_MS } from '../../base/limits.ts';
 import type { Timer } from '../../base/ports.ts';
+import { afterDelayOrWake } from '../../base/suspend-aware-timers.ts';
 import type { Operation, OperationResult } from '../../state-machine/commands.ts';
 import type { RequestBody, RequestHints } from '../../wire/client-messages.ts';
 import type { Backoff } from '../request/backoff.ts';
@@ -25,7 +26,6 @@ import {
   type RequestNumbers,
   TableNumbers,
 } from './request-numbers.ts';
-import { afterDelayOrWake } from './suspend-aware-timers.ts';
 import { WindowNumbers } from './window-numbers.ts';
 
 export interface StartedRequest extends RequestNumber {
