@@ -53,7 +53,7 @@ export class TermMarker {
     // An owner who deletes the copies that were set aside may delete the marker with them.
     const hasLostMarker =
       found === null && (await folder.identity()) === this.#identity && (await folder.list()).size > 1;
-    if (!hasLostMarker) throw new Error('it is missing, or was unmounted, emptied or replaced');
+    if (!hasLostMarker) throw new Error('the folder is missing, or was unmounted, emptied or replaced');
     await writeMarker(folder, marker);
   }
 

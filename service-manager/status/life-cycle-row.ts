@@ -10,6 +10,7 @@ import {
   remedyForHeldBackNode,
   remedyForNewerFiles,
   remedyForReadOnlyDisk,
+  remedyForWait,
 } from './remedies.ts';
 import { type ServiceRow, TRANSITIONS } from './row.ts';
 
@@ -156,9 +157,7 @@ function withStates(
   nameOf: (node: string) => string,
 ): ServiceRow {
   const absenceOf = (node: string): string =>
-    candidates.some((each) => each.node === node && each.diskFault)
-      ? 'could not make its final save'
-      : 'is away';
+    candidates.some((each) => each.node === node) ? 'could not make its final save' : 'is away';
   const runsElsewhere = holder?.state === 'holding' && !failures.some(({ node }) => node === holder.node);
   const last = countStarts(failures) >= FAILED_STARTS_MIN && !runsElsewhere ? failures.at(-1) : undefined;
   const failed = failures.filter(
@@ -203,12 +202,15 @@ function withStates(
     const remedy = remedyForFailingService(templateOf(row), row.name, nameOf(last.node));
     return { ...known, level: 'failure', state: 'failing', remedy };
   }
-  if (row.on.length === 0 && candidates.some(({ state }) => state === 'deferring'))
+  const waiting = row.on.length === 0 ? candidates.filter(({ state }) => state === 'deferring') : [];
+  if (waiting.length > 0) {
+    const lastHolder = waiting.find(({ node, reason }) => reason?.startsWith(`${node} may have`));
     return {
       ...known,
       state: 'waiting',
-      remedy: 'start the last holder before the wait ends, so that nothing is lost',
+      remedy: remedyForWait(row.name, lastHolder && nameOf(lastHolder.node)),
     };
+  }
   if (holder?.state === 'unsaved') return { ...known, level: 'failure', state: 'not saved' };
   const [newer] = newerFiles;
   if (newer !== undefined) {

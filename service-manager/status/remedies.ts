@@ -145,6 +145,21 @@ export const remedyForHeldBackNode = (name: string, node: string): string =>
 export const REMEDY_FOR_CHECK_OF_SERVICE =
   'if the check tests the service itself, replace --check with --probe, because a node starts the service only after its check has passed';
 
+/** Recognises the save problem of folder/term-marker.ts, which releases up to 0.13.0 begin with other words. */
+export const isLostFolder = (problem: string): boolean => problem.endsWith('unmounted, emptied or replaced');
+
+const chooseFiles = (name: string): string =>
+  `restore the last save on that node. If the folder is missing, first create it for the service’s user. To keep the files that it has now, write this-node instead of last-save:\n  sudo bramble folder restore ${serviceWord(name)} last-save`;
+
+export const remedyForLostFolder = (name: string, node: string | undefined): string =>
+  `do not restart bramble on ${word(node, 'the holder')}, which would stop the service for minutes. The saves resume if you mount the folder’s disk again, or move the folder back. Otherwise, ${chooseFiles(name)}`;
+
+/** `waitingHolder` is the last holder if it waits too, because its folder no longer has its files. */
+export const remedyForWait = (name: string, waitingHolder: string | undefined): string =>
+  waitingHolder === undefined
+    ? 'start the last holder before the wait ends, so that nothing is lost'
+    : `start the last holder before the wait ends, unless it is up: the folder on ${word(waitingHolder, 'that node')} was then unmounted, emptied or replaced. To end the wait, ${chooseFiles(name)}`;
+
 export function remedyForNewerFiles({ node, path, key }: NewerFilesFacts, name: string): string {
   const place = word(node, 'that node');
   const copy = /\/(newer-\d+)$/.exec(path)?.[1];

@@ -24,10 +24,12 @@ import {
   adviseOnNamesake,
   adviseOnPinnedAddress,
   adviseWithoutMajority,
+  isLostFolder,
   remedyForBlockedTakeover,
   remedyForFailingCheck,
   remedyForHeldQueue,
   remedyForLoneHolder,
+  remedyForLostFolder,
   remedyForMissingWorkers,
   remedyForUnhealthyNode,
   remedyForVacancy,
@@ -228,7 +230,8 @@ function withFolder({ formatSpan }: Facts, row: ServiceRow, folder: FolderFacts 
   const details = [...row.details, age];
   if (problem === null) return { ...row, details };
   const problems = [`changes are not saved: ${problem}`, ...row.problems];
-  return { ...row, ...(row.level !== 'failure' && warning('not saved')), details, problems };
+  const remedy = isLostFolder(problem) && { remedy: remedyForLostFolder(row.name, row.on[0]) };
+  return { ...row, ...(row.level !== 'failure' && warning('not saved')), ...remedy, details, problems };
 }
 
 /** A service that has left files behind, but has no holder and no known unit. */
