@@ -20,7 +20,8 @@ import { committedDashboard } from './pictures.ts';
 import { type Prometheus, startPrometheus, type Variables } from './prometheus.ts';
 
 const NODES = [1, 2, 3, 4, 5];
-const TIMEOUT_MS = 180_000;
+/** Some alerts look back five minutes, and so can outlast the repair by that time. */
+const TIMEOUT_MS = 400_000;
 
 /** A Prometheus, and the values of the dashboards' variables. */
 interface Viewer {
