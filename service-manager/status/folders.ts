@@ -52,14 +52,19 @@ export function parseHead(entry: Pick<KvEntry, 'value'>): Head | null {
   return isValid && head.from >= 0 && [0, 1].includes(head.side) ? head : null;
 }
 
-/** Those of the locks whose holder writes no report. A holder that has just begun or ended has none either. */
+/**
+ * Those of the locks whose holder writes no report. A holder that has just begun or ended has none either, and neither
+ * has one that died in the queue, whose address a new leader does not know.
+ */
 async function withSilentHolder(client: Client, names: readonly string[]): Promise<Set<string>> {
   const readHolders = async (): Promise<Map<number, string>> =>
     new Map(
       (await client.locks.list())
         .filter(({ lock }) => names.includes(lock))
         .flatMap(({ lock, grants }) =>
-          grants.flatMap(({ token, remainingMs }) => (remainingMs > 0 ? [[token, lock] as const] : [])),
+          grants.flatMap(({ token, remainingMs, address }) =>
+            remainingMs > 0 && address ? [[token, lock] as const] : [],
+          ),
         ),
     );
   const before = names.length === 0 ? new Map() : await readHolders();

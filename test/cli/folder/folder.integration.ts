@@ -205,3 +205,20 @@ test.serial(
     t.deepEqual(readFiles(folder), { note: 'next\n' });
   },
 );
+
+test.serial(
+  'a holder that a new leader has not heard from is not said to run without --folder',
+  async (t) => {
+    const before = await startServer(t);
+    await elect(before, 'silent', await firstFolder(t, before, 'silent'), [], 'true').ended;
+    const holder = before.start(['elect', 'silent', '--ttl', '1h', '--', 'sleep', '600']);
+    await shows(before, 'silent', /runs without --folder/);
+    await before.kill();
+    holder.kill('SIGKILL');
+    const server = await startServer(t, { dataDir: before.dataDir });
+    const client = await connect({ servers: [server.address], insecure: true });
+    t.teardown(() => client.close());
+    t.like(await readFolders(client), [{ name: 'silent', problem: null }]);
+    t.is((await client.locks.find('silent'))?.grants.length, 1);
+  },
+);
