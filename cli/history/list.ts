@@ -142,7 +142,7 @@ function describeChanges({ changed, changedFiles = 0, changedBytes = 0, isRestor
   const names = changed.slice(0, NAMES_SHOWN_MAX).map((path) => escapeControls(path));
   const more = changedFiles > names.length ? ` and ${changedFiles - names.length} more` : '';
   const size = changedBytes === 0 ? '' : ` (${formatSize(changedBytes)})`;
-  return `${isRestore ? 'restored: ' : ''}${names.join(', ') || 'no file'}${more}${size}`;
+  return `${isRestore ? 'restored: ' : ''}${names.join(', ') || 'no change'}${more}${size}`;
 }
 
 function describeReach({ saves, saveCount }: History): string {
