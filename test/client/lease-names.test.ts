@@ -134,6 +134,19 @@ test('releaseUnlessRenewed counts the time for which its machine is suspended, a
   t.deepEqual(results, [false, true]);
 });
 
+test('releaseUnlessRenewed learns its outcome within a timeout of a few round trips', async (t) => {
+  const results = await inCluster(
+    async ({ cluster, a }) => {
+      await a.kv.put('the cluster', 'has formed');
+      const { client } = cluster.connect({ timeoutMs: 700 });
+      await client.leases.acquire('oven', { lease, ttlMs: 60_000 });
+      return [await client.leases.releaseUnlessRenewed(lease, 0), (await a.locks.list()).length];
+    },
+    { latencyMs: [45, 45] },
+  );
+  t.deepEqual(results, [true, 0]);
+});
+
 test('an acquire without a wait gets a free lock although slow disks delay its entry', async (t) => {
   const tokens = await inCluster(async ({ cluster, a }) => {
     await a.kv.put('a', 'b');

@@ -466,7 +466,9 @@ export class RetryPolicy {
     // Each retransmission of a large request carries all its data again, so they become rarer while it is pending.
     const pendingMs = this.#ports.clock.now() - (this.#attempts.get(1)?.sentAt ?? Number.NEGATIVE_INFINITY);
     const largeMs = this.#attempts.latest.isSmall ? 0 : Math.min(pendingMs / 2, RESEND_CEILING_MS);
-    return wait(Math.max(largeMs, this.#backoff.afterAck(this.#timeoutMs)));
+    const delayMs = Math.max(largeMs, this.#backoff.afterAck(this.#timeoutMs));
+    // Only a retry learns the outcome of a lease request, so even a short timeout must leave time for one.
+    return wait(this.#options.body.type === 'lease' ? Math.min(delayMs, this.budgetMs / 4) : delayMs);
   }
 
   /** The leader has acknowledged a release but not written it. Retransmissions carry it to the next leader. */

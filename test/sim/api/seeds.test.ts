@@ -90,6 +90,10 @@ test.serial('api simulation: a watch may start over after a gap', async (t) => {
   t.is((await runApiSeed(2_370_886_734_409)).failure, null);
 });
 
+test.serial('api simulation: an acknowledged end of a lease is retried within the timeout', async (t) => {
+  t.is((await runApiSeed(1_374_785_239_967)).failure, null);
+});
+
 const grant = (token: number, fromMs: number, toMs: number): Step => ({
   label: `grant ${token}`,
   fromMs,
