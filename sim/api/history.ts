@@ -15,7 +15,8 @@ const TRIES_MAX = 300_000;
 /**
  * Two bursts with unknown outcomes can interleave in millions of ways, and so use up the tries. A second search then
  * follows the caller's hint, and a third lets only this many of their steps take effect. Many leases that may have
- * expired also use up the tries, so a fourth search starts with the latest optional steps.
+ * expired also use up the tries, so a fourth search starts with the latest optional steps, and a fifth lets each
+ * optional step take effect as early as it can, as an expiry usually does.
  */
 const FEW_GROUPED_STEPS = 6;
 
@@ -47,6 +48,7 @@ export function checkSteps(
   const deadEnds = new Map<string, Set<string>>();
   let tries = 0;
   let mayEnter = (_: Model): boolean => true;
+  let prefersOptional = false;
   let furthestFailure = { toMs: Number.NEGATIVE_INFINITY, problem: '' };
 
   const search = (model: Model, pendingSteps: readonly Step[], groupedMax: number): boolean => {
@@ -59,7 +61,7 @@ export function checkSteps(
     const lowestToken = Math.min(
       ...remaining.map(({ token = NEVER, toMs }) => (toMs === NEVER ? NEVER : token)),
     );
-    for (const step of remaining) {
+    for (const step of prefersOptional ? remaining.toReversed() : remaining) {
       if ((step.token ?? 0) > lowestToken) continue;
       if (step.isRead || step.fromMs > earliestEnding.toMs || groups.has(step.group)) continue;
       if (step.group !== undefined) groups.add(step.group);
@@ -90,13 +92,15 @@ export function checkSteps(
   if (search(initial, byEnd, steps.length)) return null;
   if (tries <= TRIES_MAX) return `the model cannot explain: ${furthestFailure.problem}`;
   const latestFirst = byEnd.toSorted((a, b) => (a.toMs === b.toMs ? b.fromMs - a.fromMs : a.toMs - b.toMs));
-  for (const [hint, groupedMax, order] of [
-    [isPromising, steps.length, byEnd],
-    [mayEnter, FEW_GROUPED_STEPS, byEnd],
-    [isPromising, steps.length, latestFirst],
+  for (const [hint, groupedMax, order, isEager] of [
+    [isPromising, steps.length, byEnd, false],
+    [mayEnter, FEW_GROUPED_STEPS, byEnd, false],
+    [isPromising, steps.length, latestFirst, false],
+    [isPromising, steps.length, latestFirst, true],
   ] as const) {
     tries = 0;
     mayEnter = hint;
+    prefersOptional = isEager;
     deadEnds.clear();
     if (search(initial, order, groupedMax)) return null;
   }

@@ -1,0 +1,33 @@
+// Histories on which the checker's first search uses up its tries.
+
+import test from 'ava';
+import { checkSteps, mismatch, NEVER, type Step } from '#sim/api/history.ts';
+import { Model } from '#sim/api/model.ts';
+
+const step = (label: string, fromMs: number, toMs: number, act: (model: Model) => unknown): Step => ({
+  label,
+  fromMs,
+  toMs,
+  isRead: false,
+  apply: (model) => {
+    act(model);
+    return null;
+  },
+});
+
+test('checkSteps: finds an early optional step behind many that do not matter', (t) => {
+  const put = (value: string) => (model: Model) => model.transact([{ put: 'key', value }], null, 0);
+  const history: Step[] = [
+    step('the optional put', 0, NEVER, put('early')),
+    ...Array.from({ length: 20 }, (_, at) => step(`expiry ${at}`, 1, NEVER, () => {})),
+    step('the last put', 2, 3, put('last')),
+    {
+      label: 'the read',
+      fromMs: 4,
+      toMs: 5,
+      isRead: true,
+      apply: ({ keys }) => mismatch([keys.get('key')?.value, keys.get('key')?.revision], ['last', 2]),
+    },
+  ];
+  t.is(checkSteps(new Model(), history), null);
+});
