@@ -22,11 +22,13 @@ export interface Unparked {
 export async function unpark(queue: Queue, type: 'retry' | 'drop', selection: Selection): Promise<Unparked> {
   const lock = await queue.client.lock(queue.locks.parked);
   try {
-    const view = await readView(queue);
-    if (view.position === null) throw noSuchQueue(queue);
+    const earlier = await readView(queue);
+    if (earlier.position === null) throw noSuchQueue(queue);
     const end = (await parkedRange(queue))?.high ?? 0;
+    // A trim has no fence, so the view must count every retry before `end`, even if the lock was lost in between.
+    const view = await readView(queue);
     // If nothing was parked between the two reads, the counter should equal the jobs before `end`.
-    const isExact = (await readView(queue)).revisionOf('parked') === view.revisionOf('parked');
+    const isExact = earlier.revisionOf('parked') === view.revisionOf('parked');
     if (selection !== 'all') await checkParked(queue, end, selection);
     return await new Unparking(queue, lock, view, end).run(type, selection, isExact);
   } finally {

@@ -1,4 +1,5 @@
 import test from 'ava';
+import { queueOf } from '#core/client/recipes/queue/layout.ts';
 import type { BatchProgress, WorkHandler } from '#core/index.ts';
 import { forever, inCluster, reasonOf, startNode } from '../../../support/simulated.ts';
 import {
@@ -89,6 +90,24 @@ test('a deleted log of parked jobs is a gap only for the retries that it held', 
     t.deepEqual([await results(a), await counts(a)], [['c'], '0 0 0 ok']);
   });
 });
+
+for (const command of ['retry', 'drop'] as const)
+  test(`a ${command} that stalls and loses its lock keeps the retries that another client has requested`, async (t) => {
+    await inCluster(async ({ a, b }) => {
+      await createLogs(a, 'ab');
+      await drain(a, failing, { attempts: 1 });
+      const read = a.read.bind(a);
+      a.read = async (...request) => {
+        a.read = read;
+        await b.locks.forceRelease(queueOf(b, 'jobs', 'render', 'retry jobs of').locks.parked);
+        t.like(await b.queues.retry('jobs', 'render', 'all'), { count: 2 });
+        return read(...request);
+      };
+      t.like(await a.queues[command]('jobs', 'render', 'all'), { count: 0 });
+      await drain(a);
+      t.deepEqual([await results(a), await counts(a)], [['a', 'b'], '0 0 0 ok']);
+    });
+  });
 
 test('trimmed jobs are parked, and unclaimed ones only if the worker skips gaps', async (t) => {
   await inCluster(async ({ cluster, a, pause }) => {
