@@ -65,7 +65,7 @@ export class Raft {
   #preVotes = new Set<string>();
   /** This server's campaign in the current term. It outlasts the candidate's timeout, so that late votes count. */
   #election: { readonly votes: Set<string>; readonly transfer: number } | null = null;
-  /** The last term in which this server gave up its pre-vote for another server's. */
+  /** The last term in which this server gave up its pre-vote for another server's; -1 once it has heard a leader. */
   #yieldedInTerm = -1;
   /** The latest heartbeat round that this server has not replied to; 0 if there is none. */
   #pendingRound = 0;
@@ -530,7 +530,7 @@ export class Raft {
     this.#send(message.from.node, { type: 'pre-vote-reply', granted }, term);
     if (granted) this.#timer.defer(now);
     // On slow links the pre-votes of n1 and n2 often cross, and their campaigns would split the vote. So n2 yields. It
-    // does so only once per term, because n1 may be unable to win.
+    // does so only once until the next term or leader contact, because n1 may be unable to win.
     const isRival = granted && this.#role === 'pre-candidate' && message.from.node < this.self.node;
     if (!isRival || this.#yieldedInTerm === this.#term) return;
     this.#yieldedInTerm = this.#term;
@@ -566,6 +566,7 @@ export class Raft {
     this.#leader = from.node;
     this.#followed = from.node;
     this.#leaderHeardAt = now;
+    this.#yieldedInTerm = -1;
     this.#timer.restart(now);
   }
 
