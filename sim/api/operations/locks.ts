@@ -49,7 +49,11 @@ export async function acquire(
   const grants = workload.singleton(Grants);
   const attempt = grants.attempt(lock);
   const grant = { lock, holdersMax: holdersMax(options) };
-  const limitRefusals = workload.has('many-grants') ? (['too-many-grants', 'too-many-waiters'] as const) : [];
+  const limitRefusals = [
+    ...(workload.has('many-grants') ? (['too-many-grants'] as const) : []),
+    // A lease stays in the queue after its call has returned, so a few users can fill a scaled-down queue.
+    ...(workload.has('many-grants') || workload.has('leases') ? (['too-many-waiters'] as const) : []),
+  ];
   const call = await user.call(['lock', lock, options], () => user.client.lock(lock, options), {
     minVersion: (options.slots ?? 1) > 1 ? 4 : 1,
     refusals: ['lock-is-held', 'wait-cancelled', ...limitRefusals],

@@ -94,6 +94,10 @@ test.serial('api simulation: an acknowledged end of a lease is retried within th
   t.is((await runApiSeed(1_374_785_239_967)).failure, null);
 });
 
+test.serial('api simulation: queued leases may leave a lock no room for another waiter', async (t) => {
+  t.is((await runApiSeed(2_169_132_523_699)).failure, null);
+});
+
 const grant = (token: number, fromMs: number, toMs: number): Step => ({
   label: `grant ${token}`,
   fromMs,
