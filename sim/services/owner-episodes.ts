@@ -56,7 +56,13 @@ export const OWNER_EPISODES = {
         WAY_BACK_MS_MAX,
         stage.until(() => holder.state === 'stopped'),
       );
-      await stage.requireStatus('the service is stopped', ({ state }) => state === 'stopped');
+      // After its reboot, a node may report files that an earlier rescue has passed over. That state outranks the stop.
+      await stage.requireStatus(
+        'the service is stopped',
+        ({ state, details }) =>
+          state === 'stopped' ||
+          (state === 'newer files' && details.some((text) => text.startsWith('stopped by its owner'))),
+      );
       holder.failsCheck = false;
       await stage.pause(TTL_MS);
       await stage.command().start();

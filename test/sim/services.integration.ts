@@ -17,3 +17,8 @@ test.serial('a stop ends the backoff although the holder fails just after the re
   const result = await runServicesSeed(1_759_741_665_253);
   t.like(result, { failure: null, faults: { 'stop-of-failing-service': 1 } });
 });
+
+test.serial('status shows a stop beside the newer files that a rebooted node reports', async (t) => {
+  const result = await runServicesSeed(2_169_132_519_168);
+  t.like(result, { failure: null, faults: { 'stop-edit-start': 1 } });
+});
