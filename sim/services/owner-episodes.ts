@@ -57,12 +57,12 @@ export const OWNER_EPISODES = {
         stage.until(() => holder.state === 'stopped'),
       );
       // After its reboot, a node may report files that an earlier rescue has passed over. That state outranks the stop.
-      await stage.requireStatus(
-        'the service is stopped',
-        ({ state, details }) =>
-          state === 'stopped' ||
-          (state === 'newer files' && details.some((text) => text.startsWith('stopped by its owner'))),
-      );
+      const followsRescue = Object.keys(stage.runner.results.faults).some((kind) => kind.includes('rescue'));
+      await stage.requireStatus('the service is stopped', ({ state, details, problems }) => {
+        if (state !== 'newer files' || !followsRescue) return state === 'stopped';
+        const blamesHolder = problems.some((text) => text.includes(` on ${holder.name}`));
+        return !blamesHolder && details.some((text) => text.startsWith('stopped by its owner'));
+      });
       holder.failsCheck = false;
       await stage.pause(TTL_MS);
       await stage.command().start();

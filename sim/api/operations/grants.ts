@@ -90,6 +90,10 @@ export class Grants {
     return attempt;
   }
 
+  countAttempts(lock: string): number {
+    return this.#attempts.filter((attempt) => attempt.lock === lock).length;
+  }
+
   /** Whether the lock may have had a holder or waiter that is missing from the model during the call. */
   isContended(lock: string, call: Call<unknown>, ownAttempt: object | null = null): boolean {
     const overlaps = this.#attempts.some(

@@ -1,6 +1,6 @@
 /** Session locks: every option of `lock`, and the methods of a handle and of `locks`. */
 
-import { GRANTS_PER_SESSION_MAX, TTL_MAX_MS } from '../../../core/base/limits.ts';
+import { GRANTS_PER_SESSION_MAX, TTL_MAX_MS, WAITERS_PER_LOCK_MAX } from '../../../core/base/limits.ts';
 import type { LockHandle } from '../../../core/client/lock/lock.ts';
 import type { LockOptions } from '../../../core/client/options/types.ts';
 import { NEVER } from '../history.ts';
@@ -51,7 +51,6 @@ export async function acquire(
   const grant = { lock, holdersMax: holdersMax(options) };
   const limitRefusals = [
     ...(workload.has('many-grants') ? (['too-many-grants'] as const) : []),
-    // A lease stays in the queue after its call has returned, so a few users can fill a scaled-down queue.
     ...(workload.has('many-grants') || workload.has('leases') ? (['too-many-waiters'] as const) : []),
   ];
   const call = await user.call(['lock', lock, options], () => user.client.lock(lock, options), {
@@ -78,6 +77,9 @@ export async function acquire(
       const isFree = model.copy().grant(Number.MAX_SAFE_INTEGER, grant) === null;
       return isFree && !grants.isContended(lock, call, attempt) ? 'the lock is free' : null;
     });
+  } else if (call.type === 'refused' && call.reason === 'too-many-waiters' && !workload.has('many-grants')) {
+    // A lease stays in the queue after its call has returned, so a few users can fill a scaled-down queue.
+    user.check(call, grants.countAttempts(lock) > WAITERS_PER_LOCK_MAX ? null : 'the queue cannot be full');
   }
   return call;
 }
