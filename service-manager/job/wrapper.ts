@@ -38,6 +38,8 @@ import {
 /** How long a stalled watcher gets to report why the job was terminated. */
 const WATCHER_GRACE_MS = 1_000;
 
+const SIGINT_EXIT = EXIT.signalBase + constants.signals.SIGINT;
+
 export interface WrapperOptions {
   readonly output: Output;
   /** CMD's working directory. */
@@ -96,13 +98,16 @@ export class Wrapper {
   }
 
   /** Resolves to the exit code. */
-  run(): Promise<number> {
+  async run(): Promise<number> {
     const finished = new Promise<number>((resolve) => {
       this.#finish = resolve;
     });
     const signals = new Signals();
     signals.listen();
-    signals.setHandler((signal) => void this.#signal(signal));
+    let signalHandled = Promise.resolve();
+    signals.setHandler((signal) => {
+      signalHandled = this.#signal(signal);
+    });
     forEachLine(this.#socket, (line) => this.#onMessage(JSON.parse(line) as Addressed<ToWrapper>));
     this.#watcher.on('error', (error) => {
       this.#report(`Cannot start the watcher for ${this.#program}: ${error.message}`);
@@ -111,14 +116,17 @@ export class Wrapper {
     // If CMD has also exited, its `exit` event fires in the same event loop iteration. Handle that event first.
     this.#watcher.on('exit', (exit, signal) => setImmediate(() => void this.#watcherEnded(exit, signal)));
     trimHeapPeriodically(() => Math.min(...this.#slots.map(({ terminateAtMs }) => terminateAtMs)));
-    return finished;
+    const exit = await finished;
+    // The watcher can release the lock and exit before the probe has shown whether a SIGINT came from Ctrl-C.
+    if (exit === SIGINT_EXIT) await signalHandled;
+    return exit;
   }
 
   /** Call this just before exiting with `code`. If Ctrl-C killed CMD, re-raises SIGINT in this process. */
   close(code: number): void {
     this.#probe.close();
     for (const slot of this.#slots) slot.close();
-    if (!this.#isInterrupted || code !== EXIT.signalBase + constants.signals.SIGINT) return;
+    if (!this.#isInterrupted || code !== SIGINT_EXIT) return;
     process.removeAllListeners('SIGINT');
     process.kill(process.pid, 'SIGINT');
   }

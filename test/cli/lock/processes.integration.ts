@@ -5,7 +5,7 @@ import { existsSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import process from 'node:process';
 import test, { type ExecutionContext } from 'ava';
-import { childrenOf } from '../../support/process-table.ts';
+import { childrenOf, isStopped, processRow } from '../../support/process-table.ts';
 import {
   ENTRY,
   eventually,
@@ -247,6 +247,35 @@ test.serial('each SIGINT reaches CMD once, whether it goes to the group or to th
   }
   writeFileSync(end, '');
   t.is((await wrapper.ended).code, 0);
+});
+
+for (const args of [
+  ['lock', 'quick'],
+  ['elect', 'quick'],
+  ['once', 'quick', '--every', '1h'],
+]) {
+  onLinux(`${args[0]}: Ctrl-C ends the wrapper by SIGINT, even if the watcher exits first`, async (t) => {
+    const argv = [process.execPath, ENTRY, ...args, '--', 'sh', '-c', 'echo ready; exec sleep 600'];
+    const wrapper = startProgram(t, 'setsid', argv, { environment: server().environment });
+    await wrapper.line(/^ready$/);
+    const watcher = watcherOf(wrapper.pid);
+    // While its canary is stopped, the wrapper cannot tell that the signal went to the whole group.
+    const canary = childrenOf(wrapper.pid).find(({ command }) => command === 'cat')?.pid as number;
+    process.kill(canary, 'SIGSTOP');
+    await eventually(() => isStopped(canary), 'the canary is stopped');
+    process.kill(-wrapper.pid, 'SIGINT');
+    await eventually(() => processRow(watcher) === undefined, 'the wrapper has reaped its watcher');
+    if (isRunning(canary)) process.kill(canary, 'SIGCONT');
+    t.like(await wrapper.ended, { code: null, signal: 'SIGINT' });
+  });
+}
+
+test.serial('a SIGINT to the wrapper alone, and a CMD that exits with 130, give the code 130', async (t) => {
+  const wrapper = server().start(['lock', 'alone', '--', 'sh', '-c', 'echo ready; exec sleep 600']);
+  await wrapper.line(/^ready$/);
+  wrapper.kill('SIGINT');
+  t.like(await wrapper.ended, { code: 130, signal: null });
+  t.like(await server().run(['lock', 'alone', '--', 'sh', '-c', 'exit 130']), { code: 130, signal: null });
 });
 
 onLinux('CMD inherits the descriptors, limits and environment that its wrapper started with', async (t) => {
