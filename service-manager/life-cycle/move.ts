@@ -167,7 +167,9 @@ export class Move {
       );
     // A failed disk does not recover by waiting, and its node will not take the service back.
     if (problem !== null && !record.diskFault)
-      throw this.#error(`its changes on ${from} are not saved, and would be lost: ${problem}`);
+      throw this.#error(
+        `its changes on ${from} are not saved, and would be lost: ${problem}. Correct that first; bramble status may say how`,
+      );
     if (!isLaunched(view)) throw this.#error(`it is ${record.state} on ${from}; try again after that`);
     if (record.isPreferred && !record.diskFault)
       throw this.#error(

@@ -1,6 +1,6 @@
 // `bramble move` with real candidates. sim/services has it beside faults.
 
-import { existsSync, statSync } from 'node:fs';
+import { existsSync, renameSync, statSync } from 'node:fs';
 import { open } from 'node:fs/promises';
 import { join } from 'node:path';
 import test from 'ava';
@@ -46,6 +46,25 @@ test.serial('a move is refused with its reason', async (t) => {
     t.regex(stderr, reason);
     t.is(code, 1);
   }
+});
+
+test.serial('a move is refused while the holder’s folder is gone, and works once it is back', async (t) => {
+  const server = shared();
+  const [one, away] = [await firstFolder(t, server, 'gone'), join(temporaryFolder(t), 'away')];
+  await elect(server, 'gone', one, ['--client-name', 'pi1']).line(/^has first$/);
+  const second = elect(server, 'gone', temporaryFolder(t), ['--client-name', 'pi2']);
+  await queued(server, 'gone');
+  renameSync(one, away);
+  await shows(server, 'gone', /"state":"not saved".*move the folder back/);
+  const { code, stderr } = await server.run(['move', 'gone']);
+  t.regex(
+    stderr,
+    /are not saved, and would be lost: .*[^.]\. Correct that first; bramble status may say how/,
+  );
+  t.is(code, 1);
+  renameSync(away, one);
+  await eventually(async () => (await server.run(['move', 'gone'])).code === 0, 'it moves');
+  await second.line(/^has first -stopped$/);
 });
 
 test.serial(
