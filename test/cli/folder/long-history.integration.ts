@@ -65,6 +65,17 @@ test.serial('a save that shortens or deletes a file shows as a change of that si
   t.like([deleted, shortened], [{ changedBytes: 8_192 }, { changedBytes: 405_504 }]);
 });
 
+test.serial('a restore of the files that the save already has shows as no change', async (t) => {
+  const service = new Service(t, await connectTo(t, server()));
+  const holder = await service.first({ note: 'good' });
+  await holder.stop();
+  t.like(await folder('restore', service.name, 'last-save', '--folder', holder.path), { code: 0 });
+  t.regex(
+    `${(await folder('history', service.name, '--all')).stdout}`,
+    /^last-save .* restored: no change$/m,
+  );
+});
+
 test.serial('a damaged chain hides no other, and a restore over it keeps them', async (t) => {
   const { service, name, client, home } = await withHistory(t);
   await client.logs.delete(logName(name, 0));
