@@ -30,6 +30,8 @@ export interface SlotOptions {
   readonly outerJobIds: string | undefined;
   /** CMD does not start before this. */
   readonly ready: Promise<void>;
+  /** Whether the process group has received a signal that is not forwarded yet. */
+  readonly hasUnreportedSignal: () => boolean;
   readonly send: (message: FromWrapper) => void;
   /** Called after the slot has killed its job, because the watcher neither renewed the lease nor did that itself. */
   readonly onWatcherStalled: (processNames: readonly string[]) => void;
@@ -52,6 +54,8 @@ export class CommandSlot {
   #isTerminated = false;
   /** True from CMD's exit until its captured output is reported. */
   #awaitsOutput = false;
+  /** Whether CMD has started after a signal to the group, and so has missed it. */
+  #hasMissedSignal = false;
   #fallbackTimer: NodeJS.Timeout | null = null;
 
   /** Moves this process into the slot's new cgroup. */
@@ -146,9 +150,11 @@ export class CommandSlot {
     // The signal may also kill a filter. The watcher must learn of it first, or it would commit the incomplete output.
     if (hadCommand || this.#awaitsOutput) this.#options.send({ type: 'signalled', signal });
     return (wasForGroup) => {
-      if (!hadCommand || (this.#relaysSignals && !wasForGroup))
+      const hasReachedCommand = wasForGroup && !this.#hasMissedSignal;
+      this.#hasMissedSignal = false;
+      if (!hadCommand || (this.#relaysSignals && !hasReachedCommand))
         this.#options.send({ type: 'signal', signal });
-      else if (!wasForGroup || this.#translate(signal) !== signal) this.#signalJob(signal);
+      else if (!hasReachedCommand || this.#translate(signal) !== signal) this.#signalJob(signal);
     };
   }
 
@@ -166,6 +172,8 @@ export class CommandSlot {
     const capture = run.capture && new OutputCapture(run.capture);
     this.#group?.enter();
     const child = spawnWithEnvironment(argv, { folder, descriptors, input, output: capture?.stdio });
+    // A signal during the spawn may reach CMD twice. That is harmless, since CMD has done no work yet.
+    this.#hasMissedSignal = this.#options.hasUnreportedSignal();
     this.#group?.leave();
     capture?.attach(child);
     child.on('error', (error: NodeJS.ErrnoException) => {

@@ -8,9 +8,13 @@
  */
 
 import { type ChildProcess, spawn } from 'node:child_process';
+import { readFileSync } from 'node:fs';
 
 /** How long to wait for a sender that signals each process in turn. */
 const SIGNAL_SPREAD_MS = 20;
+
+/** Matches the status of a zombie, or of a process with a pending signal from 1 to 16, all of which are fatal. */
+const DYING_STATUS = /^State:\tZ|^ShdPnd:\t.*(?<!0000)$/m;
 
 export class GroupProbe {
   readonly #environment: NodeJS.ProcessEnv;
@@ -28,6 +32,16 @@ export class GroupProbe {
   wasForGroup(): Promise<boolean> {
     this.#result ??= this.#probe();
     return this.#result;
+  }
+
+  /** Whether the group has received a signal that no probe has reported yet. Only Linux shows that without a delay. */
+  hasUnreportedSignal(): boolean {
+    if (this.#cat?.signalCode) return true;
+    try {
+      return DYING_STATUS.test(readFileSync(`/proc/${this.#cat?.pid}/status`, 'latin1'));
+    } catch {
+      return false;
+    }
   }
 
   close(): void {

@@ -140,6 +140,7 @@ export class Wrapper {
       jobId: slotJobId(this.#jobId, slot),
       outerJobIds: this.#outerJobIds,
       ready: this.#fileLimitRestored,
+      hasUnreportedSignal: () => this.#probe.hasUnreportedSignal(),
       send: (message) => {
         if (this.#socket.writable) this.#socket.write(addressedLine(message, slot));
       },

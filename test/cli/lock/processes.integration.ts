@@ -270,6 +270,31 @@ for (const args of [
   });
 }
 
+for (const signal of ['SIGINT', 'SIGTERM']) {
+  for (const args of [
+    ['lock', 'early'],
+    ['service', 'register', 'early', '127.0.0.1:1'],
+  ]) {
+    onLinux(`${args[0]}: a ${signal} to the group just before CMD exists still ends CMD`, async (t) => {
+      const preload = join(temporaryFolder(t), 'signal.cjs');
+      writeFileSync(
+        preload,
+        `const { prototype } = require('node:child_process').ChildProcess;
+        const { spawn } = prototype;
+        prototype.spawn = function (options) {
+          if (options.file === 'sleep') process.kill(-process.pid, '${signal}');
+          return spawn.call(this, options);
+        };`,
+      );
+      const environment = { ...server().environment, NODE_OPTIONS: `--require "${preload}"` };
+      const argv = [process.execPath, ENTRY, ...args, '--', 'sleep', '600'];
+      const wrapper = startProgram(t, 'setsid', argv, { environment });
+      await eventually(() => wrapper.hasEnded, 'the wrapper has ended');
+      t.like(await wrapper.ended, signal === 'SIGINT' ? { signal } : { code: 143 });
+    });
+  }
+}
+
 test.serial('a SIGINT to the wrapper alone, and a CMD that exits with 130, give the code 130', async (t) => {
   const wrapper = server().start(['lock', 'alone', '--', 'sh', '-c', 'echo ready; exec sleep 600']);
   await wrapper.line(/^ready$/);
