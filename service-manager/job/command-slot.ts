@@ -105,7 +105,8 @@ export class CommandSlot {
         void this.terminate();
         return;
       case 'signal':
-        setImmediate(() => this.#signalJob(message.signal));
+        // This waits as `run` does, because a signal that overtook it would find no CMD.
+        void this.#options.ready.then(() => setImmediate(() => this.#signalJob(message.signal)));
         return;
       default:
         unreachable(message);

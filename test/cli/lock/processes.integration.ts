@@ -295,6 +295,24 @@ for (const signal of ['SIGINT', 'SIGTERM']) {
   }
 }
 
+/** Makes the watcher pass on a SIGINT just after the grant, so that the wrapper reads both messages at once. */
+const SIGNAL_AT_GRANT = `
+  const { prototype } = require('node:net').Socket;
+  const { write } = prototype;
+  prototype.write = function (line, ...others) {
+    const isRun = String(line).includes('"type":"run"');
+    return write.call(this, isRun ? line + '{"type":"signal","signal":"SIGINT"}\\n' : line, ...others);
+  };`;
+
+test.serial('a signal that follows the grant at once still ends CMD', async (t) => {
+  const preload = join(temporaryFolder(t), 'signal.cjs');
+  writeFileSync(preload, SIGNAL_AT_GRANT);
+  const environment = { NODE_OPTIONS: `--require "${preload}"` };
+  const wrapper = server().start(['lock', 'granted', '--', 'sleep', '600'], { environment });
+  await eventually(() => wrapper.hasEnded, 'the wrapper has ended');
+  t.like(await wrapper.ended, { code: 130 });
+});
+
 test.serial('a SIGINT to the wrapper alone, and a CMD that exits with 130, give the code 130', async (t) => {
   const wrapper = server().start(['lock', 'alone', '--', 'sh', '-c', 'echo ready; exec sleep 600']);
   await wrapper.line(/^ready$/);
