@@ -159,11 +159,17 @@ test('in progress: a waiting acquire is resent, acknowledged, and granted in the
   const scene = await stage(t);
   const holder = await scene.server.hold('files', '--ttl', '60s');
   const waiter = await scene.connect();
-  const before = scene.relay.passed.up;
+  // On a slow disk, the server may have counted a retransmission of the holder's acquire.
+  const repeatedBefore = await scene.counter('repeated.pending');
+  let transmissions = 0;
+  scene.relay.tap(({ direction, datagram }) => {
+    if (direction === 'up' && datagram.includes('files')) transmissions += 1;
+    return 'pass';
+  });
   const waits = RPC_lock_acquire(waiter);
   // The first transmission gets no response; the second, 2 s later, finds the request in progress.
-  await eventually(async () => (await scene.counter('repeated.pending')) >= 1, 'an ACK');
-  t.true(scene.relay.passed.up - before >= 2);
+  await eventually(async () => (await scene.counter('repeated.pending')) > repeatedBefore, 'an ACK');
+  t.true(transmissions >= 2);
   holder.kill('SIGINT');
   t.is(await waits, 0);
   t.is(await RPC_append_file(waiter, 'file_6', 'mine'), 0);
