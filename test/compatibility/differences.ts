@@ -26,6 +26,8 @@ type Kind =
   | { readonly kind: 'newly-accepted' }
   /** The release's test examines internals, which the promise does not cover. */
   | { readonly kind: 'internals' }
+  /** The release's test has a race condition, which also makes it fail against that release. */
+  | { readonly kind: 'flaky' }
   /** Two releases contradict each other. The upgrade steps name `option`, which gives the older behaviour. */
   | { readonly kind: 'releases-contradict'; readonly option: string };
 
@@ -140,6 +142,19 @@ export const DIFFERENCES: readonly Difference[] = [
       'consume recorded a record as done although SIGTERM had interrupted its command. It is now redelivered.',
     releases: ['c07638f2'],
     edits: [['b +c +1 +1 +ok', 'b +c +0 +2 +ok']],
+  },
+  {
+    kind: 'flaky',
+    reason:
+      'On a slow disk, this test took a retransmission of the holder’s acquire for one of the waiter’s.',
+    releases: [...BEFORE_0_9, 'c07638f2', 'ba92ad20', '3d35284f', 'b2578a75', '588afec6'],
+    edits: [
+      [
+        'const before = scene.relay.passed.up;',
+        "const repeatedBefore = await scene.counter('repeated.pending'); $&",
+      ],
+      [">= 1, 'an ACK'", "> repeatedBefore, 'an ACK'"],
+    ],
   },
   {
     kind: 'internals',
