@@ -7,6 +7,8 @@ const { syncBuiltinESMExports } = require('node:module');
 
 const STALL_MS_MAX = Number(process.env.BRAMBLE_TEST_STALL_MS ?? 300);
 const LATE_CALLS = 1 / 100;
+/** The write-ahead log syncs within `write`, so that call waits whenever another process keeps the disk busy. */
+const LATE_WRITES = 1 / 4;
 
 const stallMs = () => STALL_MS_MAX * Math.random();
 
@@ -23,10 +25,10 @@ function stallNowAndThen() {
   timer.unref();
 }
 
-function sometimesLate(owner, name) {
+function sometimesLate(owner, name, share = LATE_CALLS) {
   const call = owner[name];
   const late = (...args) => {
-    if (Math.random() >= LATE_CALLS) return call(...args);
+    if (Math.random() >= share) return call(...args);
     return new Promise((resolve) => setTimeout(resolve, stallMs())).then(() => call(...args));
   };
   // The symbols tell `promisify` what the call returns.
@@ -34,8 +36,8 @@ function sometimesLate(owner, name) {
   owner[name] = late;
 }
 
-for (const name of ['open', 'close', 'read', 'write', 'fsync', 'fdatasync', 'ftruncate'])
-  sometimesLate(fs, name);
+sometimesLate(fs, 'write', LATE_WRITES);
+for (const name of ['open', 'close', 'read', 'fsync', 'fdatasync', 'ftruncate']) sometimesLate(fs, name);
 for (const name of ['link', 'lstat', 'mkdir', 'readdir', 'rename', 'stat', 'unlink', 'writeFile'])
   sometimesLate(fs.promises, name);
 syncBuiltinESMExports();
