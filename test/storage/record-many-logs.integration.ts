@@ -13,6 +13,7 @@ import {
   newStorage,
   openOn,
   openTest,
+  stillClock,
   TestLogger,
 } from '../support/storage-kit.ts';
 import { assertRecords, DIRECTORY, makeLog, save } from './record-kit.ts';
@@ -76,7 +77,7 @@ test('openStorage: with many logs, a start opens none of their files, and a stop
   const logs = LOGS_CHECKED_AT_OPEN_MAX + 1;
   const ids = Array.from({ length: logs }, (_, at) => at + 1);
   const disk = new FaultyFileSystem();
-  const first = await openTest(DIRECTORY, { fileSystem: disk });
+  const first = await openOn(disk, { clock: stillClock });
   const model = new LogModel();
   first.applyFiles(ids.flatMap((id) => [model.create(id, `log-${id}`), model.append(id, 'gone')]));
   first.applyFiles(ids.flatMap((id) => [model.append(id, 'kept'), model.trim(id, 1)]));
@@ -89,14 +90,14 @@ test('openStorage: with many logs, a start opens none of their files, and a stop
   await first.close();
 
   const counts = counting(disk);
-  const second = await openTest(DIRECTORY, { fileSystem: disk });
+  const second = await openOn(disk, { clock: stillClock });
   second.applyFiles(later, 2);
   t.deepEqual(counts, { opened: 0, written: 0 }, 'after the start');
   await second.close();
   t.true(counts.opened < logs / 2, `${counts.opened} files opened by a stop`);
   t.is(counts.written, 0, 'after the stop');
 
-  const third = await openTest(DIRECTORY, { fileSystem: disk });
+  const third = await openOn(disk, { clock: stillClock });
   third.applyFiles(later, 2);
   await third.filesWritten();
   t.is(counts.written, 0, 'the files already hold the replayed records');

@@ -14,6 +14,7 @@ import {
   newStorage,
   openOn,
   openTest,
+  stillClock,
   TestLogger,
   writeDurably,
 } from '../support/storage-kit.ts';
@@ -71,7 +72,8 @@ test('readRecords: records of 1 MiB, one byte, and both mixed', async (t) => {
 
 test('readRecords: a trimmed log keeps its record numbers, and after a small trim its file', async (t) => {
   const directory = temporaryFolder(t);
-  const storage = await openTest(directory);
+  const open = () => openTest(directory, { clock: stillClock });
+  const storage = await open();
   const model = new LogModel();
   const texts = Array.from({ length: 100 }, (_, at) => `<${at}>`);
   storage.applyFiles([model.create(1, 'a'), ...texts.map((text) => model.append(1, text))]);
@@ -89,13 +91,13 @@ test('readRecords: a trimmed log keeps its record numbers, and after a small tri
   await save(storage, model, 2);
   t.deepEqual(await read(101), ['next']);
   await storage.close();
-  const again = await openTest(directory);
+  const again = await open();
   t.deepEqual((await again.readRecords(1, { from: 101, to: 200, bytesMax: 10 })).map(utf8Text), ['next']);
   again.applyFiles([model.append(1, 'last')]);
   await again.close();
   const before = `${texts.join('')}<100>`;
   t.is(await readFile(`${directory}/files/a`, 'utf8'), `${before}nextlast`);
-  await (await openTest(directory)).close();
+  await (await open()).close();
   t.is(
     await readFile(`${directory}/files/a`, 'utf8'),
     `${before}next`,

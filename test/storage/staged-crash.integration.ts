@@ -10,10 +10,10 @@ import type { Storage } from '#core/storage/interface.ts';
 import { CRASH_STATES, FaultyFileSystem } from '../support/faulty-file-system.ts';
 import { same } from '../support/same.ts';
 import { scale } from '../support/scale.ts';
-import { abandonedClock, entry, LogModel, openOn, openTest, writeDurably } from '../support/storage-kit.ts';
+import { entry, LogModel, openOn, openTest, stillClock, writeDurably } from '../support/storage-kit.ts';
 import { DIRECTORY } from './record-kit.ts';
 
-const clock = abandonedClock;
+const clock = stillClock;
 
 function appendAll(model: LogModel, id: number, texts: readonly string[]) {
   return texts.map((text) => model.append(id, text));
@@ -69,7 +69,7 @@ async function receive(storage: Storage): Promise<void> {
 }
 
 async function live(disk: FaultyFileSystem, progress: { snapshot: number }): Promise<void> {
-  const storage = await openOn(disk);
+  const storage = await openOn(disk, { clock });
   const model = new LogModel();
   storage.applyFiles(begin(model));
   await writeDurably(storage, { entries: [entry(1)] });
@@ -170,7 +170,7 @@ test('stage: a new log takes over the name of an older log, and files/ keeps no 
 
 test('stage: a link points to the newest log that has it, whichever of them is created, trimmed or deleted', async (t) => {
   const disk = new FaultyFileSystem();
-  const storage = await openOn(disk);
+  const storage = await openOn(disk, { clock });
   const model = new LogModel();
   const leadsTo = async (records: string) => {
     await storage.filesWritten();

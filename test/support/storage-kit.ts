@@ -32,6 +32,9 @@ export const abandonedClock: Clock = {
   },
 };
 
+/** Its timers fire, but no time passes, so a slow test does not see the rewrite that follows a small trim. */
+export const stillClock: Clock = { ...abandonedClock, now: () => 0 };
+
 export class TestLogger implements Logger {
   readonly lines: { level: LogLevel; message: string; fields: LogFields }[] = [];
 
