@@ -33,6 +33,10 @@ function watcherOf(wrapper: number): number {
   return watcher.pid;
 }
 
+/** The wrapper replaces its canary whenever it has handled a signal. */
+const canaryOf = (wrapper: number): number | undefined =>
+  childrenOf(wrapper).find(({ command }) => command === 'cat')?.pid;
+
 async function isWaitedFor(name: string): Promise<void> {
   await eventually(async () => {
     const { stdout } = await server().run(['lock', 'list', '--json']);
@@ -106,6 +110,7 @@ test.serial(
     const wrapper = server().start(['lock', 'slept', '--', 'echo', 'ran']);
     await isWaitedFor('slept');
     wrapper.kill('SIGSTOP');
+    await eventually(() => isStopped(wrapper.pid), 'the wrapper is stopped');
     holder.kill('SIGINT');
     await holder.ended;
     await free(t, 'slept');
@@ -239,8 +244,13 @@ test.serial('each SIGINT reaches CMD once, whether it goes to the group or to th
   await wrapper.line(/^ready$/);
   const told = (): number => wrapper.stdout.split('told').length - 1;
   for (const [at, pid] of [-wrapper.pid, wrapper.pid, -wrapper.pid].entries()) {
+    const canary = canaryOf(wrapper.pid);
     process.kill(pid, 'SIGINT');
     await eventually(() => told() > at, 'CMD is told');
+    await eventually(
+      () => (canaryOf(wrapper.pid) ?? canary) !== canary,
+      'the wrapper has handled the signal',
+    );
     // Leave time for a duplicate signal to arrive.
     await new Promise((resolve) => setTimeout(resolve, 200));
     t.is(told(), at + 1);
@@ -260,7 +270,7 @@ for (const args of [
     await wrapper.line(/^ready$/);
     const watcher = watcherOf(wrapper.pid);
     // While its canary is stopped, the wrapper cannot tell that the signal went to the whole group.
-    const canary = childrenOf(wrapper.pid).find(({ command }) => command === 'cat')?.pid as number;
+    const canary = canaryOf(wrapper.pid) as number;
     process.kill(canary, 'SIGSTOP');
     await eventually(() => isStopped(canary), 'the canary is stopped');
     process.kill(-wrapper.pid, 'SIGINT');
