@@ -35,8 +35,8 @@ export const ENTRY = fileURLToPath(new URL('../../bin/main.js', import.meta.url)
 export const WAIT_TIMEOUT_MS = 60_000 * Number(process.env.BRAMBLE_TEST_PATIENCE ?? 1);
 
 /** A temporary folder that is removed when the test ends. */
-export function temporaryFolder(t: Teardown): string {
-  const folder = mkdtempSync(join(tmpdir(), 'bramble-test-'));
+export function temporaryFolder(t: Teardown, parent: string = tmpdir()): string {
+  const folder = mkdtempSync(join(parent, 'bramble-test-'));
   t.teardown(() => rmSync(folder, { recursive: true, force: true, maxRetries: 5 }));
   return folder;
 }

@@ -38,7 +38,11 @@ function read(stdout: string): Map<string, Finding> {
 }
 
 test('doctor: reports a healthy server, a key that others can read, and a server that has stopped', async (t) => {
-  const server = await startServer(t, { secure: true });
+  // `doctor` objects to data in memory, which is where Debian 13 keeps /tmp.
+  const server = await startServer(t, {
+    secure: true,
+    dataDir: join(temporaryFolder(t, '/var/tmp'), 'data'),
+  });
   const environment = {
     ...server.environment,
     BRAMBLE_LISTEN: server.address,
