@@ -28,6 +28,7 @@ export const RELEASES = [
   { version: '0.11.0', commit: '3d35284f', clusterVersion: 5, formatAdds: 'nothing' },
   { version: '0.12.0', commit: 'b2578a75', clusterVersion: 5, formatAdds: 'nothing' },
   { version: '0.13.0', commit: '588afec6', clusterVersion: 5, formatAdds: 'nothing' },
+  { version: '0.14.0', commit: '15d88021', clusterVersion: 5, formatAdds: 'nothing' },
 ] as const;
 
 export type ListedRelease = (typeof RELEASES)[number];

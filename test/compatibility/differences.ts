@@ -159,20 +159,20 @@ export const DIFFERENCES: readonly Difference[] = [
   {
     kind: 'internals',
     reason: 'This test imports a private module of the Python package.',
-    releases: ['c07638f2', 'ba92ad20', '3d35284f', 'b2578a75', '588afec6'],
+    releases: ['c07638f2', 'ba92ad20', '3d35284f', 'b2578a75', '588afec6', '15d88021'],
     // Skipped, since the promise covers only public names.
     edits: [[/test\((\s*'Python and TypeScript compute)/g, 'test.skip($1']],
   },
   {
     kind: 'internals',
     reason: 'This test calls an internal function that recognizes only the error class of its own release.',
-    releases: ['b2578a75', '588afec6'],
+    releases: ['b2578a75', '588afec6', '15d88021'],
     edits: [['isTableFull(error)', "['too-many-keys', 'values-full'].includes(error.reason)"]],
   },
   {
     kind: 'internals',
     reason: 'The release’s internal rename rewords only the error class of its own release.',
-    releases: ['588afec6'],
+    releases: ['588afec6', '15d88021'],
     edits: [['{ message: /"old" has a holder/ }', '{ message: /"old": timed out waiting/ }']],
   },
   {
@@ -224,7 +224,7 @@ export const DIFFERENCES: readonly Difference[] = [
     kind: 'internals',
     reason:
       'These tests call an internal function of their own release, so they say nothing about today’s build.',
-    releases: [...BEFORE_0_9, 'c07638f2', 'ba92ad20', '3d35284f', 'b2578a75', '588afec6'],
+    releases: [...BEFORE_0_9, 'c07638f2', 'ba92ad20', '3d35284f', 'b2578a75', '588afec6', '15d88021'],
     // Skipped, since they would test the release against itself.
     edits: [[/test\((\s*'(?:copyLogs|serviceManager):)/g, 'test.skip($1']],
   },

@@ -54,6 +54,13 @@ const SINCE_0_12 = [
   'python/watches.integration.ts',
 ];
 
+const SINCE_0_13 = [
+  ...SINCE_0_12,
+  ...named('cli', 'integration', 'folder/history folder/rename recipes/work-results'),
+  ...named('cli/life-cycle', 'integration', 'life-cycle move'),
+  'client/recipes/queue/large-batches.integration.ts',
+];
+
 export const SUITES: Readonly<Record<ReleaseCommit, readonly string[]>> = {
   a7961ef: FIRST,
   f2b6ee89: [
@@ -69,10 +76,10 @@ export const SUITES: Readonly<Record<ReleaseCommit, readonly string[]>> = {
   ba92ad20: SINCE_0_10,
   '3d35284f': SINCE_0_11,
   b2578a75: SINCE_0_12,
-  '588afec6': [
-    ...SINCE_0_12,
-    ...named('cli', 'integration', 'folder/history folder/rename recipes/work-results'),
-    ...named('cli/life-cycle', 'integration', 'life-cycle move'),
-    'client/recipes/queue/large-batches.integration.ts',
+  '588afec6': SINCE_0_13,
+  '15d88021': [
+    ...SINCE_0_13,
+    ...named('cli', 'integration', 'checked-input folder/aliases folder/long-history folder/lost-folder'),
+    ...named('cli/life-cycle', 'integration', 'probe stop-start'),
   ],
 };
