@@ -153,6 +153,8 @@ function requestExpressions(promql: Promql) {
     sessions: byCluster('max', series('bramble_sessions')),
     leaseExpiries: byCluster('max', rate('bramble_lease_expiries_total')),
     lateAppendsRefused: byCluster('max', rate('bramble_late_appends_refused_total')),
+    /** Retransmitted requests per second, with the label `state`. */
+    repeatedRequests: `sum by (cluster, state) (${rate('bramble_repeated_requests_total')})`,
   };
 }
 

@@ -221,6 +221,8 @@ function putServer(sample: Sample, status: ServerStatus, numbers: StatusMetrics)
   sample.put('bramble_internal_errors_total', numbers.get('internal-errors') ?? 0);
   sample.put('bramble_lease_expiries_total', numbers.get('grant.expired') ?? 0);
   sample.put('bramble_late_appends_refused_total', numbers.get('append.refused') ?? 0);
+  for (const state of ['answered', 'pending'])
+    sample.put('bramble_repeated_requests_total', numbers.get(`repeated.${state}`) ?? 0, { state });
   sample.putHistogram('bramble_election_duration_seconds', numbers, 'election_ms');
   sample.putHistogram('bramble_request_duration_seconds', numbers, 'request_ms');
   sample.putHistogram('bramble_fsync_duration_seconds', numbers, 'fsync_ms');

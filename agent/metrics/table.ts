@@ -66,6 +66,10 @@ export const METRICS = {
     'Latency of session requests at the leader, from arrival to response, excluding lock waits.',
     REQUEST_BUCKETS,
   ),
+  bramble_repeated_requests_total: counter(
+    'Requests that a client sent again, by their state: answered if it missed the response, pending if it is still waiting.',
+    'state',
+  ),
   bramble_fsync_duration_seconds: histogram('Latency of fdatasync on the write-ahead log.', SYNC_BUCKETS),
   bramble_disk_stalled_seconds: gauge('How long the current disk operation has been in flight.'),
   bramble_disk_written_bytes_total: counter('Bytes that the server wrote to its data directory.'),
