@@ -15,7 +15,7 @@ import { join } from 'node:path';
 import process from 'node:process';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { connect } from '#core/index.ts';
-import { headKey } from '#service-manager/status/folders.ts';
+import { headKey } from '#service-manager/records/folders.ts';
 import { randomFreePorts } from '../lab/local/ports.ts';
 import { localServers, serverArguments } from '../lab/local/servers.ts';
 import { readProcesses, totalCpuSeconds, treeOf } from './process-tree.ts';

@@ -13,7 +13,7 @@ import { json } from 'node:stream/consumers';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { connect } from '../core/index.ts';
 import { findProgram, programPath } from '../core/node/programs.ts';
-import { lockOfAddress } from '../service-manager/status/names.ts';
+import { lockOfAddress } from '../service-manager/records/names.ts';
 import { formatSpread } from './format.ts';
 import { type Spread, spread } from './results.ts';
 import { VipObserver } from './vip-observer.ts';

@@ -2,8 +2,8 @@
 
 import { BrambleError, type Client, type Clock, type LockInfo } from 'bramble';
 import { paced } from '../../http/paced.ts';
+import { lockOf, serviceOfLock } from '../../service-manager/records/names.ts';
 import type { NodeFacts } from '../../service-manager/status/facts.ts';
-import { lockOf, serviceOfLock } from '../../service-manager/status/names.ts';
 import { lockFacts } from '../../service-manager/status/read.ts';
 import { FRESH_MS } from '../cluster/view.ts';
 import type { Watch } from '../cluster/watch.ts';

@@ -1,8 +1,8 @@
 /** Converts the agent's state to values for the metrics in table.ts. No IO. */
 
 import type { ServerStatus } from 'bramble';
+import { lockOf, titleOf } from '../../service-manager/records/names.ts';
 import type { Unit } from '../../service-manager/status/facts.ts';
-import { lockOf, titleOf } from '../../service-manager/status/names.ts';
 import type { Verdict } from '../../service-manager/status/verdicts.ts';
 import type { ClusterView, ScenarioView } from '../api.ts';
 import type { PiHealth } from '../collectors/pi.ts';

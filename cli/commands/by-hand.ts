@@ -6,7 +6,7 @@ import { print } from '../../host/io/report.ts';
 import type { Command, Context } from '../../host/parsing/command.ts';
 import { CLIENT_FLAGS } from '../../host/parsing/flags.ts';
 import { EXIT } from '../../host/process/exit.ts';
-import type { Outcome, StopStart } from '../../service-manager/life-cycle/stop-start.ts';
+import type { Outcome, StopStart } from '../../service-manager/control/stop-start.ts';
 
 const NAME_HELP = 'NAME is a service’s name or address, or the name of its unit or container.';
 
@@ -24,7 +24,7 @@ async function withService(
   use: (service: StopStart, name: string, label: string) => Promise<void>,
 ): Promise<number> {
   const [{ StopStart }, { findService }] = await Promise.all([
-    import('../../service-manager/life-cycle/stop-start.ts'),
+    import('../../service-manager/control/stop-start.ts'),
     import('../../service-manager/service/find-service.ts'),
   ]);
   return withClient(
@@ -112,10 +112,7 @@ const RESCUE: Command = {
   examples: ['sudo bramble failover rescue mosquitto', 'sudo bramble failover rescue mosquitto --end'],
   async run(context) {
     (await import('../../host/installation/units.ts')).requireRoot(context);
-    return (await import('../history/rescue.ts')).runRescue(
-      context,
-      (context.positionals[0] as string).trim(),
-    );
+    return (await import('../rescue.ts')).runRescue(context, (context.positionals[0] as string).trim());
   },
 };
 

@@ -7,9 +7,9 @@ import type { Command, Context, Flag } from '../../host/parsing/command.ts';
 import { CLIENT_FLAGS } from '../../host/parsing/flags.ts';
 import { fromFolder } from '../../host/parsing/paths.ts';
 import { EXIT } from '../../host/process/exit.ts';
-import { labelOf } from '../history/label.ts';
-import type { Lookup } from '../history/service-name.ts';
-import { parseTime, TIME_EXAMPLES } from '../history/times.ts';
+import { labelOf } from '../folder/label.ts';
+import type { Lookup } from '../folder/service-name.ts';
+import { parseTime, TIME_EXAMPLES } from '../folder/times.ts';
 import { showingOwnRescues } from './by-hand.ts';
 
 const NAME_HELP = 'NAME is the virtual address, the election, or the unit or container that it runs.';
@@ -34,7 +34,7 @@ const PLACE_FLAGS: readonly Flag[] = [
 ];
 
 const findLock = async (context: Context, lookup: Lookup): Promise<string> =>
-  (await import('../history/service-name.ts')).findLock(context, lookup);
+  (await import('../folder/service-name.ts')).findLock(context, lookup);
 
 function exportsFromCluster(settings: Context['settings']): boolean {
   const version = settings.text('from') ?? 'last-save';
@@ -95,7 +95,7 @@ export const FOLDER_HISTORY: Command = {
   exitNotes: ['1 it has found no version.'],
   examples: ['sudo bramble folder history 192.168.1.83', 'bramble folder history notes --folder ./notes'],
   async run(context) {
-    const { backupsOf, listHistory } = await import('../history/list.ts');
+    const { backupsOf, listHistory } = await import('../folder/list.ts');
     const source = () => backupsOf(context);
     return listHistory(context, await findLock(context, { reach: 'agents', worksOffline: true, source }));
   },
@@ -142,7 +142,7 @@ export const FOLDER_EXPORT: Command = {
       reach: exportsFromCluster(settings) ? 'agents' : 'node',
       source: () => settings.text('backup') ?? settings.text('from'),
     });
-    return (await import('../history/export.ts')).exportVersion(context, name, path);
+    return (await import('../folder/export.ts')).exportVersion(context, name, path);
   },
 };
 
@@ -159,10 +159,10 @@ export const FOLDER_RENAME: Command = {
   exitNotes: ['1 nothing is saved, NEW has another save, or the service still has a holder after 40 s.'],
   examples: ['sudo bramble folder rename 192.168.1.83 192.168.178.83'],
   async run(context) {
-    const { lockNamed } = await import('../history/service-name.ts');
+    const { lockNamed } = await import('../folder/service-name.ts');
     const to = lockNamed((context.positionals[1] as string).trim());
     const from = await findLock(context, { reach: 'cluster', except: to });
-    return (await import('../history/rename.ts')).renameFolder(context, from, to);
+    return (await import('../folder/rename.ts')).renameFolder(context, from, to);
   },
 };
 
@@ -188,7 +188,7 @@ export const FOLDER_RESTORE: Command = {
     'bramble folder restore notes ./repaired --folder ./notes',
   ],
   async run(context) {
-    const { restoreVersion } = await import('../history/restore.ts');
+    const { restoreVersion } = await import('../folder/restore.ts');
     const version = context.positionals[1] as string;
     return findLock(context, { reach: 'agents', source: () => version })
       .then((name) => restoreVersion(context, name, version))

@@ -24,7 +24,7 @@ export const MOVE: Command = {
   examples: ['bramble move 192.168.1.53', 'bramble move mosquitto pi2'],
   async run(context) {
     const [{ Move }, { findService }] = await Promise.all([
-      import('../../service-manager/life-cycle/move.ts'),
+      import('../../service-manager/control/move.ts'),
       import('../../service-manager/service/find-service.ts'),
     ]);
     return withClient(

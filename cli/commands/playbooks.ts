@@ -136,7 +136,7 @@ const PREPARE_MOVE: Command = {
   positionals: [{ name: 'NAME' }],
   examples: ['bramble prepare-move mosquitto'],
   async run(context) {
-    const { Move } = await import('../../service-manager/life-cycle/move.ts');
+    const { Move } = await import('../../service-manager/control/move.ts');
     const { findService } = await import('../../service-manager/service/find-service.ts');
     return withClient(
       context,

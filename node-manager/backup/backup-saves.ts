@@ -5,7 +5,7 @@ import { DamageError } from '../../service-manager/folder/format.ts';
 import type { StoredSave } from '../../service-manager/folder/newest-files.ts';
 import { type Logs, replay } from '../../service-manager/folder/replay.ts';
 import { NoSaveError, type Source } from '../../service-manager/folder/sources.ts';
-import { type Head, headKey, parseHead } from '../../service-manager/status/folders.ts';
+import { type Head, headKey, parseHead } from '../../service-manager/records/folders.ts';
 import { BackupReader } from './backup-file.ts';
 import { readState } from './restore.ts';
 

@@ -3,13 +3,14 @@
 import { BrambleError } from '../../core/base/errors.ts';
 import { escapeControls } from '../../core/base/printable.ts';
 import { type Client, connect } from '../../core/index.ts';
+import { lockOf, titleOf } from '../../service-manager/records/names.ts';
+import type { SetUp } from '../../service-manager/records/set-ups.ts';
 import { describeDifferences } from '../../service-manager/status/differences.ts';
-import { lockOf, titleOf } from '../../service-manager/status/names.ts';
 import { remedyForDifferences } from '../../service-manager/status/remedies.ts';
 import { withoutAlias } from '../../service-manager/status/row.ts';
 import { type Facts, listed, type ServiceRow, serviceRows } from '../../service-manager/status/rows.ts';
+import { readSetUps } from '../../service-manager/status/set-up-facts.ts';
 import { partiesOf, placeSetUps } from '../../service-manager/status/set-up-row.ts';
-import { readSetUps, type SetUp } from '../../service-manager/status/set-ups.ts';
 import { attempt, readOwnRescues, readServiceFacts } from '../../service-manager/status/summary.ts';
 import { showUnits, type UnitStatus } from '../../service-manager/status/units.ts';
 import { type Finding, ok, warning } from './finding.ts';

@@ -8,7 +8,7 @@
  */
 
 import type { OwnerClaim } from '../life-cycle/folder-store.ts';
-import type { Head, SaveId } from '../status/folders.ts';
+import type { Head, SaveId } from '../records/folders.ts';
 
 /**
  * Why files were set aside. `original`: the saves may not descend from all of them. `unsaved`: they may have changes

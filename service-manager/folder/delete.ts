@@ -3,8 +3,8 @@
 import { RefusedError } from '../../core/base/errors.ts';
 import type { Client } from '../../core/index.ts';
 import { CommandError, EXIT } from '../../host/process/exit.ts';
-import { headKey, reportKey } from '../status/folders.ts';
-import { recordKey } from '../status/life-cycles.ts';
+import { headKey, reportKey } from '../records/folders.ts';
+import { recordKey } from '../records/life-cycles.ts';
 import { logName } from './format.ts';
 import { indexKey } from './history-index.ts';
 

@@ -2,7 +2,7 @@
 
 import { readFileSync } from 'node:fs';
 import { access, constants, open, stat } from 'node:fs/promises';
-import type { DiskFault } from '../status/facts.ts';
+import type { DiskFault } from '../records/disk-faults.ts';
 import { STATE_FOLDER } from './exclusions.ts';
 import { codeOf } from './file-calls.ts';
 

@@ -20,9 +20,9 @@ import type { FolderStore, HeldFolder, OwnerClaim } from '../life-cycle/folder-s
 import { briefly } from '../life-cycle/pause.ts';
 import { type Impediment, notReady, type Site } from '../life-cycle/resource.ts';
 import { msUntilTick } from '../life-cycle/ticks.ts';
-import type { DiskFault } from '../status/facts.ts';
-import { type Head, headKey, parseHead } from '../status/folders.ts';
-import { aliasOf } from '../status/names.ts';
+import type { DiskFault } from '../records/disk-faults.ts';
+import { type Head, headKey, parseHead } from '../records/folders.ts';
+import { aliasOf } from '../records/names.ts';
 import { ServicePackage } from '../systemd/package.ts';
 import { continuesSave, decide, type Held, isOutdated } from './decision.ts';
 import { findDiskFault } from './disk-fault.ts';

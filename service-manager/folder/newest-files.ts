@@ -6,7 +6,7 @@
  * - The marker gets no new fencing token. It says that the files are ahead, so they are kept and reported if they lose.
  */
 
-import type { Head } from '../status/folders.ts';
+import type { Head } from '../records/folders.ts';
 import { type AsideKind, compareSaves, continuesSave, decide, lastSaveOf } from './decision.ts';
 import { predictMarker } from './edits.ts';
 import { STATE_FOLDER } from './exclusions.ts';

@@ -10,7 +10,7 @@
 
 import type { Client } from '../../core/index.ts';
 import { unlessAborted } from '../life-cycle/pause.ts';
-import type { Head } from '../status/folders.ts';
+import type { Head } from '../records/folders.ts';
 import { blockCount, DamageError, ROOT } from './format.ts';
 import type { LocalFolder } from './local-folder.ts';
 import { type Chain, Replay, readHead, type Sink } from './replay.ts';

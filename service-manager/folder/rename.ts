@@ -9,7 +9,7 @@
 import { RefusedError } from '../../core/base/errors.ts';
 import type { Client, LockHandle } from '../../core/index.ts';
 import { CommandError, EXIT } from '../../host/process/exit.ts';
-import type { Head } from '../status/folders.ts';
+import type { Head } from '../records/folders.ts';
 import { removeSaves } from './delete.ts';
 import { DamageError, logName } from './format.ts';
 import { keptByRoom, readFreeBytes } from './history-budget.ts';

@@ -11,7 +11,7 @@ import { CODES } from '../../core/base/codes.ts';
 import { RefusedError } from '../../core/base/errors.ts';
 import { isRefusal } from '../../core/client/request/outcome.ts';
 import type { Client } from '../../core/index.ts';
-import { type Head, headKey, parseHead } from '../status/folders.ts';
+import { type Head, headKey, parseHead } from '../records/folders.ts';
 import { tagsAfterResize, tagWrite } from './chunk-tags.ts';
 import {
   BLOCK_BYTES,

@@ -13,7 +13,7 @@
 
 import { rmdir, statfs, unlink } from 'node:fs/promises';
 import process from 'node:process';
-import type { Head } from '../status/folders.ts';
+import type { Head } from '../records/folders.ts';
 import { findEqual } from './compare.ts';
 import { continuesSave, type Decision } from './decision.ts';
 import { databaseOf, NEVER_SAVED, type Presence, STATE_FOLDER } from './exclusions.ts';

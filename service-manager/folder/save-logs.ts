@@ -11,7 +11,7 @@
 import { RefusedError } from '../../core/base/errors.ts';
 import { outlastOutage } from '../../core/client/request/retry.ts';
 import type { Client, LockHandle } from '../../core/index.ts';
-import { type Head, headKey } from '../status/folders.ts';
+import { type Head, headKey } from '../records/folders.ts';
 import { decodeHeader, logName } from './format.ts';
 import { readFreeBytes } from './history-budget.ts';
 import { type EarlierChain, type HistoryIndex, indexKey, readIndex } from './history-index.ts';

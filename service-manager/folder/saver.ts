@@ -12,7 +12,7 @@
 
 import { RefusedError } from '../../core/base/errors.ts';
 import { isRefusal } from '../../core/client/request/outcome.ts';
-import type { Head } from '../status/folders.ts';
+import type { Head } from '../records/folders.ts';
 import { isUnchanged, needsTags, readChanged, withTags } from './chunk-tags.ts';
 import { contentIdOf, equalsSave, findEqual } from './compare.ts';
 import type { Held, Setting } from './decision.ts';

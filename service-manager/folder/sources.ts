@@ -2,7 +2,7 @@
 
 import type { Client } from '../../core/index.ts';
 import { CommandError, EXIT } from '../../host/process/exit.ts';
-import type { Head } from '../status/folders.ts';
+import type { Head } from '../records/folders.ts';
 import { DamageError, hashBlocks, type Saved } from './format.ts';
 import { readIndex } from './history-index.ts';
 import { ChangedError, fingerprintOf, type LocalFolder, showPath } from './local-folder.ts';

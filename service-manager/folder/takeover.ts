@@ -8,7 +8,7 @@ import { compactDuration } from '../../host/parsing/durations.ts';
 import { shellWord } from '../../host/parsing/paths.ts';
 import type { OwnerClaim } from '../life-cycle/folder-store.ts';
 import { recordRescue } from '../life-cycle/overruled.ts';
-import type { Head } from '../status/folders.ts';
+import type { Head } from '../records/folders.ts';
 import { contentIdOf, equalsSave } from './compare.ts';
 import { type Decision, decide, includesSave, isOutdated, type Situation } from './decision.ts';
 import { STATE_FOLDER } from './exclusions.ts';

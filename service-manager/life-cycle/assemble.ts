@@ -6,7 +6,7 @@ import { Candidate, type CandidateOptions } from './candidate.ts';
 import { Claim } from './claim.ts';
 import { Failures } from './failures.ts';
 import { FolderResource, type FolderResourceOptions } from './folder-resource.ts';
-import { MAINTENANCE } from './maintenance.ts';
+import { MAINTENANCE } from './maintenance-claim.ts';
 import { Monitor } from './monitor.ts';
 import { MoveRequests } from './move-request.ts';
 import { Preference, type PreferenceOptions, type PreferredNode } from './preference.ts';

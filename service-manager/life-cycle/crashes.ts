@@ -1,8 +1,8 @@
 /** Records the crashes of the last hour. Each is a key with that TTL, so the count depends on no node's clock. */
 
 import type { Client } from '../../core/index.ts';
-import type { CrashFacts } from '../status/facts.ts';
-import { CRASHES_MAX, recordKey } from '../status/life-cycles.ts';
+import type { CrashFacts } from '../records/life-cycles.ts';
+import { CRASHES_MAX, recordKey } from '../records/life-cycles.ts';
 import type { Site } from './resource.ts';
 
 const CRASH_TTL_MS = 3_600_000;

@@ -1,7 +1,7 @@
 /** Notices that a folder's disk has failed, and makes its holder give way once a standby is ready. */
 
-import type { DiskFault } from '../status/facts.ts';
-import { describeDiskFault } from '../status/life-cycle-row.ts';
+import type { DiskFault } from '../records/disk-faults.ts';
+import { describeDiskFault } from '../records/disk-faults.ts';
 import { READY_POLL_MS } from './campaign.ts';
 import { tolerateFolder } from './errors.ts';
 import type { FolderStore } from './folder-store.ts';

@@ -5,7 +5,7 @@
 
 import type { LockHandle } from '../../core/index.ts';
 import { EXIT } from '../../host/process/exit.ts';
-import { type Failure, parseFailures, recordKey } from '../status/life-cycles.ts';
+import { type Failure, parseFailures, recordKey } from '../records/life-cycles.ts';
 import { tolerate } from './errors.ts';
 import type { Cause, State, Stop } from './machine.ts';
 import { briefly, pause, poll, scoped } from './pause.ts';

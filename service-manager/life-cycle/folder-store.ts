@@ -1,7 +1,7 @@
 /** What the life cycle needs of a folder's files. folder/disk-store.ts has them on a disk, and the simulator in memory. */
 
 import type { LockHandle } from '../../core/index.ts';
-import type { DiskFault } from '../status/facts.ts';
+import type { DiskFault } from '../records/disk-faults.ts';
 import type { Probe } from './probe.ts';
 import type { Impediment } from './resource.ts';
 

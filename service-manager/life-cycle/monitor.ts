@@ -12,7 +12,7 @@
  */
 
 import { formatDuration } from '../../host/parsing/durations.ts';
-import type { Condition } from '../status/facts.ts';
+import type { Condition } from '../records/life-cycles.ts';
 import { recordCrash } from './crashes.ts';
 import { tolerate } from './errors.ts';
 import { type Failures, hasFailed } from './failures.ts';

@@ -9,7 +9,7 @@
 
 import { ELECTIONS_PREFIX, parseValue } from '../../core/client/recipes/layout.ts';
 import type { KvEntry, LockHandle } from '../../core/index.ts';
-import { recordKey } from '../status/life-cycles.ts';
+import { recordKey } from '../records/life-cycles.ts';
 import { companionLock } from './claim.ts';
 import { tolerate } from './errors.ts';
 import type { State } from './machine.ts';

@@ -7,8 +7,8 @@ import { utf8 } from '../../core/base/bytes.ts';
 import { crc32c } from '../../core/base/crc32c.ts';
 import { hasShape, parseValue } from '../../core/client/recipes/layout.ts';
 import type { Client } from '../../core/index.ts';
-import { headKey, parseHead } from '../status/folders.ts';
-import { recordKey } from '../status/life-cycles.ts';
+import { headKey, parseHead } from '../records/folders.ts';
+import { recordKey } from '../records/life-cycles.ts';
 import type { FolderStore } from './folder-store.ts';
 import type { Site } from './resource.ts';
 

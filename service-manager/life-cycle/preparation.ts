@@ -1,6 +1,6 @@
 /**
  * A standby's part in a planned move: it downloads the folder while the service still runs. A command requests that
- * (prepare-standby.ts), and the preferred node does it before it claims the lock.
+ * (control/prepare-standby.ts), and the preferred node does it before it claims the lock.
  *
  * Invariants:
  * - The holder knows nothing of it, so no stop waits for it. It only delays a request or a claim, for a limited time.
@@ -8,8 +8,8 @@
  */
 
 import type { Client, LockHandle } from '../../core/index.ts';
-import { headKey, PROBLEM_CHARACTERS_MAX, parseHead } from '../status/folders.ts';
-import type { PreparationRecord } from '../status/life-cycles.ts';
+import { headKey, PROBLEM_CHARACTERS_MAX, parseHead } from '../records/folders.ts';
+import type { PreparationRecord } from '../records/life-cycles.ts';
 import { readClaims } from './claim.ts';
 import { tolerateFolder } from './errors.ts';
 import type { FolderStore } from './folder-store.ts';

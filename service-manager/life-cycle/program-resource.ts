@@ -3,7 +3,7 @@
  * then a reported kill. A lease that ends earlier overrides the timeout, by timers that do not depend on this code.
  */
 
-import { serviceOfLock } from '../status/names.ts';
+import { serviceOfLock } from '../records/names.ts';
 import { hasFailed } from './failures.ts';
 import type { Cause, State, Stop } from './machine.ts';
 import { type Impediment, type Lease, notReady, type Resource, type Site, type Term } from './resource.ts';

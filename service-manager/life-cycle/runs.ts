@@ -15,7 +15,7 @@ import {
   parseRun,
   type RunRecord,
   recordKey,
-} from '../status/life-cycles.ts';
+} from '../records/life-cycles.ts';
 import { companionLock } from './claim.ts';
 import { tolerate } from './errors.ts';
 import { requestSuccessor } from './move-request.ts';

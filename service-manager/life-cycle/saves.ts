@@ -6,7 +6,7 @@
 
 import type { LockHandle } from '../../core/index.ts';
 import { formatDuration } from '../../host/parsing/durations.ts';
-import { PROBLEM_CHARACTERS_MAX, reportKey } from '../status/folders.ts';
+import { PROBLEM_CHARACTERS_MAX, reportKey } from '../records/folders.ts';
 import { tolerate, tolerateFolder } from './errors.ts';
 import type { FolderStore, HeldFolder } from './folder-store.ts';
 import type { Site } from './resource.ts';

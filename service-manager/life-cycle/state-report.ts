@@ -6,9 +6,9 @@
 
 import { isOutage } from '../../core/client/request/retry.ts';
 import type { LockHandle } from '../../core/index.ts';
-import type { Condition } from '../status/facts.ts';
-import { describeDiskFault } from '../status/life-cycle-row.ts';
-import { type StateRecord, stateKey } from '../status/life-cycles.ts';
+import { describeDiskFault } from '../records/disk-faults.ts';
+import type { Condition } from '../records/life-cycles.ts';
+import { type StateRecord, stateKey } from '../records/life-cycles.ts';
 import { companionLock } from './claim.ts';
 import { tolerate } from './errors.ts';
 import { explain, type State } from './machine.ts';

@@ -1,5 +1,5 @@
 /**
- * How candidates honour `failover stop` and `failover start` (stop-start.ts). Such a command holds the lock NAME.move,
+ * How candidates honour `failover stop` and `failover start` (control/stop-start.ts). Such a command holds the lock NAME.move,
  * with an ephemeral key that has its request, so one that is interrupted leaves nothing pending. The holder records a
  * stop in a lasting key. As a resource, this starts right after the folder, because both changes of that key need it.
  *
@@ -14,9 +14,9 @@ import { isRefusal } from '../../core/client/request/outcome.ts';
 import { outlastOutage } from '../../core/client/request/retry.ts';
 import type { Client, LockHandle } from '../../core/index.ts';
 import { CommandError, EXIT } from '../../host/process/exit.ts';
-import { parseStop, type StopRecord } from '../status/by-hand.ts';
-import { recordKey } from '../status/life-cycles.ts';
-import { serviceOfLock } from '../status/names.ts';
+import { parseStop, type StopRecord } from '../records/by-hand.ts';
+import { recordKey } from '../records/life-cycles.ts';
+import { serviceOfLock } from '../records/names.ts';
 import { companionLock } from './claim.ts';
 import { tolerate } from './errors.ts';
 import type { State } from './machine.ts';

@@ -3,10 +3,10 @@
 import type { Client } from '../../core/index.ts';
 import { notice } from '../../host/io/report.ts';
 import type { Context } from '../../host/parsing/command.ts';
-import type { MoveOptions } from '../life-cycle/move.ts';
+import type { MoveOptions } from '../control/move.ts';
+import { aliasOf, lockOf, titleOf } from '../records/names.ts';
 import { isTaken, readReportedNames, resolveService } from '../status/aliases.ts';
-import { aliasOf, lockOf, titleOf } from '../status/names.ts';
-import { readSetUps } from '../status/set-ups.ts';
+import { readSetUps } from '../status/set-up-facts.ts';
 import { readNodes } from '../status/summary.ts';
 
 /** The command's arguments are NAME and perhaps NODE. `ownName` is the service's name for scripts. */

@@ -9,8 +9,8 @@ import { formatJson, writeFile } from '../../host/installation/files.ts';
 import { runTool } from '../../host/process/system-tool.ts';
 import type { RescueOrder } from '../life-cycle/rescue.ts';
 import type { Site } from '../life-cycle/resource.ts';
-import { type RescueRecord, rescuePath } from '../status/by-hand.ts';
-import { lockOf } from '../status/names.ts';
+import { type RescueRecord, rescuePath } from '../records/by-hand.ts';
+import { lockOf } from '../records/names.ts';
 
 /** A status waits for the servers that do not respond. */
 const STATUS_MS_MAX = 15_000;

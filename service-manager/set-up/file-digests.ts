@@ -2,7 +2,7 @@
 
 import type { Stats } from 'node:fs';
 import { readdir, readFile, stat } from 'node:fs/promises';
-import type { Installation } from '../status/set-ups.ts';
+import type { Installation } from '../records/set-ups.ts';
 
 export type Digest = (content: string | Uint8Array) => string;
 

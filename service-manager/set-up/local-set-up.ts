@@ -18,7 +18,7 @@ import { readContainer } from '../container/container-flags.ts';
 import { readFolder } from '../folder/folder-flags.ts';
 import { readUnit } from '../job/unit-flag.ts';
 import type { Participant, Site } from '../life-cycle/resource.ts';
-import { aliasOf } from '../status/names.ts';
+import { aliasOf } from '../records/names.ts';
 import { readGrace, readTtl } from '../supervisor/hold-flags.ts';
 import type { Digest } from './file-digests.ts';
 import { type Inspector, type LocalSetUp, type SetUpOptions, SetUpReport } from './set-up-report.ts';

@@ -12,7 +12,7 @@ import { parseValue } from '../../core/client/recipes/layout.ts';
 import { briefly, pause } from '../life-cycle/pause.ts';
 import type { Participant, Site } from '../life-cycle/resource.ts';
 import { nextTick } from '../life-cycle/ticks.ts';
-import { type Installation, type SetUpRecord, setUpKey, setUpPrefix } from '../status/set-ups.ts';
+import { type Installation, type SetUpRecord, setUpKey, setUpPrefix } from '../records/set-ups.ts';
 
 const RETRY_MS = 30_000;
 /** A restore of the cluster may bring back an earlier record. Each read keeps the cluster from idling for a moment. */

@@ -1,6 +1,6 @@
 /** Finds an adopted unit's package and its settings in /etc. It starts programs only after dpkg has changed something. */
 
-import type { Installation } from '../status/set-ups.ts';
+import type { Installation } from '../records/set-ups.ts';
 import { findOwner, queryDpkg } from '../systemd/package.ts';
 import { programOf, readUnitState, UnitError } from '../systemd/unit-state.ts';
 import { type Digest, FileDigests, stampOf, statOrNull } from './file-digests.ts';

@@ -9,9 +9,9 @@ import { escapeControls } from '../../core/base/printable.ts';
 import { ELECTIONS_PREFIX } from '../../core/client/recipes/layout.ts';
 import type { Client } from '../../core/index.ts';
 import { CommandError, EXIT } from '../../host/process/exit.ts';
-import { headKey } from './folders.ts';
-import { readLifeCycles } from './life-cycles.ts';
-import { aliasOf, lockOf, type NamedService, type ServiceId, serviceOfLock } from './names.ts';
+import { headKey } from '../records/folders.ts';
+import { aliasOf, lockOf, type NamedService, type ServiceId, serviceOfLock } from '../records/names.ts';
+import { readLifeCycles } from './life-cycle-facts.ts';
 
 export const serviceNamed = (name: string): ServiceId => ({
   kind: isIPv4(name) ? 'address' : 'election',

@@ -1,9 +1,9 @@
 /** Names what differs between the nodes' set-ups of a service, for `doctor` and `move`. No IO. */
 
 import { escapeControls } from '../../core/base/printable.ts';
+import type { SetUp, Texts } from '../records/set-ups.ts';
 import type { NodeFacts, Party } from './facts.ts';
 import { missingParts, type Placed, placeSetUps, setUpOf } from './set-up-row.ts';
-import type { SetUp, Texts } from './set-ups.ts';
 
 const DIFFERENCES_MAX = 12;
 

@@ -3,7 +3,8 @@
  * and each node's systemd units. The console receives these types as JSON.
  */
 
-import type { ByHand } from './by-hand.ts';
+import type { CandidateState, CrashFacts, FailureFacts } from '../records/life-cycles.ts';
+import type { SetUpFacts } from '../records/parts.ts';
 
 /** The instance of `bramble-vip@` or `bramble-failover@` that is enabled on a node. */
 export interface Unit {
@@ -96,47 +97,11 @@ export interface FolderFacts {
   readonly problem: string | null;
 }
 
-/** Whether the service that a holder has launched works. life-cycle/monitor.ts describes them. */
-export const CONDITIONS = ['starting', 'working', 'faltering', 'unproven'] as const;
-export type Condition = (typeof CONDITIONS)[number];
-
-export const DISK_FAULTS = ['read-only', 'io-errors'] as const;
-export type DiskFault = (typeof DISK_FAULTS)[number];
-
-/** What a holder, or a standby in trouble, says about itself. */
-export interface CandidateFacts {
-  readonly node: string;
+export interface CandidateFacts extends CandidateState {
   /** For the holder, the fencing token of the service's lock. */
   readonly token: number;
-  /** A state of life-cycle/machine.ts, and why the node is in it. */
-  readonly state: string;
-  readonly reason: string | null;
-  /** Release 0.13.0 reports neither of these. */
-  readonly condition?: Condition | undefined;
-  readonly diskFault?: DiskFault | undefined;
-  /** Whether a standby's files have changed since it last held the service. */
-  readonly isEdited?: true | undefined;
   /** Whether a standby downloads the folder for a planned move, or has done so. */
   readonly isPreparing?: true | undefined;
-  /** Only the node of a stop has it. */
-  readonly byHand?: ByHand | undefined;
-  /** What is wrong with its service, or what its saves leave out. */
-  readonly warning: string | null;
-  /** As in Unit. Release 0.13.0 does not report it. */
-  readonly alias?: string | undefined;
-}
-
-/** A node's recent failed starts. */
-export interface FailureFacts {
-  readonly node: string;
-  readonly count: number;
-  readonly exitCode: number;
-}
-
-/** The end of a service that had worked. The cause never has a program's output. */
-export interface CrashFacts {
-  readonly node: string;
-  readonly cause: string;
 }
 
 /** A node's last run, if its failure still matters. */
@@ -170,18 +135,6 @@ export interface LifeCycleFacts {
   readonly setbacks?: readonly SetbackFacts[] | undefined;
   /** True if it has a probe, and no holder has announced its term, as when the lock has gone to a dead standby. */
   readonly isUnannounced?: boolean | undefined;
-}
-
-export const PARTS = ['unit', 'container', 'command', 'folder'] as const;
-export type Part = (typeof PARTS)[number];
-
-/** How a node has set up the service that runs under the lock `name`. It has nothing private. */
-export interface SetUpFacts {
-  readonly name: string;
-  readonly node: string;
-  /** The state of bramble's own unit; `none` for a process that was started in another way. */
-  readonly unit: 'enabled' | 'disabled' | 'none';
-  readonly parts: readonly Part[];
 }
 
 /** Whether the position of a consumer or a queue is still in its log. */

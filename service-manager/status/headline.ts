@@ -5,8 +5,8 @@ import type { ClusterStatus } from '../../core/index.ts';
 import type { Output } from '../../host/io/output.ts';
 import { slowness } from '../../host/io/slowness.ts';
 import { tableUsage } from '../../host/io/tables.ts';
+import { titleOf } from '../records/names.ts';
 import { type AgentFacts, agentProblems } from './agent-facts.ts';
-import { titleOf } from './names.ts';
 import { LEVELS, type ServiceRow } from './row.ts';
 
 /** The alert about a table has the same limit. */

@@ -1,7 +1,8 @@
 /** Adds to the row of an address or an election what its candidates say about their life cycle. No IO. */
 
-import type { CandidateFacts, DiskFault, FailureFacts, LifeCycleFacts, LockFacts } from './facts.ts';
-import { describePowerCut } from './kept-files.ts';
+import { describePowerCut } from '../records/kept-files.ts';
+import type { FailureFacts } from '../records/life-cycles.ts';
+import type { CandidateFacts, LifeCycleFacts, LockFacts } from './facts.ts';
 import {
   REMEDY_FOR_CHECK_OF_SERVICE,
   remedyForCrashes,
@@ -28,9 +29,6 @@ const TROUBLES: ReadonlyMap<string, string> = new Map([
   ['backing-off', 'is backing off'],
   ['unsaved', 'has stopped the service, and keeps the lock for its final save'],
 ]);
-
-export const describeDiskFault = (fault: DiskFault): string =>
-  `the folder’s disk ${fault === 'read-only' ? 'is read-only' : 'returns I/O errors'}`;
 
 export const templateOf = ({ kind }: ServiceRow): string =>
   kind === 'address' ? 'bramble-vip' : 'bramble-failover';

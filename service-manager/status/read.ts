@@ -4,9 +4,9 @@ import { ELECTIONS_PREFIX, INTERNAL_PREFIX, parseValue } from '../../core/client
 import { periodEndsAt } from '../../core/client/recipes/periods.ts';
 import type { Client, JobInfo, LockInfo } from '../../core/index.ts';
 import type { JobFacts, LockFacts, Party, RecipeFacts } from './facts.ts';
-import { readFolders } from './folders.ts';
-import { readLifeCycles } from './life-cycles.ts';
-import { readSetUps } from './set-ups.ts';
+import { readFolders } from './folder-facts.ts';
+import { readLifeCycles } from './life-cycle-facts.ts';
+import { readSetUps } from './set-up-facts.ts';
 
 const WAITERS_MAX = 64;
 /** A leader's value and an instance's address may have 64 kB. */

@@ -4,8 +4,8 @@
  */
 
 import type { ClusterStatus } from '../../core/client/admin/status.ts';
+import { remedyForPowerCut } from '../records/kept-files.ts';
 import type { Advice, NewerFilesFacts, Unit } from './facts.ts';
-import { remedyForPowerCut } from './kept-files.ts';
 
 /** Servers probe each other several times in this time. */
 const HEARD_MS_MAX = 1_500;

@@ -3,6 +3,7 @@
  * No IO, so that it also runs in a browser.
  */
 
+import { aliasOf, lockOf, lockOfAddress, type ServiceId, serviceOfLock } from '../records/names.ts';
 import { runsService, withEdits, withRescue, withStop } from './by-hand-row.ts';
 import type {
   Advice,
@@ -16,7 +17,6 @@ import type {
   Unit,
 } from './facts.ts';
 import { holderOf, isInUse, withLifeCycle } from './life-cycle-row.ts';
-import { aliasOf, lockOf, lockOfAddress, type ServiceId, serviceOfLock } from './names.ts';
 import { hasDied, hostOf, nodeOf, placeOf } from './places.ts';
 import {
   adviseOnConflict,

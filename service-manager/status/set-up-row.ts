@@ -1,7 +1,8 @@
 /** Decides which nodes' set-ups of a service count, and adds to its row those that lack a part of it. No IO. */
 
-import type { LockFacts, NodeFacts, Part, Party, SetUpFacts } from './facts.ts';
-import { lockOf } from './names.ts';
+import { lockOf } from '../records/names.ts';
+import type { Part, SetUpFacts } from '../records/parts.ts';
+import type { LockFacts, NodeFacts, Party } from './facts.ts';
 import { nodeOf, placeOf } from './places.ts';
 import { remedyForMissingPart } from './remedies.ts';
 import type { ServiceRow } from './row.ts';

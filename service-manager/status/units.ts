@@ -14,9 +14,9 @@ import { flagsOf, readArguments } from '../../host/installation/exec-start.ts';
 import { NodeConfig } from '../../host/installation/node-config.ts';
 import { CONFIG_FOLDER } from '../../host/installation/paths.ts';
 import { tryTool } from '../../host/process/system-tool.ts';
-import { type RescueRecord, rescuePath } from './by-hand.ts';
+import { type RescueRecord, rescuePath } from '../records/by-hand.ts';
+import { aliasOf, lockOf, type NamedService } from '../records/names.ts';
 import type { FailedWorker, Unit } from './facts.ts';
-import { aliasOf, lockOf, type NamedService } from './names.ts';
 
 const UNIT_FILES = 'etc/systemd/system';
 export const ENABLED_UNITS = `${UNIT_FILES}/multi-user.target.wants`;

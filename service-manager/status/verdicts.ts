@@ -3,8 +3,9 @@
  * all the facts: only the gateway may read keys, and only the agent knows the units. No IO.
  */
 
-import type { LifeCycleFacts, LockFacts, RecipeFacts, SetUpFacts } from './facts.ts';
-import { lockOf, type ServiceId } from './names.ts';
+import { lockOf, type ServiceId } from '../records/names.ts';
+import type { SetUpFacts } from '../records/parts.ts';
+import type { LifeCycleFacts, LockFacts, RecipeFacts } from './facts.ts';
 import { nodeOf, UNKNOWN_PLACE } from './places.ts';
 import { LEVELS } from './row.ts';
 import { type Facts, type ServiceRow, serviceRows, withoutDisabledNodes } from './rows.ts';

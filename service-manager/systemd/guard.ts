@@ -8,7 +8,7 @@ import { basename, dirname } from 'node:path';
 import { makeDurable, removeEmptyFolder, removeFile } from '../../core/node/durable-files.ts';
 import { writeFile } from '../../host/installation/files.ts';
 import { runTool } from '../../host/process/system-tool.ts';
-import { serviceOfLock } from '../status/names.ts';
+import { serviceOfLock } from '../records/names.ts';
 import { turnBackOn, turnOff, UNITS } from './boot-setting.ts';
 import { leaseConditions, requiresLease } from './lease.ts';
 import { readUnitState, systemctl, UnitError, type UnitState, unitList } from './unit-state.ts';

@@ -13,7 +13,7 @@ import { flagsOf, readArguments } from '../../host/installation/exec-start.ts';
 import { formatDuration, parseDuration } from '../../host/parsing/durations.ts';
 import { shellWord } from '../../host/parsing/paths.ts';
 import { type FolderOptions, relativePatterns } from '../folder/folder-flags.ts';
-import { lockOfAddress } from '../status/names.ts';
+import { lockOfAddress } from '../records/names.ts';
 import {
   isIdle,
   isVariable,

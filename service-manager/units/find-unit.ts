@@ -1,7 +1,7 @@
 /** Finds the address or service of this node that an owner means, also by the name of its unit or container. */
 
+import { aliasOf, serviceOfLock } from '../records/names.ts';
 import { resolveService } from '../status/aliases.ts';
-import { aliasOf, serviceOfLock } from '../status/names.ts';
 import { listGuards } from '../systemd/guard.ts';
 import { lockOfUnit } from './description.ts';
 import type { Instance } from './drop-in.ts';

@@ -4,7 +4,7 @@ import { existsSync, globSync, readFileSync } from 'node:fs';
 import { dirname } from 'node:path';
 import { thisNode } from '../../host/installation/node-config.ts';
 import type { Place } from '../folder/local-folder.ts';
-import { serviceOfLock } from '../status/names.ts';
+import { serviceOfLock } from '../records/names.ts';
 import { type Description, hasCommandLine, parseDescription, TEMPLATES, type UnitId } from './description.ts';
 import { dropInPath } from './drop-in.ts';
 import { isDeclaredFile } from './entry.ts';

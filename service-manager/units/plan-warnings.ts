@@ -11,7 +11,7 @@ import { decide } from '../folder/decision.ts';
 import { STATE_FOLDER } from '../folder/exclusions.ts';
 import { predictLastingCopy } from '../folder/lasting-copy.ts';
 import { type PreferredNode, shortName } from '../life-cycle/preference.ts';
-import { aliasOf } from '../status/names.ts';
+import { aliasOf } from '../records/names.ts';
 import { type Description, formatFlags, unitName, valuesOf } from './description.ts';
 import { fieldOf, INVENTORY_LISTS } from './entry.ts';
 import type { Facts } from './plan-facts.ts';

@@ -4,7 +4,7 @@
  */
 
 import { type Decision, decide } from '../folder/decision.ts';
-import { aliasOf } from '../status/names.ts';
+import { aliasOf } from '../records/names.ts';
 import { type Description, type UnitId, unitName, valuesOf } from './description.ts';
 import type { Facts } from './plan-facts.ts';
 import { type Change, describeLosingFiles, warnOfChange, warnOfStop } from './plan-warnings.ts';

@@ -8,7 +8,7 @@ import { print } from '../../host/io/report.ts';
 import type { Context } from '../../host/parsing/command.ts';
 import { shellWord } from '../../host/parsing/paths.ts';
 import { CommandError, EXIT } from '../../host/process/exit.ts';
-import { aliasOf } from '../status/names.ts';
+import { aliasOf } from '../records/names.ts';
 import {
   type Description,
   formatEnableCommand,

@@ -18,7 +18,7 @@ import { writeUnitFile } from '../health/health-file.ts';
 import type { State, Stop } from '../life-cycle/machine.ts';
 import { unlessAborted } from '../life-cycle/pause.ts';
 import type { Impediment, Lease, Resource, Term } from '../life-cycle/resource.ts';
-import { lockOfAddress } from '../status/names.ts';
+import { lockOfAddress } from '../records/names.ts';
 import { adviseOnConflict } from '../status/remedies.ts';
 import { watchForConflict } from './conflict.ts';
 import { keepAddress } from './lifetime.ts';

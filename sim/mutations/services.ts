@@ -233,7 +233,7 @@ export const SERVICES: readonly Mutation[] = [
   {
     ...episode('dead-waiters'),
     title: 'a service whose lock has gone to a dead standby is ok',
-    file: 'service-manager/status/life-cycles.ts',
+    file: 'service-manager/status/life-cycle-facts.ts',
     from: 'isUnannounced: true',
     to: 'isUnannounced: false',
   },
@@ -254,7 +254,7 @@ export const SERVICES: readonly Mutation[] = [
   {
     ...episode('disturbed-preparation'),
     title: 'a move waits for its preparation without a limit',
-    file: `${FOLDER}/prepare-standby.ts`,
+    file: 'service-manager/control/prepare-standby.ts',
     from: 'elapsedMs < PREPARATION_MS_MAX',
     to: 'true',
   },

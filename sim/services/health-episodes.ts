@@ -2,7 +2,7 @@
 
 import { READY_POLL_MS } from '../../service-manager/life-cycle/campaign.ts';
 import { DISK_POLL_MS } from '../../service-manager/life-cycle/disk-watch.ts';
-import { DISK_FAULTS } from '../../service-manager/status/facts.ts';
+import { DISK_FAULTS } from '../../service-manager/records/disk-faults.ts';
 import { CRASHES_MIN } from '../../service-manager/status/life-cycle-row.ts';
 import { type Defect, LATE_MS } from './model-program.ts';
 import { PROBE, type ServiceNode, UNIT_STOP_MS } from './node.ts';

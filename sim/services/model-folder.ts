@@ -21,8 +21,8 @@ import {
 import type { FolderStore, HeldFolder, OwnerClaim } from '../../service-manager/life-cycle/folder-store.ts';
 import { recordRescue } from '../../service-manager/life-cycle/overruled.ts';
 import type { Impediment } from '../../service-manager/life-cycle/resource.ts';
-import type { DiskFault } from '../../service-manager/status/facts.ts';
-import { type Head, headKey } from '../../service-manager/status/folders.ts';
+import type { DiskFault } from '../../service-manager/records/disk-faults.ts';
+import { type Head, headKey } from '../../service-manager/records/folders.ts';
 
 export const PATH = '/srv/app';
 /** Long enough for faults to meet a node in the states `starting` and `saving`. */

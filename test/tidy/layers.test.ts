@@ -58,9 +58,9 @@ const ORDERS: Readonly<Record<string, readonly string[]>> = {
   ],
   'host/': ['*', 'connection'],
   'service-manager/': [
-    'health status',
-    'life-cycle',
-    'job',
+    'health records',
+    'life-cycle status',
+    'control job',
     'container systemd',
     'supervisor',
     'lock folder',
@@ -70,7 +70,7 @@ const ORDERS: Readonly<Record<string, readonly string[]>> = {
     'vip',
   ],
   'node-manager/': ['server', 'backup', 'doctor setup'],
-  'cli/': ['fence.ts outages.ts', 'benchmark history manual recipes transfer', 'commands', '*'],
+  'cli/': ['fence.ts outages.ts', 'benchmark folder manual recipes rescue.ts transfer', 'commands', '*'],
   'core/server/service/': [
     'responses',
     'proposals',

@@ -3,7 +3,7 @@
 import { join } from 'node:path';
 import test from 'ava';
 import { connect } from '#core/index.ts';
-import { stateKey } from '#service-manager/status/life-cycles.ts';
+import { stateKey } from '#service-manager/records/life-cycles.ts';
 import { startServer, temporaryFolder } from '../../support/processes.ts';
 import { elect, exported, firstFolder, rowOf } from './commands.ts';
 import { readFiles } from './support.ts';

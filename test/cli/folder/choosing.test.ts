@@ -1,10 +1,10 @@
 // What helps an owner to choose the right version: times, the short list, and the warnings about a prepared folder.
 
 import test from 'ava';
-import { notableSaves } from '#cli/history/notable-saves.ts';
-import { reviewPrepared } from '#cli/history/review-folder.ts';
-import { chooseByTime } from '#cli/history/save-by-time.ts';
-import { localTime, parseTime } from '#cli/history/times.ts';
+import { notableSaves } from '#cli/folder/notable-saves.ts';
+import { reviewPrepared } from '#cli/folder/review-folder.ts';
+import { chooseByTime } from '#cli/folder/save-by-time.ts';
+import { localTime, parseTime } from '#cli/folder/times.ts';
 import type { Entry } from '#service-manager/folder/format.ts';
 
 const NOW = Date.parse('2027-01-31T12:00:00');

@@ -5,7 +5,7 @@ import { join } from 'node:path';
 import test from 'ava';
 import { type Client, connect } from '#core/index.ts';
 import { FOLDER_BYTES_MAX } from '#service-manager/folder/format.ts';
-import { readFolders } from '#service-manager/status/folders.ts';
+import { readFolders } from '#service-manager/status/folder-facts.ts';
 import {
   bramble,
   eventually,

@@ -2,8 +2,8 @@
 
 import { randomBytes } from 'node:crypto';
 import test, { type ExecutionContext } from 'ava';
-import { replaceSave } from '#cli/history/replace-save.ts';
-import { takeSnapshot, withOwnersOf } from '#cli/history/snapshot.ts';
+import { replaceSave } from '#cli/folder/replace-save.ts';
+import { takeSnapshot, withOwnersOf } from '#cli/folder/snapshot.ts';
 import { logName, type Saved } from '#service-manager/folder/format.ts';
 import { LocalFolder } from '#service-manager/folder/local-folder.ts';
 import { filesIn, lastSave, type Source } from '#service-manager/folder/sources.ts';

@@ -2,7 +2,7 @@
 
 import { join } from 'node:path';
 import test from 'ava';
-import { notableSaves } from '#cli/history/notable-saves.ts';
+import { notableSaves } from '#cli/folder/notable-saves.ts';
 import { sharedServer, temporaryFolder } from '../../support/processes.ts';
 import { readFiles, writeFiles } from './support.ts';
 

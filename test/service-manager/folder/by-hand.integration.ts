@@ -22,7 +22,7 @@ import { catchUp, takeOver } from '#service-manager/folder/takeover.ts';
 import type { FolderStore } from '#service-manager/life-cycle/folder-store.ts';
 import { markUnsavedBeforeRescue } from '#service-manager/life-cycle/overruled.ts';
 import type { Site } from '#service-manager/life-cycle/resource.ts';
-import { recordKey } from '#service-manager/status/life-cycles.ts';
+import { recordKey } from '#service-manager/records/life-cycles.ts';
 import { type Files, readCopies, readFiles, Service, writeFiles } from '../../cli/folder/support.ts';
 import { bramble, connectTo, freePort, sharedServer, startServer } from '../../support/processes.ts';
 

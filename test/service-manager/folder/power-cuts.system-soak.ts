@@ -8,7 +8,7 @@ import { connect } from '#core/index.ts';
 import { LocalFolder } from '#service-manager/folder/local-folder.ts';
 import { writeFirstMark } from '#service-manager/folder/markers.ts';
 import { readHead } from '#service-manager/folder/replay.ts';
-import { readLifeCycles } from '#service-manager/status/life-cycles.ts';
+import { readLifeCycles } from '#service-manager/status/life-cycle-facts.ts';
 import { localServer, serverArguments } from '../../../lab/local/servers.ts';
 import { readCopies, Service, writeFiles } from '../../cli/folder/support.ts';
 import { programFor } from '../../support/build.ts';

@@ -8,7 +8,7 @@ import { type Entry, encodeRecord, extendDigest, logName } from '#service-manage
 import { LocalFolder } from '#service-manager/folder/local-folder.ts';
 import { writeFirstMark } from '#service-manager/folder/markers.ts';
 import { Accounts } from '#service-manager/folder/owners.ts';
-import { headKey } from '#service-manager/status/folders.ts';
+import { headKey } from '#service-manager/records/folders.ts';
 import { readCopies, readFiles, Service, walk, writeFiles } from '../../cli/folder/support.ts';
 import { connectTo, sharedServer } from '../../support/processes.ts';
 

@@ -11,7 +11,7 @@ import { compileExclusions } from '#service-manager/folder/exclusions.ts';
 import { CHUNK_BYTES, FOLDER_BYTES_MAX, logName } from '#service-manager/folder/format.ts';
 import { type Item, LocalFolder } from '#service-manager/folder/local-folder.ts';
 import { readHead } from '#service-manager/folder/replay.ts';
-import { headKey } from '#service-manager/status/folders.ts';
+import { headKey } from '#service-manager/records/folders.ts';
 import { intercepted, NO_PAUSE, readFiles, Service, writeFiles } from '../../cli/folder/support.ts';
 import { connectTo, eventually, sharedServer } from '../../support/processes.ts';
 

@@ -1,11 +1,11 @@
 // The rules of a stop that take too long for real time.
 
 import test from 'ava';
+import { StopStart } from '#service-manager/control/stop-start.ts';
 import { BY_HAND_MS_MAX, ByHandResource } from '#service-manager/life-cycle/by-hand.ts';
 import type { ProgramResource } from '#service-manager/life-cycle/program-resource.ts';
 import type { Site, Term } from '#service-manager/life-cycle/resource.ts';
 import type { StateReport } from '#service-manager/life-cycle/state-report.ts';
-import { StopStart } from '#service-manager/life-cycle/stop-start.ts';
 import { readStop } from '#service-manager/life-cycle/stops.ts';
 import { inCluster } from '../../support/simulated.ts';
 

@@ -11,8 +11,9 @@ import { poll, scoped } from '#service-manager/life-cycle/pause.ts';
 import type { Site } from '#service-manager/life-cycle/resource.ts';
 import { Runs } from '#service-manager/life-cycle/runs.ts';
 import { readStop, requestKey, Stops } from '#service-manager/life-cycle/stops.ts';
-import { reportKey } from '#service-manager/status/folders.ts';
-import { CRASHES_MAX, readLifeCycles } from '#service-manager/status/life-cycles.ts';
+import { reportKey } from '#service-manager/records/folders.ts';
+import { CRASHES_MAX } from '#service-manager/records/life-cycles.ts';
+import { readLifeCycles } from '#service-manager/status/life-cycle-facts.ts';
 import { serviceRows } from '#service-manager/status/rows.ts';
 import { inCluster } from '../../support/simulated.ts';
 

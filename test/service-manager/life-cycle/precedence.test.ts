@@ -2,7 +2,7 @@
 
 import test from 'ava';
 import { Precedence } from '#service-manager/life-cycle/precedence.ts';
-import { headKey } from '#service-manager/status/folders.ts';
+import { headKey } from '#service-manager/records/folders.ts';
 import { inCluster } from '../../support/simulated.ts';
 
 test.serial('a term that ends during the decision leaves no wait behind', (t) =>

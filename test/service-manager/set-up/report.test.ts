@@ -1,7 +1,8 @@
 import test, { type ExecutionContext } from 'ava';
 import type { Client } from '#core/index.ts';
+import { type Installation, setUpKey } from '#service-manager/records/set-ups.ts';
 import { type SetUpOptions, SetUpReport } from '#service-manager/set-up/set-up-report.ts';
-import { type Installation, readSetUps, setUpKey } from '#service-manager/status/set-ups.ts';
+import { readSetUps } from '#service-manager/status/set-up-facts.ts';
 import { inCluster } from '../../support/simulated.ts';
 
 interface Node extends Partial<SetUpOptions> {

@@ -2,9 +2,9 @@
 
 import test from 'ava';
 import { assessServices } from '#node-manager/doctor/services.ts';
+import { lockOf, type NamedService, serviceOfLock } from '#service-manager/records/names.ts';
 import { resolveService } from '#service-manager/status/aliases.ts';
 import type { NodeFacts } from '#service-manager/status/facts.ts';
-import { lockOf, type NamedService, serviceOfLock } from '#service-manager/status/names.ts';
 import { serviceRows } from '#service-manager/status/rows.ts';
 import { serviceLines } from '#service-manager/status/summary.ts';
 import { readUnitNames, readUnits, readWorkers } from '#service-manager/status/units.ts';

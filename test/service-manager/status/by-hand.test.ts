@@ -2,7 +2,7 @@
 
 import test from 'ava';
 import { assessServices } from '#node-manager/doctor/services.ts';
-import { rescuePath } from '#service-manager/status/by-hand.ts';
+import { rescuePath } from '#service-manager/records/by-hand.ts';
 import type { CandidateFacts, Unit } from '#service-manager/status/facts.ts';
 import { serviceRows } from '#service-manager/status/rows.ts';
 import { readUnits } from '#service-manager/status/units.ts';

@@ -3,8 +3,8 @@
 import assert from 'node:assert/strict';
 import * as fs from 'node:fs';
 import { join } from 'node:path';
-import { replaceSave } from '#cli/history/replace-save.ts';
-import { takeSnapshot } from '#cli/history/snapshot.ts';
+import { replaceSave } from '#cli/folder/replace-save.ts';
+import { takeSnapshot } from '#cli/folder/snapshot.ts';
 import { Prng } from '#core/base/prng.ts';
 import { exportFolder } from '#service-manager/folder/export.ts';
 import { LocalFolder } from '#service-manager/folder/local-folder.ts';

@@ -3,8 +3,8 @@
 import type { ClusterView, LinkView } from '../../../../agent/api.ts';
 import { describeFault } from '../../../../agent/faults/describe.ts';
 import { mergeSplits } from '../../../../agent/sides.ts';
+import { titleOf } from '../../../../service-manager/records/names.ts';
 import { backupProblems } from '../../../../service-manager/status/backups.ts';
-import { titleOf } from '../../../../service-manager/status/names.ts';
 import { describeOtherServers } from '../../../../service-manager/status/other-servers.ts';
 import { adviseOnReadOnlyNode, remedyForHealth } from '../../../../service-manager/status/remedies.ts';
 import type { ServiceRow } from '../../../../service-manager/status/rows.ts';

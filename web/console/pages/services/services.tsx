@@ -2,8 +2,8 @@
 
 import { useMemo } from 'preact/hooks';
 import type { ServicesView } from '../../../../agent/console-api.ts';
+import { titleOf } from '../../../../service-manager/records/names.ts';
 import type { LockFacts, RecipeFacts } from '../../../../service-manager/status/facts.ts';
-import { titleOf } from '../../../../service-manager/status/names.ts';
 import {
   describeDetails,
   listed,

@@ -17,6 +17,7 @@ import { saveInBackup } from '../../node-manager/backup/backup-saves.ts';
 import { STATE_FOLDER } from '../../service-manager/folder/exclusions.ts';
 import { LocalFolder } from '../../service-manager/folder/local-folder.ts';
 import { readMarker } from '../../service-manager/folder/markers.ts';
+import { lockOf, type NamedService } from '../../service-manager/records/names.ts';
 import {
   isTaken,
   mayBeAlias,
@@ -25,7 +26,6 @@ import {
   serviceNamed,
   servicesWithAlias,
 } from '../../service-manager/status/aliases.ts';
-import { lockOf, type NamedService } from '../../service-manager/status/names.ts';
 import { readNodes } from '../../service-manager/status/summary.ts';
 import { readUnitNames } from '../../service-manager/status/units.ts';
 import { findUnitFolder } from '../../service-manager/units/installed.ts';

@@ -1,118 +1,27 @@
-/**
- * The keys in which the candidates of `elect` and `vip` record their life cycle, which are a stored format
- * (docs/internals/recipes.md), and the facts that `status` and the console derive from them.
- */
+/** Derives the facts for `status` and the console from the keys in which the candidates record their life cycle. */
 
-import { ELECTIONS_PREFIX, hasShape, INTERNAL_PREFIX, parseValue } from '../../core/client/recipes/layout.ts';
+import { ELECTIONS_PREFIX, parseValue } from '../../core/client/recipes/layout.ts';
 import type { Client, KvEntry } from '../../core/index.ts';
-import { BY_HAND, parseStop } from './by-hand.ts';
+import { BY_HAND, parseStop } from '../records/by-hand.ts';
+import { DISK_FAULTS } from '../records/disk-faults.ts';
 import {
-  type CandidateFacts,
   CONDITIONS,
+  CRASHES_MAX,
   type CrashFacts,
-  DISK_FAULTS,
   type FailureFacts,
-  type LifeCycleFacts,
-  type NewerFilesFacts,
-  type SetbackFacts,
-} from './facts.ts';
-import { aliasOf } from './names.ts';
+  isHeldBack,
+  NEWER_COPIES_MAX,
+  type NewerRecord,
+  parseFailures,
+  parseRun,
+  RECORDS_PREFIX,
+  recordKey,
+  type StateRecord,
+} from '../records/life-cycles.ts';
+import { aliasOf } from '../records/names.ts';
+import type { CandidateFacts, LifeCycleFacts, NewerFilesFacts, SetbackFacts } from './facts.ts';
 
-const RECORDS_PREFIX = `${INTERNAL_PREFIX}life-cycles/`;
 const TEXT_CHARACTERS_MAX = 400;
-/** A node reports its further copies once the owner has removed these. */
-export const NEWER_COPIES_MAX = 4;
-/** A further crash replaces the oldest. */
-export const CRASHES_MAX = 16;
-/** --prefer waits once the service has failed after this many returns in a row. */
-export const FAILED_RETURNS_MIN = 2;
-
-export const recordKey = (
-  lock: string,
-  kind:
-    | 'holder'
-    | 'running'
-    | 'failures'
-    | 'successor'
-    | 'stop'
-    | 'rescues'
-    | `${'newer' | 'abandoned' | 'crash' | 'runs'}@${string}`,
-): string => `${RECORDS_PREFIX}${lock}@${kind}`;
-
-/** Like the key of `reportKey`, it is accepted on a full disk, and skipped by the readers of elections. */
-export const stateKey = (lock: string, token: number): string => `${ELECTIONS_PREFIX}${lock}@state@${token}`;
-
-/** How far a standby has downloaded the folder for a planned move. */
-export interface PreparationRecord {
-  /** That of the command's request; absent for --prefer. */
-  readonly id?: number | undefined;
-  /** It is 100 only when the standby is ready. */
-  readonly percent: number;
-  /** Why the download has failed. */
-  readonly problem?: string;
-}
-
-export interface StateRecord extends Omit<CandidateFacts, 'token' | 'isPreparing'> {
-  readonly preparation?: PreparationRecord | undefined;
-  /** As `paths` in a NewerRecord. */
-  readonly newer: readonly string[];
-  /** Unlike `warning`, which is about the holder's saves, a standby may have it too. */
-  readonly programWarning?: string | undefined;
-  /** Whether --prefer names this node. */
-  readonly isPreferred?: boolean | undefined;
-}
-
-export interface NewerRecord {
-  readonly node: string;
-  readonly paths: readonly string[];
-  /** The term whose files are ahead of the last save, although a failed disk has kept its marker from saying so. */
-  readonly unmarkedToken?: number | undefined;
-}
-
-/** How the service last fared on a node. Fencing tokens order the events, and are 0 for one that has not occurred. */
-export interface RunRecord extends CrashFacts {
-  /** The session in which the node last held the lock or waited for it. */
-  readonly session: number;
-  /** Other settings begin a new record, which keeps only `passedToken`. */
-  readonly settingsId: string;
-  readonly hasProbe: boolean;
-  readonly isPreferred: boolean;
-  /** The last terms in which the service started successfully, and in which a probe passed. */
-  readonly workedToken: number;
-  readonly passedToken: number;
-  /** The term that failed for `cause`, unless the service has started here since. */
-  readonly failedToken: number;
-  /** How often in a row it has failed after --prefer had returned it here. */
-  readonly failedReturns: number;
-}
-
-export const parseRun = (entry: KvEntry): RunRecord | null =>
-  parseValue<RunRecord>(entry, {
-    node: 'string',
-    cause: 'string',
-    session: 'number',
-    isPreferred: 'boolean',
-    workedToken: 'number',
-    passedToken: 'number',
-    failedToken: 'number',
-    failedReturns: 'number',
-  });
-
-export const isHeldBack = ({ isPreferred, failedToken, failedReturns }: RunRecord): boolean =>
-  isPreferred && failedToken > 0 && failedReturns >= FAILED_RETURNS_MIN;
-
-export interface Failure extends FailureFacts {
-  readonly settingsId: string;
-  /** How long the service ran before its last failure. */
-  readonly ranMs: number;
-}
-
-/** The latest failure is the last. */
-export function parseFailures(entry: KvEntry | null): Failure[] {
-  const shape = { node: 'string', count: 'number', exitCode: 'number', ranMs: 'number' } as const;
-  const list = entry && parseValue<unknown>(entry, {});
-  return Array.isArray(list) ? list.filter((failure) => hasShape(failure, shape)) : [];
-}
 
 /** Any client may write to any key. */
 const shorten = (text: string): string => text.slice(0, TEXT_CHARACTERS_MAX).toWellFormed();

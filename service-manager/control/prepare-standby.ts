@@ -1,16 +1,19 @@
-/** A command's part in preparing a move: it asks a standby to download the folder (preparation.ts), and waits for that. */
+/**
+ * A command's part in preparing a move: it asks a standby to download the folder (life-cycle/preparation.ts), and
+ * waits for that.
+ */
 
 import { escapeControls } from '../../core/base/printable.ts';
 import { parseValue } from '../../core/client/recipes/layout.ts';
 import type { Client, LockHandle } from '../../core/index.ts';
 import { formatDuration } from '../../host/parsing/durations.ts';
-import { type PreparationRecord, type StateRecord, stateKey } from '../status/life-cycles.ts';
-import { readClaims } from './claim.ts';
-import { ignoreRequestError } from './errors.ts';
+import { readClaims } from '../life-cycle/claim.ts';
+import { ignoreRequestError } from '../life-cycle/errors.ts';
+import { MOVE_POLL_MS } from '../life-cycle/move-request.ts';
+import { isWorthPreparing, PREPARATION_MS_MAX, type PrepareRequest } from '../life-cycle/preparation.ts';
+import { requestKey } from '../life-cycle/stops.ts';
+import { type PreparationRecord, type StateRecord, stateKey } from '../records/life-cycles.ts';
 import { HolderView, type View } from './holder-view.ts';
-import { MOVE_POLL_MS } from './move-request.ts';
-import { isWorthPreparing, PREPARATION_MS_MAX, type PrepareRequest } from './preparation.ts';
-import { requestKey } from './stops.ts';
 
 /** A standby that has not reacted by then runs an earlier release, or is dead. */
 const REACTION_MS = MOVE_POLL_MS + 2_000;

@@ -3,29 +3,29 @@
 import { readFile } from 'node:fs/promises';
 import { createInterface } from 'node:readline';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { isOutage, outlastOutage } from '../../core/client/request/retry.ts';
-import type { Client } from '../../core/index.ts';
-import { withClient } from '../../host/connection/client.ts';
-import { notice, print } from '../../host/io/report.ts';
-import type { Context } from '../../host/parsing/command.ts';
-import { CommandError, EXIT } from '../../host/process/exit.ts';
-import { runTool, tryTool } from '../../host/process/system-tool.ts';
-import { findRescueFiles, type RescueFiles } from '../../node-manager/backup/rescue-files.ts';
-import { NO_MAJORITY_MS } from '../../service-manager/life-cycle/rescue.ts';
+import { isOutage, outlastOutage } from '../core/client/request/retry.ts';
+import type { Client } from '../core/index.ts';
+import { withClient } from '../host/connection/client.ts';
+import { notice, print } from '../host/io/report.ts';
+import type { Context } from '../host/parsing/command.ts';
+import { CommandError, EXIT } from '../host/process/exit.ts';
+import { runTool, tryTool } from '../host/process/system-tool.ts';
+import { findRescueFiles, type RescueFiles } from '../node-manager/backup/rescue-files.ts';
+import { NO_MAJORITY_MS } from '../service-manager/life-cycle/rescue.ts';
 import {
   findOtherRescue,
   hasRescueOrder,
   removeRescueOrder,
   writeRescueOrder,
-} from '../../service-manager/service/rescue-order.ts';
-import { instanceOf, readUnitState } from '../../service-manager/systemd/unit-state.ts';
-import { type Description, lockOfUnit, unitName } from '../../service-manager/units/description.ts';
-import { findUnit } from '../../service-manager/units/find-unit.ts';
-import { isEnabled } from '../../service-manager/units/installed.ts';
-import { readProperty } from '../../service-manager/units/plan-facts.ts';
-import { requireDescription } from '../../service-manager/units/show.ts';
-import { findUnitOwners } from '../../service-manager/units/unit-container.ts';
-import { findAddressObstacle } from '../../service-manager/vip/network.ts';
+} from '../service-manager/service/rescue-order.ts';
+import { instanceOf, readUnitState } from '../service-manager/systemd/unit-state.ts';
+import { type Description, lockOfUnit, unitName } from '../service-manager/units/description.ts';
+import { findUnit } from '../service-manager/units/find-unit.ts';
+import { isEnabled } from '../service-manager/units/installed.ts';
+import { readProperty } from '../service-manager/units/plan-facts.ts';
+import { requireDescription } from '../service-manager/units/show.ts';
+import { findUnitOwners } from '../service-manager/units/unit-container.ts';
+import { findAddressObstacle } from '../service-manager/vip/network.ts';
 
 const POLL_MS = 500;
 /** The service counts as started once it has run for this many polls. */

@@ -1,22 +1,22 @@
-/** `bramble failover stop` and `failover start`: they make their request (stops.ts), and wait for the outcome. */
+/** `bramble failover stop` and `failover start`: they make their request (life-cycle/stops.ts), and wait for the outcome. */
 
 import { escapeControls } from '../../core/base/printable.ts';
 import { SESSION_TIMEOUT_MS } from '../../core/base/timeouts.ts';
 import { isRefusal } from '../../core/client/request/outcome.ts';
 import type { Client, LockHandle } from '../../core/index.ts';
 import { CommandError, EXIT } from '../../host/process/exit.ts';
-import type { StopRecord } from '../status/by-hand.ts';
-import { recordKey } from '../status/life-cycles.ts';
-import { lockOf, serviceOfLock } from '../status/names.ts';
+import { companionLock, readClaims } from '../life-cycle/claim.ts';
+import { forgetCrashes } from '../life-cycle/crashes.ts';
+import { ignoreRequestError } from '../life-cycle/errors.ts';
+import { MOVE_POLL_MS, moveLock, requestSuccessor } from '../life-cycle/move-request.ts';
+import { abandonStop, type OwnerRequest, readStop, requestKey } from '../life-cycle/stops.ts';
+import type { StopRecord } from '../records/by-hand.ts';
+import { recordKey } from '../records/life-cycles.ts';
+import { lockOf, serviceOfLock } from '../records/names.ts';
 import { nodeOf, placeOf } from '../status/places.ts';
-import { companionLock, readClaims } from './claim.ts';
-import { forgetCrashes } from './crashes.ts';
-import { ignoreRequestError } from './errors.ts';
 import { HolderView, isLaunched, REPORT_MS, type View } from './holder-view.ts';
 import { isNamed, Move, type MoveOptions, NOT_HELD } from './move.ts';
-import { MOVE_POLL_MS, moveLock, requestSuccessor } from './move-request.ts';
 import { findFailedStart } from './next-start.ts';
-import { abandonStop, type OwnerRequest, readStop, requestKey } from './stops.ts';
 
 const TTL_MS = 10_000;
 /** Within this time, a candidate has reacted to a request. */

@@ -4,22 +4,16 @@ import { escapeControls } from '../../core/base/printable.ts';
 import { SESSION_TIMEOUT_MS } from '../../core/base/timeouts.ts';
 import type { Client, LockHandle, LockInfo } from '../../core/index.ts';
 import { CommandError, EXIT } from '../../host/process/exit.ts';
-import { reportKey } from '../status/folders.ts';
-import { recordKey, stateKey } from '../status/life-cycles.ts';
+import { companionLock, findClaim } from '../life-cycle/claim.ts';
+import { forgetCrashes } from '../life-cycle/crashes.ts';
+import { ignoreRequestError } from '../life-cycle/errors.ts';
+import { MAINTENANCE } from '../life-cycle/maintenance-claim.ts';
+import { pause, scoped } from '../life-cycle/pause.ts';
+import { refuseIfStopped } from '../life-cycle/stops.ts';
+import { reportKey } from '../records/folders.ts';
+import { recordKey, stateKey } from '../records/life-cycles.ts';
 import { placeOf } from '../status/places.ts';
-import { type ClaimKind, companionLock, findClaim } from './claim.ts';
-import { forgetCrashes } from './crashes.ts';
-import { ignoreRequestError } from './errors.ts';
 import { hasRenewed } from './holder-view.ts';
-import { pause, scoped } from './pause.ts';
-import { refuseIfStopped } from './stops.ts';
-import { IDLE_POLL_MS } from './ticks.ts';
-
-export const MAINTENANCE: ClaimKind = {
-  reason: 'maintenance',
-  pollMs: IDLE_POLL_MS,
-  notice: 'Stopping the service, because a command needs its folder.',
-};
 
 /** If the command is killed, the service stays down for this long, or for its own TTL if that is shorter. */
 const TTL_MS_MAX = 10_000;

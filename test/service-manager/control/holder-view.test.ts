@@ -1,7 +1,7 @@
 // When a command takes a holder that reports nothing for one of an earlier release.
 
 import test from 'ava';
-import { hasStarted, type View } from '#service-manager/life-cycle/holder-view.ts';
+import { hasStarted, type View } from '#service-manager/control/holder-view.ts';
 
 const silent = (ttlMs: number, remainingMs: number, forMs: number) =>
   ({ holder: { ttlMs, remainingMs }, record: null, forMs }) as View;

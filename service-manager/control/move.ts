@@ -1,20 +1,20 @@
-/** `bramble move`: checks that a service can move, requests that (move-request.ts), and waits for the outcome. */
+/** `bramble move`: checks that a service can move, requests that (life-cycle/move-request.ts), and waits for the outcome. */
 
 import { escapeControls } from '../../core/base/printable.ts';
 import { isRefusal } from '../../core/client/request/outcome.ts';
 import type { Client, LockHandle, LockInfo } from '../../core/index.ts';
 import { CommandError, EXIT } from '../../host/process/exit.ts';
+import { ignoreRequestError } from '../life-cycle/errors.ts';
+import { MOVE_POLL_MS, type MoveRequest, moveKey, moveLock } from '../life-cycle/move-request.ts';
+import { shortName } from '../life-cycle/preference.ts';
+import { readRuns } from '../life-cycle/runs.ts';
+import { refuseIfStopped } from '../life-cycle/stops.ts';
+import type { SetUp } from '../records/set-ups.ts';
 import { compareForMove } from '../status/differences.ts';
 import type { NodeFacts, Party } from '../status/facts.ts';
 import { hostOf, nodeOf, placeOf } from '../status/places.ts';
-import type { SetUp } from '../status/set-ups.ts';
-import { ignoreRequestError } from './errors.ts';
 import { HolderView, hasStarted, isLaunched, REPORT_MS, type View } from './holder-view.ts';
-import { MOVE_POLL_MS, type MoveRequest, moveKey, moveLock } from './move-request.ts';
-import { shortName } from './preference.ts';
 import { type PreparationOutcome, prepareStandby } from './prepare-standby.ts';
-import { readRuns } from './runs.ts';
-import { refuseIfStopped } from './stops.ts';
 
 const TTL_MS = 10_000;
 /** Within this time, a holder has reacted, and a standby has taken a free lock. */

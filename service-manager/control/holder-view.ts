@@ -3,8 +3,8 @@
 import { sleep } from '../../core/base/ports.ts';
 import { parseValue } from '../../core/client/recipes/layout.ts';
 import type { Client, LockInfo } from '../../core/index.ts';
-import { reportKey } from '../status/folders.ts';
-import { type StateRecord, stateKey } from '../status/life-cycles.ts';
+import { reportKey } from '../records/folders.ts';
+import { type StateRecord, stateKey } from '../records/life-cycles.ts';
 
 const POLL_MS = 250;
 /** A holder of this release has reported its state within this time. */

@@ -2,8 +2,8 @@
 
 import type { Client } from '../../core/index.ts';
 import { formatDuration } from '../../host/parsing/durations.ts';
-import { parseFailures, recordKey } from '../status/life-cycles.ts';
-import { companionLock } from './claim.ts';
+import { companionLock } from '../life-cycle/claim.ts';
+import { parseFailures, recordKey } from '../records/life-cycles.ts';
 import { HolderView, hasStarted, isLaunched, REPORT_MS, type View } from './holder-view.ts';
 
 /** The command's own work is done, so a script must not hang on a start that never ends. */
