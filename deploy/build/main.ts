@@ -54,13 +54,16 @@ const gaps = steps.flatMap(({ name, missing }) => (missing ? [`${name}: it needs
 if (values.strict && gaps.length > 0) fail(gaps.map((gap) => `Cannot build ${gap}`).join('\n'), 1);
 for (const gap of gaps) process.stderr.write(`Skipping ${gap}\n`);
 
+const runnable = steps.filter(({ missing }) => missing === undefined);
 const identity = identityOfCheckout();
 const folder = values.all ? releaseFolder(identity.version) : DIST;
 if (values.all) rmSync(folder, { recursive: true, force: true });
 mkdirSync(folder, { recursive: true });
 
 const artifacts: Artifact[] = [];
-for (const step of steps.filter(({ missing }) => missing === undefined)) {
+for (const [index, step] of runnable.entries()) {
+  const note = step.note === undefined ? '' : ` (${step.note})`;
+  process.stderr.write(`[${index + 1}/${runnable.length}] Building ${step.name}${note}\n`);
   try {
     artifacts.push(...(await step.run({ identity, folder })));
   } catch (error) {
@@ -79,3 +82,4 @@ if (values.all) {
   names.push(bill, 'COPYRIGHT', 'README.md');
 }
 process.stdout.write(writeChecksums(folder, names));
+process.stderr.write(`The files are in ${folder}.\n`);

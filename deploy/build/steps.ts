@@ -27,6 +27,8 @@ export interface Build {
 
 export interface Step {
   readonly name: string;
+  /** Why the step may take long, for the progress message. */
+  readonly note?: string;
   /** What the step needs and this machine lacks. */
   readonly missing?: string | undefined;
   /** Whether the other files are useful even if this step fails. */
@@ -39,7 +41,7 @@ const binaryName = (target: Target): string => `bramble-${target}${target === 'w
 /** The binary, and for Linux its Debian package. */
 export function binaryStep(target: Target): Step {
   return {
-    name: target,
+    name: target.startsWith('linux') ? `the ${target} binary and its Debian package` : `the ${target} binary`,
     missing: target.startsWith('macos') && !canSign() ? 'micromamba, to fetch a signing tool' : undefined,
     async run({ identity, folder }) {
       const program = await builtProgram(target, identity);
@@ -62,6 +64,7 @@ export function binaryStep(target: Target): Step {
 export function imageStep(architectures: readonly Architecture[]): Step {
   return {
     name: 'the container image',
+    note: 'the first build downloads its base; the playbooks do not need it, and --no-image skips it',
     missing: canBuildImage() ? undefined : 'mmdebstrap',
     isOptional: true,
     async run({ identity, folder }) {
