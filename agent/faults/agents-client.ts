@@ -31,6 +31,17 @@ const MUTATION_TIMEOUT_MS = 150_000;
 /** Maps the HTTP status of a refusal to the command's exit code. */
 const EXIT_BY_STATUS: Readonly<Record<number, number>> = { 400: EXIT.usage, 404: EXIT.no };
 
+/** An agent's error response. */
+export class AgentError extends CommandError {
+  /** The API's error code, or '' if the response had none. */
+  readonly code: string;
+
+  constructor(message: string, exit: number, code: string) {
+    super(message, exit);
+    this.code = code;
+  }
+}
+
 export class AgentsClient {
   readonly #addresses: readonly string[];
   readonly #secret: Secret | null;
@@ -109,7 +120,7 @@ export class AgentsClient {
     return node === undefined ? null : { url, node };
   }
 
-  /** Resolves to the response body. If the agent refuses, throws a CommandError with its message. */
+  /** Resolves to the response body. If the agent refuses, throws an AgentError with its message. */
   async request<T>(url: string, method = 'GET', body?: unknown): Promise<T> {
     const response = await this.#fetch(url, method, body).catch((error: Error) => {
       if (error instanceof LegacyAgentError) throw new CommandError(legacyAgentMessage(url), EXIT.refused);
@@ -125,7 +136,7 @@ export class AgentsClient {
     const { code, message } = (payload as ApiError | null)?.error ?? { code: '', message: '' };
     const text =
       message === '' ? `The agent at ${url} returned HTTP ${response.status}` : `${message} [${code}]`;
-    throw new CommandError(text, EXIT_BY_STATUS[response.status] ?? EXIT.refused);
+    throw new AgentError(text, EXIT_BY_STATUS[response.status] ?? EXIT.refused, code);
   }
 
   /** GET requests are unauthenticated and carry nothing derived from the token. */

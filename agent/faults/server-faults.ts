@@ -20,6 +20,9 @@ import { isRunning, serverProcess } from './server-process.ts';
 /** How long after a fault expires the agent remembers which larger fault it belongs to. */
 const GROUP_GRACE_MS = 60_000;
 
+/** The server's refusal names only its flag, which the owner of a deployed node does not set by hand. */
+const HOW_TO_ALLOW = 'with Ansible, set bramble_fault_injection: true and run site.yml';
+
 type ServerFaultStatus = Awaited<ReturnType<LocalServer['client']['faults']['list']>>[number];
 type Group = Pick<FaultView, 'split' | 'partOf' | 'parts'>;
 
@@ -153,6 +156,6 @@ function refusal({ kind, node }: Fault, error: unknown): Error {
   // The client's message names the action, but not the node.
   const message = error.message.replace(/^Cannot inject [\w-]+/, action);
   return error.reason === 'faults-not-allowed'
-    ? conflict('faults-not-allowed', message)
+    ? conflict('faults-not-allowed', `${message} (${HOW_TO_ALLOW})`)
     : badRequest(message);
 }

@@ -2,12 +2,26 @@
 
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { FaultRequest, FaultView, ScenarioResponse, ScenarioView } from '../../agent/api.ts';
-import type { AgentsClient } from '../../agent/faults/agents-client.ts';
+import { AgentError, type AgentsClient } from '../../agent/faults/agents-client.ts';
 import { CommandError, EXIT } from '../../host/process/exit.ts';
 
 const POLL_INTERVAL_MS = 100;
 /** An agent that is unresponsive for longer than this fails the run. */
 const AGENT_OUTAGE_MS_MAX = 30_000;
+
+/** The error codes with which an agent declines a valid fault: it is not allowed, not possible, or conflicts with another. */
+const REFUSAL_CODES = [
+  'faults-not-allowed',
+  'not-possible',
+  'not-supervised',
+  'server-elsewhere',
+  'cannot-be-combined',
+];
+
+/** False for a failure, such as a wrong token or an unresponsive server, which says nothing about the fault. */
+export function isRefusal(error: unknown): error is AgentError {
+  return error instanceof AgentError && REFUSAL_CODES.includes(error.code);
+}
 
 export class Agents {
   readonly #client: AgentsClient;

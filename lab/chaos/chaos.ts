@@ -11,6 +11,7 @@ export const CHAOS: Command = {
   summary: 'Inject faults under a client workload, and check the cluster’s safety guarantees',
   details: [
     'Clients lock, append, read and change keys while SCENARIO injects faults through the agents. Chaos then checks the history for linearizability, as bramble check does. --list shows the scenarios; the default is random.',
+    'random and smoke leave out the faults that the cluster refuses, and say so. Any other scenario needs its faults, and exits with 4 if one is refused.',
     'It runs against the lab in --dir, or against the cluster given by --servers and --agents or their environment variables. With neither, it starts its own lab, even if this user has joined a cluster: --saved-cluster selects that one. Its locks, logs and keys have a unique prefix and are deleted at the end.',
     'Ctrl-C clears the faults immediately. If this program is killed, each fault expires by itself.',
   ],

@@ -1,6 +1,6 @@
 /** The events of a run, for the report's timeline: messages, fault periods and leadership periods. */
 
-import type { FaultBackend, StallView } from '../../agent/api.ts';
+import type { FaultBackend, FaultKind, StallView } from '../../agent/api.ts';
 
 export interface Entry {
   readonly atMs: number;
@@ -33,6 +33,8 @@ export class EventLog {
   readonly entries: Entry[] = [];
   readonly faults: FaultSpan[] = [];
   readonly nodes: NodeSpan[] = [];
+  /** The kinds that the scenario has left out, because the cluster refused every such fault. */
+  leftOut: readonly FaultKind[] = [];
   /** The write stall of the faults that the cluster most recently recovered from, if any. */
   standstill: StallView | null = null;
 

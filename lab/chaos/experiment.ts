@@ -8,7 +8,7 @@ import { randomBytes } from 'node:crypto';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { BrambleError, type Client } from 'bramble';
 import type { ScenarioView } from '../../agent/api.ts';
-import { CommandError } from '../../host/process/exit.ts';
+import { CommandError, EXIT } from '../../host/process/exit.ts';
 import { type Names, Prng } from '../../sim/index.ts';
 import { type Access, connectTo } from '../clients/access.ts';
 import { History } from '../clients/history.ts';
@@ -158,6 +158,9 @@ class Experiment {
       await stage.idle(BASELINE_MS);
       do await scenario.round(stage);
       while (stage.hasTimeLeft);
+      // A verdict without any fault would prove nothing.
+      if (this.#eventLog.faults.length === 0)
+        throw new CommandError('Cannot run the scenario: the cluster refused all its faults', EXIT.refused);
       return stage.problems;
     } catch (error) {
       // A violation ends the scenario and leads to a verdict. Any other error aborts the run without one.

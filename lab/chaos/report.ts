@@ -8,7 +8,13 @@ import { humanDuration } from '../../host/parsing/durations.ts';
 import { DRAWING_STYLE, escaped, figure } from '../../sim/index.ts';
 import { reportTimeline } from './report-timeline.ts';
 import type { Result } from './result.ts';
-import { describeLongestStall, describeOperations, explainVerdict, verdictLabel } from './summary.ts';
+import {
+  describeLeftOut,
+  describeLongestStall,
+  describeOperations,
+  explainVerdict,
+  verdictLabel,
+} from './summary.ts';
 
 const VERDICT_CLASSES = { PASSED: 'linearizable', FAILED: 'not-linearizable', UNKNOWN: 'unknown' } as const;
 
@@ -16,6 +22,7 @@ export function report(result: Result): string {
   const { scenario, seed, verdict, problems, eventLog } = result;
   const label = verdictLabel(result);
   const explanations = [...problems, ...verdict.why];
+  const facts = [describeOperations(result), describeLongestStall(result), describeLeftOut(result)];
   return `<!doctype html>
 <html lang="en">
 <head>
@@ -35,7 +42,7 @@ export function report(result: Result): string {
 ${explanations.length === 0 ? '' : `<section class="why">${explanations.map((item) => `<p>${escaped(item)}</p>`).join('\n')}</section>`}
 ${verdict.finding === null ? '' : `<h2>Conflicting operations</h2>\n${figure(verdict.finding)}`}
 <h2>The run</h2>
-<p>${escaped(describeOperations(result))} ${escaped(describeLongestStall(result) ?? '')}</p>
+<p>${escaped(facts.filter((fact) => fact !== null).join(' '))}</p>
 <figure><div class="scroll">${reportTimeline(result)}</div>
 <figcaption>Each row is a server: <span class="key leads"></span> leader, <span class="key silent"></span> unresponsive,
 <span class="key fault"></span> a fault, numbered as in the table${verdict.finding === null ? '' : ', ✗ the violation'}. The plot shows request latency

@@ -59,7 +59,11 @@ export async function runChaos(context: Context): Promise<number> {
     if (target !== null) {
       return await runScenario(context, { ...options, target, emit: new EventPrinter(context).emit });
     }
-    const lab = { dir: null, nodes: 3, port: null, stop, introduce: () => ['Starting a lab for this run.'] };
+    const introduce = () => [
+      'Starting a lab for this run.',
+      'To test your own cluster instead, give --saved-cluster, or source the file keys/environment of site.yml.',
+    ];
+    const lab = { dir: null, nodes: 3, port: null, stop, introduce };
     const exit = await withLab(context, lab, (started) =>
       runScenario(context, { ...options, target: targetOf(started), emit: started.printer.emit }),
     );

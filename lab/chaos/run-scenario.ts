@@ -116,6 +116,7 @@ async function print(
       counts: tally.counts,
       historyFile,
       faults: eventLog.faults,
+      leftOut: eventLog.leftOut,
       ...verdictJson(verdict),
     });
     return;

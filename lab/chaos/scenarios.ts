@@ -2,7 +2,7 @@
 
 import { FAULT_KINDS, kindsWhere } from '../../core/base/fault-kinds.ts';
 import { wrongUsage } from '../../host/process/exit.ts';
-import type { Stage } from './stage.ts';
+import type { Stage, TimedFault } from './stage.ts';
 
 export interface Scenario {
   readonly name: string;
@@ -124,18 +124,7 @@ async function randomRound(stage: Stage): Promise<void> {
   const others = stage.otherNodes(leader);
   const targets = random.chance(0.6) ? [leader, ...others] : [...others, leader];
   for (const node of targets.slice(0, random.between(1, Math.min(3, nodes.length) + 1))) {
-    const kind = random.pick([...NETWORK_KINDS, ...NON_NETWORK_KINDS]);
-    const peer = random.chance(0.5) ? null : random.pick([...stage.otherNodes(node), null]);
-    const direction = random.pick(['in', 'out', 'both'] as const);
-    const link = NETWORK_KINDS.includes(kind) ? { peer, direction } : {};
-    const ttlSeconds = random.between(1, 5);
-    await stage.inject({
-      kind,
-      node,
-      ...link,
-      ...FAULT_KINDS[kind].measures(random.fraction()),
-      ttlSeconds,
-    });
+    await injectRandomFault(stage, node);
     await stage.idle(random.between(0, 1_000));
   }
   await stage.waitUntilEnded();
@@ -143,19 +132,40 @@ async function randomRound(stage: Stage): Promise<void> {
   await stage.idle(random.between(0, 1_000));
 }
 
+/** Draws again only after a refusal, so that a seed repeats its run on every cluster that refuses nothing. */
+async function injectRandomFault(stage: Stage, node: string): Promise<void> {
+  const { random } = stage;
+  let kinds = [...NETWORK_KINDS, ...NON_NETWORK_KINDS];
+  while (kinds.length > 0) {
+    const kind = random.pick(kinds);
+    const peer = random.chance(0.5) ? null : random.pick([...stage.otherNodes(node), null]);
+    const direction = random.pick(['in', 'out', 'both'] as const);
+    const link = NETWORK_KINDS.includes(kind) ? { peer, direction } : {};
+    const ttlSeconds = random.between(1, 5);
+    const measures = FAULT_KINDS[kind].measures(random.fraction());
+    if (await stage.injectUnlessRefused({ kind, node, ...link, ...measures, ttlSeconds })) return;
+    kinds = kinds.filter((other) => other !== kind);
+  }
+}
+
 /** Every fault targets the leader, where it has the most impact. */
 async function smokeRound(stage: Stage): Promise<void> {
+  const runUnlessRefused = async (fault: TimedFault): Promise<void> => {
+    if (!(await stage.injectUnlessRefused(fault))) return;
+    await stage.waitUntilEnded();
+    await stage.waitUntilRecovered();
+  };
   for (const kind of NETWORK_KINDS) {
     const node = await stage.leader();
     const [peer = null] = stage.otherNodes(node);
     // A leader would hardly notice a partition from one follower alone.
     const linkAndTtl =
       kind === 'partition' ? { direction: 'in' as const, ttlSeconds: 2 } : { peer, ttlSeconds: 1 };
-    await stage.runFault({ kind, node, ...linkAndTtl, ...FAULT_KINDS[kind].measures(0.5) });
+    await runUnlessRefused({ kind, node, ...linkAndTtl, ...FAULT_KINDS[kind].measures(0.5) });
   }
   for (const kind of NON_NETWORK_KINDS) {
     const node = await stage.leader();
-    await stage.runFault({ kind, node, ...FAULT_KINDS[kind].measures(0.1), ttlSeconds: 2 });
+    await runUnlessRefused({ kind, node, ...FAULT_KINDS[kind].measures(0.1), ttlSeconds: 2 });
   }
   await stage.pauseHolder();
 }

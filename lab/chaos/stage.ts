@@ -6,7 +6,7 @@
 
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { Client } from 'bramble';
-import type { FaultRequest } from '../../agent/api.ts';
+import type { FaultKind, FaultRequest } from '../../agent/api.ts';
 import { describeStall } from '../../agent/cluster/stall-text.ts';
 import { describeFault } from '../../agent/faults/describe.ts';
 import { humanDuration } from '../../host/parsing/durations.ts';
@@ -16,7 +16,7 @@ import { type Access, connectTo } from '../clients/access.ts';
 import type { History } from '../clients/history.ts';
 import type { Tally } from '../clients/tally.ts';
 import type { Emit, Watcher } from '../clients/watch.ts';
-import type { Agents } from './agents.ts';
+import { type Agents, isRefusal } from './agents.ts';
 import type { EventLog, FaultSpan } from './event-log.ts';
 import { pauseHolder } from './late-holder.ts';
 
@@ -54,7 +54,7 @@ export class Stalled extends Error {
   override readonly name = 'Stalled';
 }
 
-type TimedFault = FaultRequest & { readonly node: string; readonly ttlSeconds: number };
+export type TimedFault = FaultRequest & { readonly node: string; readonly ttlSeconds: number };
 
 interface ActiveFault {
   readonly id: string;
@@ -73,6 +73,9 @@ export class Stage {
   #activeFaults: readonly ActiveFault[] = [];
   /** The ids of ended faults from which the cluster has not yet recovered. */
   readonly #ended: string[] = [];
+  readonly #injectedKinds = new Set<FaultKind>();
+  /** The kind and the error code of each refusal that the run has reported. */
+  readonly #reportedRefusals = new Set<string>();
   #nameCounter = 0;
 
   constructor(options: StageOptions) {
@@ -112,6 +115,26 @@ export class Stage {
     const injected = this.#inject(request).finally(() => this.#injectionsInFlight.delete(injected));
     this.#injectionsInFlight.add(injected);
     return injected;
+  }
+
+  /** For a scenario that can do without this fault. Resolves to false if the cluster refuses it, and reports why once. */
+  async injectUnlessRefused(request: TimedFault): Promise<boolean> {
+    const { eventLog, emit } = this.#options;
+    const { kind } = request;
+    try {
+      await this.inject(request);
+    } catch (error) {
+      if (!isRefusal(error)) throw error;
+      const refusal = `${kind} ${error.code}`;
+      if (!this.#reportedRefusals.has(refusal))
+        emit('left-out', `left out: ${error.message}`, { fault: request, code: error.code });
+      this.#reportedRefusals.add(refusal);
+      if (!this.#injectedKinds.has(kind)) eventLog.leftOut = [...new Set([...eventLog.leftOut, kind])];
+      return false;
+    }
+    this.#injectedKinds.add(kind);
+    eventLog.leftOut = eventLog.leftOut.filter((other) => other !== kind);
+    return true;
   }
 
   async #inject(request: TimedFault): Promise<void> {

@@ -36,14 +36,21 @@ export function describeLongestStall({ eventLog }: Result): string | null {
   return `Writes stalled for ${humanDuration(longest.stillMs)} at most (${longest.what}).`;
 }
 
+/** Names the kinds of fault that the verdict does not cover, or returns null if there are none. */
+export function describeLeftOut({ eventLog: { leftOut } }: Result): string | null {
+  return leftOut.length === 0 ? null : `Left out, because the cluster refused them: ${leftOut.join(', ')}.`;
+}
+
 export function summary(result: Result): string[] {
   const { verdict, problems, eventLog } = result;
   const stall = describeLongestStall(result);
+  const leftOut = describeLeftOut(result);
   const count = eventLog.faults.length;
   return [
     '',
     describeOperations(result),
     ...(stall === null ? [] : [`${count === 1 ? 'One fault' : `${count} faults`}. ${stall}`]),
+    ...(leftOut === null ? [] : [leftOut]),
     explainVerdict(result),
     ...[...verdict.why, ...problems].map((why) => `  ${why}`),
     verdictLabel(result),

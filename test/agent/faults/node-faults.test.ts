@@ -302,6 +302,10 @@ test('NodeFaults: the server corrupts datagrams; if it refuses, the kernel drops
   });
   t.like(await nodeFaults.add(fault), { kind: 'loss', percent: 5, hand: 'tc' });
   await t.throwsAsync(nodeFaults.add(fault), { message: /the same link already has one/ });
+  await t.throwsAsync(nodeFaults.add({ kind: 'full-disk' }), {
+    code: 'faults-not-allowed',
+    message: /set bramble_fault_injection: true/,
+  });
 
   const takes = {
     add: async (id: string, remainingMs: number, taken: object) => [

@@ -82,3 +82,11 @@ test('summary: a problem outside the history also fails the run', (t) => {
   t.is(lines.at(-1), 'FAILED');
   t.true(lines.includes('  n1 did not come back'));
 });
+
+test('report: names the kinds of fault that the run has left out', (t) => {
+  const result = resultOf(GOOD);
+  t.notRegex(summary(result).join(), /Left out/);
+  result.eventLog.leftOut = ['slow-disk', 'full-disk'];
+  for (const text of [report(result), summary(result).join('\n')])
+    t.regex(text, /Left out, because the cluster refused them: slow-disk, full-disk\./);
+});
