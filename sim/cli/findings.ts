@@ -8,12 +8,15 @@ import { SIMULATED } from './releases.ts';
 export const print = (line: string): void => void process.stdout.write(`${line}\n`);
 const round = (value: number): number => Number(value.toFixed(value < 100 ? 1 : 0));
 
-/** The last two releases before a version. */
-export function releasesBefore(version: string): string[] {
+/**
+ * The releases that a version is compared with: the last two before it, and those in `better`. An accepted cost names
+ * the releases that are better, so that its limit still holds once later releases share that cost.
+ */
+export function releasesBefore(version: string, better: readonly string[] = []): string[] {
   const versions = [...SIMULATED.map((release) => release.version), TODAY];
   const at = versions.indexOf(version);
   if (at < 1) throw new Error(`--version is ${version}, not one of ${versions.slice(1).join(', ')}`);
-  return versions.slice(0, at).slice(-2);
+  return versions.slice(0, at).filter((release, index) => index >= at - 2 || better.includes(release));
 }
 
 export function describeFinding({ measure, mean, release, releaseMean }: Finding): string {

@@ -2,7 +2,7 @@
 
 import process from 'node:process';
 import { parseArgs } from 'node:util';
-import { CELLS, exceptionFor } from '../grid/cells.ts';
+import { CELLS, exceptionFor, releasesBetterIn } from '../grid/cells.ts';
 import { compare, RULES, SEEDS_MIN } from '../grid/comparison.ts';
 import type { Cell } from '../grid/simulation.ts';
 import { describeFinding, describeMeans, print, releasesBefore } from './findings.ts';
@@ -11,7 +11,8 @@ import { samplerOf, TODAY } from './grid-results.ts';
 const HELP = `Usage: npm run sim:grid -- [--cells REGEX] [--version X.Y.Z] [--all]
 
 Runs combinations of links, loads and faults on this checkout and on the two releases before it, and prints what is
-worse than in either. A cell is named SERVER-LINKS,CLIENT-LINKS,LOAD,FAULT. Results are kept in .artifacts/grid.
+worse than in either. A cell with an exception also runs on the releases that the exception names. A cell is named
+SERVER-LINKS,CLIENT-LINKS,LOAD,FAULT. Results are kept in .artifacts/grid.
 
   --cells REGEX    run only the cells whose name matches
   --version X.Y.Z  compare this release, instead of the checkout, with the two before it
@@ -48,17 +49,19 @@ async function main(): Promise<number> {
     process.stdout.write(HELP);
     return 0;
   }
-  const releases = releasesBefore(values.version);
+  const compared = new Set(releasesBefore(values.version));
   const cells = CELLS.filter((cell) => new RegExp(values.cells).test(cell.join()));
   if (cells.length === 0) throw new Error(`--cells matches none of these cells:\n${CELLS.join('\n')}`);
   let failed = 0;
   for (const cell of cells) {
+    const releases = releasesBefore(values.version, releasesBetterIn(cell));
+    for (const release of releases) compared.add(release);
     if (values.all === true)
       for (const version of [...releases, values.version])
         print(`${cell} in ${version}: ${await describeMeans(samplerOf(cell), version)}`);
     if (!(await judge(cell, values.version, releases))) failed += 1;
   }
-  print(`${failed} of ${cells.length} cells are worse than in ${releases.join(' or ')}`);
+  print(`${failed} of ${cells.length} cells are worse than in ${[...compared].join(' or ')}`);
   return failed === 0 ? 0 : 1;
 }
 

@@ -4,7 +4,7 @@ import { randomInt } from 'node:crypto';
 import process from 'node:process';
 import { parseArgs } from 'node:util';
 import { SEEDS_MIN } from '../grid/comparison.ts';
-import { listedCause } from '../search/costs.ts';
+import { listedCause, releasesBetterIn } from '../search/costs.ts';
 import { type Comparison, canRun, search } from '../search/search.ts';
 import { describeSituation, drawSituation } from '../search/situations.ts';
 import { describeFinding, describeMeans, print, releasesBefore } from './findings.ts';
@@ -13,7 +13,8 @@ import { samplerOf, TODAY } from './grid-results.ts';
 const HELP = `Usage: npm run sim:search -- [--from N] [--count N] [--match REGEX] [--version X.Y.Z] [--listed] [--all]
 
 Draws situations whose conditions change during the run, runs them on this checkout and on the two releases before it,
-and prints what is worse than in either. Results are kept in .artifacts/grid.
+and prints what is worse than in either. A situation in which a known cost can act also runs on the releases that the
+cost names. Results are kept in .artifacts/grid.
 
   --from N         the number of the first situation; random by default
   --count N        how many situations to draw; 100 by default
@@ -64,16 +65,21 @@ async function main(): Promise<number> {
     return 0;
   }
   const { version, listed: withListed } = values;
-  const releases = releasesBefore(version);
+  const compared = new Set(releasesBefore(version));
   const from = wholeNumber('from', values.from);
   const numbers = Array.from({ length: wholeNumber('count', values.count) }, (_, at) => from + at).filter(
     (number) => new RegExp(values.match).test(describeSituation(drawSituation(number))),
   );
   if (numbers.length === 0) throw new Error('--count and --match select no situation');
   let failed = 0;
-  for (const number of numbers)
+  for (const number of numbers) {
+    const releases = releasesBefore(version, releasesBetterIn(drawSituation(number)));
+    for (const release of releases) compared.add(release);
     if (!(await judge(number, { version, releases, withListed }, values.all))) failed += 1;
-  print(`${failed} of ${numbers.length} situations from ${from} are worse than in ${releases.join(' or ')}`);
+  }
+  print(
+    `${failed} of ${numbers.length} situations from ${from} are worse than in ${[...compared].join(' or ')}`,
+  );
   return failed === 0 ? 0 : 1;
 }
 

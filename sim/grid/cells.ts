@@ -67,6 +67,11 @@ export const EXCEPTIONS: readonly Exception[] = [
   },
 ];
 
+/** The releases that the cell's exceptions name. */
+export function releasesBetterIn(cell: Cell): string[] {
+  return EXCEPTIONS.filter((each) => each.cell.join() === cell.join()).flatMap(({ releases }) => releases);
+}
+
 export function exceptionFor(cell: Cell, { measure, mean, release }: Finding): Exception | undefined {
   return EXCEPTIONS.find((each) => {
     const limit = each.limits[measure];

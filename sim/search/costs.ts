@@ -255,6 +255,15 @@ function causeAmong<Of extends Situation>(
   })?.cause;
 }
 
+/** The releases that the known costs name, if these can act in the situation. */
+export function releasesBetterIn(situation: Situation): string[] {
+  const costs =
+    situation.type === 'calls'
+      ? CALL_COSTS.filter(({ appliesTo }) => appliesTo(situation))
+      : BATCH_COSTS.filter(({ appliesTo }) => appliesTo(situation));
+  return costs.flatMap(({ releases }) => releases);
+}
+
 /** Returns the cause of the first known cost whose limit covers a finding. */
 export function listedCause(situation: Situation, finding: Finding): string | undefined {
   return situation.type === 'calls'

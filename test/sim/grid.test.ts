@@ -1,5 +1,7 @@
 import test from 'ava';
-import { CELLS, EXCEPTIONS, exceptionFor } from '#sim/grid/cells.ts';
+import { releasesBefore } from '#sim/cli/findings.ts';
+import { TODAY } from '#sim/cli/grid-results.ts';
+import { CELLS, EXCEPTIONS, exceptionFor, releasesBetterIn } from '#sim/grid/cells.ts';
 import { compare, MEASURES, RULES } from '#sim/grid/comparison.ts';
 import { CLIENT_LINKS, FAULTS, LOADS, SERVER_LINKS } from '#sim/grid/conditions.ts';
 import type { Measured } from '#sim/grid/simulation.ts';
@@ -54,4 +56,9 @@ test('grid: an exception names a cell, and ends at its limit', (t) => {
       t.truthy(exceptionFor(cell, finding));
       t.falsy(exceptionFor(cell, { ...finding, mean: worse }));
     }
+});
+
+test('grid: only a cell with an exception is also compared with the release that the exception names', (t) => {
+  const compared = CELLS.filter((cell) => releasesBefore(TODAY, releasesBetterIn(cell)).includes('0.12.0'));
+  t.deepEqual(compared.toSorted(), EXCEPTIONS.map(({ cell }) => cell).toSorted());
 });

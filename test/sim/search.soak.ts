@@ -3,17 +3,18 @@
 import test from 'ava';
 import { releasesBefore } from '#sim/cli/findings.ts';
 import { samplerOf, TODAY } from '#sim/cli/grid-results.ts';
+import { releasesBetterIn } from '#sim/search/costs.ts';
 import { search } from '#sim/search/search.ts';
 import { drawSituation } from '#sim/search/situations.ts';
 
 const [FIRST, COUNT] = [1_001, 100];
 
 for (let number = FIRST; number < FIRST + COUNT; number++)
-  test.serial(`search: situation ${number} is no worse than in the last two releases`, async (t) => {
+  test.serial(`search: situation ${number} is no worse than in earlier releases`, async (t) => {
     const situation = drawSituation(number);
     const findings = await search(situation, samplerOf(situation), {
       version: TODAY,
-      releases: releasesBefore(TODAY),
+      releases: releasesBefore(TODAY, releasesBetterIn(situation)),
     });
     t.deepEqual(findings, [], `npm run sim:search -- --from ${number} --count 1 --all`);
   });

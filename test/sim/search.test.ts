@@ -1,6 +1,8 @@
 import test from 'ava';
+import { releasesBefore } from '#sim/cli/findings.ts';
+import { TODAY } from '#sim/cli/grid-results.ts';
 import type { Measure, Sampler } from '#sim/grid/comparison.ts';
-import { listedCause } from '#sim/search/costs.ts';
+import { listedCause, releasesBetterIn } from '#sim/search/costs.ts';
 import { search } from '#sim/search/search.ts';
 import { describeSituation, drawSituation, type Situation } from '#sim/search/situations.ts';
 
@@ -48,4 +50,11 @@ test('search: a known cost covers only its situations, releases and measures, an
   t.true(isListed(SLOWER_LINK, 'loadWaitMs', 600, 400));
   t.false(isListed(SLOWER_LINK, 'loadWaitMs', 3_700, 500));
   t.false(isListed(SLOWER_LINK, 'lostLocks', 1, 0));
+});
+
+test('search: only a situation with a known cost is also compared with the release that the cost names', (t) => {
+  const releasesOf = (situation: Situation) => releasesBefore(TODAY, releasesBetterIn(situation));
+  t.deepEqual(releasesOf({ ...SLOWER_LINK, changes: [] }), releasesBefore(TODAY));
+  t.deepEqual(releasesOf(SLOWER_LINK), ['0.12.0', ...releasesBefore(TODAY)]);
+  t.true(releasesOf(OUTAGE).includes('0.12.0'));
 });
