@@ -28,6 +28,22 @@ test('checkHistory: finds the one wrong result in a large history', (t) => {
   );
 });
 
+// The search grows much faster than such a history, so these are small enough to need no timeout.
+test('checkHistory: decides a crowded history', (t) => {
+  t.is(checkHistory(crowdedHistory(2_000)).verdict, 'linearizable');
+});
+
+test('checkHistory: finds a stale read after a crowded history', (t) => {
+  const lines = crowdedHistory(200).operations.map(({ source }) => source);
+  const endMs = 1e9;
+  const stale = [
+    line(9_998, ['put', 'r0', 'old'], [endMs, endMs + 1]),
+    line(9_998, ['put', 'r0', 'new'], [endMs + 2, endMs + 3]),
+    line(9_999, ['get', 'r0', null], [endMs + 4, endMs + 5], { result: 'old' }),
+  ];
+  t.is(checkHistory(historyOf([...lines, ...stale])).verdict, 'not-linearizable');
+});
+
 test('checkHistory: reports unknown when the search exceeds its state limit', (t) => {
   const { verdict, why, finding } = checkHistory(crowdedHistory(2_000), { statesMax: 500 });
   t.is(verdict, 'unknown');
