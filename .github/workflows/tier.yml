@@ -8,6 +8,10 @@ on:
         description: ci, long or weekly
         required: true
         type: string
+      shard:
+        description: the part of the long or weekly tier to run
+        default: 1/1
+        type: string
 
 permissions:
   contents: read
@@ -29,6 +33,7 @@ jobs:
           fetch-depth: 0
           persist-credentials: false
       - uses: ./.github/actions/debian
-      - run: .ci/run "$TIER"
+      - run: .ci/run "$TIER" --shard "$SHARD"
         env:
           TIER: ${{ inputs.tier }}
+          SHARD: ${{ inputs.shard }}

@@ -1,4 +1,4 @@
-# Runs the weekly tier each Sunday.
+# Runs the weekly tier each Sunday, in shards, because a job may take only six hours.
 name: Weekly
 
 on:
@@ -11,6 +11,11 @@ permissions:
 
 jobs:
   weekly:
+    strategy:
+      fail-fast: false
+      matrix:
+        shard: [1/3, 2/3, 3/3]
     uses: ./.github/workflows/tier.yml
     with:
       tier: weekly
+      shard: ${{ matrix.shard }}

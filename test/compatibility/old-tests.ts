@@ -17,7 +17,7 @@ import { pathToFileURL } from 'node:url';
 import type { ExecutionContext, TestFn } from 'ava';
 import type { ReleaseCommit } from '#sim/release-list.ts';
 import { compileCache } from '../runner/compile-cache.ts';
-import { ENTRY_POINTS, ownInputs } from '../runner/inputs.ts';
+import { ownInputs } from '../runner/inputs.ts';
 import { type Outcome, outcomeOf } from '../runner/outcome.ts';
 import { ResultRecord } from '../runner/record.ts';
 import { SourceTree } from '../runner/source-tree.ts';
@@ -28,6 +28,14 @@ import { SUITES } from './suites.ts';
 
 const ROOT = join(import.meta.dirname, '..', '..');
 const AVA = join(ROOT, 'node_modules', '.bin', 'ava');
+/** Through these, a release's tests reach today's build. */
+const ENTRY_POINTS = [
+  'agent/main.js',
+  'bin/main.js',
+  'core/index.ts',
+  'core/rpc.ts',
+  'core/testing/index.ts',
+];
 const AVA_CONFIG = {
   extensions: ['ts'],
   files: ['test/**/*.ts'],
@@ -92,11 +100,13 @@ async function passes(
 
 /** Such a file runs the release's own Python package, so today's copy of the file tests something else. */
 const usesPythonSources = (tests: SourceTree, file: string): boolean =>
-  ownInputs(tests, file).some((path) => /import \{[^}]*\bPYTHON_PACKAGE\b/.test(tests.read(path)));
+  ownInputs(tests, file).some(
+    (path) => path.endsWith('.ts') && /import \{[^}]*\bPYTHON_PACKAGE\b/.test(tests.read(path)),
+  );
 
 /**
- * Declares one test for each of the release's test files. A file does not run if it and its support files equal ones
- * that have passed on this source, as today's tests or as those of any release.
+ * Declares one test for each of the release's test files. A file does not run if an equal one has passed on this source,
+ * as today's test or as that of any release.
  */
 export function testRelease(test: TestFn, release: ReleaseCommit, files: readonly string[]): void {
   const record = ResultRecord.ofRunner();

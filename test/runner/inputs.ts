@@ -1,64 +1,70 @@
-// Which files a test's result depends on: everything but prose and other tests, and of those the ones that it names.
+// Which files a test's result depends on: the product and the runner, and whatever else the test uses.
 
 import { posix } from 'node:path';
 import { kindOf } from './kinds.ts';
 import type { SourceTree } from './source-tree.ts';
 
-/** Through these, a release's tests reach today's build. */
-export const ENTRY_POINTS = [
-  'agent/main.js',
-  'bin/main.js',
-  'core/index.ts',
-  'core/rpc.ts',
-  'core/testing/index.ts',
-];
+const isPage = (path: string): boolean => path.endsWith('.md');
+const isTestCode = (path: string): boolean => /^(?:test|bench)\//.test(path);
+const isSupport = (path: string): boolean => isTestCode(path) && !isPage(path) && kindOf(path) === undefined;
+/** A script or data, which a test may find through its folder. A module is always named. */
+const isAsset = (path: string): boolean => isSupport(path) && !path.endsWith('.ts');
 
-const isPage = (path: string): boolean => /\.md$/.test(path);
-const isTest = (path: string): boolean => path.startsWith('test/') && kindOf(path) !== undefined;
-export const isSource = (path: string): boolean => !isPage(path) && !isTest(path);
-
-/** What every result depends on. The tests in test/harness run only earlier releases, and none of today's product. */
-export function commonInputs(tree: SourceTree, test: string): string[] {
-  const source = tree.paths.filter(isSource);
-  if (!test.startsWith('test/harness/')) return source;
-  return source.filter((path) => /^(?:sim\/|core\/base\/|test\/runner\/|[^/]+$)/.test(path));
-}
+/** What every result depends on. */
+export const isCommonInput = (path: string): boolean =>
+  isTestCode(path) ? isSupport(path) && /^test\/runner\/.*\.ts$/.test(path) : !isPage(path);
 
 const PACKAGE_TESTS = /^test\/deploy\/(?:build-deb|lintian|npm|release)\./;
-const COMMENTS_AND_TYPES = /^\s*(?:\/\/|\/?\*).*|^import type [^;]*;/gm;
-const FILE_NAME = /[\w#$./{},*-]+\.[a-z]+\b(?=['"`\s])/g;
+const PROGRAM = /\.(?:ts|cjs|sh|py)$/;
+const COMMENTS_AND_TYPES = /^\s*(?:\/\/|\/?\*|# ).*|^import type [^;]*;/gm;
+const FILE_NAME = /[\w#$./{},*-]+\.[a-z]+\b(?=['"`\s]|$)/g;
+const FOLDER_NAME = /(?<=['"`](?:\.+\/)*)[\w-]+(?:\/[\w-]+)*(?=\/?['"`]|\/\$)/g;
+/** The module passes its own folder on, for example as Python's search path. */
+const OWN_FOLDER = /import\.meta\.dirname(?!,\s*['`])/;
 
 /** The files that `name` may stand for in the file `from`. In doubt, these are too many. */
 function filesNamed(tree: SourceTree, from: string, name: string): string[] {
-  const ending = `/${name.replace(/^.*\}\/|^[#./]+/, '')}`;
-  if (isPage(name)) {
-    const isComputed = /[*}]/.test(ending);
+  const ending = `/${name.replace(/^.*\}\/|^\$\w+\/|^[#./]+/, '')}`;
+  const isComputed = /[*}]/.test(ending);
+  if (isPage(name))
     return tree.paths.filter((path) => isPage(path) && (isComputed || `/${path}`.endsWith(ending)));
+  const folder = posix.dirname(from);
+  if (isComputed) {
+    const pattern = posix.join(folder, name.replace(/\$\{.*?\}/g, '*'));
+    return tree.paths.filter((path) => isAsset(path) && posix.matchesGlob(path, pattern));
   }
-  const exact = [posix.join(posix.dirname(from), name), ending.slice(1)].find((path) => tree.has(path));
+  const exact = [posix.join(folder, name), ending.slice(1)].find((path) => tree.has(path));
   if (exact !== undefined) return [exact];
-  return tree.paths.filter((path) => path.endsWith(ending) && path.startsWith('test/') && isSource(path));
+  return tree.paths.filter((path) => path.endsWith(ending) && path.startsWith('test/') && isSupport(path));
 }
 
-/**
- * The test and its support files: the modules, programs and pages that it imports or names, and so on through test/.
- * An internal module counts too, since a release's test uses that release's copy of it.
- */
+function filesUsedBy(tree: SourceTree, path: string): string[] {
+  const code = tree.read(path).replace(COMMENTS_AND_TYPES, '');
+  const used = (code.match(FILE_NAME) ?? []).flatMap((name) => filesNamed(tree, path, name));
+  // A bare extension selects pages from a listing.
+  if (/['"`]\.md['"`]/.test(code)) used.push(...tree.paths.filter(isPage));
+  const here = posix.dirname(path);
+  const folders = [...new Set(code.match(FOLDER_NAME))].flatMap((name) => [
+    `${here}/${name}/`,
+    `test/support/${name}/`,
+    ...(name.startsWith('test/') ? [`${name}/`] : []),
+  ]);
+  if (OWN_FOLDER.test(code)) folders.push(`${here}/`);
+  if (/\bfixtures\b/.test(code)) folders.push('test/fixtures/');
+  const assets = tree.paths.filter(isAsset);
+  return [...used, ...assets.filter((asset) => folders.some((folder) => asset.startsWith(folder)))];
+}
+
+/** The test, and the modules, scripts, data and pages that it imports or names, and so on through test/ and bench/. */
 export function ownInputs(tree: SourceTree, test: string): string[] {
   const found = new Set([test]);
-  for (const path of found) {
-    if (!/^test\/.*\.ts$/.test(path) || !tree.has(path)) continue;
-    const code = tree.read(path).replace(COMMENTS_AND_TYPES, '');
-    const named = (code.match(FILE_NAME) ?? []).flatMap((name) => filesNamed(tree, path, name));
-    // A bare extension selects pages from a listing.
-    if (/['"`]\.md['"`]/.test(code)) named.push(...tree.paths.filter(isPage));
-    if (/\bfixtures\b/.test(code))
-      named.push(...tree.paths.filter((each) => each.startsWith('test/fixtures/') && !isPage(each)));
-    for (const each of named) if (!ENTRY_POINTS.includes(each)) found.add(each);
+  for (const path of found)
+    if (isTestCode(path) && PROGRAM.test(path) && tree.has(path))
+      for (const used of filesUsedBy(tree, path)) found.add(used);
+  for (const path of tree.paths) {
+    // The manual's tools choose their pages themselves, and the build packs the changelog and some READMEs.
+    const isRead = test.startsWith('test/docs/') || (PACKAGE_TESTS.test(test) && !path.startsWith('docs/'));
+    if (isPage(path) ? isRead : test.startsWith('test/bench/') && path.startsWith('bench/')) found.add(path);
   }
-  // The manual's tools choose their pages themselves, and the build packs the changelog and some READMEs.
-  for (const page of tree.paths.filter(isPage))
-    if (test.startsWith('test/docs/') || (PACKAGE_TESTS.test(test) && !page.startsWith('docs/')))
-      found.add(page);
   return [...found].sort();
 }

@@ -5,8 +5,11 @@ import { ROOT } from './compile-cache.ts';
 import { KINDS, kindOf } from './kinds.ts';
 import type { Schedulable } from './schedule.ts';
 import type { Group } from './select.ts';
+import { readTimes, TABLE } from './times.ts';
 
 export interface Job extends Schedulable {
+  /** How long the job is expected to take. */
+  readonly seconds: number;
   readonly command: readonly [string, ...string[]];
   readonly environment?: Readonly<Record<string, string>>;
   /** Gets only the processor time that no other job wants. */
@@ -15,36 +18,6 @@ export interface Job extends Schedulable {
 
 /** Tests often wait for a process, a lease or a timer, so it takes two of them to keep a core busy. */
 export const CAPACITY_PER_CORE = 2;
-
-/** The longest files and areas start first, so that none runs alone at the end. */
-export const LONGEST = [
-  'test/deploy/services/site.system-weekly.ts',
-  'test/compatibility/releases.weekly.ts',
-  'test/compatibility/releases.soak.ts',
-  'test/deploy/ansible.system-weekly.ts',
-  'test/deploy/home.system-weekly.ts',
-  'test/cluster/release-upgrade.weekly.ts',
-  'test/cluster/release-upgrade.soak.ts',
-  'test/cluster/slow.system-soak.ts',
-  'test/dashboards/failures.system-weekly.ts',
-  'test/deploy/operations.system-weekly.ts',
-  'test/python/faults.system-weekly.ts',
-  'test/deploy/ansible-owner.system.ts',
-  'test/deploy/playbooks.system-weekly.ts',
-  'test/cluster/chaos.soak.ts',
-  'test/server/flood.weekly.ts',
-  'test/deploy/package.system.ts',
-  'test/cli/data.integration.ts',
-  'test/cli/lock/lock.integration.ts',
-  'test/lab/lab.integration.ts',
-  'test/agent/agent.integration.ts',
-  'test/cluster/end-to-end.test.ts',
-  'agent',
-  'client',
-  'state-machine',
-  'transport',
-  'storage',
-];
 
 /** These depend on the processor's speed or start dozens of processes at once, so they run last and alone. */
 export const ALONE = [
@@ -73,15 +46,19 @@ export const IDLE_NODES = [
 ];
 
 /** The simulator has no real clock, so these use the time that the other tests leave, even beside one that runs alone. */
-const SIMULATED = /^test\/(?:sim\/.*|harness\/(?:grid|search))\.(?:sim|soak|weekly)\.ts$/;
+const SIMULATED = /^test\/sim\/.*\.(?:sim|soak|weekly)\.ts$/;
 
 /** A release's test file is left out if today's equal file has passed, so that one must end first. */
 const RELEASED_SUITES = /^test\/compatibility\/releases\./;
 
 const AVA = join(ROOT, 'node_modules', 'ava', 'entrypoints', 'cli.js');
 
+const TIMES = readTimes(TABLE);
+const secondsOf = (name: string): number => TIMES.get(name)?.seconds ?? KINDS[kindOf(name) ?? 'test'].seconds;
+
 export const CHECKS: readonly Job[] = ['lint', 'types'].map((name) => ({
   name,
+  seconds: secondsOf(name),
   weight: CAPACITY_PER_CORE,
   command: ['npm', 'run', '-s', name],
 }));
@@ -89,6 +66,7 @@ export const CHECKS: readonly Job[] = ['lint', 'types'].map((name) => ({
 /** Builds what the system tests share, while other tests run. */
 export const PREPARE: Job = {
   name: 'prepare',
+  seconds: secondsOf('prepare'),
   weight: 1,
   command: [process.execPath, 'test/support/prepare.ts'],
 };
@@ -101,6 +79,7 @@ export function jobOf({ name, kind, files }: Group, titles: readonly string[]): 
     const matches = titles.map((title) => title.replace(/^!?/, '--match=$&*.ts › '));
     return {
       name,
+      seconds: secondsOf(name),
       weight: 1,
       // Serial, or one file's computation would delay the timers of another's tests.
       command: [...ava, ...matches, '--serial', 'test/runner/shared-process.ts'],
@@ -110,6 +89,7 @@ export function jobOf({ name, kind, files }: Group, titles: readonly string[]): 
   const isFullScale = kind === 'soak' || kind === 'weekly';
   const job: Job = {
     name,
+    seconds: secondsOf(name),
     weight: needsRoot ? CAPACITY_PER_CORE : 1,
     command: [...ava, ...titles.map((title) => `--match=${title}`), ...files],
     ...(isFullScale && { environment: { BRAMBLE_TEST_SCALE: process.env.BRAMBLE_TEST_SCALE ?? 'full' } }),
@@ -124,7 +104,7 @@ export function jobOf({ name, kind, files }: Group, titles: readonly string[]): 
 
 /**
  * Background jobs start first. The quick and CI tiers follow, because they find most faults. Among those and among the
- * rest, the known long ones go before the heavy ones.
+ * rest, the longest start first, so that none runs alone at the end.
  */
 export function inStartOrder(jobs: readonly Job[]): Job[] {
   const stage = ({ name, isBackground }: Job): number => {
@@ -132,8 +112,18 @@ export function inStartOrder(jobs: readonly Job[]): Job[] {
     if (ALONE.includes(name)) return 3;
     return ['quick', 'ci'].includes(KINDS[kindOf(name) ?? 'test'].tier) ? 1 : 2;
   };
-  const rank = ({ name }: Job): number => (LONGEST.includes(name) ? LONGEST.indexOf(name) : LONGEST.length);
-  return jobs.toSorted(
-    (left, right) => stage(left) - stage(right) || rank(left) - rank(right) || right.weight - left.weight,
-  );
+  return jobs.toSorted((left, right) => stage(left) - stage(right) || right.seconds - left.seconds);
+}
+
+/** Divides the jobs into `count` shards of about equal time, and returns the one with this number, from 1. */
+export function shardOf(jobs: readonly Job[], number: number, count: number): Job[] {
+  const totals: number[] = Array(count).fill(0);
+  const chosen = jobs
+    .toSorted((left, right) => right.seconds - left.seconds)
+    .filter(({ seconds }) => {
+      const shortest = totals.indexOf(Math.min(...totals));
+      totals[shortest] = (totals[shortest] as number) + seconds;
+      return shortest === number - 1;
+    });
+  return jobs.filter((job) => chosen.includes(job));
 }

@@ -7,18 +7,20 @@ export interface KindSettings {
   readonly needsRoot: boolean;
   /** How long ava waits for the next result of a file. */
   readonly timeout: string;
+  /** Stands for the time of a file that the table of times lacks. */
+  readonly seconds: number;
 }
 
 export const KINDS = {
-  test: { tier: 'quick', needsRoot: false, timeout: '2m' },
-  integration: { tier: 'ci', needsRoot: false, timeout: '5m' },
-  system: { tier: 'ci', needsRoot: true, timeout: '10m' },
-  soak: { tier: 'long', needsRoot: false, timeout: '15m' },
+  test: { tier: 'quick', needsRoot: false, timeout: '2m', seconds: 5 },
+  integration: { tier: 'ci', needsRoot: false, timeout: '5m', seconds: 15 },
+  system: { tier: 'ci', needsRoot: true, timeout: '10m', seconds: 30 },
+  soak: { tier: 'long', needsRoot: false, timeout: '15m', seconds: 90 },
   // These run at the lowest priority, so they may get no processor for a long time.
-  sim: { tier: 'long', needsRoot: false, timeout: '180m' },
-  'system-soak': { tier: 'long', needsRoot: true, timeout: '15m' },
-  weekly: { tier: 'weekly', needsRoot: false, timeout: '30m' },
-  'system-weekly': { tier: 'weekly', needsRoot: true, timeout: '30m' },
+  sim: { tier: 'long', needsRoot: false, timeout: '180m', seconds: 120 },
+  'system-soak': { tier: 'long', needsRoot: true, timeout: '15m', seconds: 240 },
+  weekly: { tier: 'weekly', needsRoot: false, timeout: '30m', seconds: 300 },
+  'system-weekly': { tier: 'weekly', needsRoot: true, timeout: '30m', seconds: 420 },
 } as const satisfies Record<string, KindSettings>;
 
 export type Kind = keyof typeof KINDS;

@@ -6,12 +6,13 @@ import { availableParallelism, constants, setPriority } from 'node:os';
 import { isAbsolute, join, relative } from 'node:path';
 import { parseArgs } from 'node:util';
 import { compileCache, ROOT } from './compile-cache.ts';
-import { CAPACITY_PER_CORE, CHECKS, inStartOrder, type Job, jobOf, PREPARE } from './jobs.ts';
+import { CAPACITY_PER_CORE, CHECKS, inStartOrder, type Job, jobOf, PREPARE, shardOf } from './jobs.ts';
 import { KINDS, kindOf, kindsNamed } from './kinds.ts';
 import { type Outcome, outcomeOf } from './outcome.ts';
 import { ResultRecord } from './record.ts';
 import { schedule } from './schedule.ts';
 import { groupFiles, selectFiles } from './select.ts';
+import { logTime } from './times.ts';
 import { smallTwins } from './twins.ts';
 
 const USAGE = `Usage: npm test -- [OPTION...] [AREA | FILE]...
@@ -22,6 +23,7 @@ An AREA is a folder below test/, such as storage or gateway. A FILE runs whateve
   -v, --verbose        print every test and its log; the default for a single file
   -c, --concurrency N  how many processes run at a time; a system test counts as two
       --tier LIST      tiers (quick, ci, long, weekly) or kinds (${Object.keys(KINDS).join(', ')})
+      --shard K/N      only the Kth of N parts of about equal time
       --checks         also run lint and types, unless an area or a file is named
       --fresh          also run the files that have passed with the same inputs
       --list           print the selected files and run nothing`;
@@ -31,6 +33,7 @@ const OPTIONS = {
   verbose: { type: 'boolean', short: 'v' },
   concurrency: { type: 'string', short: 'c' },
   tier: { type: 'string' },
+  shard: { type: 'string', default: '1/1' },
   checks: { type: 'boolean' },
   fresh: { type: 'boolean' },
   list: { type: 'boolean' },
@@ -57,6 +60,13 @@ const read = (file: string): string => readFileSync(join(ROOT, file), 'utf8');
 const mayRun = (file: string): boolean =>
   !KINDS[kindOf(file) ?? 'test'].needsRoot || process.getuid?.() === 0;
 
+function parseShard(text: string): [number: number, count: number] {
+  const [, number = 0, count = 0] = (/^(\d{1,3})\/(\d{1,3})$/.exec(text) ?? []).map(Number);
+  if (number < 1 || number > count)
+    throw new Error(`--shard is "${text}", but must be K/N, with K from 1 to N`);
+  return [number, count];
+}
+
 /** Returns null if the arguments ask only for a listing. */
 function planOf(args: string[]): Plan | null {
   const { values, positionals } = parseArgs({ args, options: OPTIONS, allowPositionals: true });
@@ -65,7 +75,13 @@ function planOf(args: string[]): Plan | null {
   const selected = selectFiles(globSync('test/**/*.ts', { cwd: ROOT }), kinds, filters);
   const isNamed = (file: string): boolean => filters.some((filter) => `./${file}`.endsWith(filter));
   const covered = values.match === undefined ? smallTwins(selected.filter(mayRun), read) : [];
-  const files = selected.filter((file) => isNamed(file) || !covered.includes(file));
+  const all = selected.filter((file) => isNamed(file) || !covered.includes(file));
+  const allGroups = groupFiles(all, read);
+  const shard = shardOf(
+    allGroups.map((group) => jobOf(group, [])),
+    ...parseShard(values.shard),
+  ).map(({ name }) => name);
+  const files = allGroups.flatMap((group) => (shard.includes(group.name) ? group.files : [])).sort();
   if (values.help || values.list) {
     console.log(values.help ? USAGE : files.join('\n'));
     return null;
@@ -75,6 +91,7 @@ function planOf(args: string[]): Plan | null {
     throw new Error('--concurrency must be a positive integer');
 
   const groups = groupFiles(files.filter(mayRun), read);
+  if (files.length === 0) throw new Error('this shard has no tests');
   if (groups.length === 0) throw new Error('all of the selected tests need root');
   // The quick tests always run, since several of them read the whole repository.
   const slow = groups.filter(({ kind }) => kind !== 'test').map(({ name }) => name);
@@ -153,6 +170,7 @@ async function run({
     const outcome = outcomeOf(output, succeeded || matchedNothing);
     outcomes.set(job.name, outcome);
     if (matchedNothing) return outcome;
+    if (succeeded && !isMatching) logTime(job.name, (performance.now() - startMs) / 1_000);
     if (isVerbose && !isStreamed) console.log(output);
     const progress = `[${outcomes.size}/${resumed.size + jobs.length}]`.padStart(9);
     const tests = outcome.passed + outcome.failed;

@@ -5,13 +5,12 @@ import { join } from 'node:path';
 import type { ExecutionContext } from 'ava';
 import { ROOT } from './compile-cache.ts';
 import { conditionsDigest } from './conditions.ts';
-import { commonInputs, isSource, ownInputs } from './inputs.ts';
+import { isCommonInput, ownInputs } from './inputs.ts';
 import type { Outcome } from './outcome.ts';
 import { digestOf, SourceTree } from './source-tree.ts';
 
 export interface Result extends Outcome {
   readonly file: string;
-  readonly seconds: number;
   readonly endedAtMs: number;
 }
 
@@ -50,11 +49,15 @@ export class ResultRecord {
     return { BRAMBLE_RESULT_RECORD: JSON.stringify(this.#settings) };
   }
 
-  /** The result of `file` with today's source. The test and its support files are those of `release`, if given. */
+  /**
+   * The result of `file` with today's product. A `release`'s copy of the file is known by its own text alone, because
+   * its support files change with each release although the test does not. It also has the result of today's equal file.
+   */
   find(file: string, release?: SourceTree): Result | undefined {
     const { path } = this.#entry(file, release);
     const result: Result | undefined = existsSync(path) ? JSON.parse(readFileSync(path, 'utf8')) : undefined;
-    return result !== undefined && result.endedAtMs >= this.#settings.sinceMs ? result : undefined;
+    if (result !== undefined && result.endedAtMs >= this.#settings.sinceMs) return result;
+    return release?.digest([file]) === this.#checkout.digest([file]) ? this.find(file) : undefined;
   }
 
   /** Runs the whole of `file`. Keeps a pass without skips, unless an input was touched meanwhile. */
@@ -63,7 +66,6 @@ export class ResultRecord {
     const before = this.#entry(file, release);
     // A test that fails now and then must not hide behind an earlier pass.
     rmSync(before.path, { force: true });
-    const startMs = performance.now();
     const outcome = await execute();
     this.#checkout = new SourceTree(ROOT);
     const { path, lastChangeMs } = this.#entry(file, release);
@@ -71,8 +73,7 @@ export class ResultRecord {
       this.#checkout.has(file) && /^\s*test(?:\.serial)?\.only\(/m.test(this.#checkout.read(file));
     const isWholePass = !isFocused && outcome.passed > 0 && outcome.failed + outcome.skipped === 0;
     if (isWholePass && path === before.path && lastChangeMs === before.lastChangeMs) {
-      const seconds = Math.round((performance.now() - startMs) / 1_000);
-      const result: Result = { file, ...outcome, seconds, endedAtMs: Date.now() };
+      const result: Result = { file, ...outcome, endedAtMs: Date.now() };
       mkdirSync(FOLDER, { recursive: true });
       // Flushed, or a power cut could leave an empty file.
       writeFileSync(`${path}.${process.pid}`, JSON.stringify(result), { flush: true });
@@ -93,15 +94,18 @@ export class ResultRecord {
     t.is((kept ?? (await this.run(part, execute, release))).failed, 0);
   }
 
-  #entry(file: string, tests: SourceTree = this.#checkout): { path: string; lastChangeMs: number } {
-    const [common, own] = [commonInputs(this.#checkout, file), ownInputs(tests, file)];
+  #entry(file: string, release?: SourceTree): { path: string; lastChangeMs: number } {
+    const tests = release ?? this.#checkout;
+    const common = this.#checkout.paths.filter(isCommonInput);
+    const own = release === undefined ? ownInputs(tests, file) : [file];
     const clones = tests.has(file) && CLONES_CHECKOUT.test(tests.read(file));
     const digest = digestOf([
       file,
+      release === undefined,
       this.#settings.conditions,
       this.#checkout.digest(common),
       tests.digest(own),
-      clones && this.#checkout.uncommitted().filter(isSource),
+      clones && this.#checkout.uncommitted().filter(isCommonInput),
     ]);
     return {
       path: join(FOLDER, `${digest}.json`),

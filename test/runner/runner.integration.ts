@@ -1,11 +1,12 @@
 // The runner as a whole, on a small checkout whose tests fail in different ways.
 
-import { execSync } from 'node:child_process';
+import { execFileSync, execSync } from 'node:child_process';
 import { appendFileSync, cpSync, mkdirSync, symlinkSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import test, { type ExecutionContext } from 'ava';
 import { startProgram, temporaryFolder } from '../support/processes.ts';
 import { ROOT } from './compile-cache.ts';
+import { readTimes } from './times.ts';
 
 const PASSING = "test('works', (t) => { t.log('a log'); t.is(1, 1); });";
 
@@ -97,18 +98,24 @@ test.serial(
       'a/plain.integration.ts': PASSING,
       'a/reader.soak.ts': `import '../support/steps.ts';\n${PASSING}`,
       'support/steps.ts': "export const page = 'docs/recipe.md';",
-      'harness/earlier.soak.ts': `import '../support/compare.ts';\n${PASSING}`,
-      'support/compare.ts': '',
+      'a/scripted.soak.ts': `import '../support/node.ts';\n${PASSING}`,
+      // biome-ignore lint/suspicious/noTemplateCurlyInString: this is the source of a module
+      'support/node.ts': "export const script = (name) => `${name}.sh`, tools = 'tools';",
+      'bench/rows.soak.ts': PASSING,
     });
-    change('docs/recipe.md');
-    t.is(await run(), 'earlier plain reader');
+    for (const path of ['docs/recipe.md', 'test/support/boot.sh', 'test/support/tools/ps']) change(path);
+    t.is(await run(), 'plain reader rows scripted');
     for (const [path, repeated] of Object.entries({
       'docs/other.md': '',
       'docs/recipe.md': 'reader',
       'test/a/plain.integration.ts': 'plain',
-      'core/raft.ts': 'plain reader',
-      'test/support/steps.ts': 'plain reader',
-      'test/support/compare.ts': 'earlier plain reader',
+      'core/raft.ts': 'plain reader rows scripted',
+      'test/support/steps.ts': 'reader',
+      'test/support/boot.sh': 'scripted',
+      'test/support/tools/ps': 'scripted',
+      'test/support/unused.ts': '',
+      'test/runner/times.tsv': '',
+      'bench/main.ts': 'rows',
     })) {
       change(path);
       t.is(await run(), repeated, path);
@@ -164,7 +171,7 @@ test.serial('runner: leaves a small test out beside its twin, which depends on i
 });
 
 test.serial(
-  'runner: a released file counts as passed only while it and its support files equal today’s',
+  'runner: a released file counts as passed while it equals today’s, whatever its support files',
   async (t) => {
     const { folder, change, run } = clone(t, {
       'a/same.integration.ts': PASSING,
@@ -176,7 +183,7 @@ test.serial(
       const release = new SourceTree('.artifacts/release', 'HEAD');
       test('finds', (t) => t.deepEqual(
         release.paths.filter((path) => ResultRecord.ofRunner().find(path, release)),
-        ['test/a/same.integration.ts'],
+        ['test/a/same.integration.ts', 'test/a/supported.integration.ts'],
       ));`,
     });
     const commit = 'git add . && git -c user.name=a -c user.email=a@example.org commit -qm a';
@@ -186,3 +193,40 @@ test.serial(
     t.is(await run(), '');
   },
 );
+
+test.serial(
+  'runner: a released file’s pass counts for its equal copies, but not for today’s file',
+  async (t) => {
+    const { folder, change } = clone(t, {
+      'a/old.weekly.ts': PASSING,
+      'compatibility/releases.soak.ts': `import { ResultRecord } from '../runner/record.ts';
+    import { SourceTree } from '../runner/source-tree.ts';
+    const [first, second] = ['first', 'second'].map((name) => new SourceTree('.artifacts/' + name, 'HEAD'));
+    test('runs once', async (t) => {
+      const record = ResultRecord.ofRunner();
+      let runs = 0;
+      const execute = async () => ({ passed: ++runs, failed: 0, skipped: 0, details: '' });
+      for (const release of [first, second]) await record.runUnlessPassed(t, 'test/a/old.weekly.ts', execute, release);
+      t.deepEqual([runs, record.find('test/a/old.weekly.ts')], [1, undefined]);
+    });`,
+    });
+    for (const name of ['first', 'second']) {
+      change('test/a/support.py');
+      const commit = 'git add . && git -c user.name=a -c user.email=a@example.org commit -qm a';
+      execSync(`${commit} && git clone -q . .artifacts/${name}`, { cwd: folder });
+    }
+    t.like(await runIn(t, folder, ['--tier', 'long']), { last: '1 passed, 0 failed' });
+  },
+);
+
+test.serial('runner: logs the times of passed jobs, from which the table is updated', async (t) => {
+  const folder = checkout(t, { 'a/good.soak.ts': PASSING, 'a/bad.soak.ts': 'throw 1;' });
+  await runIn(t, folder, ['--tier', 'long']);
+  execFileSync(process.execPath, ['test/runner/update-times.ts'], { cwd: folder });
+  const table = readTimes(join(folder, 'test/runner/times.tsv'));
+  t.like(Object.fromEntries(table), {
+    'test/a/good.soak.ts': { source: 'measured' },
+    'test/a/bad.soak.ts': { source: 'estimated' },
+  });
+  t.false(table.has('test/sim/fresh.soak.ts'), 'a file that is gone loses its row');
+});

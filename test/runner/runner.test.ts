@@ -3,8 +3,9 @@
 import { setImmediate as nextTurn } from 'node:timers/promises';
 import test from 'ava';
 import { repositoryPaths } from '../tidy/source.ts';
+import { budgets, predictedMinutes } from './budgets.ts';
 import { coverageTable } from './coverage-table.ts';
-import { ALONE, IDLE_NODES, jobOf, LONGEST, WAITING } from './jobs.ts';
+import { ALONE, IDLE_NODES, inStartOrder, jobOf, shardOf, WAITING } from './jobs.ts';
 import { ALL_KINDS, kindOf, kindsNamed } from './kinds.ts';
 import { outcomeOf } from './outcome.ts';
 import { type Schedulable, schedule } from './schedule.ts';
@@ -32,11 +33,41 @@ test('repository: a file with a suffix in test/ is of a known kind, so that no t
 
 test('repository: each file that the runner lists exists', (t) => {
   const paths = repositoryPaths();
-  const listed = [...ALONE, ...IDLE_NODES, ...LONGEST, ...WAITING, ...Object.entries(SMALL_TWINS).flat()];
+  const listed = [...ALONE, ...IDLE_NODES, ...WAITING, ...Object.entries(SMALL_TWINS).flat()];
   t.deepEqual(
-    listed.filter((name) => name.endsWith('.ts') && !paths.includes(name)),
+    listed.filter((name) => !paths.includes(name)),
     [],
   );
+});
+
+test('repository: by the table of times, each gate is within its budget', async (t) => {
+  for (const { name, jobs, minutes } of budgets())
+    t.true(
+      (await predictedMinutes(jobs)) <= minutes,
+      `${name} exceeds ${minutes} minutes; move a file to a later tier`,
+    );
+});
+
+const timed = (name: string, seconds: number) => ({
+  ...jobOf({ name, kind: kindOf(name) ?? 'test', files: [name] }, []),
+  seconds,
+});
+
+test('inStartOrder: starts the CI tier before the long one, and the longest job of each first', (t) => {
+  const jobs = [timed('a.soak.ts', 900), timed('b.integration.ts', 5), timed('c.system.ts', 60)];
+  t.deepEqual(inStartOrder(jobs), jobs.toReversed());
+});
+
+test('shardOf: each job is in one shard, and the shards take about equally long', (t) => {
+  const jobs = [10, 60, 20, 30].map((seconds) => timed(`${seconds}.weekly.ts`, seconds));
+  t.deepEqual(
+    [1, 2].map((number) => shardOf(jobs, number, 2).map(({ seconds }) => seconds)),
+    [[60], [10, 20, 30]],
+  );
+});
+
+test('predictedMinutes: two system tests run at a time on two cores', async (t) => {
+  t.is(await predictedMinutes([180, 60, 60, 120].map((seconds, at) => timed(`${at}.system.ts`, seconds))), 4);
 });
 
 test('kindsNamed: the four tiers hold every kind once, and an unknown name is refused', (t) => {

@@ -6,7 +6,7 @@ export const SMALL_TWINS: Readonly<Record<string, string>> = {
   'test/python/faults.system-weekly.ts': 'test/python/faults.system.ts',
   'test/recipes/matrix.system-soak.ts': 'test/recipes/matrix.integration.ts',
   'test/server/flood.weekly.ts': 'test/server/flood.integration.ts',
-  'test/server/idle-cost.soak.ts': 'test/server/idle-cost.integration.ts',
+  'test/server/idle-cost.weekly.ts': 'test/server/idle-cost.integration.ts',
   'test/server/idle.soak.ts': 'test/server/idle.integration.ts',
   'test/sim/fresh.weekly.ts': 'test/sim/fresh.soak.ts',
   'test/sim/mutations.weekly.ts': 'test/sim/mutations.integration.ts',

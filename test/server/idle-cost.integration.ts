@@ -1,4 +1,4 @@
-// test/server/idle-cost.soak.ts fills each table to its limit.
+// test/server/idle-cost.weekly.ts fills each table to its limit.
 
 import test from 'ava';
 import { testIdleCost } from './idle-cost.ts';

@@ -1,6 +1,6 @@
-// Fresh seeds in each mode of the simulator. fresh.weekly.ts runs ten times as many.
+// Fresh seeds in each mode of the simulator. fresh.weekly.ts runs more.
 
 import test from 'ava';
 import { testFreshSeeds } from './fresh-seeds.ts';
 
-testFreshSeeds(test, 1);
+testFreshSeeds(test, 3);

@@ -1,4 +1,4 @@
-// Ten times the seeds of fresh.soak.ts.
+// More seeds than fresh.soak.ts.
 
 import test from 'ava';
 import { isSearch } from '../support/scale.ts';

@@ -29,7 +29,7 @@ async function deploy({ bed, deployment, nodes }: DeployedCluster): Promise<void
 /** The title begins with the playbook that `run` plays. */
 export function step(
   title: string,
-  run?: (cluster: DeclaredCluster, scope: Teardown) => Promise<unknown>,
+  run: (cluster: DeclaredCluster, scope: Teardown) => Promise<unknown>,
 ): void {
   test(title, async (t) => {
     t.timeout(45 * 60_000, 'the cluster may have to be deployed first');
@@ -39,7 +39,7 @@ export function step(
     cluster.marks.push('mark-0');
     cluster.describe();
     await cluster.settle();
-    await run?.(cluster, t);
+    await run(cluster, t);
     if (!title.startsWith('reset.yml')) await cluster.verify();
     t.pass();
   });
