@@ -79,7 +79,7 @@ test('the reference has every call of a client', async (t) => {
   );
 });
 
-test('the reference has every command, and every flag under its command', async (t) => {
+test('the reference has every command, and explains each of its flags there or where it links to', async (t) => {
   const text = page('cli');
   const listed = found(
     (await bramble(t, ['--help'])).stdout.toString(),
@@ -88,9 +88,17 @@ test('the reference has every command, and every flag under its command', async 
   assertAll(t, listed, 40, (name) => section(text, `bramble ${name}`) !== '');
   for (const command of ALL_COMMANDS.filter(({ hidden }) => hidden !== true)) {
     const own = section(text, `bramble ${command.words.join(' ')}`);
-    const rows = own.includes('#client-flags') ? own + section(text, 'Client flags') : own;
+    const clientFlags = section(text, 'Client flags');
+    const linkedFor = (flag: string): string[] =>
+      found(own, new RegExp(`^- As in (?:the )?\\[\`?([^\`\\]]+).*\`${flag}\``, 'gm')).map((place) =>
+        place === 'client flags' ? clientFlags : section(text, `bramble ${place}`),
+      );
+    const isExplained = (flag: string): boolean =>
+      [own, own.includes('[CLIENT FLAGS]') ? clientFlags : '', ...linkedFor(flag)].some((rows) =>
+        new RegExp(`^\\| \`${flag}[ \`]`, 'm').test(rows),
+      );
     const flags = found(commandHelp(command).split('\nFlags:')[1]!, /^ {2}(?:-\w, )?(--[a-z-]+)/gm);
-    assertAll(t, flags, 1, (flag) => flag === '--help' || new RegExp(`^\\| \`${flag}[ \`]`, 'm').test(rows));
+    assertAll(t, flags, 1, (flag) => flag === '--help' || isExplained(flag));
   }
 });
 
@@ -115,7 +123,7 @@ test('the reference explains every reason that a gateway lists', async (t) => {
   const reasons = [...table.ofTheGateway.map(({ reason }) => reason), ...table.reasonsOfTheServers];
   const text = page('errors');
   assertAll(t, reasons, 90, (reason) =>
-    /\n\n\S.+\n\n.*Definite.* \w.*\n.*What to do.* \S/.test(section(text, reason)),
+    /\n\n\S.+\n\n(?:.*Definite.* \w.*\n\n)?.*What to do.* \S/.test(section(text, reason)),
   );
 });
 

@@ -14,28 +14,74 @@ const commands = ALL_COMMANDS.filter(({ hidden }) => hidden !== true);
 const titleOf = ({ words }: Command): string => `bramble ${words.join(' ')}`;
 const defaultOf = (flag: Flag): string => (flag.default === undefined ? '' : code(flag.default));
 
-function flagTable(flags: readonly Flag[]): string {
-  const rows = flags.map((flag) => [
+const markOf = (flag: Flag): string => (flag.isFlagOnly === true ? '†' : '');
+
+function flagRow(flag: Flag): string[] {
+  return [
     code(flag.type === 'switch' ? `--${flag.name}` : `--${flag.name} ${flag.placeholder ?? 'VALUE'}`) +
-      (flag.short === undefined ? '' : `, ${code(`-${flag.short}`)}`),
+      (flag.short === undefined ? '' : `, ${code(`-${flag.short}`)}`) +
+      markOf(flag),
     defaultOf(flag),
-    escapeProse(flag.help) + (flag.isFlagOnly === true ? '; command line only' : ''),
-  ]);
-  return table(['Flag', 'Default', 'Description'], rows);
+    escapeProse(flag.help),
+  ];
 }
 
+const flagTable = (flags: readonly Flag[]): string =>
+  table(['Flag', 'Default', 'Description'], flags.map(flagRow));
+
+const isClient = ({ flags }: Command): boolean => CLIENT_FLAGS.every((flag) => flags.includes(flag));
+const ownFlags = (command: Command): readonly Flag[] =>
+  isClient(command) ? command.flags.filter((flag) => !CLIENT_FLAGS.includes(flag)) : command.flags;
+
+const isSameFlag = (left: Flag, right: Flag): boolean =>
+  flagRow({ ...left, isFlagOnly: false }).join() === flagRow({ ...right, isFlagOnly: false }).join();
+const topicOf = (flag: Flag): string => code(`--${flag.name}`) + markOf(flag);
+const exitText = ({ exitNotes = [] }: Command): string => exitNotes.join(' · ');
+
+/** Commands share many flags and paragraphs. Only the first command on the page has each, and the others link to it. */
 function commandSection(command: Command): string {
-  const { summary, details = [], flags, exitNotes = [], examples } = command;
-  const isClient = CLIENT_FLAGS.every((flag) => flags.includes(flag));
+  const references: { readonly place: string; readonly topic: string }[] = [];
+  /** Adds a reference if an earlier command explains `topic`, and returns whether this one must explain it. */
+  const isFirst = (topic: string, explains: (other: Command) => boolean): boolean => {
+    const first = commands.find(explains)!;
+    if (first === command) return true;
+    references.push({ place: `[${code(first.words.join(' '))}](#${slug(titleOf(first))})`, topic });
+    return false;
+  };
+  const flags = ownFlags(command).filter((flag) => {
+    const topic = topicOf(flag);
+    if (!CLIENT_FLAGS.some((other) => isSameFlag(flag, other)))
+      return isFirst(topic, (other) => other.flags.some((each) => isSameFlag(flag, each)));
+    references.push({ place: 'the [client flags](#client-flags)', topic });
+    return false;
+  });
+  // A paragraph that is not about a flag describes the command itself, so it stays.
+  const details = (command.details ?? []).filter((paragraph) => {
+    const name = /^[^.]*?--([a-z-]+)/.exec(paragraph)?.[1];
+    const flag = ownFlags(command).find((each) => each.name === name);
+    if (flag === undefined) return true;
+    return isFirst(topicOf(flag), (other) => other.details?.includes(paragraph) === true);
+  });
+  const exits = exitText(command);
+  const hasOwnExits = exits !== '' && isFirst('the exit codes', (other) => exitText(other) === exits);
+  const referenceList = [...Map.groupBy(references, ({ place }) => place)].map(
+    ([place, group]) => `- As in ${place}: ${[...new Set(group.map(({ topic }) => topic))].join(', ')}.`,
+  );
   return blocks(
     `### ${titleOf(command)}`,
-    codeBlock('text', usageLine(command)),
-    [sentence(summary), ...details].map(escapeProse),
-    flagTable(isClient ? flags.filter((flag) => !CLIENT_FLAGS.includes(flag)) : flags),
-    isClient ? 'It takes the [client flags](#client-flags).' : '',
-    exitNotes.length === 0 ? '' : `Exit codes: ${escapeProse(exitNotes.join(' · '))}`,
-    examples.length === 0 ? '' : codeBlock('sh', examples.join('\n')),
+    codeBlock('text', usageOf(command)),
+    [sentence(command.summary), ...details].map(escapeProse),
+    flagTable(flags),
+    referenceList.join('\n'),
+    hasOwnExits ? `Exit codes: ${escapeProse(exits)}` : '',
+    command.examples.length === 0 ? '' : codeBlock('sh', command.examples.join('\n')),
   );
+}
+
+function usageOf(command: Command): string {
+  if (!isClient(command)) return usageLine(command);
+  const flags = ownFlags(command).length === 0 ? '[CLIENT FLAGS]' : '[FLAGS] [CLIENT FLAGS]';
+  return usageLine(command).replace('[FLAGS]', flags);
 }
 
 export function cliReference(): string {

@@ -8,6 +8,7 @@ import { REASON_TABLE } from '../../../core/base/reasons.ts';
 import { type GatewayReason, OWN_REASON_ADVICE, problem, refused } from '../../../gateway/http/problem.ts';
 import { blocks, code, escapeProse, table } from '../markdown.ts';
 
+/** A row is a reason, its meaning, a note if it is not definite, and the advice. */
 function reasonSections(rows: readonly (readonly [string, string, string, string])[]): string[] {
   return rows
     .toSorted(([left], [right]) => (left < right ? -1 : 1))
@@ -15,7 +16,8 @@ function reasonSections(rows: readonly (readonly [string, string, string, string
       blocks(
         `### ${reason}`,
         escapeProse(meaning),
-        `- **Definite:** ${definite}\n- **What to do:** ${escapeProse(advice)}`,
+        definite === '' ? '' : `**Definite:** ${definite}`,
+        `**What to do:** ${escapeProse(advice)}`,
       ),
     );
 }
@@ -29,12 +31,12 @@ export function errorsReference(): string {
     String(refused(row.code, 'none', '').body.status),
   ]);
   const serverReasons = Object.entries(REASON_TABLE).map(([reason, { meaning, advice, leavesDoubt }]) => {
-    const definite = leavesDoubt ? 'only for this attempt; an earlier one may have taken effect.' : 'yes.';
+    const definite = leavesDoubt ? 'only for this attempt; an earlier one may have taken effect.' : '';
     return [reason, meaning, reason === 'none' ? 'depends on the error.' : definite, advice] as const;
   });
   const gatewayReasons = Object.entries(OWN_REASON_ADVICE).map(([reason, advice]) => {
     const { title, status, mayHaveHappened } = problem(reason as GatewayReason, '').body;
-    const definite = mayHaveHappened ? 'no; the request may have taken effect.' : 'yes.';
+    const definite = mayHaveHappened ? 'no; the request may have taken effect.' : '';
     return [reason, `${title} (HTTP ${status}).`, definite, advice] as const;
   });
   return blocks(

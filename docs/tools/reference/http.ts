@@ -26,13 +26,15 @@ interface Message {
   readonly headers?: Readonly<Record<string, Message>>;
 }
 
+interface Parameter {
+  readonly name: string;
+  readonly in: string;
+  readonly description: string;
+  readonly required?: boolean;
+}
+
 interface Operation {
-  readonly parameters: readonly {
-    readonly name: string;
-    readonly in: string;
-    readonly description: string;
-    readonly required?: boolean;
-  }[];
+  readonly parameters: readonly Parameter[];
   readonly requestBody?: Message;
   readonly responses: Readonly<Record<string, Message>>;
 }
@@ -64,12 +66,37 @@ function messageRow(label: string, { description = '', content = {}, headers = {
   return [label, contentTypes.join('; '), escapeProse([description, ...notes].map(sentence).join(' '))];
 }
 
-function routeSection(route: Route, { parameters, requestBody, responses }: Operation): string {
-  const parameterRows = parameters.map((parameter) => [
+function parameterRow(parameter: Parameter): string[] {
+  return [
     code(parameter.name),
     parameter.required === true && parameter.in !== 'path' ? `${parameter.in}, required` : parameter.in,
     escapeProse(parameter.description),
-  ]);
+  ];
+}
+
+const parameterTable = (parameters: readonly Parameter[]): string =>
+  table(['Parameter', 'In', 'Description'], parameters.map(parameterRow));
+const identityOf = (parameter: Parameter): string => parameterRow(parameter).join();
+
+/** The parameters that three or more routes describe alike. Routes refer to them by name, so no two share one. */
+function commonParameters(operations: readonly Operation[]): Parameter[] {
+  const uses = Map.groupBy(
+    operations.flatMap(({ parameters }) => parameters),
+    identityOf,
+  );
+  const frequent = [...uses.values()].filter((group) => group.length >= 3).map((group) => group[0]!);
+  return [...Map.groupBy(frequent, ({ name }) => name).values()]
+    .map((group) => group[0]!)
+    .sort((left, right) => left.in.localeCompare(right.in, 'en'));
+}
+
+function routeSection(route: Route, operation: Operation, common: readonly Parameter[]): string {
+  const { parameters, requestBody, responses } = operation;
+  const isCommon = (parameter: Parameter): boolean => common.map(identityOf).includes(identityOf(parameter));
+  // The heading already names those in the path.
+  const commonNames = parameters
+    .filter((parameter) => isCommon(parameter) && parameter.in !== 'path')
+    .map(({ name }) => code(name));
   const messages = Object.entries(responses)
     .filter(([status]) => status !== 'default')
     .map(([status, response]) => messageRow(status, response));
@@ -78,7 +105,8 @@ function routeSection(route: Route, { parameters, requestBody, responses }: Oper
   return blocks(
     `### ${titleOf(route)}`,
     `${escapeProse(`${sentence(route.summary)} ${route.details}`)} ${access}`,
-    table(['Parameter', 'In', 'Description'], parameterRows),
+    parameterTable(parameters.filter((parameter) => !isCommon(parameter))),
+    commonNames.length === 0 ? '' : `[Common parameters](#common-parameters): ${commonNames.join(', ')}.`,
     table(['Message', 'Content', 'Description'], messages),
   );
 }
@@ -98,6 +126,8 @@ export function httpReference(): string {
   const options = { version: '', isOpen: false };
   const routes = allRoutes({ ...options, metrics: new GatewayMetrics() });
   const { paths, components } = openApi(routes, options) as unknown as OpenApiDocument;
+  const operationOf = (route: Route): Operation => paths[pathOf(route)]![route.method.toLowerCase()]!;
+  const common = commonParameters(routes.map(operationOf));
   const overview = routes.map((route) => [
     `[${code(titleOf(route))}](#${slug(titleOf(route))})`,
     route.summary,
@@ -111,7 +141,9 @@ export function httpReference(): string {
   return blocks(
     '## Gateway routes',
     table(['Route', 'Description'], overview),
-    routes.map((route) => routeSection(route, paths[pathOf(route)]![route.method.toLowerCase()]!)),
+    '### Common parameters',
+    parameterTable(common),
+    routes.map((route) => routeSection(route, operationOf(route), common)),
     '## Schemas',
     Object.entries(components.schemas).map(schemaSection),
     '## Agent routes',
