@@ -2,7 +2,9 @@
  * Notices that all of a queue's jobs fail, as they do while something that they need is down. The queue is then
  * throttled, because jobs that fail at once would otherwise use up the attempts of a whole batch within seconds.
  *
- * Each turn stores the count in the queue's position, so it covers all workers and needs no write of its own.
+ * Each turn stores the count in the queue's position, so it covers all workers and needs no write of its own. It adds
+ * the jobs whose keys have gained `firstDelayMs` since the last turn. An empty queue alone does not reset the count,
+ * because jobs may trickle in during an outage.
  */
 
 import { completedCount, type FailureStreak, type QueueView } from './layout.ts';

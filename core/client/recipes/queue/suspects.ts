@@ -1,6 +1,12 @@
 /**
  * Finds the job that kills its workers, without blaming the jobs that ran beside it.
  *
+ * A turn increments `losses` in each job that a dead worker was running. If there were several, any of them may be the
+ * cause, so it also increments `excused`. A job becomes a *suspect* after two losses, or after one if it has only one
+ * attempt left. A suspect starts only on a worker that has no other job, so that another crash identifies it. That
+ * worker's other slots resume after ISOLATION_MS. If it crashes later, the job gets `wasSuspect`, and its next run is
+ * alone to the end, even if that exceeds its attempts by one.
+ *
  * Invariant: a job that may have two or more attempts is parked as lost only if it was its worker's only job.
  */
 
