@@ -21,6 +21,8 @@ const SERVICE_PAGES = [
   'docs/recipes/recover-service.md',
   'docs/recipes/earlier-files.md',
   'docs/concepts/services.md',
+  'docs/concepts/service-files.md',
+  'docs/reference/service-units.md',
 ];
 
 /** `leadingPages` lists the pages that open a chapter, in reading order. The other pages follow alphabetically. */
