@@ -50,6 +50,7 @@ Scenarios of --load: ${LOAD_SCRIPT_NAMES.join(', ')}
 Scenarios of --services: ${EPISODE_NAMES.join(', ')}
 mixed-releases runs the servers of earlier releases from git history, with upgrades and rollbacks as faults. With --load,
 it gives them the followers and a quarter of the clients; servers=0.10.0 and clients=0.10.0 give one release all of them.
+A few such seeds fail, because clients up to 0.11.0 do not limit their retransmissions.
 
 Exit code: 0 if at least one seed ran and none found a violation, otherwise 1.
 `;

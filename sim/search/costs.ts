@@ -1,4 +1,8 @@
-/** The known costs: the causes for which today's code may be worse than a release, each with its limits. */
+/**
+ * The known costs: the causes for which today's code may be worse than a release, each with its limits. A lost lock, a
+ * failed call, a parked good job, or a wait that both doubles and grows by a second must be fixed instead, unless a
+ * deliberate rule causes it.
+ */
 
 import { type Finding, type Measure, worseBy } from '../grid/comparison.ts';
 import { type BatchSituation, SLOW_JOB_MS } from './batch.ts';

@@ -1,4 +1,8 @@
 // Runs an example with two builds side by side, and compares what a script can observe.
+//
+// That is the exit code, whether the command ends, whether stderr is empty, which servers get a datagram, and the JSON
+// and bare values on stdout. New JSON fields, and the values of times, tokens, ids and release numbers, do not count.
+// Each build has its own network and mount namespace.
 
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';

@@ -1,5 +1,6 @@
 // `npm run test:first-boot`: the whole path from an SD card image to a cluster that survives a power cut. One of the
 // three nodes is an emulated arm64 board, and the others are containers. Prints each step with its duration.
+// It needs root. Allow up to an hour for the first run, which also builds the image in /var/cache/bramble-test.
 
 import assert from 'node:assert/strict';
 import { createHash } from 'node:crypto';

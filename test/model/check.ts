@@ -2,6 +2,8 @@
 //
 //   node test/model/check.ts          goes through every state, with all rules
 //   node test/model/check.ts RULE     prints the shortest trace to an invariant violation without that rule
+//
+// It needs spin and gcc. Spin's -DTERMS=3 or -DROUNDS_B=2 extends the search to minutes.
 
 import { execFile } from 'node:child_process';
 import { mkdtempSync, readFileSync, rmSync } from 'node:fs';

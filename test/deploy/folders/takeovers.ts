@@ -1,3 +1,7 @@
+// Takeovers of services with folders, in an order and with a timing that a fresh seed decides. BRAMBLE_TEST_SEED repeats
+// that schedule, though not the machine's own timing. A standby that has stalled waits for the last holder, so one
+// takeover in ten may wait, but a kind of fault that always does fails the test.
+
 import { execFileSync } from 'node:child_process';
 import { randomInt } from 'node:crypto';
 import { join } from 'node:path';

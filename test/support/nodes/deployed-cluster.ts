@@ -1,5 +1,9 @@
 // Three nodes that site.yml has set up. The first test to need them runs the playbook and caches their disks, and every
 // test boots a copy of its own. The disks contain the nodes' addresses, so each copy runs in a private bed.
+//
+// The test's process moves into that bed's network namespace. It can therefore use one cluster at a time, and must
+// download anything but Debian packages beforehand. An archive is rebuilt when the package, the playbooks or this harness
+// change, and daily so that its backups stay recent. /var/cache/bramble-test/clusters keeps the eight last used.
 
 import { createHash } from 'node:crypto';
 import { existsSync, mkdirSync, readdirSync, readFileSync, renameSync, statSync } from 'node:fs';
