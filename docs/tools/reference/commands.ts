@@ -4,7 +4,6 @@ import { ALL_COMMANDS } from '../../../bin/commands.ts';
 import { usageLine } from '../../../host/parsing/arguments.ts';
 import type { Command, Flag } from '../../../host/parsing/command.ts';
 import { CLIENT_FLAGS } from '../../../host/parsing/flags.ts';
-import { hasVariables } from '../../../host/parsing/help.ts';
 import { camelCase, variableName } from '../../../host/parsing/read-settings.ts';
 import { EXIT_MEANINGS } from '../../../host/process/exit.ts';
 import { blocks, code, codeBlock, escapeProse, sentence, slug, table } from '../markdown.ts';
@@ -35,6 +34,7 @@ const ownFlags = (command: Command): readonly Flag[] =>
 
 const isSameFlag = (left: Flag, right: Flag): boolean =>
   flagRow({ ...left, isFlagOnly: false }).join() === flagRow({ ...right, isFlagOnly: false }).join();
+const isClientFlag = (flag: Flag): boolean => CLIENT_FLAGS.some((other) => isSameFlag(flag, other));
 const topicOf = (flag: Flag): string => code(`--${flag.name}`) + markOf(flag);
 const exitText = ({ exitNotes = [] }: Command): string => exitNotes.join(' · ');
 
@@ -50,7 +50,7 @@ function commandSection(command: Command): string {
   };
   const flags = ownFlags(command).filter((flag) => {
     const topic = topicOf(flag);
-    if (!CLIENT_FLAGS.some((other) => isSameFlag(flag, other)))
+    if (!isClientFlag(flag))
       return isFirst(topic, (other) => other.flags.some((each) => isSameFlag(flag, each)));
     references.push({ place: 'the [client flags](#client-flags)', topic });
     return false;
@@ -105,36 +105,26 @@ export function cliReference(): string {
 /** Renders the settings of a command family, each with the commands that read it. */
 function familySection(family: string, members: readonly Command[]): string {
   const hasFile = members.some(({ flags }) => flags.some(({ name }) => name === 'config'));
-  const isCommon = (group: readonly unknown[]): boolean => group.length > members.length / 2;
   const uses = members.flatMap((command) =>
     command.flags.filter(({ isFlagOnly }) => isFlagOnly !== true).map((flag) => ({ command, flag })),
   );
-  const groups = [...Map.groupBy(uses, ({ flag }) => variableName(flag))];
-  const rank = ([, group]: (typeof groups)[number]): number => Number(!isCommon(group));
-  const rows = groups
-    .toSorted((left, right) => rank(left) - rank(right))
-    .map(([variable, group]) => {
-      const { flag } = group.find((use) => CLIENT_FLAGS.includes(use.flag)) ?? group[0]!;
-      const links = group.map(
-        ({ command }) => `[${command.words.join(' ')}](cli.md#${slug(titleOf(command))})`,
-      );
-      const isUniform = group.every((use) => use.flag.help === flag.help);
-      const readers = members.filter(hasVariables).length === 1 || isCommon(group) ? '' : links.join(', ');
-      return [
-        code(variable),
-        hasFile && flag.name !== 'config' ? code(camelCase(flag.name)) : '',
-        flag.type,
-        isCommon(group) || group.every((use) => use.flag.default === flag.default)
-          ? defaultOf(flag)
-          : 'varies',
-        [readers, isUniform || readers === '' ? escapeProse(flag.help) : '']
-          .filter((part) => part !== '')
-          .join(': '),
-      ];
-    });
+  const rows = [...Map.groupBy(uses, ({ flag }) => variableName(flag))].map(([variable, group]) => {
+    const { flag } = group[0]!;
+    const links = group.map((use) =>
+      isClientFlag(use.flag)
+        ? '[client flags](cli.md#client-flags)'
+        : `[${use.command.words.join(' ')}](cli.md#${slug(titleOf(use.command))})`,
+    );
+    return [
+      code(variable),
+      hasFile && flag.name !== 'config' ? code(camelCase(flag.name)) : '',
+      flag.type,
+      [...new Set(links)].join(', '),
+    ];
+  });
   return blocks(
     `## ${sentence(family).slice(0, -1)} settings`,
-    table(['Variable', 'Key in the file', 'Type', 'Default', 'Description'], rows),
+    table(['Variable', 'Key in the file', 'Type', 'Meaning and default'], rows),
   );
 }
 
