@@ -7,7 +7,7 @@
  * - Files that lose are set aside. Only those that descend from the same first files are ever deleted.
  */
 
-import type { OwnerClaim } from '../life-cycle/folder-store.ts';
+import type { OwnerClaim } from '../life-cycle/start-decision.ts';
 import type { Head, SaveId } from '../records/folders.ts';
 
 /**

@@ -16,9 +16,10 @@ import { writeUnitFile } from '../health/health-file.ts';
 import type { SupervisedJob } from '../job/job.ts';
 import { PauseError } from '../job/job-pause.ts';
 import { readUnit } from '../job/unit-flag.ts';
-import type { FolderStore, HeldFolder, OwnerClaim } from '../life-cycle/folder-store.ts';
+import type { FolderStore, HeldFolder } from '../life-cycle/folder-store.ts';
 import { briefly } from '../life-cycle/pause.ts';
-import { type Impediment, notReady, type Site } from '../life-cycle/resource.ts';
+import { notReady, type Site } from '../life-cycle/resource.ts';
+import type { Impediment, OwnerClaim } from '../life-cycle/start-decision.ts';
 import { msUntilTick } from '../life-cycle/ticks.ts';
 import type { DiskFault } from '../records/disk-faults.ts';
 import { type Head, headKey, parseHead } from '../records/folders.ts';
@@ -149,7 +150,7 @@ export class DiskStore implements FolderStore {
       if (!this.#isWaiting)
         warn(`Waiting for the first files of "${this.#label}". On the node that has them, run: ${command}`);
       this.#isWaiting = true;
-      return { name: 'waiting', detail: 'no node has declared its files the first', mayTry: false };
+      return { kind: 'no-first-files', detail: 'no node has declared its files the first' };
     }
     this.#isWaiting = false;
     if (!this.#isSaved) return null;

@@ -22,7 +22,7 @@ import { Stops, type StopsOptions } from './stops.ts';
 
 /** What differs between `elect` and `vip`. */
 export interface Role
-  extends Omit<CandidateOptions, 'site' | 'resources' | 'health' | 'claims' | 'traits' | 'stops' | 'rescue'> {
+  extends Omit<CandidateOptions, 'site' | 'resources' | 'health' | 'claims' | 'traits' | 'sources'> {
   /** The resources that start before the folder, and between the folder and the program. */
   readonly beforeFolder: readonly Resource[];
   readonly afterFolder: readonly Resource[];
@@ -60,7 +60,7 @@ export function assemble(site: Site, role: Role, parts: Parts): Candidate {
   // A plain election leaves the work to its caller, so bramble could not stop it.
   const stops =
     (parts.program ?? address) &&
-    new Stops(site, { path: parts.folder?.store.path ?? null, preparation, rescue, unit });
+    new Stops(site, { path: parts.folder?.store.path ?? null, preparation, unit });
   const folder =
     parts.folder && new FolderResource(site, { ...parts.folder, report, unit, probe, stops, rescue });
   const program =
@@ -87,12 +87,13 @@ export function assemble(site: Site, role: Role, parts: Parts): Candidate {
     runs,
   });
   const byHand = new ByHandResource(site, program, report);
+  const moves = new MoveRequests(site);
+  const rescueClaims = program && unit && new RescueClaims(site, unit.hasJustBooted);
   return new Candidate({
     ...role,
     site,
     health,
-    stops,
-    rescue,
+    sources: { stops, rescue, rescueClaims, moves, folder },
     traits: { hasProgram: program !== null, outlastsLoss: address !== null },
     resources: present<Resource>(
       ...role.beforeFolder,
@@ -109,8 +110,8 @@ export function assemble(site: Site, role: Role, parts: Parts): Candidate {
       runs,
       monitor,
       preparation,
-      new MoveRequests(site),
-      program && unit && new RescueClaims(site, rescue, unit.hasJustBooted),
+      moves,
+      rescueClaims,
       ...role.observers,
     ),
     claims: present(

@@ -1,5 +1,5 @@
 /**
- * One wait for the lock. The node queues for it while nothing impedes it.
+ * One wait for the lock. The node queues for it while nothing impedes it, as `decideRequest` (start-decision.ts) says.
  *
  * Invariant: an impeded node is not in the queue. Every waiter can therefore take over, whatever its release, and a
  * lock without a holder or a waiter means that no node is fit.
@@ -8,18 +8,26 @@
 import type { LockHandle } from '../../core/index.ts';
 import { CommandError, EXIT } from '../../host/process/exit.ts';
 import type { Health } from '../health/health.ts';
+import { choiceOf, type Sources } from './admission.ts';
 import type { Claim } from './claim.ts';
 import { acquireWhenVacant } from './last-resort.ts';
 import type { Campaigning } from './machine.ts';
 import { onAbort, pause, scoped, unlessAborted } from './pause.ts';
-import type { Impediment, Participant, Resource, Site } from './resource.ts';
+import type { Participant, Site } from './resource.ts';
+import { decideRequest, IMPEDIMENTS, type Impediment, type RequestDecision } from './start-decision.ts';
 import { msUntilTick } from './ticks.ts';
+import { READY_POLL_MS } from './timeouts.ts';
 
-/** How often a standby checks that it is still ready, and an impeded node whether it can return. */
-export const READY_POLL_MS = 5_000;
+/** How often an impeded node checks whether it can return. */
 const IMPEDED_POLL_MS = 1_000;
 /** Even the shortest --wait leaves time to read whether a folder is saved. */
 const FOLDER_WAIT_MS_MIN = 2_000;
+
+/** Why --wait has ended in vain, by the node's state. In the others, the impediment's detail says that. */
+const TIMEOUT_CAUSES: Partial<Record<Campaigning['name'], string>> = {
+  waiting: 'found no first files for its folder',
+  unhealthy: 'this node is unhealthy',
+};
 
 export interface LockRequest {
   /** What is left of --wait. */
@@ -30,8 +38,9 @@ export interface LockRequest {
 
 export interface CampaignOptions {
   readonly site: Site;
-  readonly resources: readonly Resource[];
   readonly participants: readonly Participant[];
+  /** They are also among the participants. */
+  readonly sources: Sources;
   readonly health: Health;
   readonly isLastResort: boolean;
   readonly claims: readonly Claim[];
@@ -45,7 +54,7 @@ export interface CampaignOptions {
 export interface Grant {
   readonly lock: LockHandle;
   /** The node cannot run the service, and only makes the final save that the others are waiting for. */
-  readonly isOnlyToSave: boolean;
+  readonly isUnfit: boolean;
 }
 
 export class Campaign {
@@ -63,37 +72,29 @@ export class Campaign {
   }
 
   async run(signal: AbortSignal): Promise<Grant> {
-    const { participants, resources } = this.#options;
+    const { participants, sources } = this.#options;
     const begun = Promise.all(participants.map((participant) => participant.standBy?.(signal)));
     const isInTime = await this.#withinWait(begun, signal, FOLDER_WAIT_MS_MIN);
-    if (!isInTime && resources.some(({ savesOnStop }) => savesOnStop)) throw this.#timedOut('waiting');
+    if (!isInTime && sources.folder !== null) throw this.#timedOut({ kind: 'no-first-files' });
     await this.#withinWait(this.#health.whenChecked(signal), signal);
     for (;;) {
-      const impediment = await this.#findImpediment();
+      const { type, impediment } = await this.#decide();
       signal.throwIfAborted();
-      const isOnlyToSave =
-        impediment?.mayTry === false &&
-        !impediment.binds &&
-        !this.#insists &&
-        resources.some(({ owesSave }) => owesSave);
-      this.#report({ name: impediment?.name ?? 'joining', detail: impediment?.detail });
+      const name = impediment === null ? 'joining' : IMPEDIMENTS[impediment.kind].state;
+      this.#report({ name, detail: impediment?.detail });
       const lock = await scoped(signal, (attempt, cancel) => {
         const changed = this.#untilChange(impediment, attempt, cancel);
         const acquired =
-          impediment === null
+          type === 'queue'
             ? this.#queue(attempt)
-            : impediment.mayTry || isOnlyToSave
-              ? acquireWhenVacant(this.#options.site, attempt, this.#options.isFatal)
-              : changed;
+            : type === 'stay-out'
+              ? changed
+              : acquireWhenVacant(this.#options.site, attempt, this.#options.isFatal);
         // A grant that coincides with a change still counts, because nothing else would release it.
         return Promise.race([acquired, changed.then(() => acquired)]);
       });
-      if (lock !== null) return { lock, isOnlyToSave };
+      if (lock !== null) return { lock, isUnfit: type === 'try-save' };
     }
-  }
-
-  get #insists(): boolean {
-    return this.#options.participants.some(({ insists }) => insists);
   }
 
   /** What is left of --wait, if that is at least `waitMsMin`. */
@@ -113,42 +114,41 @@ export class Campaign {
     });
   }
 
-  #timedOut(state: 'waiting' | 'unhealthy'): CommandError {
-    const cause = state === 'waiting' ? 'found no first files for its folder' : 'this node is unhealthy';
+  #timedOut({ kind, detail }: Impediment): CommandError {
+    const cause = TIMEOUT_CAUSES[IMPEDIMENTS[kind].state] ?? detail;
     return new CommandError(`Cannot acquire lock "${this.#options.site.name}": ${cause}`, EXIT.no);
   }
 
-  /** The impediment that allows the least. Throws if it outlasts --wait. */
-  async #findImpediment(): Promise<Impediment | null> {
-    const { participants, isLastResort } = this.#options;
+  /** Throws instead of returning `give-up`. */
+  async #decide(): Promise<RequestDecision> {
+    const { participants, sources, isLastResort } = this.#options;
     const results = await Promise.all(participants.map((participant) => participant.check?.()));
-    const found = results.flatMap((result) => result ?? []);
-    const binding = found.find(({ binds }) => binds);
-    if (binding !== undefined && this.#leftMs() === 0)
-      throw new CommandError(`Cannot acquire lock "${this.#options.site.name}": ${binding.detail}`, EXIT.no);
-    if (binding !== undefined) return binding;
-    if (this.#insists) return found.find(({ name, mayTry }) => name === 'not-ready' && !mayTry) ?? null;
-    const waiting = found.find(({ name }) => name === 'waiting');
-    if (waiting !== undefined && this.#leftMs(FOLDER_WAIT_MS_MIN) === 0) throw this.#timedOut('waiting');
-    if (waiting !== undefined) return waiting;
-    const isUnhealthy = this.#health.failed.aborted;
-    if (isUnhealthy && this.#leftMs() === 0) throw this.#timedOut('unhealthy');
-    if (isUnhealthy) found.unshift({ name: 'unhealthy', mayTry: isLastResort });
-    // At the end of --wait, a node that is merely not ready makes one attempt.
-    return this.#leftMs() === 0 ? null : (found.find(({ mayTry }) => !mayTry) ?? found[0] ?? null);
+    const impediments = results.flatMap((result) => result ?? []);
+    if (this.#health.failed.aborted) impediments.push({ kind: isLastResort ? 'last-resort' : 'unhealthy' });
+    const decision = decideRequest({
+      impediments,
+      choice: choiceOf(sources),
+      owesSave: sources.folder?.owesSave === true,
+      isWaitOver: this.#leftMs() === 0,
+      isFolderWaitOver: this.#leftMs(FOLDER_WAIT_MS_MIN) === 0,
+    });
+    if (decision.type === 'give-up') throw this.#timedOut(decision.impediment);
+    return decision;
   }
 
   /** Cancels the attempt when the impediment is no longer `current`. */
   async #untilChange(current: Impediment | null, attempt: AbortSignal, cancel: () => void): Promise<null> {
-    if (current === null && !this.#insists) onAbort(this.#health.failed, attempt, cancel);
-    else if (current?.name === 'unhealthy') void this.#health.whenHealthy(attempt).then(cancel);
+    const isChosen = choiceOf(this.#options.sources) !== undefined;
+    if (current === null && !isChosen) onAbort(this.#health.failed, attempt, cancel);
+    else if (current !== null && IMPEDIMENTS[current.kind].state === 'unhealthy')
+      void this.#health.whenHealthy(attempt).then(cancel);
     for (;;) {
       const { clock } = this.#options.site.client;
       const delayMs = current === null ? msUntilTick(clock, READY_POLL_MS) : IMPEDED_POLL_MS;
       await pause(clock, Math.min(delayMs, this.#leftMs() || delayMs), attempt);
       if (attempt.aborted) return null;
-      const found = await this.#findImpediment();
-      if (JSON.stringify(found) !== JSON.stringify(current)) cancel();
+      const { impediment } = await this.#decide();
+      if (impediment?.kind !== current?.kind || impediment?.detail !== current?.detail) cancel();
     }
   }
 

@@ -7,22 +7,20 @@
 import { LockLostError } from '../../core/base/errors.ts';
 import type { LockHandle } from '../../core/index.ts';
 import { untilAborted } from '../../host/process/stop-signal.ts';
+import { Admission, choiceOf } from './admission.ts';
 import { Campaign, type CampaignOptions, type Grant } from './campaign.ts';
 import { tolerateFolder } from './errors.ts';
 import { watchForRelief } from './last-resort.ts';
 import { LocalLease } from './local-lease.ts';
 import { type Event, INITIAL, keepsLock, type State, type Stop, step, type Traits } from './machine.ts';
 import { onAbort, pause, poll, unlessAborted } from './pause.ts';
-import type { Rescue } from './rescue.ts';
 import type { Lease, Participant, Resource, Term } from './resource.ts';
 
 const SAVE_RETRY_MS = 1_000;
 
 export interface CandidateOptions extends Omit<CampaignOptions, 'participants'> {
   readonly traits: Traits;
-  /** Both are also among the resources. */
-  readonly stops: { readonly keepsStopped: boolean } | null;
-  readonly rescue: Rescue | null;
+  readonly resources: readonly Resource[];
   /** The participants that have nothing to start. */
   readonly observers: readonly Participant[];
   /** Called when this node keeps the lock as a last resort. */
@@ -87,14 +85,14 @@ export class Candidate {
         },
       );
       const granted = campaign.run(signal);
-      const rescueDue = this.#options.rescue?.untilDue(signal).then(() => 'rescue-due' as const);
+      const rescueDue = this.#options.sources.rescue?.untilDue(signal).then(() => 'rescue-due' as const);
       const outcome = await unlessAborted(
         rescueDue ? Promise.race([granted, rescueDue]) : granted,
         signal,
       ).catch((error: unknown) => this.#send({ type: 'stop', cause: { reason: 'error', error } }));
       if (!outcome || signal.aborted) continue;
       if (outcome === 'rescue-due') await this.#rescue(granted);
-      else await this.#serve(outcome.lock, outcome.isOnlyToSave);
+      else await this.#serve(outcome);
     }
     return this.#state.stop;
   }
@@ -126,14 +124,14 @@ export class Candidate {
     return term;
   }
 
-  async #serve(lock: LockHandle, isOnlyToSave: boolean): Promise<void> {
+  async #serve({ lock, isUnfit }: Grant): Promise<void> {
     const over = new AbortController();
     const term = this.#beginTerm('granted', lock, over.signal);
-    if (!isOnlyToSave) this.#watchForResignation(term, over.signal);
-    if (this.#state.name === 'starting') await this.#prepare(term, isOnlyToSave, this.#phase.signal);
+    if (!isUnfit) this.#watchForResignation(term, over.signal);
+    if (this.#state.name === 'starting') await this.#admit(term, isUnfit, this.#phase.signal);
     for (let state = this.#state; state.name !== 'released'; state = this.#state) {
       const { signal } = this.#phase;
-      if (state.name === 'starting') await this.#start(term, isOnlyToSave, signal);
+      if (state.name === 'starting') await this.#start(term, signal);
       else if (state.name === 'stopped') await this.#stayStopped(term, signal);
       else if (!('stop' in state)) await this.#hold(term, signal);
       else if (state.name === 'stopping') await this.#stopUntilSave(signal);
@@ -170,9 +168,9 @@ export class Candidate {
   }
 
   #watchForResignation(term: Term, over: AbortSignal): void {
-    const { site, health, isLastResort, claims } = this.#options;
+    const { site, health, isLastResort, claims, sources } = this.#options;
     const unlessChosen = (act: () => void) => (): void => {
-      if (!this.#participants.some(({ insists }) => insists)) act();
+      if (choiceOf(sources) === undefined) act();
     };
     const onUnhealthy = unlessChosen(() => term.end({ reason: 'unhealthy' }));
     const onLastResort = unlessChosen(() => this.#options.onLastResort?.());
@@ -185,27 +183,28 @@ export class Candidate {
     for (const claim of claims) void claim.watchAsHolder(term, over, mayYield);
   }
 
-  async #prepare(term: Term, isOnlyToSave: boolean, signal: AbortSignal): Promise<void> {
-    const { resources, observers } = this.#options;
-    const wanted = resources.filter(({ savesOnStop }) => savesOnStop || !isOnlyToSave);
-    const admitted = Promise.all(this.#participants.map((each) => each.admit?.(term, signal)));
-    const prepared = [...wanted, ...observers].map((each) => each.prepare?.(term, signal, admitted));
-    await unlessAborted(Promise.all([admitted, ...prepared]), signal).catch((error: unknown) =>
-      fail(term, signal, error),
+  /** The state is still `starting` afterwards only if the service must start. */
+  async #admit(term: Term, isUnfit: boolean, signal: AbortSignal): Promise<void> {
+    const { site, sources, resources, observers } = this.#options;
+    const admitted = new Admission(site, sources, term, signal).run(isUnfit);
+    const prepared = (isUnfit ? observers : this.#participants).map((each) => each.prepare?.(term, signal));
+    const results = await unlessAborted(Promise.all([admitted, ...prepared]), signal).catch(
+      (error: unknown) => fail(term, signal, error),
     );
-    if (signal.aborted || !this.#options.stops?.keepsStopped) return;
-    if (isOnlyToSave) term.end({ reason: 'deferred' });
-    else this.#send({ type: 'found-stopped' });
+    if (!results || signal.aborted) return;
+    const [decision] = results;
+    if (decision.type === 'stay-stopped') this.#send({ type: 'found-stopped' });
+    if (decision.type !== 'save-only') return;
+    // The folder's stop is the save.
+    const folders = resources.filter(({ savesOnStop }) => savesOnStop);
+    await this.#startEach(folders, term, signal, (folder) => folder.start(term, signal));
+    if (!signal.aborted) term.end({ reason: 'deferred' });
   }
 
-  async #start(term: Term, isOnlyToSave: boolean, signal: AbortSignal): Promise<void> {
-    const wanted = this.#options.resources.filter(({ owesSave, whileStopped }) =>
-      isOnlyToSave ? owesSave : whileStopped !== 'only',
-    );
+  async #start(term: Term, signal: AbortSignal): Promise<void> {
+    const wanted = this.#options.resources.filter(({ whileStopped }) => whileStopped !== 'only');
     await this.#startEach(wanted, term, signal, (resource) => resource.start(term, signal));
-    if (signal.aborted) return;
-    if (isOnlyToSave) term.end({ reason: 'deferred' });
-    else this.#send({ type: 'started' });
+    if (!signal.aborted) this.#send({ type: 'started' });
   }
 
   async #hold(term: Term, signal: AbortSignal): Promise<void> {

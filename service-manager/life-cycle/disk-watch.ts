@@ -2,13 +2,14 @@
 
 import type { DiskFault } from '../records/disk-faults.ts';
 import { describeDiskFault } from '../records/disk-faults.ts';
-import { READY_POLL_MS } from './campaign.ts';
 import { tolerateFolder } from './errors.ts';
 import type { FolderStore } from './folder-store.ts';
-import type { Impediment, Site, Term } from './resource.ts';
+import type { Site, Term } from './resource.ts';
 import type { Saves } from './saves.ts';
+import type { Impediment } from './start-decision.ts';
 import type { StateReport } from './state-report.ts';
 import { nextTick } from './ticks.ts';
+import { READY_POLL_MS } from './timeouts.ts';
 
 export const DISK_POLL_MS = 5_000;
 const FAULTY_POLL_MS = 1_000;
@@ -40,7 +41,7 @@ export class DiskWatch {
 
   async check(): Promise<Impediment | null> {
     const fault = await this.examine(null);
-    return fault && { name: 'not-ready', detail: describeDiskFault(fault), mayTry: false };
+    return fault && { kind: 'disk', detail: describeDiskFault(fault) };
   }
 
   async watchAsHolder(term: Term, saves: Saves, signal: AbortSignal): Promise<void> {

@@ -9,7 +9,8 @@ import { type Failure, parseFailures, recordKey } from '../records/life-cycles.t
 import { tolerate } from './errors.ts';
 import type { Cause, State, Stop } from './machine.ts';
 import { briefly, pause, poll, scoped } from './pause.ts';
-import type { Impediment, Participant, Site, Term } from './resource.ts';
+import type { Participant, Site, Term } from './resource.ts';
+import type { Impediment } from './start-decision.ts';
 
 /** A service that has worked for longer has started successfully. */
 const START_MS_MAX = 30_000;
@@ -66,7 +67,7 @@ export class Failures implements Participant {
         const delayMs = own === undefined || total < 2 ? 0 : Math.min(BACKOFF_MS_MAX, 1_000 * 2 ** total);
         const detail = `the service failed at its start, with exit code ${own?.exitCode}`;
         const isOver = clock.now() - startedAtMs >= delayMs;
-        this.#backoff = isOver ? null : { name: 'backing-off', detail, mayTry: false };
+        this.#backoff = isOver ? null : { kind: 'backoff', detail };
         firstRead.resolve();
         if (isOver) cancel();
       }),

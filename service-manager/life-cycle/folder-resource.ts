@@ -10,14 +10,15 @@ import { CommandError, EXIT } from '../../host/process/exit.ts';
 import { DiskWatch } from './disk-watch.ts';
 import { tolerateFolder } from './errors.ts';
 import { hasFailed } from './failures.ts';
-import type { FolderStore, HeldFolder, OwnerClaim } from './folder-store.ts';
+import type { FolderStore, HeldFolder, TermId } from './folder-store.ts';
 import { isHandOver, type State, type Stop } from './machine.ts';
 import { NewerFiles, reportAbsentFiles } from './newer-files.ts';
 import { briefly, pause, unlessAborted } from './pause.ts';
 import { Precedence } from './precedence.ts';
 import type { Probe } from './probe.ts';
-import type { Impediment, Resource, Site, Term } from './resource.ts';
+import type { Resource, Site, Term } from './resource.ts';
 import { Saves } from './saves.ts';
+import { type Impediment, type OwnerClaim, ownerChoice, type StopPlace } from './start-decision.ts';
 import type { StateReport } from './state-report.ts';
 
 /** After a final save has failed, the service is not stopped for the preferred node again for this long. */
@@ -28,8 +29,8 @@ export interface FolderResourceOptions {
   readonly store: FolderStore;
   readonly report: StateReport;
   readonly probe: Probe | null;
-  readonly stops: { readonly insists: boolean; readonly isKnown: boolean } | null;
-  readonly rescue: { readonly insists: boolean } | null;
+  readonly stops: { readonly place: StopPlace; readonly isKnown: boolean } | null;
+  readonly rescue: { readonly isActive: boolean } | null;
   readonly intervalMs: number;
   /** How long a standby waits for a holder that could not make its final save. */
   readonly holderWaitMs: number;
@@ -41,9 +42,9 @@ export class FolderResource implements Resource {
   readonly savesOnStop = true;
   /** The time that the last takeover took. Like a final save, it handles every file. */
   takeoverMs = 0;
+  readonly precedence: Precedence;
   readonly #site: Site;
   readonly #options: FolderResourceOptions;
-  readonly #precedence: Precedence;
   readonly #newerFiles: NewerFiles;
   readonly #disk: DiskWatch;
   #term: Term | null = null;
@@ -60,13 +61,14 @@ export class FolderResource implements Resource {
   constructor(site: Site, options: FolderResourceOptions) {
     this.#site = site;
     this.#options = options;
-    this.#precedence = new Precedence(site, options.holderWaitMs);
+    this.precedence = new Precedence(site, options.holderWaitMs);
     this.#disk = new DiskWatch(site, options.store, options.report);
     this.#newerFiles = new NewerFiles(site, options.store, options.report, this.#disk);
   }
 
+  /** Whether the standbys wait for this node's final save, and its disk can still make that. */
   get owesSave(): boolean {
-    return this.#precedence.isAwaited && !this.hasDiskFault;
+    return this.precedence.isAwaited && !this.hasDiskFault;
   }
 
   get hasDiskFault(): boolean {
@@ -82,22 +84,22 @@ export class FolderResource implements Resource {
     const { store } = this.#options;
     store.showUnsaved(false);
     await this.#disk.examine(null);
-    await Promise.all([this.#precedence.standBy(await store.lastTerm(), signal), store.open(signal)]);
+    await Promise.all([this.precedence.standBy(await store.lastTerm(), signal), store.open(signal)]);
     void this.#watchAsStandby(signal);
   }
 
   async check(): Promise<Impediment | null> {
-    return this.#precedence.impediment ?? (await this.#disk.check()) ?? this.#options.store.check();
+    return this.precedence.impediment ?? (await this.#disk.check()) ?? this.#options.store.check();
   }
 
-  async prepare(term: Term, signal: AbortSignal, admitted: Promise<unknown>): Promise<void> {
+  lastTerm(): Promise<TermId | null> {
+    return this.#options.store.lastTerm();
+  }
+
+  /** Called once no other node is known to go first. `finish` ends it, also if `start` has not followed. */
+  beginTerm(term: Term): void {
     this.#term = term;
-    const { lock, end } = term;
-    const { store } = this.#options;
-    const isExempt = () => admitted.then(() => signal.aborted || this.#claim !== undefined);
-    if (await this.#precedence.mustDefer(lock, await store.lastTerm(), signal, isExempt))
-      end({ reason: 'deferred' });
-    else if (!signal.aborted) this.#saves = new Saves(this.#site, store, lock);
+    this.#saves = new Saves(this.#site, this.#options.store, term.lock);
   }
 
   /** An interrupted way back may have saved the files. */
@@ -126,7 +128,7 @@ export class FolderResource implements Resource {
     saves.held = held;
     this.#finalSave = 'due';
     const steps = [
-      this.#precedence.markRunning(lock, held.term, this.#options.store.path),
+      this.precedence.markRunning(lock, held.term, this.#options.store.path),
       this.#newerFiles.update('holder', signal),
       // The service also starts if this fails.
       held.keepsFiles && this.#save(saves, signal, () => held.saver.saveStopped()),
@@ -146,7 +148,7 @@ export class FolderResource implements Resource {
       state.stop.signal &&
       this.#mayReturn(state.stop)
     )
-      void this.#precedence.markStopped(saves.lock);
+      void this.precedence.markStopped(saves.lock);
     if (state.name === before) return;
     saves.isStopping = state.name === 'stopping';
     if (state.name === 'holding') void this.#saveRegularly(saves);
@@ -154,7 +156,7 @@ export class FolderResource implements Resource {
     if (state.name === 'stopped') {
       saves.held = null;
       // The stop's own record now keeps the standbys waiting.
-      void this.#precedence.clear(saves.lock);
+      void this.precedence.clear(saves.lock);
     }
     if (state.name === 'unsaved')
       this.#site.warn('Keeping the lock until the final save has committed. Another signal gives it up.');
@@ -210,7 +212,7 @@ export class FolderResource implements Resource {
       if (isSaved) await saver.clearAhead().catch(tolerateFolder(this.#site));
     }
     const isAwaited = !isSaved && this.#mayReturn(stop);
-    await briefly(this.#site, this.#precedence[isAwaited ? 'markStopped' : 'clear'](lock));
+    await briefly(this.#site, this.precedence[isAwaited ? 'markStopped' : 'clear'](lock));
   }
 
   async leave(): Promise<void> {
@@ -221,8 +223,7 @@ export class FolderResource implements Resource {
   /** Why this node's files win, whatever their marker says. */
   get #claim(): OwnerClaim | undefined {
     const { stops, rescue } = this.#options;
-    if (rescue?.insists) return 'rescue';
-    return stops?.insists ? 'stop' : undefined;
+    return ownerChoice(rescue?.isActive === true, stops?.place ?? 'none');
   }
 
   /** Files that the owner has chosen have not lost, and must not be moved into a copy. */
@@ -249,7 +250,7 @@ export class FolderResource implements Resource {
       if (signal.aborted) return;
       const isSaved = await this.#save(saves, signal, () => held.saveRunning(this.#options.probe));
       if (isSaved && !signal.aborted)
-        void this.#precedence.markRunning(saves.lock, held.term, this.#options.store.path);
+        void this.precedence.markRunning(saves.lock, held.term, this.#options.store.path);
     }
   }
 

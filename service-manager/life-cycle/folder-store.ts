@@ -3,16 +3,13 @@
 import type { LockHandle } from '../../core/index.ts';
 import type { DiskFault } from '../records/disk-faults.ts';
 import type { Probe } from './probe.ts';
-import type { Impediment } from './resource.ts';
+import type { Impediment, OwnerClaim } from './start-decision.ts';
 
 /** A term, as a node's marker and the key `holder` record it. */
 export interface TermId {
   readonly clusterId: string;
   readonly token: number;
 }
-
-/** The owner has taken over by hand on this node, so its files win. */
-export type OwnerClaim = 'stop' | 'rescue';
 
 export interface FolderStore {
   readonly path: string;

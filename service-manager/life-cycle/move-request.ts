@@ -13,7 +13,6 @@ import { recordKey } from '../records/life-cycles.ts';
 import { companionLock } from './claim.ts';
 import { tolerate } from './errors.ts';
 import type { State } from './machine.ts';
-import { briefly } from './pause.ts';
 import type { Participant, Site, Term } from './resource.ts';
 import { IDLE_POLL_MS, pollOnTicks, readLock } from './ticks.ts';
 
@@ -59,20 +58,20 @@ export class MoveRequests implements Participant {
     this.#site = site;
   }
 
-  async prepare(term: Term, signal: AbortSignal): Promise<void> {
+  async prepare(term: Term): Promise<void> {
     this.#term = term;
+  }
+
+  /** Resolves to whether a request names another node that is in the queue. If not, a successor's key has served. */
+  async isForAnother(lock: LockHandle, signal: AbortSignal): Promise<boolean> {
     const { client, name } = this.#site;
     const key = recordKey(name, 'successor');
-    const passOn = async (): Promise<void> => {
-      const [move, successor] = await Promise.all([this.#read(), client.kv.get(key).then(parseRequest)]);
-      // If the target of a move has failed, its own request is the later one.
-      const request = (successor?.from ?? 0) > (move?.from ?? 0) ? successor : move;
-      const isForAnother = request !== null && (await this.#isWaiting(request));
-      if (signal.aborted) return;
-      if (isForAnother) term.end({ reason: 'deferred' });
-      else if (successor !== null) client.kv.delete(key, { lock: term.lock }).catch(tolerate(this.#site));
-    };
-    await briefly(this.#site, passOn());
+    const [move, successor] = await Promise.all([this.#read(), client.kv.get(key).then(parseRequest)]);
+    // If the target of a move has failed, its own request is the later one.
+    const request = (successor?.from ?? 0) > (move?.from ?? 0) ? successor : move;
+    if (request !== null && (await this.#isWaiting(request))) return true;
+    if (successor !== null && !signal.aborted) client.kv.delete(key, { lock }).catch(tolerate(this.#site));
+    return false;
   }
 
   onChange({ name }: State): void {

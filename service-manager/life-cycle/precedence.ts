@@ -23,7 +23,8 @@ import { tolerate } from './errors.ts';
 import type { TermId } from './folder-store.ts';
 import { reportAbsentFiles } from './newer-files.ts';
 import { briefly, poll, scoped, unlessAborted } from './pause.ts';
-import type { Impediment, Site } from './resource.ts';
+import type { Site } from './resource.ts';
+import type { Impediment, LastHolder } from './start-decision.ts';
 import { Witness } from './witness.ts';
 
 const POLL_MS = 1_000;
@@ -34,6 +35,15 @@ interface Mark extends TermId {
   readonly node: string;
   /** Its folder. */
   readonly path: string;
+}
+
+/** Another node that has held the folder last, and has made no final save. */
+export interface Absentee {
+  readonly mark: Mark;
+  /** Whether it fell silent while this node could reach the cluster. */
+  readonly wasSeenToEnd: boolean;
+  /** Whether it has had its time to return. */
+  readonly hasHadWait: boolean;
 }
 
 type Known = { holder?: boolean; running?: boolean };
@@ -71,42 +81,48 @@ export class Precedence {
   get impediment(): Impediment | null {
     if (this.#wait === null || this.#wait.leftMs <= 0) return null;
     const detail = `${this.#wait.mark.node} may have newer files than the last save, and gets ${formatDuration(this.#waitMs)} to return`;
-    return { name: 'deferring', detail, mayTry: false };
+    return { kind: 'last-holder', detail };
   }
 
-  /** Resolves to whether this node, which now has the lock, must give it up and wait. The owner's choice `isExempt`. */
-  async mustDefer(
-    lock: LockHandle,
-    own: TermId | null,
-    signal: AbortSignal,
-    isExempt = async () => false,
-  ): Promise<boolean> {
-    const { client, name } = this.#site;
+  /** Begins a term, which ends any wait. `own` is the last term in this node's folder. */
+  async findAbsentee(own: TermId | null, signal: AbortSignal): Promise<Absentee | null> {
     const waitedFor = this.#wait?.mark.token;
-    [this.#wait, this.#known] = [null, {}];
+    this.#wait = null;
+    this.#known = {};
     const mark = await this.#readMark(signal);
     signal.throwIfAborted();
     this.isAwaited = mark !== null && isOwn(mark, own);
-    // The witness has stopped polling, so it would take a wait for a rescue's claim for an outage.
-    const sawEnd = mark !== null && this.#witness?.sawEndOf(mark.token);
-    if ((await isExempt()) || mark === null || this.isAwaited) return false;
-    // A wait that began after the end of this term would have no countdown.
+    if (mark === null || this.isAwaited) return null;
+    // The witness has stopped polling, so later it would take a wait for a rescue's claim for an outage.
+    const wasSeenToEnd = this.#witness?.sawEndOf(mark.token) === true;
+    return { mark, wasSeenToEnd, hasHadWait: waitedFor === mark.token || this.#waitMs === 0 };
+  }
+
+  /** Rejects if the term ends meanwhile, because a wait that began after that would have no countdown. */
+  async examine({ mark, wasSeenToEnd, hasHadWait }: Absentee, signal: AbortSignal): Promise<LastHolder> {
+    const { client, name } = this.#site;
     const read = <T>(request: () => Promise<T>): Promise<T> =>
       outlastOutage(client.clock, request, { signal }).finally(() => signal.throwIfAborted());
-    const hasDied = sawEnd && (await read(() => client.kv.get(recordKey(name, 'running'))));
+    if (wasSeenToEnd && (await read(() => client.kv.get(recordKey(name, 'running'))))) return 'lost';
     // A mark from a backup names a node whose files would lose anyway.
-    if (!hasDied && (await read(() => client.status())).clusterId === mark.clusterId) {
-      if (waitedFor !== mark.token && this.#waitMs > 0) {
-        this.#wait = { mark, leftMs: this.#waitMs };
-        // The other standbys may not have shared the outage.
-        await this.#delete('running', lock);
-        return true;
-      }
+    if ((await read(() => client.status())).clusterId !== mark.clusterId) return 'lost';
+    return hasHadWait ? 'overdue' : 'expected';
+  }
+
+  /** The wait impedes this node's next campaign. */
+  async beginWait({ mark }: Absentee, lock: LockHandle): Promise<void> {
+    this.#wait = { mark, leftMs: this.#waitMs };
+    // The other standbys may not have shared the outage.
+    await this.#delete('running', lock);
+  }
+
+  /** The service continues without the absentee's files, so no other node must wait for it. */
+  async passOver({ mark }: Absentee, lastHolder: LastHolder, lock: LockHandle): Promise<void> {
+    if (lastHolder === 'overdue') {
       this.#site.warn(`Warning: ${mark.node} has not returned, so the service continues from the last save.`);
       await briefly(this.#site, reportAbsentFiles(this.#site, mark.node, mark.path));
     }
     void this.#delete('holder', lock);
-    return false;
   }
 
   /** Records that the service runs here. After a refusal, as on full disks, a later call is the retry. */

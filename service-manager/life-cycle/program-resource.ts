@@ -6,7 +6,8 @@
 import { serviceOfLock } from '../records/names.ts';
 import { hasFailed } from './failures.ts';
 import type { Cause, State, Stop } from './machine.ts';
-import { type Impediment, type Lease, notReady, type Resource, type Site, type Term } from './resource.ts';
+import { type Lease, notReady, type Resource, type Site, type Term } from './resource.ts';
+import type { Impediment } from './start-decision.ts';
 
 export const STOP_TIMEOUT_MS_MAX = 3_600_000;
 /** systemd's default, which `enable --folder` also sets. */

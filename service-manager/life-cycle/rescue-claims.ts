@@ -10,7 +10,8 @@ import { outlastOutage } from '../../core/client/request/retry.ts';
 import { readClaims } from './claim.ts';
 import { tolerate } from './errors.ts';
 import { pause } from './pause.ts';
-import type { Impediment, Participant, Site, Term } from './resource.ts';
+import type { Participant, Site } from './resource.ts';
+import type { Impediment } from './start-decision.ts';
 import { IDLE_POLL_MS, pollOnTicks } from './ticks.ts';
 
 export const CLAIM_WAIT_MS = 4_000;
@@ -20,16 +21,13 @@ const RESPONSE_GAP_MS_MAX = 7_000;
 
 export class RescueClaims implements Participant {
   readonly #site: Site;
-  readonly #own: { readonly insists: boolean } | null;
   #hasJustBooted: boolean;
   #isClaimed = false;
   #respondedAtMs = 0;
   #waitUntilMs = Number.NEGATIVE_INFINITY;
 
-  /** `own` is this node's rescue. */
-  constructor(site: Site, own: { readonly insists: boolean } | null, hasJustBooted: boolean) {
+  constructor(site: Site, hasJustBooted: boolean) {
     this.#site = site;
-    this.#own = own;
     this.#hasJustBooted = hasJustBooted;
   }
 
@@ -43,23 +41,18 @@ export class RescueClaims implements Participant {
   }
 
   async check(): Promise<Impediment | null> {
-    return this.#isClaimed && !this.#own?.insists
-      ? {
-          name: 'deferring',
-          detail: 'another node has rescued the service, and goes first',
-          mayTry: false,
-          binds: true,
-        }
-      : null;
+    if (!this.#isClaimed) return null;
+    return { kind: 'rescued-elsewhere', detail: 'another node has rescued the service, and goes first' };
   }
 
-  async admit({ end }: Term, signal: AbortSignal): Promise<void> {
+  /** Resolves to whether there is a claim, once a rescuing node has had its time to make one. */
+  async awaitClaim(signal: AbortSignal): Promise<boolean> {
     const { clock } = this.#site.client;
-    for (; !this.#own?.insists && !signal.aborted; await pause(clock, WAITING_POLL_MS, signal)) {
+    for (; !signal.aborted; await pause(clock, WAITING_POLL_MS, signal)) {
       await outlastOutage(clock, () => this.#read(), { signal }).catch(tolerate(this.#site));
-      if (this.#isClaimed) return end({ reason: 'deferred' });
-      if (!this.#isWaiting) return;
+      if (this.#isClaimed || !this.#isWaiting) break;
     }
+    return this.#isClaimed;
   }
 
   get #isWaiting(): boolean {

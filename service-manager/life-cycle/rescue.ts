@@ -53,8 +53,7 @@ export class Rescue implements Resource {
     this.#order = order;
   }
 
-  /** Whether the rescue lasts. */
-  get insists(): boolean {
+  get isActive(): boolean {
     return !this.#ended.signal.aborted;
   }
 
@@ -65,11 +64,11 @@ export class Rescue implements Resource {
 
   /** Resolves when the service must run without the lock, or when `signal` is aborted. */
   async untilDue(signal: AbortSignal): Promise<void> {
-    const isDue = (): boolean => this.insists && this.#silentMs >= NO_MAJORITY_MS;
+    const isDue = (): boolean => this.isActive && this.#silentMs >= NO_MAJORITY_MS;
     let reported: string | null = null;
     for (
       this.#silentMs = 0;
-      this.insists && !signal.aborted;
+      this.isActive && !signal.aborted;
       await pause(this.#site.client.clock, POLL_MS, signal)
     ) {
       this.#silentMs += POLL_MS;
@@ -85,10 +84,10 @@ export class Rescue implements Resource {
 
   async rescue(term: Term<Lease>): Promise<void> {
     this.#term = term;
-    if (!this.insists) term.end({ reason: 'rival' });
+    if (!this.isActive) term.end({ reason: 'rival' });
   }
 
-  async admit({ lock }: Term): Promise<void> {
+  async prepare({ lock }: Term): Promise<void> {
     this.#ownToken = lock.token;
   }
 
@@ -162,7 +161,7 @@ export class Rescue implements Resource {
   }
 
   #end(message: string): void {
-    if (!this.insists) return;
+    if (!this.isActive) return;
     this.#ended.abort();
     this.#order.remove();
     this.#site.warn(message);

@@ -24,7 +24,8 @@ import { MOVE_POLL_MS, moveLock } from './move-request.ts';
 import { recordAbandonedStop } from './overruled.ts';
 import { poll, scoped, unlessAborted } from './pause.ts';
 import type { Preparation, PrepareRequest } from './preparation.ts';
-import type { Impediment, Resource, Site, Term } from './resource.ts';
+import type { Resource, Site, Term } from './resource.ts';
+import type { Impediment, StopPlace } from './start-decision.ts';
 import { pollOnTicks, readLock } from './ticks.ts';
 
 const POLL_MS = 1_000;
@@ -71,8 +72,6 @@ export interface StopsOptions {
   readonly path: string | null;
   /** It shares this poll for requests, so that it costs an idle standby nothing. */
   readonly preparation: Preparation | null;
-  /** A rescue is the owner's later decision, so it ends a stop. */
-  readonly rescue: { readonly insists: boolean } | null;
   /** Whether this process's sandbox still shows a folder that the owner has replaced. */
   readonly unit: { readonly hasStaleFolder: boolean } | null;
 }
@@ -97,17 +96,15 @@ export class Stops implements Resource {
     this.#options = options;
   }
 
-  /** Whether the service is stopped on this node. Another folder on it does not have the service's files. */
-  get insists(): boolean {
-    return this.#record?.node === this.#site.node && this.#record.path === this.#options.path;
+  /** Another folder on this node does not have the service's files. */
+  get place(): StopPlace {
+    if (!this.#record) return 'none';
+    const { node, path } = this.#record;
+    return node === this.#site.node && path === this.#options.path ? 'here' : 'elsewhere';
   }
 
   get isKnown(): boolean {
     return this.#record !== undefined;
-  }
-
-  get keepsStopped(): boolean {
-    return this.insists && !this.#isResuming;
   }
 
   async standBy(signal: AbortSignal): Promise<void> {
@@ -136,17 +133,13 @@ export class Stops implements Resource {
   }
 
   async check(): Promise<Impediment | null> {
-    if (!this.#record || this.insists || this.#isTaken || this.#options.rescue?.insists) return null;
-    return {
-      name: 'deferring',
-      detail: `the service is stopped on ${escapeControls(this.#record.node)}`,
-      mayTry: false,
-      binds: true,
-    };
+    if (!this.#record || this.place === 'here' || this.#isTaken) return null;
+    const detail = `the service is stopped on ${escapeControls(this.#record.node)}`;
+    return { kind: 'stopped-elsewhere', detail };
   }
 
-  async admit(term: Term, signal: AbortSignal): Promise<void> {
-    const { client } = this.#site;
+  /** Begins a term. `place` is current afterwards, because only the holder changes the record. */
+  async readAsHolder(term: Term, signal: AbortSignal): Promise<void> {
     [this.#term, this.#isResuming] = [term, false];
     const [record, request] = await Promise.all([
       this.#read(signal),
@@ -154,12 +147,18 @@ export class Stops implements Resource {
     ]);
     signal.throwIfAborted();
     [this.#record, this.#request] = [record, request ?? null];
-    if (record === null) return;
-    if (this.#options.rescue?.insists)
-      await this.#end(term, () =>
-        this.insists ? deleteRecord(client, term.lock, 'stop') : abandonStop(client, term.lock, record),
-      );
-    else if (!this.insists) term.end({ reason: 'deferred' });
+  }
+
+  /** A rescue is the owner's later decision, so it ends a stop. */
+  async endForRescue(term: Term): Promise<void> {
+    const { client } = this.#site;
+    const record = this.#record;
+    if (!record) return;
+    await this.#end(term, () =>
+      this.place === 'here'
+        ? deleteRecord(client, term.lock, 'stop')
+        : abandonStop(client, term.lock, record),
+    );
   }
 
   /** A service that fails at once is stopped here, since it never runs until the next poll. */
@@ -174,7 +173,7 @@ export class Stops implements Resource {
       );
     else if (this.#request?.type === 'stop')
       await unlessAborted(this.#begin(term, this.#request.stoppedAt), signal);
-    else if (this.insists) term.end({ reason: 'owner' });
+    else if (this.place === 'here') term.end({ reason: 'owner' });
     this.#isResuming = false;
   }
 

@@ -17,7 +17,8 @@ import { badConfiguration } from '../../host/process/exit.ts';
 import { writeUnitFile } from '../health/health-file.ts';
 import type { State, Stop } from '../life-cycle/machine.ts';
 import { unlessAborted } from '../life-cycle/pause.ts';
-import type { Impediment, Lease, Resource, Term } from '../life-cycle/resource.ts';
+import type { Lease, Resource, Term } from '../life-cycle/resource.ts';
+import type { Impediment } from '../life-cycle/start-decision.ts';
 import { lockOfAddress } from '../records/names.ts';
 import { adviseOnConflict } from '../status/remedies.ts';
 import { watchForConflict } from './conflict.ts';
@@ -74,11 +75,7 @@ export class AddressResource implements Resource {
     if (this.isConnected) return null;
     const chosen = chooseInterface(await listLinks(), address, device);
     if (chosen === null)
-      return {
-        name: 'not-ready',
-        detail: `no interface is connected to the subnet of ${address}`,
-        mayTry: false,
-      };
+      return { kind: 'disconnected', detail: `no interface is connected to the subnet of ${address}` };
     this.#device = chosen;
     this.#observing.abort();
     this.#observing = new AbortController();

@@ -18,9 +18,9 @@ import {
   lastSaveOf,
   type Setting,
 } from '../../service-manager/folder/decision.ts';
-import type { FolderStore, HeldFolder, OwnerClaim } from '../../service-manager/life-cycle/folder-store.ts';
+import type { FolderStore, HeldFolder } from '../../service-manager/life-cycle/folder-store.ts';
 import { recordRescue } from '../../service-manager/life-cycle/overruled.ts';
-import type { Impediment } from '../../service-manager/life-cycle/resource.ts';
+import type { Impediment, OwnerClaim } from '../../service-manager/life-cycle/start-decision.ts';
 import type { DiskFault } from '../../service-manager/records/disk-faults.ts';
 import { type Head, headKey } from '../../service-manager/records/folders.ts';
 
@@ -130,7 +130,7 @@ export class ModelFolder implements FolderStore {
 
   async check(): Promise<Impediment | null> {
     this.#isSaved ||= (await readHead(this.#client, this.#name)) !== null;
-    return this.#isSaved || this.#disk.first !== null ? null : { name: 'waiting', mayTry: false };
+    return this.#isSaved || this.#disk.first !== null ? null : { kind: 'no-first-files' };
   }
 
   async lastTerm(): Promise<Held | null> {

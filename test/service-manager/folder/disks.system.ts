@@ -11,7 +11,7 @@ import { readHead } from '#service-manager/folder/replay.ts';
 import { findLackOfRoom } from '#service-manager/folder/restore.ts';
 import { deleteCopy } from '#service-manager/folder/retention.ts';
 import { listCopies } from '#service-manager/folder/set-aside.ts';
-import { READY_POLL_MS } from '#service-manager/life-cycle/campaign.ts';
+import { READY_POLL_MS } from '#service-manager/life-cycle/timeouts.ts';
 import { elect, exported, firstFolder, shows } from '../../cli/folder/commands.ts';
 import { readCopies, readFiles, Service, writeFiles } from '../../cli/folder/support.ts';
 import { connectTo, eventually, startServer, temporaryFolder } from '../../support/processes.ts';

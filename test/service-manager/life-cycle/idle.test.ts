@@ -1,4 +1,4 @@
-// What an idle service asks of the cluster, counted in simulated time.
+// What an idle service and a takeover ask of the cluster, counted in simulated time.
 
 import test from 'ava';
 import type { Client } from '#core/index.ts';
@@ -94,6 +94,48 @@ test.serial('an idle holder and its standbys each list their locks every 2 s, an
     t.deepEqual(counts, Array(3).fill({ findMany: 30 }));
   }),
 );
+
+/** Counts the requests that the client sends while its candidate is `starting`, and the longest chain of them. */
+function countTakeover(client: Client, candidate: Candidate): { requests: number; roundTrips: number } {
+  const counts = { requests: 0, roundTrips: 0 };
+  const count = (object: object, name: string): void => {
+    const method = Reflect.get(object, name).bind(object);
+    Reflect.set(object, name, (...args: unknown[]) => {
+      if (candidate.state.name !== 'starting') return method(...args);
+      const position = counts.roundTrips + 1;
+      counts.requests++;
+      return method(...args).finally(() => {
+        if (candidate.state.name === 'starting') counts.roundTrips = Math.max(counts.roundTrips, position);
+      });
+    });
+  };
+  for (const name of ['find', 'findMany', 'list']) count(client.locks, name);
+  for (const name of ['get', 'snapshot', 'put', 'delete']) count(client.kv, name);
+  for (const name of ['status', 'write']) count(client, name);
+  return counts;
+}
+
+// Each round trip is part of the service's outage.
+for (const [end, expected] of [
+  ['stopped', { requests: 12, roundTrips: 5 }],
+  ['died', { requests: 15, roundTrips: 7 }],
+] as const)
+  test.serial(`a takeover from a holder that has ${end} takes ${expected.roundTrips} round trips`, (t) =>
+    inCluster(
+      async ({ cluster, b, pause, until }) => {
+        const { client, life } = cluster.connect();
+        const holder = startUnit(client, 'pi1', true);
+        const standby = startUnit(b, 'pi2', false);
+        await pause(60_000);
+        const counts = countTakeover(b, standby);
+        if (end === 'stopped') holder.signal('SIGTERM');
+        else life.dead = true;
+        await until(() => standby.state.name === 'holding', 120_000);
+        t.deepEqual(counts, expected);
+      },
+      { latencyMs: [20, 20] },
+    ),
+  );
 
 test.serial('a standby looks for a claim every second once another node has joined the queue', (t) =>
   inCluster(async ({ cluster, a, b, pause, until }) => {

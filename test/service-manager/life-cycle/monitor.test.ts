@@ -47,13 +47,12 @@ for (const isWithdrawn of [true, false])
         const stops = new Stops(siteOf(t, client), {
           path: null,
           preparation: null,
-          rescue: null,
           unit: null,
         });
         const lock = await client.lock('a');
         const term = { lock, end() {} } as never;
         await client.kv.put(requestKey('a'), JSON.stringify({ type: 'stop', stoppedAt: 1 }));
-        await stops.admit(term, lock.signal);
+        await stops.readAsHolder(term, lock.signal);
         if (isWithdrawn) await client.kv.delete(requestKey('a'));
         await stops.start(term, lock.signal);
         t.is((await readStop(client, 'a')) === null, isWithdrawn);

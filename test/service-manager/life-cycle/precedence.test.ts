@@ -1,7 +1,7 @@
 // Whether a node that has the lock gives way to the last holder. sim/services covers the wait itself.
 
 import test from 'ava';
-import { Precedence } from '#service-manager/life-cycle/precedence.ts';
+import { type Absentee, Precedence } from '#service-manager/life-cycle/precedence.ts';
 import { headKey } from '#service-manager/records/folders.ts';
 import { inCluster } from '../../support/simulated.ts';
 
@@ -21,12 +21,13 @@ test.serial('a term that ends during the decision leaves no wait behind', (t) =>
     await client.kv.put(headKey('a'), JSON.stringify(head));
     await new Precedence(site, 1_000).markRunning(lock, { clusterId: status.clusterId, token: 1 }, '/srv/a');
     const [standby, term] = [new Precedence(site, 1_000), new AbortController()];
-    t.true(await new Precedence(site, 1_000).mustDefer(lock, null, term.signal));
+    const absentee = (await standby.findAbsentee(null, term.signal)) as Absentee;
+    t.is(await standby.examine(absentee, term.signal), 'expected');
     client.status = async () => {
       term.abort(new Error('ended'));
       return status;
     };
-    await t.throwsAsync(standby.mustDefer(lock, null, term.signal), { message: 'ended' });
+    await t.throwsAsync(standby.examine(absentee, term.signal), { message: 'ended' });
     t.is(standby.impediment, null);
   }),
 );
