@@ -29,8 +29,10 @@ export type FaultBackend = 'tc' | 'nft' | 'transport' | 'disk' | 'process';
 /** The body of `POST /api/faults`. The defaults of omitted fields depend on the interface and the fault kind. */
 export interface FaultRequest {
   readonly kind: FaultKind;
-  /** The target node. Defaults to the node of the agent that receives the request. */
+  /** The target node. Defaults to the node of the agent that receives the request, or with `clients` to the leader. */
   readonly node?: string;
+  /** If true, the fault acts on the datagrams that the server sends to its clients. Only `direction` out is possible. */
+  readonly clients?: boolean;
   /** The other end of the link, or null for all peers. Network faults only. */
   readonly peer?: string | null;
   /** As seen from `node`. */
@@ -58,13 +60,20 @@ export interface Split {
   readonly sides: Sides;
 }
 
+/** What the request said about a fault that tc injects in parts. */
+export interface RequestedLink extends Pick<FaultView, 'node' | 'peer' | 'direction'> {
+  /** The nodes that have a part. */
+  readonly senders: readonly string[];
+}
+
 /**
- * An active fault as the agent observes it, which may differ from the request. A bidirectional tc fault appears as one
- * fault with direction `out` at each end of the link. Clearing the first clears the others.
+ * An active fault. Lists show it as the agents observe it: tc injects a fault as one part with direction `out` on each
+ * node that sends. The response to `POST` and the timeline show it as it was requested, with the id of the first part.
  */
 export interface FaultView extends FaultRequest {
   readonly id: string;
   readonly node: string;
+  /** With `clients`, this is "its clients", which is also meaningful to agents of earlier releases. */
   readonly peer: string | null;
   readonly direction: 'in' | 'out' | 'both';
   /** The backend that injects the fault. */
@@ -81,6 +90,10 @@ export interface FaultView extends FaultRequest {
   readonly partOf?: string;
   /** In that first part: the ids of the others. */
   readonly parts?: readonly string[];
+  /** In each part, unless an agent of an earlier release injects it or has received the request. */
+  readonly requested?: RequestedLink;
+  /** Only in a fault that is shown as requested: what is wrong with each part that may have no effect. */
+  readonly failedParts?: readonly string[];
   /** Set if this fault is one link of a two-sided partition. */
   readonly split?: Split;
 }

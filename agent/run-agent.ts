@@ -69,8 +69,8 @@ export async function runAgent(context: Context): Promise<number> {
     guardedInjector,
     clock: nodeClock,
     secret,
-    findKernelTarget: async () =>
-      server.status === null ? null : kernelTarget(server.status, config.interface),
+    findKernelTarget: async (fault) => server.status && kernelTarget(server.status, config.interface, fault),
+    findLeader: (): Promise<string | null> => watch.poll().then(() => watch.view().leader),
   });
   let address: string | null = null;
   const faultValues = new FaultValues();

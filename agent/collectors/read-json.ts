@@ -34,6 +34,10 @@ export const fault = z.object({
   affects: z.optional(list(text)),
   parts: z.optional(list(text)),
   partOf: z.optional(text),
+  requested: z.optional(
+    z.object({ node: text, peer: z.nullable(text), direction: text, senders: list(text) }),
+  ),
+  clients: z.optional(z.boolean()),
   split: z.optional(split),
   ttlSeconds: z.optional(number),
   delayMs: z.optional(number),

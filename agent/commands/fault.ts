@@ -1,15 +1,22 @@
 /** `bramble fault list | add | clear`: fault injection through the nodes' agents. */
 
-import { FAULT_KINDS, kindsWhere, type Parameter } from '../../core/base/fault-kinds.ts';
+import { FAULT_KINDS, type KindRow, kindsWhere, type Parameter } from '../../core/base/fault-kinds.ts';
 import { columns } from '../../host/io/record-text.ts';
 import type { Command, Context } from '../../host/parsing/command.ts';
 import { JSON_FLAG } from '../../host/parsing/flags.ts';
 import { CommandError, EXIT, wrongUsage } from '../../host/process/exit.ts';
 import { AGENTS_FLAGS, openAgents } from '../agents-flags.ts';
-import type { FaultRequest, FaultView } from '../api.ts';
+import type { ClusterView, FaultRequest, FaultView } from '../api.ts';
 import type { Agent, AgentsClient } from '../faults/agents-client.ts';
-import { describeFault, describeIdle, describeSubstitution } from '../faults/describe.ts';
+import {
+  describeClients,
+  describeFault,
+  describeIdle,
+  describeSubstitution,
+  earlierReleaseMessage,
+} from '../faults/describe.ts';
 import { ownerOf } from '../faults/plan/parts.ts';
+import { readFault } from '../faults/plan/request.ts';
 import { mergeSplits } from '../sides.ts';
 
 const EXITS = [EXIT.no, EXIT.unknown, EXIT.refused, EXIT.unreachable];
@@ -25,6 +32,7 @@ const FLAG_BY_FIELD: Readonly<Record<string, string>> = {
   node: '--node',
   peer: '--peer',
   direction: '--direction',
+  clients: '--clients',
   kind: 'KIND',
 };
 
@@ -130,6 +138,7 @@ function readRequest({ positionals, settings }: Context): FaultRequest {
     ...optional('node', settings.text('node')),
     ...optional('peer', settings.text('peer')),
     ...optional('direction', settings.text('direction')),
+    ...(settings.switch('clients') && { clients: true }),
     ...optional('delayMs', settings.number('delay')),
     ...optional('jitterMs', settings.number('jitter')),
     ...optional('percent', percentText === null ? null : percent(percentText)),
@@ -137,10 +146,35 @@ function readRequest({ positionals, settings }: Context): FaultRequest {
   };
 }
 
-/** Lists the fault kinds that take a parameter, such as "delay and slow-disk". */
+/** Lists fault kinds, such as "delay and slow-disk". */
+function listKinds(test: (row: KindRow) => boolean): string {
+  return kindsWhere(test)
+    .join(', ')
+    .replace(/, (?!.*,)/, ' and ');
+}
+
 function kindsTaking(parameter: Parameter): string {
-  const kinds = kindsWhere(({ needs, takes }) => [...needs, ...takes].includes(parameter));
-  return kinds.join(', ').replace(/, (?!.*,)/, ' and ');
+  return listKinds(({ needs, takes }) => [...needs, ...takes].includes(parameter));
+}
+
+async function add(agents: AgentsClient, request: FaultRequest): Promise<FaultView> {
+  const { url } = await agents.agentFor(request.node ?? null);
+  return agents.request(`${url}/api/faults`, 'POST', request);
+}
+
+/** By default this prefers the leader's agent, because the first one may run an earlier release, which would refuse. */
+async function addForClients(agents: AgentsClient, request: FaultRequest): Promise<FaultView> {
+  // Any node id will do as the default, since only the verdict matters here.
+  const problem = readFault(request, 'leader');
+  if (typeof problem === 'string') throw new CommandError(`${problem} [bad-request]`, EXIT.usage);
+  const findLeader = async (): Promise<string | null> =>
+    (await agents.request<ClusterView>(`${(await agents.agentFor(null)).url}/api/status`)).leader;
+  const { url, node } = await agents.agentFor(request.node ?? (await findLeader()));
+  return agents.request<FaultView>(`${url}/api/faults`, 'POST', request).catch((error: unknown) => {
+    // The request is valid, so an agent that calls it invalid does not know the field.
+    if (!(error instanceof CommandError && error.exit === EXIT.usage)) throw error;
+    throw new CommandError(`${earlierReleaseMessage('agent', node)} [earlier-agent]`, EXIT.refused);
+  });
 }
 
 export const FAULT_ADD: Command = {
@@ -149,7 +183,7 @@ export const FAULT_ADD: Command = {
   summary: 'Inject a fault that expires automatically',
   details: [
     `KIND is one of ${Object.keys(FAULT_KINDS).join(', ')}.`,
-    'Network faults affect only traffic between servers, never clients, SSH or metrics. After a kill, the service manager restarts the server when the fault expires.',
+    'Network faults affect the traffic between servers, or with --clients what one server sends to its clients. They never affect SSH or metrics. After a kill, the service manager restarts the server when the fault expires.',
     'Prints the fault with its id. bramble fault clear ID ends it early.',
   ],
   positionals: [{ name: 'KIND' }],
@@ -158,7 +192,7 @@ export const FAULT_ADD: Command = {
       name: 'node',
       type: 'text',
       placeholder: 'ID',
-      help: 'the target node (default: the node of the first agent)',
+      help: 'the target node (default: the node of the first agent, or with --clients the leader)',
     },
     {
       name: 'peer',
@@ -171,6 +205,12 @@ export const FAULT_ADD: Command = {
       type: 'text',
       placeholder: 'DIRECTION',
       help: 'in, out or both, as seen from the node (default: both)',
+    },
+    {
+      name: 'clients',
+      type: 'switch',
+      isFlagOnly: true,
+      help: `for ${listKinds(({ canTargetClients }) => canTargetClients === true)}: affect the server's responses to clients instead of the traffic between servers`,
     },
     { name: 'delay', type: 'duration', placeholder: 'TIME', help: `for ${kindsTaking('delayMs')}` },
     {
@@ -194,19 +234,19 @@ export const FAULT_ADD: Command = {
   examples: [
     'bramble fault add delay --node n1 --peer n2 --delay 40ms --jitter 10ms --ttl 20s',
     'bramble fault add partition --node n1 --direction out',
+    'bramble fault add loss --clients --percent 30',
     'bramble fault add pause --node n3 --ttl 5s',
   ],
   async run(context) {
     const request = readRequest(context);
     const agents = openAgents(context);
-    const { url } = await agents.agentFor(request.node ?? null);
-    const pending = agents.request<FaultView>(`${url}/api/faults`, 'POST', request);
+    const pending = request.clients ? addForClients(agents, request) : add(agents, request);
     const fault = await pending.catch((error: unknown) => {
       throw withFlagNames(error);
     });
     await print(context, [fault]);
-    const substitution = describeSubstitution(request.kind, fault.kind);
-    if (substitution !== null) context.output.message(substitution);
+    const note = describeSubstitution(request.kind, fault.kind) ?? describeClients(fault);
+    if (note !== null) context.output.message(note);
     if (fault.hand === 'tc' && fault.jitterMs !== request.jitterMs)
       context.output.message(`The kernel limits jitter to ${fault.jitterMs} ms.`);
     return EXIT.fine;

@@ -17,8 +17,21 @@ export function describeSubstitution(requested: FaultKind, injected: FaultKind):
   return requested === injected ? null : (FAULT_KINDS[requested].substitute?.words ?? null);
 }
 
-/** Returns a suffix that explains why a fault currently has no effect, or '' if it is effective. */
-export function describeIdle({ idle, affects }: FaultView): string {
+/** Says who counts as a client of a fault with `clients`, which depends on its backend. Returns null for other faults. */
+export function describeClients({ clients, hand, node }: FaultView): string | null {
+  if (!clients) return null;
+  return hand === 'tc'
+    ? `Services, gateways and agents on other nodes count as clients. Clients on ${node} itself are unaffected.`
+    : `Services and gateways count as clients, also those on ${node} itself. The agents are unaffected.`;
+}
+
+export function earlierReleaseMessage(program: 'agent' | 'server', node: string): string {
+  return `The ${program} of ${node} runs an earlier release, which cannot inject faults for clients; upgrade it`;
+}
+
+/** Returns a suffix that explains why a fault currently lacks its full effect, or '' if it has it. */
+export function describeIdle({ idle, affects, failedParts }: FaultView): string {
+  if (failedParts !== undefined) return ` · incomplete: ${failedParts.join('; ')}`;
   if (idle === undefined) return '';
   return ` · ${affects === undefined ? 'without effect' : `only towards ${affects.join(', ')}`}: ${idle}`;
 }

@@ -23,7 +23,7 @@ export interface PeerAddresses {
   readonly sources?: Readonly<Record<string, readonly string[]>>;
 }
 
-/** The traffic between this server's socket and its peers' sockets. It matches nothing else on the machine. */
+/** The traffic of this server's socket. It matches nothing else on the machine. */
 export interface NetworkTarget extends PeerAddresses {
   readonly type: 'network';
   /** This server's own UDP port. */
@@ -33,7 +33,10 @@ export interface NetworkTarget extends PeerAddresses {
    * the state files of releases up to 0.9.0.
    */
   readonly owner?: string;
-  /** The network device of the route to each peer, by node. Peers without a route are omitted. */
+  /**
+   * The network device of the route to each peer, by node. Peers without a route are omitted. A fault for clients acts
+   * on all these devices, and has the device with the server's address under the key CLIENTS.
+   */
   readonly devices: Readonly<Record<string, string>>;
   /** The devices of earlier routes, which may still have the fault's qdiscs. */
   readonly formerDevices?: readonly string[];

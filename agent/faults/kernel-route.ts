@@ -1,12 +1,13 @@
 /**
- * Determines whether the kernel can inject network faults between the local server and its peers, and on which devices.
+ * Determines whether the kernel can inject network faults into the local server's traffic, and on which devices.
  */
 
 import { readFile } from 'node:fs/promises';
 import type { ServerStatus } from 'bramble';
+import { CLIENTS } from '../../core/base/faults.ts';
 import { StatusMetrics } from '../collectors/status-metrics.ts';
 import type { NetworkTarget, PeerAddresses } from './guard-protocol.ts';
-import { isLocalAddress, isLoopback, routeDevice } from './local-address.ts';
+import { deviceWith, isLocalAddress, isLoopback, routeDevice } from './local-address.ts';
 import { isEndpoint } from './plan/route.ts';
 
 /** The number of this capability; see capabilities(7). */
@@ -39,10 +40,12 @@ export function peerAddresses(status: ServerStatus | null): PeerAddresses | unde
 export async function kernelTarget(
   status: ServerStatus,
   device: string | null,
+  { clients = false }: { readonly clients?: boolean } = {},
 ): Promise<NetworkTarget | null> {
   const own = status.members.find(({ id }) => id === status.node);
   const others = status.members.filter(({ id }) => id !== status.node);
-  const addresses = peerAddresses(status);
+  // A single server has clients too.
+  const addresses = peerAddresses(status) ?? (clients ? { peers: {} } : undefined);
   if (own === undefined || addresses === undefined || !(await mayChangeNetwork())) return null;
   if (
     !isLocalAddress(own.address) ||
@@ -51,6 +54,7 @@ export async function kernelTarget(
   )
     return null;
   const devices = others.map(({ id, address }) => [id, device ?? routeDevice(own.address, address)]);
+  if (clients) devices.push([CLIENTS, device ?? deviceWith(own.address)]);
   return {
     type: 'network',
     port: Number(own.address.slice(own.address.lastIndexOf(':') + 1)),

@@ -1,5 +1,6 @@
 /** Determines whether an address is local, and which network device a route uses. */
 
+import { networkInterfaces } from 'node:os';
 import { parseAddress } from '../../host/parsing/addresses.ts';
 import { isLocalAddress as isLocalHost } from '../../http/local-addresses.ts';
 import { queryToolSync } from './run-tool.ts';
@@ -17,6 +18,16 @@ export function isLoopback(address: string): boolean {
 
 /** Whether an interface of this machine has the address of `host:port`. */
 export const isLocalAddress = (address: string): boolean => isLocalHost(hostOf(address));
+
+/** Returns the network device that has the address of `host:port`, or null if none has. */
+export function deviceWith(address: string): string | null {
+  const host = hostOf(address);
+  const found = Object.entries(networkInterfaces()).find(([, list]) =>
+    list?.some((item) => item.address === host),
+  );
+  // An address with a label is listed under a name such as eth0:1.
+  return found?.[0].split(':')[0] ?? null;
+}
 
 /**
  * Returns the network device of the route from `own` to `peer` (both `host:port`), or null if there is no route. With

@@ -8,19 +8,20 @@
 import { randomInt } from 'node:crypto';
 import type { Clock } from 'bramble';
 import { FAULT_KINDS, type FaultKind } from '../../core/base/fault-kinds.ts';
-import type { FaultView } from '../api.ts';
+import type { FaultRequest, FaultView } from '../api.ts';
 import type { LocalServer } from '../collectors/local-server.ts';
 import type { OtherAgents } from '../collectors/other-agents.ts';
 import { StatusMetrics } from '../collectors/status-metrics.ts';
 import { ApiProblem, badRequest, conflict as conflictProblem, notFound } from '../http/problem.ts';
 import type { Secret } from '../http/proof.ts';
 import { cutsOf } from '../sides.ts';
+import { earlierReleaseMessage } from './describe.ts';
 import type { GuardedFault, NetworkTarget } from './guard-protocol.ts';
 import type { GuardedInjector } from './guarded-injector.ts';
 import { isLocalAddress } from './local-address.ts';
 import { conflict, stoppedConflict } from './plan/combine.ts';
 import { withinNetemLimits } from './plan/netem.ts';
-import { ownerOf, partAt } from './plan/parts.ts';
+import { ownerOf, type Parts, partAt, partsQuery } from './plan/parts.ts';
 import { type Fault, readFault, readSideRequest } from './plan/request.ts';
 import { peersOf } from './plan/route.ts';
 import { callRemoteAgent, type RemoteRequest } from './remote-agent.ts';
@@ -37,7 +38,8 @@ export interface NodeFaultsOptions {
   readonly guardedInjector: GuardedInjector;
   readonly clock: Clock;
   /** Returns the sockets and devices for kernel faults, or null if the kernel cannot inject them. */
-  readonly findKernelTarget: () => Promise<NetworkTarget | null>;
+  readonly findKernelTarget: (fault: Pick<Fault, 'clients'>) => Promise<NetworkTarget | null>;
+  readonly findLeader: () => Promise<string | null>;
   /** Credentials for requests to other agents. If null, no fault can be changed on any node. */
   readonly secret: Secret | null;
 }
@@ -66,19 +68,21 @@ export class NodeFaults {
     return notFound(`There is no server ${id}; there are ${this.#members.join(', ') || 'none known'}`);
   }
 
-  /** Another agent sets `partIds` if this node injects one part of a larger fault. */
-  async add(body: unknown, partIds?: readonly string[]): Promise<FaultView> {
+  /** Resolves to the fault as it was requested. Another agent sets `parts` if this node injects only one part. */
+  async add(body: unknown, parts?: Parts): Promise<FaultView> {
     const { node } = this.#options;
     if (typeof body === 'object' && body !== null && 'sides' in body) return this.#split(body);
     const fault = readFault(body, node);
     if (typeof fault === 'string') throw badRequest(fault);
-    if (fault.node !== node) return this.#forward(fault.node, { method: 'POST', path: '', body });
+    const request = body as FaultRequest;
+    if (fault.clients && !request.node) return this.add({ ...request, node: await this.#leader() });
+    if (fault.node !== node) return this.#forwardAdd(fault, request);
     const active = await this.list();
     const conflictMessage = conflict(fault, active);
     if (conflictMessage !== null) throw conflictProblem('cannot-be-combined', conflictMessage);
-    if (fault.peer !== null && !this.#members.includes(fault.peer))
+    if (fault.peer !== null && !fault.clients && !this.#members.includes(fault.peer))
       throw this.#unknownServerError(fault.peer);
-    const part = partAt(node, partIds ?? [`${node}-${randomCode()}`]);
+    const part = partAt(node, parts ?? { ids: [`${node}-${randomCode()}`] });
     if (part === null || active.some((item) => item.id === part.id))
       throw badRequest(`parts must list the ids of new faults, including one of ${node}`);
     const { id, ...relation } = part;
@@ -86,6 +90,22 @@ export class NodeFaults {
     if (place === 'process') return this.#signal(id, fault);
     if (tc === undefined) return this.#serverOrSubstitute(id, fault, active);
     return this.#network(id, { ...fault, ...relation });
+  }
+
+  async #leader(): Promise<string> {
+    const leader = await this.#options.findLeader();
+    if (leader !== null) return leader;
+    throw conflictProblem('no-leader', 'The cluster has no leader at present; choose a server with "node"');
+  }
+
+  async #forwardAdd({ node, clients }: Fault, request: FaultRequest): Promise<FaultView> {
+    // Earlier agents refuse the field `clients` even if it is false, so it is sent only if it is true.
+    const body = { ...request, clients };
+    return this.#forward(node, { method: 'POST', path: '', body }).catch((error: ApiProblem) => {
+      // The request is valid, so an agent that calls it invalid does not know the field.
+      if (!clients || error.status !== 400) throw error;
+      throw conflictProblem('earlier-agent', earlierReleaseMessage('agent', node));
+    });
   }
 
   /** Cuts all links between two sides concurrently. If one cut fails, the others are rolled back. */
@@ -112,7 +132,8 @@ export class NodeFaults {
       return await this.#injectInServer(id, fault);
     } catch (error) {
       const notAllowed = error instanceof ApiProblem && error.code === 'faults-not-allowed';
-      if (!notAllowed || kind === undefined || (await this.#options.findKernelTarget()) === null) throw error;
+      if (!notAllowed || kind === undefined || (await this.#options.findKernelTarget(fault)) === null)
+        throw error;
     }
     const substitute: Fault = { ...fault, kind: kind as FaultKind };
     const conflictMessage = conflict(substitute, active);
@@ -125,7 +146,7 @@ export class NodeFaults {
    * refuses unless the server was started with fault injection enabled.
    */
   async #network(id: string, fault: Fault): Promise<FaultView> {
-    const target = await this.#options.findKernelTarget();
+    const target = await this.#options.findKernelTarget(fault);
     if (target === null) return this.#injectInServer(id, fault);
     let reasons = '';
     if (FAULT_KINDS[fault.kind].nft === 'drop') {
@@ -145,20 +166,20 @@ export class NodeFaults {
 
   /** Injects a fault with tc. It shapes only outgoing traffic, so the peers' agents inject the incoming direction. */
   async #shape(id: string, fault: Fault, target: NetworkTarget): Promise<FaultView> {
-    const peers = fault.direction === 'out' ? [] : peersOf({ ...fault, target });
+    if (fault.direction === 'out') return this.#guard(id, fault, { hand: 'tc', target });
+    const peers = peersOf({ ...fault, target });
     const ids = [
       ...(fault.direction === 'in' ? [] : [id]),
       ...peers.map((peer) => `${peer}-${randomCode()}`),
     ];
+    const link = { node: fault.node, peer: fault.peer, direction: fault.direction };
     const parts = peers.map((peer) => {
       const body = { ...fault, node: peer, peer: fault.node, direction: 'out' };
-      // The ids are in the query, which earlier agents ignore. They would refuse a new field in the body.
-      return this.#forward(peer, { method: 'POST', path: `?parts=${ids.join(',')}`, body });
+      return this.#forward(peer, { method: 'POST', path: partsQuery({ ids, link }), body });
     });
-    if (fault.direction !== 'in') {
-      parts.unshift(
-        this.#guard(id, { ...fault, ...partAt(fault.node, ids), direction: 'out' }, { hand: 'tc', target }),
-      );
+    if (fault.direction === 'both') {
+      const part = { ...fault, ...partAt(fault.node, { ids, link }), direction: 'out' } as const;
+      parts.unshift(this.#guard(id, part, { hand: 'tc', target }));
     }
     // Start all parts concurrently. In sequence, a short fault could expire at one end before it starts at the other.
     const { values: started, errors } = await settle(parts);
@@ -166,9 +187,9 @@ export class NodeFaults {
       await settle(started.map((part) => this.#clearOne(part.id)));
       throw errors[0];
     }
-    const [first, ...others] = started as [FaultView, ...FaultView[]];
+    const [{ requested: _, ...first }, ...others] = started as [FaultView, ...FaultView[]];
     this.#rememberParts(first.id, { ids: others.map((part) => part.id), ttlMs: fault.ttlSeconds * 1_000 });
-    return first;
+    return { ...first, ...link };
   }
 
   #rememberParts(

@@ -3,6 +3,7 @@
  * when Ethernet is unplugged and Wi-Fi takes over.
  */
 
+import { CLIENTS } from '../../core/base/faults.ts';
 import type { NetworkFault, PeerAddresses } from './guard-protocol.ts';
 import { routeDevice } from './local-address.ts';
 import { peersOf } from './plan/route.ts';
@@ -27,9 +28,10 @@ export function withAddresses(fault: NetworkFault, { peers, sources = {} }: Peer
 export function withRoutes(fault: NetworkFault, lookUpDevice = routeDevice): NetworkFault {
   const { own, peers, devices: before, formerDevices: former = [] } = fault.target;
   const used = [...new Set([...former, ...Object.values(before)])];
-  const devices: Record<string, string> = {};
+  const devices: Record<string, string> = before[CLIENTS] === undefined ? {} : { [CLIENTS]: before[CLIENTS] };
+  const nodes = fault.peer === CLIENTS ? Object.keys(peers) : peersOf(fault);
   try {
-    for (const node of peersOf(fault).filter((peer) => peers[peer] !== undefined)) {
+    for (const node of nodes.filter((peer) => peers[peer] !== undefined)) {
       const device = own === undefined ? used[0] : lookUpDevice(own, peers[node] as string);
       if (device) devices[node] = device;
     }

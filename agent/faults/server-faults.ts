@@ -8,10 +8,12 @@ import {
   UnknownOutcomeError,
   UnreachableError,
 } from 'bramble';
+import { CLIENTS } from '../../core/base/faults.ts';
 import type { FaultView } from '../api.ts';
 import type { LocalServer } from '../collectors/local-server.ts';
 import { StatusMetrics } from '../collectors/status-metrics.ts';
 import { badRequest, conflict } from '../http/problem.ts';
+import { earlierReleaseMessage } from './describe.ts';
 import type { ProcessTarget } from './guard-protocol.ts';
 import { isLocalAddress } from './local-address.ts';
 import { asServerFault, type Fault } from './plan/request.ts';
@@ -24,7 +26,7 @@ const GROUP_GRACE_MS = 60_000;
 const HOW_TO_ALLOW = 'with Ansible, set bramble_fault_injection: true and run site.yml';
 
 type ServerFaultStatus = Awaited<ReturnType<LocalServer['client']['faults']['list']>>[number];
-type Group = Pick<FaultView, 'split' | 'partOf' | 'parts'>;
+type Group = Pick<FaultView, 'split' | 'partOf' | 'parts' | 'requested'>;
 
 interface ServerFaultsOptions {
   readonly node: string;
@@ -60,11 +62,16 @@ export class ServerFaults {
 
   async add(id: string, fault: Fault): Promise<FaultView> {
     const { server, clock } = this.#options;
-    const { split, partOf, parts } = fault;
+    const { split, partOf, parts, requested } = fault;
     const ttlMs = fault.ttlSeconds * 1_000;
     for (const [key, { endsAt }] of this.#groups) if (endsAt <= clock.now()) this.#groups.delete(key);
-    const group = { ...(split && { split }), ...(partOf && { partOf }), ...(parts && { parts }) };
-    if (split ?? partOf ?? parts)
+    const group = {
+      ...(split && { split }),
+      ...(partOf && { partOf }),
+      ...(parts && { parts }),
+      ...(requested && { requested }),
+    };
+    if (Object.keys(group).length > 0)
       this.#groups.set(id, { group, endsAt: clock.now() + ttlMs + GROUP_GRACE_MS });
     try {
       this.#store(await server.client.faults.add(id, ttlMs, asServerFault(fault)));
@@ -134,6 +141,7 @@ export class ServerFaults {
       node: this.#options.node,
       peer,
       direction,
+      ...(peer === CLIENTS ? { clients: true } : {}),
       ...(delayMs > 0 ? { delayMs } : {}),
       ...(jitterMs > 0 ? { jitterMs } : {}),
       ...(percent > 0 ? { percent } : {}),
@@ -149,10 +157,12 @@ export class ServerFaults {
 const isNoResponse = (error: unknown): boolean =>
   error instanceof UnreachableError || error instanceof UnknownOutcomeError;
 
-function refusal({ kind, node }: Fault, error: unknown): Error {
+function refusal({ kind, node, clients }: Fault, error: unknown): Error {
   const action = `Cannot inject ${kind} into ${node}`;
   if (isNoResponse(error)) return conflict('server-silent', `${action}: its server is not responding`);
   if (!(error instanceof RefusedError)) return error as Error;
+  if (clients && error.reason === 'no-such-member')
+    return conflict('earlier-server', earlierReleaseMessage('server', node));
   // The client's message names the action, but not the node.
   const message = error.message.replace(/^Cannot inject [\w-]+/, action);
   return error.reason === 'faults-not-allowed'

@@ -6,8 +6,18 @@
  */
 
 import type { Logger } from 'bramble';
+import { CLIENTS } from '../../core/base/faults.ts';
 import type { NetworkFault, NetworkTarget } from './guard-protocol.ts';
-import { addLeaf, addRoot, LEAF_BANDS, type Leaf, planLeaves, removeBand, tagOf } from './plan/netem.ts';
+import {
+  addLeaf,
+  addRoot,
+  chooseBand,
+  LEAF_BANDS,
+  type Leaf,
+  planLeaves,
+  removeBand,
+  tagOf,
+} from './plan/netem.ts';
 import { type Band, parseTree, type Tree } from './plan/tc-tree.ts';
 import type { runTool } from './run-tool.ts';
 
@@ -64,7 +74,7 @@ export class TcDevice {
         }
         // A kernel without act_police cannot drop IP fragments, but can still apply the fault to all other datagrams.
         const dropsIpFragments = attempt < ATTEMPTS_MAX - 1;
-        tree = await this.#add(tree, leaf, dropsIpFragments).catch(async (error: Error) => {
+        tree = await this.#add(tree, leaf, { leaves, dropsIpFragments }).catch(async (error: Error) => {
           problem = `${error.message}${tree.isShared ? ` (another cluster has faults on ${this.#device})` : ''}`;
           return this.#prune(await this.#read(), leaves);
         });
@@ -98,8 +108,17 @@ export class TcDevice {
     return commands.length === 0 ? tree : this.#change(commands);
   }
 
-  async #add(tree: Tree, leaf: Leaf, dropsIpFragments: boolean): Promise<Tree> {
-    const [number] = tree.free;
+  async #add(
+    tree: Tree,
+    leaf: Leaf,
+    { leaves, dropsIpFragments }: { readonly leaves: readonly Leaf[]; readonly dropsIpFragments: boolean },
+  ): Promise<Tree> {
+    const clientLeaf = leaves.find(({ peers }) => peers.includes(CLIENTS));
+    const number = chooseBand(leaf, {
+      free: tree.free,
+      ofPeers: tree.own.map((band) => band.number),
+      ofClients: clientLeaf && this.#written.get(keyOf(clientLeaf))?.number,
+    });
     if (number === undefined)
       throw new Error(`tc supports faults on at most ${LEAF_BANDS.length} links of ${this.#device}`);
     const after = await this.#change([

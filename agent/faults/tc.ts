@@ -44,8 +44,11 @@ function effectOf(fault: NetworkFault, outcomes: readonly LeafOutcome[]): Effect
   const own = outcomes.filter(({ faultIds }) => faultIds.includes(fault.id));
   const counter = FAULT_KINDS[fault.kind].tc?.counter ?? null;
   const newPackets = counter === null ? null : own.reduce((sum, leaf) => sum + (leaf[counter] ?? 0), 0);
-  const isAffected = (peer: string): boolean =>
-    own.some(({ peers, problem }) => problem === undefined && peers.includes(peer));
+  const isAffected = (peer: string): boolean => {
+    // The clients may have a leaf on several devices.
+    const leaves = own.filter(({ peers }) => peers.includes(peer));
+    return leaves.length > 0 && leaves.every(({ problem }) => problem === undefined);
+  };
   const missed = peersOf(fault).filter((peer) => !isAffected(peer));
   if (missed.length === 0) return { newPackets };
   const refusal = own.find(({ problem }) => problem !== undefined)?.problem;

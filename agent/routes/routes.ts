@@ -7,6 +7,7 @@ import type { Watch } from '../cluster/watch.ts';
 import { GATEWAY_PATH, type GatewayProxy } from '../console/gateway-proxy.ts';
 import type { Inventory } from '../console/inventory.ts';
 import type { NodeFaults } from '../faults/node-faults.ts';
+import { readPartsQuery } from '../faults/plan/parts.ts';
 import type { Authenticator } from '../http/authenticator.ts';
 import { MISDIRECTED } from '../http/by-address.ts';
 import { sendProbe } from '../http/probe.ts';
@@ -196,7 +197,7 @@ async function handleMutation(
   }
   if (path === '/api/paused-holder') return json(202, await holderPauses.request(await request.json()));
   if (method === 'POST') {
-    const fault = await nodeFaults.add(await request.json(), query.get('parts')?.split(','));
+    const fault = await nodeFaults.add(await request.json(), readPartsQuery(query));
     await watch.faultsChanged();
     return json(201, fault);
   }

@@ -107,6 +107,8 @@ export interface KindRow extends MenuEntry {
   readonly takes: readonly Parameter[];
   /** True if the fault blocks everything, so that other faults on the same target have no visible effect. */
   readonly stopsAll?: true;
+  /** True if the fault can act on the datagrams that a server sends to its clients, instead of those between servers. */
+  readonly canTargetClients?: true;
 
   /** An additional menu entry that targets the links to all other servers. */
   readonly offerForServer?: MenuEntry;
@@ -163,6 +165,7 @@ const TABLE = {
     place: 'network',
     needs: ['delayMs'],
     takes: ['jitterMs'],
+    canTargetClients: true,
     label: 'Delay',
     hint: 'Adds latency to every datagram.',
     amount: { field: 'delayMs', label: 'By', choices: [10, 40, 100, 400], preset: 100 },
@@ -190,6 +193,7 @@ const TABLE = {
     place: 'network',
     needs: ['percent'],
     takes: [],
+    canTargetClients: true,
     label: 'Packet loss',
     hint: 'Some datagrams never arrive.',
     amount: percentAmount(20),
@@ -205,6 +209,7 @@ const TABLE = {
     place: 'network',
     needs: ['percent'],
     takes: [],
+    canTargetClients: true,
     label: 'Duplicate',
     hint: 'Some datagrams arrive twice.',
     amount: percentAmount(20),

@@ -1,10 +1,10 @@
 /**
- * The faults that a server can inject into itself: into its datagrams to and from other servers, and into its disk.
- * Their kinds are in fault-kinds.ts.
+ * The faults that a server can inject into itself: into its datagrams to and from other servers, into those that it
+ * sends to clients, and into its disk. Their kinds are in fault-kinds.ts.
  *
  * Invariants:
  * - A fault has a deadline and ends by itself.
- * - A fault never touches the clients' datagrams.
+ * - Only a fault whose peer is CLIENTS touches the datagrams to clients, and none touches those from clients.
  */
 
 import { FAULT_KINDS, type KindWith, kindsWhere, PARAMETER_RANGES } from './fault-kinds.ts';
@@ -23,11 +23,17 @@ export const SERVER_FAULT_KINDS = kindsWhere(
 export const FAULT_DIRECTIONS = ['in', 'out', 'both'] as const;
 type FaultDirection = (typeof FAULT_DIRECTIONS)[number];
 
+/**
+ * The `peer` of a fault that acts on the datagrams that a server sends to its clients. No node can have this id. Servers
+ * of earlier releases therefore refuse such a fault, and their agents and commands list it as "n1 → its clients".
+ */
+export const CLIENTS = 'its clients';
+
 /** A network or disk fault that a server injects into itself. */
 export interface ServerFault {
   /** The kind of fault, such as 'delay' or 'slow-disk'. */
   readonly kind: ServerFaultKind;
-  /** The server at the other end, or null for all servers. Always null for disk faults. */
+  /** The server at the other end, null for all servers, or 'its clients'. Always null for disk faults. */
   readonly peer: string | null;
   /** The direction, relative to the server that has the fault. */
   readonly direction: FaultDirection;
@@ -78,7 +84,10 @@ export function isNetworkFault(kind: string): kind is NetworkFaultKind {
 /** Validates a fault's parameters. Returns an error message, or null if they are valid. */
 export function faultProblem(fault: ServerFault): string | null {
   const { kind, delayMs, jitterMs, percent, kilobitsPerSecond } = fault;
-  const { needs, takes } = FAULT_KINDS[kind];
+  const { needs, takes, canTargetClients } = FAULT_KINDS[kind];
+  if (fault.peer === CLIENTS && !(canTargetClients && fault.direction === 'out')) {
+    return `${kind} with the direction ${fault.direction} cannot act on clients`;
+  }
   if (needs.includes('percent') && !(percent > 0 && percent <= 100)) {
     return `${kind} needs a percent above 0 and up to 100, not ${percent}`;
   }

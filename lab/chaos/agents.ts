@@ -3,6 +3,7 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { FaultRequest, FaultView, ScenarioResponse, ScenarioView } from '../../agent/api.ts';
 import { AgentError, type AgentsClient } from '../../agent/faults/agents-client.ts';
+import { ownerOf } from '../../agent/faults/plan/parts.ts';
 import { CommandError, EXIT } from '../../host/process/exit.ts';
 
 const POLL_INTERVAL_MS = 100;
@@ -45,7 +46,9 @@ export class Agents {
   }
 
   /** Resolves when the agents no longer report the fault as active. */
-  async waitUntilEnded({ id, node }: Pick<FaultView, 'id' | 'node'>, signal: AbortSignal): Promise<void> {
+  async waitUntilEnded({ id }: Pick<FaultView, 'id'>, signal: AbortSignal): Promise<void> {
+    // With tc, a peer's agent injects a fault of incoming datagrams.
+    const node = ownerOf(id);
     let lastResponseAt = performance.now();
     while (!signal.aborted) {
       try {

@@ -279,3 +279,26 @@ test.serial('agent: streams events, and resends them to a reader that reconnects
   t.is((await agent.change('PUT', '/api/scenario', { ...scenario, state: 'great' })).status, 400);
   t.is((await agent.change('PUT', '/api/scenario', { ...scenario, standstill: null })).status, 400);
 });
+
+for (const secure of [true, false]) {
+  test.serial(
+    `fault add --clients: a server ${secure ? 'with' : 'without'} keys loses its responses to clients, but not to its agent`,
+    async (t) => {
+      const { server, agent } = await bench(t, { secure });
+      const fault = (...args: string[]) =>
+        bramble(t, ['fault', ...args, '--agents', new URL(agent.url).host, '--token-file', agent.tokenFile]);
+      const added = await fault('add', 'loss', '--clients', '--percent', '100');
+      t.regex(String(added.stdout), / transport .* n1 → its clients loses 100 %$/m, added.stderr);
+      t.regex(added.stderr, /Services and gateways count as clients.* The agents are unaffected/);
+      const put = server.start(['kv', 'put', 'key', 'value']);
+      await eventually(async () => ((await agent.faults())[0]?.packets ?? 0) >= 3, 'the client retransmits');
+      t.is(put.child.exitCode, null);
+      t.like(await agent.view(), {
+        nodes: [{ health: 'ok' }],
+        faults: [{ clients: true, direction: 'out' }],
+      });
+      t.is((await fault('clear')).code, 0);
+      t.is((await put.ended).code, 0);
+    },
+  );
+}

@@ -1,7 +1,7 @@
-// The shaper simulates network faults inside the process. Each fault must affect only datagrams between servers.
+// The shaper simulates network faults inside the process. Each fault must affect only its own links.
 
 import test from 'ava';
-import type { ServerFault } from '#core/base/faults.ts';
+import { CLIENTS, type ServerFault } from '#core/base/faults.ts';
 import { SHAPED_DATAGRAMS_MAX } from '#core/base/limits.ts';
 import { Prng } from '#core/base/prng.ts';
 import type { DatagramSocket } from '#core/transport/interface.ts';
@@ -47,7 +47,7 @@ function bench(...faults: Partial<ServerFault>[]) {
     fault: { kind: 'delay', ...none, ...fault } as ServerFault,
     hits: 0,
   }));
-  shaper.shape(rules, (address) => (address === N2 ? 'n2' : null));
+  shaper.shape(rules, (address) => (address === N2 ? 'n2' : CLIENTS));
   const datagram = (number: number, size = 100): Uint8Array => {
     const bytes = new Uint8Array(size);
     new DataView(bytes.buffer).setUint32(0, number);
@@ -90,6 +90,19 @@ test('Shaper: a one-way partition blocks only that direction, and no client traf
   t.deepEqual([sent.length, received.length, rules[0]?.hits], [0, 5, 5]);
   out(5, CLIENT);
   t.is(sent.length, 5);
+});
+
+test('Shaper: a fault for clients affects no peer, and one for all peers affects no client', (t) => {
+  for (const [peer, spared] of [
+    [CLIENTS, N2],
+    [null, CLIENT],
+  ] as const) {
+    const { out, sent } = bench({ kind: 'loss', percent: 100, peer, direction: 'out' });
+    out(5, spared === N2 ? CLIENT : N2);
+    t.is(sent.length, 0);
+    out(5, spared);
+    t.is(sent.length, 5);
+  }
 });
 
 test('Shaper: a fault towards another server does not affect this link', (t) => {

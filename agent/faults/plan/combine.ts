@@ -1,6 +1,7 @@
 /** Decides which faults cannot be active at the same time, regardless of backend. No IO. */
 
 import { FAULT_KINDS } from '../../../core/base/fault-kinds.ts';
+import { CLIENTS } from '../../../core/base/faults.ts';
 import type { FaultView } from '../../api.ts';
 
 type ActiveFault = Pick<FaultView, 'id' | 'kind' | 'node' | 'peer' | 'direction'>;
@@ -24,6 +25,7 @@ export function stoppedConflict(fault: Fault, active: readonly ActiveFault[]): s
 }
 
 function sameLink(a: Pick<Fault, 'peer' | 'direction'>, b: Pick<Fault, 'peer' | 'direction'>): boolean {
+  if (a.peer === CLIENTS || b.peer === CLIENTS) return a.peer === b.peer;
   const peersOverlap = a.peer === null || b.peer === null || a.peer === b.peer;
   const directionsOverlap = a.direction === 'both' || b.direction === 'both' || a.direction === b.direction;
   return peersOverlap && directionsOverlap;

@@ -3,7 +3,14 @@
  */
 
 import type { ServerFault } from 'bramble';
-import { FAULT_KINDS, PARAMETER_RANGES, type Parameter, valuesOf } from '../../../core/base/fault-kinds.ts';
+import {
+  FAULT_KINDS,
+  kindsWhere,
+  PARAMETER_RANGES,
+  type Parameter,
+  valuesOf,
+} from '../../../core/base/fault-kinds.ts';
+import { CLIENTS } from '../../../core/base/faults.ts';
 import type { FaultKind, FaultRequest, FaultView, Sides } from '../../api.ts';
 import { NODE_ID_PATTERN, readSides, readSplit } from '../../sides.ts';
 
@@ -16,7 +23,16 @@ export const TTL_SECONDS_DEFAULT = 60;
 /** A pause may end sooner, because the service manager's watchdog may restart the unresponsive server. */
 export const TTL_SECONDS_MAX = 3_600;
 
-const FIELDS = ['kind', 'node', 'peer', 'direction', 'sides', 'ttlSeconds', ...Object.keys(PARAMETER_RANGES)];
+const FIELDS = [
+  'kind',
+  'node',
+  'peer',
+  'direction',
+  'clients',
+  'sides',
+  'ttlSeconds',
+  ...Object.keys(PARAMETER_RANGES),
+];
 /** An internal field of requests between agents. It names the two-sided partition that a link cut belongs to. */
 const SPLIT = 'split';
 
@@ -53,11 +69,13 @@ function readTarget(
   fields: Partial<Record<keyof FaultRequest, unknown>>,
   kind: FaultKind,
   defaultNode: string,
-): Pick<Fault, 'node' | 'peer' | 'direction'> | string {
+): Pick<Fault, 'node' | 'peer' | 'direction' | 'clients'> | string {
   const node = fields.node ?? defaultNode;
   const peer = fields.peer ?? null;
   if (typeof node !== 'string' || !NODE_ID_PATTERN.test(node))
     return `"node" is ${JSON.stringify(node)}, which is not a node id`;
+  if ((fields.clients ?? false) !== false)
+    return clientsProblem(fields, kind) ?? { node, peer: CLIENTS, direction: 'out', clients: true };
   if (peer !== null && (typeof peer !== 'string' || !NODE_ID_PATTERN.test(peer))) {
     return `"peer" is ${JSON.stringify(peer)}; it must be a node's id, or null for all`;
   }
@@ -70,6 +88,18 @@ function readTarget(
     return `A ${kind} affects the whole node: omit "peer" and "direction"`;
   }
   return { node, peer, direction };
+}
+
+function clientsProblem(
+  { clients, peer = null, direction }: Partial<Record<keyof FaultRequest, unknown>>,
+  kind: FaultKind,
+): string | null {
+  if (clients !== true) return `"clients" is ${JSON.stringify(clients)}; it must be true or false`;
+  const kinds = kindsWhere(({ canTargetClients }) => canTargetClients === true);
+  if (!kinds.includes(kind)) return `A ${kind} takes no "clients"; these kinds do: ${kinds.join(', ')}`;
+  if (peer !== null) return '"clients" already selects the other end: omit "peer"';
+  if ((direction ?? 'out') !== 'out') return '"clients" affects only what the server sends: omit "direction"';
+  return null;
 }
 
 function readParameters(

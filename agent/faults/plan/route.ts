@@ -13,7 +13,7 @@ const ADDRESS = /^(?:[\d.]+|\[[0-9a-fA-F:.]+\]):\d+$/;
 
 export const isEndpoint = (address: string): boolean => ADDRESS.test(address);
 
-/** The nodes at the other end of a fault's links. */
+/** The nodes at the other end of a fault's links, or CLIENTS. */
 export function peersOf({
   peer,
   target,

@@ -41,7 +41,8 @@ export function parseTree(
     return { root: handle === '0:' ? 'none' : 'other', own: [], free: LEAF_BANDS, isShared: false };
   const qdiscs = qdiscListing.split(/^(?=qdisc )/m);
   const filters = filterListing.split(/^(?=filter )/m).map((filter) => filter.trim());
-  const ownPort = new RegExp(`match ${server.port.toString(16).padStart(4, '0')}\\w{4}/f{8} at [24]0`);
+  // A filter for the clients masks the destination port.
+  const ownPort = new RegExp(`match ${server.port.toString(16).padStart(4, '0')}\\w{4}/ffff\\w{4} at [24]0`);
   const own: Band[] = [];
   const free: number[] = [];
   let isShared = false;

@@ -3,6 +3,7 @@
 
 import { createSocket } from 'node:dgram';
 import { setTimeout as sleep } from 'node:timers/promises';
+import { CLIENTS } from '#core/base/faults.ts';
 import { SILENT_LOGGER } from '#core/base/ports.ts';
 import { formatAddress } from '#core/transport/address.ts';
 import type { NetworkFault } from '../../../agent/faults/guard-protocol.ts';
@@ -12,6 +13,7 @@ import { eventually } from '../../support/processes.ts';
 import { networkFault } from './plan-kit.ts';
 
 const PEER_PORT = 7_701;
+const CLIENT_PORT = 7_999;
 const HOSTS = { n2: '127.0.0.2', n3: '127.0.0.3' };
 const IPV6_HOSTS = { n2: 'fd00::2', n3: 'fd00::3' };
 const DELAY = { kind: 'delay', delayMs: 100 } as const;
@@ -21,6 +23,7 @@ const arrivals: string[] = [];
 const onDatagram = (datagram: Buffer): number => arrivals.push(String(datagram).trim());
 /** One socket receives for both peers, so that it sees the order of arrival. */
 createSocket('udp4', onDatagram).bind(PEER_PORT);
+createSocket('udp6', onDatagram).bind(CLIENT_PORT);
 
 function server(port: number, hosts = HOSTS) {
   const isIpv6 = hosts.n2.includes(':');
@@ -52,6 +55,17 @@ function server(port: number, hosts = HOSTS) {
         },
         `port ${port} delivers ${expected} with ${faults.map(({ kind }) => kind)}`,
       ),
+    /** Sends a datagram to a client on n2's machine, until so many copies of it arrive. */
+    responds: (copies: number, sizeBytes = 60) =>
+      eventually(
+        async () => {
+          arrivals.length = 0;
+          socket.send('client'.padEnd(sizeBytes), CLIENT_PORT, hosts.n2);
+          await sleep(DELAY.delayMs);
+          return arrivals.length === copies;
+        },
+        `port ${port} delivers ${copies} responses with ${faults.map(({ kind }) => kind)}`,
+      ),
   };
 }
 
@@ -81,7 +95,29 @@ await third.delivers('n2 n3', 5_000);
 await third.inject(DELAY);
 await third.delivers('n3 n2');
 await third.delivers('n3', 5_000);
+
+// A fault for clients affects neither the peers nor their own faults, whichever came first, nor another server.
+const LOST_RESPONSES = { kind: 'loss', percent: 100, peer: CLIENTS, id: 'clients' } as const;
+await first.clear();
 await third.clear();
+for (const own of [first, third]) {
+  await own.inject(LOST_RESPONSES);
+  await own.delivers('n2 n3');
+  await own.delivers('n2 n3', 5_000);
+  await own.responds(0);
+  await second.responds(1);
+  await own.inject(LOST_RESPONSES, DELAY);
+  await own.delivers('n3 n2');
+  await own.inject(DELAY, { ...LOST_RESPONSES, percent: 0.01 });
+  await own.delivers('n3 n2');
+  await own.responds(1);
+  await own.responds(0, 5_000);
+  await own.inject({ ...LOST_RESPONSES, kind: 'duplicate' }, { kind: 'duplicate', percent: 100 });
+  await own.delivers('n2 n2 n3');
+  await own.responds(2);
+  await own.clear();
+}
+await first.inject(DELAY);
 
 await tc('filter del dev lo parent b7a:');
 await first.inject(DELAY);

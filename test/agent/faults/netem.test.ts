@@ -1,6 +1,7 @@
 // The exact tc commands that inject network faults.
 
 import test from 'ava';
+import { CLIENTS } from '#core/base/faults.ts';
 import { SHAPED_DATAGRAMS_MAX } from '#core/base/limits.ts';
 import type { NetworkFault } from '../../../agent/faults/guard-protocol.ts';
 import * as netem from '../../../agent/faults/plan/netem.ts';
@@ -69,4 +70,19 @@ test('planLeaves: all peers share one duplicating netem, and a fault that needs 
     t.deepEqual(plan.leaves, leaves([duplicate]));
     t.regex(plan.refused[0]?.problem ?? '', /clear n1-duplicate first, or .* "peer"/);
   }
+});
+
+test('planLeaves: duplicates for clients allow no different netem towards a peer, in either order', (t) => {
+  const duplicate = networkFault({ kind: 'duplicate', percent: 3, peer: CLIENTS });
+  const delay = networkFault({ kind: 'delay', delayMs: 5 });
+  t.like(netem.planLeaves([duplicate, delay], 'eth0').refused, [{ faultIds: [delay.id] }]);
+  t.like(netem.planLeaves([delay, duplicate], 'eth0').refused, [{ faultIds: [duplicate.id] }]);
+});
+
+test('chooseBand: the clients’ band always follows those of the peers, whose filters must come first', (t) => {
+  const [clients, peer] = [{ peers: [CLIENTS] }, { peers: ['n2'] }];
+  t.is(netem.chooseBand(clients, { free: [4, 6, 15], ofPeers: [5], ofClients: undefined }), 15);
+  t.is(netem.chooseBand(clients, { free: [4], ofPeers: [5], ofClients: undefined }), undefined);
+  t.is(netem.chooseBand(peer, { free: [4, 16], ofPeers: [], ofClients: 15 }), 4);
+  t.is(netem.chooseBand(peer, { free: [16], ofPeers: [], ofClients: 15 }), undefined);
 });

@@ -27,8 +27,12 @@ interface Bench {
 
 interface BenchOptions {
   readonly n2Refuses?: boolean;
+  /** The other agents refuse the field `clients`, like those of earlier releases. */
+  readonly areOthersEarlier?: boolean;
+  readonly leader?: string;
   readonly isStuck?: boolean;
   readonly kernelLacksNft?: boolean;
+  readonly lacksKernel?: boolean;
   /** The parts of a LocalServer that the test needs. */
   readonly server?: object;
   readonly latestReports?: readonly object[];
@@ -47,6 +51,12 @@ async function bench(t: ExecutionContext, options: BenchOptions = {}): Promise<B
         return void response.end();
       }
       asked.push(`${request.method} ${request.url} ${body}`.trim());
+      if (options.areOthersEarlier && body.includes('"clients"')) {
+        response.statusCode = 400;
+        return void response.end(
+          JSON.stringify({ error: { code: 'bad-request', message: 'no such field' } }),
+        );
+      }
       const refusal = { error: { code: 'cannot-be-combined', message: 'n2 says no' } };
       response.statusCode = options.n2Refuses ? 409 : 201;
       const id = `${body === '' ? '' : JSON.parse(body).node}-other`;
@@ -90,7 +100,9 @@ async function bench(t: ExecutionContext, options: BenchOptions = {}): Promise<B
     guardedInjector: guarded as GuardedInjector,
     clock,
     secret: { token: TOKEN, allowClearText: false },
-    findKernelTarget: async () => ({ type: 'network', port: 7_700, peers: PEERS, devices: devicesTo(PEERS) }),
+    findLeader: async () => options.leader ?? null,
+    findKernelTarget: async () =>
+      options.lacksKernel ? null : { type: 'network', port: 7_700, peers: PEERS, devices: devicesTo(PEERS) },
   });
   return { nodeFaults, clock, asked, active };
 }
@@ -98,9 +110,14 @@ async function bench(t: ExecutionContext, options: BenchOptions = {}): Promise<B
 test('NodeFaults: each end of a link carries out half of a two-way delay, and both halves end together', async (t) => {
   const { nodeFaults, asked, active } = await bench(t);
   const fault = await nodeFaults.add({ kind: 'delay', peer: 'n2', delayMs: 40, ttlSeconds: 20 });
-  t.like(fault, { node: 'n1', peer: 'n2', direction: 'out', hand: 'tc', expiresInMs: 20_000 });
+  t.like(fault, { node: 'n1', peer: 'n2', direction: 'both', hand: 'tc', expiresInMs: 20_000 });
+  t.like(active, [
+    { direction: 'out', requested: { node: 'n1', peer: 'n2', direction: 'both', senders: ['n1', 'n2'] } },
+  ]);
   const half = { kind: 'delay', node: 'n2', peer: 'n1', direction: 'out', ttlSeconds: 20, delayMs: 40 };
-  t.deepEqual(asked, [`POST /api/faults?parts=${fault.id},${fault.parts} ${JSON.stringify(half)}`]);
+  t.deepEqual(asked, [
+    `POST /api/faults?parts=${fault.id},${fault.parts}&requested=n1,both,n2 ${JSON.stringify(half)}`,
+  ]);
   await nodeFaults.clear(fault.id);
   t.is(active.length, 0);
   t.true(asked.includes('DELETE /api/faults/n2-other'), 'an earlier agent has chosen its own id');
@@ -109,6 +126,7 @@ test('NodeFaults: each end of a link carries out half of a two-way delay, and bo
 test('NodeFaults: all other agents carry out a delay of incoming datagrams, and one id ends it everywhere', async (t) => {
   const { nodeFaults, asked, active } = await bench(t);
   const fault = await nodeFaults.add({ kind: 'delay', direction: 'in', delayMs: 40 });
+  t.like(fault, { id: 'n2-other', node: 'n1', peer: null, direction: 'in' });
   t.deepEqual(active, [], 'there is no local fault');
   t.is(asked.length, 2);
   await nodeFaults.add({ kind: 'loss', peer: 'n2', percent: 5 });
@@ -120,22 +138,24 @@ test('NodeFaults: an agent that did not add a fault clears all its parts, even i
   const faults = [{ id: 'n3-other', partOf: 'n1-first', expiresInMs: 60_000 }];
   const { nodeFaults, asked, active } = await bench(t, { latestReports: [{ report: { faults }, msAgo: 0 }] });
   const part = { kind: 'delay', peer: 'n2', direction: 'out', delayMs: 40 };
-  t.like(await nodeFaults.add(part, ['n1-first', 'n3-other']), { id: 'n1-first', partOf: undefined });
+  t.like(await nodeFaults.add(part, { ids: ['n1-first', 'n3-other'] }), {
+    id: 'n1-first',
+    partOf: undefined,
+  });
   await nodeFaults.clear('n1-first');
   await nodeFaults.clear('n1-first');
   t.deepEqual([active, asked], [[], Array(2).fill('DELETE /api/faults/n3-other')]);
-  await t.throwsAsync(nodeFaults.add(part, ['n1-first', 'n2-a/b']), {
+  await t.throwsAsync(nodeFaults.add(part, { ids: ['n1-first', 'n2-a/b'] }), {
     message: /must list the ids of new faults/,
   });
 });
 
 test('NodeFaults: the first part’s agent clears the others without their reports, or names those that remain', async (t) => {
   const { nodeFaults, asked } = await bench(t);
-  await nodeFaults.add({ kind: 'delay', direction: 'out', delayMs: 40 }, [
-    'n1-first',
-    'n3-other',
-    'n4-other',
-  ]);
+  await nodeFaults.add(
+    { kind: 'delay', direction: 'out', delayMs: 40 },
+    { ids: ['n1-first', 'n3-other', 'n4-other'] },
+  );
   await t.throwsAsync(nodeFaults.clear('n1-first'), { message: /agents that have n4-other; clear those/ });
   t.deepEqual(asked, ['DELETE /api/faults/n3-other']);
 });
@@ -320,11 +340,13 @@ test('NodeFaults: if the kernel lacks nft, tc carries out a partition, one half 
   const { nodeFaults, asked, active } = await bench(t, { kernelLacksNft: true });
   t.like(await nodeFaults.add({ kind: 'partition', peer: 'n2', ttlSeconds: 20 }), {
     kind: 'partition',
-    direction: 'out',
+    direction: 'both',
     hand: 'tc',
   });
   const half = { kind: 'partition', node: 'n2', peer: 'n1', direction: 'out', ttlSeconds: 20 };
-  t.deepEqual(asked, [`POST /api/faults?parts=${active[0]?.id},${active[0]?.parts} ${JSON.stringify(half)}`]);
+  t.deepEqual(asked, [
+    `POST /api/faults?parts=${active[0]?.id},${active[0]?.parts}&requested=n1,both,n2 ${JSON.stringify(half)}`,
+  ]);
 });
 
 test('NodeFaults: a partition that neither nft nor tc can do is refused with both reasons', async (t) => {
@@ -370,6 +392,37 @@ test('NodeFaults: a split asks other nodes for their cuts, and leaves no cut if 
   const other = await bench(t, { n2Refuses: true });
   await t.throwsAsync(other.nodeFaults.add(request), { message: 'n2 says no' });
   t.deepEqual(other.active, []);
+});
+
+const LOST_RESPONSES = { kind: 'loss', percent: 30, clients: true };
+
+test('NodeFaults: a fault for clients goes to the leader unless it names a node', async (t) => {
+  const { nodeFaults, asked } = await bench(t, { leader: 'n2' });
+  await nodeFaults.add(LOST_RESPONSES);
+  t.deepEqual(asked, [`POST /api/faults ${JSON.stringify({ ...LOST_RESPONSES, node: 'n2' })}`]);
+  const fault = await nodeFaults.add({ ...LOST_RESPONSES, node: 'n1' });
+  t.like(fault, { node: 'n1', clients: true, direction: 'out', hand: 'tc' });
+  t.is(describeFault(fault), 'n1 → its clients loses 30 %');
+  await t.throwsAsync((await bench(t)).nodeFaults.add(LOST_RESPONSES), { code: 'no-leader' });
+});
+
+test('NodeFaults: a fault for clients conflicts with another for clients, but not with one for all peers', async (t) => {
+  const { nodeFaults, active } = await bench(t, { leader: 'n1' });
+  await nodeFaults.add({ kind: 'loss', percent: 5, direction: 'out' });
+  await nodeFaults.add(LOST_RESPONSES);
+  await t.throwsAsync(nodeFaults.add(LOST_RESPONSES), { code: 'cannot-be-combined' });
+  t.is(active.length, 2);
+});
+
+test('NodeFaults: names the earlier agent or server that cannot inject a fault for clients', async (t) => {
+  const { nodeFaults } = await bench(t, { areOthersEarlier: true, leader: 'n2' });
+  await t.throwsAsync(nodeFaults.add(LOST_RESPONSES), { code: 'earlier-agent', message: /agent of n2/ });
+  await t.notThrowsAsync(nodeFaults.add({ ...LOST_RESPONSES, node: 'n2', clients: false }));
+
+  const add = () => Promise.reject(new RefusedError('Cannot inject loss', 4, 'no-such-member'));
+  const server = { isResponsive: false, status: { members: [] }, client: { faults: { add } } };
+  const inLab = await bench(t, { server, leader: 'n1', lacksKernel: true });
+  await t.throwsAsync(inLab.nodeFaults.add(LOST_RESPONSES), { code: 'earlier-server' });
 });
 
 const NOT_SIDES: readonly (readonly [string, object, RegExp])[] = [

@@ -38,6 +38,18 @@ const wrong: readonly (readonly [string, unknown, RegExp])[] = [
   ['a ttl above an hour', { kind: 'pause', ttlSeconds: 3_601 }, /it must be 1 to 3600/],
   ['a link from a node to itself', { kind: 'partition', peer: 'n1' }, /a link has two ends/],
   ['a direction for a disk fault', { kind: 'full-disk', direction: 'out' }, /affects the whole node/],
+  ['clients for a partition', { kind: 'partition', clients: true }, /kinds do: delay, loss, duplicate$/],
+  ['clients and a peer', { kind: 'loss', percent: 3, clients: true, peer: 'n2' }, /omit "peer"/],
+  [
+    'datagrams from clients',
+    { kind: 'loss', percent: 3, clients: true, direction: 'in' },
+    /omit "direction"/,
+  ],
+  [
+    'a number of clients',
+    { kind: 'loss', percent: 3, clients: 3 },
+    /"clients" is 3; it must be true or false/,
+  ],
   ['an invalid node id', { kind: 'partition', node: '../n2' }, /which is not a node id/],
 ];
 

@@ -1,6 +1,7 @@
 // How network faults follow changes of routes and addresses.
 
 import test from 'ava';
+import { CLIENTS } from '#core/base/faults.ts';
 import { withAddresses, withRoutes } from '../../../agent/faults/retarget.ts';
 import { ToolError } from '../../../agent/faults/run-tool.ts';
 import { networkFault, PEERS } from './plan-kit.ts';
@@ -11,6 +12,15 @@ const routed = { ...fixed, target: { ...fixed.target, own: '10.0.0.1:7700' } };
 test('withRoutes: when Wi-Fi takes over from the cable, the fault moves and remembers the cable', (t) => {
   const { target } = withRoutes(routed, () => 'wlan0');
   t.deepEqual([target.devices, target.formerDevices], [{ n2: 'wlan0', n3: 'wlan0' }, ['eth0']]);
+});
+
+test('withRoutes: a fault for clients follows the routes to the peers, and stays on the device with the address', (t) => {
+  const devices = { ...routed.target.devices, [CLIENTS]: 'eth0' };
+  const { target } = withRoutes(
+    { ...routed, peer: CLIENTS, target: { ...routed.target, devices } },
+    () => 'wlan0',
+  );
+  t.deepEqual([target.devices, target.formerDevices], [{ n2: 'wlan0', n3: 'wlan0', [CLIENTS]: 'eth0' }, []]);
 });
 
 test('withRoutes: a fault has no device without a route, and gets it back with the route', (t) => {

@@ -2,7 +2,7 @@
 
 import test from 'ava';
 import type { ServerFault } from '#core/base/faults.ts';
-import { FAULTS_MAX } from '#core/base/faults.ts';
+import { CLIENTS, FAULTS_MAX } from '#core/base/faults.ts';
 import { type FaultInjectors, Faults } from '#core/server/service/admin/faults.ts';
 import type { DiskCondition } from '#core/storage/fs/faulty-disk.ts';
 import { ManualClock } from '../../support/manual-clock.ts';
@@ -85,6 +85,8 @@ test('Faults: the server refuses an invalid fault with a reason that names the p
   t.is(add('a', { kind: 'loss', percent: Number.NaN }), 'bad-value');
   t.is(add('a', { peer: 'n7' }), 'no-such-member');
   t.is(add('a', { peer: 'n1' }), 'no-such-member');
+  t.is(add('a', { peer: CLIENTS, direction: 'both' }), 'bad-value');
+  t.is(add('a', { peer: CLIENTS, kind: 'partition' }), 'bad-value');
   for (let count = 0; count < FAULTS_MAX; count++) t.true(Array.isArray(add(`f${count}`)));
   t.is(add('more'), 'too-many-faults');
 });

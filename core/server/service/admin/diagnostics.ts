@@ -49,7 +49,7 @@ export class Diagnostics {
       case 'lock-incidents':
         return responder.respond(caller, { type: body.type, incidents: incidents.since(body.since) });
       default: {
-        const faults = this.#options.faults.serve(body);
+        const faults = this.#options.faults.serve(body, caller.remote);
         if (typeof faults === 'string') return responder.refuse(caller, CODES.badRequest, faults);
         return responder.respond(caller, { type: 'faults', faults });
       }

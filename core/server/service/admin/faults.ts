@@ -7,6 +7,7 @@
 
 import type { Reason } from '../../../base/codes.ts';
 import {
+  CLIENTS,
   FAULT_ID_PATTERN,
   FAULT_TTL_MS_MAX,
   FAULTS_MAX,
@@ -18,7 +19,9 @@ import {
 import type { Logger, Timer } from '../../../base/ports.ts';
 import type { Configuration } from '../../../raft/configuration.ts';
 import type { FaultyDisk } from '../../../storage/fs/faulty-disk.ts';
+import type { Address, Remote } from '../../../transport/interface.ts';
 import type { Shaper, ShaperRule } from '../../../transport/shaper.ts';
+import { decodeHeader } from '../../../wire/frame.ts';
 import type { RealTime } from '../../pause-aware-clock.ts';
 import type { Peers } from '../../replica/peers/peers.ts';
 
@@ -40,6 +43,9 @@ interface ActiveFault extends ShaperRule {
   readonly endsAt: number;
 }
 
+/** How many senders of fault requests a server without keys remembers. */
+const KEYLESS_AGENTS_MAX = 8;
+
 export class Faults {
   readonly #injectors: FaultInjectors | null;
   readonly #clock: RealTime;
@@ -48,6 +54,8 @@ export class Faults {
   readonly #configuration: () => Configuration;
   readonly #peers: Pick<Peers, 'sourceOf'>;
   readonly #active = new Map<string, ActiveFault>();
+  /** The latest senders of fault requests without a key, oldest first. An agent lists the faults every second. */
+  #keylessAgents: readonly Address[] = [];
   #timer: Timer | null = null;
 
   constructor(options: {
@@ -67,8 +75,15 @@ export class Faults {
   }
 
   /** Returns the active faults, or the reason for a refusal. */
-  serve(request: FaultRequest): readonly StandingFault[] | Reason {
+  serve(
+    request: FaultRequest,
+    from?: Pick<Remote, 'address' | 'keyClass'>,
+  ): readonly StandingFault[] | Reason {
     if (this.#injectors === null) return request.type === 'fault-list' ? [] : 'faults-not-allowed';
+    if (from?.keyClass === 'insecure') {
+      const others = this.#keylessAgents.filter((address) => address !== from.address);
+      this.#keylessAgents = [...others, from.address].slice(-KEYLESS_AGENTS_MAX);
+    }
     this.#expire();
     if (request.type === 'fault-add') {
       const refused = this.#add(request);
@@ -86,9 +101,8 @@ export class Faults {
     if (!(ttlMs > 0 && ttlMs <= FAULT_TTL_MS_MAX)) return 'bad-ttl';
     if (faultProblem(fault) !== null) return 'bad-value';
     const { members } = this.#configuration();
-    if (fault.peer !== null && !members.some(({ node }) => node === fault.peer && node !== this.#self)) {
-      return 'no-such-member';
-    }
+    const isMember = members.some(({ node }) => node === fault.peer && node !== this.#self);
+    if (fault.peer !== null && fault.peer !== CLIENTS && !isMember) return 'no-such-member';
     if (this.#active.size >= FAULTS_MAX && !this.#active.has(id)) return 'too-many-faults';
     const existing = this.#active.get(id);
     this.#active.set(id, { id, fault, endsAt: this.#clock.now() + ttlMs, hits: existing?.hits ?? 0 });
@@ -124,7 +138,7 @@ export class Faults {
   #apply(): void {
     const active = [...this.#active.values()];
     const networkFaults = active.filter(({ fault }) => !isDiskFault(fault.kind));
-    this.#injectors?.shaper.shape(networkFaults, (address) => this.#peerAt(address));
+    this.#injectors?.shaper.shape(networkFaults, (address, datagram) => this.#peerAt(address, datagram));
     const slowDiskFaults = active.filter(({ fault }) => fault.kind === 'slow-disk');
     this.#injectors?.disk.set({
       delayMs: Math.max(0, ...slowDiskFaults.map(({ fault }) => fault.delayMs)),
@@ -140,11 +154,20 @@ export class Faults {
     });
   }
 
-  #peerAt(address: string): string | null {
+  #peerAt(address: Address, datagram: Uint8Array): string | null {
     const member = this.#configuration().members.find(
       (candidate) => candidate.address === address || this.#peers.sourceOf(candidate.node) === address,
     );
-    return member === undefined || member.node === this.#self ? null : member.node;
+    if (member === undefined) return this.#isAgent(address, datagram) ? null : CLIENTS;
+    return member.node === this.#self ? null : member.node;
+  }
+
+  /** Agents are exempt from faults for clients, because they must be able to report and clear them. */
+  #isAgent(address: Address, datagram: Uint8Array): boolean {
+    const header = decodeHeader(datagram);
+    return (
+      (typeof header !== 'string' && header.keyClass === 'observer') || this.#keylessAgents.includes(address)
+    );
   }
 
   stop(): void {
