@@ -11,7 +11,7 @@ import type { Context } from '../host/parsing/command.ts';
 import { CommandError, EXIT } from '../host/process/exit.ts';
 import { runTool, tryTool } from '../host/process/system-tool.ts';
 import { findRescueFiles, type RescueFiles } from '../node-manager/backup/rescue-files.ts';
-import { NO_MAJORITY_MS } from '../service-manager/life-cycle/rescue.ts';
+import { NO_MAJORITY_MS } from '../service-manager/life-cycle/timeouts.ts';
 import {
   findOtherRescue,
   hasRescueOrder,

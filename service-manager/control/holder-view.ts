@@ -3,12 +3,11 @@
 import { sleep } from '../../core/base/ports.ts';
 import { parseValue } from '../../core/client/recipes/layout.ts';
 import type { Client, LockInfo } from '../../core/index.ts';
+import { RENEWAL_FRACTION_MIN, REPORT_MS } from '../life-cycle/timeouts.ts';
 import { reportKey } from '../records/folders.ts';
 import { type StateRecord, stateKey } from '../records/life-cycles.ts';
 
 const POLL_MS = 250;
-/** A holder of this release has reported its state within this time. */
-export const REPORT_MS = 3_000;
 /** The service counts as started once it has worked for this long. */
 const STEADY_MS = 1_000;
 /** A holder with a long TTL renews too rarely for a command to wait for that. */
@@ -34,7 +33,7 @@ export const hasRenewed = (
   { ttlMs, remainingMs }: LockInfo['grants'][number],
   formerMs: number,
   elapsedMs: number,
-): boolean => remainingMs > formerMs - elapsedMs + ttlMs / 8;
+): boolean => remainingMs > formerMs - elapsedMs + ttlMs * RENEWAL_FRACTION_MIN;
 
 /** Release 0.13.0 reports no condition, and earlier ones no state. */
 export function hasStarted({ holder, record, forMs }: View): boolean {

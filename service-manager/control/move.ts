@@ -5,15 +5,16 @@ import { isRefusal } from '../../core/client/request/outcome.ts';
 import type { Client, LockHandle, LockInfo } from '../../core/index.ts';
 import { CommandError, EXIT } from '../../host/process/exit.ts';
 import { ignoreRequestError } from '../life-cycle/errors.ts';
-import { MOVE_POLL_MS, type MoveRequest, moveKey, moveLock } from '../life-cycle/move-request.ts';
+import { type MoveRequest, moveKey, moveLock } from '../life-cycle/move-request.ts';
 import { shortName } from '../life-cycle/preference.ts';
 import { readRuns } from '../life-cycle/runs.ts';
 import { refuseIfStopped } from '../life-cycle/stops.ts';
+import { MOVE_POLL_MS, REPORT_MS } from '../life-cycle/timeouts.ts';
 import type { SetUp } from '../records/set-ups.ts';
 import { compareForMove } from '../status/differences.ts';
 import type { NodeFacts, Party } from '../status/facts.ts';
 import { hostOf, nodeOf, placeOf } from '../status/places.ts';
-import { HolderView, hasStarted, isLaunched, REPORT_MS, type View } from './holder-view.ts';
+import { HolderView, hasStarted, isLaunched, type View } from './holder-view.ts';
 import { type PreparationOutcome, prepareStandby } from './prepare-standby.ts';
 
 const TTL_MS = 10_000;

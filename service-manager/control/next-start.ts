@@ -3,8 +3,9 @@
 import type { Client } from '../../core/index.ts';
 import { formatDuration } from '../../host/parsing/durations.ts';
 import { companionLock } from '../life-cycle/claim.ts';
+import { REPORT_MS } from '../life-cycle/timeouts.ts';
 import { parseFailures, recordKey } from '../records/life-cycles.ts';
-import { HolderView, hasStarted, isLaunched, REPORT_MS, type View } from './holder-view.ts';
+import { HolderView, hasStarted, isLaunched, type View } from './holder-view.ts';
 
 /** The command's own work is done, so a script must not hang on a start that never ends. */
 const WAIT_MS_MAX = 120_000;

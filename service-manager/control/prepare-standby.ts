@@ -9,14 +9,14 @@ import type { Client, LockHandle } from '../../core/index.ts';
 import { formatDuration } from '../../host/parsing/durations.ts';
 import { readClaims } from '../life-cycle/claim.ts';
 import { ignoreRequestError } from '../life-cycle/errors.ts';
-import { MOVE_POLL_MS } from '../life-cycle/move-request.ts';
-import { isWorthPreparing, PREPARATION_MS_MAX, type PrepareRequest } from '../life-cycle/preparation.ts';
+import { isWorthPreparing, type PrepareRequest } from '../life-cycle/preparation.ts';
 import { requestKey } from '../life-cycle/stops.ts';
+import { BRIEF_MS, MOVE_POLL_MS, PREPARATION_MS_MAX } from '../life-cycle/timeouts.ts';
 import { type PreparationRecord, type StateRecord, stateKey } from '../records/life-cycles.ts';
 import { HolderView, type View } from './holder-view.ts';
 
 /** A standby that has not reacted by then runs an earlier release, or is dead. */
-const REACTION_MS = MOVE_POLL_MS + 2_000;
+const REACTION_MS = MOVE_POLL_MS + BRIEF_MS;
 
 export interface StandbyOptions extends Pick<PrepareRequest, 'session' | 'isForLater'> {
   /** The service's lock, and the standby's name in messages. */

@@ -8,13 +8,14 @@ import { CommandError, EXIT } from '../../host/process/exit.ts';
 import { companionLock, readClaims } from '../life-cycle/claim.ts';
 import { forgetCrashes } from '../life-cycle/crashes.ts';
 import { ignoreRequestError } from '../life-cycle/errors.ts';
-import { MOVE_POLL_MS, moveLock, requestSuccessor } from '../life-cycle/move-request.ts';
+import { moveLock, requestSuccessor } from '../life-cycle/move-request.ts';
 import { abandonStop, type OwnerRequest, readStop, requestKey } from '../life-cycle/stops.ts';
+import { MOVE_POLL_MS, REPORT_MS } from '../life-cycle/timeouts.ts';
 import type { StopRecord } from '../records/by-hand.ts';
 import { recordKey } from '../records/life-cycles.ts';
 import { lockOf, serviceOfLock } from '../records/names.ts';
 import { nodeOf, placeOf } from '../status/places.ts';
-import { HolderView, isLaunched, REPORT_MS, type View } from './holder-view.ts';
+import { HolderView, isLaunched, type View } from './holder-view.ts';
 import { isNamed, Move, type MoveOptions, NOT_HELD } from './move.ts';
 import { findFailedStart } from './next-start.ts';
 

@@ -13,12 +13,11 @@ import process from 'node:process';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { assert } from '../../core/base/assert.ts';
 import { formatDuration } from '../../host/parsing/durations.ts';
+import { PAUSE_MS_MAX } from '../life-cycle/timeouts.ts';
 import { signalProcess } from './job-guard.ts';
 import { type ListedProcess, runState } from './job-processes.ts';
 import { Sentinel } from './sentinel.ts';
 
-/** An SD card can block a process in fsync for seconds. A longer pause would be an outage. */
-export const PAUSE_MS_MAX = 10_000;
 const POLL_MS = 1;
 
 /** Each line lists the processes that are paused from now on. */

@@ -12,7 +12,8 @@
 import { NAME_BYTES_MAX } from '../../core/base/limits.ts';
 import type { Client, LockInfo } from '../../core/index.ts';
 import type { Site, Term } from './resource.ts';
-import { IDLE_POLL_MS, pollOnTicks, readLock } from './ticks.ts';
+import { pollOnTicks, readLock } from './ticks.ts';
+import { IDLE_POLL_MS } from './timeouts.ts';
 
 /** A lock that goes with the lock `name`. Long names may share one, so its holders must not exclude each other. */
 export const companionLock = (name: string, purpose: string): string =>

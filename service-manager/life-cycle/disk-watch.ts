@@ -9,9 +9,8 @@ import type { Saves } from './saves.ts';
 import type { Impediment } from './start-decision.ts';
 import type { StateReport } from './state-report.ts';
 import { nextTick } from './ticks.ts';
-import { READY_POLL_MS } from './timeouts.ts';
+import { DISK_POLL_MS, READY_POLL_MS } from './timeouts.ts';
 
-export const DISK_POLL_MS = 5_000;
 const FAULTY_POLL_MS = 1_000;
 /** This node could not start the service again, so a standby must have stayed in the queue through a check of its own. */
 const STANDBY_MS_MIN = READY_POLL_MS + FAULTY_POLL_MS;

@@ -11,15 +11,8 @@ import type { Cause, State, Stop } from './machine.ts';
 import { briefly, pause, poll, scoped } from './pause.ts';
 import type { Participant, Site, Term } from './resource.ts';
 import type { Impediment } from './start-decision.ts';
+import { BACKOFF_MS_MAX, FAILURES_TTL_MS, RECOVERY_MS_MIN, START_MS_MAX } from './timeouts.ts';
 
-/** A service that has worked for longer has started successfully. */
-const START_MS_MAX = 30_000;
-/** A service has recovered when it has run for twice as long as before its last failure, and for this time more. */
-const RECOVERY_MS_MIN = 3_000;
-/** Longer than the backoff, a slow restore and a start together. */
-const RECORD_TTL_MS = 180_000;
-/** With systemd's delay and the start of the process, the pause stays below 30 s. */
-export const BACKOFF_MS_MAX = 25_000;
 const POLL_MS = 1_000;
 const NODES_MAX = 16;
 /** systemd and Ctrl-C also signal the service, which may exit before this process has noticed its own signal. */
@@ -123,7 +116,7 @@ export class Failures implements Participant {
     const value = JSON.stringify(
       [...failures.filter((failure) => !this.#isOwn(failure)), own].slice(-NODES_MAX),
     );
-    await client.kv.put(recordKey(name, 'failures'), value, { lock, ttlMs: RECORD_TTL_MS });
+    await client.kv.put(recordKey(name, 'failures'), value, { lock, ttlMs: FAILURES_TTL_MS });
   }
 
   async #forgetOnceRecovered(signal: AbortSignal): Promise<void> {

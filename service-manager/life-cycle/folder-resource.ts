@@ -20,9 +20,8 @@ import type { Resource, Site, Term } from './resource.ts';
 import { Saves } from './saves.ts';
 import { type Impediment, type OwnerClaim, ownerChoice, type StopPlace } from './start-decision.ts';
 import type { StateReport } from './state-report.ts';
+import { HANDOVER_RETRY_MS } from './timeouts.ts';
 
-/** After a final save has failed, the service is not stopped for the preferred node again for this long. */
-const HANDOVER_RETRY_MS = 60_000;
 const CLAIM_POLL_MS = 250;
 
 export interface FolderResourceOptions {

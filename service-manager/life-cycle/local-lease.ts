@@ -5,10 +5,9 @@
 
 import { LockLostError } from '../../core/base/errors.ts';
 import type { Clock } from '../../core/base/ports.ts';
+import { RENEW_FRACTION } from '../../core/base/timeouts.ts';
 import { poll } from './pause.ts';
 import type { Lease, Site } from './resource.ts';
-
-const RENEWALS_PER_TTL = 4;
 
 export class LocalLease implements Lease {
   readonly name: string;
@@ -24,7 +23,7 @@ export class LocalLease implements Lease {
     this.ttlMs = site.ttlMs;
     this.#clock = site.client.clock;
     this.deadline = this.#clock.now() + this.ttlMs;
-    void poll(site, this.ttlMs / RENEWALS_PER_TTL, over, async () => this.#renew());
+    void poll(site, this.ttlMs * RENEW_FRACTION, over, async () => this.#renew());
   }
 
   get signal(): AbortSignal {

@@ -24,10 +24,9 @@ import type { Daemon, DaemonListener } from './program-resource.ts';
 import type { Participant, Site, Term } from './resource.ts';
 import type { Runs } from './runs.ts';
 import type { StateReport } from './state-report.ts';
+import { CRASH_AFTER_MS_MIN } from './timeouts.ts';
 
 const STARTING_INTERVAL_MS_MAX = 1_000;
-/** An earlier exit is only a failed start, whose report ends as soon as the owner has repaired the service. */
-const CRASH_AFTER_MS_MIN = 5_000;
 const NOT_STARTED = 'its unit or container has not started';
 /** The shell's exit codes for a command that it cannot execute or find. Waiting longer rarely helps then. */
 const CANNOT_RUN = /^exited with 12[67]\b/;

@@ -14,11 +14,8 @@ import { companionLock } from './claim.ts';
 import { tolerate } from './errors.ts';
 import type { State } from './machine.ts';
 import type { Participant, Site, Term } from './resource.ts';
-import { IDLE_POLL_MS, pollOnTicks, readLock } from './ticks.ts';
-
-export const MOVE_POLL_MS = IDLE_POLL_MS;
-/** A successor of an earlier release does not delete the key. */
-const SUCCESSOR_TTL_MS = 15_000;
+import { pollOnTicks, readLock } from './ticks.ts';
+import { MOVE_POLL_MS, SUCCESSOR_TTL_MS } from './timeouts.ts';
 
 export interface MoveRequest {
   readonly from: number;

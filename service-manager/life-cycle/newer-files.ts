@@ -18,11 +18,13 @@ import { markAbandonedStop, markUnsavedBeforeRescue } from './overruled.ts';
 import type { Site } from './resource.ts';
 import type { StateReport } from './state-report.ts';
 import { pollOnTicks } from './ticks.ts';
+import { IDLE_POLL_MS } from './timeouts.ts';
 
 const POLL_MS = 3_000;
 /** Newer files come from a change of roles. Some time after that, a node that has none only looks for edits. */
 const QUIET_AFTER_MS = 60_000;
-const QUIET_POLL_MS = 10_000;
+/** A multiple of the idle poll, so that it wakes the process no more often. */
+const QUIET_POLL_MS = 5 * IDLE_POLL_MS;
 /** Another node may write the record just when this one returns. */
 const REREAD_MS = 240_000;
 /** The part of its time for which a standby looks for edits. They are most likely just after it has stopped the service. */

@@ -4,6 +4,7 @@ import type { Clock } from '../../core/base/ports.ts';
 import { whenAborted } from '../../core/client/callbacks.ts';
 import { tolerate } from './errors.ts';
 import type { Site } from './resource.ts';
+import { BRIEF_MS } from './timeouts.ts';
 
 /** Settles like `work`, or resolves to undefined as soon as `signal` is aborted. */
 export function unlessAborted<T>(work: Promise<T>, signal: AbortSignal): Promise<T | undefined> {
@@ -55,9 +56,6 @@ export function onAbort(signal: AbortSignal, until: AbortSignal, listener: () =>
   if (signal.aborted) listener();
   else whenAborted(until, whenAborted(signal, listener));
 }
-
-/** It outlasts a leader election. */
-const BRIEF_MS = 2_000;
 
 /** Settles like `work`, but resolves after `waitMs` at the latest. */
 export function unlessSlow(clock: Clock, work: Promise<unknown>, waitMs = BRIEF_MS): Promise<void> {

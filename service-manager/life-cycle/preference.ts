@@ -8,17 +8,16 @@ import { poll, scoped } from './pause.ts';
 import type { Preparation } from './preparation.ts';
 import type { Site, Term } from './resource.ts';
 import type { Runs } from './runs.ts';
-import { IDLE_POLL_MS, readLock } from './ticks.ts';
+import { readLock } from './ticks.ts';
+import { IDLE_POLL_MS, PREFERRED_GAP_MS_MAX, PREFERRED_POLL_MS } from './timeouts.ts';
 
 const PREFERRED: ClaimKind = {
   reason: 'preferred',
-  pollMs: 500,
+  pollMs: PREFERRED_POLL_MS,
   notice: 'Handing over to the preferred node.',
 };
 /** How often a standby looks for a claim while it expects one. */
 const EXPECTANT_POLL_MS = 1_000;
-/** A longer pause between two responses means that the node had lost the cluster. A leader election is shorter. */
-const RESPONSE_GAP_MS_MAX = 3_000;
 
 export interface PreferredNode {
   readonly name: string;
@@ -86,7 +85,7 @@ export class Preference extends Claim {
     const { client, name } = this.#site;
     const queue = (await readLock(client, name))?.waiters.map(({ session }) => session).join() ?? '';
     if (queue !== this.#queue)
-      this.#claimExpectedByMs = client.clock.now() + this.#options.node.afterMs + RESPONSE_GAP_MS_MAX;
+      this.#claimExpectedByMs = client.clock.now() + this.#options.node.afterMs + PREFERRED_GAP_MS_MAX;
     this.#queue = queue;
   }
 
@@ -105,7 +104,7 @@ export class Preference extends Claim {
       await client.locks.find(name);
       const now = client.clock.now();
       const isSteady =
-        now - respondedAt <= RESPONSE_GAP_MS_MAX &&
+        now - respondedAt <= PREFERRED_GAP_MS_MAX &&
         failedChecks === health.failedChecks &&
         address?.isConnected !== false;
       respondedAt = now;

@@ -4,7 +4,7 @@
  *
  * Invariants:
  * - The holder knows nothing of it, so no stop waits for it. It only delays a request or a claim, for a limited time.
- * - The download is deleted when its move has ended or was cancelled, and otherwise after KEPT_MS.
+ * - The download is deleted when its move has ended or was cancelled, and otherwise after DOWNLOAD_KEPT_MS.
  */
 
 import type { Client, LockHandle } from '../../core/index.ts';
@@ -17,11 +17,8 @@ import type { State } from './machine.ts';
 import { pause, unlessSlow } from './pause.ts';
 import type { Participant, Site } from './resource.ts';
 import type { StateReport } from './state-report.ts';
+import { DOWNLOAD_KEPT_MS, PREPARATION_MS_MAX } from './timeouts.ts';
 
-/** After this time the move begins, and its takeover finishes the download. */
-export const PREPARATION_MS_MAX = 60_000;
-/** It covers a slow stop of the service, and a second hand-over after a failed final save. */
-export const KEPT_MS = 300_000;
 /** Less than 1 MiB is restored sooner than a standby notices a request. */
 const BLOCKS_MIN = 256;
 /** Each report is a write to the servers' SD cards. */
@@ -104,7 +101,7 @@ export class Preparation implements Participant {
     const { signal } = this.#kept;
     this.#attempt = attempt;
     void this.#download(attempt, signal);
-    void pause(this.#site.client.clock, KEPT_MS, signal).then(() => {
+    void pause(this.#site.client.clock, DOWNLOAD_KEPT_MS, signal).then(() => {
       if (this.#attempt === attempt) this.#abandon();
     });
     return attempt;

@@ -7,9 +7,7 @@
 
 import type { Clock } from '../../core/base/ports.ts';
 import { unlessSlow } from './pause.ts';
-
-/** The service resumes after 10 s, even if the save's read still hangs. */
-const PAUSE_WAIT_MS_MAX = 11_000;
+import { PAUSE_WAIT_MS_MAX } from './timeouts.ts';
 
 export interface ProbeOptions {
   /** Identifies its settings, so that a changed probe is tried on every node again. */

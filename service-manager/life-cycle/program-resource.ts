@@ -8,13 +8,9 @@ import { hasFailed } from './failures.ts';
 import type { Cause, State, Stop } from './machine.ts';
 import { type Lease, notReady, type Resource, type Site, type Term } from './resource.ts';
 import type { Impediment } from './start-decision.ts';
+import { RELEASE_RESERVE_MS, SAVE_RESERVE_MS, UNIT_STOP_MS_DEFAULT } from './timeouts.ts';
 
 export const STOP_TIMEOUT_MS_MAX = 3_600_000;
-/** systemd's default, which `enable --folder` also sets. */
-export const UNIT_STOP_MS_DEFAULT = 90_000;
-/** What is left of a unit's stop timeout after the kill, to release the lock, and also to make a small final save. */
-const RELEASE_RESERVE_MS = 3_000;
-const SAVE_RESERVE_MS = 15_000;
 /** A large folder gets this many times the duration of its takeover in addition. */
 const SAVE_RESERVE_FACTOR = 3;
 

@@ -12,12 +12,10 @@ import { tolerate } from './errors.ts';
 import { pause } from './pause.ts';
 import type { Participant, Site } from './resource.ts';
 import type { Impediment } from './start-decision.ts';
-import { IDLE_POLL_MS, pollOnTicks } from './ticks.ts';
+import { pollOnTicks } from './ticks.ts';
+import { CLAIM_WAIT_MS, IDLE_POLL_MS, RESCUE_GAP_MS_MAX } from './timeouts.ts';
 
-export const CLAIM_WAIT_MS = 4_000;
 const WAITING_POLL_MS = 250;
-/** Longer than a poll's interval and a leader election together, and shorter than the checks that precede a rescue. */
-const RESPONSE_GAP_MS_MAX = 7_000;
 
 export class RescueClaims implements Participant {
   readonly #site: Site;
@@ -63,7 +61,7 @@ export class RescueClaims implements Participant {
     const { client, name } = this.#site;
     this.#isClaimed = (await readClaims(client, name, 'rescue')).length > 0;
     const nowMs = client.clock.now();
-    if (this.#hasJustBooted || nowMs - this.#respondedAtMs > RESPONSE_GAP_MS_MAX)
+    if (this.#hasJustBooted || nowMs - this.#respondedAtMs > RESCUE_GAP_MS_MAX)
       this.#waitUntilMs = nowMs + CLAIM_WAIT_MS;
     [this.#hasJustBooted, this.#respondedAtMs] = [false, nowMs];
   }

@@ -16,15 +16,11 @@ import { tolerate } from './errors.ts';
 import type { Stop } from './machine.ts';
 import { pause, poll } from './pause.ts';
 import type { Lease, Resource, Site, Term } from './resource.ts';
-import { RENEWAL_FRACTION_MIN, RENEWALS_OF_SURVIVOR } from './witness.ts';
+import { NO_MAJORITY_MS, RENEWAL_FRACTION_MIN, RESCUE_POLL_MS, VACANT_MS_MAX } from './timeouts.ts';
+import { RENEWALS_OF_SURVIVOR } from './witness.ts';
 
-/** A cluster that does not respond for this long lacks a majority. A leader election is much shorter. */
-export const NO_MAJORITY_MS = 5_000;
-const POLL_MS = 250;
 /** If this node dies on its way back, the others give way for this long. */
 const CLAIM_TTL_MS = 10_000;
-/** A node that leaves the lock vacant for this long cannot take it, and must not keep the others from it. */
-const VACANT_MS_MAX = 20_000;
 
 /** What `failover rescue` has left on this node. It outlasts a reboot. */
 export interface RescueOrder {
@@ -58,7 +54,8 @@ export class Rescue implements Resource {
   }
 
   async standBy(): Promise<void> {
-    if (!this.#isWatching) void poll(this.#site, POLL_MS, this.#ended.signal, () => this.#watchCluster());
+    if (!this.#isWatching)
+      void poll(this.#site, RESCUE_POLL_MS, this.#ended.signal, () => this.#watchCluster());
     this.#isWatching = true;
   }
 
@@ -69,9 +66,9 @@ export class Rescue implements Resource {
     for (
       this.#silentMs = 0;
       this.isActive && !signal.aborted;
-      await pause(this.#site.client.clock, POLL_MS, signal)
+      await pause(this.#site.client.clock, RESCUE_POLL_MS, signal)
     ) {
-      this.#silentMs += POLL_MS;
+      this.#silentMs += RESCUE_POLL_MS;
       if (!isDue()) continue;
       const obstacle = await this.#order.findObstacle();
       if (!isDue()) continue;
@@ -134,7 +131,7 @@ export class Rescue implements Resource {
       return;
     }
     const isVacant = holder === undefined && waiters.length === 0;
-    this.#vacantMs = isVacant && this.#term === null ? this.#vacantMs + POLL_MS : 0;
+    this.#vacantMs = isVacant && this.#term === null ? this.#vacantMs + RESCUE_POLL_MS : 0;
     if (isVacant) this.#term?.end({ reason: 'majority' });
     if (this.#vacantMs > VACANT_MS_MAX) this.#giveUp('this node is not ready to take the lock');
   }

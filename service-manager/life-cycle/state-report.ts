@@ -14,9 +14,8 @@ import { tolerate } from './errors.ts';
 import { explain, type State } from './machine.ts';
 import { onAbort, pause, scoped } from './pause.ts';
 import type { Participant, Site, Term } from './resource.ts';
+import { REPORT_DELAY_MS } from './timeouts.ts';
 
-/** A shorter state is not worth a write to the servers' SD cards. */
-const SETTLE_MS = 300;
 const REFUSED_RETRY_MS = 30_000;
 const STANDBY_TTL_MS = 10_000;
 /** A node's agent reports its failing check. */
@@ -107,7 +106,7 @@ export class StateReport implements Participant {
     while (this.#isDue) {
       await scoped(signal, (settling, cancel) => {
         this.#endPause = cancel;
-        return pause(this.#site.client.clock, SETTLE_MS, settling);
+        return pause(this.#site.client.clock, REPORT_DELAY_MS, settling);
       });
       if (signal.aborted) return;
       this.#isDue = false;

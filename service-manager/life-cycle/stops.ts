@@ -20,13 +20,14 @@ import { serviceOfLock } from '../records/names.ts';
 import { companionLock } from './claim.ts';
 import { tolerate } from './errors.ts';
 import type { State } from './machine.ts';
-import { MOVE_POLL_MS, moveLock } from './move-request.ts';
+import { moveLock } from './move-request.ts';
 import { recordAbandonedStop } from './overruled.ts';
 import { poll, scoped, unlessAborted } from './pause.ts';
 import type { Preparation, PrepareRequest } from './preparation.ts';
 import type { Resource, Site, Term } from './resource.ts';
 import type { Impediment, StopPlace } from './start-decision.ts';
 import { pollOnTicks, readLock } from './ticks.ts';
+import { MOVE_POLL_MS } from './timeouts.ts';
 
 const POLL_MS = 1_000;
 

@@ -9,8 +9,6 @@ import { tolerate } from './errors.ts';
 import { unlessAborted } from './pause.ts';
 import type { Site } from './resource.ts';
 
-/** How often an idle node reads the locks of a service. The servers cannot notify it of their changes. */
-export const IDLE_POLL_MS = 2_000;
 /** A timer that fires this much early must not wait for the same tick again. */
 const EARLY_MS_MAX = 5;
 

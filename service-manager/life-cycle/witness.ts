@@ -5,17 +5,15 @@
 
 import type { LockInfo } from '../../core/index.ts';
 import type { Site } from './resource.ts';
-import { IDLE_POLL_MS, pollOnTicks, readLock } from './ticks.ts';
+import { pollOnTicks, readLock } from './ticks.ts';
+import { IDLE_POLL_MS, RENEWAL_FRACTION_MIN, WITNESS_OUTAGE_MS_MIN } from './timeouts.ts';
 
 const POLLS_PER_TTL = 10;
 const POLL_MS_MIN = 250;
-/** A leader election is shorter than this, or than the given part of the TTL. A holder survives either. */
-const OUTAGE_MS_MIN = 2_000;
+/** A holder survives an outage of this part of its TTL. */
 const OUTAGE_FRACTION = 1 / 4;
 /** One extension of a lease proves nothing: a new leader may grant it, or the renewal may have waited in a buffer. */
 export const RENEWALS_OF_SURVIVOR = 2;
-/** Half of what a renewal adds, as a part of the TTL. */
-export const RENEWAL_FRACTION_MIN = 1 / 8;
 
 type Grant = LockInfo['grants'][number];
 
@@ -50,7 +48,7 @@ export class Witness {
   #isCutOff(): boolean {
     const { client, ttlMs } = this.#site;
     const silenceMs = client.clock.now() - this.#respondedAtMs - this.#pollMs;
-    return silenceMs > Math.max(OUTAGE_MS_MIN, ttlMs * OUTAGE_FRACTION);
+    return silenceMs > Math.max(WITNESS_OUTAGE_MS_MIN, ttlMs * OUTAGE_FRACTION);
   }
 
   async #poll(): Promise<void> {

@@ -15,7 +15,8 @@ import { badConfiguration } from '../../host/process/exit.ts';
 import { tryTool } from '../../host/process/system-tool.ts';
 import { EXIT_AFTER_KILL_MS_MAX, signalProcess } from '../job/job-guard.ts';
 import { type ListedProcess, listCgroupProcesses } from '../job/job-processes.ts';
-import { STOP_TIMEOUT_MS_MAX, UNIT_STOP_MS_DEFAULT } from '../life-cycle/program-resource.ts';
+import { STOP_TIMEOUT_MS_MAX } from '../life-cycle/program-resource.ts';
+import { UNIT_STOP_MS_DEFAULT } from '../life-cycle/timeouts.ts';
 import { UnitLease } from './lease.ts';
 import { parseTimeSpan } from './time-span.ts';
 import {

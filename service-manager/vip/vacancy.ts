@@ -12,7 +12,8 @@ import type { Client, LockHandle } from '../../core/index.ts';
 import { nodeClock } from '../../core/node/clock.ts';
 import { CommandError, EXIT } from '../../host/process/exit.ts';
 import { untilAborted } from '../../host/process/stop-signal.ts';
-import { IDLE_POLL_MS, nextTick, readLock } from '../life-cycle/ticks.ts';
+import { nextTick, readLock } from '../life-cycle/ticks.ts';
+import { IDLE_POLL_MS } from '../life-cycle/timeouts.ts';
 import type { VirtualAddress } from './network.ts';
 import { respondsAt } from './responder.ts';
 

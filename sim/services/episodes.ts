@@ -1,7 +1,6 @@
 /** What happens to a service whose nodes are all in their places, and what each episode promises. */
 
-import { BACKOFF_MS_MAX } from '../../service-manager/life-cycle/failures.ts';
-import { READY_POLL_MS } from '../../service-manager/life-cycle/timeouts.ts';
+import { BACKOFF_MS_MAX, READY_POLL_MS } from '../../service-manager/life-cycle/timeouts.ts';
 import { HEALTH_EPISODES } from './health-episodes.ts';
 import { mixFaults } from './mixed-faults.ts';
 import { FAILURE_EXIT, KINDS } from './model-program.ts';

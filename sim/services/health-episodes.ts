@@ -1,7 +1,6 @@
 /** Episodes in which the service runs but does not work, or only seems not to. */
 
-import { DISK_POLL_MS } from '../../service-manager/life-cycle/disk-watch.ts';
-import { READY_POLL_MS } from '../../service-manager/life-cycle/timeouts.ts';
+import { DISK_POLL_MS, READY_POLL_MS } from '../../service-manager/life-cycle/timeouts.ts';
 import { DISK_FAULTS } from '../../service-manager/records/disk-faults.ts';
 import { CRASHES_MIN } from '../../service-manager/status/life-cycle-row.ts';
 import { type Defect, LATE_MS } from './model-program.ts';

@@ -3,7 +3,7 @@
 import { BrambleError } from '../../core/base/errors.ts';
 import type { Client } from '../../core/client/client.ts';
 import { CommandError } from '../../host/process/exit.ts';
-import { NO_MAJORITY_MS } from '../../service-manager/life-cycle/rescue.ts';
+import { NO_MAJORITY_MS } from '../../service-manager/life-cycle/timeouts.ts';
 import { DISK_FAULTS } from '../../service-manager/records/disk-faults.ts';
 import { type ServiceNode, TTL_MS } from './node.ts';
 import type { ServiceStage } from './stage.ts';

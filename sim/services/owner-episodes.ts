@@ -1,7 +1,6 @@
 /** Episodes in which the owner takes over by hand, with `failover stop`, `start` and `rescue`. */
 
-import { NO_MAJORITY_MS } from '../../service-manager/life-cycle/rescue.ts';
-import { CLAIM_WAIT_MS } from '../../service-manager/life-cycle/rescue-claims.ts';
+import { CLAIM_WAIT_MS, NO_MAJORITY_MS } from '../../service-manager/life-cycle/timeouts.ts';
 import { HOLDER_WAIT_MS, type ServiceNode, TTL_MS } from './node.ts';
 import type { Episode, ServiceStage } from './stage.ts';
 

@@ -1,7 +1,10 @@
 /** Planned moves of a large folder, which the standby downloads while the service still runs. */
 
-import { MOVE_POLL_MS } from '../../service-manager/life-cycle/move-request.ts';
-import { KEPT_MS, PREPARATION_MS_MAX } from '../../service-manager/life-cycle/preparation.ts';
+import {
+  DOWNLOAD_KEPT_MS,
+  MOVE_POLL_MS,
+  PREPARATION_MS_MAX,
+} from '../../service-manager/life-cycle/timeouts.ts';
 import { type ServiceNode, TTL_MS, UNIT_STOP_MS } from './node.ts';
 import type { Episode, ServiceStage } from './stage.ts';
 
@@ -148,7 +151,7 @@ export const PREPARED_EPISODES = {
       const isClean = (): boolean => stage.nodes.every(({ disk }) => disk.prefetched === null);
       await stage.require(
         'the download is deleted',
-        kind === 'no-restart' ? KEPT_MS : MOVE_MS_MAX,
+        kind === 'no-restart' ? DOWNLOAD_KEPT_MS : MOVE_MS_MAX,
         stage.until(isClean),
       );
       if (stage.holder !== holder || holder.starts > starts)
