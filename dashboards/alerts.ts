@@ -2,7 +2,7 @@
 // section for each.
 
 import { RULES_LOADED } from '../agent/metrics/table.ts';
-import { CRASHES_MIN } from '../service-manager/status/life-cycle-row.ts';
+import { CRASHES_MIN } from '../service-manager/status/ranking.ts';
 import { ALERT_SCOPE, expressions } from './expressions.ts';
 
 export interface Alert {

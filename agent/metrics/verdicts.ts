@@ -2,7 +2,7 @@
 
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { Clock } from 'bramble';
-import type { Facts } from '../../service-manager/status/rows.ts';
+import type { Facts } from '../../service-manager/status/facts.ts';
 import { type PublicFacts, type Verdict, verdicts } from '../../service-manager/status/verdicts.ts';
 
 /** A scrape must not wait for a leader that has just died. The next one gets the result. */

@@ -3,7 +3,7 @@
 import { CLIENT_COMMAND, withClient } from '../../host/connection/client.ts';
 import type { Command, Context } from '../../host/parsing/command.ts';
 import { EXIT } from '../../host/process/exit.ts';
-import type { Facts } from '../../service-manager/status/rows.ts';
+import type { Facts } from '../../service-manager/status/facts.ts';
 import type { Declaration } from '../../service-manager/units/apply.ts';
 
 async function requireRoot(context: Context): Promise<void> {

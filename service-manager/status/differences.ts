@@ -3,7 +3,7 @@
 import { escapeControls } from '../../core/base/printable.ts';
 import type { SetUp, Texts } from '../records/set-ups.ts';
 import type { NodeFacts, Party } from './facts.ts';
-import { missingParts, type Placed, placeSetUps, setUpOf } from './set-up-row.ts';
+import { missingParts, type Placed, placeSetUps, setUpOf } from './placed-set-ups.ts';
 
 const DIFFERENCES_MAX = 12;
 

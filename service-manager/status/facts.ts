@@ -188,3 +188,18 @@ export const locksOf = ({ elections, consumers, lifeCycles = [] }: RecipeFacts):
   ...[...elections, ...lifeCycles].map(({ name }) => name),
   ...consumers.map(({ lock }) => lock),
 ];
+
+/** All that the rows are derived from. */
+export interface Facts {
+  readonly nodes: readonly NodeFacts[];
+  /** Null if they cannot be read, as without a quorum. */
+  readonly locks: readonly LockFacts[] | null;
+  readonly recipes: RecipeFacts | null;
+  /** Tells a lost majority from other reasons why the locks cannot be read. */
+  readonly isLeaderless?: boolean;
+  /** Addresses that have had a holder. They count as in use if nothing is known about the nodes’ units. */
+  readonly formerAddresses?: readonly string[];
+  /** A playbook changes one node after another, so a node that differs or a worker that restarts changes no verdict. */
+  readonly isRollout?: boolean;
+  readonly formatSpan: (ms: number) => string;
+}

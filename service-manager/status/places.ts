@@ -23,6 +23,10 @@ export function placeOf(party: Party, nodes: readonly NodeFacts[]): string {
   );
 }
 
+/** The same without the address, which follows the name of a client that is no member. */
+export const shortPlaceOf = (party: Party, nodes: readonly NodeFacts[]): string =>
+  nodeOf(party, nodes)?.id ?? (party.client || placeOf(party, nodes));
+
 /** A node's silence and its holder's last renewal are measured at slightly different moments. */
 const SILENCE_MARGIN_MS = 2_500;
 

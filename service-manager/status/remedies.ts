@@ -204,6 +204,9 @@ export function remedyForHeldQueue(queue: string, problem: string): string {
   return `${cause}. See the workers' output; for a unit, that is:\n  journalctl -u bramble-work@${word(queue, 'NAME')}`;
 }
 
+export const remedyForParkedJobs = (log: string, queue: string): string =>
+  `see why its jobs were parked:\n  bramble work parked ${log} --name ${queue}`;
+
 export const remedyForFailedWorker = (queue: string, node: string): string =>
   `a worker exits if its log does not exist, or if its settings are wrong. To see its error, run on ${word(node, 'that node')}:\n  sudo journalctl -u bramble-work@${word(queue, 'NAME')}`;
 

@@ -1,14 +1,18 @@
-/** The verdict on one thing that the cluster keeps running. rows.ts derives it. */
+/** The verdict on one thing that the cluster keeps running. rows.ts derives it, and ranking.ts explains its states. */
 
 export const LEVELS = ['failure', 'warning', 'ok'] as const;
 export const KINDS = ['address', 'election', 'service', 'job', 'consumer', 'queue'] as const;
 
-/** The states of a holder that pass by themselves. */
-export const TRANSITIONS = ['starting', 'stopping', 'saving'] as const;
-
 type HolderState = 'no holder' | 'no leader' | 'no standby' | 'degraded' | 'incomplete' | 'stopped';
 type AddressState = 'last resort' | 'pinned' | 'conflict';
-type LifeCycleState = 'failing' | 'waiting' | 'not saved' | 'newer files' | (typeof TRANSITIONS)[number];
+type LifeCycleState =
+  | 'failing'
+  | 'waiting'
+  | 'not saved'
+  | 'newer files'
+  | 'starting'
+  | 'stopping'
+  | 'saving';
 type ServiceState = 'probe failing' | 'disk failing' | 'crashing';
 type ByHandState = 'run by hand' | 'rescued';
 type JobState = 'failed' | 'lost' | 'overdue';
@@ -47,3 +51,11 @@ export interface ServiceRow {
 
 /** For output that scripts read, in which a service has only its own name. */
 export const withoutAlias = ({ alias: _, ...row }: ServiceRow): ServiceRow => row;
+
+/** A longer list ends with the number of the others. */
+const LISTED_MAX = 8;
+
+export function listed(items: readonly string[]): string {
+  const more = items.length > LISTED_MAX ? ` and ${items.length - LISTED_MAX} more` : '';
+  return items.slice(0, LISTED_MAX).join(', ') + more;
+}

@@ -11,9 +11,10 @@ import { columns } from '../../host/io/record-text.ts';
 import { compactDuration } from '../../host/parsing/durations.ts';
 import { wrap } from '../../host/parsing/help.ts';
 import { titleOf } from '../records/names.ts';
-import type { NodeFacts, RecipeFacts, Unit } from './facts.ts';
+import type { Facts, NodeFacts, RecipeFacts, Unit } from './facts.ts';
 import { lockFacts, readFormerAddresses, readRecipes } from './read.ts';
-import { describeDetails, type Facts, listed, type ServiceRow, serviceRows } from './rows.ts';
+import { listed } from './row.ts';
+import { describeDetails, type ServiceRow, serviceRows } from './rows.ts';
 import { type NodeUnits, readNodeUnits } from './units.ts';
 
 /** The command must respond even if the leader has just lost its quorum, or has very many locks to list. */

@@ -5,10 +5,11 @@
 
 import { lockOf, type ServiceId } from '../records/names.ts';
 import type { SetUpFacts } from '../records/parts.ts';
-import type { LifeCycleFacts, LockFacts, RecipeFacts } from './facts.ts';
+import { withoutDisabledNodes } from './contest.ts';
+import type { Facts, LifeCycleFacts, LockFacts, RecipeFacts } from './facts.ts';
 import { nodeOf, UNKNOWN_PLACE } from './places.ts';
 import { LEVELS } from './row.ts';
-import { type Facts, type ServiceRow, serviceRows, withoutDisabledNodes } from './rows.ts';
+import { type ServiceRow, serviceRows } from './rows.ts';
 import { withFailedWorkers } from './worker-rows.ts';
 
 /** Bounds the series that an agent exports. Whatever needs attention comes first. */

@@ -1,6 +1,10 @@
-/** Adds the workers whose units fail to the rows of the queues. The cluster never hears of such a worker. No IO. */
+/**
+ * Adds the workers whose units fail to the rows of the queues. The cluster never hears of such a worker, so an agent adds
+ * it to a verdict that the gateway has already made. No IO.
+ */
 
 import type { NodeFacts } from './facts.ts';
+import { type Finding, judge } from './ranking.ts';
 import { remedyForFailedWorker } from './remedies.ts';
 import type { ServiceRow } from './row.ts';
 
@@ -27,14 +31,23 @@ export function withFailedWorkers(rows: readonly ServiceRow[], nodes: readonly N
       }),
     );
   return [...rows, ...unlisted].map((row) => {
-    const own = failed.filter(({ name }) => isQueueOf(row, name));
-    const [first] = own;
-    if (first === undefined) return row;
+    const findings = failed
+      .filter(({ name }) => isQueueOf(row, name))
+      .map(
+        ({ id, name, reason }): Finding => ({
+          code: 'worker-fails',
+          problem: `${id} has a failed unit: ${reason}`,
+          remedy: remedyForFailedWorker(name, id),
+        }),
+      );
+    const { level, state, problems, remedy } = judge(findings);
+    if (remedy === undefined) return row;
+    // Each other warning of a queue outranks this one.
     return {
       ...row,
-      ...(row.level === 'ok' && { level: 'warning', state: 'worker fails' }),
-      problems: [...row.problems, ...own.map(({ id, reason }) => `${id} has a failed unit: ${reason}`)],
-      remedy: row.remedy ?? remedyForFailedWorker(first.name, first.id),
+      ...(row.level === 'ok' && { level, state }),
+      problems: [...row.problems, ...problems],
+      remedy: row.remedy ?? remedy,
     };
   });
 }

@@ -2,7 +2,7 @@
 
 import { DISK_POLL_MS, READY_POLL_MS } from '../../service-manager/life-cycle/timeouts.ts';
 import { DISK_FAULTS } from '../../service-manager/records/disk-faults.ts';
-import { CRASHES_MIN } from '../../service-manager/status/life-cycle-row.ts';
+import { CRASHES_MIN } from '../../service-manager/status/ranking.ts';
 import { type Defect, LATE_MS } from './model-program.ts';
 import { PROBE, type ServiceNode, UNIT_STOP_MS } from './node.ts';
 import type { Episode, ServiceStage } from './stage.ts';

@@ -4,6 +4,7 @@ import test from 'ava';
 import type { ClusterStatus } from '#core/index.ts';
 import { assessAddresses, assessUnits } from '#node-manager/doctor/services.ts';
 import type {
+  Facts,
   JobFacts,
   LockFacts,
   NodeFacts,
@@ -13,7 +14,7 @@ import type {
 } from '#service-manager/status/facts.ts';
 import { describeFaults } from '#service-manager/status/faults.ts';
 import { remedyForUnresponsive } from '#service-manager/status/remedies.ts';
-import { type Facts, serviceRows } from '#service-manager/status/rows.ts';
+import { serviceRows } from '#service-manager/status/rows.ts';
 import { serviceLines } from '#service-manager/status/summary.ts';
 import { parseUnits } from '#service-manager/status/units.ts';
 

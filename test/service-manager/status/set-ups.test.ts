@@ -4,8 +4,8 @@ import test from 'ava';
 import { assessSetUps } from '#node-manager/doctor/services.ts';
 import type { SetUp } from '#service-manager/records/set-ups.ts';
 import { compareForMove } from '#service-manager/status/differences.ts';
-import type { LockFacts, NodeFacts, RecipeFacts, Unit } from '#service-manager/status/facts.ts';
-import { type Facts, serviceRows } from '#service-manager/status/rows.ts';
+import type { Facts, LockFacts, NodeFacts, RecipeFacts, Unit } from '#service-manager/status/facts.ts';
+import { serviceRows } from '#service-manager/status/rows.ts';
 import { parseUnits } from '#service-manager/status/units.ts';
 import { publicFacts, verdicts } from '#service-manager/status/verdicts.ts';
 

@@ -4,12 +4,8 @@ import { useMemo } from 'preact/hooks';
 import type { ServicesView } from '../../../../agent/console-api.ts';
 import { titleOf } from '../../../../service-manager/records/names.ts';
 import type { LockFacts, RecipeFacts } from '../../../../service-manager/status/facts.ts';
-import {
-  describeDetails,
-  listed,
-  type ServiceRow,
-  serviceRows,
-} from '../../../../service-manager/status/rows.ts';
+import { listed } from '../../../../service-manager/status/row.ts';
+import { describeDetails, type ServiceRow, serviceRows } from '../../../../service-manager/status/rows.ts';
 import { formatCount, formatSpan } from '../../format.ts';
 import { apiToken, readAgent, readGateway } from '../session.ts';
 import { type Session, SignIn } from '../sign-in.tsx';

@@ -1,11 +1,9 @@
-/** Decides which nodes' set-ups of a service count, and adds to its row those that lack a part of it. No IO. */
+/** Decides which nodes' set-ups of a service count, and which parts one lacks. No IO. */
 
 import { lockOf } from '../records/names.ts';
 import type { Part, SetUpFacts } from '../records/parts.ts';
 import type { LockFacts, NodeFacts, Party } from './facts.ts';
 import { nodeOf, placeOf } from './places.ts';
-import { remedyForMissingPart } from './remedies.ts';
-import type { ServiceRow } from './row.ts';
 
 export type Placed<SetUp extends SetUpFacts> = SetUp & { readonly place: string };
 
@@ -63,29 +61,3 @@ const isJob = (part: Part): boolean => part !== 'folder';
 /** The parts that `other` has and `own` lacks. A unit, a container and a command can stand in for each other. */
 export const missingParts = (own: SetUpFacts, other: SetUpFacts): Part[] =>
   other.parts.filter((part) => !(isJob(part) ? own.parts.some(isJob) : own.parts.includes(part)));
-
-export function withSetUps(row: ServiceRow, setUps: readonly Placed<SetUpFacts>[]): ServiceRow {
-  const [model] = setUps.toSorted((a, b) => b.parts.length - a.parts.length);
-  if (model === undefined) return row;
-  const gaps = setUps
-    .map((setUp) => ({ place: setUp.place, parts: missingParts(setUp, model) }))
-    .filter(({ parts }) => parts.length > 0);
-  if (gaps.length === 0) return row;
-  const problems = gaps.map(({ place, parts }) => {
-    const names = parts.map((part) => (part === 'command' ? part : `--${part}`));
-    return `${place} lacks the ${names.join(' and the ')} that ${model.place} has`;
-  });
-  const known = {
-    ...row,
-    standbys: row.standbys.filter((standby) => !gaps.some(({ place }) => place === standby)),
-    problems: [...row.problems, ...problems],
-  };
-  // An address's command may be a mere helper, without which the service still works.
-  const isDown = gaps.some(
-    ({ place, parts }) => row.on.includes(place) && (parts.includes('unit') || parts.includes('container')),
-  );
-  const isMild = row.level === 'ok' || row.state === 'degraded' || row.state === 'no standby';
-  if (!isDown && !isMild) return known;
-  const remedy = remedyForMissingPart(row, model.place);
-  return { ...known, level: isDown ? 'failure' : 'warning', state: 'incomplete', remedy };
-}

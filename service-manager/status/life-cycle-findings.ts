@@ -1,0 +1,190 @@
+/** The rules about what the candidates of an address or an election have recorded in the cluster. No IO. */
+
+import { describePowerCut } from '../records/kept-files.ts';
+import { type Contest, countStarts, isDormant, nameOf, templateOf } from './contest.ts';
+import type { CandidateFacts } from './facts.ts';
+import { shortPlaceOf } from './places.ts';
+import {
+  type Code,
+  CRASHES_MIN,
+  FAILED_STARTS_MIN,
+  FAILED_STARTS_OF_NODE_MIN,
+  type Finding,
+  note,
+} from './ranking.ts';
+import {
+  isLostFolder,
+  REMEDY_FOR_CHECK_OF_SERVICE,
+  remedyForCrashes,
+  remedyForFailingProbe,
+  remedyForFailingService,
+  remedyForHeldBackNode,
+  remedyForLostFolder,
+  remedyForNewerFiles,
+  remedyForReadOnlyDisk,
+  remedyForWait,
+} from './remedies.ts';
+
+/** The states that are a problem, each with the words between the node and the reason. */
+const TROUBLES: ReadonlyMap<string, string> = new Map([
+  ['waiting', 'is waiting'],
+  ['not-ready', 'is not ready'],
+  ['deferring', 'waits for the last holder'],
+  ['backing-off', 'is backing off'],
+  ['unsaved', 'has stopped the service, and keeps the lock for its final save'],
+]);
+
+/** The states of a holder that pass by themselves. */
+const TRANSITIONS: ReadonlyMap<string, Code> = new Map([
+  ['starting', 'holder-starting'],
+  ['stopping', 'holder-stopping'],
+  ['saving', 'holder-saving'],
+]);
+
+/** A stop explains why the standbys wait. */
+const currentCandidates = ({ lifeCycle }: Contest): CandidateFacts[] =>
+  lifeCycle?.candidates.filter(({ state }) => !(lifeCycle.stop && state === 'deferring')) ?? [];
+
+export function failedStartFindings(contest: Contest): Finding[] {
+  const { name, lifeCycle, report } = contest;
+  // A stop is how an owner repairs a service that fails.
+  if (lifeCycle === undefined || lifeCycle.stop) return [];
+  const { failures } = lifeCycle;
+  const last = failures.at(-1);
+  const starts = countStarts(failures);
+  const runsElsewhere = report?.state === 'holding' && !failures.some(({ node }) => node === report.node);
+  if (last !== undefined && starts >= FAILED_STARTS_MIN && !runsElsewhere) {
+    const place = nameOf(contest, last.node);
+    const problem = `it has failed at ${starts} starts, last on ${place} with exit code ${last.exitCode}`;
+    return [{ code: 'failing', problem, remedy: remedyForFailingService(templateOf(contest), name, place) }];
+  }
+  if (isDormant(contest)) return [];
+  return failures
+    .filter(({ count }) => count >= FAILED_STARTS_OF_NODE_MIN)
+    .map(({ node, exitCode }) => ({
+      code: 'fails-on-node',
+      problem: `it fails at its start on ${nameOf(contest, node)}, with exit code ${exitCode}`,
+    }));
+}
+
+export function newerFilesFindings(contest: Contest): Finding[] {
+  return (contest.lifeCycle?.newerFiles ?? []).map(({ node, path, key }) => {
+    const place = nameOf(contest, node);
+    const isPresent = currentCandidates(contest).some((candidate) => candidate.node === node);
+    const absence = isPresent ? 'could not make its final save' : 'is away';
+    const problem =
+      describePowerCut(path, place) ??
+      (key === null || /\/newer-\d+$/.test(path)
+        ? `the service continued without the newer files in ${path} on ${place}`
+        : `the service continued without the files in ${path} on ${place}, which ${absence} and may have newer ones`);
+    return {
+      code: 'newer-files',
+      problem,
+      remedy: remedyForNewerFiles({ node: place, path, key }, contest.name),
+    };
+  });
+}
+
+/** The states that the nodes are in. */
+export function candidateFindings(contest: Contest): Finding[] {
+  const { name, report, on } = contest;
+  const candidates = currentCandidates(contest);
+  const findings: Finding[] = [];
+  if (report !== undefined && !['holding', 'stopped'].includes(report.state) && !TROUBLES.has(report.state)) {
+    const detail = report.state + (report.reason === null ? '' : `, because ${report.reason}`);
+    findings.push({ code: TRANSITIONS.get(report.state) ?? 'note', detail });
+  }
+  if (report?.state === 'unsaved') findings.push({ code: 'final-save-failed' });
+  for (const { node, state, reason, warning, isPreparing } of candidates) {
+    const place = nameOf(contest, node);
+    if (TROUBLES.has(state))
+      findings.push({ code: 'candidate-trouble', problem: `${place} ${TROUBLES.get(state)}: ${reason}` });
+    if (warning !== null) findings.push({ code: 'candidate-warning', problem: warning });
+    if (isPreparing) findings.push(note(`preparing a move to ${place}`));
+    // Only a node that would also run a service reports its failing check.
+    if (state === 'unhealthy' && !isDormant(contest))
+      findings.push({ code: 'check-of-service', remedy: REMEDY_FOR_CHECK_OF_SERVICE });
+  }
+  const deferring = candidates.filter(({ state }) => state === 'deferring');
+  if (on.length === 0 && deferring.length > 0) {
+    const lastHolder = deferring.find(({ node, reason }) => reason?.startsWith(`${node} may have`));
+    findings.push({
+      code: 'waiting',
+      remedy: remedyForWait(name, lastHolder && nameOf(contest, lastHolder.node)),
+    });
+  }
+  return findings;
+}
+
+export function saveFindings({ name, folder, on }: Contest): Finding[] {
+  if (folder === undefined || folder.problem === null) return [];
+  const unsaved: Finding = { code: 'not-saved', problem: `changes are not saved: ${folder.problem}` };
+  return isLostFolder(folder.problem)
+    ? [unsaved, { code: 'lost-folder', remedy: remedyForLostFolder(name, on[0]) }]
+    : [unsaved];
+}
+
+export function saveAgeFindings({ facts, folder }: Contest): Finding[] {
+  if (folder === undefined) return [];
+  const { savedMsAgo } = folder;
+  return [
+    note(savedMsAgo === null ? 'folder never saved' : `folder saved ${facts.formatSpan(savedMsAgo)} ago`),
+  ];
+}
+
+/** The failed starts that still matter. */
+export function setbackFindings(contest: Contest): Finding[] {
+  const { facts, name, lock, lifeCycle, report, standbys } = contest;
+  const isUnproven = report?.condition === 'starting' || report?.condition === 'unproven';
+  const findings: Finding[] = [];
+  let remedy: string | undefined;
+  for (const { node, session, cause, isLatest, isHeldBack } of lifeCycle?.setbacks ?? []) {
+    // The record outlasts a node's part in the service.
+    const place = nameOf(contest, node);
+    const isListed = standbys.some((standby) => shortPlaceOf(standby, facts.nodes) === place);
+    // The row may know a standby only by its program's name, or by that of its member.
+    const isQueued = session !== undefined && lock?.waiters.some((waiter) => waiter.session === session);
+    if (node === report?.node || !(isListed || (isQueued && standbys.length > 0))) continue;
+    if (isLatest && isUnproven)
+      findings.push({
+        code: 'follows-failed-start',
+        problem: `its start on ${place} failed, because ${cause}`,
+      });
+    else if (isHeldBack) {
+      findings.push({
+        code: 'held-back',
+        problem: `--prefer does not return it to ${place} for now, where ${cause}`,
+      });
+      remedy = remedyForHeldBackNode(name, place);
+    } else findings.push(note(`last start on ${place} failed, so test it with bramble move`));
+  }
+  // If several nodes are held back, the remedy names the one with the latest record.
+  return remedy === undefined ? findings : [...findings, { code: 'held-back', remedy }];
+}
+
+export function crashFindings(contest: Contest): Finding[] {
+  const { name = '', crashes = [] } = contest.lifeCycle ?? {};
+  const last = crashes.at(-1);
+  if (last === undefined || crashes.length < CRASHES_MIN || isDormant(contest)) return [];
+  const place = nameOf(contest, last.node);
+  const problem = `it has crashed at least ${crashes.length} times within an hour, last on ${place}, where ${last.cause}`;
+  return [{ code: 'crashing', problem, remedy: remedyForCrashes(name, place) }];
+}
+
+/** The disks, and the service that the holder has launched. Their nodes give the reasons, as warnings or states. */
+export function conditionFindings(contest: Contest): Finding[] {
+  const { name, lifeCycle, report } = contest;
+  if (lifeCycle === undefined || isDormant(contest)) return [];
+  const ofDisk = (code: Code, { node }: CandidateFacts): Finding[] => [
+    { code, remedy: remedyForReadOnlyDisk(nameOf(contest, node)) },
+  ];
+  if (report?.diskFault) return ofDisk('holder-disk', report);
+  if (report?.condition === 'unproven' || report?.condition === 'faltering') {
+    const remedy = remedyForFailingProbe(templateOf(contest), name, nameOf(contest, report.node));
+    return [{ code: report.condition, remedy }];
+  }
+  if (report === undefined ? lifeCycle.isUnannounced : report.condition === 'starting')
+    return [{ code: 'starting' }];
+  const standby = lifeCycle.candidates.find(({ diskFault }) => diskFault);
+  return standby === undefined ? [] : ofDisk('standby-disk', standby);
+}
