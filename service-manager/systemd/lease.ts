@@ -23,29 +23,33 @@ const HELD = 'held-by-this-node';
 
 /** `left_until NAME` sets `left` to the seconds until that time, and fails if it has passed. */
 const CLOCK = `left_until() {
-  read -r stop_at kill_at <times && read -r up _ </proc/uptime || return 1
+  # shellcheck disable=SC2034 # The next line gets one of these names as $1.
+  read -r stop_at kill_at <./times && read -r up _ </proc/uptime || return 1
   ticks=$(($1 - \${up%.*}\${up#*.}))
+  # shellcheck disable=SC2034 # Only the fuse reads it.
   left=$((ticks / 100)).$((ticks / 10 % 10))$((ticks % 10))
   [ $ticks -gt 0 ]
 }`;
 
-const CHECK = `${CLOCK}
+export const CHECK = `${CLOCK}
 cd "\${0%/*}" && [ -e ${HELD} ] && left_until stop_at && exit
 echo "Not starting, because this node does not hold bramble's lease."
 exit 1
 `;
 
 /** It follows `AdoptedUnit.stop`. A save may have paused the service, which would make its stop command hang. */
-const FUSE = `${CLOCK}
-while [ -d /proc/$HOLDER ] && left_until stop_at; do timeout $left tail --pid=$HOLDER -f /dev/null; done
+export const FUSE = `${CLOCK}
+while [ -d "/proc/$HOLDER" ] && left_until stop_at; do timeout "$left" tail --pid="$HOLDER" -f /dev/null; done
 rm -f ${HELD}
 echo "Stopping $UNIT, because bramble has not renewed its lease."
 [ -z "$UNWATCHED" ] || dd if=/dev/null of="$UNWATCHED" conv=excl,fsync 2>/dev/null &
 processes() { find "$CGROUP" -name cgroup.procs -exec cat {} + 2>/dev/null; }
-stop_within() { timeout $1 systemctl stop --quiet --job-mode=ignore-dependencies "$UNIT"; }
+stop_within() { timeout "$1" systemctl stop --quiet --job-mode=ignore-dependencies "$UNIT"; }
+# shellcheck disable=SC2046 # Each process id is an argument.
 kill -CONT $(processes) 2>/dev/null
 systemctl stop --quiet --no-block "$UNIT" &
-while left_until kill_at && ! stop_within $left; do sleep 0.02; done
+while left_until kill_at && ! stop_within "$left"; do sleep 0.02; done
+# shellcheck disable=SC2046 # Each process id is an argument.
 left_until kill_at && kill $(processes) 2>/dev/null
 while left_until kill_at && [ -n "$(processes)" ]; do sleep 0.02; done
 kill_all() { [ ! -d "$CGROUP" ] || echo 1 >"$CGROUP/cgroup.kill" || systemctl kill --signal=KILL "$UNIT"; }
