@@ -109,7 +109,7 @@ const usesPythonSources = (tests: SourceTree, file: string): boolean =>
  * as today's test or as that of any release.
  */
 export function testRelease(test: TestFn, release: ReleaseCommit, files: readonly string[]): void {
-  const record = ResultRecord.ofRunner();
+  const record = ResultRecord.ofRunner(import.meta.filename);
   let extracted: string | undefined;
   test.after.always(`remove the tests of ${release}`, () => {
     if (extracted !== undefined) rmSync(extracted, { recursive: true, force: true });

@@ -14,7 +14,7 @@ const isAsset = (path: string): boolean => isSupport(path) && !path.endsWith('.t
 export const isCommonInput = (path: string): boolean =>
   isTestCode(path) ? isSupport(path) && /^test\/runner\/.*\.ts$/.test(path) : !isPage(path);
 
-const PACKAGE_TESTS = /^test\/deploy\/(?:build-deb|lintian|npm|release)\./;
+const PACKAGE_TESTS = /^test\/deploy\/(?:build|build-deb|lintian|npm|release)\./;
 const PROGRAM = /\.(?:ts|cjs|sh|py)$/;
 const COMMENTS_AND_TYPES = /^\s*(?:\/\/|\/?\*|# ).*|^import type [^;]*;/gm;
 const FILE_NAME = /[\w#$./{},*-]+\.[a-z]+\b(?=['"`\s]|$)/g;
@@ -24,16 +24,15 @@ const OWN_FOLDER = /import\.meta\.dirname(?!,\s*['`])/;
 
 /** The files that `name` may stand for in the file `from`. In doubt, these are too many. */
 function filesNamed(tree: SourceTree, from: string, name: string): string[] {
-  const ending = `/${name.replace(/^.*\}\/|^\$\w+\/|^[#./]+/, '')}`;
+  // A variable may stand for the leading folders, and for a part of the name.
+  const relative = name.replace(/^.*\}\/|^\$\w+\//, '').replace(/(?:\$\{|^)[^{}]*\}|\$\w+/g, '*');
+  const ending = `/${relative.replace(/^[#./]+/, '')}`;
   const isComputed = /[*}]/.test(ending);
   if (isPage(name))
     return tree.paths.filter((path) => isPage(path) && (isComputed || `/${path}`.endsWith(ending)));
-  const folder = posix.dirname(from);
-  if (isComputed) {
-    const pattern = posix.join(folder, name.replace(/\$\{.*?\}/g, '*'));
-    return tree.paths.filter((path) => isAsset(path) && posix.matchesGlob(path, pattern));
-  }
-  const exact = [posix.join(folder, name), ending.slice(1)].find((path) => tree.has(path));
+  const beside = posix.join(posix.dirname(from), relative);
+  if (isComputed) return tree.paths.filter((path) => isAsset(path) && posix.matchesGlob(path, beside));
+  const exact = [beside, ending.slice(1)].find((path) => tree.has(path));
   if (exact !== undefined) return [exact];
   return tree.paths.filter((path) => path.endsWith(ending) && path.startsWith('test/') && isSupport(path));
 }
@@ -59,7 +58,7 @@ function filesUsedBy(tree: SourceTree, path: string): string[] {
 export function ownInputs(tree: SourceTree, test: string): string[] {
   const found = new Set([test]);
   for (const path of found)
-    if (isTestCode(path) && PROGRAM.test(path) && tree.has(path))
+    if (!isCommonInput(path) && PROGRAM.test(path) && tree.has(path))
       for (const used of filesUsedBy(tree, path)) found.add(used);
   for (const path of tree.paths) {
     // The manual's tools choose their pages themselves, and the build packs the changelog and some READMEs.

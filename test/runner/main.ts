@@ -163,6 +163,8 @@ async function run({
   if (resumed.size > 0)
     console.log(`Resuming: ${resumed.size} files have passed with the same inputs. --fresh runs them again.`);
   const isStreamed = isVerbose && jobs.length === 1;
+  // A file that resumes from its kept parts would look faster than it is.
+  const isTimed = !isMatching && (record?.isCold ?? true);
   const runJob = async (job: Job): Promise<Outcome> => {
     const startMs = performance.now();
     const [output, succeeded] = await execute(job, isStreamed, record);
@@ -170,7 +172,7 @@ async function run({
     const outcome = outcomeOf(output, succeeded || matchedNothing);
     outcomes.set(job.name, outcome);
     if (matchedNothing) return outcome;
-    if (succeeded && !isMatching) logTime(job.name, (performance.now() - startMs) / 1_000);
+    if (succeeded && isTimed) logTime(job.name, (performance.now() - startMs) / 1_000);
     if (isVerbose && !isStreamed) console.log(output);
     const progress = `[${outcomes.size}/${resumed.size + jobs.length}]`.padStart(9);
     const tests = outcome.passed + outcome.failed;

@@ -1,7 +1,7 @@
 // Keeps each passed test file's result in .artifacts/test-results, under the digest of its inputs.
 
 import { existsSync, mkdirSync, readFileSync, renameSync, rmSync, writeFileSync } from 'node:fs';
-import { join } from 'node:path';
+import { join, relative } from 'node:path';
 import type { ExecutionContext } from 'ava';
 import { ROOT } from './compile-cache.ts';
 import { conditionsDigest } from './conditions.ts';
@@ -18,6 +18,8 @@ interface Settings {
   readonly conditions: string;
   /** Earlier results do not count. */
   readonly sinceMs: number;
+  /** The module that runs the parts of a long file. Their results depend on it. */
+  readonly harness?: string;
 }
 
 const FOLDER = join(ROOT, '.artifacts', 'test-results');
@@ -36,13 +38,19 @@ export class ResultRecord {
   }
 
   /** For a test that runs test files itself: the record of the runner that has started it, if there is one. */
-  static ofRunner(): ResultRecord | null {
+  static ofRunner(harness: string): ResultRecord | null {
     const settings = process.env.BRAMBLE_RESULT_RECORD;
-    return settings === undefined ? null : new ResultRecord(JSON.parse(settings));
+    if (settings === undefined) return null;
+    return new ResultRecord({ ...JSON.parse(settings), harness: relative(ROOT, harness) });
   }
 
   private constructor(settings: Settings) {
     this.#settings = settings;
+  }
+
+  /** True if no earlier result can shorten a run. */
+  get isCold(): boolean {
+    return this.#settings.sinceMs > 0 || !existsSync(FOLDER);
   }
 
   get environment(): Record<string, string> {
@@ -98,10 +106,13 @@ export class ResultRecord {
     const tests = release ?? this.#checkout;
     const common = this.#checkout.paths.filter(isCommonInput);
     const own = release === undefined ? ownInputs(tests, file) : [file];
+    const { harness } = this.#settings;
+    const isPart = release !== undefined || !tests.has(file);
+    if (isPart && harness !== undefined) common.push(harness);
     const clones = tests.has(file) && CLONES_CHECKOUT.test(tests.read(file));
     const digest = digestOf([
       file,
-      release === undefined,
+      isPart,
       this.#settings.conditions,
       this.#checkout.digest(common),
       tests.digest(own),

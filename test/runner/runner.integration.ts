@@ -1,7 +1,7 @@
 // The runner as a whole, on a small checkout whose tests fail in different ways.
 
 import { execFileSync, execSync } from 'node:child_process';
-import { appendFileSync, cpSync, mkdirSync, symlinkSync, writeFileSync } from 'node:fs';
+import { appendFileSync, cpSync, mkdirSync, readFileSync, symlinkSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import test, { type ExecutionContext } from 'ava';
 import { startProgram, temporaryFolder } from '../support/processes.ts';
@@ -101,6 +101,7 @@ test.serial(
       'a/scripted.soak.ts': `import '../support/node.ts';\n${PASSING}`,
       // biome-ignore lint/suspicious/noTemplateCurlyInString: this is the source of a module
       'support/node.ts': "export const script = (name) => `${name}.sh`, tools = 'tools';",
+      'support/start.sh': 'exec "$folder/kinds/$kind.sh"',
       'bench/rows.soak.ts': PASSING,
     });
     for (const path of ['docs/recipe.md', 'test/support/boot.sh', 'test/support/tools/ps']) change(path);
@@ -113,6 +114,7 @@ test.serial(
       'test/support/steps.ts': 'reader',
       'test/support/boot.sh': 'scripted',
       'test/support/tools/ps': 'scripted',
+      'test/support/kinds/uml.sh': 'scripted',
       'test/support/unused.ts': '',
       'test/runner/times.tsv': '',
       'bench/main.ts': 'rows',
@@ -182,7 +184,7 @@ test.serial(
       import { SourceTree } from '../runner/source-tree.ts';
       const release = new SourceTree('.artifacts/release', 'HEAD');
       test('finds', (t) => t.deepEqual(
-        release.paths.filter((path) => ResultRecord.ofRunner().find(path, release)),
+        release.paths.filter((path) => ResultRecord.ofRunner(import.meta.filename).find(path, release)),
         ['test/a/same.integration.ts', 'test/a/supported.integration.ts'],
       ));`,
     });
@@ -203,7 +205,7 @@ test.serial(
     import { SourceTree } from '../runner/source-tree.ts';
     const [first, second] = ['first', 'second'].map((name) => new SourceTree('.artifacts/' + name, 'HEAD'));
     test('runs once', async (t) => {
-      const record = ResultRecord.ofRunner();
+      const record = ResultRecord.ofRunner(import.meta.filename);
       let runs = 0;
       const execute = async () => ({ passed: ++runs, failed: 0, skipped: 0, details: '' });
       for (const release of [first, second]) await record.runUnlessPassed(t, 'test/a/old.weekly.ts', execute, release);
@@ -216,6 +218,25 @@ test.serial(
       execSync(`${commit} && git clone -q . .artifacts/${name}`, { cwd: folder });
     }
     t.like(await runIn(t, folder, ['--tier', 'long']), { last: '1 passed, 0 failed' });
+  },
+);
+
+test.serial(
+  'runner: a part of a file is kept until its harness changes, and a resumed file is not timed',
+  async (t) => {
+    const { folder, change, run } = clone(t, {
+      'a/parts.soak.ts': `import { ResultRecord } from '../runner/record.ts';
+    test('parts', (t) => ResultRecord.ofRunner(import.meta.filename).runUnlessPassed(t, 'part', async () => (
+      { passed: 1, failed: Number(process.env.FAILS ?? 0), skipped: 0, details: '' }
+    )));`,
+    });
+    const again = async () => (await runIn(t, folder, ['parts.soak.ts'], { FAILS: '1' })).code;
+    await run();
+    const log = () => readFileSync(join(folder, '.artifacts/test-times.tsv'), 'utf8');
+    const logged = log();
+    t.deepEqual([await again(), log()], [0, logged]);
+    change('test/a/parts.soak.ts');
+    t.is(await again(), 1);
   },
 );
 

@@ -38,7 +38,7 @@ async function simulate(t: ExecutionContext, args: readonly string[]): Promise<O
 
 /** Declares a test for each mode of the simulator, which runs `factor` times its seeds. */
 export function testFreshSeeds(test: TestFn, factor: number): void {
-  const record = ResultRecord.ofRunner();
+  const record = ResultRecord.ofRunner(import.meta.filename);
   for (const { title, flags, seeds } of MODES) {
     test.serial(`${title}: ${factor * seeds} fresh seeds find no violation`, async (t) => {
       const execute = () => simulate(t, [...flags, '--seeds', String(factor * seeds)]);
