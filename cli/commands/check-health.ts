@@ -4,6 +4,7 @@ import { print } from '../../host/io/report.ts';
 import type { Command } from '../../host/parsing/command.ts';
 import { CLIENT_FLAGS, JSON_FLAG } from '../../host/parsing/flags.ts';
 import { EXIT } from '../../host/process/exit.ts';
+import { describeWithOutput } from '../../service-manager/health/check-failure.ts';
 import { CHECK_FLAGS, readCheck } from '../../service-manager/health/check-flags.ts';
 
 export const CHECK_HEALTH: Command = {
@@ -44,10 +45,11 @@ export const RUN_CHECK: Command = {
   async run(context) {
     const check = readCheck(context);
     const { runCheck } = await import('../../service-manager/health/health.ts');
-    const problem =
+    const failure =
       check === null
-        ? 'no check is set'
+        ? { cause: 'no check is set' }
         : await runCheck(check, context.folder, new AbortController().signal);
+    const problem = failure && describeWithOutput(failure);
     await context.output.json({ check: check?.command ?? null, problem });
     return EXIT.fine;
   },

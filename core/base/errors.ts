@@ -191,6 +191,18 @@ export class UsageError extends BrambleError {
   }
 }
 
+const lateUses = new WeakSet<UsageError>();
+
+/** For a call on a closed client or a released lock. Users know it as a plain UsageError, so it is no subclass. */
+export function lateUseError(message: string): UsageError {
+  const error = new UsageError(message);
+  lateUses.add(error);
+  return error;
+}
+
+/** Whether the call was valid, but came after the end of its client or its lock. */
+export const isLateUse = (error: UsageError): boolean => lateUses.has(error);
+
 /**
  * Durable data is corrupt. The server refuses to use it, and reports the file and offset. A torn tail of the
  * write-ahead log is not corruption: the server truncates it.

@@ -57,6 +57,7 @@ const candidate = {
   token: z.number(),
   state: text,
   reason: text.nullable(),
+  awaitedNode: text.optional(),
   warning: text.nullable(),
   alias: text.optional(),
   condition: z.enum(CONDITIONS).optional(),
@@ -134,7 +135,11 @@ const Services = z
         .meta({ id: 'JobSchedule' }),
     ),
     consumers: z.array(z.object({ ...lag, lock: text, state: text }).meta({ id: 'ConsumerLock' })),
-    folders: z.array(z.object({ ...folder, problem: text.nullable() }).meta({ id: 'Folder' })),
+    folders: z.array(
+      z
+        .object({ ...folder, problem: text.nullable(), isLost: z.boolean().optional() })
+        .meta({ id: 'Folder' }),
+    ),
     lifeCycles: z.array(LifeCycle),
     setUps: z.array(SetUp),
     queues: z.array(Queue),

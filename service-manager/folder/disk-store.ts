@@ -147,8 +147,10 @@ export class DiskStore implements FolderStore {
     // A node that could only refuse the lock does not queue for it.
     if (!(await this.#hasFirstFiles()) && !this.#isSaved) {
       const command = `bramble folder init ${shellWord(name)} ${shellWord(this.path)}`;
-      if (!this.#isWaiting)
+      if (!this.#isWaiting) {
         warn(`Waiting for the first files of "${this.#label}". On the node that has them, run: ${command}`);
+        this.#showSettled();
+      }
       this.#isWaiting = true;
       return { kind: 'no-first-files', detail: 'no node has declared its files the first' };
     }
@@ -237,6 +239,11 @@ export class DiskStore implements FolderStore {
     return [...(await listSalvagedFiles(this.#folder)), ...copies].map((path) => `${this.path}/${path}`);
   }
 
+  /** `failover enable` and `set` wait for this file. */
+  #showSettled(): void {
+    writeUnitFile(this.#context, 'folder', '');
+  }
+
   showUnsaved(isUnsaved: boolean): void {
     writeUnitFile(this.#context, 'unsaved', isUnsaved ? '' : null);
   }
@@ -271,6 +278,7 @@ export class DiskStore implements FolderStore {
       signal.throwIfAborted();
       throw error instanceof LockLostError ? error : this.#cannotUse(error);
     });
+    this.#showSettled();
     const saver = new Saver({
       ...takeover,
       predecessor: this.#savers.get(lock),

@@ -7,6 +7,7 @@
  */
 
 import { isDeepStrictEqual } from 'node:util';
+import { LostFolderError } from '../life-cycle/folder-store.ts';
 import type { Held, Setting } from './decision.ts';
 import type { LocalFolder } from './local-folder.ts';
 import { readMarker, updateMarker, writeMarker } from './markers.ts';
@@ -53,7 +54,7 @@ export class TermMarker {
     // An owner who deletes the copies that were set aside may delete the marker with them.
     const hasLostMarker =
       found === null && (await folder.identity()) === this.#identity && (await folder.list()).size > 1;
-    if (!hasLostMarker) throw new Error('the folder is missing, or was unmounted, emptied or replaced');
+    if (!hasLostMarker) throw new LostFolderError();
     await writeMarker(folder, marker);
   }
 

@@ -2,6 +2,7 @@
 
 import { chmodSync, existsSync, globSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import type { Context } from '../../host/parsing/command.ts';
+import type { CheckFailure } from './check-failure.ts';
 
 /** Null removes the file. Does nothing outside bramble's units. */
 export function writeUnitFile({ environment, output }: Context, name: string, text: string | null): void {
@@ -17,15 +18,17 @@ export function writeUnitFile({ environment, output }: Context, name: string, te
   }
 }
 
-/** While the check fails, the file `unhealthy` says how. `problem` is null for a healthy node. */
-export function writeHealthFile(context: Context, problem: string | null): void {
-  // The check's output follows the colon, and may contain a secret.
-  writeUnitFile(context, 'unhealthy', problem?.split(':')[0] ?? null);
+/** While the check fails, the file `unhealthy` says how. `failure` is null for a healthy node. */
+export function writeHealthFile(context: Context, failure: CheckFailure | null): void {
+  writeUnitFile(context, 'unhealthy', failure?.cause ?? null);
 }
 
 /** Whether the current run of `bramble-vip@ADDRESS` has become a holder or a standby, or has failed its check. */
 export const hasUnitSettled = (address: string): boolean =>
   ['state', 'unhealthy'].some((name) => existsSync(`/run/bramble-vip/${address}/${name}`));
+
+/** Whether the current run of `bramble-failover@NAME` has chosen the files of its folder, or waits for the first ones. */
+export const hasFolderSettled = (name: string): boolean => existsSync(`/run/bramble-failover/${name}/folder`);
 
 /** Whether a unit of this machine holds its address or runs its service. */
 export function holdsService(folder = '/run/bramble-{vip,failover}'): boolean {

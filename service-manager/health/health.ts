@@ -6,6 +6,7 @@ import process from 'node:process';
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { Context } from '../../host/parsing/command.ts';
 import { formatDuration } from '../../host/parsing/durations.ts';
+import { type CheckFailure, describeWithOutput } from './check-failure.ts';
 import type { Check } from './check-flags.ts';
 import { writeHealthFile } from './health-file.ts';
 
@@ -76,10 +77,10 @@ export function monitorHealth(context: Context, check: Check | null): Health {
   const repeat = async (): Promise<void> => {
     let isUnhealthy = false;
     while (!stop.signal.aborted) {
-      const problem = await runCheck(check, context.folder, stop.signal);
+      const failure = await runCheck(check, context.folder, stop.signal);
       if (stop.signal.aborted) return;
-      health.record(problem);
-      if (health.failed.aborted !== isUnhealthy) writeHealthFile(context, problem);
+      health.record(failure && describeWithOutput(failure));
+      if (health.failed.aborted !== isUnhealthy) writeHealthFile(context, failure);
       isUnhealthy = health.failed.aborted;
       await sleep(check.intervalMs, undefined, { ref: false });
     }
@@ -88,14 +89,17 @@ export function monitorHealth(context: Context, check: Check | null): Health {
   return health;
 }
 
+/** Node's message may quote the command, so it counts as output. */
+const notStarted = ({ message }: Error): CheckFailure => ({ cause: 'could not start', output: message });
+
 /** Resolves to why the check failed, or to null. Its process group does not outlive it. */
 export function runCheck(
   { command, timeoutMs }: Pick<Check, 'command' | 'timeoutMs'>,
   folder: string,
   signal: AbortSignal,
   env = process.env,
-): Promise<string | null> {
-  return new Promise<string | null>((resolve) => {
+): Promise<CheckFailure | null> {
+  return new Promise<CheckFailure | null>((resolve) => {
     const detached = process.platform !== 'win32';
     const child = spawn(command, {
       shell: true,
@@ -112,26 +116,31 @@ export function runCheck(
         // All its processes have exited.
       }
     };
-    const finish = (problem: string | null): void => {
+    const finish = (failure: CheckFailure | null): void => {
       clearTimeout(timer);
       signal.removeEventListener('abort', kill);
       kill();
       child.stdout?.destroy();
       child.stderr?.destroy();
       const lastLine = output.trim().split('\n').at(-1);
-      resolve(problem !== null && lastLine ? `${problem}: ${lastLine}` : problem);
+      resolve(failure && { output: lastLine, ...failure });
     };
     // A process that is blocked on a disk may never exit, so the timeout does not wait for that.
-    const timer = setTimeout(finish, timeoutMs, `did not finish within ${formatDuration(timeoutMs)}`);
+    const timer = setTimeout(finish, timeoutMs, {
+      cause: `did not finish within ${formatDuration(timeoutMs)}`,
+    });
     signal.addEventListener('abort', kill);
-    child.on('error', ({ message }) => finish(`could not start: ${message}`));
+    child.on('error', (error) => finish(notStarted(error)));
     child.on('exit', (code, killedBy) =>
-      setImmediate(finish, code === 0 ? null : `exited with ${code ?? killedBy}`),
+      setImmediate(
+        finish,
+        code === 0 ? null : { cause: `exited with ${code ?? killedBy}`, exitCode: code ?? undefined },
+      ),
     );
     for (const stream of [child.stdout, child.stderr]) {
       stream?.setEncoding('utf8').on('data', (text: string) => {
         output = (output + text).slice(-OUTPUT_CHARACTERS_MAX);
       });
     }
-  }).catch(({ message }: Error) => `could not start: ${message}`);
+  }).catch(notStarted);
 }

@@ -81,7 +81,7 @@ export class Campaign {
       const { type, impediment } = await this.#decide();
       signal.throwIfAborted();
       const name = impediment === null ? 'joining' : IMPEDIMENTS[impediment.kind].state;
-      this.#report({ name, detail: impediment?.detail });
+      this.#report({ name, detail: impediment?.detail, awaitedNode: impediment?.awaitedNode });
       const lock = await scoped(signal, (attempt, cancel) => {
         const changed = this.#untilChange(impediment, attempt, cancel);
         const acquired =

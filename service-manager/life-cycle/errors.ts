@@ -1,13 +1,12 @@
 /** Tells the errors that a life cycle must outlast from bugs, which production logs and a simulation fails on. */
 
-import { BrambleError, UsageError } from '../../core/base/errors.ts';
+import { BrambleError, isLateUse, UsageError } from '../../core/base/errors.ts';
 import { CommandError } from '../../host/process/exit.ts';
 import type { Site } from './resource.ts';
 
 /** A refusal, an outage, or a request that was cancelled, also by the end of its term or of the process. */
 function isRequestError(error: unknown): boolean {
-  if (error instanceof UsageError)
-    return /the client (is|was) closed$|\(token \d+\) (was|is being) released/.test(error.message);
+  if (error instanceof UsageError) return isLateUse(error);
   return error instanceof BrambleError || (error instanceof Error && error.name === 'AbortError');
 }
 

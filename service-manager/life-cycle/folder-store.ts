@@ -2,8 +2,16 @@
 
 import type { LockHandle } from '../../core/index.ts';
 import type { DiskFault } from '../records/disk-faults.ts';
+import { LOST_FOLDER } from '../records/sentences.ts';
 import type { Probe } from './probe.ts';
 import type { Impediment, OwnerClaim } from './start-decision.ts';
+
+/** A save fails with it if the path no longer leads to the folder that the term began with. */
+export class LostFolderError extends Error {
+  constructor() {
+    super(LOST_FOLDER);
+  }
+}
 
 /** A term, as a node's marker and the key `holder` record it. */
 export interface TermId {

@@ -62,6 +62,7 @@ export interface Campaigning {
   readonly name: 'joining' | 'standby' | ImpededName;
   /** What impedes the node. */
   readonly detail?: string | undefined;
+  readonly awaitedNode?: string | undefined;
 }
 
 interface Ending {

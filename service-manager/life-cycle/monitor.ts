@@ -12,6 +12,7 @@
  */
 
 import { formatDuration } from '../../host/parsing/durations.ts';
+import { type CheckFailure, describeWithOutput } from '../health/check-failure.ts';
 import type { Condition } from '../records/life-cycles.ts';
 import { recordCrash } from './crashes.ts';
 import { tolerate } from './errors.ts';
@@ -29,11 +30,8 @@ import { CRASH_AFTER_MS_MIN } from './timeouts.ts';
 const STARTING_INTERVAL_MS_MAX = 1_000;
 const NOT_STARTED = 'its unit or container has not started';
 /** The shell's exit codes for a command that it cannot execute or find. Waiting longer rarely helps then. */
-const CANNOT_RUN = /^exited with 12[67]\b/;
+const CANNOT_RUN_EXITS: readonly (number | undefined)[] = [126, 127];
 const FAILURES: readonly Stop['reason'][] = ['unresponsive', 'unproven', 'disk', 'error'];
-
-/** A probe's output may have a secret, so only this node's journal gets it. */
-const withoutOutput = (problem: string): string => problem.split(':')[0] as string;
 
 export interface MonitorOptions {
   readonly probe: Probe | null;
@@ -152,30 +150,32 @@ export class Monitor implements Participant, DaemonListener {
 
   async #probeOnce(probe: Probe, signal: AbortSignal): Promise<void> {
     const instance = this.#instance;
-    if (instance === null) return this.#onStillStarting(probe, NOT_STARTED, signal);
+    if (instance === null) return this.#onStillStarting(probe, { cause: NOT_STARTED }, signal);
     const problem = await probe.runBetweenPauses(signal);
     // In an owner's restart, the service stops responding before its process ends.
     if (problem !== null && this.#isUp && !signal.aborted) await this.#options.daemon?.refresh();
     if (signal.aborted) return;
-    if (instance !== this.#instance) return this.#onStillStarting(probe, NOT_STARTED, signal);
+    if (instance !== this.#instance) return this.#onStillStarting(probe, { cause: NOT_STARTED }, signal);
     if (problem === null) {
       if (this.#condition !== 'working') this.#site.notice('The probe has passed.');
       return this.#onWorking();
     }
     if (this.#condition === 'starting') this.#reportWhetherProbeRuns(problem);
-    if (!this.#isUp) return this.#onStillStarting(probe, `the probe ${problem}`, signal);
-    if (++this.#failedProbes <= probe.options.failures) this.#site.warn(`Warning: the probe ${problem}`);
-    this.#enter('faltering', `the probe ${withoutOutput(problem)}`);
+    if (!this.#isUp)
+      return this.#onStillStarting(probe, { ...problem, cause: `the probe ${problem.cause}` }, signal);
+    if (++this.#failedProbes <= probe.options.failures)
+      this.#site.warn(`Warning: the probe ${describeWithOutput(problem)}`);
+    this.#enter('faltering', `the probe ${problem.cause}`);
     if (this.#failedProbes >= probe.options.failures) this.#stopUnresponsive();
   }
 
   /** A misspelt probe would otherwise look like a slow start until the start timeout. */
-  #reportWhetherProbeRuns(problem: string): void {
-    if (CANNOT_RUN.test(problem) === this.#hasReportedCannotRun) return;
+  #reportWhetherProbeRuns(problem: CheckFailure): void {
+    if (CANNOT_RUN_EXITS.includes(problem.exitCode) === this.#hasReportedCannotRun) return;
     if (this.#hasReportedCannotRun) return this.#awaitStart();
     this.#hasReportedCannotRun = true;
-    this.#site.warn(`Warning: the probe ${problem}`);
-    const reason = `the probe’s command is missing or not executable (${withoutOutput(problem)})`;
+    this.#site.warn(`Warning: the probe ${describeWithOutput(problem)}`);
+    const reason = `the probe’s command is missing or not executable (${problem.cause})`;
     this.#enter('starting', reason, 'the probe cannot run');
   }
 
@@ -184,13 +184,13 @@ export class Monitor implements Participant, DaemonListener {
     if (this.#options.folder?.hasDiskFault !== true) this.#term?.end({ reason: 'unresponsive' });
   }
 
-  async #onStillStarting({ options }: Probe, problem: string, signal: AbortSignal): Promise<void> {
+  async #onStillStarting({ options }: Probe, problem: CheckFailure, signal: AbortSignal): Promise<void> {
     const { runs, folder } = this.#options;
     if (this.#site.client.clock.now() - this.#sinceMs < options.startTimeoutMs) return;
     if (this.#workedAtMs !== null) return this.#stopUnresponsive();
     const cause = `the probe did not pass within ${formatDuration(options.startTimeoutMs)}`;
     const isFirst = this.#condition === 'starting';
-    if (isFirst) this.#site.warn(`Warning: ${cause}. At the last attempt, ${problem}`);
+    if (isFirst) this.#site.warn(`Warning: ${cause}. At the last attempt, ${describeWithOutput(problem)}`);
     const hasUntriedStandby = await runs
       .recordFailure(cause, null, true)
       .then(() => runs.hasUntriedStandby())
@@ -199,9 +199,6 @@ export class Monitor implements Participant, DaemonListener {
     if (hasUntriedStandby && folder?.mayMove !== false) return this.#term?.end({ reason: 'unproven' });
     if (!isFirst) return;
     this.#site.warn('The service stays running, because the probe may be wrong.');
-    this.#enter(
-      'unproven',
-      `${cause}, and may be wrong, so the service stays running (${withoutOutput(problem)})`,
-    );
+    this.#enter('unproven', `${cause}, and may be wrong, so the service stays running (${problem.cause})`);
   }
 }

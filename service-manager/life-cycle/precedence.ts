@@ -19,6 +19,7 @@ import type { LockHandle } from '../../core/index.ts';
 import { formatDuration } from '../../host/parsing/durations.ts';
 import { headKey, parseHead, reportKey } from '../records/folders.ts';
 import { recordKey } from '../records/life-cycles.ts';
+import { describeAwaitedHolder } from '../records/sentences.ts';
 import { tolerate } from './errors.ts';
 import type { TermId } from './folder-store.ts';
 import { reportAbsentFiles } from './newer-files.ts';
@@ -80,8 +81,12 @@ export class Precedence {
 
   get impediment(): Impediment | null {
     if (this.#wait === null || this.#wait.leftMs <= 0) return null;
-    const detail = `${this.#wait.mark.node} may have newer files than the last save, and gets ${formatDuration(this.#waitMs)} to return`;
-    return { kind: 'last-holder', detail };
+    const { node } = this.#wait.mark;
+    return {
+      kind: 'last-holder',
+      detail: describeAwaitedHolder(node, formatDuration(this.#waitMs)),
+      awaitedNode: node,
+    };
   }
 
   /** Begins a term, which ends any wait. `own` is the last term in this node's folder. */

@@ -6,6 +6,7 @@
  */
 
 import type { Clock } from '../../core/base/ports.ts';
+import type { CheckFailure } from '../health/check-failure.ts';
 import { unlessSlow } from './pause.ts';
 import { PAUSE_WAIT_MS_MAX } from './timeouts.ts';
 
@@ -15,8 +16,8 @@ export interface ProbeOptions {
   readonly intervalMs: number;
   readonly failures: number;
   readonly startTimeoutMs: number;
-  /** Resolves to why it has failed, or to null. The command's output follows the first colon. */
-  run(signal: AbortSignal): Promise<string | null>;
+  /** Resolves to why it has failed, or to null. */
+  run(signal: AbortSignal): Promise<CheckFailure | null>;
 }
 
 export class Probe {
@@ -24,7 +25,7 @@ export class Probe {
   readonly #clock: Clock;
   /** Each is null unless it is in progress. */
   #pause: Promise<unknown> | null = null;
-  #repetition: Promise<string | null> | null = null;
+  #repetition: Promise<CheckFailure | null> | null = null;
   #endedPauses = 0;
 
   constructor(clock: Clock, options: ProbeOptions) {
@@ -43,7 +44,7 @@ export class Probe {
     return result;
   }
 
-  async runBetweenPauses(signal: AbortSignal): Promise<string | null> {
+  async runBetweenPauses(signal: AbortSignal): Promise<CheckFailure | null> {
     const endedPauses = this.#endedPauses;
     const problem = await this.options.run(signal);
     const wasPaused = this.#pause !== null || endedPauses !== this.#endedPauses;

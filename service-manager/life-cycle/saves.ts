@@ -6,9 +6,9 @@
 
 import type { LockHandle } from '../../core/index.ts';
 import { formatDuration } from '../../host/parsing/durations.ts';
-import { PROBLEM_CHARACTERS_MAX, reportKey } from '../records/folders.ts';
+import { PROBLEM_CHARACTERS_MAX, reportKey, type SaveReport } from '../records/folders.ts';
 import { tolerate, tolerateFolder } from './errors.ts';
-import type { FolderStore, HeldFolder } from './folder-store.ts';
+import { type FolderStore, type HeldFolder, LostFolderError } from './folder-store.ts';
 import type { Site } from './resource.ts';
 
 /** A failure that the next attempt usually does not have is a problem only when it repeats this often. */
@@ -32,6 +32,7 @@ export class Saves {
   readonly lock: LockHandle;
   readonly #site: Site;
   readonly #store: FolderStore;
+  #isLost = false;
   #failures = 0;
   #published: string | null = null;
   #isPublishing = false;
@@ -50,7 +51,7 @@ export class Saves {
     return this.idle;
   }
 
-  report(problem: string | null): void {
+  report(problem: string | null, isLost = false): void {
     if (!this.lock.held) return;
     if (problem !== this.problem) {
       const { path } = this.#store;
@@ -61,6 +62,7 @@ export class Saves {
     }
     if (problem !== null) this.held?.saver.markAhead().catch(tolerateFolder(this.#site));
     this.problem = problem;
+    this.#isLost = isLost;
     void this.#publish();
   }
 
@@ -68,7 +70,7 @@ export class Saves {
     const { clock } = this.#site.client;
     const startedAtMs = clock.now();
     const timer = clock.after(SLOW_SAVE_MS, () =>
-      this.report(this.problem ?? `a save has taken more than ${formatDuration(SLOW_SAVE_MS)}`),
+      this.report(this.problem ?? `a save has taken more than ${formatDuration(SLOW_SAVE_MS)}`, this.#isLost),
     );
     try {
       await save(held);
@@ -85,7 +87,7 @@ export class Saves {
       // A backoff widens what a crash loses, so it begins only with the report.
       if (++this.#failures < TRANSIENT_FAILURES_MAX && held.isTransient(error)) return false;
       this.backoffMs = Math.min(BACKOFF_MS_MAX, BACKOFF_FACTOR * (clock.now() - startedAtMs));
-      this.report((error as Error).message);
+      this.report((error as Error).message, error instanceof LostFolderError);
       return false;
     } finally {
       timer.cancel();
@@ -95,7 +97,11 @@ export class Saves {
   /** It writes only after a change. After a failure, the next call of `report` is the retry. */
   async #publish(): Promise<void> {
     const { lock } = this;
-    const value = JSON.stringify({ problem: this.problem?.slice(0, PROBLEM_CHARACTERS_MAX) ?? null });
+    const problem = this.problem?.slice(0, PROBLEM_CHARACTERS_MAX) ?? null;
+    const value = JSON.stringify({
+      problem,
+      isLost: problem === null ? undefined : this.#isLost,
+    } satisfies SaveReport);
     if (this.#isPublishing || value === this.#published) return;
     this.#isPublishing = true;
     this.#published = await this.#site.client.kv.put(reportKey(lock.name), value, { lock, bound: true }).then(

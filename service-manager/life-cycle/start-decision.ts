@@ -92,6 +92,8 @@ export const IMPEDIMENTS = {
 export interface Impediment {
   readonly kind: keyof typeof IMPEDIMENTS;
   readonly detail?: string;
+  /** For `last-holder`, that node. */
+  readonly awaitedNode?: string;
 }
 
 export interface RequestFacts {

@@ -59,7 +59,13 @@ export class StateReport implements Participant {
   onChange(state: State): void {
     if (state.name === 'released') this.#serviceLock = null;
     if (state.name === 'ended') this.#ended.abort();
-    this.update({ state: state.name, reason: explain(state), isPreferred: this.#preferred?.isThisNode });
+    const awaitedNode = 'awaitedNode' in state ? state.awaitedNode : undefined;
+    this.update({
+      state: state.name,
+      reason: explain(state),
+      awaitedNode,
+      isPreferred: this.#preferred?.isThisNode,
+    });
   }
 
   setCondition(condition: Condition | null, reason: string | null, trouble: string | null): void {

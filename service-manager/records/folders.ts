@@ -15,6 +15,14 @@ export const headKey = (lock: string): string => FOLDERS_PREFIX + lock;
  */
 export const reportKey = (lock: string): string => ELECTIONS_PREFIX + lock + REPORT_SUFFIX;
 
+/** The value of that key. */
+export interface SaveReport {
+  /** Why the holder's changes are not being saved. */
+  readonly problem: string | null;
+  /** With a problem, whether the path no longer leads to the folder. Releases up to 0.14.0 say so only in words. */
+  readonly isLost?: boolean | undefined;
+}
+
 /** A save is identified by its holder's fencing token, and a number that increases during that holder's term. */
 export interface SaveId {
   readonly token: number;

@@ -40,6 +40,8 @@ export interface CandidateState {
   /** A state of life-cycle/machine.ts, and why the node is in it. */
   readonly state: string;
   readonly reason: string | null;
+  /** In the state `deferring`, the last holder. Releases up to 0.14.0 name it only in the reason. */
+  readonly awaitedNode?: string | undefined;
   /** Release 0.13.0 reports neither of these. */
   readonly condition?: Condition | undefined;
   readonly diskFault?: DiskFault | undefined;

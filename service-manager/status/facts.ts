@@ -95,6 +95,8 @@ export interface FolderFacts {
   readonly savedMsAgo: number | null;
   /** Why the holder's changes are not being saved. */
   readonly problem: string | null;
+  /** As in SaveReport. */
+  readonly isLost?: boolean | undefined;
 }
 
 export interface CandidateFacts extends CandidateState {

@@ -9,6 +9,7 @@ import {
   parseHead,
   REPORT_SUFFIX,
   reportKey,
+  type SaveReport,
 } from '../records/folders.ts';
 import type { FolderFacts } from './facts.ts';
 
@@ -54,7 +55,7 @@ export async function readFolders(client: Client, elections?: readonly KvEntry[]
       .filter(({ key }) => key.endsWith(REPORT_SUFFIX))
       .map((entry) => [
         entry.key.slice(ELECTIONS_PREFIX.length, -REPORT_SUFFIX.length),
-        parseValue<{ problem?: unknown }>(entry, {})?.problem,
+        parseValue<Record<keyof SaveReport, unknown>>(entry, {}),
       ]),
   );
   const names = [...new Set([...savedAt.keys(), ...reports.keys()])].sort();
@@ -63,13 +64,15 @@ export async function readFolders(client: Client, elections?: readonly KvEntry[]
     names.filter((name) => !reports.has(name)),
   );
   return names.map((name) => {
-    const [time, reported] = [savedAt.get(name), reports.get(name)];
+    const time = savedAt.get(name);
+    const { problem: reported, isLost } = reports.get(name) ?? {};
     const unreported = silent.has(name) ? 'the holder runs without --folder' : null;
     return {
       name,
       savedMsAgo: time === undefined ? null : Math.max(0, Date.now() - time),
       problem:
         typeof reported === 'string' ? reported.slice(0, PROBLEM_CHARACTERS_MAX).toWellFormed() : unreported,
+      ...(typeof isLost === 'boolean' && { isLost }),
     };
   });
 }

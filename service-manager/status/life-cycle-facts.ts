@@ -91,6 +91,7 @@ function factsOf(name: string, entries: readonly KvEntry[], isAnnounced: boolean
       state: textOrNull(record.state) ?? 'unknown',
       reason: textOrNull(record.reason),
       warning: textOrNull(record.programWarning) ?? textOrNull(record.warning),
+      ...(typeof record.awaitedNode === 'string' && { awaitedNode: shorten(record.awaitedNode) }),
       ...(alias && { alias }),
       ...(condition && { condition }),
       ...(byHand && { byHand }),

@@ -1,6 +1,7 @@
 /** The rules about what the candidates of an address or an election have recorded in the cluster. No IO. */
 
 import { describePowerCut } from '../records/kept-files.ts';
+import { awaitsItself, isLostFolder } from '../records/sentences.ts';
 import { type Contest, countStarts, isDormant, nameOf, templateOf } from './contest.ts';
 import type { CandidateFacts } from './facts.ts';
 import { shortPlaceOf } from './places.ts';
@@ -13,7 +14,6 @@ import {
   note,
 } from './ranking.ts';
 import {
-  isLostFolder,
   REMEDY_FOR_CHECK_OF_SERVICE,
   remedyForCrashes,
   remedyForFailingProbe,
@@ -107,7 +107,7 @@ export function candidateFindings(contest: Contest): Finding[] {
   }
   const deferring = candidates.filter(({ state }) => state === 'deferring');
   if (on.length === 0 && deferring.length > 0) {
-    const lastHolder = deferring.find(({ node, reason }) => reason?.startsWith(`${node} may have`));
+    const lastHolder = deferring.find(awaitsItself);
     findings.push({
       code: 'waiting',
       remedy: remedyForWait(name, lastHolder && nameOf(contest, lastHolder.node)),
@@ -119,7 +119,7 @@ export function candidateFindings(contest: Contest): Finding[] {
 export function saveFindings({ name, folder, on }: Contest): Finding[] {
   if (folder === undefined || folder.problem === null) return [];
   const unsaved: Finding = { code: 'not-saved', problem: `changes are not saved: ${folder.problem}` };
-  return isLostFolder(folder.problem)
+  return isLostFolder(folder)
     ? [unsaved, { code: 'lost-folder', remedy: remedyForLostFolder(name, on[0]) }]
     : [unsaved];
 }

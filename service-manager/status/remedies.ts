@@ -5,6 +5,7 @@
 
 import type { ClusterStatus } from '../../core/client/admin/status.ts';
 import { remedyForPowerCut } from '../records/kept-files.ts';
+import { diskTroubleOf } from '../records/sentences.ts';
 import type { Advice, NewerFilesFacts, Unit } from './facts.ts';
 
 /** Servers probe each other several times in this time. */
@@ -31,8 +32,9 @@ export const remedyForFullDisk = (node: string): string =>
 
 /** Null for a health without a specific remedy. */
 export function remedyForHealth(node: string, health: string): string | null {
-  if (health.startsWith('disk read-only')) return remedyForReadOnlyDisk(node);
-  return /^disk (nearly )?full/.test(health) ? remedyForFullDisk(node) : null;
+  const trouble = diskTroubleOf(health);
+  if (trouble === null) return null;
+  return trouble === 'full' ? remedyForFullDisk(node) : remedyForReadOnlyDisk(node);
 }
 
 export const adviseOnConflict = (address: string, mac: string): Advice => ({
@@ -144,9 +146,6 @@ export const remedyForHeldBackNode = (name: string, node: string): string =>
 
 export const REMEDY_FOR_CHECK_OF_SERVICE =
   'if the check tests the service itself, replace --check with --probe, because a node starts the service only after its check has passed';
-
-/** Recognises the save problem of folder/term-marker.ts, which releases up to 0.13.0 begin with other words. */
-export const isLostFolder = (problem: string): boolean => problem.endsWith('unmounted, emptied or replaced');
 
 const chooseFiles = (name: string): string =>
   `restore the last save on that node. If the folder is missing, first create it for the service’s user. To keep the files that it has now, write this-node instead of last-save:\n  sudo bramble folder restore ${serviceWord(name)} last-save`;

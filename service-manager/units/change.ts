@@ -12,8 +12,9 @@ import type { Context } from '../../host/parsing/command.ts';
 import { badConfiguration, CommandError, EXIT } from '../../host/process/exit.ts';
 import { runTool, tryTool } from '../../host/process/system-tool.ts';
 import { declareFirst } from '../folder/open-folder.ts';
-import { hasUnitSettled } from '../health/health-file.ts';
+import { hasFolderSettled, hasUnitSettled } from '../health/health-file.ts';
 import { readUnit } from '../job/unit-flag.ts';
+import { saysSettled } from '../records/sentences.ts';
 import { STATE_PREFIX } from '../service/state-log.ts';
 import { readUnitState, type UnitState } from '../systemd/unit-state.ts';
 import { type Description, lockOfUnit, unitName } from './description.ts';
@@ -33,18 +34,11 @@ import { hasNewSettingsSince } from './unit-start.ts';
 const POLL_MS = 250;
 const MESSAGES_MAX = 10;
 
-const STARTS = {
-  vip: {
-    // Longer than a refusal takes with the default TTL, and than the client's timeout.
-    waitMs: 20_000,
-    // An upgrade restarts no unit, and one of release 0.11.0 reports that it has settled only in these words.
-    settledMessage: /^(Holding|Standing by|This node is)/,
-  },
-  failover: {
-    // A standby prints nothing, so this is only the time in which a unit with invalid settings exits.
-    waitMs: 3_000,
-    settledMessage: /^(Restored|Keeping|The files|Waiting for the first)/,
-  },
+const START_WAITS_MS = {
+  // Longer than a refusal takes with the default TTL, and than the client's timeout.
+  vip: 20_000,
+  // A standby does not settle, so this is only the time in which a unit with invalid settings exits.
+  failover: 3_000,
 } as const;
 
 export interface Change {
@@ -170,9 +164,9 @@ const isRestartedByCommand = ({ ActiveState, Job, NRestarts }: UnitState): boole
 
 /** Resolves to the messages of the unit's current run, once it has settled or exited, or has stayed undecided for too long. */
 async function awaitStart(instance: Instance): Promise<{ messages: string[]; hasExited: boolean }> {
-  const { waitMs, settledMessage } = STARTS[instance.template];
+  const { template, name } = instance;
   let run = await readProperty(instance, 'InvocationID');
-  for (const deadline = performance.now() + waitMs; ; await sleep(POLL_MS)) {
+  for (const deadline = performance.now() + START_WAITS_MS[template]; ; await sleep(POLL_MS)) {
     const hasExited =
       (await readProperty(instance, 'ActiveState')) !== 'active' ||
       (await readProperty(instance, 'InvocationID')) !== run;
@@ -183,12 +177,12 @@ async function awaitStart(instance: Instance): Promise<{ messages: string[]; has
       continue;
     }
     // The unit writes its message first, so the journal has that if the unit has settled by now.
-    const hadSettled = instance.template === 'vip' && hasUnitSettled(instance.name);
+    const hadSettled = template === 'vip' ? hasUnitSettled(name) : hasFolderSettled(name);
     await tryTool('journalctl', ['--sync']);
     const match = `_SYSTEMD_INVOCATION_ID=${run}`;
     const { stdout } = await tryTool('journalctl', [match, '--quiet', '--output=cat']);
     const messages = stdout.split('\n').filter((line) => line !== '' && !line.startsWith(STATE_PREFIX));
-    const hasSaidSo = messages.some((line) => settledMessage.test(line));
+    const hasSaidSo = messages.some((line) => saysSettled(template, line));
     if (hasExited || hadSettled || hasSaidSo || performance.now() > deadline)
       return { messages: messages.slice(0, MESSAGES_MAX), hasExited };
   }

@@ -5,6 +5,7 @@ import { Client } from '../../core/client/client.ts';
 import { outlastOutage } from '../../core/client/request/retry.ts';
 import { CommandError } from '../../host/process/exit.ts';
 import { STOP_SIGNALS } from '../../host/process/signals.ts';
+import type { CheckFailure } from '../../service-manager/health/check-failure.ts';
 import { Health } from '../../service-manager/health/health.ts';
 import { assemble, type Role } from '../../service-manager/life-cycle/assemble.ts';
 import type { Candidate } from '../../service-manager/life-cycle/candidate.ts';
@@ -339,12 +340,12 @@ export class ServiceNode implements Host {
   }
 
   #probe({ client }: Site, store: ModelFolder): ProbeOptions {
-    const run = async (): Promise<string | null> => {
+    const run = async (): Promise<CheckFailure | null> => {
       await sleep(client.clock, PROBE_RESPONSE_MS);
-      if (this.isProbeWrong) return 'exited with 127';
+      if (this.isProbeWrong) return { cause: 'exited with 127', exitCode: 127 };
       if (this.serves && !store.isServicePaused) return null;
       await sleep(client.clock, PROBE.timeoutMs);
-      return 'did not finish in time';
+      return { cause: 'did not finish in time' };
     };
     return { ...PROBE, id: this.probeId, failures: this.#stage.setup.probeFailures, run };
   }

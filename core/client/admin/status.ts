@@ -1,6 +1,6 @@
 /** Queries each server's status, and merges the responses into one view of the cluster. */
 
-import { UnreachableError, UsageError } from '../../base/errors.ts';
+import { lateUseError, UnreachableError } from '../../base/errors.ts';
 import { STATUS_GRACE_MS } from '../../base/limits.ts';
 import { type ClusterTraits, type OtherServer, relationOf } from '../../base/other-cluster.ts';
 import type { Timer } from '../../base/ports.ts';
@@ -173,7 +173,7 @@ function explainFailures(
 async function queryAll(channel: Channel, query: Query): Promise<readonly QueryResult[]> {
   const results = await queryEach(channel, query);
   if (results.every((answer) => answer.body === null)) {
-    if (channel.closed) throw new UsageError(`${query.errorContext.action}: the client was closed`);
+    if (channel.closed) throw lateUseError(`${query.errorContext.action}: the client was closed`);
     // A slow host name may have resolved meanwhile.
     const { seeds } = channel.tracker;
     if (seeds.length > query.servers.length)

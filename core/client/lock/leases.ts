@@ -8,7 +8,7 @@
 
 import { hex } from '../../base/bytes.ts';
 import { CODES, type Reason } from '../../base/codes.ts';
-import { RefusedError, UsageError } from '../../base/errors.ts';
+import { lateUseError, RefusedError, UsageError } from '../../base/errors.ts';
 import { lacksFeature } from '../../base/features.ts';
 import {
   CLOCK_DRIFT_MAX,
@@ -315,7 +315,7 @@ export class Leases {
 
   #failure(errorContext: RequestContext, outcome: Outcome): Error {
     if (outcome.type === 'response') return new Error(`unreachable: ${outcome.body.type}`);
-    if (outcome.type === 'withdrawn') return new UsageError(`${errorContext.action}: the client was closed`);
+    if (outcome.type === 'withdrawn') return lateUseError(`${errorContext.action}: the client was closed`);
     return failure(errorContext, outcome, this.#timeoutMs);
   }
 }

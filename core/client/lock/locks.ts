@@ -13,7 +13,7 @@
 
 import { ChurnSet } from '../../base/churn.ts';
 import { CODES } from '../../base/codes.ts';
-import { RefusedError, UnknownOutcomeError, UsageError } from '../../base/errors.ts';
+import { lateUseError, RefusedError, UnknownOutcomeError } from '../../base/errors.ts';
 import { FAILOVER_BOUND_MS, RENEW_FRACTION, TTL_DEFAULT_MS, TTL_MIN_MS } from '../../base/limits.ts';
 import type { Timer } from '../../base/ports.ts';
 import type { OperationResult } from '../../state-machine/commands.ts';
@@ -246,7 +246,7 @@ export class Locks {
     if (this.#closed) {
       // Closing the session will pass the lock to the next waiter, so the caller must not get the handle.
       handle.onClientClosed();
-      throw new UsageError(`${errorContext.action}: the client is closed`);
+      throw lateUseError(`${errorContext.action}: the client is closed`);
     }
     if (interruption.reason !== null) {
       handle.discard();

@@ -7,11 +7,11 @@ import { isVersion5LockName } from '../../base/cluster-version.ts';
 import { CODES, type Code, codeRow, type Reason } from '../../base/codes.ts';
 import {
   type BrambleError,
+  lateUseError,
   RefusedError,
   UnavailableError,
   UnknownOutcomeError,
   UnreachableError,
-  UsageError,
 } from '../../base/errors.ts';
 import { type Feature, lacksFeature } from '../../base/features.ts';
 import { KEYS_MAX, LOGS_MAX, RECORD_BYTES_MAX, RECORD_BYTES_MIN } from '../../base/limits.ts';
@@ -248,6 +248,6 @@ export function readFailure(
   timeoutMs: number,
 ): BrambleError {
   if (outcome.type === 'refused') return refusal(errorContext, outcome.code, outcome.reason);
-  if (outcome.type === 'withdrawn') return new UsageError(`${errorContext.action}: the client was closed`);
+  if (outcome.type === 'withdrawn') return lateUseError(`${errorContext.action}: the client was closed`);
   return failure(errorContext, { ...outcome, isIndefinite: false }, timeoutMs);
 }

@@ -14,7 +14,7 @@
 
 import { ChurnSet } from '../../base/churn.ts';
 import { CODES } from '../../base/codes.ts';
-import { type BrambleError, RefusedError, UnreachableError, UsageError } from '../../base/errors.ts';
+import { type BrambleError, lateUseError, RefusedError, UnreachableError } from '../../base/errors.ts';
 import {
   BUSY_RECORD_BYTES_MAX,
   CLIENT_QUEUE_MAX,
@@ -247,7 +247,7 @@ export class Sessions {
     return new Promise((resolve, reject) => {
       const available = this.#availableSession(request);
       if (available !== null) return resolve(start(available));
-      if (this.#closed) throw new UsageError(`${request.errorContext.action}: the client is closed`);
+      if (this.#closed) throw lateUseError(`${request.errorContext.action}: the client is closed`);
       if (this.#queue.size + this.#sessionBoundQueue.size >= CLIENT_QUEUE_MAX) {
         throw new RefusedError(
           `${request.errorContext.action}: this client already has ${CLIENT_QUEUE_MAX} requests queued`,
@@ -432,7 +432,7 @@ export class Sessions {
     const isFinished = await this.#inFlight.drain();
     for (const request of [...this.#queue, ...this.#sessionBoundQueue])
       request.fail(
-        new UsageError(`${request.errorContext.action}: the client is closed; the request was not executed`),
+        lateUseError(`${request.errorContext.action}: the client is closed; the request was not executed`),
       );
     if (!isFinished) {
       for (const session of [...this.#sessions]) session.end();

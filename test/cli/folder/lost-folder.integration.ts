@@ -3,6 +3,7 @@
 import { mkdirSync, renameSync } from 'node:fs';
 import { join } from 'node:path';
 import test, { type ExecutionContext } from 'ava';
+import { reportKey } from '#service-manager/records/folders.ts';
 import { sharedServer, temporaryFolder } from '../../support/processes.ts';
 import { elect, firstFolder, queued, rowOf, shows } from './commands.ts';
 import { readCopies, writeFiles } from './support.ts';
@@ -40,6 +41,7 @@ async function followRemedy(t: ExecutionContext, name: string, folder: string, v
 
 test.serial('the saves resume when the folder is moved back', async (t) => {
   const { server, folder } = await withMovedFolder(t, 'back');
+  t.regex(String((await server.run(['kv', 'get', reportKey('back')])).stdout), /"isLost":true/);
   renameSync(`${folder}.old`, folder);
   await shows(server, 'back', /"state":"ok"/);
   t.is((await rowOf(server, 'back'))?.remedy, undefined);
@@ -72,6 +74,8 @@ test.serial('a restore ends the wait for a last holder that has returned without
   );
   const returned = start('wait', folder, 'pi1', flags);
   await shows(server, 'wait', /"waiting".*the folder on \S+ was then unmounted, emptied or replaced/);
+  const { stdout } = await server.run(['kv', 'list', '_bramble/elections/wait@state@']);
+  t.regex(String(stdout), /"awaitedNode":"pi1"/);
   await followRemedy(t, 'wait', folder, 'this-node');
   await Promise.any([returned, standby].map((node) => node.line(/^has new$/)));
   await shows(server, 'wait', /"state":"ok"/);

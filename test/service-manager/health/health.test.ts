@@ -25,8 +25,12 @@ test('a check reports its failure, fails if it hangs, and leaves no process behi
   const folder = temporaryFolder(t);
   const run = (command: string, timeoutMs = WAIT_TIMEOUT_MS) =>
     runCheck({ command, timeoutMs }, folder, new AbortController().signal);
-  t.is(await run('echo first; echo refused; exit 9'), 'exited with 9: refused');
-  t.is(await run('sleep 600', 20), 'did not finish within 20ms');
+  t.deepEqual(await run('echo first; echo refused: no key; exit 9'), {
+    cause: 'exited with 9',
+    exitCode: 9,
+    output: 'refused: no key',
+  });
+  t.deepEqual(await run('sleep 600', 20), { cause: 'did not finish within 20ms', output: '' });
   t.is(await run('sleep 600 & echo $! >pid'), null);
   await eventually(
     () => !isRunning(Number(readFileSync(join(folder, 'pid'), 'utf8'))),

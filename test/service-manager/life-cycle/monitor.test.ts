@@ -6,6 +6,7 @@ import { sleep } from '#core/base/ports.ts';
 import type { Client } from '#core/index.ts';
 import { findMountFault } from '#service-manager/folder/disk-fault.ts';
 import { recordCrash } from '#service-manager/life-cycle/crashes.ts';
+import { ignoreRequestError } from '#service-manager/life-cycle/errors.ts';
 import { NewerFiles } from '#service-manager/life-cycle/newer-files.ts';
 import { poll, scoped } from '#service-manager/life-cycle/pause.ts';
 import type { Site } from '#service-manager/life-cycle/resource.ts';
@@ -36,6 +37,18 @@ test.serial('a poll outlasts every error, and reports those that only a bug expl
       poll(site, 10, signal, async () => (errors.length === 0 ? cancel() : Promise.reject(errors.shift()))),
     );
     t.deepEqual(reported, bugs);
+  }),
+);
+
+test.serial('a request after the end of its lock or its client is no bug', (t) =>
+  inCluster(async ({ a: client }) => {
+    const lock = await client.lock('a');
+    await lock.release();
+    const errors = [await t.throwsAsync(client.kv.put('k', 'v', { lock }), { instanceOf: UsageError })];
+    await client.close();
+    for (const request of [() => client.kv.get('k'), () => client.lock('a'), () => client.status()])
+      errors.push(await t.throwsAsync(request, { instanceOf: UsageError }));
+    for (const error of errors) t.notThrows(() => ignoreRequestError(error));
   }),
 );
 
