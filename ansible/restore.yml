@@ -85,3 +85,5 @@
 
 - name: Add the other nodes and set up the rest
   ansible.builtin.import_playbook: site.yml
+  vars:
+    bramble_site_is_imported: true

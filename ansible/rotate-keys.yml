@@ -31,6 +31,8 @@
 
 - name: Distribute the keys
   ansible.builtin.import_playbook: site.yml
+  vars:
+    bramble_site_is_imported: true
 
 - name: Report the next step
   hosts: bramble

@@ -86,3 +86,17 @@
         name: bramble
         tasks_from: services-report
       when: bramble_plan.turns is defined
+
+- name: Show the next steps
+  hosts: bramble:monitoring
+  become: true
+  gather_facts: false
+  tasks:
+    - name: Show the next steps unless a host has failed
+      ansible.builtin.include_role:
+        name: bramble
+        tasks_from: next-steps
+      when:
+        - not ansible_check_mode and not bramble_site_is_imported | default(false)
+        - ansible_play_hosts | length == ansible_play_hosts_all | length
+        - inventory_hostname == groups['bramble'] | first
