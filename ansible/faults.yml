@@ -1,6 +1,6 @@
 ---
-# A guided demonstration: injects faults, shows that the cluster continues, and lets it recover. Every fault expires by itself,
-# even if this playbook is interrupted. At a terminal, it waits for Enter between the steps.
+# A guided demonstration: injects six faults under a light workload, says what to watch in Grafana, and ends with a verdict.
+# Each fault lasts until Enter, for at most five minutes, or for 30 seconds without a terminal. It expires even if you interrupt.
 #
 #   ansible-playbook faults.yml
 
@@ -28,32 +28,8 @@
         tasks_from: ready
       run_once: true
 
-    - name: Inject one fault at a time
+    - name: Run the demonstration
       ansible.builtin.include_role:
         name: bramble
-        tasks_from: fault
-      run_once: true
-      when: not ansible_check_mode
-      loop:
-        - fault: partition
-          where: a follower
-          expect: A follower is partitioned. The others still have a quorum, so writes continue.
-        - fault: partition
-          where: the leader
-          expect: The leader is partitioned. The others elect a new one; the old one steps down by itself.
-        - fault: pause
-          where: the leader
-          expect: The leader stalls, as if its disk or kernel hung. Another server takes over.
-        - fault: kill
-          where: the leader
-          expect: The leader is killed. Another server takes over, and systemd restarts the killed one.
-      loop_control:
-        loop_var: bramble_fault
-        label: "{{ bramble_fault.fault }} on {{ bramble_fault.where }}"
-
-    - name: Check linearizability under faults
-      ansible.builtin.include_role:
-        name: bramble
-        tasks_from: verdict
-      run_once: true
+        tasks_from: demonstration
       when: not ansible_check_mode

@@ -83,6 +83,15 @@ test.serial('site.yml: creates a cluster from three fresh nodes', async (t) => {
 
   const played = await deployment.play('site.yml');
   t.is(played.code, 0, problems(played));
+  t.notRegex(checked.output, /is running/);
+  const ending = played.output.slice(played.output.lastIndexOf('TASK ['));
+  for (const step of [
+    `Console: http://${nodes[0].address}:7710`,
+    deployment.tokenFile,
+    `ansible-playbook -i ${deployment.inventory} faults.yml`,
+    'bramble fault add delay --node pi3',
+  ])
+    t.true(ending.includes(step), `${step} is in ${ending}`);
   const { code, stdout } = await deployment.start(['status']).ended;
   t.log(stdout.toString());
   t.is(code, 0);
@@ -230,8 +239,11 @@ test.serial(
   async (t) => {
     const { bed, deployment, nodes } = t.context;
     const [, two] = nodes;
-    const played = await deployment.play('faults.yml', '-e', 'bramble_chaos=8s');
+    const played = await deployment.play('faults.yml', '-e', 'bramble_chaos=8s bramble_unattended_seconds=5');
     t.is(played.code, 0, problems(played));
+    t.regex(played.output, /\d+ appends were acknowledged\. The logs have each once/);
+    t.regex(played.output, /No alert has begun to fire|These alerts have fired/);
+    t.notRegex(await bed.on(two, 'bramble log list'), /demonstration/);
     t.regex(played.output, /Linearizable: no acknowledged write was lost/);
 
     const agents = { BRAMBLE_AGENTS: `${two.address}:7710`, BRAMBLE_AGENT_TOKEN_FILE: deployment.tokenFile };

@@ -41,7 +41,8 @@ argument_specs:
         description: Whether the gateways run with --legacy-requests, for programs of release 0.2.0. site.yml and upgrade.yml apply it.
       bramble_fault_injection:
         description: >-
-          Let the servers inject disk faults, and network faults that the kernel lacks. Kill, pause and partition need only the agent token.
+          Let the servers inject disk faults, and network faults that the kernel lacks. Kill, pause, and the network faults of tc and nft
+          need only the agent token.
         type: bool
       bramble_keys:
         description: >-

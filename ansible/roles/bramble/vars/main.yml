@@ -97,5 +97,10 @@ bramble_message: >-
   {{ bramble_lines | join(bramble_newline) ~ bramble_newline if lookup('ansible.builtin.config', 'result_format',
      plugin_type='callback', plugin_name='default', errors='ignore') == 'yaml' else bramble_lines }}
 bramble_newline: "\n"
+# How long faults.yml holds a fault at a terminal unless Enter is pressed, and how long without a terminal.
+bramble_attended_seconds: 300
+bramble_unattended_seconds: 30
+bramble_terminal_script: ["{{ ansible_playbook_python }}", "{{ role_path }}/files/demonstration/terminal.py"]
+bramble_workload_folder: /run/bramble-demonstration
 # The result of the last units-call.yml, which is empty if that was skipped.
 bramble_result: "{{ bramble_units.stdout | default('{}', true) | from_json }}"
