@@ -70,13 +70,13 @@ export async function runAgent(context: Context): Promise<number> {
     clock: nodeClock,
     secret,
     findKernelTarget: async (fault) => server.status && kernelTarget(server.status, config.interface, fault),
-    findLeader: (): Promise<string | null> => watch.poll().then(() => watch.view().leader),
+    findLeader: () => watch.poll().then(() => watch.view().leader),
   });
   let address: string | null = null;
   const faultValues = new FaultValues();
   const recorder = new Recorder({ node: config.node, clock: nodeClock, server });
   const sensors = openSensors(config);
-  const watch = new Watch({
+  const watch: Watch = new Watch({
     recorder,
     ...sensors,
     node: config.node,
@@ -86,7 +86,7 @@ export async function runAgent(context: Context): Promise<number> {
     url: () => (address === null ? null : `http://${address}`),
     faults: async () => {
       const faults = await nodeFaults.list();
-      faultValues.observe(faults, nodeClock.now());
+      faultValues.observe(faults, nodeClock.now(), () => watch.view());
       return faults;
     },
   });

@@ -68,7 +68,7 @@ export const chaos = dashboard({
         stateTimeline({
           title: 'Faults',
           description:
-            'When each injected fault was active. A fault that outlasts its deadline is bad: remove it with "bramble fault clear".',
+            'When each injected fault was active. "incomplete" is bad: a part of the fault has no effect, and "bramble fault list" says which. Remove a fault that outlasts its deadline with "bramble fault clear".',
           unit: 'none',
           ...FULL_WIDTH,
           height: 7,
@@ -104,7 +104,7 @@ export const chaos = dashboard({
         timeSeries({
           title: 'Delay: injected and measured',
           description:
-            'Round-trip time to the slowest peer. Dashed: the injected one-way delay, which counts twice if injected in both directions. A high round-trip time without a fault is bad.',
+            'Round-trip time to the slowest peer. Dashed: the injected one-way delay, which counts twice if injected in both directions (↔), and not at all if injected towards clients. A high round-trip time without a fault is bad.',
           unit: 's',
           ...FULL_WIDTH,
           min: 0,
@@ -112,13 +112,13 @@ export const chaos = dashboard({
           dashed: 'injected',
           queries: [
             { expression: perNode(expr.roundTripMax), legend: 'measured {{node}}' },
-            { expression: expr.injectedDelay, legend: 'injected {{node}}' },
+            { expression: expr.injectedDelay, legend: 'injected {{link}}' },
           ],
         }),
         timeSeries({
           title: 'Packet loss: injected and measured',
           description:
-            'The share of a node’s datagrams that were lost, averaged over its peers. Dashed: the injected loss. Measured loss without a fault is bad.',
+            'The share of a node’s datagrams that were lost, averaged over its peers. Dashed: the injected loss; towards clients, it shows in "Repeated requests" instead. Measured loss without a fault is bad.',
           unit: 'percentunit',
           ...FULL_WIDTH,
           min: 0,
@@ -126,7 +126,7 @@ export const chaos = dashboard({
           dashed: 'injected',
           queries: [
             { expression: perNode(expr.lossOfSender), legend: 'measured {{node}}' },
-            { expression: expr.injectedLoss, legend: 'injected {{node}}' },
+            { expression: expr.injectedLoss, legend: 'injected {{link}}' },
           ],
         }),
         timeSeries({
@@ -183,6 +183,17 @@ export const chaos = dashboard({
           ],
         }),
         timeSeries({
+          title: 'Repeated requests',
+          description:
+            'Exactly-once writes in action: a client has sent a write again, and the server has not executed it twice. "answered": it had been executed, so the server repeated its response. "pending": it was still in progress, which is normal for a client that waits for a lock. Many answered ones without a fault are bad: responses are being lost.',
+          unit: 'ops',
+          ...FULL_WIDTH,
+          height: 6,
+          min: 0,
+          softMax: 1,
+          queries: [{ expression: expr.repeatedRequests, legend: '{{state}}' }],
+        }),
+        timeSeries({
           title: 'Datagrams affected by faults',
           description:
             'Datagrams dropped, delayed or modified. 0 during a network fault is bad: the fault has no effect.',
@@ -191,7 +202,7 @@ export const chaos = dashboard({
           height: 6,
           min: 0,
           softMax: 10,
-          queries: [{ expression: expr.faultPackets, legend: '{{kind}} on {{node}}' }],
+          queries: [{ expression: expr.faultPackets, legend: '{{kind}}' }],
         }),
       ],
     },

@@ -4,6 +4,7 @@
 // Every result has the label `cluster`. Per-node results also have the label `node`.
 
 import { RULES_LOADED } from '../agent/metrics/table.ts';
+import { faultStates, injected } from './faults.ts';
 import { cutsAmongFollowers, networkExpressions, reachabilityExpressions } from './network.ts';
 import { type Promql, promqlFor, type Scope } from './promql.ts';
 
@@ -268,21 +269,13 @@ function gatewayExpressions(promql: Promql) {
 
 /** Injected faults, and the scenarios that inject them. */
 function faultExpressions(promql: Promql) {
-  const { series, rate, byCluster, byNode, highest, median, window, period, interval } = promql;
+  const { series, rate, byCluster, highest, median, window, period, interval } = promql;
   /** 0 while an agent reports. Without any, nothing is known about faults. */
   const none = `0 * (${byCluster('max', series('up', 'job="bramble"'))} == 1)`;
-  const faultsWith = (peer: string): string => {
-    const active = series('bramble_fault_active', peer);
-    // A fault that was cleared before its first scrape appears as a new series of zeros.
-    const missed = `(${highest(active)} unless ${active} offset ${interval}) + 1`;
-    return `max by (cluster, node, kind, peer, direction, hand) (${highest(active)} == 1 or ${missed})`;
-  };
-  const arrows = Object.entries({ both: '↔', out: '→', in: '←' }).reduce(
-    (inner, [direction, arrow]) =>
-      `label_replace(${inner}, "arrow", "${arrow}", "direction", "${direction}")`,
-    faultsWith('peer!="none"'),
-  );
-  const fault = `label_join(${arrows}, "link", " ", "node", "arrow", "peer") or label_join(${faultsWith('peer="none"')}, "link", "", "node")`;
+  // A fault that was cleared before its first scrape appears as a new series of zeros.
+  const recent = (selector: string): string =>
+    `(${highest(selector)} > 0 or (${highest(selector)} unless ${selector} offset ${interval}) + 1)`;
+  const fault = faultStates(promql, recent);
   const elections = (part: 'sum' | 'count'): string =>
     `increase(${series(`bramble_election_duration_seconds_${part}`)}[${window}])`;
   /** The median across nodes, because a partitioned node stays leaderless while the others have a leader. */
@@ -295,13 +288,11 @@ function faultExpressions(promql: Promql) {
     /** Includes a row that is 0 while there is no fault. */
     faultRows: orNone(fault),
     /** Like `faultRows`, but without the faults that ended since the previous point. */
-    faultsNow: orNone(
-      `(${fault}) and on (cluster, node, kind, peer, direction, hand) ${series('bramble_fault_active')} == 1`,
-    ),
+    faultsNow: orNone(faultStates(promql, (selector) => `(${selector} > 0)`)),
     faultExpires: `min by (cluster, node, kind, peer) (${series('bramble_fault_expires_seconds')})`,
-    injectedDelay: byNode('max', highest(series('bramble_fault_delay_seconds'))),
-    injectedLoss: byNode('max', highest(series('bramble_fault_loss_ratio'))),
-    faultPackets: `sum by (cluster, node, kind) (${rate('bramble_fault_packets_total')})`,
+    injectedDelay: injected(promql, 'delay_seconds'),
+    injectedLoss: injected(promql, 'loss_ratio'),
+    faultPackets: `sum by (cluster, kind) (${rate('bramble_fault_packets_total')})`,
     scenarioOperations: `sum by (cluster, outcome) (${rate('bramble_scenario_operations_total')})`,
     clientSuccess: `${byCluster('sum', rate('bramble_scenario_operations_total', 'outcome="ok"'))} / (${byCluster('sum', rate('bramble_scenario_operations_total'))} > 0)`,
     recovery: byCluster('max', series('bramble_scenario_recovery_seconds')),

@@ -22,4 +22,8 @@ export const NO_RULES: ValueLabels = { [-1]: ['no rules', 'orange'] };
 export const ALERT: ValueLabels = { ...NO_RULES, 0: ['none', 'green'], 1: ['firing', 'red'] };
 
 /** Injected faults are intentional, so they are not red. */
-export const FAULT: ValueLabels = { 0: ['none', 'green'], 1: ['active', 'orange'] };
+export const FAULT: ValueLabels = {
+  0: ['none', 'green'],
+  1: ['active', 'orange'],
+  2: ['incomplete', 'purple'],
+};

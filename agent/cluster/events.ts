@@ -9,8 +9,8 @@ import type {
   PausedHolderView,
   TimelineEventKind,
 } from '../api.ts';
+import { asRequested, requestedFaults } from '../faults/as-requested.ts';
 import { describeFault } from '../faults/describe.ts';
-import { mergeSplits } from '../sides.ts';
 import { staleHolderEvents } from './stale-holders.ts';
 import { describeStall } from './stall-text.ts';
 import type { EventDetails } from './timeline.ts';
@@ -62,8 +62,9 @@ function leaderEvents(before: ClusterView, after: ClusterView): EventDetails[] {
  * consequence.
  */
 function leaderLossCauses(id: string, { faults, nodes, leader }: ClusterView): string {
-  const affectsLeader = ({ node, peer }: FaultView): boolean => node === id || peer === id;
-  const leaderFaults = mergeSplits(faults.filter(affectsLeader)).map(describeFault);
+  const affectsLeader = ({ node, peer, clients }: FaultView): boolean =>
+    !clients && (node === id || peer === id);
+  const leaderFaults = requestedFaults({ faults: faults.filter(affectsLeader) }).map(describeFault);
   const health = nodes.find((node) => node.id === id)?.health ?? 'ok';
   const omitHealth = leaderFaults.length > 0 || health === 'ok' || health === 'no leader';
   const stoppingFaults = faults.filter(
@@ -72,11 +73,11 @@ function leaderLossCauses(id: string, { faults, nodes, leader }: ClusterView): s
   const causes = [
     ...leaderFaults,
     ...(omitHealth ? [] : [`${id}: ${health}`]),
-    ...(leader === null ? [...stoppingFaults.map(describeFault), ...quorumLoss(nodes)] : []),
+    ...(leader === null ? [...stoppingFaults.map(asRequested).map(describeFault), ...quorumLoss(nodes)] : []),
   ];
   // With no known cause: a healthy leader on a busy machine can miss its heartbeats, which the agent cannot distinguish
   // from a leadership transfer.
-  return causes.length > 0 ? causes.join(', ') : `${id} timed out or transferred leadership`;
+  return causes.length > 0 ? [...new Set(causes)].join(', ') : `${id} timed out or transferred leadership`;
 }
 
 function quorumLoss(nodes: readonly NodeView[]): string[] {
@@ -116,7 +117,7 @@ function memberEvents(before: ClusterView, after: ClusterView): EventDetails[] {
 }
 
 function faultEvents(earlier: readonly FaultView[], later: readonly FaultView[]): EventDetails[] {
-  const [before, after] = [mergeSplits(earlier), mergeSplits(later)];
+  const [before, after] = [requestedFaults({ faults: earlier }), requestedFaults({ faults: later })];
   const previousIds = new Set(before.map(({ id }) => id));
   const currentIds = new Set(after.map(({ id }) => id));
   const started = after.filter(({ id }) => !previousIds.has(id));

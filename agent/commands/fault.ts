@@ -8,6 +8,7 @@ import { CommandError, EXIT, wrongUsage } from '../../host/process/exit.ts';
 import { AGENTS_FLAGS, openAgents } from '../agents-flags.ts';
 import type { ClusterView, FaultRequest, FaultView } from '../api.ts';
 import type { Agent, AgentsClient } from '../faults/agents-client.ts';
+import { requestedFaults } from '../faults/as-requested.ts';
 import {
   describeClients,
   describeFault,
@@ -108,6 +109,11 @@ export const FAULT_LIST: Command = {
     faults.push(...(await remoteFaults(agents, responsiveAgents)));
     if (faults.length > 0) await print(context, [...mergeSplits(faults)].sort(byId));
     else if (!context.settings.switch('json')) context.output.message('No active faults.');
+    // The list cannot show a part that is missing.
+    const nodes = responsiveAgents.map(({ node, url }) => ({ id: node, agent: url, health: 'ok' }));
+    for (const fault of requestedFaults({ faults, nodes }))
+      if (fault.failedParts !== undefined && !context.settings.switch('json'))
+        context.output.message(`${fault.id}: ${describeFault(fault)}${describeIdle(fault)}`);
     return EXIT.fine;
   },
 };

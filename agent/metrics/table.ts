@@ -6,7 +6,8 @@
  * Dashboards and alerts rely on these values of labels:
  * - role: leader, follower, candidate, learner
  * - outcome of a scenario's operations: ok, refused, unknown
- * - peer of a fault: a node's id, `all` if it acts towards all peers, `none` if it is not a network fault
+ * - peer of a fault: a node's id, `all` if it acts towards all peers, `clients` if towards clients, `none` if it is
+ *   not a network fault
  * - table: sessions, leases, grants, keys, values, logs, idempotency-keys, client-ids
  * - condition: under-voltage, frequency-capped, throttled, temperature-limit
  */
@@ -193,6 +194,28 @@ export const METRICS = {
   bramble_fault_packets_total: counter('Datagrams that faults dropped, delayed or changed.', 'kind', 'peer'),
   bramble_fault_delay_seconds: gauge('Delay that faults add towards the peer.', 'peer'),
   bramble_fault_loss_ratio: gauge('Fraction of datagrams to the peer that faults drop, from 0 to 1.', 'peer'),
+
+  // --- faults, as requested ------------------------------------------------------------------------------------------
+  bramble_fault_requested_state: gauge(
+    'A fault as it was requested for the node `target`, exported by each node with a part of it: 1 while it is active, 2 if a part has been missing or without effect for 5 s, then 0 for 11 s.',
+    'kind',
+    'target',
+    'peer',
+    'direction',
+    'hand',
+  ),
+  bramble_fault_requested_delay_seconds: gauge(
+    'The one-way delay of such a fault.',
+    'target',
+    'peer',
+    'direction',
+  ),
+  bramble_fault_requested_loss_ratio: gauge(
+    'The fraction of datagrams that such a fault drops, from 0 to 1.',
+    'target',
+    'peer',
+    'direction',
+  ),
 
   // --- the node's gateway, if its agent knows one --------------------------------------------------------------------
   bramble_gateway_up: gauge('1 if the gateway responded to its agent, 0 if not.'),

@@ -6,8 +6,8 @@
  */
 
 import type { FaultView, StallView } from '../../agent/api.ts';
+import { requestedFaults } from '../../agent/faults/as-requested.ts';
 import { describeFault } from '../../agent/faults/describe.ts';
-import { mergeSplits } from '../../agent/sides.ts';
 
 /** The workload writes many times a second, so a longer gap is a stall. */
 const STALL_MS_MIN = 1_000;
@@ -32,7 +32,7 @@ export class StallMeter {
       this.longestMs = null;
       this.#faults.clear();
     }
-    for (const fault of mergeSplits(faults)) this.#faults.set(fault.id, describeFault(fault));
+    for (const fault of requestedFaults({ faults })) this.#faults.set(fault.id, describeFault(fault));
   }
 
   /** The length of the stall in progress, whatever its cause, or null if writes succeed. */

@@ -318,6 +318,31 @@ test('faultsNow: lists a fault only while it is active', async (t) => {
   });
 });
 
+test('faults: the parts of a fault give one row and one line, beside the parts on agents of earlier releases', async (t) => {
+  const link = 'peer="all",direction="both"';
+  const series: Record<string, string> = {
+    'bramble_fault_active{cluster="c",node="old",kind="delay",peer="n1",direction="out",hand="tc"}': '1x9',
+    'bramble_fault_delay_seconds{cluster="c",node="old",peer="n1"}': '2x9',
+  };
+  for (const [node, peer] of Object.entries({ n1: 'n3', n2: 'n3', n3: 'all' })) {
+    const at = `cluster="c",node="${node}"`;
+    series[`bramble_fault_active{${at},kind="delay",peer="${peer}",direction="out",hand="tc"}`] = '1x9';
+    series[`bramble_fault_delay_seconds{${at},peer="${peer}"}`] = '1x9';
+    series[`bramble_fault_requested_state{${at},kind="delay",target="n3",${link},hand="tc"}`] =
+      node === 'n1' ? '1x4 2x4' : '1x9';
+    series[`bramble_fault_requested_delay_seconds{${at},target="n3",${link}}`] = '1x9';
+  }
+  const [whole, part] = ['{node="n3",link="n3 ↔ all"}', '{node="old",link="old → n1"}'];
+  const rows = { '12s': { [whole]: 1, [part]: 1 }, '42s': { [whole]: 2, [part]: 1 } };
+  for (const expression of [expr.faultRows, expr.faultsNow])
+    await check(t, { series, expression: `sum by (node, link) (${expression})`, expected: rows });
+  await check(t, {
+    series,
+    expression: `sum by (node, link) (${expr.injectedDelay})`,
+    expected: { '12s': { [whole]: 1, '{node="old",link="old"}': 2 } },
+  });
+});
+
 test('fault: one that was added and cleared between two scrapes shows once', async (t) => {
   await check(t, {
     series: { 'bramble_fault_active{cluster="c",node="n1",kind="pause",peer="none"}': '_x4 0 0 stale' },

@@ -37,6 +37,17 @@ export function clusterView(changes: Partial<ClusterView> = {}): ClusterView {
   };
 }
 
+/** The parts in which tc injects a delay of 40 ms between n3 and the others, in both directions. */
+export function delayParts(): [FaultView, FaultView, FaultView] {
+  const requested = { node: 'n3', peer: null, direction: 'both', senders: ['n3', 'n1', 'n2'] } as const;
+  const part = faultView({ kind: 'delay', delayMs: 40, direction: 'out', hand: 'tc', packets: 5, requested });
+  return [
+    { ...part, id: 'n1-b', node: 'n1', peer: 'n3', partOf: 'n3-a' },
+    { ...part, id: 'n2-c', node: 'n2', peer: 'n3', partOf: 'n3-a' },
+    { ...part, id: 'n3-a', node: 'n3', peer: null, parts: ['n1-b', 'n2-c'] },
+  ];
+}
+
 export function faultView(changes: Partial<FaultView> = {}): FaultView {
   return {
     id: 'n1-a',

@@ -15,19 +15,21 @@ export interface Frame {
 export type FaultTarget =
   | { readonly type: 'server'; readonly node: string }
   | { readonly type: 'link'; readonly from: string; readonly to: string }
+  /** The datagrams that this server sends to its clients. */
+  | { readonly type: 'clients'; readonly node: string }
   /** All links between these servers and the others. */
   | { readonly type: 'sides'; readonly oneSide: readonly string[] };
 
-/** A key for comparing targets. All two-sided partitions have the same key. */
+/** A key for comparing targets. All two-sided partitions have the same key, and so have all clients. */
 export function targetKey(target: FaultTarget): string {
-  if (target.type === 'sides') return 'sides';
+  if (target.type === 'sides' || target.type === 'clients') return target.type;
   return target.type === 'server' ? `server ${target.node}` : `link ${target.from} ${target.to}`;
 }
 
 /** Whether the selection highlights this server. */
 export function isServerSelected(selection: FaultTarget | null, node: string): boolean {
   if (selection?.type === 'sides') return selection.oneSide.includes(node);
-  return selection?.type === 'server' && selection.node === node;
+  return selection !== null && selection.type !== 'link' && selection.node === node;
 }
 
 /** Every pair of servers once, in the order of the view. */

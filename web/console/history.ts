@@ -3,8 +3,8 @@
 
 import type { ClusterView, FaultView, TimelineEvent } from '../../agent/api.ts';
 import type { TrendSample } from '../../agent/console-api.ts';
+import { requestedFaults } from '../../agent/faults/as-requested.ts';
 import { describeFault } from '../../agent/faults/describe.ts';
-import { mergeSplits } from '../../agent/sides.ts';
 import { addEvent, NO_ROWS, type Rows } from './events/event-rows.ts';
 
 export const RETENTION_MS = 5 * 60_000;
@@ -76,7 +76,7 @@ function withChange(
 }
 
 function updateFaults(history: History, view: ClusterView, nowMs: number): readonly FaultSpan[] {
-  const active = mergeSplits(view.faults);
+  const active = requestedFaults(view);
   const activeIds = new Set(active.map(({ id }) => id));
   const existing = new Set(history.faults.map(({ id }) => id));
   const started = active

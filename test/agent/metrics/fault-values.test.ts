@@ -3,6 +3,7 @@
 import test from 'ava';
 import type { FaultView } from '../../../agent/api.ts';
 import { FaultValues } from '../../../agent/metrics/fault-values.ts';
+import { clusterView, delayParts, nodeView } from '../../support/cluster-view.ts';
 
 const fault = (change: Partial<FaultView> = {}): FaultView => ({
   id: 'n1-aaaaa',
@@ -90,4 +91,34 @@ test('FaultValues: when two faults have the same labels, the active one is repor
   t.deepEqual(active(), { 'delay n2 out tc': 1 });
   values.observe([fault()], 0);
   t.deepEqual(active(), { 'delay n2 out tc': 1 }, 'whichever of them it is');
+});
+
+test('FaultValues: a part exports the whole fault, which is incomplete once another part stays missing', (t) => {
+  const [own, other, first] = delayParts();
+  const nodes = ['n1', 'n2', 'n3'].map((id) => nodeView(id, { agent: 'http://agent' }));
+  const values = new FaultValues();
+  const stateAt = (atMs: number, faults: readonly FaultView[]) => {
+    values.observe([own], atMs, () => clusterView({ nodes, faults }));
+    return scrape(values, 'bramble_fault_requested_state', atMs);
+  };
+  t.deepEqual(stateAt(0, []), { 'delay n3 all both tc': 1 }, 'the other parts are starting');
+  t.deepEqual(stateAt(9_000, [other, first]), { 'delay n3 all both tc': 1 });
+  t.deepEqual(scrape(values, 'bramble_fault_requested_delay_seconds'), { 'n3 all both': 0.04 });
+  t.deepEqual(scrape(values, 'bramble_fault_active'), { 'delay n3 out tc': 1 });
+  t.deepEqual(stateAt(10_000, [other]), { 'delay n3 all both tc': 1 });
+  t.deepEqual(stateAt(15_000, [other]), { 'delay n3 all both tc': 2 });
+  values.observe([], 16_000);
+  t.deepEqual(scrape(values, 'bramble_fault_requested_state', 16_000), { 'delay n3 all both tc': 0 });
+});
+
+test('FaultValues: names the clients, and both sides of a partition', (t) => {
+  const values = new FaultValues();
+  const split = { id: 'split-a', sides: [['n1'], ['n2', 'n3']] } as const;
+  const cut = { kind: 'partition', direction: 'both', hand: 'nft', split } as const;
+  const lost = fault({ kind: 'loss', percent: 30, peer: 'its clients', clients: true });
+  values.observe([lost, fault({ ...cut, id: 'b' }), fault({ ...cut, id: 'c', peer: 'n3' })], 0);
+  t.deepEqual(scrape(values, 'bramble_fault_requested_loss_ratio'), {
+    'n1 clients out': 0.3,
+    'n1 n2, n3 both': 1,
+  });
 });

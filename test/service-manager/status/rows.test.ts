@@ -17,6 +17,7 @@ import { remedyForUnresponsive } from '#service-manager/status/remedies.ts';
 import { serviceRows } from '#service-manager/status/rows.ts';
 import { serviceLines } from '#service-manager/status/summary.ts';
 import { parseUnits } from '#service-manager/status/units.ts';
+import { delayParts } from '../../support/cluster-view.ts';
 
 const VIP = '10.0.0.53';
 const HELD = { hasAddress: true };
@@ -180,6 +181,7 @@ test('describeFaults: names each fault, and accepts anything from an agent', (t)
     describeFaults(faults)!.text,
     /delay on n1 towards n2 \(ends in 5 ?s\), kill on n\\\S+3 \(overdue\)$/,
   );
+  t.regex(describeFaults(delayParts())!.text, /a fault: delay on n3 \(ends in 20 ?s\)$/);
   t.deepEqual([[], null, 'x'].map(describeFaults), [null, null, null]);
   t.notThrows(() => describeFaults([null, 7]));
 });

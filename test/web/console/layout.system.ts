@@ -4,8 +4,8 @@ import test from 'ava';
 import type { Browser } from 'playwright-core';
 import type { ClusterView } from '../../../agent/api.ts';
 import { artifactPath, holds, openBrowser } from '../../support/browser.ts';
-import { clusterView, faultView, nodeView } from '../../support/cluster-view.ts';
-import { serveConsole } from './fake-agent.ts';
+import { clusterView, delayParts, faultView, nodeView } from '../../support/cluster-view.ts';
+import { serveConsole, startFakeAgent } from './fake-agent.ts';
 
 const MARKUP = '<img src=x onerror="document.title=1">';
 
@@ -173,6 +173,37 @@ test.serial(
     t.pass();
   },
 );
+
+test.serial('console: shows a tc fault once, and injects lost responses at the leader', async (t) => {
+  const page = await browser.newPage();
+  const nodes = ['n1', 'n2', 'n3'].map((id) => nodeView(id, { role: id === 'n2' ? 'leader' : 'follower' }));
+  const lost = faultView({
+    kind: 'loss',
+    percent: 20,
+    node: 'n2',
+    peer: 'its clients',
+    clients: true,
+    direction: 'out',
+    hand: 'tc',
+  });
+  const agent = await startFakeAgent(t, {
+    view: clusterView({ leader: 'n2', nodes, faults: [...delayParts(), lost] }),
+    respond: () => ({ status: 201, body: lost }),
+  });
+  await page.goto(`${agent.address}#token=secret`);
+  await page.getByLabel('Target').selectOption('clients');
+  await page.locator('#composer').getByText('Packet loss').click();
+  await page.getByRole('button', { name: /^Drop 20.% on n2 → its clients/ }).click();
+  await page.getByText('Clients on n2 itself are unaffected.').waitFor();
+  const body = { kind: 'loss', ttlSeconds: 20, percent: 20, node: 'n2', clients: true };
+  t.deepEqual(agent.requests, [`POST /api/faults ${JSON.stringify(body)}`]);
+  t.deepEqual(await page.locator('#active-faults strong').allTextContents(), [
+    'n3 ↔ the others delayed by 40\u00a0ms',
+    'n2 → its clients loses 20\u00a0%',
+  ]);
+  await page.screenshot({ path: `${artifactPath('lost-responses')}.png`, fullPage: true });
+  await page.close();
+});
 
 test.serial('console: the form prompts for a target while no server is known', async (t) => {
   const page = await browser.newPage();

@@ -2,6 +2,7 @@
 // link with the pointer or keyboard. traffic-animation.ts animates the traffic behind the diagram.
 
 import type { ClusterView, FaultView, LinkView, NodeView } from '../../../agent/api.ts';
+import { requestedFaults } from '../../../agent/faults/as-requested.ts';
 import { byId, html, keyedList, setAttributes, setText, svg } from '../../shared/dom.ts';
 import { affectsLink, describeEffect, isNetworkFault, sortBySeverity } from '../faults/fault-kinds.ts';
 import { countdown, formatDuration, percent, shortName, truncate } from '../format.ts';
@@ -241,6 +242,8 @@ interface ServerState {
 function describeProblem({ health, faults }: ServerState, elapsedMs: number): string | null {
   const [fault] = faults;
   if (fault === undefined) return health;
+  // The label has no room for the remaining time as well.
+  if (fault.clients) return health ?? `clients: ${describeEffect(fault)}`;
   const timeLeft = countdown(fault.expiresInMs - elapsedMs);
   if (fault.kind === 'kill' || fault.kind === 'pause')
     return `${fault.kind === 'kill' ? 'restarts' : 'resumes'} in ${timeLeft}`;
@@ -289,7 +292,9 @@ function serverPairs(view: ClusterView, ring: Ring, elapsedMs: number): ServerPa
       (link) => (link.from === from && link.to === to) || (link.from === to && link.to === from),
     ),
     faults: sortBySeverity(
-      view.faults.filter((fault) => affectsLink(fault, from, to) || affectsLink(fault, to, from)),
+      requestedFaults({
+        faults: view.faults.filter((fault) => affectsLink(fault, from, to) || affectsLink(fault, to, from)),
+      }),
     ),
     hasStoppedServer: stoppedServers.has(from) || stoppedServers.has(to),
     showsMeasurements:
@@ -418,7 +423,7 @@ function serverStates(view: ClusterView, ring: Ring, elapsedMs: number): ServerS
     ringIndex,
     at: ring.centers[ringIndex]!,
     faults: sortBySeverity(
-      view.faults.filter((fault) => fault.node === node.id && !isNetworkFault(fault.kind)),
+      view.faults.filter((fault) => fault.node === node.id && (fault.clients || !isNetworkFault(fault.kind))),
     ),
     shownRole: serverState(view, node, elapsedMs),
     health: healthProblem(view, node, elapsedMs),

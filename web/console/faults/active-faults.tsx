@@ -3,8 +3,8 @@
 import { render } from 'preact';
 import { useState } from 'preact/hooks';
 import type { FaultView } from '../../../agent/api.ts';
+import { requestedFaults } from '../../../agent/faults/as-requested.ts';
 import { BACKEND_NAMES, describeFault, describeIdle } from '../../../agent/faults/describe.ts';
-import { mergeSplits } from '../../../agent/sides.ts';
 import { byId, setAttributes } from '../../shared/dom.ts';
 import { countdown, formatCoarseDuration, formatCount, protectUnits } from '../format.ts';
 import type { Frame } from '../frame.ts';
@@ -37,7 +37,7 @@ export function createActiveFaultList(onHeal: (fault: FaultView | null) => void)
   const healAll = byId('heal-all');
   healAll.addEventListener('click', () => list.childElementCount > 0 && onHeal(null));
   return (frame) => {
-    const faults = mergeSplits(frame.view.faults);
+    const faults = requestedFaults(frame.view);
     const focused = document.activeElement;
     const hadFocus = list.contains(focused);
     const focusedIndex = [...list.children].findIndex((row) => row.contains(focused));

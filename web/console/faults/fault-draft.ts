@@ -4,7 +4,14 @@ import type { FaultRequest } from '../../../agent/api.ts';
 import { describeFault } from '../../../agent/faults/describe.ts';
 import { protectUnits } from '../format.ts';
 import type { FaultTarget } from '../frame.ts';
-import { type FaultOption, injectLabel, LINK_FAULTS, SERVER_FAULTS } from './fault-kinds.ts';
+import {
+  CLIENT_FAULTS,
+  type FaultOption,
+  injectLabel,
+  LINK_FAULTS,
+  SERVER_FAULTS,
+  withLink,
+} from './fault-kinds.ts';
 
 const DURATIONS = [
   { value: 10, label: '10 s' },
@@ -26,6 +33,7 @@ export class FaultDraft {
   seconds = 20;
 
   get kinds(): readonly FaultOption[] {
+    if (this.target?.type === 'clients') return CLIENT_FAULTS;
     return this.target?.type === 'server' ? SERVER_FAULTS : LINK_FAULTS;
   }
 
@@ -46,6 +54,7 @@ export class FaultDraft {
       ttlSeconds: seconds,
       ...(kind.amount && { [kind.amount.field]: amount }),
     };
+    if (target.type === 'clients') return { ...common, node: target.node, clients: true };
     if (target.type === 'server') {
       const direction = flow === 'both' ? 'both' : flow === 'forth' ? 'out' : 'in';
       return kind.kind === 'partition'
@@ -77,7 +86,7 @@ function durationLabel(seconds: number | undefined): string {
 
 /** A confirmation that remains accurate while the fault is active: "n1 killed, for 10 s." */
 export function confirmationMessage(request: FaultRequest): string {
-  const { sides, node = '' } = request;
+  const { sides } = request;
   const split = sides === undefined ? {} : { split: { id: '', sides } };
-  return `${protectUnits(describeFault({ ...request, node, ...split }))}, for ${durationLabel(request.ttlSeconds)}.`;
+  return `${protectUnits(describeFault({ ...withLink(request), ...split }))}, for ${durationLabel(request.ttlSeconds)}.`;
 }

@@ -3,8 +3,8 @@
 
 import { render } from 'preact';
 import type { ClusterView, FaultKind, FaultView } from '../../../agent/api.ts';
-import { describeSubstitution } from '../../../agent/faults/describe.ts';
-import { mergeSplits } from '../../../agent/sides.ts';
+import { requestedFaults } from '../../../agent/faults/as-requested.ts';
+import { describeClients, describeSubstitution } from '../../../agent/faults/describe.ts';
 import { byId } from '../../shared/dom.ts';
 import { type ApiResult, injectFault, storeToken } from '../connection.ts';
 import { allPairs, type FaultTarget, targetKey } from '../frame.ts';
@@ -25,6 +25,7 @@ const PROGRESS_MESSAGE = 'Waiting for the agent. This can take a few seconds on 
 
 function targetName(target: FaultTarget): string {
   if (target.type === 'sides') return 'Two sides …';
+  if (target.type === 'clients') return 'Responses to clients …';
   return target.type === 'link' ? `${target.from} ↔ ${target.to}` : target.node;
 }
 
@@ -131,16 +132,19 @@ export class FaultForm {
 
   /** Updates the form with the current servers and faults. */
   update({ nodes, faults, leader }: ClusterView): void {
-    this.#trackFaults(mergeSplits(faults));
+    this.#trackFaults(requestedFaults({ faults }));
     const ids = nodes.map(({ id }) => id);
     this.#draft.ids = ids;
     const links = allPairs(nodes).map((pair): FaultTarget => ({ type: 'link', ...pair }));
     const servers = ids.map((node): FaultTarget => ({ type: 'server', node }));
     const sides: FaultTarget[] =
       ids.length < 2 ? [] : [{ type: 'sides', oneSide: pickMinority(ids, leader) }];
-    const next = new Map([...links, ...servers, ...sides].map((item) => [targetKey(item), item]));
-    if ([...next.keys()].join() === [...this.#targets.keys()].join()) return;
+    const clients = ids.slice(0, 1).map((first): FaultTarget => ({ type: 'clients', node: leader ?? first }));
+    const next = new Map([...links, ...servers, ...sides, ...clients].map((item) => [targetKey(item), item]));
+    const hasSameKeys = [...next.keys()].join() === [...this.#targets.keys()].join();
+    // The presets follow the leader, even if the menu stays the same.
     this.#targets = next;
+    if (hasSameKeys) return;
     const { target } = this.#draft;
     const current = target === null ? undefined : next.get(targetKey(target));
     const [first] = next.values();
@@ -219,6 +223,7 @@ export class FaultForm {
             {options('link').length > 0 && <optgroup label="Link">{options('link')}</optgroup>}
             <optgroup label="Server">{options('server')}</optgroup>
             {options('sides')}
+            {options('clients')}
           </select>
         </div>
         {target && this.#fields(target)}
@@ -268,14 +273,22 @@ export class FaultForm {
     );
   }
 
-  /** The sides or direction field. Only network faults have one. */
+  /** The sides, server or direction field. Only network faults have one. */
   #targetField(target: FaultTarget) {
     const draft = this.#draft;
+    const servers = draft.ids.map((id) => ({ value: id, label: id }));
     if (target.type === 'sides') {
-      const servers = draft.ids.map((id) => ({ value: id, label: id }));
       return chips('side', 'One side', servers, target.oneSide, (toggled) => {
         const oneSide = draft.ids.filter((id) => target.oneSide.includes(id) !== (id === toggled));
         draft.target = { type: 'sides', oneSide };
+        this.#render();
+        this.#options.onSelect();
+      });
+    }
+    if (target.type === 'clients') {
+      return chips('sender', 'Server', servers, target.node, (node) => {
+        draft.target = { type: 'clients', node };
+        this.#pendingAction = null;
         this.#render();
         this.#options.onSelect();
       });
@@ -351,9 +364,10 @@ export class FaultForm {
     }
     const substitutionNote =
       injected === null ? null : describeSubstitution(action.kind ?? injected.kind, injected.kind);
+    const clientsNote = injected && describeClients(injected);
     this.#render(
       result.type === 'done'
-        ? (substitutionNote ?? action.successMessage)
+        ? (substitutionNote ?? `${action.successMessage}${clientsNote ? ` ${clientsNote}` : ''}`)
         : replaceFaultIds(result.message, activeFaults),
     );
   }

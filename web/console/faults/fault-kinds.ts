@@ -3,6 +3,7 @@
 import type { FaultKind, FaultRequest, FaultView } from '../../../agent/api.ts';
 import { describeFault } from '../../../agent/faults/describe.ts';
 import { type Amount, FAULT_KINDS, type KindRow, kindsWhere } from '../../../core/base/fault-kinds.ts';
+import { CLIENTS } from '../../../core/base/faults.ts';
 import { withUnit } from '../format.ts';
 
 export interface FaultOption extends Pick<KindRow, 'label' | 'hint' | 'amount' | 'secondsMax'> {
@@ -23,6 +24,11 @@ export const SERVER_FAULTS: readonly FaultOption[] = toOptions(
   ...FAULT_KINDS.partition,
   ...FAULT_KINDS.partition.offerForServer,
 });
+
+/** Faults of the datagrams that a server sends to its clients. */
+export const CLIENT_FAULTS: readonly FaultOption[] = toOptions(
+  kindsWhere(({ canTargetClients }) => canTargetClients === true),
+);
 
 function toOptions(kinds: readonly FaultKind[]): FaultOption[] {
   return kinds.map((kind) => ({ kind, ...FAULT_KINDS[kind] }));
@@ -46,6 +52,12 @@ export function isNetworkFault(kind: FaultKind): boolean {
   return FAULT_KINDS[kind].place === 'network';
 }
 
+/** Returns a request with the link that the agent will give its fault. */
+export function withLink(request: FaultRequest): FaultView {
+  const link = request.clients ? { peer: CLIENTS, direction: 'out' } : { peer: null, direction: 'both' };
+  return { ...link, ...request } as FaultView;
+}
+
 /** "n1 → n2" or "n1 ↔ n2". The peer is "all" if the fault affects the links to all other servers. */
 function formatLink({ node, peer, direction }: Pick<FaultView, 'node' | 'peer' | 'direction'>): string {
   const other = peer ?? 'all';
@@ -62,7 +74,7 @@ export function describeEffect(fault: FaultRequest): string {
 export function injectLabel(request: FaultRequest): string {
   const { sides } = request;
   if (sides !== undefined) return `Split ${sides.map((side) => side.join(', ')).join(' from ')}`;
-  const fault = { peer: null, direction: 'both', ...request } as FaultView;
+  const fault = withLink(request);
   const isOneWay = fault.direction !== 'both';
   const targetLabel =
     isNetworkFault(fault.kind) && (fault.peer !== null || isOneWay) ? formatLink(fault) : fault.node;

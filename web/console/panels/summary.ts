@@ -1,7 +1,7 @@
 // Summarizes the cluster's health as a headline and a detail line.
 
 import type { ClusterView, FaultView, NodeView } from '../../../agent/api.ts';
-import { mergeSplits } from '../../../agent/sides.ts';
+import { requestedFaults } from '../../../agent/faults/as-requested.ts';
 import { affectsLink, describeEffect } from '../faults/fault-kinds.ts';
 import { formatCoarseDuration, formatCount, pluralize, truncate } from '../format.ts';
 
@@ -38,7 +38,9 @@ export function healthProblem(view: ClusterView, node: NodeView, elapsedMs = 0):
 /** Describes a cluster whose servers all respond and report no problem. Their services may still be unhealthy. */
 function describeAllUp({ nodes, faults }: ClusterView): string {
   const up = nodes.length === 1 ? 'the only server is up' : `all ${nodes.length} servers are up`;
-  return faults.length === 0 ? up : `${up} · ${pluralize(mergeSplits(faults).length, 'active fault')}`;
+  return faults.length === 0
+    ? up
+    : `${up} · ${pluralize(requestedFaults({ faults }).length, 'active fault')}`;
 }
 
 /** The pause or kill fault on a server, if any. Such a server is unresponsive immediately. */

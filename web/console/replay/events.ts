@@ -1,6 +1,7 @@
 // Describes the state changes in the servers' traces, and finds the elections.
 
 import type { RecordedState } from '../../../agent/api.ts';
+import { asRequested } from '../../../agent/faults/as-requested.ts';
 import { describeFault } from '../../../agent/faults/describe.ts';
 import type { Flight } from '../../shared/raft-view.ts';
 import type { Track } from './tracks.ts';
@@ -49,12 +50,13 @@ function describeChange(
   return isNewTerm ? { kind: 'vote', text: `${node} advances to term ${term}.` } : null;
 }
 
-/** A two-sided partition appears in several traces, but is reported once. */
+/** A fault with several parts appears in several traces, but is reported once. */
 function faultEvents(tracks: readonly Track[]): ReplayEvent[] {
   const eventsById = new Map<string, ReplayEvent>();
   const spans = tracks.flatMap(({ faults }) => faults).sort((a, b) => a.fromMs - b.fromMs);
-  for (const { fault, fromMs, untilMs } of spans) {
-    const id = fault.split?.id ?? fault.id;
+  for (const { fault: part, fromMs, untilMs } of spans) {
+    const fault = asRequested(part);
+    const { id } = fault;
     if (!eventsById.has(id))
       eventsById.set(id, { atMs: fromMs, kind: 'fault', text: `${describeFault(fault)}.` });
     if (untilMs !== null)

@@ -1,8 +1,8 @@
 // Names the servers and links that need attention, and the injected faults that may explain them.
 
 import type { ClusterView, LinkView } from '../../../../agent/api.ts';
+import { requestedFaults } from '../../../../agent/faults/as-requested.ts';
 import { describeFault } from '../../../../agent/faults/describe.ts';
-import { mergeSplits } from '../../../../agent/sides.ts';
 import { titleOf } from '../../../../service-manager/records/names.ts';
 import { backupProblems } from '../../../../service-manager/status/backups.ts';
 import { describeOtherServers } from '../../../../service-manager/status/other-servers.ts';
@@ -83,7 +83,7 @@ export function clusterProblems(view: ClusterView): ClusterProblem[] {
         : advised(node.isDiskReadOnly ? failure : warning)({ text, remedy });
     }),
     ...(view.backups ? backupProblems(view.backups, formatSpan) : []).map(advised(warning)),
-    ...mergeSplits(view.faults).map((fault) => ({ level: 'injected' as const, text: describeFault(fault) })),
+    ...requestedFaults(view).map((fault) => ({ level: 'injected' as const, text: describeFault(fault) })),
   ];
 }
 

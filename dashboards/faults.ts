@@ -1,0 +1,44 @@
+// The PromQL that shows each injected fault once, as it was requested, however many nodes have a part of it.
+
+import type { Promql } from './promql.ts';
+
+/** Each node with a part of a fault exports the whole fault. This keeps one series, whose `node` is the fault's target. */
+function byTarget(labels: string, inner: string): string {
+  const onePerFault = `max by (cluster, target, ${labels}) (${inner})`;
+  return `max by (cluster, node, ${labels}) (label_join(${onePerFault}, "node", "", "target"))`;
+}
+
+/** Adds the label `link`, such as `n1 ↔ all` or `n1 ← n2`. */
+function withLink(faults: string): string {
+  const arrows = Object.entries({ both: '↔', out: '→', in: '←' }).reduce(
+    (inner, [direction, arrow]) =>
+      `label_replace(${inner}, "arrow", "${arrow}", "direction", "${direction}")`,
+    faults,
+  );
+  return `label_join(${arrows}, "link", " ", "node", "arrow", "peer")`;
+}
+
+/** The state of each fault as it was requested. `select` picks the active ones from a metric's series. */
+export function faultStates({ series, highest }: Promql, select: (selector: string) => string): string {
+  const labels = 'kind, peer, direction, hand';
+  const states = (peer: string): string => {
+    const requested = series('bramble_fault_requested_state', peer);
+    // Agents of earlier releases export only their own parts.
+    const parts = `${select(series('bramble_fault_active', peer))} unless on (cluster, node, kind) ${highest(requested)}`;
+    return `${byTarget(labels, select(requested))} or max by (cluster, node, ${labels}) (${parts})`;
+  };
+  return `${withLink(states('peer!="none"'))} or label_join(${states('peer="none"')}, "link", "", "node")`;
+}
+
+/** The amount of each fault as it was requested, or for an agent of an earlier release the amount of its own parts. */
+export function injected(
+  { series, highest, byNode }: Promql,
+  amount: 'delay_seconds' | 'loss_ratio',
+): string {
+  const requested = highest(series(`bramble_fault_requested_${amount}`));
+  const parts = byNode(
+    'max',
+    `${highest(series(`bramble_fault_${amount}`))} unless on (cluster, node) ${requested}`,
+  );
+  return `${withLink(byTarget('peer, direction', requested))} or label_join(${parts}, "link", "", "node")`;
+}
