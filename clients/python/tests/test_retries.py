@@ -3,11 +3,12 @@
 from __future__ import annotations
 
 import socket
+import time
 import traceback
 from collections.abc import Callable
 
 import pytest
-from support import FakeGateway, free_port, in_child, problem, response
+from support import FakeGateway, Seen, free_port, in_child, problem, response
 
 import bramble
 
@@ -211,3 +212,28 @@ def test_a_name_with_dot_segments_never_enters_a_path(fake: FakeGateway) -> None
     with pytest.raises(bramble.Error, match="not a valid name"):
         client.delete_log("../locks/a")
     assert {seen.target.partition("?")[0] for seen in fake.seen} == {"/v1/kv", "/v1/writes"}
+
+
+def progress(waiting: int) -> bytes:
+    return response(200, {"from": 0, "to": 1, "total": 1, "waiting": waiting, "running": 0, "parked": 0, "workers": 1})
+
+
+def test_the_next_gateway_gets_only_the_rest_of_a_long_poll(fake: FakeGateway, monkeypatch: pytest.MonkeyPatch) -> None:
+    waits_ms: list[int] = []
+    respond = fake.respond
+
+    def respond_after_wait(seen: Seen) -> bytes:
+        waits_ms.append(int(seen.target.rpartition("wait=")[2].removesuffix("ms")))
+        time.sleep(waits_ms[-1] / 1000)
+        return respond(seen)
+
+    monkeypatch.setattr(fake, "respond", respond_after_wait)
+    fake.script = [progress(1), LOST, LOST, progress(1), progress(0)]
+    bramble.Client([fake.url] * 3, timeout=60).wait_for_batch("jobs", "q", on_progress=lambda _: None)
+    assert waits_ms == [0, 500, 0, 0, 500]
+
+
+def test_a_long_poll_still_reports_an_outage(fake: FakeGateway) -> None:
+    fake.script = [progress(1), LOST]
+    with pytest.raises(bramble.Unavailable):
+        bramble.Client(fake.url, timeout=0.3).wait_for_batch("jobs", "q")

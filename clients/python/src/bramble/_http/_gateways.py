@@ -60,9 +60,15 @@ class Request(NamedTuple):
     #: The body has a field that a gateway without client ids would ignore.
     needs_new_gateway: bool = False
     attempt_timeout: float = ATTEMPT_TIMEOUT_S
-    #: How long the gateway may delay its response on purpose.
+    #: How long the gateway may delay its response on purpose, and the same request with another such wait.
     long_poll: float = 0
+    with_wait: Callable[[float], Request] | None = None
     is_transient: Callable[[Mapping[str, Any]], bool] = is_transient
+
+
+def long_poll(with_wait: Callable[[float], Request], wait: float) -> Request:
+    """A request that waits for an event. A retry gets only the rest of the wait, because the deadline stays."""
+    return with_wait(wait)._replace(long_poll=wait, with_wait=with_wait)
 
 
 class Response(NamedTuple):
@@ -134,6 +140,7 @@ class Gateways:
         first_timeout = min(request.attempt_timeout, max(0, deadline - began - request.long_poll) / (count + 1))
         # An attempt with hardly any time would only put a write in doubt.
         last_start = deadline - min(_PAUSE_MAX_S, (deadline - began) / 10)
+        poll_ends_at = began + request.long_poll
         in_doubt = False
         timeouts = 0
         for attempt in itertools.count(1):
@@ -155,6 +162,8 @@ class Gateways:
             if now() + pause >= last_start or (in_doubt and not request.is_repeatable):
                 break
             await self.runtime.sleep(pause)
+            if request.with_wait is not None:
+                request = long_poll(request.with_wait, max(0, poll_ends_at - now()))
         raise _unknown(problem) if in_doubt else Unavailable(dict(problem, mayHaveHappened=False))
 
     async def _attempt(

@@ -20,7 +20,7 @@ from .._base._arguments import duration_of, with_query
 from .._base._errors import Error, Stopped, own_problem
 from .._base._interrupts import StopSignal, check_stop, unless_stopped
 from .._base._runtime import now
-from .._http._gateways import ATTEMPT_TIMEOUT_S, Gateways, Request, Response, logger
+from .._http._gateways import ATTEMPT_TIMEOUT_S, Gateways, Request, Response, logger, long_poll
 from ._abandoned import COLLECTOR, is_in_streaming_response
 from ._watchdog import WATCHDOG
 
@@ -133,7 +133,7 @@ class Lease:
             wait = max(0.0, min(until - now(), self._options.ttl / 4, _LONG_POLL_MAX_S)) if is_queued else 0
             deadline = min(now() + wait + timeout, max(until, now()) + _FAILOVER_S)
             try:
-                sending = self._gateways.send(self._acquire_request(wait), _grant_of, deadline)
+                sending = self._gateways.send(long_poll(self._acquire_request, wait), _grant_of, deadline)
                 # The request that creates the lease does not wait, so a cancellation can let it end. A release that
                 # overtook it would find nothing, and the lock would then be held by nobody.
                 grant = await (sending if is_queued else self._gateways.runtime.linger(sending, _FAILOVER_S))
@@ -166,7 +166,7 @@ class Lease:
         name, shared, slots, ttl, _ = self._options
         query = {"lock": name, "shared": shared, "slots": slots, "ttl": duration_of(ttl, "ttl")}
         target = with_query(self._path, {**query, "wait": duration_of(wait, "wait")})
-        return Request("PUT", target, attempt_timeout=self._attempt_timeout, long_poll=wait)
+        return Request("PUT", target, attempt_timeout=self._attempt_timeout)
 
     async def _abandon(self, was_interrupted: bool) -> None:
         if was_interrupted:

@@ -23,7 +23,7 @@ from .._base._interrupts import STOP_CHECK_S, check_stop, is_from_signal_handler
 from .._base._results import Record, record_from
 from .._base._runtime import anyio_shield, now, run_blocking
 from .._data._transaction import Write, transaction_body
-from .._http._gateways import Request, Response, logger
+from .._http._gateways import Request, Response, logger, long_poll
 from .._locks._lease import Lease
 from .._locks._lock import AsyncLock, Lock
 from ._consumer_run import ConsumerOptions
@@ -206,12 +206,16 @@ class QueueWorker:
         options = self._options
         wait = min(LONG_POLL_S, options.ttl / 2, self._gateways.settings.timeout / 2)
         body = {"slot": slot, "attempts": self._jobs.attempts, "follow": bool(options.follow)}
-        more = {"waitMs": milliseconds_of(wait, "wait"), "skipGaps": options.on_gap is not None}
+
+        def request(confirm: Mapping[str, object], wait: float) -> Request:
+            more = {"waitMs": milliseconds_of(wait, "wait"), "skipGaps": options.on_gap is not None}
+            return json_request(f"{self._own_path}/claim", {**body, **more, **confirm})
+
         while True:
             confirm = self._confirm
-            request = json_request(f"{self._own_path}/claim", {**body, **more, **confirm})._replace(long_poll=wait)
+            poll = long_poll(functools.partial(request, confirm), wait)
             try:
-                claimed: Mapping[str, Any] = await self._send_until_stopped(request)
+                claimed: Mapping[str, Any] = await self._send_until_stopped(poll)
             except Error as error:
                 if not confirm or 'unknown field "confirm"' not in str(error):
                     raise

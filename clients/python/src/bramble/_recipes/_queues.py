@@ -11,7 +11,7 @@ from urllib.parse import quote
 from .._base._arguments import duration_of, milliseconds_of, with_query
 from .._base._errors import Error, OutcomeUnknown, Stopped, Unavailable
 from .._base._interrupts import StopSignal, is_from_signal_handler, unless_stopped
-from .._http._gateways import Request, Response, logger
+from .._http._gateways import Request, Response, logger, long_poll
 from ._consumer_run import ConsumerOptions
 from ._consumers import Consumers
 from ._queue_info import BatchProgress, ParkedJob, QueueInfo, batch_progress_from, parked_job_from, queue_info_from
@@ -86,10 +86,13 @@ class Queues(Consumers):
         path = f"{_queue_path(log, name)}/progress"
         if on_progress is not None:
             self._check_function(on_progress, "on_progress")
+
+        def request(wait: float) -> Request:
+            return Request("GET", with_query(path, {"from": start, "to": end, "wait": duration_of(wait, "wait")}))
+
         wait, reported = 0.0, None
         while True:
-            target = with_query(path, {"from": start, "to": end, "wait": duration_of(wait, "wait")})
-            send = functools.partial(self._gateways.send, Request("GET", target, long_poll=wait), Response.json)
+            send = functools.partial(self._gateways.send, long_poll(request, wait), Response.json)
             progress = batch_progress_from(
                 await self._gateways.wait_for_cluster(functools.partial(unless_stopped, stop, send))
             )
