@@ -15,6 +15,7 @@ import { RELEASES } from '../release-list.ts';
 import type { RunOptions, Steps } from '../runner.ts';
 import { simulateBatch } from '../search/batch.ts';
 import { simulateCalls } from '../search/calls.ts';
+import { simulateReaders } from '../search/readers.ts';
 import type { Situation } from '../search/situations.ts';
 import type { Release } from '../world/server-process.ts';
 import { loadRelease } from './releases.ts';
@@ -46,6 +47,7 @@ const HASHES = {
   cell: { world: hashOfFiles(WORLD), core: HASH_WITHOUT_RECIPES },
   calls: { world: hashOfFiles([...WORLD, 'sim/search/{calls,changes}.ts']), core: HASH_WITHOUT_RECIPES },
   batch: { world: hashOfFiles([...WORLD, 'sim/search/{batch,changes}.ts']), core: hashOfFiles(CORE) },
+  readers: { world: hashOfFiles([...WORLD, 'sim/search/{readers,changes}.ts']), core: hashOfFiles(CORE) },
 };
 
 type Simulate<Input, Output> = (input: Input, release: Release | null, options: RunOptions) => Steps<Output>;
@@ -72,9 +74,11 @@ function cached<Input, Output>(kind: keyof typeof HASHES, simulate: Simulate<Inp
 export const runCell = cached('cell', simulateCell);
 const runCalls = cached('calls', simulateCalls);
 const runBatch = cached('batch', simulateBatch);
+const runReaders = cached('readers', simulateReaders);
 
 function run(input: Cell | Situation, version: string, seed: number): Promise<Result> {
   if (!('type' in input)) return runCell(input, version, seed);
+  if (input.type === 'readers') return runReaders(input, version, seed);
   return input.type === 'calls' ? runCalls(input, version, seed) : runBatch(input, version, seed);
 }
 

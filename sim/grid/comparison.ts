@@ -27,6 +27,7 @@ export const RULES = {
   cancelledStarts: COUNT,
   goodJobsMs: BATCH_WAIT,
   batchMs: BATCH_WAIT,
+  unknownStates: COUNT,
 } satisfies Record<string, Rule>;
 
 export type Measure = keyof typeof RULES;

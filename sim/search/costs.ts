@@ -261,6 +261,7 @@ function causeAmong<Of extends Situation>(
 
 /** The releases that the known costs name, if these can act in the situation. */
 export function releasesBetterIn(situation: Situation): string[] {
+  if (situation.type === 'readers') return [];
   const costs =
     situation.type === 'calls'
       ? CALL_COSTS.filter(({ appliesTo }) => appliesTo(situation))
@@ -270,6 +271,7 @@ export function releasesBetterIn(situation: Situation): string[] {
 
 /** Returns the cause of the first known cost whose limit covers a finding. */
 export function listedCause(situation: Situation, finding: Finding): string | undefined {
+  if (situation.type === 'readers') return undefined;
   return situation.type === 'calls'
     ? causeAmong(CALL_COSTS, situation, finding)
     : causeAmong(BATCH_COSTS, situation, finding);

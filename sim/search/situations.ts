@@ -4,8 +4,12 @@ import { Prng } from '../../core/base/prng.ts';
 import type { BatchSituation, Incident } from './batch.ts';
 import type { CallSituation, Load } from './calls.ts';
 import type { Change } from './changes.ts';
+import type { ReaderSituation } from './readers.ts';
 
-export type Situation = CallSituation | BatchSituation;
+export type Situation = CallSituation | BatchSituation | ReaderSituation;
+
+/** Tests rely on the situations of the lower numbers, so those draw no idle readers. */
+export const FIRST_NUMBER_WITH_READERS = 1_101;
 
 /** A healthy batch has about this much work for each worker at most. */
 const WORK_MS_MAX = 100_000;
@@ -121,25 +125,53 @@ function drawBandwidthDrop(prng: Prng): CallSituation {
   };
 }
 
+function drawReaders(prng: Prng): ReaderSituation {
+  const failovers = {
+    how: prng.pick(['stop', 'kill'] as const),
+    count: prng.pick([1, 2, 3, 3, 5]),
+    atMs: 100 * prng.between(5, 100),
+    gapMs: prng.pick([2_000, 5_000, 8_000, 9_500]),
+  };
+  return {
+    type: 'readers',
+    timeoutMs: prng.pick([2_000, 10_000]),
+    failovers,
+    changes: prng.chance(0.4) ? [drawChange(prng, 1)] : [],
+  };
+}
+
 export function drawSituation(number: number): Situation {
   const prng = new Prng(number);
+  const situation = drawBusy(prng);
+  return number >= FIRST_NUMBER_WITH_READERS && prng.chance(0.1) ? drawReaders(prng) : situation;
+}
+
+function drawBusy(prng: Prng): CallSituation | BatchSituation {
   if (prng.chance(0.4)) return drawBatch(prng);
   const load = drawLoad(prng);
   const changes = drawSome(prng.pick([1, 1, 2]), () => drawChange(prng, 3));
   return prng.chance(0.1) ? drawBandwidthDrop(prng) : { type: 'calls', load, changes };
 }
 
-/** For example: `calls: holders; loss of=clients fraction=0.2 atMs=900`. */
-export function describeSituation(situation: Situation): string {
+function partsOf(situation: Situation): readonly Record<'type', string>[] {
+  if (situation.type === 'calls') return [situation.load];
   const parts =
-    situation.type === 'calls'
-      ? [situation.load]
+    situation.type === 'readers'
+      ? [
+          { type: 'idle', timeoutMs: situation.timeoutMs },
+          { type: 'failovers', ...situation.failovers },
+        ]
       : [
           { type: 'jobs', ...situation.jobs },
           { type: 'workers', ...situation.workers },
           ...situation.incidents,
         ];
-  const phrases = [...parts, ...situation.changes].map(({ type, ...fields }) =>
+  return parts;
+}
+
+/** For example: `calls: holders; loss of=clients fraction=0.2 atMs=900`. */
+export function describeSituation(situation: Situation): string {
+  const phrases = [...partsOf(situation), ...situation.changes].map(({ type, ...fields }) =>
     [type, ...Object.entries(fields).map((field) => field.join('='))].join(' '),
   );
   return `${situation.type}: ${phrases.join('; ')}`;

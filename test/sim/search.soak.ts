@@ -5,11 +5,12 @@ import { releasesBefore } from '#sim/cli/findings.ts';
 import { samplerOf, TODAY } from '#sim/cli/grid-results.ts';
 import { releasesBetterIn } from '#sim/search/costs.ts';
 import { search } from '#sim/search/search.ts';
-import { drawSituation } from '#sim/search/situations.ts';
+import { drawSituation, FIRST_NUMBER_WITH_READERS } from '#sim/search/situations.ts';
 
-const [FIRST, COUNT] = [1_001, 100];
+const hundredFrom = (first: number): number[] => Array.from({ length: 100 }, (_, at) => first + at);
+const hasReaders = (number: number): boolean => drawSituation(number).type === 'readers';
 
-for (let number = FIRST; number < FIRST + COUNT; number++)
+for (const number of [...hundredFrom(1_001), ...hundredFrom(FIRST_NUMBER_WITH_READERS).filter(hasReaders)])
   test.serial(`search: situation ${number} is no worse than in earlier releases`, async (t) => {
     const situation = drawSituation(number);
     const findings = await search(situation, samplerOf(situation), {
