@@ -53,6 +53,10 @@ export class Channel implements SearchHost, WindowHost {
    * addresses.
    */
   clusterEpoch = 1;
+  /** The cluster version that a server last reported; 0 if none has. */
+  clusterVersion = 0;
+  /** Called once, before the next request starts, so that the requests that were held back keep their order. */
+  beforeNextRequest: (() => void) | null = null;
   /** When the client last received a response other than a refusal. */
   lastSuccessAt = Number.NEGATIVE_INFINITY;
   /** Why the latest request for the leader found none; null if it found one. */
@@ -77,7 +81,7 @@ export class Channel implements SearchHost, WindowHost {
     this.tracker = options.tracker;
     this.logger = guardLogger(options.logger ?? SILENT_LOGGER);
     this.#discoversMembers = options.discoversMembers ?? false;
-    this.tracker.onUnknownServer = (address) => this.#requestMembers(address);
+    this.tracker.onUnknownServer = (address) => void this.requestStatus(address);
     this.endpoint.onMessage((from, message) => this.#onMessage(from, message));
     this.endpoint.onFirstFragment((from, id, start) => {
       const head = responseHead(start);
@@ -87,6 +91,7 @@ export class Channel implements SearchHost, WindowHost {
     this.endpoint.onFound((address, hasRestarted, isOtherCluster) => {
       if (isOtherCluster) {
         this.clusterEpoch++;
+        this.clusterVersion = 0;
         const message =
           'a different cluster now responds; the sessions and locks of the previous cluster have ended';
         this.logger.log('warn', message, { address });
@@ -120,6 +125,9 @@ export class Channel implements SearchHost, WindowHost {
   }
 
   start(options: ExchangeOptions): Exchange {
+    const { beforeNextRequest } = this;
+    this.beforeNextRequest = null;
+    beforeNextRequest?.();
     const request = this.#nextRequest++;
     const exchange = new Exchange(request, this, options, () => {
       this.#pending.delete(request);
@@ -144,27 +152,26 @@ export class Channel implements SearchHost, WindowHost {
 
   /** Fetches the member list, unless the client has done so before. */
   discoverMembers(): void {
-    if (this.#membersRequestedAt < 0) this.#requestMembers(this.tracker.current);
+    if (this.#membersRequestedAt < 0) void this.requestStatus(this.tracker.current);
   }
 
-  #requestMembers(pinned: Address): void {
+  /** Learns the members and the cluster version from a server, unless the client has just asked for them. */
+  async requestStatus(pinned: Address): Promise<void> {
     const now = this.clock.now();
     if (!this.#discoversMembers || now - this.#membersRequestedAt < MEMBER_LIST_INTERVAL_MS) return;
     this.#membersRequestedAt = now;
-    const { outcome } = this.start({
+    const result = await this.start({
       body: { type: 'status' },
       pinned,
       timeoutMs:
         MEMBER_LIST_INTERVAL_MS +
         2 * (this.tracker.estimate(pinned).smoothedMs ?? this.tracker.timeoutMs(pinned)),
-    });
-    void outcome.then((result) => {
-      if (result.type !== 'response' || result.body.type !== 'status') return;
-      const { node, members } = result.body.status;
-      // The client may reach this server through a relay. Keep that address, so that the client does not bypass the
-      // relay.
-      this.tracker.setMembers(members.map(({ id, address }) => (id === node ? pinned : address)));
-    });
+    }).outcome;
+    if (result.type !== 'response' || result.body.type !== 'status') return;
+    const { node, members, metrics } = result.body.status;
+    this.clusterVersion = metrics.find(({ name }) => name === 'cluster_version')?.value ?? 0;
+    // The client may reach this server through a relay. Keep that address, so that the client does not bypass the relay.
+    this.tracker.setMembers(members.map(({ id, address }) => (id === node ? pinned : address)));
   }
 
   /** Withdraws all pending exchanges and closes the endpoint. */

@@ -20,6 +20,7 @@ import type { Backoff } from '../request/backoff.ts';
 import type { Channel } from '../request/channel.ts';
 import type { Exchange, ExchangeOptions, Outcome } from '../request/exchange.ts';
 import { DeferredReleases } from './deferred-releases.ts';
+import { type Append, type AppendSender, GatheredAppends } from './gathered-appends.ts';
 import {
   type RequestKind,
   type RequestNumber,
@@ -71,12 +72,13 @@ const PAUSE_THRESHOLD_MS = 2 * KEEP_ALIVE_MS;
 const operationBody = (operation: Operation, slot: number | undefined): RequestBody =>
   slot === undefined ? { type: 'operation', operation } : { type: 'operation', operation, slot };
 
-export class Session {
+export class Session implements AppendSender {
   readonly id: number;
   readonly #channel: Channel;
   readonly #options: SessionOptions;
   readonly #numbers: RequestNumbers;
   readonly #deferredReleases = new DeferredReleases();
+  readonly #appends: GatheredAppends;
   #ended = false;
   #sentAt: number;
   /** True until a server has confirmed whether the session is still alive. */
@@ -88,6 +90,7 @@ export class Session {
     this.#channel = channel;
     this.#options = options;
     this.#numbers = options.hasTable ? new TableNumbers() : new WindowNumbers(!options.isSequential);
+    this.#appends = new GatheredAppends(channel, this);
     this.#sentAt = channel.clock.now();
     this.#scheduleKeepAlive(MEMBER_DISCOVERY_DELAY_MS);
   }
@@ -118,8 +121,25 @@ export class Session {
     return this.#numbers.willHaveCapacity(kind);
   }
 
-  begin(operation: Operation, options: BeginOptions): StartedRequest {
-    const { sequence, slot } = this.#numbers.begin(operation);
+  /** Whether `gather` accepts an append. Servers that use a window have no transactions. */
+  mayGather(append: Append): boolean {
+    return this.hasTable && !this.#options.isSequential && GatheredAppends.isSmall(append);
+  }
+
+  /** Begins an append that may share a transaction with its neighbours. */
+  gather(append: Append, timeoutMs: number): Promise<Outcome> {
+    return this.#appends.add(append, this.#numbers.begin(append), timeoutMs);
+  }
+
+  sendNumbered(operation: Operation, timeoutMs: number, number?: RequestNumber): Promise<Outcome> {
+    return this.begin(operation, { timeoutMs }, number).exchange.outcome;
+  }
+
+  begin(
+    operation: Operation,
+    options: BeginOptions,
+    { sequence, slot } = this.#numbers.begin(operation),
+  ): StartedRequest {
     const body = operationBody(operation, slot);
     if (options.mayDefer === true && this.hasTable && operation.type === 'release')
       return {
@@ -236,6 +256,7 @@ export class Session {
    */
   end(reason = 'its session has ended'): void {
     if (this.#ended) return;
+    this.#appends.drop();
     this.#channel.withdrawAll(this.id);
     this.#markEnded(reason);
   }
@@ -246,6 +267,8 @@ export class Session {
    */
   #markEnded(reason: string): void {
     if (this.#ended) return;
+    // They are then refused, and retried, in their order among the other open requests.
+    this.#appends.flush();
     this.#ended = true;
     this.#keepAlive?.cancel();
     this.#channel.withdrawBlocking(this.id);

@@ -200,19 +200,18 @@ export class Sessions {
     // Limit the large requests in flight: more would only wait for the servers' disks.
     const largeUnits = bytes > BUSY_RECORD_BYTES_MAX ? Math.ceil(bytes / LARGE_RECORD_UNIT_BYTES) : 0;
     const request: Admission = { kind, session, errorContext, largeUnits };
-    const start = (target: Session): StartedRequest => {
+    const start = (target: Session): StartedRequest | { readonly gathered: Promise<Outcome> } => {
       onStart?.();
       this.onPerform(target, operation);
       this.#largeUnitsInFlight += largeUnits;
+      const timeoutMs = this.#remainingMs(since);
+      if (operation.type === 'append' && target.mayGather(operation))
+        return { gathered: target.gather(operation, timeoutMs) };
       const finishManually = onLate !== undefined;
-      return target.begin(operation, {
-        backoff: this.#options.backoff,
-        timeoutMs: this.#remainingMs(since),
-        finishManually,
-        mayDefer,
-      });
+      return target.begin(operation, { backoff: this.#options.backoff, timeoutMs, finishManually, mayDefer });
     };
     const started = this.admitNow(request, start) ?? (await this.admit(request, start));
+    if ('gathered' in started) return await started.gathered;
     const outcome = await started.exchange.outcome;
     if (largeUnits > 0) {
       this.#largeUnitsInFlight -= largeUnits;

@@ -1,0 +1,210 @@
+/**
+ * Sends the small appends that a session begins in one turn of the event loop as transactions, each of which costs the
+ * client and the servers little more than one append.
+ *
+ * A run is a sequence of appends to one log under one fence. Its first append is sent at once, and the others when the
+ * turn ends. Each has already been admitted, and has a request number, so the session's queue and limits count it as
+ * they count any request.
+ *
+ * Invariants:
+ *
+ * - Requests are first sent in the order in which they began: any other request of the client ends the run, and a
+ *   transaction fits one datagram, because smaller messages overtake a fragmented one.
+ * - The appends of a transaction would all have the same outcome alone, apart from their offsets.
+ * - The client learns the cluster version first. If it had to resend refused appends, later requests would overtake them.
+ */
+
+import { CODES } from '../../base/codes.ts';
+import { BATCH_WRITES_MAX, DATAGRAM_BYTES_MAX } from '../../base/limits.ts';
+import type { Timer } from '../../base/ports.ts';
+import type { Operation } from '../../state-machine/commands.ts';
+import { STEP_TRAITS } from '../../wire/traits.ts';
+import type { Channel } from '../request/channel.ts';
+import type { Outcome } from '../request/outcome.ts';
+import type { RequestNumber } from './request-numbers.ts';
+
+export type Append = Extract<Operation, { type: 'append' }>;
+
+/** Upper bounds for a datagram's headers with those of its transaction, and for a step's tag and lengths. */
+const DATAGRAM_OVERHEAD_BYTES = 96;
+const STEP_OVERHEAD_BYTES = 4;
+/** A transaction has the latest deadline of its appends, so those may differ by only this much. */
+const DEADLINE_SPREAD_MS_MAX = 10;
+/** How often the client checks whether the cluster version has been raised to one with transactions. */
+const VERSION_CHECK_INTERVAL_MS = 30_000;
+
+const NEVER_SENT: Outcome = {
+  type: 'refused',
+  code: CODES.sessionEnded,
+  reason: 'session-unknown',
+  isIndefinite: false,
+};
+
+/** Implemented by `Session`. */
+export interface AppendSender {
+  readonly ended: boolean;
+  /** Sends an operation, and frees its number when it has an outcome. Without a number, it takes the next one. */
+  sendNumbered(operation: Operation, timeoutMs: number, number?: RequestNumber): Promise<Outcome>;
+  finish(sequence: number, result: null): void;
+}
+
+interface Gathered {
+  readonly append: Append;
+  readonly number: RequestNumber;
+  readonly deadline: number;
+  readonly resolve: (outcome: Outcome | Promise<Outcome>) => void;
+}
+
+interface Run {
+  readonly first: Append;
+  readonly firstOutcome: Promise<Outcome>;
+  readonly others: Gathered[];
+  /** False once its turn has ended. The run then only waits for the cluster version. */
+  isOpen: boolean;
+}
+
+const stepBytes = ({ log, data }: Append): number => STEP_OVERHEAD_BYTES + log.length + data.length;
+
+const hasSameTarget = (a: Append, b: Append): boolean =>
+  a.log === b.log && a.fence?.token === b.fence?.token && a.fence?.lock === b.fence?.lock;
+
+export class GatheredAppends {
+  readonly #channel: Channel;
+  readonly #session: AppendSender;
+  #run: Run | null = null;
+  #isTurnEndScheduled = false;
+  #versionCheckAt = Number.NEGATIVE_INFINITY;
+  /** Limits the wait for the cluster version. */
+  #versionTimer: Timer | null = null;
+
+  constructor(channel: Channel, session: AppendSender) {
+    this.#channel = channel;
+    this.#session = session;
+  }
+
+  /** Whether two such appends fit one transaction. */
+  static isSmall(append: Append): boolean {
+    return 2 * stepBytes(append) <= DATAGRAM_BYTES_MAX - DATAGRAM_OVERHEAD_BYTES;
+  }
+
+  add(append: Append, number: RequestNumber, timeoutMs: number): Promise<Outcome> {
+    const { clock } = this.#channel;
+    const run = this.#run;
+    if (run?.isOpen === true && hasSameTarget(run.first, append)) {
+      // The caller may reuse its buffer before the turn ends.
+      const copy = { ...append, data: new Uint8Array(append.data) };
+      const deadline = clock.now() + timeoutMs;
+      return new Promise((resolve) => void run.others.push({ append: copy, number, deadline, resolve }));
+    }
+    // This precedes the transport's own flush, which then sends the whole run.
+    if (!this.#isTurnEndScheduled) clock.soon(this.#endTurn);
+    this.#isTurnEndScheduled = true;
+    const firstOutcome = this.#session.sendNumbered(append, timeoutMs, number);
+    this.#run = { first: append, firstOutcome, others: [], isOpen: true };
+    this.#channel.beforeNextRequest = this.flush;
+    return firstOutcome;
+  }
+
+  get #hasTransactions(): boolean {
+    return this.#channel.clusterVersion >= (STEP_TRAITS.append.version as number);
+  }
+
+  readonly #endTurn = (): void => {
+    const channel = this.#channel;
+    const { clock, tracker } = channel;
+    const run = this.#run;
+    this.#isTurnEndScheduled = false;
+    if (run === null || run.others.length < 2 || this.#hasTransactions || clock.now() < this.#versionCheckAt)
+      return this.flush();
+    run.isOpen = false;
+    this.#versionCheckAt = clock.now() + VERSION_CHECK_INTERVAL_MS;
+    const remainingMs = Math.min(...run.others.map(({ deadline }) => deadline)) - clock.now();
+    const waitMs = Math.min(tracker.timeoutMs(tracker.current), Math.max(0, remainingMs) / 4);
+    this.#versionTimer = clock.after(waitMs, this.flush);
+    channel.beforeNextRequest = null;
+    void channel.requestStatus(tracker.current).then(() => this.#run === run && this.flush());
+    channel.beforeNextRequest = this.flush;
+  };
+
+  #takeRun(): Run | null {
+    const run = this.#run;
+    this.#run = null;
+    this.#versionTimer?.cancel();
+    this.#versionTimer = null;
+    return run;
+  }
+
+  /** Ends the run, and sends its appends. */
+  readonly flush = (): void => {
+    const run = this.#takeRun();
+    if (run === null || run.others.length === 0) return;
+    for (const group of this.#split(run)) {
+      if (group.length > 1) void this.#sendTogether(group, run);
+      else for (const each of group) this.#sendAlone(each, each.number);
+    }
+  };
+
+  /** Ends the run without sending it, because its session is gone. The callers may then use another one. */
+  drop(): void {
+    for (const { resolve } of this.#takeRun()?.others ?? []) resolve(NEVER_SENT);
+  }
+
+  #split({ first, others }: Run): Gathered[][] {
+    const { endpoint, tracker } = this.#channel;
+    const pathBytes = endpoint.pathInfo(tracker.current)?.datagramBytes ?? DATAGRAM_BYTES_MAX;
+    const overheadBytes = DATAGRAM_OVERHEAD_BYTES + (first.fence?.lock.length ?? 0);
+    const bytesMax = this.#hasTransactions ? Math.min(pathBytes, DATAGRAM_BYTES_MAX) - overheadBytes : 0;
+    const groups: Gathered[][] = [];
+    let group: Gathered[] = [];
+    let bytes = 0;
+    for (const each of others) {
+      bytes += stepBytes(each.append);
+      const spreadMs = Math.abs(each.deadline - (group[0]?.deadline ?? Number.POSITIVE_INFINITY));
+      if (bytes > bytesMax || group.length === BATCH_WRITES_MAX || spreadMs > DEADLINE_SPREAD_MS_MAX) {
+        group = [];
+        groups.push(group);
+        bytes = stepBytes(each.append);
+      }
+      group.push(each);
+    }
+    return groups;
+  }
+
+  #sendAlone({ append, deadline, resolve }: Gathered, number?: RequestNumber): void {
+    if (this.#session.ended) return resolve(NEVER_SENT);
+    resolve(this.#session.sendNumbered(append, deadline - this.#channel.clock.now(), number));
+  }
+
+  async #sendTogether(group: readonly Gathered[], { first, firstOutcome }: Run): Promise<void> {
+    const writes = group.map(({ append: { log, data } }) => ({ type: 'append', log, data }) as const);
+    const timeoutMs = Math.max(...group.map(({ deadline }) => deadline)) - this.#channel.clock.now();
+    const transaction = { type: 'batch', fence: first.fence, writes } as const;
+    let outcome = await this.#session.sendNumbered(transaction, timeoutMs, group[0]?.number);
+    for (const { number } of group.slice(1)) this.#session.finish(number.sequence, null);
+    // A server reports a raise of the cluster version before it is committed.
+    if (outcome.type === 'refused' && outcome.reason === 'version-too-low' && !outcome.isIndefinite) {
+      this.#channel.clusterVersion = 0;
+      for (const each of group) this.#sendAlone(each);
+      return;
+    }
+    // A transaction checks its fencing token before the log and its guard, and an append after them. So if both are
+    // wrong, the first append has the reason that the others would have alone.
+    if (codeOf(outcome) === CODES.notHolder && (codeOf(await firstOutcome) ?? CODES.done) !== CODES.done)
+      outcome = await firstOutcome;
+    for (const [at, { resolve }] of group.entries()) resolve(outcomeAt(outcome, at));
+  }
+}
+
+/** The code of the state machine's result; null if the request has none. */
+function codeOf(outcome: Outcome): number | null {
+  return outcome.type === 'response' && outcome.body.type === 'answer' ? outcome.body.answer.code : null;
+}
+
+/** The outcome of one append of a transaction. */
+function outcomeAt(outcome: Outcome, at: number): Outcome {
+  if (outcome.type !== 'response' || outcome.body.type !== 'answer') return outcome;
+  const offset = outcome.body.answer.results?.[at];
+  if (offset === undefined) return outcome;
+  const answer = { code: CODES.done, reason: 'none', value: offset, ttlMs: 0 } as const;
+  return { type: 'response', body: { type: 'answer', answer, grantAttempt: 0 }, attempt: outcome.attempt };
+}
