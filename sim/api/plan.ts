@@ -44,7 +44,10 @@ const FAULTS = [
 
 const SIZES = ['empty', 'datagram', 'fragments', 'limit'] as const;
 
-export type Feature = keyof typeof FEATURES;
+/** The fraction of seeds with concurrent appends. It is drawn last, so that the seeds in tests keep their plans. */
+const CONCURRENT_APPENDS_FRACTION = 0.1;
+
+export type Feature = keyof typeof FEATURES | 'concurrent-appends';
 export type Fault = (typeof FAULTS)[number];
 export type Size = (typeof SIZES)[number] | 'small';
 
@@ -80,14 +83,16 @@ export interface Plan {
 export function drawPlan(prng: Prng, isSmall: boolean): Plan {
   const disks = !isSmall || prng.chance(0.86) ? 'ample' : prng.chance(0.85) ? 'full' : 'retention';
   const servers = prng.chance(disks === 'retention' ? 0.9 : 0.5) ? 1 : 3;
-  const features = (Object.keys(FEATURES) as Feature[]).filter((name) => prng.chance(FEATURES[name]));
+  const features = (Object.keys(FEATURES) as (keyof typeof FEATURES)[]).filter((name) =>
+    prng.chance(FEATURES[name]),
+  );
   const isOldVersion = disks !== 'retention' && prng.chance(0.3);
   const upgrade = isOldVersion ? prng.pick(['done', 'done', 'rolling', 'none'] as const) : 'done';
   const faults = prng.chance(0.45) ? [] : FAULTS.filter(() => prng.chance(0.25));
   const sizes = SIZES.filter((size) => prng.chance(size === 'limit' && !isSmall ? 0.03 : 0.4));
   if (disks === 'full') features.push('logs', 'bursts');
   if (!features.some((name) => FEATURES[name] >= 0.3 && name !== 'idempotency')) features.push('keys');
-  return {
+  const plan: Plan = {
     servers,
     version: isOldVersion ? prng.pick([1, 2, 3, CLUSTER_VERSION - 1, CLUSTER_VERSION - 1]) : CLUSTER_VERSION,
     upgrade,
@@ -105,6 +110,23 @@ export function drawPlan(prng: Prng, isSmall: boolean): Plan {
     restores: disks === 'ample' && prng.chance(0.12) ? prng.between(1, 3) : 0,
     restartsAfterTrims: disks === 'ample' && prng.chance(0.03),
   };
+  return prng.chance(CONCURRENT_APPENDS_FRACTION) ? withConcurrentAppends(plan) : plan;
+}
+
+function withConcurrentAppends(plan: Plan): Plan {
+  return { ...plan, features: [...new Set([...plan.features, 'logs', 'concurrent-appends'] as const)] };
+}
+
+/** Restricts a plan to the calls and conditions in which earlier servers must behave exactly as today's do. */
+export function forEarlierServers(plan: Plan): Plan {
+  const features = plan.features.filter((name) => ['keys', 'transactions', 'locks'].includes(name));
+  return withConcurrentAppends({
+    ...plan,
+    features,
+    upgrade: 'done',
+    restores: 0,
+    restartsAfterTrims: false,
+  });
 }
 
 /** Whether the plan is free of faults. Every call must then get a definite result from the state machine. */

@@ -10,6 +10,7 @@ import { CLUSTER_VERSION } from '../../core/base/cluster-version.ts';
 import { FILES_LOCK, RESERVE_BYTES_MAX, SPACE_CHECK_MS } from '../../core/base/limits.ts';
 import { convergedMembers } from '../checks/agreement.ts';
 import { type Run, Runner, type RunOptions, type Steps } from '../runner.ts';
+import type { Release } from '../world/server-process.ts';
 import { type Backup, restore, takeBackup } from './backups.ts';
 import { Faults } from './faults.ts';
 import { checkSteps } from './history.ts';
@@ -31,7 +32,7 @@ import { raiseVersion } from './operations/operator.ts';
 import { createLog, drawCreateLog, singleWrite } from './operations/requests.ts';
 import { weightedOperations } from './operations/table.ts';
 import { perform } from './operations/writes.ts';
-import { drawPlan, type Plan } from './plan.ts';
+import { drawPlan, forEarlierServers, type Plan } from './plan.ts';
 import { User } from './user.ts';
 import { type IssuedValues, LOGS, Workload } from './workload.ts';
 
@@ -42,16 +43,18 @@ const RUN_MS_MAX = 590_000;
  */
 const UNKNOWN_OUTCOMES_MAX = 6;
 
-/** `isSmall`: whether this code was loaded with scaled-down limits. */
+/** `isSmall`: whether this code was loaded with scaled-down limits. With `releases`, the servers run those. */
 export function simulateApi(options: RunOptions, isSmall: boolean): Steps<Run> {
   const runner = new Runner(options);
-  const plan = drawPlan(runner.prng.fork(), isSmall);
+  const { releases = [] } = options;
+  const drawn = drawPlan(runner.prng.fork(), isSmall);
+  const plan = releases.length === 0 ? drawn : forEarlierServers(drawn);
   options.log?.(`${isSmall ? 'small' : 'real'} limits, ${JSON.stringify(plan)}`);
-  return runner.run(runner.script(RUN_MS_MAX, () => runIncarnations(runner, plan)));
+  return runner.run(runner.script(RUN_MS_MAX, () => runIncarnations(runner, plan, releases)));
 }
 
 /** Runs the original cluster, and then one restored cluster for each restore. */
-async function runIncarnations(runner: Runner, first: Plan): Promise<void> {
+async function runIncarnations(runner: Runner, first: Plan, releases: readonly Release[]): Promise<void> {
   const issued: IssuedValues = { tokens: [], revision: 0, clientIds: [], cursors: [] };
   let backup: Backup | null = null;
   for (let incarnation = 0; incarnation <= first.restores; incarnation++) {
@@ -63,6 +66,8 @@ async function runIncarnations(runner: Runner, first: Plan): Promise<void> {
     };
     const plan: Plan = backup === null ? first : { ...first, ...restored };
     const workload: Workload = new Workload(runner, plan, new Incarnation(runner, plan), issued);
+    if (releases.length > 0)
+      for (const server of workload.cluster.servers) server.release = runner.prng.pick(releases);
     const model = backup === null ? new Model() : await restore(workload, backup);
     if (backup === null) model.createLog(FILE, FILES_LOCK, {});
     // A restored cluster must not reissue a fencing token or revision that a client may still hold.

@@ -50,6 +50,7 @@ Scenarios of --load: ${LOAD_SCRIPT_NAMES.join(', ')}
 Scenarios of --services: ${EPISODE_NAMES.join(', ')}
 mixed-releases runs the servers of earlier releases from git history, with upgrades and rollbacks as faults. With --load,
 it gives them the followers and a quarter of the clients; servers=0.10.0 and clients=0.10.0 give one release all of them.
+With --api, it gives them all servers, and the clients append concurrently.
 A few such seeds fail, because clients up to 0.11.0 do not limit their retransmissions.
 
 Exit code: 0 if at least one seed ran and none found a violation, otherwise 1.
@@ -144,7 +145,8 @@ async function main(): Promise<number> {
     return 0;
   }
   const startedAt = performance.now();
-  if (values.api && scenariosOf(values).length > 0) throw new Error('--api has no scenarios');
+  if (values.api && scenariosOf(values).some((name) => name !== 'mixed-releases'))
+    throw new Error('--api has no scenarios but mixed-releases');
   const first = values.seed === undefined ? seedOfCommit() : parseInteger(values.seed, 'seed');
   const forMs = values.for === undefined ? null : duration(values.for);
   const defaultCount = forMs !== null ? Number.POSITIVE_INFINITY : values.seed === undefined ? 100 : 1;

@@ -83,8 +83,12 @@ const loadApi = () => import('../api/simulation.ts');
 let smallLimitsModule: ReturnType<typeof loadApi> | null = null;
 
 export async function runApiSeed(seed: number, options: Options<RunOptions> = {}): Promise<Run> {
-  const isSmall = hasSmallLimits(seed);
+  const { releases } = await releasesFor(options);
+  // Earlier releases have only their real limits.
+  const isSmall = releases === undefined && hasSmallLimits(seed);
   if (isSmall) smallLimitsModule ??= withSmallLimits(loadApi);
   const { simulateApi } = await (isSmall ? smallLimitsModule! : loadApi());
-  return inMacrotask(() => atOnce(simulateApi({ ...options, seed, settle }, isSmall)));
+  return inMacrotask(() =>
+    atOnce(simulateApi({ ...options, releases: releases ?? [], seed, settle }, isSmall)),
+  );
 }

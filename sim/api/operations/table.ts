@@ -61,6 +61,7 @@ const OPERATIONS: readonly (readonly [Feature, number, Operation])[] = [
   ['client-ids', 2, writes.newClientId],
   ['client-ids', 3, writes.retry],
   ['bursts', 3, writes.burst],
+  ['concurrent-appends', 8, writes.appendConcurrently],
   ['locks', 6, acquire],
   ['locks', 4, release],
   ['locks', 1, reenter],

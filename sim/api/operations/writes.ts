@@ -6,8 +6,8 @@ import type { FenceOptions, OnceOptions, WriteOptions } from '../../../core/clie
 import { mismatch, NEVER } from '../history.ts';
 import { FENCE_REASONS, keyOf, type Model, type Result } from '../model.ts';
 import type { Call, User } from '../user.ts';
-import type { Workload } from '../workload.ts';
-import { createLog, drawChange, type Request, singleWrite } from './requests.ts';
+import { LOGS, type Workload } from '../workload.ts';
+import { createLog, drawChange, type Request, singleWrite, transaction } from './requests.ts';
 
 const REFUSALS: readonly Reason[] = [
   ...(FENCE_REASONS as Reason[]),
@@ -200,4 +200,38 @@ export async function burst(user: User): Promise<void> {
     data: workload.uniqueText(Math.min(RECORD_BYTES_MAX, 20_000)),
   });
   await Promise.all(Array.from({ length: prng.between(2, burstMax) }, () => perform(user, request)));
+}
+
+/** So many calls with short records fit one datagram, which the network cannot reorder. */
+const ORDERED_CALLS_MAX = 8;
+
+/**
+ * Appends in one turn, so that the client gathers the calls. The model treats each as the single append that it is to
+ * its caller. Some differ in their log, their fence or their kind.
+ */
+export async function appendConcurrently(user: User): Promise<void> {
+  const { workload, prng } = user;
+  let [log, fence] = [prng.pick(LOGS), drawFence(user, false)];
+  const append = (data: string) => {
+    if (prng.chance(0.1)) log = prng.pick(LOGS);
+    if (prng.chance(0.1)) fence = drawFence(user, false);
+    const write = { append: log, data };
+    const call = perform(user, prng.chance(0.1) ? transaction([write]) : singleWrite(user, write), fence);
+    return call.then((outcome) => ({ ...write, call: outcome }));
+  };
+  // The client then has a session, and knows the leader.
+  await append(workload.uniqueText(0));
+  // A fault may leave all their outcomes unknown, and the model must then search their orders.
+  const count = prng.between(3, workload.isFaultFree ? 3 * ORDERED_CALLS_MAX : 5);
+  const isOrdered = workload.isFaultFree && count <= ORDERED_CALLS_MAX;
+  const drawData = (): string => (isOrdered ? workload.uniqueText(0) : workload.drawRecord());
+  const appends = await Promise.all(Array.from({ length: count }, () => append(drawData())));
+  if (!isOrdered) return;
+  const lastOffsets = new Map<string, number>();
+  for (const { append: name, call } of appends) {
+    if (call.type !== 'ok') continue;
+    const [offset = 0] = call.value as number[];
+    user.check(call, offset < (lastOffsets.get(name) ?? 0) ? 'it has overtaken an earlier call' : null);
+    lastOffsets.set(name, offset);
+  }
 }
