@@ -17,7 +17,7 @@ const offsetsOf = async (calls: readonly Promise<{ offset: number }>[]): Promise
   (await Promise.all(calls)).map(({ offset }) => offset);
 const appendMany = (client: Client, count: number, log = 'log', options: WriteOptions = {}) =>
   range(count).map((at) => client.append(log, `record ${at}`, options));
-const textsOf = async (client: Client): Promise<string[]> =>
+const textsOf = async (client: Client): Promise<(string | null)[]> =>
   (await client.read('log')).records.map(({ text }) => text);
 
 /** Connects a client that has created `log`. `sent` gets its first attempts, with a transaction's size as a number. */
