@@ -114,6 +114,8 @@ export interface NodeView {
   readonly health: string;
   /** Present if the disk of the server's data has turned read-only, also after the server has exited. */
   readonly isDiskReadOnly?: boolean | undefined;
+  /** Present while an operation of that disk has been in flight for over 10 s. */
+  readonly isDiskStalled?: boolean | undefined;
   /**
    * Time since the server last responded to this agent, or null if it never has. The other fields are from that
    * response.
@@ -245,6 +247,8 @@ export interface ClusterView {
   readonly scenario: ScenarioView | null;
   /** The leader's current commit rate in entries per second. Null or absent if unknown. */
   readonly committedPerSecond?: number | null;
+  /** For how long the leader has been unable to commit its entries. Present only from 15 s on. */
+  readonly writeStallMs?: number;
   /** Absent until this node's server has joined a cluster. */
   readonly clusterId?: string;
   /** The servers of a second cluster that any agent has found. Absent if there are none. */

@@ -1,6 +1,7 @@
 /** Builds the report about the local node that other agents fetch with `GET /api/node`. No IO. */
 
 import type { ServerStatus } from 'bramble';
+import { DISK_STALLED_MS } from '../../core/base/timeouts.ts';
 import type {
   FaultView,
   IncidentView,
@@ -91,6 +92,9 @@ function nodeView(input: ReportInput, metrics: StatusMetrics): NodeView {
     snapshotIndex: metrics.get('snapshot_index') ?? 0,
     health,
     ...(input.isDiskReadOnly ? { isDiskReadOnly: true } : {}),
+    ...(isResponsive && (metrics.get('disk_stalled_ms') ?? 0) > DISK_STALLED_MS
+      ? { isDiskStalled: true }
+      : {}),
     heardMsAgo: input.heardMsAgo === null ? null : Math.round(input.heardMsAgo),
   };
 }

@@ -70,6 +70,17 @@ export function clusterView(own: NodeReport, otherReports: readonly AgedReport[]
   };
 }
 
+/** The leader's last index and commit index, or 0 without a leader. If its agent does not report, the followers' count. */
+export function leaderIndexes({ leader, nodes }: ClusterView): [last: number, commit: number] {
+  const inRole = (role: NodeView['role']) =>
+    leader === null ? [] : nodes.filter((node) => node.role === role && node.agent !== null);
+  const leaders = inRole('leader').filter(({ id }) => id === leader);
+  const witnesses = leaders.length > 0 ? leaders : inRole('follower');
+  const highest = (index: 'lastIndex' | 'commitIndex') =>
+    Math.max(0, ...witnesses.map((node) => node[index]));
+  return [highest('lastIndex'), highest('commitIndex')];
+}
+
 export const memberBackups = (
   nodes: readonly NodeView[],
   freshReports: readonly NodeReport[],

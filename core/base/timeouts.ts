@@ -90,6 +90,10 @@ export const STALLS_REMEMBERED_MS = 30_000;
 export const OUTAGES_REMEMBERED_MS = 86_400_000;
 /** A disk operation that takes longer counts as a stall. */
 export const STALL_LIMIT_MS = 1_000;
+/** Monitoring reports a disk as stalled, and no longer counts its vote, once an operation has taken this long. */
+export const DISK_STALLED_MS = 10_000;
+/** Monitoring reports a failure once the leader has been unable to commit its entries for this long. */
+export const WRITES_STALLED_MS = 15_000;
 /**
  * The shortest retransmission timer between servers. A retransmission there costs one datagram and delays no client.
  */
@@ -365,6 +369,8 @@ assert(
 assert(TTL_MIN_MS <= TTL_DEFAULT_MS, 'a lock with the default TTL must survive a failover');
 assert(TTL_MIN_MS * RENEW_FRACTION >= ELECTION_TIMEOUT_FLOOR_MS, 'renewals must be rarer than heartbeats');
 assert(STALL_LIMIT_MS > ELECTION_TIMEOUT_CEILING_MS, 'a disk stall must be worse than an election');
+assert(DISK_STALLED_MS > ROUND_TRIP_MS_MAX + 2 * SYNC_MS_MAX, 'the slowest supported write must be no stall');
+assert(WRITES_STALLED_MS > DISK_STALLED_MS, 'a stalled disk must show before the failure that it explains');
 assert(3 * KEEP_ALIVE_MS <= SESSION_TIMEOUT_MS, 'a session must survive a lost keep-alive');
 assert(LONG_POLL_MS_DEFAULT < LONG_POLL_MS_MAX, 'a server must accept the long polls of its own client');
 assert(RESEND_MAX_MS > ROUND_TRIP_MS_MAX, 'the slowest link must be able to acknowledge a fragment in time');

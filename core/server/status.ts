@@ -74,6 +74,7 @@ function metrics(input: StatusInput): { name: string; value: number }[] {
     ['network_bytes_received', endpoint.counters.bytesReceived],
     ['fragments_resent', endpoint.counters.fragmentsResent],
   ];
+  if (replica.writeStallMs > STALL_LIMIT_MS) samples.push(['write_stall_ms', replica.writeStallMs]);
   // Reported as metrics because older clients could not decode a new status field.
   for (const { table, used, limit } of machine.usage)
     samples.push([`table_used.${table}`, used], [`table_limit.${table}`, limit]);

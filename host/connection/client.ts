@@ -12,7 +12,7 @@ import { isRootOnNode, NEW_ADDRESSES_HINT } from '../parsing/default-config.ts';
 import { CLIENT_FLAGS } from '../parsing/flags.ts';
 import { readInsecure } from '../parsing/insecure.ts';
 import { fromFolder } from '../parsing/paths.ts';
-import { CommandError, EXIT } from '../process/exit.ts';
+import { CommandError, EXIT, exitForError } from '../process/exit.ts';
 import { onInterrupt } from '../process/interrupt.ts';
 import { userAtHost } from './holder-name.ts';
 
@@ -32,6 +32,10 @@ const CLOSE_MS_MAX = 1_000;
 
 /** A very short --timeout is meant for the request, and must leave time for an ordinary lookup. */
 const LOOKUP_MS_MIN = 1_000;
+
+/** The search for a stall that explains a timeout has two steps: the configured servers, then the other members. */
+const STALL_QUERY_MS = 400;
+const STALL_SEARCH_MS_MAX = 900;
 
 /** After this long without a response, the terminal shows which servers the command is waiting for. */
 const PROGRESS_DELAY_MS = 1_000;
@@ -59,8 +63,10 @@ export async function withClient(
   const client = await (options.startWait === undefined || hasExplicitTimeout(context)
     ? open()
     : outlastOutage(nodeClock, open, { ...options.startWait, onOutage: outageReporter(context) }));
-  const unregisterCleanup = context.onEnd(() => closeClient(client));
-  const interruptible = options.handlesSignals === true ? null : onInterrupt(() => closeClient(client));
+  let closing: Promise<void> | undefined;
+  const close = (): Promise<void> => (closing ??= closeClient(client));
+  const unregisterCleanup = context.onEnd(close);
+  const interruptible = options.handlesSignals === true ? null : onInterrupt(close);
   const progressTimer = setTimeout(() => {
     if (options.endless === true) return;
     context.output.progress(`Waiting for a response from ${readServers(context).join(', ')}`);
@@ -74,7 +80,11 @@ export async function withClient(
   } catch (error) {
     const usesSaved =
       context.settings.source('servers') === 'file' && context.settings.text('config') === null;
-    if (error instanceof UnreachableError && usesSaved)
+    const { exit } = exitForError(error) ?? {};
+    const hasTimedOut = exit === EXIT.unknown || exit === EXIT.unreachable;
+    const [stall = null] = hasTimedOut ? await Promise.all([findStall(context), close()]) : [];
+    if (stall !== null) (error as Error).message += `\nThe servers report that ${stall}.`;
+    else if (error instanceof UnreachableError && usesSaved)
       error.message += `\n${isRootOnNode() ? 'sudo bramble doctor may name the cause' : NEW_ADDRESSES_HINT}.`;
     throw error;
   } finally {
@@ -82,8 +92,33 @@ export async function withClient(
     interruptible?.stop();
     context.output.progress('');
     unregisterCleanup();
-    await closeClient(client);
+    await close();
   }
+}
+
+/**
+ * A cluster that cannot commit looks to a client like one that does not respond, but its servers still report their
+ * status. The command's own client would wait too long for a server that is down.
+ */
+function findStall(context: Context): Promise<string | null> {
+  const search = async (): Promise<string | null> => {
+    const { describeStall, stallOf } = await import('../io/stalls.ts');
+    const { connect } = await import('../../core/index.ts');
+    const logger = { log() {} };
+    const client = await connect({
+      servers: readServers(context),
+      timeoutMs: STALL_QUERY_MS,
+      logger,
+      ...readSecurity(context),
+    });
+    try {
+      return describeStall(stallOf(await client.status({ everyMember: true })));
+    } finally {
+      void client.close();
+    }
+  };
+  const limit = new Promise<null>((resolve) => setTimeout(resolve, STALL_SEARCH_MS_MAX, null).unref());
+  return Promise.race([search().catch(() => null), limit]);
 }
 
 /** A timeout that the user has chosen also limits a long-running command's wait for the cluster at its start. */
@@ -102,11 +137,11 @@ async function closeClient(client: Client): Promise<void> {
 }
 
 export async function openClient(context: Context, name: string): Promise<Client> {
-  const { settings, folder } = context;
+  const { settings } = context;
   const timeoutMs = settings.number('timeout') as number;
   if (timeoutMs < 1) throw invalidValueError(context, 'timeout', '--timeout must be at least 1ms');
   const servers = readServers(context);
-  const insecure = readInsecure(settings);
+  const security = readSecurity(context);
   // Show only the warnings logged while connecting. Later problems surface as errors, except for a doubtful result.
   let isConnected = false;
   const logger: Logger = {
@@ -117,14 +152,16 @@ export async function openClient(context: Context, name: string): Promise<Client
   };
   // Imported lazily, so that commands without a client start faster.
   const { connect } = await import('../../core/index.ts');
-  const security = insecure
-    ? { insecure }
-    : { keyFile: fromFolder(folder, settings.text('key-file') as string) };
   const timeout = hasExplicitTimeout(context) ? { timeoutMs } : {};
   const connecting = connect({ servers, name, logger, ...timeout, ...security });
   const client = await (servers.some(isNumeric) ? connecting : limitLookup(connecting, servers, timeoutMs));
   isConnected = true;
   return client;
+}
+
+function readSecurity({ settings, folder }: Context) {
+  const insecure = readInsecure(settings);
+  return insecure ? { insecure } : { keyFile: fromFolder(folder, settings.text('key-file') as string) };
 }
 
 /** The library waits for the first of its host names as long as the resolver does. A command waits for --timeout. */

@@ -1,9 +1,11 @@
 /** The verdict with which `bramble status` opens on a terminal. */
 
 import { escapeControls } from '../../core/base/printable.ts';
+import { WRITES_STALLED_MS } from '../../core/base/timeouts.ts';
 import type { ClusterStatus } from '../../core/index.ts';
 import type { Output } from '../../host/io/output.ts';
 import { slowness } from '../../host/io/slowness.ts';
+import { describeStall, stallOf } from '../../host/io/stalls.ts';
 import { tableUsage } from '../../host/io/tables.ts';
 import { titleOf } from '../records/names.ts';
 import { type AgentFacts, agentProblems } from './agent-facts.ts';
@@ -17,13 +19,15 @@ type Problem = { readonly level: ServiceRow['level']; readonly text: string };
 const warning = (text: string): Problem => ({ level: 'warning', text });
 const failure = (text: string): Problem => ({ level: 'failure', text });
 
-function clusterProblems(status: ClusterStatus): Problem[] {
+function clusterProblems(status: ClusterStatus, { writeStallMs }: AgentFacts): Problem[] {
+  const stall = stallOf(status, writeStallMs);
   const nameOf = (address: string): string =>
     status.members.find((member) => member.address === address)?.id ?? address;
   const isQuiet = (id: string): boolean =>
     status.servers.some((server) => server.status?.node === id && server.status.health === 'ok');
   return [
     ...(status.leader === null ? [failure('the cluster has no leader')] : []),
+    ...(stall.writesMs >= WRITES_STALLED_MS ? [failure(describeStall(stall) as string)] : []),
     ...status.servers.flatMap(({ address, status: server }) => {
       if (server === null) return warning(`${nameOf(address)} does not respond`);
       return server.health === 'ok' ? [] : warning(`${server.node}: ${server.health}`);
@@ -46,7 +50,7 @@ export function headline(
   { colour }: Pick<Output, 'colour'>,
 ): string {
   const [worst, ...others] = [
-    ...clusterProblems(status),
+    ...clusterProblems(status, facts),
     ...rows.flatMap(({ kind, level, state, ...names }) =>
       level === 'ok' ? [] : { level, text: `${kind} ${titleOf(names)}: ${state}` },
     ),

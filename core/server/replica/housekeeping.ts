@@ -9,6 +9,7 @@ import {
   IDLE_AFTER_MS,
   SLEEP_MS_MAX,
 } from '../../base/timeouts.ts';
+import { WriteStall } from '../../base/write-stall.ts';
 import type { Raft } from '../../raft/raft.ts';
 import type { Storage } from '../../storage/interface.ts';
 import type { Peers } from './peers/peers.ts';
@@ -23,6 +24,7 @@ export interface HousekeepingOptions {
 }
 
 export class Housekeeping {
+  readonly writeStall = new WriteStall();
   readonly #options: HousekeepingOptions;
   #ranAt: number;
   #activeAt: number;
@@ -60,6 +62,7 @@ export class Housekeeping {
     this.#ranAt = now;
     if (!raft.hasServingLeader || raft.commitIndex < raft.log.lastIndex) this.#activeAt = now;
     this.#isIdle = now - this.#activeAt >= IDLE_AFTER_MS;
+    this.writeStall.observe(raft.role === 'leader' ? raft.log.lastIndex : 0, raft.commitIndex, now);
     raft.health.recordSyncs(storage.counters);
     this.#setTiming(now);
     for (const task of tasks) task.tick(this.#isIdle);

@@ -1,12 +1,12 @@
 // What an agent remembers of the reports that it gets.
 
 import test from 'ava';
-import type { FaultView, ScenarioView } from '../../../agent/api.ts';
+import type { FaultView, NodeView, ScenarioView } from '../../../agent/api.ts';
 import { Watch } from '../../../agent/cluster/watch.ts';
 import type { LocalServer } from '../../../agent/collectors/local-server.ts';
 import type { OtherAgents } from '../../../agent/collectors/other-agents.ts';
 import { MetricsWindow } from '../../../agent/collectors/status-metrics.ts';
-import { faultView } from '../../support/cluster-view.ts';
+import { faultView, nodeView } from '../../support/cluster-view.ts';
 import { ManualClock } from '../../support/manual-clock.ts';
 
 const UNRESPONSIVE = { isResponsive: false, status: null, heardMsAgo: null, locks: null, address: 'n1:7700' };
@@ -115,4 +115,27 @@ test('Watch: an older list of faults that arrives late does not replace a newer 
   answers[0]?.([faultView()]);
   await changes[0];
   t.deepEqual(watch.view().faults, []);
+});
+
+test('Watch: reports stalled writes after 15 s, from the indexes of the leader or else of a follower', (t) => {
+  for (const witness of ['n1', 'n2']) {
+    const clock = new ManualClock(0);
+    const report = { node: nodeView(witness), leader: 'n1', term: 3, members: [], links: [], faults: [] };
+    const watch = new Watch({
+      node: 'n3',
+      clock,
+      url: () => null,
+      faults: async () => [],
+      server: { ...UNRESPONSIVE, recent: new MetricsWindow(1) } as unknown as LocalServer,
+      otherAgents: { latestReports: [{ report, msAgo: 0 }], ownUrl: null } as unknown as OtherAgents,
+    });
+    const stallAfter = (ms: number, indexes: Partial<NodeView>): number | undefined => {
+      clock.advance(ms);
+      report.node = nodeView(witness, indexes);
+      return watch.view().writeStallMs;
+    };
+    const stalls = [0, 14_000, 1_000].map((ms) => stallAfter(ms, { lastIndex: 101 }));
+    t.deepEqual(stalls, [undefined, undefined, 15_000]);
+    t.is(stallAfter(1_000, { lastIndex: 102, commitIndex: 101 }), undefined);
+  }
 });
