@@ -4,6 +4,7 @@
 import { RULES_LOADED } from '../agent/metrics/table.ts';
 import { CRASHES_MIN } from '../service-manager/status/ranking.ts';
 import { ALERT_SCOPE, expressions } from './expressions.ts';
+import { symptomRules } from './problems.ts';
 
 export interface Alert {
   readonly name: string;
@@ -50,6 +51,15 @@ export const ALERTS: readonly Alert[] = [
     expression: `(${expr.knowsLeader}) == 0`,
     forSeconds: 30,
     summary: 'Cluster {{ $labels.cluster }} has no leader: it cannot grant locks or accept writes',
+  },
+  {
+    name: 'BrambleWritesStalled',
+    severity: 'critical',
+    // The expressions already wait.
+    expression: `${expr.writesStalled} or ${expr.writesLate}`,
+    forSeconds: 0,
+    summary:
+      'Cluster {{ $labels.cluster }} has a leader, but its writes do not finish; bramble status shows stalled disks',
   },
   {
     name: 'BrambleTwoLeaders',
@@ -334,7 +344,7 @@ export function ruleGroups({ forSecondsMax = Number.POSITIVE_INFINITY } = {}) {
     labels: { severity },
     annotations: { summary, runbook: `docs/operations/runbook.md#${name.toLowerCase()}` },
   }));
-  const recorded = { record: RULES_LOADED, expr: expr.rulesLoaded };
+  const recorded = [{ record: RULES_LOADED, expr: expr.rulesLoaded }, ...symptomRules(ALERT_SCOPE)];
   // The group has its own interval, because a shared Prometheus may evaluate only once a minute.
-  return { groups: [{ name: 'bramble', interval: ALERT_SCOPE.interval, rules: [...rules, recorded] }] };
+  return { groups: [{ name: 'bramble', interval: ALERT_SCOPE.interval, rules: [...rules, ...recorded] }] };
 }

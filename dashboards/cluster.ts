@@ -1,16 +1,26 @@
 // The "Cluster" dashboard: availability, failure tolerance and latency. Its first section fits a screen of 1366 by 768.
 
 import { CLUSTER_SCOPE, expressions, withMissingNodes } from './expressions.ts';
-import { ALERT, FAULT, NO_RULES, ROLES, YES_IS_BAD } from './labels.ts';
+import { ALERT, FAULT, NO_RULES, ROLES, TEMPERATURE_THRESHOLDS, YES_IS_BAD } from './labels.ts';
 import { CLUSTER_VARIABLES, dashboard } from './layout.ts';
+import { LINK_LIMITS } from './link-faults.ts';
 import { list, matrix, stat, stateTimeline, timeSeries } from './panels.ts';
-import { LINK_LIMITS, problems } from './problems.ts';
+import { problems } from './problems.ts';
+import { SLOW_SYNC_SECONDS } from './stalls.ts';
+import { SYMPTOM_LABELS } from './symptoms.ts';
 
 const expr = expressions(CLUSTER_SCOPE);
 const perNode = (expression: string): string => withMissingNodes(CLUSTER_SCOPE, expression);
 const SEVERITY_THRESHOLDS = ['green', [1, 'orange'], [2, 'red']] as const;
 const SEVERITIES = { 0: ['ok', 'green'], 1: ['warning', 'orange'], 2: ['failure', 'red'] } as const;
 const LOSS_THRESHOLDS = ['green', [LINK_LIMITS.loss, 'orange'], [0.2, 'red']] as const;
+const ROUND_TRIP_THRESHOLDS = ['green', [LINK_LIMITS.roundTripSeconds, 'orange'], [0.2, 'red']] as const;
+const ROUND_TRIP_GRAPH = { unit: 's', width: 12, min: 0, softMax: 0.01, thresholds: ROUND_TRIP_THRESHOLDS };
+const LOSS_GRAPH = { unit: 'percentunit', width: 12, min: 0, softMax: 0.05, thresholds: LOSS_THRESHOLDS };
+/** Enough for the rows of seven nodes. */
+const MATRIX_HEIGHT = 9;
+const BOARD_PANEL = { width: 5, axisWidth: 56 };
+const USED_SHARE = { unit: 'percentunit', min: 0, max: 1, thresholds: ['green', [0.8, 'orange']] } as const;
 
 export const cluster = dashboard({
   uid: 'bramble-cluster',
@@ -45,7 +55,7 @@ export const cluster = dashboard({
         stat({
           title: 'Fault tolerance',
           description:
-            'How many more servers can fail before the cluster loses quorum, allowing for cut links and read-only disks. 0: the next failure stops it. "no quorum": it has stopped.',
+            'How many more servers can fail before the cluster loses quorum, allowing for cut links, and for read-only and stalled disks. 0: the next failure stops it. "no quorum": it has stopped.',
           unit: 'none',
           width: 3,
           queries: [{ expression: expr.tolerance, legend: 'may fail' }],
@@ -66,7 +76,7 @@ export const cluster = dashboard({
         stat({
           title: 'Disks',
           description:
-            'The worst disk state of any server. "read-only" is bad: that server cannot vote. "full" is bad: it rejects appends. "slow" is bad: its p99 fsync latency exceeds 500 ms, or a write has stalled.',
+            'The worst disk state of any server. "read-only" and "stalled" are bad: that server cannot vote. "full" is bad: it rejects appends. "slow" is bad: its syncs take over 100 ms. "Problems" below names the node.',
           unit: 'none',
           width: 3,
           queries: [{ expression: expr.disks, legend: 'disks' }],
@@ -76,6 +86,7 @@ export const cluster = dashboard({
             1: ['slow', 'orange'],
             2: ['full', 'red'],
             3: ['read-only', 'red'],
+            4: ['stalled', 'red'],
           },
           noData: ['no data', 'red'],
         }),
@@ -96,7 +107,11 @@ export const cluster = dashboard({
           width: 3,
           queries: [{ expression: expr.requestP99Now, legend: 'p99' }],
           thresholds: ['green', [0.1, 'orange'], [1, 'red']],
-          valueLabels: { [-1]: ['no leader', 'red'], [-2]: ['idle', 'transparent'] },
+          valueLabels: {
+            [-1]: ['no leader', 'red'],
+            [-2]: ['idle', 'transparent'],
+            [-3]: ['stalled', 'red'],
+          },
           noData: ['no data', 'red'],
         }),
         stat({
@@ -113,7 +128,7 @@ export const cluster = dashboard({
         list({
           title: 'Problems',
           description:
-            'What is wrong now, and where. Every row but "No problem" is bad. A link is named by its direction, from the sender to the receiver.',
+            'What is wrong now, and where. Every row but "No problem" is bad. A node is named if all its links are bad. A single link is named by its direction, from the sender to the receiver.',
           unit: 'none',
           width: 10,
           columns: { problem: 'Problem', where: 'Where' },
@@ -121,29 +136,17 @@ export const cluster = dashboard({
           thresholds: SEVERITY_THRESHOLDS,
           valueLabels: SEVERITIES,
         }),
-        matrix({
-          title: 'Round-trip time',
+        stateTimeline({
+          title: 'Problem history',
           description:
-            'Current round-trip time from the node (row) to the peer (column). Above 50 ms on a LAN is bad; one slow row or column identifies the node.',
-          unit: 's',
-          width: 7,
+            'The worst problem of each node over time, also after it has ended. Anything but green is bad. A bad link shows at both its ends. "whole cluster" has the problems of no single node, such as stalled writes or a service that failed.',
+          unit: 'none',
+          width: 14,
           height: 7,
-          row: 'node',
-          column: 'peer',
-          queries: [{ expression: expr.roundTrip, legend: '' }],
-          valueLabels: { [-1]: ['unreachable', 'red'] },
-          thresholds: ['green', [LINK_LIMITS.roundTripSeconds, 'orange'], [0.2, 'red']],
-        }),
-        matrix({
-          title: 'Packet loss',
-          description:
-            'The share of datagrams from the node (row) that never reached the peer (column). Above 1 % is bad: look at the cable, switch or Wi-Fi link. At 100 % the link is cut, or the sender is down.',
-          unit: 'percentunit',
-          width: 7,
-          row: 'node',
-          column: 'peer',
-          queries: [{ expression: expr.lossByLink, legend: '' }],
-          thresholds: LOSS_THRESHOLDS,
+          axisWidth: 100,
+          hasLegend: true,
+          queries: [{ expression: expr.symptoms, legend: '{{node}}' }],
+          valueLabels: { ...NO_RULES, ...SYMPTOM_LABELS },
         }),
         list({
           title: 'Injected faults',
@@ -183,26 +186,108 @@ export const cluster = dashboard({
     {
       title: 'Links',
       panels: [
-        timeSeries({
-          title: 'Round-trip time to the slowest peer',
-          description: 'Above 50 ms on a LAN is bad. A slow link raises the lines of both its ends.',
+        matrix({
+          title: 'Round-trip time',
+          description:
+            'Current round-trip time from the node (row) to the peer (column). Above 50 ms on a LAN is bad; one slow row or column identifies the node.',
           unit: 's',
           width: 12,
-          min: 0,
-          softMax: 0.01,
-          queries: [{ expression: perNode(expr.roundTripMax), legend: '{{node}}' }],
-          thresholds: ['green', [LINK_LIMITS.roundTripSeconds, 'orange'], [0.2, 'red']],
+          height: MATRIX_HEIGHT,
+          row: 'node',
+          column: 'peer',
+          queries: [{ expression: expr.roundTrip, legend: '' }],
+          valueLabels: { [-1]: ['unreachable', 'red'] },
+          thresholds: ROUND_TRIP_THRESHOLDS,
         }),
-        timeSeries({
-          title: 'Packet loss by sender',
+        matrix({
+          title: 'Packet loss',
           description:
-            'The share of a node’s datagrams that never arrived, averaged over its links. At 100 % the node is partitioned or down. Above 1 % indicates a bad cable, switch or Wi-Fi link.',
+            'The share of datagrams from the node (row) that never reached the peer (column). Above 1 % is bad: look at the cable, switch or Wi-Fi link. At 100 % the link is cut, or the sender is down.',
           unit: 'percentunit',
           width: 12,
-          min: 0,
-          softMax: 0.05,
-          queries: [{ expression: perNode(expr.lossOfSender), legend: 'from {{node}}' }],
+          height: MATRIX_HEIGHT,
+          row: 'node',
+          column: 'peer',
+          queries: [{ expression: expr.lossByLink, legend: '' }],
           thresholds: LOSS_THRESHOLDS,
+        }),
+        timeSeries({
+          ...ROUND_TRIP_GRAPH,
+          title: 'Round-trip time by node',
+          description:
+            'Each node’s fastest link. Above 50 ms on a LAN is bad: all links of that node are slow. A single slow link raises no line here.',
+          queries: [{ expression: perNode(expr.roundTripOfNode), legend: '{{node}}' }],
+        }),
+        timeSeries({
+          ...LOSS_GRAPH,
+          title: 'Packet loss by node',
+          description:
+            'The loss on each node’s best link. Above 1 % is bad: look at that node’s cable, switch port or Wi-Fi. At 100 % it is cut off or down. A single lossy link raises no line here.',
+          queries: [{ expression: perNode(expr.lossOfNode), legend: '{{node}}' }],
+        }),
+        timeSeries({
+          ...ROUND_TRIP_GRAPH,
+          title: 'Round-trip time by link',
+          description: 'Above 50 ms on a LAN is bad. If no node’s line rises above, the link itself is slow.',
+          queries: [{ expression: expr.roundTripByLink, legend: '{{node}} → {{peer}}' }],
+        }),
+        timeSeries({
+          ...LOSS_GRAPH,
+          title: 'Packet loss by link',
+          description: 'Above 1 % is bad. If no node’s line rises above, the link itself is lossy or cut.',
+          queries: [{ expression: expr.lossByLink, legend: '{{node}} → {{peer}}' }],
+        }),
+      ],
+    },
+    {
+      title: 'Boards',
+      panels: [
+        timeSeries({
+          title: 'Temperature',
+          description: 'CPU temperature. From 80 °C it is bad: the CPU slows down.',
+          unit: 'celsius',
+          ...BOARD_PANEL,
+          min: 20,
+          max: 100,
+          queries: [{ expression: perNode(expr.temperature), legend: '{{node}}' }],
+          thresholds: TEMPERATURE_THRESHOLDS,
+        }),
+        stateTimeline({
+          title: 'Throttling',
+          description:
+            'Anything but green is bad: the firmware slows the CPU, because of heat or a weak power supply. Only a Raspberry Pi reports this.',
+          unit: 'none',
+          ...BOARD_PANEL,
+          width: 4,
+          height: 7,
+          hasLegend: true,
+          queries: [{ expression: expr.firmwareState, legend: '{{node}}' }],
+          valueLabels: { 0: ['no', 'green'], 1: ['throttled', 'orange'], 2: ['under-voltage', 'red'] },
+        }),
+        timeSeries({
+          title: 'CPU used',
+          description: 'All cores and programs together. Above 80 % for long is bad: heartbeats may be late.',
+          ...BOARD_PANEL,
+          ...USED_SHARE,
+          queries: [{ expression: perNode(expr.cpuUsed), legend: '{{node}}' }],
+        }),
+        timeSeries({
+          title: 'Memory used',
+          description: 'All programs together. Above 80 % is bad: the node may soon swap, or kill a process.',
+          ...BOARD_PANEL,
+          ...USED_SHARE,
+          queries: [{ expression: perNode(expr.memoryUsed), legend: '{{node}}' }],
+        }),
+        timeSeries({
+          title: 'fsync latency (p99)',
+          description:
+            'Time to make a write durable. Above 100 ms the disk is slow; above 500 ms it is failing or worn out and should be replaced.',
+          unit: 's',
+          ...BOARD_PANEL,
+          min: 0,
+          softMax: 0.02,
+          queries: [{ expression: perNode(expr.fsyncP99), legend: '{{node}}' }],
+          thresholds: ['green', [SLOW_SYNC_SECONDS, 'orange'], [0.5, 'red']],
         }),
       ],
     },
@@ -214,7 +299,7 @@ export const cluster = dashboard({
           description:
             'Increases by one with each election. Increases without a server failure are bad: leadership is unstable.',
           unit: 'none',
-          width: 8,
+          width: 12,
           decimals: 0,
           style: 'steps',
           queries: [{ expression: perNode(expr.term), legend: '{{node}}' }],
@@ -223,7 +308,7 @@ export const cluster = dashboard({
           title: 'Proposals by outcome',
           description: 'Raft proposals by outcome. A sustained rate of anything but "committed" is bad.',
           unit: 'ops',
-          width: 8,
+          width: 12,
           min: 0,
           softMax: 10,
           style: 'stacked',
@@ -235,16 +320,11 @@ export const cluster = dashboard({
           description:
             'Entries that were committed ten seconds ago and that this node has not applied. 0 is normal; a rising line is bad: the node cannot keep up.',
           unit: 'short',
-          width: 8,
+          width: 12,
           min: 0,
           softMax: 100,
           queries: [{ expression: perNode(expr.lag), legend: '{{node}}' }],
         }),
-      ],
-    },
-    {
-      title: 'Latency',
-      panels: [
         timeSeries({
           title: 'Request latency',
           description:
@@ -258,17 +338,6 @@ export const cluster = dashboard({
             { expression: expr.requestP99, legend: 'p99' },
           ],
           thresholds: ['green', [0.1, 'orange'], [1, 'red']],
-        }),
-        timeSeries({
-          title: 'fsync latency (p99)',
-          description:
-            'Time to make a write durable. Above 100 ms the disk is slow; above 500 ms it is failing or worn out and should be replaced.',
-          unit: 's',
-          width: 12,
-          min: 0,
-          softMax: 0.02,
-          queries: [{ expression: perNode(expr.fsyncP99), legend: '{{node}}' }],
-          thresholds: ['green', [0.1, 'orange'], [0.5, 'red']],
         }),
       ],
     },

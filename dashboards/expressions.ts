@@ -5,8 +5,10 @@
 
 import { RULES_LOADED } from '../agent/metrics/table.ts';
 import { faultStates, injected } from './faults.ts';
+import { RECORDED_SYMPTOM } from './metrics.ts';
 import { cutsAmongFollowers, networkExpressions, reachabilityExpressions } from './network.ts';
 import { type Promql, promqlFor, type Scope } from './promql.ts';
+import { stallExpressions } from './stalls.ts';
 
 export const CLUSTER_SCOPE: Scope = {
   matchers: 'cluster="$cluster"',
@@ -22,6 +24,8 @@ export const ALERT_SCOPE: Scope = { matchers: '', window: '5m', period: '15m', i
 const DISKS = 'device=~"mmcblk[0-9]+|sd[a-z]+|vd[a-z]+|nvme[0-9]+n[0-9]+"';
 /** The file systems of the OS and of bramble's data. Others, such as a full media disk, are ignored. */
 const OWN_DISKS = 'fstype=~"ext4|btrfs|xfs|f2fs",mountpoint=~"/|/var|/var/lib|/var/lib/bramble"';
+/** The name of the timeline's row for the problems of no node. A node's name has no space. */
+export const WHOLE_CLUSTER = 'whole cluster';
 const ROLE_CODES = { leader: 4, follower: 3, candidate: 2, learner: 1 } as const;
 
 /**
@@ -33,14 +37,16 @@ export function withMissingNodes({ matchers }: Scope, expression: string): strin
   return `${expression} or on (cluster, node) 0 * ${nodes} / 0`;
 }
 
-/** Expressions for the firing alerts. */
+/** Expressions for what the rules produce: the firing alerts and the recorded symptoms. */
 function alertExpressions(promql: Promql) {
-  const { series, byCluster, highest, zero } = promql;
+  const { series, byCluster, byNode, highest, zero } = promql;
   const alerts = `max by (cluster, alertname, node) (${highest(series('ALERTS', 'alertstate="firing"'))})`;
   /** 0, or -1 if Prometheus does not evaluate the rules, so that no alert can fire. */
   const quiet = `(0 * ${byCluster('max', series(RULES_LOADED))} or ${zero} - 1)`;
   return {
     alerts,
+    /** Each node's worst symptom since the previous point. While the rules record none, a single row is -1. */
+    symptoms: `${byNode('max', highest(series(RECORDED_SYMPTOM)))} or on (cluster) label_replace(${zero} - 1, "node", "${WHOLE_CLUSTER}", "", "")`,
     /** Recorded as RULES_LOADED. */
     rulesLoaded: `${zero} + 1`,
     /**
@@ -71,8 +77,9 @@ function quorumExpressions(promql: Promql) {
   const majority = `(floor(${voters} / 2) + 1)`;
   const spare = `((${byCluster('max', series('bramble_voters_reachable'))} or ${zero}) - ${majority})`;
   const counted = (nodes: string): string => `(${byCluster('count', nodes)} or ${zero})`;
-  const readOnly = counted(
-    `${series('bramble_disk_read_only')} == 1 and on (cluster, node) ${series('bramble_has_leader')} == 1`,
+  const { stalledDisks, writesStalled } = stallExpressions(promql);
+  const cannotWrite = counted(
+    `(${series('bramble_disk_read_only')} == 1 or on (cluster, node) ${stalledDisks}) and on (cluster, node) ${series('bramble_has_leader')} == 1 unless on (cluster, node) ${series('bramble_server_role', 'role="learner"')} == 1`,
   );
   /**
    * A new leader needs links to a majority. So cut links cost one failure once a majority of the voters has one, and a
@@ -81,7 +88,7 @@ function quorumExpressions(promql: Promql) {
   const [firstCut, secondCut] = [0, 1].map(
     (cuts) => `(${counted(`${cutsAmongFollowers(promql)} > ${cuts}`)} >= bool ${majority} + ${cuts})`,
   );
-  const tolerance = `clamp_min(${spare} - ${readOnly} - ${firstCut} - ${secondCut}, -1)`;
+  const tolerance = `-${writesStalled} or clamp_min(${spare} - ${cannotWrite} - ${firstCut} - ${secondCut}, -1)`;
   return {
     /** How many more voters can fail before quorum is lost; -1 if it is already lost. */
     tolerance,
@@ -147,8 +154,11 @@ function requestExpressions(promql: Promql) {
     proposals: `sum by (cluster, outcome) (${rate('bramble_proposals_total')})`,
     requestMedian: quantile(0.5, 'cluster', 'bramble_request_duration_seconds_bucket'),
     requestP99,
-    /** -1 while there is no leader, because earlier measurements are then misleading. -2 if there were no requests. */
-    requestP99Now: `(${requestP99}) and on (cluster) ${knowsLeader} == 1 or (${knowsLeader} == 0) - 1 or (${byCluster('sum', rate('bramble_request_duration_seconds_count'))} == 0) - 2`,
+    /**
+     * -1 without a leader and -3 while writes have stalled, because earlier measurements are then misleading. -2 if there
+     * were no requests.
+     */
+    requestP99Now: `-3 * ${stallExpressions(promql).writesStalled} or (${requestP99}) and on (cluster) ${knowsLeader} == 1 or (${knowsLeader} == 0) - 1 or (${byCluster('sum', rate('bramble_request_duration_seconds_count'))} == 0) - 2`,
     locksHeld: byCluster('max', series('bramble_locks_held')),
     lockWaiters: byCluster('max', highest(series('bramble_lock_waiters'))),
     sessions: byCluster('max', series('bramble_sessions')),
@@ -180,12 +190,12 @@ function diskExpressions(promql: Promql) {
   const cardWrites = series('node_disk_written_bytes_total', 'device=~"mmcblk[0-9]+"');
   const cardRate = byNode('max', `rate(${cardWrites}[${period}])`);
   const diskState = byCluster('max', series('bramble_disk_space_state'));
-  const isSlow = `${byCluster('max', fsyncP99)} > 0.5 or ${byCluster('max', series('bramble_disk_stalled_seconds'))} > 1`;
+  const { stalledDisks, slowDisks } = stallExpressions(promql);
   const diskReadOnly = `(${byNode('max', series('bramble_disk_read_only'))} == 1)`;
   const isMeasured = byCluster('max', rate('bramble_fsync_duration_seconds_bucket', 'le="+Inf"'));
   return {
-    /** The worst of the cluster's disks: 3 read-only, 2 full, 1 slow or stalled, 0 fine. */
-    disks: `3 * ${byCluster('max', diskReadOnly)} or 0 * (${diskState} > 0) + 2 or 0 * (${isSlow}) + 1 or 0 * ${diskState} and ${isMeasured}`,
+    /** The worst of the cluster's disks: 4 stalled, 3 read-only, 2 full, 1 slow, 0 fine. */
+    disks: `3 * ${byCluster('max', diskReadOnly)} or 4 * ${byCluster('group', stalledDisks)} or 0 * (${diskState} > 0) + 2 or ${byCluster('group', slowDisks)} or 0 * ${diskState} and ${isMeasured}`,
     diskReadOnly,
     fsyncP99,
     /** The number of fsyncs slower than 0.3 s. With few writes, a single one would dominate the p99. */
@@ -211,7 +221,11 @@ function diskExpressions(promql: Promql) {
 /** Boards, their power, processors, memory and clocks. */
 function machineExpressions(promql: Promql) {
   const { series, rate, byNode, highest, window, period } = promql;
+  const firmware = (condition: string): string =>
+    byNode('max', highest(series('bramble_pi_throttled', `condition${condition}`)));
   return {
+    /** 2 under-voltage, 1 throttled for another reason, 0 neither. */
+    firmwareState: `2 * (${firmware('="under-voltage"')} == 1) or ${firmware('!="under-voltage"')}`,
     /**
      * One series per node, with the full display text in the label `board`. Grafana has no fallback for a missing name.
      */
@@ -411,6 +425,7 @@ export function expressions(scope: Scope) {
     ...reachabilityExpressions(promql),
     ...networkExpressions(promql),
     ...diskExpressions(promql),
+    ...stallExpressions(promql),
     ...machineExpressions(promql),
     ...gatewayExpressions(promql),
     ...faultExpressions(promql),

@@ -1,4 +1,4 @@
-// Value mappings that several panels share.
+// Value mappings and thresholds that several panels share.
 
 import type { PanelSpec } from './panels.ts';
 
@@ -14,6 +14,8 @@ export const ROLES: ValueLabels = {
   [-1]: ['paused', 'red'],
   [-2]: ['unknown', 'yellow'],
 };
+
+export const TEMPERATURE_THRESHOLDS = ['green', [70, 'orange'], [80, 'red']] as const;
 
 export const YES_IS_BAD: ValueLabels = { 0: ['no', 'green'], 1: ['yes', 'red'] };
 

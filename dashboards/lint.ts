@@ -31,13 +31,15 @@ export function seriesIn(expression: string): string[] {
     .filter((name) => !KEYWORDS.test(name));
 }
 
-function lintExpression(expression: string, variables: ReadonlySet<string>): string[] {
+/** A graph must adapt its ranges to its step, or it would skip what happens between two points. A current value has no step. */
+function lintExpression(expression: string, variables: ReadonlySet<string>, isInstant = false): string[] {
   const problems = seriesIn(expression)
     .filter((name) => !SERIES_NAMES.has(name))
     .map((name) => `unknown metric ${name}`);
   for (const [, range] of expression.replace(STRINGS, '""').matchAll(/\[([^\]]+)\]/g)) {
     // A subquery has a range and a step.
-    if (!range?.split(':').every((part) => RANGES.has(part))) problems.push(`the fixed range [${range}]`);
+    if (!isInstant && !range?.split(':').every((part) => RANGES.has(part)))
+      problems.push(`the fixed range [${range}]`);
   }
   for (const [, name = ''] of expression.matchAll(/\$(\w+)/g)) {
     if (!name.startsWith('__') && !variables.has(name)) problems.push(`undefined variable $${name}`);
@@ -102,11 +104,11 @@ function lintPanel(panel: PanelJson, variables: ReadonlySet<string>): string[] {
     stacking?.mode !== 'normal' || lineWidth === 0,
     'lines on a stacked graph, where the last hides the others',
   );
-  for (const { refId, expr = '', legendFormat, datasource } of targets) {
+  for (const { refId, expr = '', legendFormat, datasource, instant } of targets) {
     check(/^[A-Z]$/.test(refId ?? ''), 'a query without a refId');
     check(datasource?.uid === '$datasource', `query ${refId}: a datasource that is not the variable`);
     check(type === 'table' || (legendFormat ?? '') !== '', `query ${refId}: no legend`);
-    problems.push(...lintExpression(expr, variables).map((problem) => `query ${refId}: ${problem}`));
+    problems.push(...lintExpression(expr, variables, instant).map((problem) => `query ${refId}: ${problem}`));
   }
   return problems;
 }

@@ -1,5 +1,5 @@
 // The metrics that dashboards and alerts may use: the agent's, those of Debian's node_exporter that are listed
-// here, the recorded one, and Prometheus' own `up` and `ALERTS`. Any other name fails the type check.
+// here, the recorded ones, and Prometheus' own `up` and `ALERTS`. Any other name fails the type check.
 
 import { METRICS, type MetricName, RULES_LOADED } from '../agent/metrics/table.ts';
 
@@ -30,11 +30,15 @@ const NODE_EXPORTER_METRICS = [
 
 type NodeExporterMetric = (typeof NODE_EXPORTER_METRICS)[number];
 
+/** The rules record the code of each symptom that a node has, so that a timeline shows even a brief one. */
+export const RECORDED_SYMPTOM = 'node:bramble_symptom:code';
+
 /** The name of a series as a query uses it. A histogram has several series. */
 export type SeriesName =
   | 'up'
   | 'ALERTS'
   | typeof RULES_LOADED
+  | typeof RECORDED_SYMPTOM
   | NodeExporterMetric
   | MetricName
   | `${MetricName}_${'bucket' | 'sum' | 'count'}`;
@@ -44,6 +48,7 @@ export const SERIES_NAMES: ReadonlySet<string> = new Set([
   'up',
   'ALERTS',
   RULES_LOADED,
+  RECORDED_SYMPTOM,
   ...NODE_EXPORTER_METRICS,
   ...Object.entries(METRICS).flatMap(([name, { type }]) =>
     type === 'histogram' ? ['bucket', 'sum', 'count'].map((part) => `${name}_${part}`) : [name],

@@ -2,12 +2,11 @@
 
 import { VariableHide, type VariableModel } from '@grafana/grafana-foundation-sdk/dashboard';
 import { expressions, NODE_SCOPE } from './expressions.ts';
-import { YES_IS_BAD } from './labels.ts';
+import { TEMPERATURE_THRESHOLDS, YES_IS_BAD } from './labels.ts';
 import { dashboard, NODE_VARIABLES } from './layout.ts';
 import { heatmap, stat, stateTimeline, timeSeries } from './panels.ts';
 
 const expr = expressions(NODE_SCOPE);
-const TEMPERATURE_THRESHOLDS = ['green', [70, 'orange'], [80, 'red']] as const;
 
 /** The SD card's rated endurance. High-endurance cards have more, the cheapest less. */
 const ENDURANCE: VariableModel = {

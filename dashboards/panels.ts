@@ -25,7 +25,11 @@ import { PanelBuilder as TimeSeries } from '@grafana/grafana-foundation-sdk/time
 /** The datasource that the user selected. */
 export const DATASOURCE = { type: 'prometheus', uid: '$datasource' } as const;
 
-export type Color = 'green' | 'yellow' | 'orange' | 'red' | 'blue' | 'purple' | 'transparent';
+type Hue = 'green' | 'yellow' | 'orange' | 'red' | 'blue' | 'purple';
+/** The shades of Grafana's palette, and some colours of CSS. */
+export type Color =
+  | `${'' | 'dark-' | 'light-' | 'super-light-'}${Hue}`
+  | ('transparent' | 'white' | 'gray' | 'brown' | 'magenta');
 
 interface Query {
   readonly expression: string;
@@ -220,11 +224,11 @@ export function stat(
   });
 }
 
-/** A row for each series, coloured by its state over time. */
-export function stateTimeline(spec: PanelSpec): SizedPanel {
+/** A row for each series, coloured by its state over time. A legend names the states that are too brief for their text. */
+export function stateTimeline(spec: PanelSpec & { readonly hasLegend?: boolean }): SizedPanel {
   return buildPanel(new StateTimeline().build(), spec, {
     options: {
-      legend: { ...LEGEND, showLegend: false },
+      legend: { ...LEGEND, showLegend: spec.hasLegend ?? false },
       showValue: 'auto',
       rowHeight: 0.8,
       mergeValues: true,

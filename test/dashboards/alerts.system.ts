@@ -11,8 +11,9 @@ import { ALERTS } from '../../dashboards/alerts.ts';
 import { type AlertCase, ALERT_CASES as NODE_CASES, SECONDS_BETWEEN_SCRAPES } from './alert-cases.ts';
 import { HOME_ALERT_CASES } from './home-alert-cases.ts';
 import { LINK_ALERT_CASES } from './link-alert-cases.ts';
+import { STALL_ALERT_CASES } from './stall-alert-cases.ts';
 
-const ALERT_CASES = [...NODE_CASES, ...LINK_ALERT_CASES, ...HOME_ALERT_CASES];
+const ALERT_CASES = [...NODE_CASES, ...LINK_ALERT_CASES, ...STALL_ALERT_CASES, ...HOME_ALERT_CASES];
 const rules = join(import.meta.dirname, '..', '..', 'dashboards', 'prometheus', 'rules', 'bramble.yml');
 const interval = `${SECONDS_BETWEEN_SCRAPES}s`;
 

@@ -33,7 +33,7 @@ for (const name of Object.keys(DASHBOARDS)) {
 const FIRST_SCREEN_ROWS = 16;
 
 for (const [name, titles] of Object.entries({
-  cluster: ['Leader', 'Nodes down', 'Problems', 'Round-trip time', 'Packet loss', 'Injected faults'],
+  cluster: ['Leader', 'Nodes down', 'Problems', 'Problem history', 'Injected faults'],
   node: ['Temperature', 'Throttled', 'Under-voltage', 'Free disk space', 'fsync latency'],
 })) {
   test(`dashboard ${name}: the first screen has ${titles.join(', ')}`, (t) => {

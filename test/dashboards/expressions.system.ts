@@ -10,6 +10,7 @@ import { ALERT_SCOPE, expressions, withMissingNodes } from '../../dashboards/exp
 import { problems } from '../../dashboards/problems.ts';
 import { temporaryFolder } from '../support/processes.ts';
 import { fiveServers } from './link-alert-cases.ts';
+import { indexes } from './stall-alert-cases.ts';
 
 const expr = expressions(ALERT_SCOPE);
 
@@ -139,6 +140,9 @@ for (const step of [5, 20, 900]) {
       'injectedLoss',
       'faultPackets',
       'roundTripMax',
+      'roundTripByLink',
+      'roundTripOfNode',
+      'lossOfNode',
       'lossOfSender',
       'lockWaiters',
       'leaseExpiries',
@@ -151,11 +155,23 @@ for (const step of [5, 20, 900]) {
     ] as const;
     // One query for all: each graph that rises above 0 gives a series with its name.
     const expression = names
-      .map((name) => `label_replace(count((${asked[name]}) > 0), "graph", "${name}", "", "")`)
+      .map((name) => `label_replace(group((${asked[name]}) > 0), "graph", "${name}", "", "")`)
       .join(' or ');
     const risen = Object.fromEntries(names.map((name) => [`{graph="${name}"}`, 1]));
     await check(t, { series, expression, expected: { [`${Math.ceil(105 / step) * step}s`]: risen } });
   });
+}
+
+/** A disk with so many syncs below 100 ms, so many in all, their sum, and the age of its current operation. */
+function disk(id: string, { fast = '0x200', all = '0x200', seconds = '0x200', inFlight = '0x200' }) {
+  const node = `cluster="c",node="${id}"`;
+  return {
+    [`bramble_fsync_duration_seconds_bucket{${node},le="0.1"}`]: fast,
+    [`bramble_fsync_duration_seconds_bucket{${node},le="+Inf"}`]: all,
+    [`bramble_fsync_duration_seconds_count{${node}}`]: all,
+    [`bramble_fsync_duration_seconds_sum{${node}}`]: seconds,
+    [`bramble_disk_stalled_seconds{${node}}`]: inFlight,
+  };
 }
 
 test('disks, alertsNow: the first screen shows a full disk, a slow disk and alerts immediately', async (t) => {
@@ -164,9 +180,7 @@ test('disks, alertsNow: the first screen shows a full disk, a slow disk and aler
     [`up{${node},job="bramble"}`]: '1+0x200',
     'cluster:bramble_rules:loaded{cluster="c"}': '_x10 1+0x190',
     [`bramble_disk_space_state{${node}}`]: '0+0x149 1+0x50',
-    [`bramble_fsync_duration_seconds_bucket{${node},le="0.3"}`]: '0+10x60 600+0x139',
-    [`bramble_fsync_duration_seconds_bucket{${node},le="1"}`]: '0+10x200',
-    [`bramble_fsync_duration_seconds_bucket{${node},le="+Inf"}`]: '0+10x200',
+    ...disk('n1', { fast: '0+10x60 600+0x139', all: '0+10x200', seconds: '0x60 5+5x139' }),
     [`ALERTS{alertname="A",${node},alertstate="firing"}`]: '_x150 1+0x50',
   };
   const cluster = (value: number) => ({ '{cluster="c"}': value });
@@ -358,6 +372,32 @@ const vip = (node: string, state: string | null): Record<string, string> => ({
 const HEALTHY = fiveServers(/none/);
 const N2_N3 = '{cluster="c",node="n2",peer="n3"}';
 
+/** The round trips and losses of five servers. Each function gets a direction, such as `n1>n5`. */
+function links(roundTrip: (link: string) => string, lost = (_link: string) => '0x9'): Record<string, string> {
+  const nodes = ['n1', 'n2', 'n3', 'n4', 'n5'];
+  const pairs = nodes.flatMap((node) => nodes.filter((peer) => peer !== node).map((peer) => [node, peer]));
+  return Object.fromEntries(
+    pairs.flatMap(([node, peer]) => {
+      const labels = `{job="bramble",cluster="c",node="${node}",peer="${peer}"}`;
+      return [
+        [`bramble_peer_round_trip_seconds${labels}`, roundTrip(`${node}>${peer}`)],
+        [`bramble_peer_datagrams_lost_total${labels}`, lost(`${peer}>${node}`)],
+        [`bramble_peer_datagrams_received_total${labels}`, '0+45x9'],
+      ];
+    }),
+  );
+}
+
+const slowAt = (pattern: RegExp) => (link: string) => (pattern.test(link) ? '0.2x9' : '0.001x9');
+const lossyAt = (pattern: RegExp, lost = '0+5x9') =>
+  links(slowAt(/none/), (link) => (pattern.test(link) ? lost : '0x9'));
+const repeating = (answered: string): Record<string, string> => ({
+  'bramble_repeated_requests_total{cluster="c",node="n1",state="answered"}': answered,
+  'bramble_repeated_requests_total{cluster="c",node="n1",state="pending"}': '0+500x9',
+  'bramble_request_duration_seconds_count{cluster="c",node="n1"}': '0+50x9',
+});
+const NO_PROBLEM = '0|No problem|c';
+
 /** Each situation with its series, and the rows that it must give: severity, problem and place. */
 const PROBLEMS: Readonly<Record<string, readonly [Record<string, string>, ...string[]]>> = {
   'a healthy cluster': [{ ...vip('n1', 'holder'), ...vip('n2', 'standby') }, '0|No problem|c'],
@@ -373,6 +413,33 @@ const PROBLEMS: Readonly<Record<string, readonly [Record<string, string>, ...str
     },
     '1|Link loses packets|n3 → n2',
   ],
+  'a slow node': [links(slowAt(/n3/)), '1|Node has slow links|n3'],
+  'a slow node and a slow link': [
+    links(slowAt(/n3|n1>n2/)),
+    '1|Node has slow links|n3',
+    '1|Link is slow|n1 → n2',
+  ],
+  'a slow node that has recovered, which one agent has not reported yet': [
+    links((link) => (link === 'n1>n3' ? '0.2x9' : link.includes('n3') ? '0.2x5 0.001x3' : '0.001x9')),
+    '1|Node has slow links|n3',
+  ],
+  'a single slow round trip': [links((link) => (link === 'n1>n3' ? '0x5 0.2' : '0x9')), NO_PROBLEM],
+  'a node whose datagrams get lost': [lossyAt(/n3>/), '1|Node loses packets|n3'],
+  'a node that misses datagrams': [lossyAt(/>n3/), '1|Node loses packets|n3'],
+  'one burst of lost datagrams': [lossyAt(/n3/, '0x4 90x4'), NO_PROBLEM],
+  'a minority that is cut off': [
+    fiveServers(/n[123]>n[45]|n[45]>n[123]/),
+    '2|Node is cut off|n4',
+    '2|Node is cut off|n5',
+  ],
+  'stalled writes without a known cause': [indexes('n1', '8x9', '7x9'), '2|Writes have stalled|c'],
+  'a stalled disk': [disk('n2', { inFlight: '0+5x9' }), '2|Disk has stalled|n2'],
+  'a slow disk': [disk('n2', { all: '0+9x9', seconds: '0+2x9' }), '1|Disk is slow|n2'],
+  'one slow sync in flight': [disk('n2', { inFlight: '0x4 3 8' }), NO_PROBLEM],
+  'one slow sync that has ended': [disk('n2', { all: '0x4 1x4', seconds: '0x4 8x4' }), NO_PROBLEM],
+  'lost responses': [repeating('0+20x9'), '1|Clients miss responses|n1'],
+  'waiters that retransmit, and few lost responses': [repeating('0+1x9'), NO_PROBLEM],
+  'the retries after a failover': [repeating('0x4 90x4'), NO_PROBLEM],
   'a failed unit': [
     { ...vip('n1', 'holder'), ...vip('n2', 'failed') },
     '1|Address has no standby|a',
@@ -412,7 +479,7 @@ for (const [situation, [series, ...rows]] of Object.entries(PROBLEMS)) {
     await check(t, {
       series: {
         ...('up{job="bramble",cluster="c",node="n1"}' in series ? {} : HEALTHY),
-        'bramble_has_leader{cluster="c",node="n1"}': '1x9',
+        'bramble_has_leader{job="bramble",cluster="c",node="n1"}': '1x9',
         ...series,
       },
       expression: problems(ALERT_SCOPE),
@@ -450,4 +517,21 @@ test('tolerance: counts the failures after which a server still has links to a m
       expected: { '60s': { '{cluster="c"}': tolerance } },
     });
   }
+});
+
+test('tolerance: a voter whose disk has stalled does not count', async (t) => {
+  const series = {
+    ...HEALTHY,
+    ...indexes('n2', '7x9', '7x9'),
+    ...disk('n2', { inFlight: '0+5x9' }),
+    'bramble_voters_reachable{job="bramble",cluster="c",node="n1"}': '5x9',
+  };
+  const expected = { '10s': { '{cluster="c"}': 2 }, '15s': { '{cluster="c"}': 1 } };
+  await check(t, { series, expression: expr.tolerance, expected });
+});
+
+test('roundTripOfNode, lossOfNode: only the line of a bad node rises, and none for a bad link', async (t) => {
+  const expression = `count by (node) (${expr.roundTripOfNode} > 0.05 or ${expr.lossOfNode} > 0.01)`;
+  for (const series of [links(slowAt(/n3|n1>n2|n2>n1/)), lossyAt(/n3>|n1>n2/), lossyAt(/>n3/)])
+    await check(t, { series, expression, expected: { '30s': { '{node="n3"}': 1 } } });
 });

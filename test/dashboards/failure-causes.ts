@@ -35,6 +35,16 @@ const firewall =
     return () => nodes.map((node) => network.on(node, 'nft', 'delete table inet owner'));
   };
 
+const freezeDisk: Cause = async ({ t, disk, client }) => {
+  // The subshell survives the teardown's SIGKILL, and thaws the file system when the pipe closes.
+  const script = 'fsfreeze -f "$0" && (echo frozen; cat; fsfreeze -u "$0"); true';
+  const freezer = startProgram(t, 'sh', ['-c', script, disk], { keepStdin: true });
+  await freezer.line(/frozen/);
+  // The write times out if the majority needs this disk.
+  await client.kv.put('after-stall', 'value').catch(() => {});
+  return () => freezer.child.stdin?.end();
+};
+
 /** Failures in a cluster of five, which n1 leads. */
 export const CAUSES: Readonly<Record<string, Cause>> = {
   'a server crashes': crash(5),
@@ -66,13 +76,11 @@ export const CAUSES: Readonly<Record<string, Cause>> = {
     spawnSync('fallocate', ['-l', '1G', join(disk, 'filler')]);
     return () => rmSync(join(disk, 'filler'));
   },
-  'a disk stalls': async ({ t, disk, client }) => {
-    // The subshell survives the teardown's SIGKILL, and thaws the file system when the pipe closes.
-    const script = 'fsfreeze -f "$0" && (echo frozen; cat; fsfreeze -u "$0"); true';
-    const freezer = startProgram(t, 'sh', ['-c', script, disk], { keepStdin: true });
-    await freezer.line(/frozen/);
-    await client.kv.put('after-stall', 'value');
-    return () => freezer.child.stdin?.end();
+  'a disk stalls': freezeDisk,
+  'no majority can write': async (site) => {
+    const restart = await crash(3, 4)(site);
+    const thaw = await freezeDisk(site);
+    return () => Promise.all([thaw(), restart()]);
   },
 };
 

@@ -123,10 +123,6 @@ const unhealthy =
 
 const failing = (...nodes: number[]): string[] =>
   nodes.map((node) => `Health check fails: ${ADDRESS} on n${node}`);
-const bothWays = (problem: string, a: string, b: string): string[] => [
-  `${problem}: ${a} → ${b}`,
-  `${problem}: ${b} → ${a}`,
-];
 
 /** In an order in which each can follow the repair of the one before. */
 export const SITUATIONS: Readonly<Record<string, Situation>> = {
@@ -137,7 +133,7 @@ export const SITUATIONS: Readonly<Record<string, Situation>> = {
   },
   'a slow link': {
     cause: fault({ kind: 'delay', node: 'n1', peer: 'n3', delayMs: 60 }),
-    problems: bothWays('Link is slow', 'n1', 'n3'),
+    problems: ['Link is slow: n1 → n3', 'Link is slow: n3 → n1'],
     page: /Link n1 ↔ n3 is slow/,
   },
   'an overdue job': {
@@ -148,20 +144,10 @@ export const SITUATIONS: Readonly<Record<string, Situation>> = {
     problems: ['Job is overdue: report'],
     page: /Details overdue report periodic job/,
   },
-  'a lossy link': {
-    cause: fault({ kind: 'loss', node: 'n1', peer: 'n2', percent: 20 }),
-    problems: bothWays('Link loses packets', 'n1', 'n2'),
-    page: /Link n1 ↔ n2 loses/,
-  },
   'an address without a standby': {
     cause: unhealthy(2, 3),
     problems: [`Address has no standby: ${ADDRESS}`, ...failing(2, 3)],
     page: /Details no standby 192\S+ virtual address n1 n2 is unhealthy: the check .* n3 is unhealthy/,
-  },
-  'a cut link': {
-    cause: fault({ kind: 'partition', node: 'n2', peer: 'n3' }),
-    problems: bothWays('Link is cut', 'n2', 'n3'),
-    page: /Link n2 ↔ n3 is cut/,
   },
   'an address without a holder': {
     cause: unhealthy(1, 2, 3),

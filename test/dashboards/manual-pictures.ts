@@ -4,7 +4,7 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { eventually, Scope } from '../support/processes.ts';
 import { PI } from './pi-node.ts';
-import { committedDashboard, DASHBOARD_NAMES, drawn, screenshots } from './pictures.ts';
+import { committedDashboard, DASHBOARD_NAMES, drawn, firstScreen, screenshots } from './pictures.ts';
 import { startTestbed } from './testbed.ts';
 
 const [target = '.'] = process.argv.slice(2);
@@ -38,15 +38,8 @@ try {
         })
       ).html,
     );
-  const cluster = committedDashboard('cluster');
-  const panels = cluster.panels.slice(
-    0,
-    cluster.panels.findIndex(({ type }, at) => type === 'row' && at > 0),
-  );
-  pages.set(
-    'failover',
-    (await drawn(prometheus, { dashboard: { ...cluster, panels }, variables, window })).html,
-  );
+  const dashboard = firstScreen(committedDashboard('cluster'));
+  pages.set('failover', (await drawn(prometheus, { dashboard, variables, window })).html);
   await screenshots(pages, target);
 } finally {
   await scope.close();

@@ -53,18 +53,27 @@ function tableBody(columns: readonly Column[]): string {
   return `<table>${[head, ...rows].map((cells) => `<tr>${cells.join('')}</tr>`).join('')}</table>`;
 }
 
+/** A graph's legend names its lines, and a timeline's the states that occur in it. */
+function legendItems(data: PanelData): (readonly [string, string])[] {
+  const { panel, series } = data;
+  if (panel.type !== 'state-timeline')
+    return lineStyles(data).map(({ color }, at) => [series[at]!.name, color]);
+  const values = new Set(series.flatMap(({ points }) => points.map(([, value]) => value)));
+  return [...values].map((value) => displayValue(panel, value)).map(({ text, color }) => [text, color]);
+}
+
 async function body(frame: Frame): Promise<string> {
   const { data, window, width, height } = frame;
   const { type } = data.panel;
   if (type === 'stat') return statBody(data, width, height);
   if (data.series.length === 0) return '<div class="none">No data</div>';
   if (type === 'table') return tableBody(await tableOf(data));
-  const hasLegend = type === 'timeseries';
+  const hasLegend = data.panel.options?.legend?.showLegend === true;
   const inner = { ...frame, height: height - (hasLegend ? LEGEND_HEIGHT : 4) };
   const draw = { timeseries: lineChart, 'state-timeline': stateChart, heatmap: heatChart }[type];
   if (draw === undefined) throw new Error(`Cannot draw a panel of type ${type}`);
-  const legend = (hasLegend ? lineStyles(data) : [])
-    .map(({ color }, at) => `<i style="background:${color}"></i>${escapeText(data.series[at]!.name)}`)
+  const legend = (hasLegend ? legendItems(data) : [])
+    .map(([name, color]) => `<i style="background:${color}"></i>${escapeText(name)}`)
     .join('');
   return `<svg width="${width}" height="${inner.height}">${draw(inner, panelStep(data.panel, window))}</svg>${hasLegend ? `<div class="legend">${legend}</div>` : ''}`;
 }

@@ -24,6 +24,13 @@ const folder = join(import.meta.dirname, '..', '..', 'dashboards', 'grafana', 'd
 export const committedDashboard = (name: string): DashboardJson =>
   JSON.parse(readFileSync(join(folder, `${name}.json`), 'utf8'));
 
+/** The dashboard up to its second heading. */
+export function firstScreen(dashboard: DashboardJson): DashboardJson {
+  const { panels } = dashboard;
+  const end = panels.findIndex(({ type }, at) => type === 'row' && at > 0);
+  return { ...dashboard, panels: panels.slice(0, end) };
+}
+
 export interface DrawnFrom {
   readonly dashboard: DashboardJson;
   /** The values of the dashboard's variables. A test may choose them for each panel. */

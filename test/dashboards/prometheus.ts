@@ -91,7 +91,10 @@ export class Prometheus {
   }
 
   async get<T>(path: string, parameters: Readonly<Record<string, string>> = {}): Promise<T> {
-    const response = await fetch(`${this.url}/api/v1/${path}?${new URLSearchParams(parameters)}`, {
+    // Like Grafana, post a query, which may be too long for a URL.
+    const form = 'query' in parameters ? { method: 'POST', body: new URLSearchParams(parameters) } : {};
+    const response = await fetch(`${this.url}/api/v1/${path}`, {
+      ...form,
       signal: AbortSignal.timeout(20_000),
     });
     const answer = (await response.json()) as { status: string; error?: string; data: T };
@@ -137,8 +140,15 @@ export class Prometheus {
   }
 }
 
-/** Starts one with the shipped jobs and rules, and long global intervals. `targets` is the folder that lists them. */
-export async function startPrometheus(t: Teardown, targets: string): Promise<Prometheus> {
+/**
+ * Starts one with the shipped jobs and rules, and long global intervals. `targets` is the folder that lists them. Its
+ * alerts wait at most 10 s, unless it is blind. It then knows nothing about injected faults.
+ */
+export async function startPrometheus(
+  t: Teardown,
+  targets: string,
+  { isBlind = false } = {},
+): Promise<Prometheus> {
   const folder = temporaryFolder(t);
   mkdirSync(join(folder, 'rules'));
   symlinkSync(targets, join(folder, 'targets'));
@@ -146,8 +156,10 @@ export async function startPrometheus(t: Teardown, targets: string): Promise<Pro
     readFileSync(new URL('../../dashboards/prometheus/prometheus.yml', import.meta.url), 'utf8'),
   );
   const global = { scrape_interval: '30s', evaluation_interval: '10m' };
+  const drop = { source_labels: ['__name__'], regex: 'bramble_fault_.*', action: 'drop' };
+  if (isBlind) for (const job of shipped.scrape_configs) job.metric_relabel_configs = [drop];
   writeFileSync(join(folder, 'prometheus.yml'), JSON.stringify({ ...shipped, global }));
-  writeFileSync(join(folder, 'rules', 'bramble.yml'), rulesFile({ forSecondsMax: 10 }));
+  writeFileSync(join(folder, 'rules', 'bramble.yml'), rulesFile(isBlind ? {} : { forSecondsMax: 10 }));
   const address = `127.0.0.1:${await freePort()}`;
   const flags = [
     '--config.file=prometheus.yml',

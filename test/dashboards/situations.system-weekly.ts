@@ -1,4 +1,4 @@
-// In each of eight situations, the Cluster dashboard's first screen and the console's Services page say what is wrong
+// In each of six situations, the Cluster dashboard's first screen and the console's Services page say what is wrong
 // and where. The cluster and Prometheus are real; deploy/versions.system-weekly.ts repeats this with Prometheus 3. The
 // screenshots are kept in .artifacts/console.
 

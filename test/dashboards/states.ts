@@ -1,6 +1,10 @@
 // Synthetic clusters in the states that an operator may encounter, each with a day of history, for the screenshots of
 // the first screen. Each cluster is named after its state.
 
+import { WHOLE_CLUSTER } from '../../dashboards/expressions.ts';
+import { RECORDED_SYMPTOM } from '../../dashboards/metrics.ts';
+import { SYMPTOMS, type Symptom } from '../../dashboards/symptoms.ts';
+
 /** One cluster at one moment, node by node. */
 interface Moment {
   /** Ids of the servers that are down. Their agents are up. */
@@ -27,6 +31,8 @@ export interface State {
   readonly trouble: Partial<Moment>;
   /** Alerts that fire since then, by node. */
   readonly alerts: Readonly<Record<string, string>>;
+  /** What the rules have recorded since then, by row of the timeline. */
+  readonly symptoms: Readonly<Record<string, Symptom>>;
   /** A fault that has been active since then. */
   readonly fault: string | null;
   /** Further series since then, with their values. */
@@ -54,28 +60,48 @@ const state = (name: string, more: Partial<State> = {}): State => ({
   knownForSeconds: DAY_SECONDS,
   trouble: {},
   alerts: {},
+  symptoms: {},
   fault: null,
   ...more,
 });
 
 export const STATES: readonly State[] = [
   state('healthy'),
-  state('one-down', { trouble: { down: ['n3'] }, alerts: { n3: 'BrambleNodeDown' } }),
+  state('one-down', {
+    trouble: { down: ['n3'] },
+    alerts: { n3: 'BrambleNodeDown' },
+    symptoms: { n3: 'down' },
+  }),
   state('majority-lost', {
     trouble: { down: ['n2', 'n3'], leader: null },
     alerts: { n2: 'BrambleNodeDown', n3: 'BrambleNodeDown', '': 'BrambleMajorityLost' },
+    symptoms: { n2: 'down', n3: 'down', [WHOLE_CLUSTER]: 'no leader' },
   }),
   state('one-way-cut', {
     trouble: { unheard: 'n1', leader: 'n2' },
+    symptoms: { n1: 'cut off' },
     fault: 'kind="partition",node="n1",peer="all",direction="out",hand="transport"',
   }),
-  state('disk-full', { trouble: { isDiskFull: true }, alerts: { n1: 'BrambleStorageNearlyFull' } }),
-  state('card-read-only', { trouble: { readOnly: 'n3' }, alerts: { n3: 'BrambleDiskReadOnly' } }),
-  state('link-cut', { trouble: { cut: ['n2', 'n3'] } }),
-  state('card-slow', { trouble: { fsyncSeconds: 0.7 }, alerts: { n1: 'BrambleFsyncSlow' } }),
+  state('disk-full', {
+    trouble: { isDiskFull: true },
+    alerts: { n1: 'BrambleStorageNearlyFull' },
+    symptoms: { n1: 'full disk' },
+  }),
+  state('card-read-only', {
+    trouble: { readOnly: 'n3' },
+    alerts: { n3: 'BrambleDiskReadOnly' },
+    symptoms: { n3: 'read-only disk' },
+  }),
+  state('link-cut', { trouble: { cut: ['n2', 'n3'] }, symptoms: { n2: 'cut link', n3: 'cut link' } }),
+  state('card-slow', {
+    trouble: { fsyncSeconds: 0.7 },
+    alerts: { n1: 'BrambleFsyncSlow' },
+    symptoms: { n1: 'slow disk', n2: 'slow disk', n3: 'slow disk' },
+  }),
   state('services-failing', {
     knownForSeconds: 1_800,
     alerts: { '': 'BrambleServiceCrashing', n3: 'BrambleFolderDiskFailing' },
+    symptoms: { n3: 'service warning', [WHOLE_CLUSTER]: 'service failure' },
     series: {
       'bramble_service_level{kind="election",name="nodered",state="crashing",holder="n1"}': 1,
       'bramble_service_level{kind="election",name="homebridge",state="probe failing",holder="n1"}': 2,
@@ -85,7 +111,12 @@ export const STATES: readonly State[] = [
     },
   }),
   state('fresh', { knownForSeconds: 60 }),
-  state('nine-nodes', { nodes: 9, knownForSeconds: 1_800, trouble: { down: ['n4'] } }),
+  state('nine-nodes', {
+    nodes: 9,
+    knownForSeconds: 1_800,
+    trouble: { down: ['n4'] },
+    symptoms: { n4: 'down' },
+  }),
 ];
 
 type Series = Map<string, number>;
@@ -107,6 +138,18 @@ const writtenIn = ({ leader, isDiskFull }: Moment, seconds: number): number =>
   leader === null || isDiskFull ? 0 : 40 * seconds;
 
 const BOUNDS = [0.003, 0.01, 0.1, 0.3, 1, 3] as const;
+
+type Put = (name: string, value: number, labels?: string) => void;
+
+/** Each board is a little warmer and busier than the one before. */
+function putBoard(put: Put, count: Put, number: number, seconds: number): void {
+  put('node_thermal_zone_temp', 44 + 3 * number, ',type="cpu-thermal"');
+  put('node_memory_MemTotal_bytes', 4e9);
+  put('node_memory_MemAvailable_bytes', 3.5e9 - 2e8 * number);
+  count('node_cpu_seconds_total', seconds * (1 - 0.06 * number), ',mode="idle"');
+  for (const condition of ['under-voltage', 'throttled'])
+    put('bramble_pi_throttled', 0, `,condition="${condition}"`);
+}
 
 function putNode(
   into: Series,
@@ -137,6 +180,10 @@ function putNode(
   put('bramble_term', now.leader === 'n1' ? 4 : 5);
   const written = writtenIn(now, seconds);
   for (const name of ['bramble_commit_index', 'bramble_applied_index']) put(name, now.index);
+  count('bramble_fsync_duration_seconds_count', written);
+  count('bramble_fsync_duration_seconds_sum', written * now.fsyncSeconds);
+  put('bramble_disk_stalled_seconds', 0);
+  putBoard(put, count, Number(node.slice(1)), seconds);
   if (isLeader) {
     count('bramble_request_duration_seconds_count', written);
     count('bramble_proposals_total', written, ',outcome="committed"');
@@ -176,6 +223,9 @@ function putCluster(into: Series, counters: Counters, one: State, ago: number, s
   const all = Array.from({ length: one.nodes }, (_, index) => `n${index + 1}`);
   for (const node of all) putNode(into, counters, node, seconds, now, all);
   into.set('cluster:bramble_rules:loaded{job="bramble"}', 1);
+  const symptoms: State['symptoms'] = isTrouble ? one.symptoms : isPaused ? { n1: 'down' } : {};
+  for (const node of [...all, WHOLE_CLUSTER])
+    into.set(`${RECORDED_SYMPTOM}{node="${node}"}`, SYMPTOMS[symptoms[node] ?? 'ok'][0]);
   const pause = 'kind="pause",node="n1",peer="none",direction="both",hand="process"';
   if (isPaused) into.set(`bramble_fault_active{${pause}}`, 1);
   if (!isTrouble) return;

@@ -11,7 +11,7 @@ import { acquireMutex, startBramble, type Teardown, temporaryFolder } from '../s
 import { startPi } from './pi-node.ts';
 import { Prometheus } from './prometheus.ts';
 
-interface LabJson {
+export interface LabJson {
   readonly servers: readonly { readonly id: string; readonly address: string }[];
   readonly agents: readonly { readonly id: string; readonly url: string }[];
   readonly keyFile: string;
