@@ -73,8 +73,10 @@ function losses(promql: Promql): LinkFaults {
     `${share('20s')} >= ${LINK_LIMITS.loss} and changes(${lost}[20s]) > 1 unless ${wasCut}`,
   );
   const { nodes, links } = blame(lossy, `${share('40s')} unless ${wasCut}`, NODE_LIMITS.loss);
+  // An idle node's other links may take this long to lose their first datagram.
+  const hasLasted = byLink(`increase(${lost}[30s] offset 12s) > 0`);
   // The receiver measures the loss.
-  return { nodes, links: reversed(links) };
+  return { nodes, links: reversed(`(${links} and ${hasLasted})`) };
 }
 
 export function linkFaults(promql: Promql) {
