@@ -30,6 +30,12 @@ test('clusterProblems: names a link once, and a single direction by its arrow', 
   t.deepEqual(problems({ 23: { loss: 1 }, 32: { reachable: false } }), ['Link n2 → n3 is cut']);
 });
 
+test('clusterProblems: names a node instead of its links if they are all bad', (t) => {
+  t.deepEqual(problems({ 13: { roundTripMs: 80 }, 32: { roundTripMs: 90 } }), [
+    'Every link of n3 is slow: a round trip takes 80 ms',
+  ]);
+});
+
 test('clusterProblems: a dead node does not also count as cut links', (t) => {
   const nodes = [nodeView('n1'), nodeView('n2'), nodeView('n3', { heardMsAgo: 9_000 })];
   t.deepEqual(problems({ 13: { reachable: false }, 23: { reachable: false } }, { nodes }), [

@@ -95,6 +95,12 @@ test('summarize: names the leader, or says why there is none', (t) => {
     told({ nodes: [nodeView('n1'), nodeView('n2'), silent] }),
     'warning: n1 is leader. n3 is down · one more failure stops the cluster · term 3 · 100 entries committed',
   );
+  const stalled = (id: string) => nodeView(id, { health: 'disk stalled for 16000 ms', isDiskStalled: true });
+  t.regex(told({ nodes: [nodeView('n1'), nodeView('n2'), stalled('n3')] }), /one more failure stops/);
+  t.regex(
+    told({ writeStallMs: 16_000, nodes: [nodeView('n1'), stalled('n2'), stalled('n3')] }),
+    /^bad: Writes have stalled. n1 is leader, but has committed nothing for 16 s · n2: disk stalled/,
+  );
   t.is(told({ leader: null }), 'bad: No leader. An election is in progress');
   t.is(
     told({ leader: null, nodes: [nodeView('n1'), { ...silent, id: 'n2' }, silent] }),

@@ -125,11 +125,16 @@ export function summarize(view: ClusterView, elapsedMs = 0): Summary {
     problems.length > 0
       ? [...problems.slice(0, 3), ...(problems.length > 3 ? [`${problems.length - 3} more`] : [])].join(', ')
       : describeAllUp(view);
+  if (view.writeStallMs !== undefined) {
+    const stall = `${leader} is leader, but has committed nothing for ${formatCoarseDuration(view.writeStallMs)}`;
+    return badSummary('Writes have stalled', [stall, health, ...counters].join(' · '));
+  }
   const { length: followingCount } = runningVoters.filter(
     (node) =>
       healthProblem(view, node, elapsedMs) !== UNREACHABLE &&
       node.health !== 'no leader' &&
-      !node.isDiskReadOnly,
+      !node.isDiskReadOnly &&
+      !node.isDiskStalled,
   );
   const isAtRisk = followingCount === majority && majority < voters.length;
   return {

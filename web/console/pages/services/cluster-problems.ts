@@ -11,7 +11,7 @@ import type { ServiceRow } from '../../../../service-manager/status/rows.ts';
 import { rowOf, type Verdict } from '../../../../service-manager/status/verdicts.ts';
 import { isQueueOf } from '../../../../service-manager/status/worker-rows.ts';
 import { formatDuration, formatSpan, percent } from '../../format.ts';
-import { effectiveLeader, healthProblem, isStopped, serverState, summarize } from '../../panels/summary.ts';
+import { healthProblem, isStopped, serverState, summarize } from '../../panels/summary.ts';
 
 /** The Cluster dashboard has the same limit. */
 const SLOW_MS = 50;
@@ -27,13 +27,33 @@ export interface ClusterProblem {
 
 const sentence = (text: string): string => text.charAt(0).toUpperCase() + text.slice(1);
 
+type Direction = readonly [from: string, to: string, value: number];
+
 /** Joins the two directions of a link if both are in `links`, with the higher of their values. */
-function byLink(links: readonly (readonly [string, string, number])[]): [string, number][] {
+function byLink(links: readonly Direction[]): [string, number][] {
   return links.flatMap(([from, to, value]): [string, number][] => {
     const back = links.find(([a, b]) => a === to && b === from);
     if (back === undefined) return [[`${from} → ${to}`, value]];
     return from < to ? [[`${from} ↔ ${to}`, Math.max(value, back[2])]] : [];
   });
+}
+
+/** Names each node whose links are all in `bad`, with the lowest of their values, and then the other links. */
+function byPlace(links: readonly LinkView[], bad: readonly Direction[]): [string, number][] {
+  const nodes = [...new Set(links.flatMap(({ from, to }) => [from, to]))].flatMap(
+    (id): [string, number][] => {
+      const peers = new Set(links.flatMap(({ from, to }) => (from === id ? to : to === id ? from : [])));
+      const own = bad.filter(([from, to]) => from === id || to === id);
+      const areAllBad = [...peers].every((peer) => own.some(([from, to]) => from === peer || to === peer));
+      // A node's only link could as well be bad because of the other end.
+      return peers.size > 1 && areAllBad ? [[id, Math.min(...own.map(([, , value]) => value))]] : [];
+    },
+  );
+  const others = bad.filter(([from, to]) => !nodes.some(([id]) => id === from || id === to));
+  return [
+    ...nodes.map(([id, value]): [string, number] => [`Every link of ${id}`, value]),
+    ...byLink(others).map(([link, value]): [string, number] => [`Link ${link}`, value]),
+  ];
 }
 
 export function clusterProblems(view: ClusterView): ClusterProblem[] {
@@ -44,31 +64,35 @@ export function clusterProblems(view: ClusterView): ClusterProblem[] {
   // `reachable` says whether `from` hears `to`.
   const cut = links.filter(({ reachable }) => !reachable);
   const measured = (value: (link: LinkView) => number | null, limit: number) =>
-    byLink(
+    byPlace(
+      links,
       links
         .filter(({ from, to }) => !cut.some((link) => link.from === to && link.to === from))
         .map((link) => [link.from, link.to, value(link) ?? 0] as const)
         .filter(([, , amount]) => amount >= limit),
     );
-  const { headline, details } = summarize(view);
+  const { tone, headline, details } = summarize(view);
   const advised = (level: typeof failure) => (advice: { text: string; remedy: string }) => ({
     ...level(sentence(advice.text)),
     remedy: sentence(advice.remedy),
   });
   return [
     ...describeOtherServers(view.otherServers ?? []).map(advised(failure)),
-    ...(effectiveLeader(view) === null ? [failure(`${headline}. ${details}`)] : []),
+    ...(tone === 'bad' ? [failure(`${headline}. ${details}`)] : []),
     ...stopped.map((node) =>
       node.isDiskReadOnly
         ? advised(failure)(adviseOnReadOnlyNode(node.id))
         : failure(`Node ${node.id} is ${serverState(view, node)}`),
     ),
-    ...byLink(cut.map(({ from, to }) => [to, from, 0])).map(([link]) => failure(`Link ${link} is cut`)),
+    ...byPlace(
+      links,
+      cut.map(({ from, to }) => [to, from, 0]),
+    ).map(([link]) => failure(`${link} is cut`)),
     ...measured(({ roundTripMs }) => roundTripMs, SLOW_MS).map(([link, ms]) =>
-      warning(`Link ${link} is slow: a round trip takes ${formatDuration(ms)}`),
+      warning(`${link} is slow: a round trip takes ${formatDuration(ms)}`),
     ),
     ...measured(({ loss }) => loss, LOSSY).map(([link, loss]) =>
-      warning(`Link ${link} loses ${percent(loss)} of its packets`),
+      warning(`${link} loses ${percent(loss)} of its packets`),
     ),
     ...view.nodes.flatMap((node) => {
       const problem = stopped.includes(node) ? null : healthProblem(view, node);
