@@ -104,28 +104,30 @@ export const chaos = dashboard({
         timeSeries({
           title: 'Delay: injected and measured',
           description:
-            'Round-trip time to the slowest peer. Dashed: the injected one-way delay, which counts twice if injected in both directions (↔), and not at all if injected towards clients. A high round-trip time without a fault is bad.',
+            'The round-trip time of each node’s fastest link, which rises only if all its links are slow, and of the slowest link. Dashed: the injected one-way delay, which counts twice if injected in both directions (↔), and not at all if injected towards clients. A high round-trip time without a fault is bad.',
           unit: 's',
           ...FULL_WIDTH,
           min: 0,
           softMax: 0.01,
           dashed: 'injected',
           queries: [
-            { expression: perNode(expr.roundTripMax), legend: 'measured {{node}}' },
+            { expression: perNode(expr.roundTripOfNode), legend: 'measured {{node}}' },
+            { expression: expr.roundTripMax, legend: 'slowest link' },
             { expression: expr.injectedDelay, legend: 'injected {{link}}' },
           ],
         }),
         timeSeries({
           title: 'Packet loss: injected and measured',
           description:
-            'The share of a node’s datagrams that were lost, averaged over its peers. Dashed: the injected loss; towards clients, it shows in "Repeated requests" instead. Measured loss without a fault is bad.',
+            'The loss on each node’s best link, which rises only if all its links lose datagrams, and on the worst link. Dashed: the injected loss; towards clients, it shows in "Repeated requests" instead. Measured loss without a fault is bad.',
           unit: 'percentunit',
           ...FULL_WIDTH,
           min: 0,
           softMax: 0.05,
           dashed: 'injected',
           queries: [
-            { expression: perNode(expr.lossOfSender), legend: 'measured {{node}}' },
+            { expression: perNode(expr.lossOfNode), legend: 'measured {{node}}' },
+            { expression: expr.lossMax, legend: 'worst link' },
             { expression: expr.injectedLoss, legend: 'injected {{link}}' },
           ],
         }),

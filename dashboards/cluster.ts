@@ -146,7 +146,7 @@ export const cluster = dashboard({
           axisWidth: 100,
           hasLegend: true,
           queries: [{ expression: expr.symptoms, legend: '{{node}}' }],
-          valueLabels: { ...NO_RULES, ...SYMPTOM_LABELS },
+          valueLabels: { [-1]: ['not recorded', 'transparent'], ...SYMPTOM_LABELS },
         }),
         list({
           title: 'Injected faults',

@@ -58,7 +58,7 @@ const bestLink = (links: string): string =>
 
 /** Latency and loss. */
 export function networkExpressions(promql: Promql) {
-  const { series, rate, byNode, highest, zero } = promql;
+  const { series, rate, byCluster, byNode, highest, zero } = promql;
   const lost = rate('bramble_peer_datagrams_lost_total');
   const received = rate('bramble_peer_datagrams_received_total');
   const broken = `(${byLink(series('bramble_peer_reachable'))} == 0)`;
@@ -79,13 +79,11 @@ export function networkExpressions(promql: Promql) {
     roundTripByLink,
     roundTripOfNode: bestLink(roundTripByLink),
     lossOfNode: bestLink(lossOfLinks),
-    /** The round-trip time to the slowest peer. */
-    roundTripMax: byNode('max', highest(series('bramble_peer_round_trip_seconds'))),
+    roundTripMax: byCluster('max', roundTripByLink),
+    lossMax: byCluster('max', lossOfLinks),
     loss: lossOfLinks,
     /** The loss ratio from the node to the peer. A peer that is down has none, though its last rate would linger. */
     lossByLink: reversed(`(${lossOfLinks}) and ${byLink(series('bramble_peer_reachable'))}`),
-    /** The mean over a sender's links. A partitioned node stands out, although its peers also lose datagrams to it. */
-    lossOfSender: byNode('max', `label_join(avg by (cluster, peer) (${lossOfLinks}), "node", "", "peer")`),
     socketDrops: byNode('sum', rate('bramble_socket_drops_total')),
     /** UDP receive buffer drops of all programs on the node. */
     udpDrops: byNode('max', rate('node_netstat_Udp_RcvbufErrors')),

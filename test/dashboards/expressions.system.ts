@@ -54,19 +54,6 @@ test('loss: a direction in which nothing arrives any more shows full loss, and t
   });
 });
 
-test('lossOfSender: gives the mean loss of a sender’s links, labelled with the sender’s name', async (t) => {
-  const series = (node: string, peer: string, reachable: number) => ({
-    [`bramble_peer_reachable{cluster="c",node="${node}",peer="${peer}"}`]: `${reachable}+0x60`,
-    [`bramble_peer_datagrams_received_total{cluster="c",node="${node}",peer="${peer}"}`]: '0+50x60',
-    [`bramble_peer_datagrams_lost_total{cluster="c",node="${node}",peer="${peer}"}`]: '0+0x60',
-  });
-  await check(t, {
-    series: { ...series('n1', 'n3', 1), ...series('n2', 'n3', 0), ...series('n3', 'n1', 1) },
-    expression: expr.lossOfSender,
-    expected: { '200s': { '{cluster="c",node="n3"}': 0.5, '{cluster="c",node="n1"}': 0 } },
-  });
-});
-
 test('board: shows the model of a Raspberry Pi, and “no Raspberry Pi” or “unknown” for other nodes', async (t) => {
   const pi = 'cluster="c",node="n1"';
   const other = 'cluster="c",node="n2"';
@@ -143,7 +130,7 @@ for (const step of [5, 20, 900]) {
       'roundTripByLink',
       'roundTripOfNode',
       'lossOfNode',
-      'lossOfSender',
+      'lossMax',
       'lockWaiters',
       'leaseExpiries',
       'lateAppendsRefused',
