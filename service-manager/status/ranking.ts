@@ -23,6 +23,8 @@ export interface Finding {
   readonly problem?: string;
   readonly detail?: string;
   readonly remedy?: string;
+  /** The word for a state that only a later release knows. It ranks like `code`, so that it is never taken for `ok`. */
+  readonly unknownState?: string;
 }
 
 export const note = (detail: string): Finding => ({ code: 'note', detail });
@@ -313,13 +315,13 @@ export const RECIPES = [
     when: 'The log of a consumer or a queue was deleted.',
   },
   {
-    code: 'job-failed',
+    code: 'failed',
     level: 'warning',
     state: 'failed',
     when: 'The last run of a periodic job has failed.',
   },
   {
-    code: 'job-lost',
+    code: 'lost',
     level: 'warning',
     state: 'lost',
     when: 'The last run of a periodic job has ended without a result, as when its node died.',
@@ -400,9 +402,10 @@ export function judge(findings: readonly Finding[]): Verdict {
     RANKING.find(({ code, along = [code] }) => found.has(code) && along.some((other) => found.has(other))) ??
     OTHERWISE;
   const remedy = chooseRemedy(line, findings);
+  const state = findings.find(({ code }) => code === line.code)?.unknownState ?? line.state;
   return {
     level: line.level,
-    state: line.state,
+    state: state as RowState,
     details: findings.flatMap(({ detail }) => detail ?? []),
     problems: findings.flatMap(({ problem }) => problem ?? []),
     ...(remedy !== undefined && { remedy }),

@@ -2,12 +2,21 @@
 
 import type { Facts, JobFacts, LockFacts, QueueFacts, RecipeFacts } from './facts.ts';
 import { nodeOf, placeOf } from './places.ts';
-import { type Finding, judge, note } from './ranking.ts';
+import { type Code, type Finding, judge, note } from './ranking.ts';
 import { remedyForHeldQueue, remedyForMissingWorkers, remedyForParkedJobs } from './remedies.ts';
 import { listed, type ServiceRow } from './row.ts';
 import { withFailedWorkers } from './worker-rows.ts';
 
 const BLANK = { on: [], standbys: [], details: [], problems: [] } as const;
+
+/** The finding for a code in the facts, which a gateway of a later release may have sent. */
+function findingOf(code: string, known: readonly [Code, ...Code[]]): Finding {
+  const own = known.find((each) => each === code);
+  return own === undefined ? { code: known[0], unknownState: code.replaceAll('-', ' ') } : { code: own };
+}
+
+const POSITIONS = ['trimmed', 'log-replaced', 'log-deleted'] as const;
+const QUEUE_PROBLEMS = ['stalled', 'too-many-delayed'] as const;
 
 function instancesRow(name: string, instances: RecipeFacts['instances']): ServiceRow {
   const on = instances.map(({ address }) => address);
@@ -29,7 +38,7 @@ function jobRow(facts: Facts, job: JobFacts): ServiceRow {
   const findings = [note(`last run ${when(startedMsAgo)}: ${status}${exitCode ? `, exit ${exitCode}` : ''}`)];
   if (status !== 'succeeded' && status !== 'running') {
     const detail = succeededMsAgo === null ? 'never succeeded' : `last success ${when(succeededMsAgo)}`;
-    findings.push({ code: status === 'lost' ? 'job-lost' : 'job-failed', detail });
+    findings.push({ ...findingOf(status, ['failed', 'lost']), detail });
   }
   if (nextPeriodInMs !== null) findings.push(note(`next period ${when(-nextPeriodInMs)}`));
   if (overdue) findings.push({ code: 'overdue', problem: describeOverdue(facts, job) });
@@ -44,7 +53,7 @@ function consumerRow(
   const on = lock?.holder ? [placeOf(lock.holder, nodes)] : [];
   const standbys = (lock?.waiters ?? []).map((waiter) => placeOf(waiter, nodes));
   const findings = [note(`lag ${lag.toLocaleString('en')}`)];
-  if (state !== 'ok') findings.push({ code: state });
+  if (state !== 'ok') findings.push(findingOf(state, POSITIONS));
   if (locks === null) findings.push({ code: 'consumer-unknown' });
   if (on.length === 0) findings.push({ code: lag > 0 ? 'not-running' : 'idle' });
   return { ...BLANK, kind: 'consumer', name: `${name} of ${log}`, ...judge(findings), on, standbys };
@@ -68,10 +77,11 @@ function queueRow({ nodes }: Facts, queue: QueueFacts): ServiceRow {
     ...(throttled ? ['starts one job per second because its jobs fail'] : []),
     ...(suspects ? [`${suspects} must run alone after a crash`] : []),
   ].map(note);
-  if (state !== 'ok') findings.push({ code: state });
+  if (state !== 'ok') findings.push(findingOf(state, POSITIONS));
   if (waiting > 0 && workers.length === 0)
     findings.push({ code: 'no-workers', remedy: remedyForMissingWorkers(name) });
-  if (problem) findings.push({ code: problem, remedy: remedyForHeldQueue(name, problem) });
+  if (problem)
+    findings.push({ ...findingOf(problem, QUEUE_PROBLEMS), remedy: remedyForHeldQueue(name, problem) });
   if (parked > 0) findings.push({ code: 'parked-jobs', remedy: remedyForParkedJobs(log, name) });
   if (waiting + running === 0) findings.push({ code: 'idle' });
   const on = [...new Set(workers.map((worker) => placeOfWorker(worker.name)))].sort();

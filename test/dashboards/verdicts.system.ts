@@ -2,12 +2,13 @@
 // console's first page, in the metric or in the Health tile, and each must fire exactly one alert.
 
 import { execFile } from 'node:child_process';
-import { readFileSync, writeFileSync } from 'node:fs';
+import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
 import test from 'ava';
 import { assessServices } from '#node-manager/doctor/services.ts';
 import type { Facts, RecipeFacts } from '#service-manager/status/facts.ts';
+import { RECIPES, SERVICES } from '#service-manager/status/ranking.ts';
 import { serviceRows } from '#service-manager/status/rows.ts';
 import { publicFacts, verdicts } from '#service-manager/status/verdicts.ts';
 import { Pi } from '../../agent/collectors/pi.ts';
@@ -130,20 +131,23 @@ const SITUATIONS: readonly (readonly [string, Situation])[] = [
   ['lost', job({ status: 'lost' })],
   ['overdue', job({ overdue: true })],
   ['not running', consumer({})],
-  ['trimmed away', consumer({ state: 'trimmed-away' })],
+  ['trimmed', consumer({ state: 'trimmed' })],
+  ['log replaced', consumer({ state: 'log-replaced' })],
   ['no workers', queue({ workers: [] })],
   ['worker fails', withRecipes(queue({}).recipes, { nodes: [failedWorker] })],
   ['stalled', queue({ problem: 'stalled' })],
   ['too many delayed', queue({ problem: 'too-many-delayed' })],
   ['parked jobs', queue({ parked: 1 })],
-  ['trimmed away', queue({ state: 'trimmed-away' })],
+  ['log deleted', queue({ state: 'log-deleted' })],
+  ['of a later release', queue({ state: 'of-a-later-release' })],
 ];
 
 const verdictsOf = (facts: Situation) => verdicts(facts, publicFacts(facts.recipes, facts.locks ?? []));
 
-test('the situations have every state that the manual lists', (t) => {
-  const page = readFileSync(new URL('../../docs/operations/console.md', import.meta.url), 'utf8');
-  const listed = /^\| kind \| warning \| failure \|.*?\n\n/ms.exec(page)![0].match(/(?<= `)[^`]+/g)!;
+test('the situations have every state that is a warning or a failure', (t) => {
+  const lines = [...SERVICES, ...RECIPES].filter(({ level }) => level !== 'ok');
+  // An unreadable cluster and a slow start have alerts of their own.
+  const listed = lines.map(({ state }) => state).filter((state) => !['unknown', 'starting'].includes(state));
   t.deepEqual(
     listed.filter((state) => !SITUATIONS.some(([name]) => name === state)),
     [],
