@@ -20,6 +20,7 @@ const report = z.object({
     health: text,
     heardMsAgo: z.nullable(number),
     isDiskReadOnly: z.optional(z.boolean()),
+    isDiskStalled: z.optional(z.boolean()),
   }),
   cluster: text,
   leader: z.nullable(text),

@@ -19,7 +19,7 @@ const scenario: ScenarioView = {
 };
 const HOLDER = { session: 1, token: 1, remainingMs: 1, address: '10.0.0.21:54182' };
 const REPORT: NodeReport = {
-  node: nodeView('n2'),
+  node: nodeView('n2', { isDiskStalled: true }),
   cluster: 'bramble',
   leader: 'n1',
   term: 3,
