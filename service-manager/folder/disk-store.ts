@@ -214,7 +214,7 @@ export class DiskStore implements FolderStore {
   }
 
   async catchUpIfOutdated(signal: AbortSignal): Promise<void> {
-    const { client, notice } = this.#site;
+    const { client, notice, onDefect } = this.#site;
     if (client.clock.now() < this.#catchUpAfterMs || this.#prefetch.isActive) return;
     await this.#readHead();
     const [folder, head] = [this.#folder, this.#head];
@@ -222,7 +222,7 @@ export class DiskStore implements FolderStore {
       return;
     const reopened = await this.#reopenToRestore();
     try {
-      await catchUp({ client, folder: reopened, signal, report: notice }, head);
+      await catchUp({ client, folder: reopened, signal, report: notice, onDefect }, head);
       this.#catchUpRetryMs = CATCH_UP_RETRY_MS_MIN;
     } catch (error) {
       if (signal.aborted) return;
@@ -262,7 +262,7 @@ export class DiskStore implements FolderStore {
     onOutage: () => void,
     claim?: OwnerClaim,
   ): Promise<HeldFolder> {
-    const { client, notice } = this.#site;
+    const { client, notice, onDefect } = this.#site;
     const folder = await this.#reopenToRestore();
     const request = {
       label: this.#label,
@@ -273,6 +273,7 @@ export class DiskStore implements FolderStore {
       claim,
       removal: this.#removal,
       report: notice,
+      onDefect,
     };
     const takeover = await this.#prefetch.takeOver(request).catch((error: unknown) => {
       signal.throwIfAborted();
@@ -286,6 +287,7 @@ export class DiskStore implements FolderStore {
       clock: client.clock,
       historyBytes: readHistorySize(this.#context),
       warn: this.#site.warn,
+      onDefect,
       hasOtherUser: (readUnit(this.#context) ?? readContainer(this.#context)) !== null,
     });
     this.#savers.set(lock, saver);

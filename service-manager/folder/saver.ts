@@ -12,6 +12,7 @@
 
 import { RefusedError } from '../../core/base/errors.ts';
 import { isRefusal } from '../../core/client/request/outcome.ts';
+import { type DefectHandler, invariant } from '../life-cycle/invariant.ts';
 import type { Head } from '../records/folders.ts';
 import { isUnchanged, needsTags, readChanged, withTags } from './chunk-tags.ts';
 import { contentIdOf, equalsSave, findEqual } from './compare.ts';
@@ -43,7 +44,7 @@ const VERIFY_INTERVAL_MS = 60_000;
 /** Runs `read` while CMD is paused. The signal is aborted if CMD resumes early. */
 export type Pause = <T>(read: (resumed: AbortSignal) => Promise<T>) => Promise<T>;
 
-export interface SaverOptions extends HistoryOptions {
+export interface SaverOptions extends HistoryOptions, DefectHandler {
   readonly folder: LocalFolder;
   /** Dates the saves; `Date` by default. */
   readonly wallClock?: { now(): number };
@@ -262,6 +263,7 @@ export class Saver {
     let mayHaveCommitted = false;
     try {
       await draft.update(listing, contents, isQuiet);
+      invariant(this.#options, draft.entries.size === listing.size, 'a save has exactly the listed files');
       // The folder may have been unmounted while it was read.
       await this.#marker.requireFolder();
       // If this node's disk is failing, the save matters all the more.
@@ -298,18 +300,26 @@ export class Saver {
   ): Promise<void> {
     const { folder, logs, marker } = this.#options;
     const { token, firstToken } = marker;
+    const { base } = draft.options;
+    if (base === null)
+      invariant(
+        this.#options,
+        chain.side !== this.#side,
+        'a new chain leaves the log of the last save alone',
+      );
+    else invariant(this.#options, base.digest === this.#chain?.digest, 'a save continues the last one');
     const number = ++this.#count;
     // Without this update, the node only sets its files aside at its next takeover, instead of keeping them.
     if (this.#isDurable)
       await this.#marker.update({ number, fingerprint: null, contentId: undefined }).catch(() => {});
     const head = headOf(chain, { token, number, firstToken, savedAt });
-    const index = draft.options.base === null ? this.#history.retire(this.#chain ?? this.#orphan) : null;
+    const index = base === null ? this.#history.retire(this.#chain ?? this.#orphan) : null;
     this.#isInDoubt = true;
     const { revision, end } = await logs.commit(record, head, this.#revision, index);
     this.#isInDoubt = false;
     this.#chain = { ...chain, end: end ?? Math.max(draft.end, draft.options.base?.end ?? 0) };
     [this.#side, this.#revision] = [chain.side, revision];
-    if (draft.options.base !== null) return;
+    if (base !== null) return;
     await removeFirstMark(folder).catch(() => {});
     this.#orphan = null;
     await this.#history.tidy();

@@ -6,11 +6,19 @@ import type { Client, LockHandle } from '../../core/index.ts';
 import { lockFile } from '../../core/storage/fs/flock.ts';
 import { compactDuration } from '../../host/parsing/durations.ts';
 import { shellWord } from '../../host/parsing/paths.ts';
+import { type DefectHandler, invariant } from '../life-cycle/invariant.ts';
 import { recordRescue } from '../life-cycle/overruled.ts';
 import type { OwnerClaim } from '../life-cycle/start-decision.ts';
 import type { Head } from '../records/folders.ts';
 import { contentIdOf, equalsSave } from './compare.ts';
-import { type Decision, decide, includesSave, isOutdated, type Situation } from './decision.ts';
+import {
+  continuesSave,
+  type Decision,
+  decide,
+  includesSave,
+  isOutdated,
+  type Situation,
+} from './decision.ts';
 import { STATE_FOLDER } from './exclusions.ts';
 import { DamageError, type Saved } from './format.ts';
 import { keepSave } from './keep-save.ts';
@@ -31,7 +39,7 @@ import { salvage } from './salvage.ts';
 import type { SaverOptions } from './saver.ts';
 import { lastSave, saveName } from './sources.ts';
 
-export interface TakeoverRequest {
+export interface TakeoverRequest extends DefectHandler {
   readonly client: Client;
   readonly lock: Pick<LockHandle, 'name' | 'token'>;
   /** What messages call the service; by default, the name of its lock. */
@@ -125,6 +133,7 @@ async function takeOverAlone(request: TakeoverRequest): Promise<Takeover> {
   const decision = decide(situation);
   if (decision.type === 'refuse') throw new Error(describeOtherOwner(folder, decision.owner));
   if (decision.type === 'wait') throw new Error('nothing is saved, and its files are not declared the first');
+  invariant(request, (decision.type === 'first') === (head === null), 'first files never replace a save');
   signal.throwIfAborted();
   let chain: Chain | null = null;
   let restored: Restored | null = null;
@@ -151,6 +160,11 @@ async function takeOverAlone(request: TakeoverRequest): Promise<Takeover> {
   }
   const base = head && { token: head.token, number: head.number };
   const keepsFiles = restored === null;
+  if (chain !== null) invariant(request, chain.digest === head?.digest, 'a term begins with the last save');
+  if (keepsFiles && head !== null && claim === undefined) {
+    const continues = local.marker?.phase === 'held' && continuesSave(local.marker, head);
+    invariant(request, continues, 'files win only if they continue the last save, or by the owner’s choice');
+  }
   const isAhead = claim !== undefined || (local.marker?.phase === 'held' && local.marker.isAhead);
   const marker = {
     name,

@@ -10,6 +10,7 @@ import { untilAborted } from '../../host/process/stop-signal.ts';
 import { Admission, choiceOf } from './admission.ts';
 import { Campaign, type CampaignOptions, type Grant } from './campaign.ts';
 import { tolerateFolder } from './errors.ts';
+import { invariant } from './invariant.ts';
 import { watchForRelief } from './last-resort.ts';
 import { LocalLease } from './local-lease.ts';
 import { type Event, INITIAL, keepsLock, type State, type Stop, step, type Traits } from './machine.ts';
@@ -105,11 +106,32 @@ export class Candidate {
     // The folder is the owner's from now on, so no later stop saves it.
     if (state.name === 'stopped')
       for (const each of this.#started) if (each.savesOnStop) this.#started.delete(each);
+    if (state.name !== before.name) this.#checkResources(state);
     if (phaseOf(state) !== phaseOf(before)) {
       this.#phase = new AbortController();
       phase.abort();
     }
     for (const participant of this.#participants) participant.onChange?.(state);
+  }
+
+  /** What must run, and what must have stopped, when a state begins. */
+  #checkResources(state: State): void {
+    const { site, resources } = this.#options;
+    const started = [...this.#started];
+    if (state.name === 'holding') {
+      const isComplete = resources.every(
+        (each) => this.#started.has(each) === (each.whileStopped !== 'only'),
+      );
+      invariant(site, isComplete, 'a holder has started each resource of its service, and no other');
+    } else if (state.name === 'stopped') {
+      const isQuiet = started.every(({ whileStopped }) => whileStopped === 'too');
+      invariant(site, isQuiet, 'a stop ends each resource that does not outlast it');
+    } else if (state.name === 'saving') {
+      const hasFolder = started.some(({ savesOnStop }) => savesOnStop);
+      invariant(site, hasFolder, 'only a folder that was taken over has a final save');
+    } else if (state.name === 'ended' || phaseOf(state) === 'campaigning') {
+      invariant(site, started.length === 0, 'no resource outlasts its term');
+    }
   }
 
   #beginTerm<Lock extends Lease>(type: 'granted' | 'rescue-due', lock: Lock, over: AbortSignal): Term<Lock> {
@@ -193,6 +215,8 @@ export class Candidate {
     );
     if (!results || signal.aborted) return;
     const [decision] = results;
+    const isDecided = decision.type !== 'undecided' && decision.type !== 'pass-on';
+    invariant(site, isDecided, 'an admission allows the term, or has ended it');
     if (decision.type === 'stay-stopped') this.#send({ type: 'found-stopped' });
     if (decision.type !== 'save-only') return;
     // The folder's stop is the save.
@@ -233,6 +257,8 @@ export class Candidate {
     try {
       for (const resource of wanted) {
         if (signal.aborted || this.#started.has(resource)) continue;
+        const isAllowed = (term.lock.token === null) === (this.#state.name === 'rescuing');
+        invariant(this.#options.site, isAllowed, 'only a rescue starts a resource without the lock');
         await start(resource);
         this.#started.add(resource);
       }

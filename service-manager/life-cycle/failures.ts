@@ -7,6 +7,7 @@ import type { LockHandle } from '../../core/index.ts';
 import { EXIT } from '../../host/process/exit.ts';
 import { type Failure, parseFailures, recordKey } from '../records/life-cycles.ts';
 import { tolerate } from './errors.ts';
+import { invariant } from './invariant.ts';
 import type { Cause, State, Stop } from './machine.ts';
 import { briefly, pause, poll, scoped } from './pause.ts';
 import type { Participant, Site, Term } from './resource.ts';
@@ -78,6 +79,7 @@ export class Failures implements Participant {
 
   /** Called when the daemon and the probe say that the service has started. */
   onStarted(): void {
+    invariant(this.#site, this.#running === null, 'a start succeeds once');
     [this.#startedAtMs, this.#running] = [this.#site.client.clock.now(), new AbortController()];
     this.#forgetOnceRecovered(this.#running.signal).catch(tolerate(this.#site));
   }

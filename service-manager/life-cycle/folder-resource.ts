@@ -11,6 +11,7 @@ import { DiskWatch } from './disk-watch.ts';
 import { tolerateFolder } from './errors.ts';
 import { hasFailed } from './failures.ts';
 import type { FolderStore, HeldFolder, TermId } from './folder-store.ts';
+import { invariant } from './invariant.ts';
 import { isHandOver, type State, type Stop } from './machine.ts';
 import { NewerFiles, reportAbsentFiles } from './newer-files.ts';
 import { briefly, pause, unlessAborted } from './pause.ts';
@@ -97,6 +98,7 @@ export class FolderResource implements Resource {
 
   /** Called once no other node is known to go first. `finish` ends it, also if `start` has not followed. */
   beginTerm(term: Term): void {
+    invariant(this.#site, this.#saves === null, 'a folder’s last term has ended before the next');
     this.#term = term;
     this.#saves = new Saves(this.#site, this.#options.store, term.lock);
   }
@@ -114,6 +116,7 @@ export class FolderResource implements Resource {
   async start({ lock, end }: Term, signal: AbortSignal): Promise<void> {
     const { clock } = this.#site.client;
     const saves = this.#saves as Saves;
+    invariant(this.#site, this.#saves?.lock === lock, 'a takeover follows the admission of its term');
     await unlessAborted(Promise.all([this.#previousSave, this.#newerFiles.beforeTakeover()]), signal);
     signal.throwIfAborted();
     const startedAtMs = clock.now();
@@ -124,6 +127,7 @@ export class FolderResource implements Resource {
         if (error instanceof CommandError) end({ reason: 'error', error, exitCode: error.exit });
         throw error;
       });
+    invariant(this.#site, held.term.token === lock.token, 'a takeover leaves its own term in the marker');
     saves.held = held;
     this.#finalSave = 'due';
     const steps = [
@@ -172,6 +176,7 @@ export class FolderResource implements Resource {
     const saves = this.#saves as Saves;
     const { saver } = saves.held as HeldFolder;
     const isFirst = this.#finalSave === 'due';
+    invariant(this.#site, this.#finalSave !== 'committed', 'a final save commits once');
     if (isFirst && stop.signal) void saves.held?.recordStop?.();
     if (!isFirst) await pause(this.#site.client.clock, saves.backoffMs, signal);
     else if (stop.hasRun) await saver.markAhead().catch(tolerateFolder(this.#site));
@@ -204,6 +209,8 @@ export class FolderResource implements Resource {
     // A node that only passes the lock on still has the files that it had.
     if (saver === undefined && stop.reason === 'deferred') return;
     let isSaved = saver !== undefined && this.#finalSave === 'committed';
+    if (isHandOver(stop) && lock.held && !stop.isAbandoned)
+      invariant(this.#site, isSaved || saver === undefined, 'a hand-over follows a final save');
     if (saver !== undefined && !isSaved) {
       if (stop.hasRun) await saver.markAhead().catch(tolerateFolder(this.#site));
       isSaved = !(await saver.hasChanges());
@@ -242,6 +249,7 @@ export class FolderResource implements Resource {
     this.#running = new AbortController();
     const { signal } = this.#running;
     const held = saves.held as HeldFolder;
+    invariant(this.#site, this.#finalSave === 'due', 'a service that runs has its final save ahead');
     void this.#newerFiles.watch('holder', signal);
     void this.#disk.watchAsHolder(this.#term as Term, saves, signal);
     for (;;) {

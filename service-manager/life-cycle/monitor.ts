@@ -18,6 +18,7 @@ import { recordCrash } from './crashes.ts';
 import { tolerate } from './errors.ts';
 import { type Failures, hasFailed } from './failures.ts';
 import type { FolderResource } from './folder-resource.ts';
+import { invariant } from './invariant.ts';
 import { explainStop, isHandOver, type State, type Stop } from './machine.ts';
 import { briefly, pause } from './pause.ts';
 import type { Probe } from './probe.ts';
@@ -117,6 +118,8 @@ export class Monitor implements Participant, DaemonListener {
 
   #enter(condition: Condition | null, reason: string | null = null, trouble: string | null = reason): void {
     const [nowMs, before, wasUp] = [this.#site.client.clock.now(), this.#condition, this.#isUp];
+    if (condition !== null)
+      invariant(this.#site, !this.#holding.signal.aborted, 'only a holder’s service has a condition');
     this.#condition = condition;
     if (wasUp && !this.#isUp) this.#lastRunMs = nowMs - this.#sinceMs;
     if (before === null || wasUp !== this.#isUp) this.#sinceMs = nowMs;

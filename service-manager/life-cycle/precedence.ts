@@ -22,6 +22,7 @@ import { recordKey } from '../records/life-cycles.ts';
 import { describeAwaitedHolder } from '../records/sentences.ts';
 import { tolerate } from './errors.ts';
 import type { TermId } from './folder-store.ts';
+import { invariant } from './invariant.ts';
 import { reportAbsentFiles } from './newer-files.ts';
 import { briefly, poll, scoped, unlessAborted } from './pause.ts';
 import type { Site } from './resource.ts';
@@ -116,6 +117,7 @@ export class Precedence {
 
   /** The wait impedes this node's next campaign. */
   async beginWait({ mark }: Absentee, lock: LockHandle): Promise<void> {
+    invariant(this.#site, !this.isAwaited, 'a node does not wait for itself');
     this.#wait = { mark, leftMs: this.#waitMs };
     // The other standbys may not have shared the outage.
     await this.#delete('running', lock);
@@ -137,6 +139,7 @@ export class Precedence {
       { put: recordKey(name, 'holder'), value: JSON.stringify({ node, path, clusterId, token }) },
       { put: recordKey(name, 'running'), value: '' },
     ];
+    invariant(this.#site, this.#wait === null, 'a node that waits for the last holder runs no service');
     this.isAwaited = true;
     return this.#write(lock, { holder: true, running: true }, () => client.write(writes, { lock }));
   }

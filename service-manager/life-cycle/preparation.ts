@@ -13,6 +13,7 @@ import type { PreparationRecord } from '../records/life-cycles.ts';
 import { readClaims } from './claim.ts';
 import { tolerateFolder } from './errors.ts';
 import type { FolderStore } from './folder-store.ts';
+import { invariant } from './invariant.ts';
 import type { State } from './machine.ts';
 import { pause, unlessSlow } from './pause.ts';
 import type { Participant, Site } from './resource.ts';
@@ -97,6 +98,7 @@ export class Preparation implements Participant {
   }
 
   #begin(request: PrepareRequest | null): Attempt {
+    invariant(this.#site, this.#state === 'standby', 'only a standby prepares a move');
     const attempt = { request, isOver: false };
     const { signal } = this.#kept;
     this.#attempt = attempt;

@@ -5,6 +5,7 @@
 
 import { serviceOfLock } from '../records/names.ts';
 import { hasFailed } from './failures.ts';
+import { invariant } from './invariant.ts';
 import type { Cause, State, Stop } from './machine.ts';
 import { type Lease, notReady, type Resource, type Site, type Term } from './resource.ts';
 import type { Impediment } from './start-decision.ts';
@@ -86,6 +87,7 @@ export class ProgramResource implements Resource {
   /** Resolves when the permission has ended, which `stop` also does. */
   async permit(lock: Lease, onRunning: (isRunning: boolean) => void): Promise<void> {
     if (this.#program.daemon === undefined) return;
+    invariant(this.#site, this.#ended === null, 'the owner may start only a program that has stopped');
     this.#ended = Promise.resolve(this.#program.permit?.(lock, onRunning)).then(() => {
       this.#ended = null;
     });
@@ -94,6 +96,7 @@ export class ProgramResource implements Resource {
 
   async start({ lock, end }: Term<Lease>): Promise<void> {
     const { name } = this.#program;
+    invariant(this.#site, this.#ended === null, 'a program starts only after its last run has ended');
     this.#ended = this.#program.run(lock).then(({ cause, wasKilled }) => {
       this.#ended = null;
       if (wasKilled)
@@ -116,6 +119,8 @@ export class ProgramResource implements Resource {
 
   onChange(state: State): void {
     this.#isHolding = state.name === 'holding';
+    if (state.name === 'saving' || state.name === 'released')
+      invariant(this.#site, this.#ended === null, 'a program ends before the final save and the release');
     if (state.name !== 'stopping' || state.stop.signal === null || this.#ended === null) return;
     const timeoutMs = this.#timeoutAfterSignalMs();
     if (timeoutMs !== null) this.#program.stop({ isSignalled: true, timeoutMs });

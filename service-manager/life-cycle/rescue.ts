@@ -13,6 +13,7 @@ import type { LockHandle, LockInfo } from '../../core/index.ts';
 import { untilAborted } from '../../host/process/stop-signal.ts';
 import { companionLock } from './claim.ts';
 import { tolerate } from './errors.ts';
+import { invariant } from './invariant.ts';
 import type { Stop } from './machine.ts';
 import { pause, poll } from './pause.ts';
 import type { Lease, Resource, Site, Term } from './resource.ts';
@@ -89,6 +90,7 @@ export class Rescue implements Resource {
   }
 
   async start(): Promise<void> {
+    invariant(this.#site, this.#term === null, 'the run without the lock has ended before that with it');
     this.#end('The rescue has ended, and the service continues here under its lock.');
   }
 

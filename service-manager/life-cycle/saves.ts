@@ -9,6 +9,7 @@ import { formatDuration } from '../../host/parsing/durations.ts';
 import { PROBLEM_CHARACTERS_MAX, reportKey, type SaveReport } from '../records/folders.ts';
 import { tolerate, tolerateFolder } from './errors.ts';
 import { type FolderStore, type HeldFolder, LostFolderError } from './folder-store.ts';
+import { invariant } from './invariant.ts';
 import type { Site } from './resource.ts';
 
 /** A failure that the next attempt usually does not have is a problem only when it repeats this often. */
@@ -68,6 +69,7 @@ export class Saves {
 
   async #attempt(save: (held: HeldFolder) => Promise<void>, held: HeldFolder): Promise<boolean> {
     const { clock } = this.#site.client;
+    invariant(this.#site, this.held !== null, 'a folder is saved only between its takeover and a stop');
     const startedAtMs = clock.now();
     const timer = clock.after(SLOW_SAVE_MS, () =>
       this.report(this.problem ?? `a save has taken more than ${formatDuration(SLOW_SAVE_MS)}`, this.#isLost),

@@ -11,6 +11,7 @@ import type { Condition } from '../records/life-cycles.ts';
 import { type StateRecord, stateKey } from '../records/life-cycles.ts';
 import { companionLock } from './claim.ts';
 import { tolerate } from './errors.ts';
+import { invariant } from './invariant.ts';
 import { explain, type State } from './machine.ts';
 import { onAbort, pause, scoped } from './pause.ts';
 import type { Participant, Site, Term } from './resource.ts';
@@ -59,6 +60,8 @@ export class StateReport implements Participant {
   onChange(state: State): void {
     if (state.name === 'released') this.#serviceLock = null;
     if (state.name === 'ended') this.#ended.abort();
+    if (state.name === 'holding' || state.name === 'stopped')
+      invariant(this.#site, this.#serviceLock !== null, 'a holder reports under the service’s lock');
     const awaitedNode = 'awaitedNode' in state ? state.awaitedNode : undefined;
     this.update({
       state: state.name,

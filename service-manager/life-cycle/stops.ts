@@ -19,6 +19,7 @@ import { recordKey } from '../records/life-cycles.ts';
 import { serviceOfLock } from '../records/names.ts';
 import { companionLock } from './claim.ts';
 import { tolerate } from './errors.ts';
+import { invariant } from './invariant.ts';
 import type { State } from './machine.ts';
 import { moveLock } from './move-request.ts';
 import { recordAbandonedStop } from './overruled.ts';
@@ -164,6 +165,8 @@ export class Stops implements Resource {
 
   /** A service that fails at once is stopped here, since it never runs until the next poll. */
   async start(term: Term, signal: AbortSignal): Promise<void> {
+    if (term.lock.held)
+      invariant(this.#site, this.place !== 'elsewhere', 'a service that is stopped elsewhere does not start');
     // The command may have ended during the takeover.
     if (this.#request?.type === 'stop')
       this.#request = (await unlessAborted(this.#readRequest().catch(tolerate(this.#site)), signal)) ?? null;
@@ -182,6 +185,8 @@ export class Stops implements Resource {
 
   onChange({ name }: State): void {
     this.#state = name;
+    if (name === 'stopped' && this.#term?.lock.held)
+      invariant(this.#site, this.place === 'here', 'a stop is recorded before the files are the owner’s');
   }
 
   async leave(): Promise<void> {
