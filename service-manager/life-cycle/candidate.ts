@@ -99,7 +99,8 @@ export class Candidate {
   }
 
   #send(event: Event): void {
-    const [before, phase] = [this.#state, this.#phase];
+    const before = this.#state;
+    const phase = this.#phase;
     const state = step(before, event, this.#options.traits);
     if (state === before) return;
     this.#state = state;

@@ -74,13 +74,16 @@ export class Failures implements Participant {
   }
 
   async prepare({ lock }: Term): Promise<void> {
-    [this.#lock, this.#ranMs, this.#failures] = [lock, 0, this.#read()];
+    this.#lock = lock;
+    this.#ranMs = 0;
+    this.#failures = this.#read();
   }
 
   /** Called when the daemon and the probe say that the service has started. */
   onStarted(): void {
     invariant(this.#site, this.#running === null, 'a start succeeds once');
-    [this.#startedAtMs, this.#running] = [this.#site.client.clock.now(), new AbortController()];
+    this.#startedAtMs = this.#site.client.clock.now();
+    this.#running = new AbortController();
     this.#forgetOnceRecovered(this.#running.signal).catch(tolerate(this.#site));
   }
 

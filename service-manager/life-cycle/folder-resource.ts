@@ -142,7 +142,8 @@ export class FolderResource implements Resource {
   }
 
   onChange(state: State): void {
-    const [before, saves] = [this.#state, this.#saves];
+    const before = this.#state;
+    const saves = this.#saves;
     this.#state = state.name;
     if (saves === null) return;
     // systemd may kill this process before the save has committed or been given up.
@@ -203,7 +204,8 @@ export class FolderResource implements Resource {
   async finish({ lock }: Term, stop: Stop): Promise<void> {
     const saves = this.#saves;
     if (saves === null) return;
-    [this.#saves, this.#previousSave] = [null, saves.idle];
+    this.#saves = null;
+    this.#previousSave = saves.idle;
     this.#options.report.update({ warning: null });
     const saver = saves.held?.saver;
     // A node that only passes the lock on still has the files that it had.

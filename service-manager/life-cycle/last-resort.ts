@@ -61,7 +61,8 @@ export function watchForRelief(
   } | null = null;
   return poll(site, POLL_MS, term, async () => {
     await untilAborted(health.strict.failed, term);
-    const [failing, period] = [health.strict.failed, health.failed];
+    const failing = health.strict.failed;
+    const period = health.failed;
     const found = term.aborted ? null : await client.locks.find(name);
     if (found === null || term.aborted) return;
     if (found.waiters.length === 0) {

@@ -73,8 +73,11 @@ export class Monitor implements Participant, DaemonListener {
 
   onChange(state: State): void {
     const { probe, daemon, runs } = this.#options;
-    if (state.name === 'starting')
-      [this.#instance, this.#workedAtMs, this.#lastRunMs] = [daemon === null ? '' : null, null, 0];
+    if (state.name === 'starting') {
+      this.#instance = daemon === null ? '' : null;
+      this.#workedAtMs = null;
+      this.#lastRunMs = 0;
+    }
     if (state.name === 'stopping' && isHandOver(state.stop) && this.#isUp) runs.recordHandOver();
     this.#holding.abort();
     if (state.name !== 'holding') return this.#enter(null);
@@ -97,7 +100,9 @@ export class Monitor implements Participant, DaemonListener {
 
   async finish({ lock }: Term, stop: Stop): Promise<void> {
     if (!lock.held) return;
-    const [site, { runs, probe }, { reason }] = [this.#site, this.#options, stop];
+    const site = this.#site;
+    const { runs, probe } = this.#options;
+    const { reason } = stop;
     const workedMs = this.#workedAtMs === null ? null : site.client.clock.now() - this.#workedAtMs;
     const isFailedExit = reason === 'exited' && (hasFailed(stop) || (workedMs === null && probe !== null));
     if (stop.signal !== null || !(isFailedExit || FAILURES.includes(reason)))
@@ -117,7 +122,9 @@ export class Monitor implements Participant, DaemonListener {
   }
 
   #enter(condition: Condition | null, reason: string | null = null, trouble: string | null = reason): void {
-    const [nowMs, before, wasUp] = [this.#site.client.clock.now(), this.#condition, this.#isUp];
+    const nowMs = this.#site.client.clock.now();
+    const before = this.#condition;
+    const wasUp = this.#isUp;
     if (condition !== null)
       invariant(this.#site, !this.#holding.signal.aborted, 'only a holder’s service has a condition');
     this.#condition = condition;

@@ -75,7 +75,8 @@ export class MoveRequests implements Participant {
     this.#holding.abort();
     if (name !== 'holding') return;
     this.#holding = new AbortController();
-    const [{ signal }, { lock, end }] = [this.#holding, this.#term as Term];
+    const { signal } = this.#holding;
+    const { lock, end } = this.#term as Term;
     void pollOnTicks(this.#site, MOVE_POLL_MS, signal, async () => {
       const request = await this.#read();
       if (request?.from !== lock.token || request.revision === this.#honouredRevision) return;

@@ -104,7 +104,8 @@ export class NewerFiles {
   /** Records that the final save of this term has failed on a disk that cannot store that in the marker. */
   async reportUnmarked(token: number): Promise<void> {
     await this.#idle;
-    [this.#mayBeUnmarked, this.#recorded] = [true, undefined];
+    this.#mayBeUnmarked = true;
+    this.#recorded = undefined;
     await reportAbsentFiles(this.#site, this.#site.node, this.#store.path, token);
   }
 

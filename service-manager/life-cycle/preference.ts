@@ -110,7 +110,8 @@ export class Preference extends Claim {
       respondedAt = now;
       failedChecks = health.failedChecks;
       if (!isSteady) {
-        [steadySince, isPrepared] = [now, null];
+        steadySince = now;
+        isPrepared = null;
         await withdraw();
       } else if (now - steadySince >= node.afterMs && !claim?.held && (await runs.admitReturn())) {
         isPrepared ??= preparation === null ? () => true : await preparation.beginForClaim();

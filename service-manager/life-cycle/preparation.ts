@@ -82,7 +82,8 @@ export class Preparation implements Participant {
     const { client, name } = this.#site;
     if (!(await isWorthPreparing(client, name))) return () => true;
     if (this.#state !== 'standby') return null;
-    const [attempt, deadlineMs] = [this.#begin(null), client.clock.now() + PREPARATION_MS_MAX];
+    const attempt = this.#begin(null);
+    const deadlineMs = client.clock.now() + PREPARATION_MS_MAX;
     return () => attempt.isOver || client.clock.now() >= deadlineMs;
   }
 
@@ -141,7 +142,8 @@ export class Preparation implements Participant {
   #end(): void {
     if (this.#attempt === null) return;
     this.#kept.abort();
-    [this.#attempt, this.#kept] = [null, new AbortController()];
+    this.#attempt = null;
+    this.#kept = new AbortController();
     this.#report.update({ preparation: undefined });
     this.#discarded = this.#store.discardPrefetched();
   }

@@ -63,7 +63,8 @@ export class RescueClaims implements Participant {
     const nowMs = client.clock.now();
     if (this.#hasJustBooted || nowMs - this.#respondedAtMs > RESCUE_GAP_MS_MAX)
       this.#waitUntilMs = nowMs + CLAIM_WAIT_MS;
-    [this.#hasJustBooted, this.#respondedAtMs] = [false, nowMs];
+    this.#hasJustBooted = false;
+    this.#respondedAtMs = nowMs;
   }
 
   /** A holder writes the election's key once its own wait is over. Taking over from such a holder is an ordinary move. */

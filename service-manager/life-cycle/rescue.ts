@@ -75,7 +75,8 @@ export class Rescue implements Resource {
       if (!isDue()) continue;
       if (obstacle === null) return;
       if (obstacle !== reported) this.#site.warn(`Warning: the rescue cannot continue yet: ${obstacle}`);
-      [reported, this.#silentMs] = [obstacle, 0];
+      reported = obstacle;
+      this.#silentMs = 0;
     }
     await untilAborted(signal);
   }

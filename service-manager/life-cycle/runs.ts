@@ -70,7 +70,8 @@ export class Runs implements Participant {
   }
 
   async standBy(): Promise<void> {
-    [this.#waitingSinceMs, this.#isReturn] = [this.#site.client.clock.now(), false];
+    this.#waitingSinceMs = this.#site.client.clock.now();
+    this.#isReturn = false;
   }
 
   /** The queue lists only sessions, and a client learns its own only from a grant. */
@@ -101,7 +102,8 @@ export class Runs implements Participant {
 
   /** `workedMs` is null after a failed start, and `isTimeout` if that has used up the probe's time limit. */
   async recordFailure(cause: string, workedMs: number | null, isTimeout = false): Promise<void> {
-    const [{ token }, isReturn] = [this.#lock as LockHandle, this.#isReturn];
+    const { token } = this.#lock as LockHandle;
+    const isReturn = this.#isReturn;
     if (this.#own?.failedToken === token) return;
     await this.#updateAsHolder(this.#options.recordsFailures, (own) => {
       if (own.failedToken === token) return {};
@@ -170,7 +172,8 @@ export class Runs implements Participant {
     mayCreate: boolean,
     change: (own: RunRecord) => Promise<Partial<RunRecord>>,
   ): Promise<void> {
-    const [{ client, node }, { settingsId, hasProbe }] = [this.#site, this.#options];
+    const { client, node } = this.#site;
+    const { settingsId, hasProbe } = this.#options;
     const attempt = async (): Promise<void> => {
       const stored = await this.#readOwn();
       if (stored === null && !mayCreate) return;

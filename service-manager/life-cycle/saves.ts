@@ -76,7 +76,9 @@ export class Saves {
     );
     try {
       await save(held);
-      [this.#failures, this.backoffMs, this.hasIoError] = [0, 0, false];
+      this.#failures = 0;
+      this.backoffMs = 0;
+      this.hasIoError = false;
       this.report(null);
       return true;
     } catch (error) {

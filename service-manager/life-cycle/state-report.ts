@@ -74,7 +74,8 @@ export class StateReport implements Participant {
   setCondition(condition: Condition | null, reason: string | null, trouble: string | null): void {
     if (condition === (this.#record.condition ?? null) && reason === this.#conditionReason) return;
     this.#trouble = trouble;
-    [this.#record, this.#conditionReason] = [{ ...this.#record, condition: condition ?? undefined }, reason];
+    this.#record = { ...this.#record, condition: condition ?? undefined };
+    this.#conditionReason = reason;
     void this.#publishSoon();
     // `status` must neither say `starting` of a service that works, nor `ok` of one that does not.
     if (condition !== null) this.#endPause();
@@ -148,7 +149,8 @@ export class StateReport implements Participant {
     }
     const lock = this.#serviceLock ?? this.#standbyLock;
     if (!lock?.held) return;
-    const [key, value] = [stateKey(name, lock.token), JSON.stringify(this.#describe())];
+    const key = stateKey(name, lock.token);
+    const value = JSON.stringify(this.#describe());
     if (key + value !== this.#published) await client.kv.put(key, value, { lock, bound: true });
     this.#published = key + value;
   }

@@ -113,7 +113,8 @@ export class Stops implements Resource {
     const { client, name } = this.#site;
     if (!this.#isWatching)
       void pollOnTicks(this.#site, MOVE_POLL_MS, this.#left.signal, () => this.#honourRequest());
-    [this.#isWatching, this.#isTaken] = [true, false];
+    this.#isWatching = true;
+    this.#isTaken = false;
     if (this.#record === null) return;
     let seenToken: number | undefined;
     void scoped(signal, (stopped, cancel) =>
@@ -124,11 +125,9 @@ export class Stops implements Resource {
         )?.token;
         if (stopped.aborted) return;
         // Another standby has the lock for a moment when it passes it on.
-        [this.#record, this.#isTaken, seenToken] = [
-          record,
-          token !== undefined && token === seenToken,
-          token,
-        ];
+        this.#record = record;
+        this.#isTaken = token !== undefined && token === seenToken;
+        seenToken = token;
         if (record === null) cancel();
       }),
     );
@@ -142,13 +141,15 @@ export class Stops implements Resource {
 
   /** Begins a term. `place` is current afterwards, because only the holder changes the record. */
   async readAsHolder(term: Term, signal: AbortSignal): Promise<void> {
-    [this.#term, this.#isResuming] = [term, false];
+    this.#term = term;
+    this.#isResuming = false;
     const [record, request] = await Promise.all([
       this.#read(signal),
       this.#readRequest().catch(tolerate(this.#site)),
     ]);
     signal.throwIfAborted();
-    [this.#record, this.#request] = [record, request ?? null];
+    this.#record = record;
+    this.#request = request ?? null;
   }
 
   /** A rescue is the owner's later decision, so it ends a stop. */

@@ -55,10 +55,14 @@ export class Witness {
     const { client, name } = this.#site;
     const sentAtMs = client.clock.now();
     const grant = (await readLock(client, name))?.grants[0];
-    const [before, wasCutOff] = [this.#seen, this.#isCutOff()];
+    const before = this.#seen;
+    const wasCutOff = this.#isCutOff();
     this.#respondedAtMs = client.clock.now();
     this.#seen = { token: grant?.token, expiresByMs: this.#respondedAtMs + (grant?.remainingMs ?? 0) };
-    if (wasCutOff) [this.#aliveFrom, this.#renewals] = [Number.POSITIVE_INFINITY, 0];
+    if (wasCutOff) {
+      this.#aliveFrom = Number.POSITIVE_INFINITY;
+      this.#renewals = 0;
+    }
     if (grant === undefined || grant.token >= this.#aliveFrom) return;
     if (grant.token === before?.token) {
       const gainMs = sentAtMs + grant.remainingMs - before.expiresByMs;
