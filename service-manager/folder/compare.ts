@@ -20,7 +20,8 @@ export async function findEqual(
   const batches: string[][] = [[]];
   let batchBytes = 0;
   for (const [path, item] of listing) {
-    const [{ entry }, saved] = [item, save.get(path)];
+    const { entry } = item;
+    const saved = save.get(path);
     if (saved === undefined || shapeOf(saved.entry) !== shapeOf(entry)) continue;
     if (entry.type !== 'file' || entry.size === 0) equal.add(path);
     else if (entry.size <= Math.min(bytesMax, CHUNK_BYTES)) {

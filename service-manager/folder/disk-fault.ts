@@ -16,7 +16,8 @@ const FAULTS: Readonly<Record<string, DiskFault>> = { EROFS: 'read-only', EIO: '
  * proc_pid_mountinfo(5), and `device` is encoded as by makedev(3).
  */
 export function findMountFault(device: bigint, mountInfo: string): DiskFault | null {
-  const [major, minor] = [(device >> 8n) & 0xfffn, (device & 0xffn) | ((device >> 12n) & 0xfff00n)];
+  const major = (device >> 8n) & 0xfffn;
+  const minor = (device & 0xffn) | ((device >> 12n) & 0xfff00n);
   const options = new RegExp(`^\\d+ \\d+ ${major}:${minor} .* (\\S+)$`, 'm').exec(mountInfo)?.[1]?.split(',');
   if (options?.includes('shutdown')) return 'io-errors';
   return options?.includes('emergency_ro') ? 'read-only' : null;

@@ -217,7 +217,8 @@ export class DiskStore implements FolderStore {
     const { client, notice, onDefect } = this.#site;
     if (client.clock.now() < this.#catchUpAfterMs || this.#prefetch.isActive) return;
     await this.#readHead();
-    const [folder, head] = [this.#folder, this.#head];
+    const folder = this.#folder;
+    const head = this.#head;
     if (head === null || !isOutdated(await readMarker(folder), head) || (await findLackOfRoom(folder, head)))
       return;
     const reopened = await this.#reopenToRestore();
@@ -320,7 +321,8 @@ export class DiskStore implements FolderStore {
 
   async #readHead(): Promise<void> {
     const entry = await this.#site.client.kv.get(headKey(this.#site.name));
-    [this.#isSaved, this.#head] = [entry !== null, entry && parseHead(entry)];
+    this.#isSaved = entry !== null;
+    this.#head = entry && parseHead(entry);
   }
 
   /** An outage does not hold a check up. Resolves to whether the head is now current. */
@@ -338,7 +340,8 @@ export class DiskStore implements FolderStore {
 
   /** Throws if the folder follows another service. */
   async #hasFirstFiles(): Promise<boolean> {
-    const [folder, { name }] = [this.#folder, this.#site];
+    const folder = this.#folder;
+    const { name } = this.#site;
     const [marker, first] = await Promise.all([readMarker(folder), readFirstMark(folder)]);
     const isEmpty = first !== null && (await inspect(folder)).isEmpty;
     const alone = decide({ name, clusterId: '', head: null, marker, first, isEmpty, fingerprint: null });
@@ -348,7 +351,8 @@ export class DiskStore implements FolderStore {
 
   /** What would keep a restore from setting this node's files aside. */
   async #findObstacle(): Promise<string | null> {
-    const [folder, { clock }] = [this.#folder, this.#site.client];
+    const folder = this.#folder;
+    const { clock } = this.#site.client;
     const startedAtMs = clock.now();
     if (startedAtMs < this.#listAfterMs) return this.#obstacle;
     this.#obstacle = await folder.list().then(

@@ -194,7 +194,9 @@ export class Draft {
     this.#digest = extendDigest(this.#digest, record);
     this.#cost += costOf(this.#bytes);
     this.#storedBytes += costOf(record.length);
-    [this.#operations, this.#data, this.#bytes] = [[], [], 0];
+    this.#operations = [];
+    this.#data = [];
+    this.#bytes = 0;
     return record;
   }
 }

@@ -30,7 +30,8 @@ const termOf = ({ token, number, base }: Held): string => [token, number, base?.
 
 /** Without a mark of this term, the final save is the last time at which the files were seen. */
 async function readLastSeen(folder: LocalFolder, marker: Held): Promise<IdleMark> {
-  const [mark, term] = [await readIdleMark(folder), termOf(marker)];
+  const mark = await readIdleMark(folder);
+  const term = termOf(marker);
   return mark?.term === term
     ? mark
     : { term, fingerprint: marker.fingerprint, isEdited: false, isLeft: false };
@@ -52,7 +53,8 @@ async function differsFrom(
 }
 
 async function look(folder: LocalFolder, marker: Held, signal?: AbortSignal) {
-  const [before, local] = [await readLastSeen(folder, marker), await inspect(folder, signal)];
+  const before = await readLastSeen(folder, marker);
+  const local = await inspect(folder, signal);
   signal?.throwIfAborted();
   const fingerprint = local.fingerprint ?? UNLISTED;
   const isNew = fingerprint !== before.fingerprint;

@@ -45,7 +45,8 @@ export class HistoryKeeper {
   /** The index with which a new chain commits in the place of `former`; null if it does not change. */
   retire(former: Chain | null): HistoryIndex | null {
     const known = this.#known;
-    [this.#known, this.#diskCheck] = [null, null];
+    this.#known = null;
+    this.#diskCheck = null;
     if (former === null || known === null) return null;
     const others = known.chains.filter(({ digest }) => digest !== former.digest);
     return { chains: [...others, asEarlierChain(former)].slice(-CHAINS_MAX), formerNames: known.formerNames };
@@ -73,7 +74,9 @@ export class HistoryKeeper {
     const { logs, clock, historyBytes = null } = this.#options;
     const known = this.#known ?? (await this.#inspect());
     await this.#keep(known, keptByBudget(known.chains, current, historyBytes));
-    const [last, atMs, { storedBytes }] = [this.#diskCheck, clock.now(), current];
+    const last = this.#diskCheck;
+    const atMs = clock.now();
+    const { storedBytes } = current;
     const isDue =
       last === null ||
       atMs - last.atMs >= DISK_CHECK_MS ||

@@ -223,7 +223,8 @@ export class LocalFolder {
   }
 
   #entryOf({ type, size, mode, mtimeUs, uid, gid }: Found, target: string): Entry {
-    const [user, group] = [this.owners.users.nameOf(uid), this.owners.groups.nameOf(gid)];
+    const user = this.owners.users.nameOf(uid);
+    const group = this.owners.groups.nameOf(gid);
     if (type === 'file') return { type, size, mode, mtimeUs, uid, gid, user, group };
     const attributes = { mode, mtimeUs, uid, gid, user, group };
     return type === 'link' ? { type, target, ...attributes } : { type: 'folder', ...attributes };

@@ -32,7 +32,8 @@ const sizeOf = (entry: Entry | undefined): number | null => (entry?.type === 'fi
 export async function readMountId(folder: LocalFolder): Promise<string> {
   const readDisk = async (): Promise<number> => {
     const { dev } = await stat(folder.path);
-    const [major, minor] = [(dev >>> 8) & 0xfff, (dev & 0xff) | ((dev >>> 12) & 0xfff00)];
+    const major = (dev >>> 8) & 0xfff;
+    const minor = (dev & 0xff) | ((dev >>> 12) & 0xfff00);
     return (await stat(`/sys/fs/ext4/${basename(await realpath(`/sys/dev/block/${major}:${minor}`))}`)).ino;
   };
   return hash('sha256', `${await bootId()} ${await readDisk().catch(() => '')}`).slice(0, 12);

@@ -108,7 +108,8 @@ async function copyUpToLast(
 
 /** Resolves to true if the folder followed `from`. */
 export async function renameMarkers(folder: LocalFolder, from: string, to: string): Promise<boolean> {
-  const [marker, first] = [await readMarker(folder), await readFirstMark(folder)];
+  const marker = await readMarker(folder);
+  const first = await readFirstMark(folder);
   if (first?.name === from) await writeFirstMark(folder, { ...first, name: to });
   if (marker?.name === from) await updateMarker(folder, { ...marker, name: to });
   return marker?.name === from || first?.name === from;

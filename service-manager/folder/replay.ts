@@ -164,7 +164,9 @@ export class Replay {
 
   /** This also changes the entries of the previous result. */
   async advance(head: SavePosition, signal: AbortSignal): Promise<Chain> {
-    const [tree, before, { side, from }] = [this.#tree, this.#chain, head];
+    const tree = this.#tree;
+    const before = this.#chain;
+    const { side, from } = head;
     if (before !== null && (before.side !== side || before.from !== from))
       throw new Error('the holder has begun a new chain');
     if (before?.digest === head.digest) return before;
@@ -215,7 +217,11 @@ class Batches {
     const current = this.#current ?? header;
     const order = header.token - current.token || header.batch - current.batch;
     if (order < 0) return [];
-    if (order > 0) [this.#next, this.#pending, this.#pendingBytes] = [0, [], 0];
+    if (order > 0) {
+      this.#next = 0;
+      this.#pending = [];
+      this.#pendingBytes = 0;
+    }
     this.#current = header;
     if (header.index !== this.#next) return [];
     this.#next++;

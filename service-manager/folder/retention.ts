@@ -55,7 +55,8 @@ function chooseByAge(copies: readonly Copy[]): Copy[] {
 
 /** `copies` has the highest number first. In the result, `spare` has the oldest first. */
 export function sortOut(copies: readonly Copy[]): { spare: Copy[]; expired: Copy[] } {
-  const [spare, expired]: [Copy[], Copy[]] = [[], []];
+  const spare: Copy[] = [];
+  const expired: Copy[] = [];
   for (const [kind, kept] of Object.entries(COPIES_KEPT)) {
     const series = copies.filter((copy) => copy.kind === kind);
     const chosen = chooseByAge(series);

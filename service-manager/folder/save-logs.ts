@@ -60,7 +60,8 @@ export class SaveLogs {
   }
 
   async inspect(): Promise<Inspection> {
-    const [client, { name, token }] = [this.#client, this.#lock];
+    const client = this.#client;
+    const { name, token } = this.#lock;
     const [{ head }, index, ...oldest] = await Promise.all([
       this.readHead(),
       this.#persist(() => readIndex(client, name)),

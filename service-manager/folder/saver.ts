@@ -318,7 +318,8 @@ export class Saver {
     const { revision, end } = await logs.commit(record, head, this.#revision, index);
     this.#isInDoubt = false;
     this.#chain = { ...chain, end: end ?? Math.max(draft.end, draft.options.base?.end ?? 0) };
-    [this.#side, this.#revision] = [chain.side, revision];
+    this.#side = chain.side;
+    this.#revision = revision;
     if (base !== null) return;
     await removeFirstMark(folder).catch(() => {});
     this.#orphan = null;
@@ -333,7 +334,9 @@ export class Saver {
     this.#verifiedAtMs = clock.now();
     if (isIntact) return;
     this.#orphan = this.#chain ?? this.#orphan;
-    [this.#chain, this.#revision, this.#side] = [null, revision, head?.side ?? this.#side];
+    this.#chain = null;
+    this.#revision = revision;
+    this.#side = head?.side ?? this.#side;
     await this.#cancelCopy();
   }
 
@@ -354,7 +357,8 @@ export class Saver {
 
   #copyIfDue(): void {
     const { clock } = this.#options;
-    const [chain, listing] = [this.#chain, this.#listing];
+    const chain = this.#chain;
+    const listing = this.#listing;
     if (chain === null || listing === null || this.#copy !== null || clock.now() < this.#copyAfterMs) return;
     // Otherwise a service that keeps failing would fill the other log with abandoned chains.
     const abandonedBytes = this.#history.abandonedBytes(1 - this.#side);

@@ -34,7 +34,8 @@ async function listMountPoints(): Promise<string[]> {
 export async function removeTree(folder: LocalFolder, path: string): Promise<void> {
   const mount = (await listMountPoints()).find((point) => `${point}/`.startsWith(`${folder.at(path)}/`));
   if (mount !== undefined) throw new Error(`${JSON.stringify(mount)} is a mount point`);
-  const [folders, others]: [string[], string[]] = [[], []];
+  const folders: string[] = [];
+  const others: string[] = [];
   const device = (await folder.stat(STATE_FOLDER))?.dev;
   await walk(folder, path, (found) => {
     (found.type === 'folder' ? folders : others).push(found.path);
@@ -67,7 +68,8 @@ export async function setAttributes(folder: LocalFolder, all: readonly Attribute
     return [time, time];
   });
   // The owner changes last, because only CAP_FOWNER may change the other attributes of another user's file.
-  const [user, group] = [process.geteuid?.(), process.getegid?.()];
+  const user = process.geteuid?.();
+  const group = process.getegid?.();
   const foreign = all.filter(({ type, uid, gid }) => type !== 'file' || uid !== user || gid !== group);
   await set('lchown', await set('lchown', foreign, ({ uid, gid }) => [uid, gid]), ({ gid }) => [-1, gid]);
 }
@@ -168,7 +170,8 @@ export class Staging implements Sink {
       const owner = { uid: users.idOf(entry.user, entry.uid), gid: groups.idOf(entry.group, entry.gid) };
       return { path, type: entry.type, mtimeUs: entry.mtimeUs, mode, ...owner };
     };
-    const [folders, files] = [ofType('folder'), ofType('file')];
+    const folders = ofType('folder');
+    const files = ofType('file');
     for (const level of byDepth(folders.filter((path) => !existing.has(path))))
       await callEach('mkdir', level, (path) => [folder.at(path), 0o700]);
     const mayExist = files.filter((path) => existing.has(parentOf(path)));

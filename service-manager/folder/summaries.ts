@@ -94,13 +94,16 @@ class Tally {
       );
     if (entry !== undefined && entry.mtimeUs !== old?.mtimeUs)
       this.#modifiedAt.push(Math.floor(entry.mtimeUs / 1_000));
-    if (operation.type === 'remove' && Number.isSafeInteger(operation.savedAt))
-      [this.savedAt, this.isRestore] = [operation.savedAt as number, operation.isRestore === true];
+    if (operation.type === 'remove' && Number.isSafeInteger(operation.savedAt)) {
+      this.savedAt = operation.savedAt as number;
+      this.isRestore = operation.isRestore === true;
+    }
   }
 
   /** A file that is dated in the future counts only if all are, as when the holder's clock was ahead. */
   estimate(): number | undefined {
-    const [times, now] = [this.#modifiedAt.sort((a, b) => a - b), Date.now()];
+    const times = this.#modifiedAt.sort((a, b) => a - b);
+    const now = Date.now();
     return times.findLast((time) => time <= now) ?? times[0];
   }
 }

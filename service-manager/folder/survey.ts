@@ -77,10 +77,8 @@ export async function surveyFolder({ path, patterns }: Place): Promise<Survey> {
     (each) => NEVER_SAVED.test(each) || (!folder.isExcluded(each) && ++seen > ENTRIES_MAX),
   );
   const paths = included.map((found) => found.path);
-  const [bytesMax, entriesMax] = [
-    `${FOLDER_BYTES_MAX / 2 ** 20} MiB`,
-    `${count(FOLDER_ENTRIES_MAX)} files and folders`,
-  ];
+  const bytesMax = `${FOLDER_BYTES_MAX / 2 ** 20} MiB`;
+  const entriesMax = `${count(FOLDER_ENTRIES_MAX)} files and folders`;
   const size =
     totals.files === 0 && excluded.length === 0
       ? `${path} has no files yet. What the service writes there, also when it stops, will follow it, up to ${bytesMax} and ${entriesMax}.`

@@ -48,7 +48,8 @@ export class TermMarker {
   }
 
   async #require(): Promise<void> {
-    const [folder, marker] = [this.#folder, this.#wanted];
+    const folder = this.#folder;
+    const marker = this.#wanted;
     const found = await readMarker(folder);
     if (found?.phase === 'held' && found.token === marker.token && found.name === marker.name) return;
     // An owner who deletes the copies that were set aside may delete the marker with them.

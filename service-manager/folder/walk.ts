@@ -34,8 +34,15 @@ function parse(path: string, line: string): Found {
     at = line.indexOf(' ', at) + 1;
     return line.slice(from, at - 1);
   };
-  const [mode, uid, gid, device] = [Number(next()), Number(next()), Number(next()), next()];
-  const [stamp, , size, mtimeNs] = [line.slice(at), next(), Number(next()), next()];
+  const mode = Number(next());
+  const uid = Number(next());
+  const gid = Number(next());
+  const device = next();
+  const stamp = line.slice(at);
+  // The inode counts only as a part of the stamp.
+  next();
+  const size = Number(next());
+  const mtimeNs = next();
   const limitUs = Number.MAX_SAFE_INTEGER;
   const mtimeUs = Math.max(-limitUs, Math.min(limitUs, Number(mtimeNs.slice(0, -3)) || 0));
   return {
