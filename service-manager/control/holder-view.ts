@@ -55,7 +55,8 @@ export class HolderView {
   }
 
   async until(isDone: (view: View) => boolean | Promise<boolean>): Promise<View> {
-    const [client, name] = [this.#client, this.#name];
+    const client = this.#client;
+    const name = this.#name;
     for (; ; await sleep(client.clock, POLL_MS)) {
       const { grants = [], waiters = [] } =
         (await client.locks.list()).find(({ lock }) => lock === name) ?? {};

@@ -119,7 +119,8 @@ export class Move {
 
   /** During the preparation, the service may have moved for another reason, or the target may have left. */
   async #checkAndHandOver(former: Holder, target: Waiter, lock: LockHandle): Promise<string> {
-    const [{ clock }, { name }] = [this.#client, this.#options];
+    const { clock } = this.#client;
+    const { name } = this.#options;
     const deadlineMs = clock.now() + SETTLE_MS_MAX;
     const view = await this.#view.until((view) => {
       const isUnreported = view.record === null && view.forMs > REACTION_MS;
@@ -133,7 +134,8 @@ export class Move {
   }
 
   async #handOver(holder: Holder, target: Waiter, lock: LockHandle): Promise<string> {
-    const [{ name, progress }, from] = [this.#options, this.#nameOf(holder)];
+    const { name, progress } = this.#options;
+    const from = this.#nameOf(holder);
     const request: MoveRequest = { from: holder.token, session: target.session };
     await this.#client.kv.put(moveKey(name), JSON.stringify(request), { lock, bound: true });
     progress?.(`Stopping the service on ${from}`);

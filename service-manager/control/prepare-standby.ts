@@ -80,7 +80,8 @@ export async function prepareStandby(
         if (isOverdue && hasResponded && !isAlive) outcome = 'lost';
         return isOverdue;
       }
-      [hasResponded, silentSinceMs] = [true, null];
+      hasResponded = true;
+      silentSinceMs = null;
       if (progress.percent === 100) return true;
       if (progress.problem === undefined && elapsedMs < PREPARATION_MS_MAX) return false;
       const cause = progress.problem ?? `it needs more than ${formatDuration(PREPARATION_MS_MAX)}`;

@@ -50,7 +50,8 @@ export class StopStart {
 
   /** Resolves once the owner may edit the files. `stoppedAt` is the time of day. */
   stop(stoppedAt: number): Promise<Outcome & StopRecord> {
-    const [client, { name, label, report }] = [this.#client, this.#options];
+    const client = this.#client;
+    const { name, label, report } = this.#options;
     return this.#exclusively('stop', async (lock) => {
       if ((await readStop(client, name)) === null) {
         await this.#requireCandidates(lock);
@@ -86,7 +87,8 @@ export class StopStart {
 
   /** Resolves once the service has started, or to null if it is disabled on every node. */
   async start(): Promise<Outcome | null> {
-    const [client, { name, to, nodes, setUps = [], report }] = [this.#client, this.#options];
+    const client = this.#client;
+    const { name, to, nodes, setUps = [], report } = this.#options;
     const isDisabled = setUps.length > 0 && setUps.every(({ unit }) => unit === 'disabled');
     await this.#exclusively('start', async (lock) => {
       const stop = await readStop(client, name);
@@ -116,7 +118,8 @@ export class StopStart {
 
   /** A candidate of an earlier release would start the service as soon as the stopped node reboots. */
   async #requireCandidates(lock: LockHandle): Promise<void> {
-    const [client, { name, nodes, setUps = [] }] = [this.#client, this.#options];
+    const client = this.#client;
+    const { name, nodes, setUps = [] } = this.#options;
     const refusal = (who: string): CommandError =>
       this.#error(
         `${who} runs an earlier release, or no service under that lock, and would ignore the stop. Upgrade bramble there and restart its unit, or disable that unit. Nothing was changed`,
@@ -171,7 +174,8 @@ export class StopStart {
 
   /** The standbys return to the queue while this command has the lock. */
   #resumeOn(to: string, stop: StopRecord): Promise<void> {
-    const [client, { name, nodes, report }] = [this.#client, this.#options];
+    const client = this.#client;
+    const { name, nodes, report } = this.#options;
     return this.#withServiceLock(stop, async (lock) => {
       const findTarget = ({ waiters }: View) => waiters.findLast((waiter) => isNamed(waiter, to, nodes));
       const target = findTarget(
@@ -190,7 +194,8 @@ export class StopStart {
   }
 
   async #withServiceLock(stop: StopRecord, work: (lock: LockHandle) => Promise<void>): Promise<void> {
-    const [client, { name }] = [this.#client, this.#options];
+    const client = this.#client;
+    const { name } = this.#options;
     const waitMs = REACTION_MS + ((await client.locks.find(name))?.grants[0]?.ttlMs ?? 0);
     const lock = await client.lock(name, { ttlMs: TTL_MS, waitMs }).catch((error: unknown) => {
       throw isRefusal(error, 'wait-cancelled') || isRefusal(error, 'lock-is-held')
