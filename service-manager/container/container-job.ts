@@ -132,12 +132,14 @@ class ContainerService implements ManagedService {
 
   /** Nothing waits for a review, because a mount's network file system may hang. */
   watchMounts(folder: string, listener: (problem: string | null) => void): void {
-    let [isReviewing, soundId] = [false, ''];
+    let isReviewing = false;
+    let soundId = '';
     this.#onInspected = async ({ id, mounts }) => {
       if (isReviewing || id === soundId) return;
       isReviewing = true;
       const review = await reviewMounts(this.#container, mounts, folder).catch(() => null);
-      [isReviewing, soundId] = [false, review?.problem === null ? id : ''];
+      isReviewing = false;
+      soundId = review?.problem === null ? id : '';
       if (review !== null) listener(review.problem);
     };
     if (this.#container.lastState !== null) this.#onInspected(this.#container.lastState);

@@ -221,7 +221,8 @@ export class Engine {
     const json = await text(response);
     const range = response.statusCode === 200 ? JSON.parse(json) : null;
     const minorOf = (version: unknown): number => Number(/^1\.(\d+)$/.exec(String(version))?.[1] ?? 0);
-    const [oldest, newest] = [minorOf(range?.MinAPIVersion), minorOf(range?.ApiVersion)];
+    const oldest = minorOf(range?.MinAPIVersion);
+    const newest = minorOf(range?.ApiVersion);
     if (newest === 0) throw new ContainerError(`${this.host} is no Docker engine`);
     this.#prefix = `/v1.${Math.min(newest, Math.max(oldest, API_MINOR))}`;
     return this.#prefix;
