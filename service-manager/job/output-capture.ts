@@ -81,7 +81,8 @@ export class OutputCapture {
 
   constructor({ stdoutBytesMax, limitAtMs }: CaptureRequest) {
     this.#limitAtMs = limitAtMs ?? Number.POSITIVE_INFINITY;
-    const [stdout, stderr] = [stdoutBytesMax === null ? null : takeFifo(), takeFifo()];
+    const stdout = stdoutBytesMax === null ? null : takeFifo();
+    const stderr = takeFifo();
     this.#fifos = [stdout, stderr];
     this.#stdoutBytesMax = stdoutBytesMax ?? 0;
     this.stdio = [stdoutBytesMax === null ? 'inherit' : (stdout?.write ?? 'pipe'), stderr?.write ?? 'pipe'];
