@@ -83,7 +83,8 @@ export class Service {
     role: Role,
     variables: () => Record<string, string> = () => ({}),
   ): Candidate {
-    const [context, options] = [this.#context, this.#options];
+    const context = this.#context;
+    const options = this.#options;
     const { ttlMs, folder, graceMs, stopSignal } = options;
     const site: Site = {
       client,

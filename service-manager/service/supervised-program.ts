@@ -83,7 +83,10 @@ export class SupervisedProgram implements Program, Participant {
   }
 
   onChange(state: State): void {
-    if (state.name === 'joining' || state.name === 'stopped') [this.result, this.exitCode] = [null, null];
+    if (state.name === 'joining' || state.name === 'stopped') {
+      this.result = null;
+      this.exitCode = null;
+    }
     // If the wrapper has died after the service's end, nobody is left who could give a failing final save up.
     if (
       state.name === 'unsaved' &&
