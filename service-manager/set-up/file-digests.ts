@@ -70,7 +70,8 @@ export class FileDigests {
   }
 
   async #readFile(path: string, stats: Stats): Promise<File[]> {
-    const [stamp, known] = [stampOf(stats), this.#known.get(path)];
+    const stamp = stampOf(stats);
+    const known = this.#known.get(path);
     if (known?.stamp === stamp) return [known];
     // A file in /proc has no size, and may never end.
     const isRead = stats.size > 0 && stats.size <= FILE_BYTES_MAX;

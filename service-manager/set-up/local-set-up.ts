@@ -53,7 +53,8 @@ function textOf({ settings }: Context, { name, type }: Flag): string {
 }
 
 async function openInspector(context: Context, digest: Digest): Promise<Inspector | null> {
-  const [unit, container] = [readUnit(context), readContainer(context)];
+  const unit = readUnit(context);
+  const container = readContainer(context);
   if (unit !== null) {
     const { UnitInspector } = await import('./unit-inspector.ts');
     return new UnitInspector(unit, readFolder(context)?.path ?? null, digest);
