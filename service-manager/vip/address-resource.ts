@@ -65,7 +65,9 @@ export class AddressResource implements Resource {
   }
 
   async standBy(signal: AbortSignal): Promise<void> {
-    [this.#device, this.#probeMs, this.#holding] = [null, FIRST_PROBE_MS, Promise.withResolvers()];
+    this.#device = null;
+    this.#probeMs = FIRST_PROBE_MS;
+    this.#holding = Promise.withResolvers();
     if (!this.#isChecked) await this.#refuseMemberAddress(signal);
     this.#isChecked = true;
   }
@@ -118,7 +120,8 @@ export class AddressResource implements Resource {
 
   /** `lock` is null in a rescue. */
   async #add(term: Term<Lease>, lock: LockHandle | null, signal: AbortSignal): Promise<void> {
-    const [virtual, done] = [this.#onDevice(), new AbortController()];
+    const virtual = this.#onDevice();
+    const done = new AbortController();
     const end = AbortSignal.any([term.lock.signal, done.signal]);
     void virtual.added.then(() =>
       this.#report('holding', `Holding ${virtual.address} on ${virtual.device}.`),
@@ -189,7 +192,8 @@ export class AddressResource implements Resource {
 
   /** A member that is switched off does not reply to the ARP probe, but will need its address again. */
   async #refuseMemberAddress(signal: AbortSignal): Promise<void> {
-    const [context, { address }] = [this.#context, this.#options];
+    const context = this.#context;
+    const { address } = this.#options;
     const wait = {
       signal,
       waitMs: hasExplicitTimeout(context) ? 0 : undefined,

@@ -28,7 +28,8 @@ export async function enableVip(context: Context, options: VipOptions): Promise<
     );
   await requireSubnet(options);
   const instance = { template: 'vip', name: address } as const;
-  const [installed, given] = [readInstalled(instance), readGiven(context)];
+  const installed = readInstalled(instance);
+  const given = readGiven(context);
   return changeUnit(context, {
     instance,
     origin: 'enable',
