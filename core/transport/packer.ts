@@ -31,6 +31,11 @@ export class Packer {
     this.#capacity = capacity;
   }
 
+  /** The bytes that the current datagram can still take; 0 if none has begun. */
+  get room(): number {
+    return this.#writer.size === 0 ? 0 : this.#currentCapacity - this.#writer.size;
+  }
+
   /** `size` is the frame's size, or an upper bound for it. */
   add(frame: Frame, size: number, to: Address): void {
     assert(

@@ -3,11 +3,13 @@
 import { join } from 'node:path';
 import { pathToFileURL } from 'node:url';
 import test from 'ava';
+import { RESEND_MIN_MS } from '#core/base/limits.ts';
 import type { createEndpoint } from '#core/transport/endpoint.ts';
+import type { ReleaseCommit } from '#sim/release-list.ts';
 import { ethernet, type Path } from '../support/ip-fragments.ts';
 import { releaseFolder } from '../support/releases.ts';
 
-async function endpointOf(commit: 'c07638f2' | 'ba92ad20'): Promise<{ create: typeof createEndpoint }> {
+async function endpointOf(commit: ReleaseCommit): Promise<{ create: typeof createEndpoint }> {
   const file = join(releaseFolder(commit), 'core/transport/endpoint.ts');
   return { create: (await import(pathToFileURL(file).href)).createEndpoint };
 }
@@ -52,3 +54,37 @@ for (const [name, release] of Object.entries(RELEASES)) {
     t.true(totalMs({ client: release }) <= TOLERANCE * earlierMs);
   });
 }
+
+const PREVIOUS = { ...(await endpointOf('15d88021')), isLocal: () => true };
+/** After these records, a sender uses its largest datagrams. */
+const HEALTHY_RECORDS = 100;
+
+const CHANGES: Record<string, Partial<Path> & { bytesPerMs?: number }> = {
+  'begins to drop IP fragments': { dropsFragments: true },
+  'begins to lose 1 %': { loss: 0.01 },
+  'drops to 10 Mbit/s': { bytesPerMs: 1_250 },
+};
+
+for (const [title, { bytesPerMs = 125_000, ...path }] of Object.entries(CHANGES)) {
+  test(`on a link that ${title} under the largest datagrams, records take about as long as with 0.14.0`, (t) => {
+    const changedMs = (client: typeof PREVIOUS | Omit<typeof PREVIOUS, 'create'>, seed: number): number => {
+      const scene = ethernet({ seed, client, server: PREVIOUS });
+      scene.send(HEALTHY_RECORDS);
+      Object.assign(scene.path, path);
+      for (const link of scene.network.links.values()) Object.assign(link, { bytesPerMs });
+      const { ms } = scene.send(RECORDS);
+      t.is(scene.server.received.length, HEALTHY_RECORDS + RECORDS);
+      return ms;
+    };
+    const [earlierMs, currentMs] = [PREVIOUS, { isLocal: () => true }].map((client) =>
+      SEEDS.reduce((sum, seed) => sum + changedMs(client, seed), 0),
+    ) as [number, number];
+    // By chance, one run may need a timeout more than the other.
+    t.true(currentMs <= TOLERANCE * earlierMs + RESEND_MIN_MS, `${currentMs} ms against ${earlierMs} ms`);
+  });
+}
+
+test('a receiver of 0.14.0 that wants no IP fragments gets only probes of the size that it ignores', (t) => {
+  const { send } = ethernet({ seed: 1, server: { create: PREVIOUS.create } });
+  t.true(send(2 * HEALTHY_RECORDS).fragmented <= 2);
+});

@@ -3,6 +3,7 @@
 import test from 'ava';
 import { DATAGRAM_BYTES_MAX, RESEND_MIN_MS } from '#core/base/limits.ts';
 import { isLocalAddress } from '#core/node/local-network.ts';
+import { BULK_DATAGRAM_BYTES } from '#core/transport/bulk-path.ts';
 import { ethernet, RECORD_BYTES } from '../support/ip-fragments.ts';
 
 test('Endpoint.send: after a probe, a record of 64 KiB takes about three datagrams on the local network', (t) => {
@@ -12,6 +13,48 @@ test('Endpoint.send: after a probe, a record of 64 KiB takes about three datagra
   t.true(send(20).datagrams <= 20 * 4);
   t.true(server.received.every(({ message }) => message.length === RECORD_BYTES && !message.includes(0)));
   t.is(server.received.length, 31);
+});
+
+test('Endpoint.send: after a long run without loss and a second probe, a record of 64 KiB takes two datagrams', (t) => {
+  const { send, server } = ethernet({ seed: 1 });
+  send(100);
+  t.true(send(20).datagrams <= 20 * 2);
+  t.is(
+    server.received.filter(({ message }) => message.length === RECORD_BYTES && !message.includes(0)).length,
+    120,
+  );
+});
+
+test('Endpoint.send: keeps the first size without a retransmission if the path drops the second', (t) => {
+  const { send, client, network } = ethernet({ seed: 1 });
+  const { filter } = network;
+  let probes = 0;
+  network.filter = (passing) => {
+    const isTooLarge = passing.datagram.length > BULK_DATAGRAM_BYTES;
+    probes += Number(isTooLarge);
+    return !isTooLarge && filter!(passing);
+  };
+  send(200);
+  t.true(send(20).datagrams <= 20 * 4);
+  t.is(probes, 1);
+  t.is(client.endpoint.counters.fragmentsResent, 0);
+});
+
+test('Endpoint.send: at the second size, messages take turns by datagram, and a large one does not block a small one', (t) => {
+  const { send, client, server, clock } = ethernet({ seed: 1 });
+  send(100);
+  const before = server.endpoint.counters.datagramsReceived;
+  const arrivals: [bytes: number, datagrams: number][] = [];
+  server.endpoint.onMessage((_, { length }) =>
+    arrivals.push([length, server.endpoint.counters.datagramsReceived - before]),
+  );
+  for (const bytes of [500_000, 500_000, 56_000]) client.endpoint.send(server.address, new Uint8Array(bytes));
+  clock.advanceUntil(() => arrivals.length === 3, 1_000);
+  const [bytes, datagrams] = arrivals[0]!;
+  t.is(bytes, 56_000);
+  t.true(datagrams <= 3);
+  // Interleaved by fragment, the two would end in the same datagram.
+  t.not(arrivals[1]![1], arrivals[2]![1]);
 });
 
 test('Endpoint.send: a distant address, and an endpoint with the setting off, get no data in IP fragments', (t) => {
