@@ -191,7 +191,8 @@ export interface Storage {
   applyFiles(effects: readonly FileEffect[], index?: number): void;
   /**
    * Reads records [from, to) of a log: at most `bytesMax` bytes of data, but at least one record if there is one.
-   * Includes everything given to applyFiles before. If no records are in the range, the result is empty.
+   * Includes everything given to applyFiles before. If no records are in the range, the result is empty. The records
+   * share their buffers only with each other, so the caller may `discard` them all after use.
    *
    * @throws DamageError if a record does not match its checksum
    * @throws RangeError if no log has this id, or if `from` is below the log's first record

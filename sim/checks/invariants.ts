@@ -370,7 +370,7 @@ export class Invariants {
   #recordCommitted({ log, term: committedByTerm }: Raft, index: number, term: number): void {
     this.#committed[index] = { term, committedByTerm };
     const [entry] = index > log.snapshotIndex ? log.slice(index, index + 1) : [];
-    if (entry?.type === 'configuration') this.#configurations.push({ index, data: entry.data });
+    if (entry?.type === 'configuration') this.#configurations.push({ index, data: entry.data.slice() });
   }
 
   #checkCommit(node: string, raft: Raft, view: LastObservedState): void {

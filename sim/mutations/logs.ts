@@ -40,4 +40,13 @@ export const LOGS: readonly Mutation[] = [
     within: 100,
     scenarios: ['rare-operations'],
   },
+  {
+    title: 'an entry is freed before its record is written',
+    file: 'core/storage/records/log.ts',
+    from: '  hold(data);\n}',
+    to: '}',
+    also: [{ file: 'core/storage/records/writer.ts', from: ') release(data);', to: ');' }],
+    isApi: true,
+    within: 300,
+  },
 ];

@@ -18,6 +18,7 @@ import type { Storage } from '../../core/storage/interface.ts';
 import { RESERVE_FILE_NAME } from '../../core/storage/space.ts';
 import type { Endpoint } from '../../core/transport/interface.ts';
 import { type Key, type KeyRing, serverKeyRing } from '../../core/wire/keys.ts';
+import { checkFreedEntries } from '../checks/freed-entries.ts';
 import type { ClientLibrary } from './client-library.ts';
 import { DriftingClock } from './clock.ts';
 import { simulatedCrypto } from './crypto.ts';
@@ -294,6 +295,7 @@ export class ServerProcess {
       // run fails.
       setsDamageAside: this.disk.isDamaged,
     });
+    checkFreedEntries(storage, (error) => world.onFailure(this, error));
     this.storage = storage;
     this.diskId = storage.recovered.storageId;
     if (storage.recovered.fresh) this.disk.isDamaged = false;

@@ -4,6 +4,7 @@
  * others are sent at once. Held messages are sent in their original order.
  */
 
+import { release } from '../../base/counted-buffers.ts';
 import type { Ready } from '../../raft/interface.ts';
 import type { RaftMessage } from '../../raft/messages.ts';
 import type { Raft } from '../../raft/raft.ts';
@@ -42,6 +43,7 @@ export class Outbox {
     const { peers, trace, clock } = this.#options;
     trace.record('sent', message, clock.now());
     peers.sendRaft(message, this.#trackAppend);
+    if (message.body.type === 'append') for (const { data } of message.body.entries) release(data);
   }
 
   /** Lets the leader know which entries the transport is still sending, so that it does not send them again. */

@@ -2,6 +2,7 @@
 
 import { critical } from '../../base/assert.ts';
 import type { Reason } from '../../base/codes.ts';
+import { countReferences } from '../../base/counted-buffers.ts';
 import { UNPERSISTED_BYTES_MAX } from '../../base/limits.ts';
 import type { Raft } from '../../raft/raft.ts';
 import type { Command } from '../../state-machine/commands.ts';
@@ -58,6 +59,7 @@ export class Proposals implements Proposer {
     if (storage.unpersistedBytes > (growth === false ? 2 : 1) * UNPERSISTED_BYTES_MAX) return 'disk-stalled';
     const data = encodeCommand(command);
     if (growth !== false && !diskAdmission.admit(data.length, growth === 'while-held')) return 'disk-full';
+    countReferences(data);
     const index = critical(() => raft.propose('command', data));
     return typeof index === 'number' ? index : 'not-leader';
   }

@@ -10,6 +10,7 @@
  */
 
 import { assert } from '../../base/assert.ts';
+import { hold, release } from '../../base/counted-buffers.ts';
 import { BATCH_BYTES_MAX } from '../../base/limits.ts';
 import type { Clock, Entropy } from '../../base/ports.ts';
 import type { HardState, LogEntry } from '../../raft/types.ts';
@@ -133,6 +134,8 @@ export class Wal {
     let bytes = RECORD_PREFIX_BYTES + 32;
     for (const entry of change.entries ?? []) {
       this.#indexEntry(entry);
+      // A snapshot may let Raft drop the entry before it is written.
+      hold(entry.data);
       bytes += entryBytes(entry);
     }
     this.#writeNumber += 1;
@@ -247,6 +250,7 @@ export class Wal {
       if (this.#mustRestart || isFull) await this.#nextSegment();
       await this.#segments.append({ type: 'batch', hardState, entries });
     });
+    for (const { data } of entries) release(data);
     if (hardState !== null) this.#hardState = hardState;
     const last = batch.at(-1)?.durable;
     assert(last !== undefined, 'a batch holds at least one write');

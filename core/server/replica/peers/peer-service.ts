@@ -7,6 +7,7 @@
  */
 
 import { canonicalAddress } from '../../../base/addresses.ts';
+import { countReferences } from '../../../base/counted-buffers.ts';
 import type { Logger } from '../../../base/ports.ts';
 import { JOIN_EVERY_MS, LEADERLESS_MS_MAX } from '../../../base/timeouts.ts';
 import { findMember, withMember } from '../../../raft/configuration.ts';
@@ -85,6 +86,8 @@ export class PeerService {
     trace.record('received', decoded.value, now);
     // No entry may be appended while a snapshot replaces the state. The leader will send these entries again.
     if (body.type === 'append' && snapshots.installing) return;
+    // A message that was not fragmented shares its buffer with the rest of its datagram.
+    if (body.type === 'append' && message.byteOffset === 0) countReferences(message);
     const accepted = body.type === 'append' ? this.#options.diskAdmission.limitToFreeSpace(body) : body;
     raft.step(accepted === body ? decoded.value : { ...decoded.value, body: accepted }, now);
     if (body.type === 'heartbeat' && decoded.value.term === raft.term && raft.leader === from.node) {
