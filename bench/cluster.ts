@@ -8,6 +8,8 @@ import { Generator, type OnBoundary } from './generator.ts';
 import type { Network } from './network.ts';
 import { nextLine, type Program, start, stderrTail, stop } from './processes.ts';
 import type { SystemName } from './results.ts';
+import type { SyncHistogram } from './syncs.ts';
+import { warmUp } from './warm-up.ts';
 import type { RoundResult, Target, Workload } from './workloads.ts';
 
 type ClientRole = 'load' | 'watch' | 'hold';
@@ -21,6 +23,8 @@ export interface ClusterOptions {
   readonly command: ((...args: string[]) => Program) | null;
   /** Returns the leader's index, or -1 unless there is a leader and all members are up. */
   readonly findLeader: () => Promise<number>;
+  /** Reads each server's histogram of syncs. Returns none if the system does not measure them. */
+  readonly readSyncs: () => Promise<SyncHistogram[]>;
 }
 
 export class Cluster {
@@ -32,6 +36,8 @@ export class Cluster {
   cipher: string | null = null;
   readonly #options: ClusterOptions;
   readonly #generators = new Map<'node' | 'go', Generator>();
+  /** The workloads, as JSON, with which the servers and the present load generators have warmed up. */
+  readonly #warmWorkloads = new Set<string>();
   #gateway: { readonly child: ChildProcess; readonly address: Promise<string> } | null = null;
 
   /** Resolves once the cluster has a leader. */
@@ -67,6 +73,10 @@ export class Cluster {
       await sleep(50);
     }
     throw new Error(`no healthy cluster within 60 s: ${this.members.map(stderrTail).join('\n').trim()}`);
+  }
+
+  readSyncs(): Promise<SyncHistogram[]> {
+    return this.#options.readSyncs();
   }
 
   async restart(index: number): Promise<void> {
@@ -123,17 +133,26 @@ export class Cluster {
     return this.#gateway.address;
   }
 
+  /** Runs a workload until its rate is steady. Resolves to the seconds that this took, or to null if it already was. */
+  async warmUp(workload: Workload, intervalSeconds: number): Promise<number | null> {
+    const key = JSON.stringify(workload);
+    if (this.#warmWorkloads.has(key)) return null;
+    this.#warmWorkloads.add(key);
+    const measureRate = async () => (await this.runRound(workload, intervalSeconds, () => {}, 0)).perSecond;
+    return intervalSeconds * (await warmUp(measureRate));
+  }
+
   async runRound(
     workload: Workload,
     seconds: number,
     onBoundary: OnBoundary = () => {},
+    warmUpSeconds = seconds / 8,
   ): Promise<RoundResult> {
     const gateway = workload.connection === 'gateway' ? await this.gatewayAddress() : null;
     const runtime = this.name === 'bramble' || gateway !== null ? 'node' : 'go';
-    const generator =
-      this.#generators.get(runtime) ?? new Generator(this.startClient('load', runtime), runtime);
+    const generator = this.#generators.get(runtime) ?? new Generator(this.startClient('load', runtime));
     this.#generators.set(runtime, generator);
-    const result = await generator.run({ workload, seconds, gateway }, onBoundary);
+    const result = await generator.run({ workload, seconds, warmUpSeconds, gateway }, onBoundary);
     this.cipher = result.cipher ?? this.cipher;
     return result;
   }
@@ -142,6 +161,7 @@ export class Cluster {
   async disconnectClients(): Promise<void> {
     await Promise.all([...this.#generators.values()].map((generator) => generator.close()));
     this.#generators.clear();
+    this.#warmWorkloads.clear();
     if (this.#gateway !== null) await stop(this.#gateway.child, 'SIGTERM');
     this.#gateway = null;
   }

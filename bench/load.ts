@@ -9,6 +9,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import type { Client } from '#core/client/client.ts';
 import { cipherLibrary } from '#core/node/crypto.ts';
 import { type CountedClient, connectWithCounters } from './client.ts';
+import { nextRecord, randomText } from './payloads.ts';
 import { quantile } from './results.ts';
 import type { RoundRequest, RoundResult, Target, Workload } from './workloads.ts';
 
@@ -55,7 +56,7 @@ async function scanOperation(client: Client, { sizeBytes, records = 0 }: Workloa
     await client.logs.create(log);
     let remaining = records;
     const fill = async (): Promise<void> => {
-      while (remaining-- > 0) await client.append(log, randomBytes(sizeBytes));
+      while (remaining-- > 0) await client.append(log, nextRecord(sizeBytes));
     };
     await Promise.all(Array.from({ length: 16 }, fill));
   }
@@ -72,7 +73,7 @@ async function fillQueue({ sizeBytes, records = 0, jobMs = 0 }: Workload): Promi
   const log = `work-${jobMs}`;
   if (!(await client.logs.list()).some(({ name }) => name === log)) await client.logs.create(log);
   const [{ waiting = 0 } = {}] = await client.queues.list(log);
-  const batch = Array.from({ length: 125 }, () => ({ append: log, data: 'x'.repeat(sizeBytes) }));
+  const batch = Array.from({ length: 125 }, () => ({ append: log, data: randomText(sizeBytes) }));
   for (let count = waiting; count < records; count += batch.length) await client.write(batch);
   return log;
 }
@@ -109,16 +110,15 @@ async function libraryOperation(workload: Workload, clients: number): Promise<Op
   const count = workload.connection === 'shared' ? 1 : clients;
   while (connections.length < count) connections.push(await connectWithCounters(servers, keyFile));
   const client = (index: number) => (connections[index % count] as CountedClient).client;
-  const value = 'x'.repeat(workload.sizeBytes);
+  const value = randomText(workload.sizeBytes);
   switch (workload.type) {
     case 'lock':
       return async (index) =>
         (await client(index).lock(workload.contended ? 'bench' : `bench-${index}`)).release();
     case 'append': {
-      const record = Buffer.from(value);
       if (!(await client(0).logs.list()).some(({ name }) => name === 'bench'))
         await client(0).logs.create('bench');
-      return (index) => client(index).append('bench', record);
+      return (index) => client(index).append('bench', nextRecord(workload.sizeBytes));
     }
     case 'put': {
       const { watches } = workload;
@@ -177,7 +177,7 @@ async function gatewayOperation(workload: Workload, gateway: string): Promise<Op
         .end(body);
     });
   if (type === 'work') return gatewayWorkOperation(workload, send);
-  const value = 'x'.repeat(sizeBytes);
+  const value = randomText(sizeBytes);
   const isEtcd = keyFile === null;
   const put = (index: number, key: string): Promise<string> =>
     isEtcd

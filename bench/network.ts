@@ -12,6 +12,8 @@ const CLIENTS_HOST = '10.0.0.2';
 /** Set in the process that runs in the new namespaces. */
 const INSIDE_VARIABLE = 'BENCH_IN_NAMESPACES';
 const UNSHARE_FLAGS = ['--net', '--mount'];
+/** The bucket must hold TCP's largest segment, which has 64 KiB. */
+const GIGABIT_QDISC = 'tbf rate 1gbit burst 128k latency 20ms';
 
 export interface Network {
   readonly name: 'bridge' | 'loopback';
@@ -51,6 +53,32 @@ export function bridgeUnavailableReason(): string | null {
     : null;
 }
 
+function runScript(input: string): void {
+  execFileSync('sh', ['-e'], { input, env: { PATH: '/usr/sbin:/usr/bin:/sbin:/bin' } });
+}
+
+/** Limits each server's link on the bridge to 1 Gbit/s in each direction, like a Raspberry Pi's port, until `work` ends. */
+export async function withGigabitLinks(work: () => Promise<void>): Promise<void> {
+  const change = (verb: string, qdisc = ''): void =>
+    runScript(
+      HOSTS.map(
+        (_, index) => `tc qdisc ${verb} dev n${index} root ${qdisc}
+          tc -n n${index} qdisc ${verb} dev eth0 root ${qdisc}`,
+      ).join('\n'),
+    );
+  change('add', GIGABIT_QDISC);
+  await work().finally(() => change('delete'));
+}
+
+/** Returns the reason why `withGigabitLinks` cannot work on this network, or null. */
+export function gigabitUnavailableReason(network: Network): string | null {
+  if (network !== BRIDGE) return 'limiting the links needs the bridge';
+  const qdisc = `qdisc add dev lo root ${GIGABIT_QDISC}`.split(' ');
+  return firstOutputLine('unshare', '--net', programPath('tc'), ...qdisc) === null
+    ? 'tc or its tbf qdisc is missing'
+    : null;
+}
+
 /** Replaces this process by the same command in new namespaces. There, it builds the bridge and returns. */
 export function enterBridge(): Network {
   if (!isInNamespaces()) {
@@ -75,6 +103,6 @@ export function enterBridge(): Network {
     ip address add ${CLIENTS_HOST}/24 dev lan
     ip link set lan up
     ${hosts.join('\n')}`;
-  execFileSync('sh', ['-e'], { input, env: { PATH: '/usr/sbin:/usr/bin:/sbin:/bin' } });
+  runScript(input);
   return BRIDGE;
 }

@@ -7,6 +7,10 @@ export type Metric =
   | 'perSecond'
   | 'p50Ms'
   | 'p99Ms'
+  /** An upper bound of the slowest sync of any server's write-ahead log in a round. */
+  | 'slowestSyncMs'
+  /** How long the warm-up before a row's first round took. */
+  | 'warmUpSeconds'
   /** CPU time per operation. `follower` is the mean of the followers, and `client` the load generator. */
   | 'leaderMicroseconds'
   | 'followerMicroseconds'

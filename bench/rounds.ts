@@ -1,22 +1,45 @@
-// Measures one round of a workload: its rate and latency, and the CPU time and disk writes per operation.
+// Measures one round of a workload: its rate, latency and slowest sync, and the CPU time and disk writes per operation.
 
 import type { Cluster } from './cluster.ts';
 import { datagramsSent, readUsage, type Usage } from './processes.ts';
 import type { Sample } from './results.ts';
+import { slowestSyncMs } from './syncs.ts';
 import type { Workload } from './workloads.ts';
 
 const sum = (values: readonly number[]): number => values.reduce((total, value) => total + value, 0);
 
+/** The length of a warm-up's intervals, as a share of a round. */
+export const WARM_UP_INTERVAL_SHARE = 1 / 2;
+
+/** A workload's first round in a cluster follows a warm-up, and reports how long that took. */
 export async function measureRound(cluster: Cluster, workload: Workload, seconds: number): Promise<Sample> {
+  const warmUpSeconds = await cluster.warmUp(workload, WARM_UP_INTERVAL_SHARE * seconds);
+  const sample = await measure(cluster, workload, { seconds });
+  return warmUpSeconds === null ? sample : { ...sample, warmUpSeconds };
+}
+
+/** Measures from each client's second operation on. The cluster must be new. */
+export function measureColdRound(cluster: Cluster, workload: Workload, seconds: number): Promise<Sample> {
+  return measure(cluster, workload, { seconds, warmUpSeconds: 0 });
+}
+
+async function measure(
+  cluster: Cluster,
+  workload: Workload,
+  { seconds, warmUpSeconds }: { readonly seconds: number; readonly warmUpSeconds?: number },
+): Promise<Sample> {
   const { members } = cluster;
   const leader = await cluster.leader();
   const readings: Usage[][] = [];
   const sent: number[] = [];
-  const result = await cluster.runRound(workload, seconds, () => {
+  const onBoundary = (): void => {
     sent.push(datagramsSent([process, ...(cluster.network.name === 'bridge' ? members : [])]));
     const gateway = workload.connection === 'gateway' ? cluster.gatewayProcess : null;
     readings.push([...members, ...(gateway === null ? [] : [gateway])].map(readUsage));
-  });
+  };
+  const syncsBefore = await cluster.readSyncs();
+  const result = await cluster.runRound(workload, seconds, onBoundary, warmUpSeconds);
+  const syncMs = slowestSyncMs(syncsBefore, await cluster.readSyncs());
   const { operations, perSecond, p50Ms, p99Ms, datagrams } = result;
   if (operations === 0) throw new Error(`no operation completed within ${seconds} s`);
   const [before = [], after = []] = readings;
@@ -31,6 +54,7 @@ export async function measureRound(cluster: Cluster, workload: Workload, seconds
     perSecond,
     p50Ms,
     p99Ms,
+    ...(syncMs === null ? {} : { slowestSyncMs: syncMs }),
     leaderMicroseconds: microseconds(cpu[leader] ?? 0),
     followerMicroseconds: microseconds(sum(followerCpu) / followerCpu.length),
     ...(gatewayCpu === undefined ? {} : { gatewayMicroseconds: microseconds(gatewayCpu) }),

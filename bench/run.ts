@@ -36,6 +36,8 @@ export interface RowOptions {
   readonly systems: readonly SystemName[];
   /** The systems take turns in each round, so that a disturbance affects them all. */
   readonly rounds?: number;
+  /** If true, each round has new clusters. */
+  readonly isCold?: boolean;
 }
 
 export class Run {
@@ -83,7 +85,7 @@ export class Run {
     row: RowOptions,
     measure: (cluster: Cluster) => Promise<Sample | Sample[]> | Sample,
   ): Promise<void> {
-    const { id, title, systems, rounds = 1 } = row;
+    const { id, title, systems, rounds = 1, isCold = false } = row;
     if (!this.#shouldMeasure(id, title)) return;
     const entries = systems
       .filter((system) => this.options.systems.includes(system))
@@ -93,6 +95,7 @@ export class Run {
       for (const { system, samples, errors } of entries) {
         while (errors.length < (this.#hasTime() ? 2 : 1)) {
           try {
+            if (isCold) await this.#stopCluster(system);
             const cluster = await this.#cluster(system);
             samples.push(...[await measure(cluster)].flat());
             this.#recordCipher(cluster);

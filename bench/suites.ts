@@ -4,7 +4,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { IDLE_AFTER_MS, TTL_DEFAULT_MS, TTL_MAX_MS } from '#core/base/limits.ts';
 import type { Cluster } from './cluster.ts';
 import { formatNumber } from './format.ts';
-import { LOOPBACK } from './network.ts';
+import { gigabitUnavailableReason, LOOPBACK, withGigabitLinks } from './network.ts';
 import { measureNodeCost } from './node-cost.ts';
 import {
   fillWithRecords,
@@ -17,14 +17,17 @@ import {
   whileHolding,
 } from './probes.ts';
 import { median, type Sample, type SystemName } from './results.ts';
-import { measureRound } from './rounds.ts';
+import { measureColdRound, measureRound } from './rounds.ts';
 import type { Run } from './run.ts';
 import { slowSyncsUnavailableReason } from './slow-syncs.ts';
 import {
   BUSY_WORKERS,
+  COLD_APPENDS,
   EMPTY_JOBS,
   GATEWAY_JOBS,
   GATEWAY_WORKLOADS,
+  GIGABIT_APPENDS,
+  GIGABIT_SCAN,
   HEADLINE_WORKLOADS,
   IDLE_WATCHES,
   LARGE_APPENDS,
@@ -86,6 +89,11 @@ export async function comparisonSuite(run: Run): Promise<void> {
   );
   await compareWorkloads(run, SHARED_WORKLOADS, WITHOUT_TLS);
   await compareWorkloads(run, GATEWAY_WORKLOADS, WITH_ETCD);
+  await run.resetClusters();
+  const { rounds, seconds } = run.results;
+  await run.compare({ ...COLD_APPENDS, systems: WITHOUT_TLS, rounds, isCold: true }, (cluster) =>
+    measureColdRound(cluster, COLD_APPENDS.workload, seconds),
+  );
   await bulkRows(run);
   await queueRows(run);
   for (const each of [IDLE_WATCHES, WATCHED_PUT]) {
@@ -102,7 +110,7 @@ export async function comparisonSuite(run: Run): Promise<void> {
   );
   await run.compare(
     { id: 'failover-idle', title: 'idle leader killed to next write', systems: WITHOUT_TLS },
-    (cluster) => measureFailover(cluster, run.results.rounds, IDLE_MS),
+    (cluster) => measureFailover(cluster, rounds, IDLE_MS),
   );
   await run.resetClusters();
   const sessions = small ? 100 : 10_000;
@@ -119,11 +127,17 @@ export async function comparisonSuite(run: Run): Promise<void> {
 async function bulkRows(run: Run): Promise<void> {
   const { small, network } = run.options;
   const scaled = (count = 0): number => (small ? count / 50 : count);
-  for (const each of [LARGE_APPENDS, SMALL_SCAN, LARGE_SCAN]) {
+  const compareAlone = async (each: NamedWorkload): Promise<void> => {
     await run.resetClusters();
     const sized = { ...each.workload, records: scaled(each.workload.records) };
     await compareWorkloads(run, [{ ...each, workload: sized }], WITHOUT_TLS);
+  };
+  const unavailableReason = gigabitUnavailableReason(network);
+  for (const each of [GIGABIT_APPENDS, GIGABIT_SCAN]) {
+    if (unavailableReason === null) await withGigabitLinks(() => compareAlone(each));
+    else run.skip(each.id, each.title, unavailableReason);
   }
+  for (const each of [LARGE_APPENDS, SMALL_SCAN, LARGE_SCAN]) await compareAlone(each);
   await run.resetClusters({ network: LOOPBACK });
   if (network !== LOOPBACK) await compareWorkloads(run, [LARGE_APPENDS_ON_LOOPBACK], WITHOUT_TLS);
   await run.resetClusters();
@@ -215,8 +229,6 @@ async function heldLocksRow(run: Run, id: string, ttl: { ttlMs: number; label: s
   const title = `lock cycles, 64 clients, ${formatNumber(count)} other locks held with a TTL of ${ttl.label}`;
   await run.compare({ id, title, systems: BRAMBLE }, async (cluster) => {
     const measure = () => repeat(run, () => measureRound(cluster, workload('lock', 64), run.results.seconds));
-    // A baseline that V8 is still optimizing would flatter the rounds that follow it.
-    await measureRound(cluster, workload('lock', 64), 3 * run.results.seconds);
     const baseline = median((await measure()).map(({ perSecond = 0 }) => perSecond));
     const samples = await whileHolding(cluster, `locks ${count} ${ttl.ttlMs} 1500`, measure);
     return samples.map((sample) => ({

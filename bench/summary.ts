@@ -3,6 +3,7 @@
 import { formatNumber } from './format.ts';
 import { type Metric, median, type Results, type SystemName } from './results.ts';
 import { hasNats, valuesOf } from './table.ts';
+import { GIGABIT_APPENDS, GIGABIT_SCAN, LARGE_APPENDS, LARGE_SCAN } from './workloads.ts';
 
 export const SUMMARY_START = 'These [benchmarks]';
 
@@ -18,12 +19,23 @@ function line(title: string, id: string, metric: Metric, rival: SystemName = 'et
   return { title, id, metric, rival };
 }
 
-const LINES: readonly Line[] = [
+const hasGigabitLinks = ({ rows }: Results): boolean =>
+  rows.some(({ id, series }) => id === GIGABIT_APPENDS.id && series.length > 0);
+
+/** The rows with large records that the README shows: those on links like a Raspberry Pi's, if the run has them. */
+export function largeRows(results: Results): { readonly appends: string; readonly reads: string } {
+  const [appends, reads] = hasGigabitLinks(results)
+    ? [GIGABIT_APPENDS, GIGABIT_SCAN]
+    : [LARGE_APPENDS, LARGE_SCAN];
+  return { appends: appends.id, reads: reads.id };
+}
+
+const linesOf = (large: ReturnType<typeof largeRows>): readonly Line[] => [
   line('lock cycles per second', 'lock-64', 'perSecond'),
   line('small appends per second', 'append-64', 'perSecond'),
   line('small reads per second', 'read-64', 'perSecond'),
-  line('large appends in MB/s', 'append-64k', 'megabytesPerSecond'),
-  line('large reads in MB/s', 'scan-64k', 'megabytesPerSecond'),
+  line('large appends in MB/s', large.appends, 'megabytesPerSecond'),
+  line('large reads in MB/s', large.reads, 'megabytesPerSecond'),
   line('empty jobs per second in a work queue with 16 workers', 'work-16', 'perSecond', 'NATS'),
   line('failover of an idle cluster, in ms', 'failover-idle', 'outageMs'),
   line("idle leader's CPU, in % of a core", 'idle', 'leaderPercent'),
@@ -58,7 +70,7 @@ export function summaryOf(results: Results): string | null {
   const others: SystemName[] = hasNats(results) ? ['etcd', 'NATS'] : ['etcd'];
   const cells = (line: Line): number[] =>
     ['bramble' as const, ...others].map((name) => figure(results, name, line));
-  const lines = LINES.filter(({ rival }) => others.includes(rival));
+  const lines = linesOf(largeRows(results)).filter(({ rival }) => others.includes(rival));
   const isMeasured = (line: Line): boolean =>
     Number.isFinite(figure(results, 'bramble', line) + figure(results, line.rival, line));
   if (!lines.every(isMeasured)) return null;
@@ -66,6 +78,9 @@ export function summaryOf(results: Results): string | null {
   const heads = others.map((name) => `${name} ${name === 'NATS' ? versions.nats : versions.etcd}`);
   const path = network === 'bridge' ? 'with Ethernet-sized packets' : 'over loopback';
   const caveat = hasNats(results) ? " NATS's reads may be stale, and its locks have no queue." : '';
+  const links = hasGigabitLinks(results)
+    ? " For the large records, each server's link was limited to 1 Gbit/s, like a Pi's port; the full table also has them without a limit."
+    : '';
   return [
     `${SUMMARY_START}(docs/internals/benchmarks.md) ran three servers of each system on one machine with ${machine.cores} cores, ${path}, and synced every write.`,
     [
@@ -73,7 +88,7 @@ export function summaryOf(results: Results): string | null {
       `|---|--:|${'--:|'.repeat(others.length)}`,
       ...lines.map((line) => `| ${line.title} | ${cells(line).map(cell).join(' | ')} |`),
     ].join('\n'),
-    `A lock cycle is one acquire and its release. The first three rows were measured with 64 clients at once.${caveat}`,
+    `A lock cycle is one acquire and its release. The first three rows were measured with 64 clients at once.${links}${caveat}`,
     ...nodeNeeds(results),
   ].join('\n\n');
 }

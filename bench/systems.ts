@@ -13,6 +13,7 @@ import { LOOPBACK, type Network } from './network.ts';
 import type { Program } from './processes.ts';
 import type { SystemName } from './results.ts';
 import { SEPARATE_SYNCS, withSlowSyncs } from './slow-syncs.ts';
+import { brambleSyncs, etcdSyncs } from './syncs.ts';
 
 const SOURCE_ENTRY = fileURLToPath(new URL('../bin/main.js', import.meta.url));
 
@@ -60,16 +61,22 @@ async function startBramble(folder: string, options: SystemOptions): Promise<Clu
     const program = command(...serverArguments(peers[index]!, peers), '--key-file', clusterKey);
     return syncMs === 0 ? program : withSlowSyncs(program, syncMs);
   };
-  const findLeader = async (): Promise<number> => {
+  const readStatus = async () => {
     const { client } = await connectWithCounters(servers, keyFile, 3_000);
-    try {
-      const { leader, members } = await client.status();
-      const isHealthy =
-        members.length === count && members.every(({ voter, reachable }) => voter && reachable);
-      return leader === null || !isHealthy ? -1 : Number(leader.slice(1)) - 1;
-    } finally {
-      await client.close();
-    }
+    return client.status().finally(() => client.close());
+  };
+  const findLeader = async (): Promise<number> => {
+    const { leader, members } = await readStatus();
+    const isHealthy = members.length === count && members.every(({ voter, reachable }) => voter && reachable);
+    return leader === null || !isHealthy ? -1 : Number(leader.slice(1)) - 1;
+  };
+  const readSyncs = async () => {
+    const { servers: found } = await readStatus();
+    return servers.map((wanted) => {
+      const status = found.find(({ address }) => address === wanted)?.status;
+      if (!status) throw new Error(`${wanted} did not report its status`);
+      return brambleSyncs(status.metrics);
+    });
   };
   return Cluster.start({
     name: 'bramble',
@@ -78,6 +85,7 @@ async function startBramble(folder: string, options: SystemOptions): Promise<Clu
     server,
     command,
     findLeader,
+    readSyncs,
   });
 }
 
@@ -113,14 +121,13 @@ async function startEtcd(name: SystemName, folder: string, options: SystemOption
     };
     return syncMs === 0 ? program : withSlowSyncs(program, syncMs);
   };
-  const findLeader = async (): Promise<number> => {
-    const pages = await Promise.all(
-      [0, 1, 2].map(async (index) => (await fetch(`${metricsUrl(index)}/metrics`)).text()),
-    );
-    return pages.findIndex((page) => /^etcd_server_is_leader 1$/m.test(page));
-  };
+  const readMetrics = (): Promise<string[]> =>
+    Promise.all([0, 1, 2].map(async (index) => (await fetch(`${metricsUrl(index)}/metrics`)).text()));
+  const findLeader = async (): Promise<number> =>
+    (await readMetrics()).findIndex((page) => /^etcd_server_is_leader 1$/m.test(page));
+  const readSyncs = async () => (await readMetrics()).map(etcdSyncs);
   const target = { servers: addresses.slice(0, 3), keyFile: null, tls };
-  return Cluster.start({ name, network, target, server, command: null, findLeader });
+  return Cluster.start({ name, network, target, server, command: null, findLeader, readSyncs });
 }
 
 /** What a NATS server reports about JetStream. Each stream has a Raft group of its own, beside that of the metadata. */
@@ -168,5 +175,13 @@ async function startNats(
     return group?.leader ? Number(group.leader.slice('nats'.length)) : -1;
   };
   const target = { servers: addresses.slice(0, 3), keyFile: null, tls: false };
-  return Cluster.start({ name: 'NATS', network, target, server, command: null, findLeader });
+  return Cluster.start({
+    name: 'NATS',
+    network,
+    target,
+    server,
+    command: null,
+    findLeader,
+    readSyncs: async () => [],
+  });
 }

@@ -12,9 +12,12 @@ import {
 } from './results.ts';
 import {
   BUSY_WORKERS,
+  COLD_APPENDS,
   EMPTY_JOBS,
   GATEWAY_JOBS,
   GATEWAY_WORKLOADS,
+  GIGABIT_APPENDS,
+  GIGABIT_SCAN,
   HEADLINE_WORKLOADS,
   IDLE_WATCHES,
   LARGE_APPENDS,
@@ -42,9 +45,12 @@ const LINES: readonly Line[] = [
   ...[...HEADLINE_WORKLOADS, ...SLOW_DISK_WORKLOADS, ...SHARED_WORKLOADS, ...GATEWAY_WORKLOADS].map(
     ({ id, workload }): Line => [id, 'perSecond', RATE_UNITS[workload.type]],
   ),
+  [COLD_APPENDS.id, 'perSecond', RATE_UNITS.append],
+  [GIGABIT_APPENDS.id, 'megabytesPerSecond', 'MB/s'],
   [LARGE_APPENDS.id, 'megabytesPerSecond', 'MB/s'],
   [LARGE_APPENDS_ON_LOOPBACK.id, 'megabytesPerSecond', 'MB/s'],
   [SMALL_SCAN.id, 'perSecond', RATE_UNITS.scan],
+  [GIGABIT_SCAN.id, 'megabytesPerSecond', 'MB/s'],
   [LARGE_SCAN.id, 'megabytesPerSecond', 'MB/s'],
   [BUSY_WORKERS.id, 'busyPercent', '% busy'],
   ...[...EMPTY_JOBS, GATEWAY_JOBS].map(({ id }): Line => [id, 'perSecond', RATE_UNITS.work]),
@@ -130,6 +136,28 @@ export function comparisonTable({ rows }: Results): string {
   const format = (cells: readonly string[]): string => `| ${cells.join(' | ')} |`;
   const head = format(['measurement', 'unit', 'bramble', ...others.flatMap((name) => [name, 'ratio'])]);
   return [head, `|---|---|--:|${'--:|--:|'.repeat(others.length)}`, ...lines.map(format)].join('\n');
+}
+
+/** Each round of the large appends with its slowest sync, which shows whether a slow round met a stall of the disk. */
+export function syncTable({ rows }: Results): string | null {
+  const ids = [GIGABIT_APPENDS, LARGE_APPENDS, LARGE_APPENDS_ON_LOOPBACK].map(({ id }) => id);
+  const list = (values: readonly number[]): string => values.map(formatNumber).join(' / ') || '–';
+  const lines = rows
+    .filter(({ id }) => ids.includes(id))
+    .flatMap(({ title, series }) =>
+      series
+        .filter((each) => metricValues(each, 'slowestSyncMs').length > 0)
+        .map(
+          (each) =>
+            `| ${title} | ${each.system} | ${list(metricValues(each, 'megabytesPerSecond'))} | ${list(metricValues(each, 'slowestSyncMs'))} |`,
+        ),
+    );
+  if (lines.length === 0) return null;
+  return [
+    '| measurement | system | MB/s in each round | slowest sync in each round, at most, in ms |',
+    '|---|---|--:|--:|',
+    ...lines,
+  ].join('\n');
 }
 
 /** A system that has a figure despite an error was measured again, so the error does not explain that figure. */

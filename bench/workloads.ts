@@ -84,6 +84,15 @@ export const LARGE_SCAN = named('scan-64k', 'read a log of 64 KiB records', 'sca
   records: 1_000,
 });
 
+function atGigabit({ id, title, workload }: NamedWorkload): NamedWorkload {
+  return { id: `${id}-gigabit`, title: `${title}, links of 1 Gbit/s`, workload };
+}
+
+export const GIGABIT_APPENDS = atGigabit(LARGE_APPENDS);
+export const GIGABIT_SCAN = atGigabit(LARGE_SCAN);
+
+export const COLD_APPENDS = named('append-cold', 'append 100 B, 64 clients, cold start', 'append', 64);
+
 export const BUSY_WORKERS = named('work-busy', 'work queue, 12 workers, jobs of 1 s', 'work', 12, {
   jobMs: 1_000,
   records: 2_000,
@@ -135,6 +144,7 @@ export interface Target {
 export interface RoundRequest {
   readonly workload: Workload;
   readonly seconds: number;
+  /** For how long the clients run before the measured interval, so that it begins with full queues. */
   readonly warmUpSeconds: number;
   /** The gateway's `host:port`, for a gateway workload. */
   readonly gateway: string | null;

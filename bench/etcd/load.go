@@ -8,9 +8,9 @@ import (
 	"fmt"
 	"io"
 	"os"
-	"strings"
 	"sync"
 	"time"
+	"unsafe"
 
 	"harness"
 
@@ -64,6 +64,11 @@ func openWatches(ctx context.Context, round harness.Round) {
 	}
 }
 
+// nextRecord returns a record as the string that Put takes. A copy would cost etcd's client time that the others save.
+func nextRecord(size int) string {
+	return unsafe.String(&harness.NextRecord(size)[0], size)
+}
+
 // filled has the record sizes whose keys exist.
 var filled = map[int]bool{}
 
@@ -73,7 +78,7 @@ func scan(ctx context.Context, size, count int) func() {
 	if !filled[size] {
 		filled[size] = true
 		harness.Concurrently(count, func(index int) {
-			_, err := connection(0).Put(ctx, key(index), string(harness.Random(size)))
+			_, err := connection(0).Put(ctx, key(index), nextRecord(size))
 			must(err)
 		})
 	}
@@ -96,7 +101,7 @@ func steps(ctx context.Context, round harness.Round) []func() {
 	if workload.Type == "scan" {
 		return []func(){scan(ctx, workload.SizeBytes, workload.Records)}
 	}
-	value := strings.Repeat("x", workload.SizeBytes)
+	value := harness.RandomText(workload.SizeBytes)
 	_, err := connection(0).Put(ctx, "bench", value)
 	must(err)
 	openWatches(ctx, round)
@@ -126,6 +131,8 @@ func steps(ctx context.Context, round harness.Round) []func() {
 			}
 		case "read":
 			steps[caller] = func() { _, err := client.Get(ctx, "bench"); must(err) }
+		case "append":
+			steps[caller] = func() { _, err := client.Put(ctx, name, nextRecord(workload.SizeBytes)); must(err) }
 		default:
 			steps[caller] = func() {
 				if watchCount > 0 && !workload.Watches.Idle {

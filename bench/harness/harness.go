@@ -2,7 +2,6 @@
 package harness
 
 import (
-	"crypto/rand"
 	"encoding/json"
 	"fmt"
 	"os"
@@ -60,13 +59,6 @@ func Role() string {
 	return os.Args[1]
 }
 
-// Random returns a record that no system can compress.
-func Random(size int) []byte {
-	record := make([]byte, size)
-	rand.Read(record)
-	return record
-}
-
 // Concurrently calls task for each index below count, from 16 goroutines.
 func Concurrently(count int, task func(index int)) {
 	var next atomic.Int64
@@ -91,6 +83,11 @@ func measure(steps []func(), round Round) {
 	var state int32 = warming
 	latencies := make([][]float64, len(steps))
 	var all sync.WaitGroup
+	// Opening connections is no part of a round, not even of a cold one.
+	for _, step := range steps {
+		all.Go(step)
+	}
+	all.Wait()
 	for caller, step := range steps {
 		all.Add(1)
 		go func(caller int, step func()) {

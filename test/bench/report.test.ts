@@ -13,7 +13,7 @@ import {
   writeReport,
 } from '../../bench/report.ts';
 import { type Metric, type Results, type Row, type Sample, spread } from '../../bench/results.ts';
-import { figure } from '../../bench/summary.ts';
+import { figure, largeRows } from '../../bench/summary.ts';
 import { comparisonTable } from '../../bench/table.ts';
 import { temporaryFolder } from '../support/processes.ts';
 
@@ -120,6 +120,29 @@ test('updateReadme: replaces the summary, but only if the results have all its f
   t.is(updateReadme(readme, results), readme);
 });
 
+test('updateReadme: shows the large records on links of 1 Gbit/s if the run has them, and says so', (t) => {
+  const limited = ['append-64k-gigabit', 'scan-64k-gigabit'].map((id) =>
+    row(id, { bramble: [{ megabytesPerSecond: 7 }], etcd: [{ megabytesPerSecond: 8 }] }),
+  );
+  t.regex(
+    updateReadme(README, { ...RESULTS, rows: [...SUMMARY_ROWS, ...limited] }) ?? '',
+    /large appends in MB\/s \| 7 \| 8 .*large reads in MB\/s \| 7 \| 8 .*limited to 1 Gbit\/s/s,
+  );
+  const skipped = limited.map((each) => ({ ...each, series: [] }));
+  t.notRegex(updateReadme(README, { ...RESULTS, rows: [...SUMMARY_ROWS, ...skipped] })!, /Gbit/);
+});
+
+test('updatePage: describes the warm-up and lists the slowest syncs only if the results record them', (t) => {
+  const bramble = [
+    { megabytesPerSecond: 30, slowestSyncMs: 10, warmUpSeconds: 7 },
+    { megabytesPerSecond: 4, slowestSyncMs: 1_000 },
+  ];
+  const rows = [row('append-64k', { bramble, NATS: [{ megabytesPerSecond: 50, warmUpSeconds: 4 }] })];
+  const page = updatePage('## Comparison with etcd\n', { ...RESULTS, rows });
+  t.regex(page, /which took 5\.5 \(4–7\) s.*^\| append-64k \| bramble \| 30 \/ 4 \| 10 \/ 1,000 \|$/ms);
+  t.notRegex(updatePage(page, RESULTS), /warm-up|slowest sync/);
+});
+
 test('the benchmark page and the README match the stored results', (t) => {
   const page = readFileSync(PAGE_FILE, 'utf8');
   const stored = JSON.parse(readFileSync(RESULTS_FILE, 'utf8'));
@@ -175,8 +198,8 @@ test('the README’s verdict follows from the stored results', (t) => {
   }
   claim('bramble grants locks faster than etcd and NATS,', 'higher', 'lock-64', 'perSecond');
   claim('and replaces a dead leader sooner.', 'lower', 'failover-idle', 'outageMs');
-  claim('It writes', 'lower', 'append-64k', 'megabytesPerSecond');
-  claim('and reads large records more slowly,', 'lower', 'scan-64k', 'megabytesPerSecond');
+  claim('It writes', 'lower', largeRows(stored).appends, 'megabytesPerSecond');
+  claim('and reads large records more slowly,', 'lower', largeRows(stored).reads, 'megabytesPerSecond');
   claim('and needs more memory.', 'higher', 'memory-loaded', 'privateMebibytes', 'residentMebibytes');
   t.is(verdict, clauses.join(' '));
 });
