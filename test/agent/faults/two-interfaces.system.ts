@@ -32,3 +32,7 @@ test('kernelWay: gives the device that the kernel sends through for each peer, a
   t.deepEqual(devices('10.9.0.11:7700', bySource), { n2: 'wlan0' });
   t.deepEqual(devices('10.9.0.11:7700', 'ip link set eth0 down'), { n2: 'wlan0' }, 'the cable is pulled');
 });
+
+test('kernelTarget: a fault for the clients of a single server acts on the device with its address', (t) => {
+  t.deepEqual(devices('10.9.0.10:7700 clients'), { 'its clients': 'eth0' });
+});
