@@ -17,7 +17,8 @@ function parseSetUp(entry: KvEntry): SetUp[] {
   const record = parseValue<SetUpRecord>(entry, { node: 'string', keyId: 'string' });
   if (record === null) return [];
   const { node, unit, keyId, installation } = record;
-  const [settings, digests] = [textsOf(record.settings), textsOf(record.digests)];
+  const settings = textsOf(record.settings);
+  const digests = textsOf(record.digests);
   return [
     {
       name: entry.key.slice(SET_UPS_PREFIX.length, entry.key.lastIndexOf('@')),

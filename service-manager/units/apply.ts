@@ -102,7 +102,8 @@ async function applyEntry(
   const needsRestart =
     !target.keepsDropIn ||
     !isDeepStrictEqual(parseDescription(unit, installed.file), parseDescription(unit, target.file));
-  const [owner, isFirst] = [textOf(entry.owner), textOf(entry.first) === host];
+  const owner = textOf(entry.owner);
+  const isFirst = textOf(entry.first) === host;
   const adopts = declaresAdoption(entry, wanted);
   const inspect = () => inspectEntry(context, target, { owner, isDryRun, adopts });
   let inspection = needsRestart ? await inspect() : null;

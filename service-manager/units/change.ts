@@ -83,7 +83,8 @@ async function isOutdated(instance: Instance): Promise<boolean> {
 
 export async function changeUnit(context: Context, change: Change): Promise<number> {
   const { instance, origin, installed, target, named, options } = change;
-  const [lock, isFirst] = [lockOfUnit(instance), context.settings.switch('first')];
+  const lock = lockOfUnit(instance);
+  const isFirst = context.settings.switch('first');
   requireChangeable(change);
   await requireUnadopted(instance, readUnit(context));
   const { grants, findings, unit, mayBeEmpty } = await inspectService(context, instance, options);

@@ -33,7 +33,8 @@ export async function forecastEntryFolder(
   { isFirst, isCreated, leaving }: { isFirst: boolean; isCreated: boolean; leaving: readonly UnitId[] },
 ): Promise<Pick<Facts, 'folder' | 'findings'>> {
   if (wanted.folder === null) return { folder: null, findings: [] };
-  const [{ path }, lock] = [wanted.folder, lockOfUnit(wanted)];
+  const { path } = wanted.folder;
+  const lock = lockOfUnit(wanted);
   const former = await findFormerLock(lock, wanted.folder, leaving).catch(() => lock);
   const folder = await readFolderFacts(lock, wanted.folder, { former, timeoutMs: TIMEOUT_MS });
   // systemd creates a state directory only when the unit starts.
@@ -55,7 +56,8 @@ export async function forecastEntryFolder(
 export async function markFolder(context: Context, wanted: Description, isFirst: boolean): Promise<boolean> {
   const place = wanted.folder;
   if (place === null || !existsSync(place.path)) return false;
-  const [folder, lock] = [new LocalFolder(place.path, place.patterns), lockOfUnit(wanted)];
+  const folder = new LocalFolder(place.path, place.patterns);
+  const lock = lockOfUnit(wanted);
   const former = await findFormerLock(lock, place, []);
   const hasMoved = former !== lock;
   const mayBeFirst = isFirst && ((await readMarker(folder)) ?? (await readFirstMark(folder))) === null;

@@ -84,7 +84,8 @@ export const unitsWithSettings = (): UnitId[] =>
 
 /** What a change begins with. Unlike the readers above, it throws if the settings cannot be read. */
 export function readInstalled(unit: UnitId): Installed {
-  const [file, dropIn] = [thisNode.unitSettings(settingsFile(unit)) ?? '', readIfAllowed(dropInPath(unit))];
+  const file = thisNode.unitSettings(settingsFile(unit)) ?? '';
+  const dropIn = readIfAllowed(dropInPath(unit));
   return { present: parseDescription(unit, file, [dropIn]), file, dropIn };
 }
 

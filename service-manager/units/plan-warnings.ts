@@ -59,7 +59,8 @@ export function warnOfChange(change: Change): string[] {
 
 function droppedSettings({ present, wanted, facts }: Change): string[] {
   if (present === null) return [];
-  const [before, after] = [valuesOf(present), valuesOf(wanted)];
+  const before = valuesOf(present);
+  const after = valuesOf(wanted);
   const meantToStay = selectValues(before, (name) => !facts.named.includes(name));
   const restored = { ...meantToStay, ...after };
   const dropped = SETTING_NAMES.filter(
@@ -107,7 +108,8 @@ function replacedJob({ present, wanted }: Change): string[] {
 
 /** bramble cannot tell where a service writes, and saves a mistyped folder without an error. */
 function doubtfulFolder({ present, wanted, facts }: Change): string[] {
-  const [from, to] = [present?.folder?.path, wanted.folder?.path];
+  const from = present?.folder?.path;
+  const to = wanted.folder?.path;
   if (to === undefined) return [];
   const job = wanted.unit ?? wanted.container ?? `the command of ${wanted.name}`;
   const advice = `Check the spelling: ${job} itself must keep its data in ${to}, and bramble does not configure that.`;
@@ -168,7 +170,8 @@ function endangeredFiles({ present, wanted, facts }: Change): string[] {
 
 function overriddenSettings({ present, wanted, facts: { override, named } }: Change): string[] {
   if (override === null) return [];
-  const [before, after] = [present === null ? {} : valuesOf(present), valuesOf(wanted)];
+  const before = present === null ? {} : valuesOf(present);
+  const after = valuesOf(wanted);
   const effective = valuesOf(override.description);
   const ignored = SETTING_NAMES.filter(
     (name) => (named.includes(name) || after[name] !== before[name]) && after[name] !== effective[name],
@@ -194,7 +197,8 @@ function unreachedVariables({ name, environment, settings, unit, container }: De
 
 function checkOfOwnJob({ template, name, settings, unit, container }: Description): string[] {
   const { check = '' } = settings;
-  const [words, job] = [splitCommandLine(check), unit ?? container];
+  const words = splitCommandLine(check);
+  const job = unit ?? container;
   if (job === null || words.includes('||')) return [];
   const asksForProcess =
     words.some((word) => aliasOf(word) === (aliasOf(job) ?? job)) &&

@@ -90,7 +90,8 @@ function compare(present: Description | null, wanted: Description): SettingChang
       Object.entries(description.environment).map(([name, value]) => [`environment.${name}`, value]),
     ),
   });
-  const [before, after] = [present === null ? {} : flatten(present), flatten(wanted)];
+  const before = present === null ? {} : flatten(present);
+  const after = flatten(wanted);
   return Object.keys({ ...before, ...after })
     .map((setting) => ({ setting, from: before[setting] ?? null, to: after[setting] ?? null }))
     .filter(({ from, to }) => from !== to);

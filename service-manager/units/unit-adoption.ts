@@ -59,7 +59,8 @@ export function describeDependents({ id, state }: AdoptedUnit): string[] {
 
 /** Guards and stops the instance's unit, unless it is guarded already. Resolves to what the owner must know. */
 export async function adoptUnit({ output, settings }: Context, instance: UnitId): Promise<string[]> {
-  const [{ unit: name, folder }, lock] = [readDescription(instance), lockOfUnit(instance)];
+  const { unit: name, folder } = readDescription(instance);
+  const lock = lockOfUnit(instance);
   if (name === null) return [];
   const unit = await verifyUnit(name);
   if (!(await installGuard(unit.state, lock).catch((error: unknown) => refuseUnit(name, error)))) return [];
