@@ -5,8 +5,12 @@
  * 2. When it has been granted the lock (`decideStart`). Only a holder can rely on what it reads, so it may still find
  *    that another node goes first. It then passes the lock on, and logs `stopping, because another node goes first`.
  *
- * At both, the owner's decisions come first, and a rescue overrules a stop because it is the later decision. The last
- * holder's unsaved files come next. A node's own fitness comes last, because a check may be wrong.
+ * At both, the owner's decisions come first, and a rescue overrules a stop because it is the later decision. The
+ * table and the order of the conditions below give the rest. The folder reports one impediment at a time: the last
+ * holder, else its disk, else its files.
+ *
+ * A standby that nothing holds back waits in the lock's FIFO queue. It goes to the end of that queue whenever another
+ * waiter claims the lock, as a preferred node, the target of a move and `folder restore` do (claim.ts).
  *
  * Invariant: these rules only keep a node from starting. The lock alone keeps two nodes from running the service, and
  * folder/decision.ts decides whose files win. campaign.ts and admission.ts read the facts, and act on the results.
