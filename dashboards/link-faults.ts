@@ -56,7 +56,8 @@ function blame(bad: string, recent: string, limit: number): LinkFaults {
 
 function delays(promql: Promql): LinkFaults {
   const roundTrip = promql.series('bramble_peer_round_trip_seconds');
-  const slow = `(${byLink(`min_over_time(${roundTrip}[10s])`)} >= ${LINK_LIMITS.roundTripSeconds})`;
+  // The first measurement after an outage may include the outage.
+  const slow = `(${byLink(`min_over_time(${roundTrip}[10s]) and ${roundTrip} offset 6s`)} >= ${LINK_LIMITS.roundTripSeconds})`;
   return blame(slow, `max_over_time(${roundTrip}[15s])`, NODE_LIMITS.roundTripSeconds);
 }
 

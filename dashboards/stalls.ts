@@ -8,6 +8,8 @@ import type { Promql } from './promql.ts';
 export const SLOW_SYNC_SECONDS = 0.1;
 /** Clients miss responses if this share of their requests repeats one that has been answered. */
 const REPEATED_SHARE = 0.1;
+/** A retry sometimes crosses its response, and in an almost idle cluster a few of those would be a high share. */
+const REPEATED_PER_SECOND_MIN = 0.25;
 
 /** 1 for each cluster whose writes make no progress. */
 function writeStalls({ series, byCluster, byNode }: Promql) {
@@ -56,7 +58,10 @@ function diskStalls({ series, byNode }: Promql) {
 /** A result for each server whose responses do not reach its clients. A burst, as after a failover, does not count. */
 function missedResponses({ series, byNode }: Promql): string {
   const answered = series('bramble_repeated_requests_total', 'state="answered"');
-  const repeated = byNode('sum', `rate(${answered}[20s]) and changes(${answered}[20s]) > 1`);
+  const repeated = byNode(
+    'sum',
+    `rate(${answered}[20s]) >= ${REPEATED_PER_SECOND_MIN} and changes(${answered}[20s]) > 1`,
+  );
   const executed = byNode('sum', `rate(${series('bramble_request_duration_seconds_count')}[20s])`);
   return `(${repeated} / (${repeated} + ${executed}) >= ${REPEATED_SHARE})`;
 }

@@ -60,7 +60,9 @@ export function drawSituation(seed: number): Situation {
       const draws = new Prng(faultSeed);
       const node = draws.pick(nodes);
       const targets = [node, draws.pick(nodes.filter((other) => other !== node))];
-      return kinds.map((kind, at) => drawFault(draws, kind, targets[at]!, nodes));
+      const faults = kinds.map((kind, at) => drawFault(draws, kind, targets[at]!, nodes));
+      // An agent refuses a second fault of one kind towards the clients.
+      return faults.every(({ kind, clients }) => clients && kind === first) ? faults.slice(0, 1) : faults;
     },
   };
 }

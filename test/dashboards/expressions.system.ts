@@ -426,6 +426,10 @@ const PROBLEMS: Readonly<Record<string, readonly [Record<string, string>, ...str
   'one slow sync that has ended': [disk('n2', { all: '0x4 1x4', seconds: '0x4 8x4' }), NO_PROBLEM],
   'lost responses': [repeating('0+20x9'), '1|Clients miss responses|n1'],
   'waiters that retransmit, and few lost responses': [repeating('0+1x9'), NO_PROBLEM],
+  'a few retries in an almost idle cluster': [
+    { ...repeating('0x3 1 1 2'), 'bramble_request_duration_seconds_count{cluster="c",node="n1"}': '0+1x9' },
+    NO_PROBLEM,
+  ],
   'the retries after a failover': [repeating('0x4 90x4'), NO_PROBLEM],
   'a failed unit': [
     { ...vip('n1', 'holder'), ...vip('n2', 'failed') },
