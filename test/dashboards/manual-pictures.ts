@@ -1,5 +1,5 @@
 // Retakes the manual's dashboard pictures: `node test/dashboards/manual-pictures.ts dashboards/pictures` runs a
-// monitored lab for two and a half minutes, and kills its leader once. Run it on an idle machine.
+// monitored lab for three minutes. It kills the leader once, and later delays a follower. Run it on an idle machine.
 
 import { setTimeout as sleep } from 'node:timers/promises';
 import { eventually, Scope } from '../support/processes.ts';
@@ -11,7 +11,7 @@ const [target = '.'] = process.argv.slice(2);
 const scope = new Scope();
 try {
   const t = scope;
-  const testbed = await startTestbed(t, { forSecondsMax: Number.POSITIVE_INFINITY });
+  const testbed = await startTestbed(t, { forSecondsMax: Number.POSITIVE_INFINITY, hasRecipes: false });
   const { prometheus } = testbed;
   const now = (): number => Date.now() / 1_000;
   const rates = 'rate(bramble_commit_index{cluster="bramble"}[20s])';
@@ -20,9 +20,14 @@ try {
     'rates',
   );
   const from = now();
+  await sleep(30_000);
+  const killed = (await testbed.leader())!;
+  await testbed.inject({ kind: 'kill', node: killed, ttlSeconds: 20 });
+  await sleep(60_000);
+  const leader = await testbed.leader();
+  const follower = testbed.nodes.find((node) => node !== killed && node !== leader)!;
+  await testbed.inject({ kind: 'delay', node: follower, delayMs: 100, ttlSeconds: 120 });
   await sleep(45_000);
-  await testbed.inject({ kind: 'kill', node: (await testbed.leader())!, ttlSeconds: 15 });
-  await sleep(75_000);
   const window = { from, to: now() };
   const variables = () => ({ cluster: 'bramble' });
   const ofPi = () => ({ ...PI, endurance: '30' });

@@ -72,7 +72,7 @@ export class Testbed {
 /** No alert waits longer than `forSecondsMax` before it fires. Apart from that, the rules are the deployed ones. */
 export async function startTestbed(
   t: Teardown,
-  { forSecondsMax }: { forSecondsMax: number },
+  { forSecondsMax, hasRecipes = true }: { forSecondsMax: number; hasRecipes?: boolean },
 ): Promise<Testbed> {
   const folder = join(temporaryFolder(t), 'lab');
   // Prometheus and the other monitoring programs get the first free ports, so only one lab may start at a time.
@@ -87,7 +87,7 @@ export async function startTestbed(
   await startPi(t, join(configuration, 'targets'), { hasFirmware: true });
   await lab.line(/"program":"Grafana"/);
   await leave();
-  await startRecipes(t, description);
+  if (hasRecipes) await startRecipes(t, description);
   const reloaded = await fetch(`${url}/-/reload`, { method: 'POST' });
   if (!reloaded.ok) throw new Error(`Prometheus does not take the rules: ${await reloaded.text()}`);
   return new Testbed(new Prometheus(url), folder, description);
