@@ -96,6 +96,11 @@ export class JobGuard {
     return this.#signalledNames;
   }
 
+  /** CMD's pid; 0 before its start, and null after its end. */
+  get pid(): number | null {
+    return this.#job.pid;
+  }
+
   processes(): JobProcess[] {
     return listJobProcesses(this.#job);
   }

@@ -138,6 +138,11 @@ export class Job {
     });
   }
 
+  /** The service's main process, while that runs. */
+  get mainPid(): number | null {
+    return this.#guard?.pid || null;
+  }
+
   /** Resolves when the wrapper has reported the end of the last run, or has died. A suspended wrapper reports late. */
   whenIdle(): Promise<void> {
     return this.#idle;

@@ -179,6 +179,10 @@ export class ManagedJob implements SupervisedJob {
     if (main !== undefined) signalProcess(main.pid, signal);
   }
 
+  get mainPid(): number | null {
+    return this.#current?.run.pid || null;
+  }
+
   whilePaused<T>(work: (resumed: AbortSignal) => Promise<T>): Promise<T> {
     if (this.#current === null) return work(new AbortController().signal);
     const { run, timer } = this.#current;

@@ -16,6 +16,11 @@ export type Texts = Readonly<Record<string, string>>;
 export interface Installation {
   /** Such as `package mosquitto 2.0.21-1`. Empty if the unit belongs to no package. */
   readonly version: string;
+  /**
+   * This node's version of the package of the holder's main process, by its name, if that is another package. Empty if
+   * it is not installed. Releases up to 0.14.0 do not record it.
+   */
+  readonly packages?: Texts | undefined;
   /** A digest of each of its own files and folders in /etc. */
   readonly paths: Texts;
   /** A digest of each file in those, unless they are too many. */
@@ -34,6 +39,9 @@ export interface SetUpRecord extends Pick<SetUpFacts, 'node' | 'unit'> {
 
 /** `name` is the lock's. */
 export type SetUp = SetUpRecord & SetUpFacts;
+
+/** The key in which a holder names the package of its main process, which a standby could not find by itself. */
+export const mainPackageKey = (lock: string): string => `${INTERNAL_PREFIX}main-packages/${lock}`;
 
 export const setUpPrefix = (lock: string): string => `${SET_UPS_PREFIX}${lock}@`;
 export const setUpKey = (lock: string, node: string): string =>

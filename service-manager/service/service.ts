@@ -117,7 +117,7 @@ export class Service {
       ...role.observers,
       ...(this.program === null ? [] : [this.program]),
       new StateLog(context),
-      reportSetUp(context, site, unit),
+      reportSetUp(context, site, unit, supervisor?.job ?? null),
     ];
     const candidate = assemble(
       site,

@@ -21,6 +21,7 @@ import type { Participant, Site } from '../life-cycle/resource.ts';
 import { aliasOf } from '../records/names.ts';
 import { readGrace, readTtl } from '../supervisor/hold-flags.ts';
 import type { Digest } from './file-digests.ts';
+import { MainPackage } from './main-package.ts';
 import { type Inspector, type LocalSetUp, type SetUpOptions, SetUpReport } from './set-up-report.ts';
 
 const SHOWN_FLAGS = /^(container|holder-wait|last-resort|prefer|(check|prefer|probe|save|start|stop)-.+)$/;
@@ -52,12 +53,16 @@ function textOf({ settings }: Context, { name, type }: Flag): string {
   return value === null ? '' : type === 'duration' ? formatDuration(value) : String(value);
 }
 
-async function openInspector(context: Context, digest: Digest): Promise<Inspector | null> {
+async function openInspector(
+  context: Context,
+  digest: Digest,
+  main: MainPackage | null,
+): Promise<Inspector | null> {
   const unit = readUnit(context);
   const container = readContainer(context);
   if (unit !== null) {
     const { UnitInspector } = await import('./unit-inspector.ts');
-    return new UnitInspector(unit, readFolder(context)?.path ?? null, digest);
+    return new UnitInspector(unit, readFolder(context)?.path ?? null, digest, main);
   }
   if (container === null) return null;
   const { ContainerError, Engine } = await import('../container/engine.ts');
@@ -72,7 +77,11 @@ async function openInspector(context: Context, digest: Digest): Promise<Inspecto
   };
 }
 
-export async function readLocalSetUp(context: Context, lock: string): Promise<LocalSetUp | null> {
+export async function readLocalSetUp(
+  context: Context,
+  lock: string,
+  main: MainPackage | null = null,
+): Promise<LocalSetUp | null> {
   const key = await readClientKey(context);
   if (key === null) return null;
   const digest: Digest = (content) =>
@@ -101,11 +110,17 @@ export async function readLocalSetUp(context: Context, lock: string): Promise<Lo
       exclude: digestOf(folder?.patterns.toSorted().join('\0')),
     },
     keyId: digest(''),
-    inspector: await openInspector(context, digest),
+    inspector: await openInspector(context, digest, main),
   };
 }
 
-export function reportSetUp(context: Context, site: Site, unit: SetUpOptions['unit']): Participant {
+export function reportSetUp(
+  context: Context,
+  site: Site,
+  unit: SetUpOptions['unit'],
+  job: { readonly mainPid: number | null } | null,
+): Participant {
   const isLasting = unit !== null || LASTING_FLAGS.some((flag) => context.settings.text(flag) !== null);
-  return new SetUpReport(site, { open: () => readLocalSetUp(context, site.name), unit, isLasting });
+  const main = job && new MainPackage(site, job);
+  return new SetUpReport(site, { open: () => readLocalSetUp(context, site.name, main), unit, isLasting });
 }

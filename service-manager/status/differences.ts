@@ -61,6 +61,9 @@ export function describeDifferences(setUps: readonly Placed<SetUp>[]): string[] 
     ...compare(setUps, ({ installation }) => installation && { version: installation.version }).map(
       ([, groups]) => `it has ${describeValues(groups, 'no package')}`,
     ),
+    ...compare(setUps, ({ installation }) => installation?.packages).map(
+      ([name, groups]) => `its package ${name} is ${describeValues(groups, 'not installed')}`,
+    ),
     ...[...Map.groupBy(setUps, ({ keyId }) => keyId).values()].flatMap(describeDigested),
   ];
   const more = all.length > DIFFERENCES_MAX ? [`and ${all.length - DIFFERENCES_MAX} more`] : [];

@@ -31,6 +31,7 @@ function parseSetUp(entry: KvEntry): SetUp[] {
       ...(installation && {
         installation: {
           version: textOf(installation.version),
+          ...(installation.packages && { packages: textsOf(installation.packages) }),
           paths: textsOf(installation.paths),
           files: installation.files ? textsOf(installation.files) : undefined,
         },

@@ -1,16 +1,18 @@
-/** Finds the Debian package of a service, and notices its removal. */
+/** Finds the Debian packages of a service, and notices their removal. */
 
-import { existsSync } from 'node:fs';
+import { existsSync, readFileSync, realpathSync } from 'node:fs';
 import { readdir } from 'node:fs/promises';
 import { findProgram } from '../../core/node/programs.ts';
 import { tryTool } from '../../host/process/system-tool.ts';
 import { programOf, readUnitState, UnitError } from './unit-state.ts';
 
 const DPKG_TIMEOUT_MS = 60_000;
+export const DPKG_STATUS = '/var/lib/dpkg/status';
 /** It has files only while dpkg is at work, or after it was interrupted. */
 const DPKG_JOURNAL = '/var/lib/dpkg/updates';
 /** A sandbox may hide other folders, and a program there may also arrive with a restore. */
 const PACKAGED_PROGRAM = /^\/(usr|s?bin)\//;
+export const PACKAGE_NAME = /^[a-z\d][a-z\d+.-]+(:\w+)?$/;
 
 /** Empty if nothing matches, or if this machine has no dpkg. */
 export async function queryDpkg(...args: readonly string[]): Promise<string> {
@@ -19,14 +21,45 @@ export async function queryDpkg(...args: readonly string[]): Promise<string> {
   return stdout;
 }
 
-/** The package of the first file that has one, with any architecture after a colon. */
-export async function findOwner(files: readonly string[]): Promise<string | null> {
+/** A file and its package, with any architecture after a colon. */
+export type OwnedFile = readonly [path: string, owner: string];
+
+/** Those of the files that belong to a package, in the same order. */
+async function findOwners(files: readonly string[]): Promise<OwnedFile[]> {
   // dpkg knows only one of the two names that a file has with a merged /usr.
-  const paths = files
-    .filter((path) => path.startsWith('/'))
-    .flatMap((path) => [path, path.startsWith('/usr/') ? path.slice('/usr'.length) : `/usr${path}`]);
-  const owners = paths.length === 0 ? '' : await queryDpkg('--search', ...paths);
-  return /^([a-z\d][a-z\d+.-]+(?::\w+)?)[:,] /m.exec(owners)?.[1] ?? null;
+  const namesOf = (path: string): string[] => [
+    path,
+    path.startsWith('/usr/') ? path.slice('/usr'.length) : `/usr${path}`,
+  ];
+  const paths = files.filter((path) => path.startsWith('/'));
+  const output = paths.length === 0 ? '' : await queryDpkg('--search', ...paths.flatMap(namesOf));
+  const lines = [...output.matchAll(/^([a-z\d][a-z\d+.-]+(?::\w+)?)(?:, .*?)?: (\/.*)$/gm)];
+  return paths.flatMap((path): OwnedFile[] => {
+    const owner = lines.find(([, , listed = '']) => namesOf(path).includes(listed))?.[1];
+    return owner === undefined ? [] : [[path, owner]];
+  });
+}
+
+/** The package of the first file that has one. */
+export const findOwner = async (files: readonly string[]): Promise<string | null> =>
+  (await findOwners(files))[0]?.[1] ?? null;
+
+/** The file that a process runs; null if that is unknown, or has been deleted. */
+export function readProgram(pid: number | null): string | null {
+  const attempt = (read: () => string | null): string | null => {
+    try {
+      const path = read();
+      return path?.startsWith('/') ? realpathSync.native(path) : null;
+    } catch {
+      return null;
+    }
+  };
+  const readFirstArgument = (): string | null => {
+    const [word = ''] = readFileSync(`/proc/${pid}/cmdline`, 'utf8').split(/[\0 ]/);
+    return word === '' || word.includes('/') ? word : findProgram(word);
+  };
+  // bramble's units lack CAP_SYS_PTRACE, without which a more privileged or another user's process hides the link.
+  return pid ? (attempt(() => `/proc/${pid}/exe`) ?? attempt(readFirstArgument)) : null;
 }
 
 /** The unit file and the program of an adopted unit, or the program of a command. */
