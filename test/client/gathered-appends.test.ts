@@ -5,8 +5,10 @@ import type { BrambleError } from '#core/base/errors.ts';
 import { CLIENT_QUEUE_MAX, DATAGRAM_BYTES_MAX, REQUESTS_IN_FLIGHT_MAX } from '#core/base/limits.ts';
 import { Client } from '#core/client/client.ts';
 import type { WriteOptions } from '#core/client/options/types.ts';
-import { decodeRequest } from '#core/wire/client-codec.ts';
+import { decodeRequest, encodeResponse } from '#core/wire/client-codec.ts';
+import type { ResponseBody } from '#core/wire/client-messages.ts';
 import { Life } from '#sim/world/events.ts';
+import { answer, oneServer, pass, refused, settled } from '../support/fake-servers.ts';
 import { type Cluster, inCluster, reasonOf } from '../support/simulated.ts';
 
 /** A network that keeps the order of datagrams. */
@@ -219,3 +221,48 @@ test('append: a transaction fits one datagram, so that no later request overtake
     t.deepEqual(await offsetsOf(calls), range(200));
     t.true(Math.max(...sizes) < DATAGRAM_BYTES_MAX - 52);
   }, IN_ORDER));
+
+/** A fake server whose status reports cluster version 5. The test responds to the transactions in session 1 itself. */
+async function fakeServer() {
+  const texts = { node: 'n1', version: '', cluster: '', clusterId: '', health: 'ok' };
+  const metrics = [{ name: 'cluster_version', value: 5 }];
+  const status = { ...texts, leader: null, term: 1, members: [], insecure: true, uptimeMs: 0, metrics };
+  let sessions = 0;
+  const scene = oneServer({
+    status: { type: 'status', status },
+    'open-session': (_, reply) => reply({ type: 'opened', session: ++sessions, hasTable: true }),
+    operation: () => {},
+  });
+  void scene.client.kv.put('key', 'value');
+  await pass(scene.clock, 5);
+  const { servers } = scene;
+  /** Responds to these requests in one event, as if in one datagram. */
+  const respond = (requests: typeof servers.sent, body: ResponseBody): void => {
+    for (const { request, to } of requests)
+      servers.deliver(encodeResponse({ request: request.request, attempt: request.attempt, body }), to);
+  };
+  respond(servers.of('operation'), answer());
+  await pass(scene.clock, 1_100);
+  servers.sent.length = 0;
+  const sentTypes = () =>
+    servers.of('operation').map(({ request: { body } }) => body.type === 'operation' && body.operation.type);
+  return { ...scene, respond, sentTypes };
+}
+
+test('append: gathered calls keep their order when they are retried in a new session', async (t) => {
+  const { clock, client, servers, respond, sentTypes } = await fakeServer();
+  for (const call of [...appendMany(client, 4), client.kv.put('key', 'value')]) void reasonOf(call);
+  respond(servers.sent.splice(0), refused(7, 'session-unknown'));
+  await pass(clock, 5);
+  t.deepEqual(sentTypes(), ['append', 'batch', 'kv-put']);
+});
+
+test('append: gathered calls are sent alone if the reported cluster version was not committed', async (t) => {
+  const { clock, client, servers, respond, sentTypes } = await fakeServer();
+  const calls = appendMany(client, 3);
+  await pass(clock, 1);
+  respond(servers.of('batch'), refused(4, 'version-too-low'));
+  t.deepEqual(sentTypes(), ['append', 'batch', 'append', 'append']);
+  for (const [at, sent] of servers.of('append').entries()) respond([sent], answer(at));
+  t.deepEqual(await settled(clock, offsetsOf(calls)), range(3));
+});

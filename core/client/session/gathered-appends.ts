@@ -10,6 +10,7 @@
  *
  * - Requests are first sent in the order in which they began: any other request of the client ends the run, and a
  *   transaction fits one datagram, because smaller messages overtake a fragmented one.
+ * - Outcomes reach the callers in the order of the responses, so that retries in a new session keep that order too.
  * - The appends of a transaction would all have the same outcome alone, apart from their offsets.
  * - The client learns the cluster version first. If it had to resend refused appends, later requests would overtake them.
  */
@@ -20,6 +21,7 @@ import type { Timer } from '../../base/ports.ts';
 import type { Operation } from '../../state-machine/commands.ts';
 import { STEP_TRAITS } from '../../wire/traits.ts';
 import type { Channel } from '../request/channel.ts';
+import type { Exchange } from '../request/exchange.ts';
 import type { Outcome } from '../request/outcome.ts';
 import type { RequestNumber } from './request-numbers.ts';
 
@@ -43,8 +45,12 @@ const NEVER_SENT: Outcome = {
 /** Implemented by `Session`. */
 export interface AppendSender {
   readonly ended: boolean;
-  /** Sends an operation, and frees its number when it has an outcome. Without a number, it takes the next one. */
-  sendNumbered(operation: Operation, timeoutMs: number, number?: RequestNumber): Promise<Outcome>;
+  /** Without a number, the request takes the next one. */
+  begin(
+    operation: Operation,
+    options: { readonly timeoutMs: number; readonly onOutcome?: (outcome: Outcome) => void },
+    number?: RequestNumber,
+  ): { readonly exchange: Exchange };
   finish(sequence: number, result: null): void;
 }
 
@@ -52,7 +58,7 @@ interface Gathered {
   readonly append: Append;
   readonly number: RequestNumber;
   readonly deadline: number;
-  readonly resolve: (outcome: Outcome | Promise<Outcome>) => void;
+  readonly resolve: (outcome: Outcome) => void;
 }
 
 interface Run {
@@ -99,7 +105,7 @@ export class GatheredAppends {
     // This precedes the transport's own flush, which then sends the whole run.
     if (!this.#isTurnEndScheduled) clock.soon(this.#endTurn);
     this.#isTurnEndScheduled = true;
-    const firstOutcome = this.#session.sendNumbered(append, timeoutMs, number);
+    const firstOutcome = this.#session.begin(append, { timeoutMs }, number).exchange.outcome;
     this.#run = { first: append, firstOutcome, others: [], isOpen: true };
     this.#channel.beforeNextRequest = this.flush;
     return firstOutcome;
@@ -139,7 +145,7 @@ export class GatheredAppends {
     const run = this.#takeRun();
     if (run === null || run.others.length === 0) return;
     for (const group of this.#split(run)) {
-      if (group.length > 1) void this.#sendTogether(group, run);
+      if (group.length > 1) this.#sendTogether(group, run);
       else for (const each of group) this.#sendAlone(each, each.number);
     }
   };
@@ -172,26 +178,40 @@ export class GatheredAppends {
 
   #sendAlone({ append, deadline, resolve }: Gathered, number?: RequestNumber): void {
     if (this.#session.ended) return resolve(NEVER_SENT);
-    resolve(this.#session.sendNumbered(append, deadline - this.#channel.clock.now(), number));
+    this.#session.begin(
+      append,
+      { timeoutMs: deadline - this.#channel.clock.now(), onOutcome: resolve },
+      number,
+    );
   }
 
-  async #sendTogether(group: readonly Gathered[], { first, firstOutcome }: Run): Promise<void> {
+  #sendTogether(group: readonly Gathered[], run: Run): void {
     const writes = group.map(({ append: { log, data } }) => ({ type: 'append', log, data }) as const);
     const timeoutMs = Math.max(...group.map(({ deadline }) => deadline)) - this.#channel.clock.now();
-    const transaction = { type: 'batch', fence: first.fence, writes } as const;
-    let outcome = await this.#session.sendNumbered(transaction, timeoutMs, group[0]?.number);
-    for (const { number } of group.slice(1)) this.#session.finish(number.sequence, null);
-    // A server reports a raise of the cluster version before it is committed.
+    const onOutcome = (outcome: Outcome): void => this.#complete(group, run, outcome);
+    this.#session.begin(
+      { type: 'batch', fence: run.first.fence, writes },
+      { timeoutMs, onOutcome },
+      group[0]?.number,
+    );
+  }
+
+  #complete(group: readonly Gathered[], { firstOutcome }: Run, outcome: Outcome): void {
+    const resolveAll = (shared: Outcome): void => {
+      for (const [at, { resolve }] of group.entries()) resolve(outcomeAt(shared, at));
+    };
     if (outcome.type === 'refused' && outcome.reason === 'version-too-low' && !outcome.isIndefinite) {
+      // A server reports a raise of the cluster version before it is committed.
       this.#channel.clusterVersion = 0;
       for (const each of group) this.#sendAlone(each);
-      return;
-    }
-    // A transaction checks its fencing token before the log and its guard, and an append after them. So if both are
-    // wrong, the first append has the reason that the others would have alone.
-    if (codeOf(outcome) === CODES.notHolder && (codeOf(await firstOutcome) ?? CODES.done) !== CODES.done)
-      outcome = await firstOutcome;
-    for (const [at, { resolve }] of group.entries()) resolve(outcomeAt(outcome, at));
+    } else if (codeOf(outcome) === CODES.notHolder) {
+      // A transaction checks its fencing token before the log and its guard, and an append after them. So if both are
+      // wrong, the first append has the reason that the others would have alone.
+      void firstOutcome.then((first) =>
+        resolveAll((codeOf(first) ?? CODES.done) === CODES.done ? outcome : first),
+      );
+    } else resolveAll(outcome);
+    for (const { number } of group.slice(1)) this.#session.finish(number.sequence, null);
   }
 }
 

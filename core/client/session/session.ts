@@ -39,6 +39,8 @@ export interface BeginOptions {
   readonly timeoutMs: number;
   readonly blocking?: boolean;
   readonly onAck?: () => void;
+  /** Called once the request is finished, in the same event as its outcome. */
+  readonly onOutcome?: (outcome: Outcome) => void;
   /** See RetryOptions. */
   readonly reportsQueueing?: boolean;
   /** If true, the caller calls `finish` itself, because it may have to resend the request. */
@@ -131,10 +133,6 @@ export class Session implements AppendSender {
     return this.#appends.add(append, this.#numbers.begin(append), timeoutMs);
   }
 
-  sendNumbered(operation: Operation, timeoutMs: number, number?: RequestNumber): Promise<Outcome> {
-    return this.begin(operation, { timeoutMs }, number).exchange.outcome;
-  }
-
   begin(
     operation: Operation,
     options: BeginOptions,
@@ -148,7 +146,15 @@ export class Session implements AppendSender {
         slot,
         exchange: this.#release(body, operation.lock, sequence, options),
       };
-    const onSettled = options.finishManually === true ? this.#whenSettled : this.#whenFinished;
+    const { onOutcome } = options;
+    const settle = options.finishManually === true ? this.#whenSettled : this.#whenFinished;
+    const onSettled =
+      onOutcome === undefined
+        ? settle
+        : (outcome: Outcome): void => {
+            settle(outcome, sequence);
+            onOutcome(outcome);
+          };
     const onAck = (): void => {
       this.#numbers.markQueued(sequence);
       options.onAck?.();
