@@ -216,13 +216,13 @@ export async function appendConcurrently(user: User): Promise<void> {
     if (prng.chance(0.1)) log = prng.pick(LOGS);
     if (prng.chance(0.1)) fence = drawFence(user, false);
     const write = { append: log, data };
-    const call = perform(user, prng.chance(0.1) ? transaction([write]) : singleWrite(user, write), fence);
+    const call = perform(user, prng.chance(0.2) ? transaction([write]) : singleWrite(user, write), fence);
     return call.then((outcome) => ({ ...write, call: outcome }));
   };
   // The client then has a session, and knows the leader.
   await append(workload.uniqueText(0));
   // A fault may leave all their outcomes unknown, and the model must then search their orders.
-  const count = prng.between(3, workload.isFaultFree ? 3 * ORDERED_CALLS_MAX : 5);
+  const count = prng.between(3, workload.isFaultFree ? prng.pick([1, 1, 3]) * ORDERED_CALLS_MAX : 5);
   const isOrdered = workload.isFaultFree && count <= ORDERED_CALLS_MAX;
   const drawData = (): string => (isOrdered ? workload.uniqueText(0) : workload.drawRecord());
   const appends = await Promise.all(Array.from({ length: count }, () => append(drawData())));
