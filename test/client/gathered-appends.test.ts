@@ -266,3 +266,16 @@ test('append: gathered calls are sent alone if the reported cluster version was 
   for (const [at, sent] of servers.of('append').entries()) respond([sent], answer(at));
   t.deepEqual(await settled(clock, offsetsOf(calls)), range(3));
 });
+
+test('append: gathered calls share the datagram of the earlier calls of their turn, so the network keeps their order', (t) =>
+  inCluster(async ({ cluster }) => {
+    const { client } = await connectAndWait(cluster);
+    for (const round of range(20)) {
+      const transaction = client.write([{ append: 'log', data: 'first' }]);
+      t.deepEqual(
+        await offsetsOf(appendMany(client, 4)),
+        range(4).map((at) => 5 * round + 1 + at),
+      );
+      await transaction;
+    }
+  }));

@@ -37,6 +37,14 @@ export interface ChannelCounters {
   unmatched: number;
 }
 
+/** Holds requests back to send them together. They must leave before later ones, and with the earlier ones of their turn. */
+export interface Gathering {
+  /** Called before another request starts. */
+  flush(): void;
+  /** Called before the transport sends the datagrams of this turn. */
+  endTurn(): void;
+}
+
 export class Channel implements SearchHost, WindowHost {
   readonly endpoint: Endpoint;
   readonly clock: Clock;
@@ -55,8 +63,7 @@ export class Channel implements SearchHost, WindowHost {
   clusterEpoch = 1;
   /** The cluster version that a server last reported; 0 if none has. */
   clusterVersion = 0;
-  /** Called once, before the next request starts, so that the requests that were held back keep their order. */
-  beforeNextRequest: (() => void) | null = null;
+  gathering: Gathering | null = null;
   /** When the client last received a response other than a refusal. */
   lastSuccessAt = Number.NEGATIVE_INFINITY;
   /** Why the latest request for the leader found none; null if it found one. */
@@ -83,6 +90,7 @@ export class Channel implements SearchHost, WindowHost {
     this.#discoversMembers = options.discoversMembers ?? false;
     this.tracker.onUnknownServer = (address) => void this.requestStatus(address);
     this.endpoint.onMessage((from, message) => this.#onMessage(from, message));
+    this.endpoint.onFlush?.(() => this.gathering?.endTurn());
     this.endpoint.onFirstFragment((from, id, start) => {
       const head = responseHead(start);
       const exchange = head === null ? undefined : this.#pending.get(head.request);
@@ -125,9 +133,7 @@ export class Channel implements SearchHost, WindowHost {
   }
 
   start(options: ExchangeOptions): Exchange {
-    const { beforeNextRequest } = this;
-    this.beforeNextRequest = null;
-    beforeNextRequest?.();
+    this.gathering?.flush();
     const request = this.#nextRequest++;
     const exchange = new Exchange(request, this, options, () => {
       this.#pending.delete(request);
@@ -155,11 +161,15 @@ export class Channel implements SearchHost, WindowHost {
     if (this.#membersRequestedAt < 0) void this.requestStatus(this.tracker.current);
   }
 
-  /** Learns the members and the cluster version from a server, unless the client has just asked for them. */
+  /** False if the client has just requested a status. */
+  get mayRequestStatus(): boolean {
+    return this.#discoversMembers && this.clock.now() - this.#membersRequestedAt >= MEMBER_LIST_INTERVAL_MS;
+  }
+
+  /** Learns the members and the cluster version from a server, if `mayRequestStatus`. */
   async requestStatus(pinned: Address): Promise<void> {
-    const now = this.clock.now();
-    if (!this.#discoversMembers || now - this.#membersRequestedAt < MEMBER_LIST_INTERVAL_MS) return;
-    this.#membersRequestedAt = now;
+    if (!this.mayRequestStatus) return;
+    this.#membersRequestedAt = this.clock.now();
     const result = await this.start({
       body: { type: 'status' },
       pinned,

@@ -20,7 +20,7 @@ import { BATCH_WRITES_MAX, DATAGRAM_BYTES_MAX } from '../../base/limits.ts';
 import type { Timer } from '../../base/ports.ts';
 import type { Operation } from '../../state-machine/commands.ts';
 import { STEP_TRAITS } from '../../wire/traits.ts';
-import type { Channel } from '../request/channel.ts';
+import type { Channel, Gathering } from '../request/channel.ts';
 import type { Exchange } from '../request/exchange.ts';
 import type { Outcome } from '../request/outcome.ts';
 import type { RequestNumber } from './request-numbers.ts';
@@ -74,7 +74,7 @@ const stepBytes = ({ log, data }: Append): number => STEP_OVERHEAD_BYTES + log.l
 const hasSameTarget = (a: Append, b: Append): boolean =>
   a.log === b.log && a.fence?.token === b.fence?.token && a.fence?.lock === b.fence?.lock;
 
-export class GatheredAppends {
+export class GatheredAppends implements Gathering {
   readonly #channel: Channel;
   readonly #session: AppendSender;
   #run: Run | null = null;
@@ -102,12 +102,12 @@ export class GatheredAppends {
       const deadline = clock.now() + timeoutMs;
       return new Promise((resolve) => void run.others.push({ append: copy, number, deadline, resolve }));
     }
-    // This precedes the transport's own flush, which then sends the whole run.
-    if (!this.#isTurnEndScheduled) clock.soon(this.#endTurn);
+    // The transport has no flush in this turn if the first append must wait for the window or a handshake.
+    if (!this.#isTurnEndScheduled) clock.soon(this.#onTurnEnd);
     this.#isTurnEndScheduled = true;
     const firstOutcome = this.#session.begin(append, { timeoutMs }, number).exchange.outcome;
     this.#run = { first: append, firstOutcome, others: [], isOpen: true };
-    this.#channel.beforeNextRequest = this.flush;
+    this.#channel.gathering = this;
     return firstOutcome;
   }
 
@@ -115,22 +115,29 @@ export class GatheredAppends {
     return this.#channel.clusterVersion >= (STEP_TRAITS.append.version as number);
   }
 
-  readonly #endTurn = (): void => {
+  readonly #onTurnEnd = (): void => {
+    this.#isTurnEndScheduled = false;
+    this.endTurn();
+  };
+
+  endTurn(): void {
     const channel = this.#channel;
     const { clock, tracker } = channel;
     const run = this.#run;
-    this.#isTurnEndScheduled = false;
-    if (run === null || run.others.length < 2 || this.#hasTransactions || clock.now() < this.#versionCheckAt)
-      return this.flush();
+    if (run?.isOpen !== true) return;
+    const needsVersion =
+      run.others.length > 1 && !this.#hasTransactions && clock.now() >= this.#versionCheckAt;
+    if (!needsVersion || !channel.mayRequestStatus) return this.flush();
     run.isOpen = false;
     this.#versionCheckAt = clock.now() + VERSION_CHECK_INTERVAL_MS;
     const remainingMs = Math.min(...run.others.map(({ deadline }) => deadline)) - clock.now();
     const waitMs = Math.min(tracker.timeoutMs(tracker.current), Math.max(0, remainingMs) / 4);
-    this.#versionTimer = clock.after(waitMs, this.flush);
-    channel.beforeNextRequest = null;
+    this.#versionTimer = clock.after(waitMs, () => this.flush());
+    // This one request may overtake the run.
+    channel.gathering = null;
     void channel.requestStatus(tracker.current).then(() => this.#run === run && this.flush());
-    channel.beforeNextRequest = this.flush;
-  };
+    channel.gathering = this;
+  }
 
   #takeRun(): Run | null {
     const run = this.#run;
@@ -141,14 +148,14 @@ export class GatheredAppends {
   }
 
   /** Ends the run, and sends its appends. */
-  readonly flush = (): void => {
+  flush(): void {
     const run = this.#takeRun();
     if (run === null || run.others.length === 0) return;
     for (const group of this.#split(run)) {
       if (group.length > 1) this.#sendTogether(group, run);
       else for (const each of group) this.#sendAlone(each, each.number);
     }
-  };
+  }
 
   /** Ends the run without sending it, because its session is gone. The callers may then use another one. */
   drop(): void {

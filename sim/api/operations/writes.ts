@@ -204,6 +204,7 @@ export async function burst(user: User): Promise<void> {
 
 /** So many calls with short records fit one datagram, which the network cannot reorder. */
 const ORDERED_CALLS_MAX = 8;
+const hasGathered = new WeakSet<object>();
 
 /**
  * Appends in one turn, so that the client gathers the calls. The model treats each as the single append that it is to
@@ -223,7 +224,12 @@ export async function appendConcurrently(user: User): Promise<void> {
   await append(workload.uniqueText(0));
   // A fault may leave all their outcomes unknown, and the model must then search their orders.
   const count = prng.between(3, workload.isFaultFree ? prng.pick([1, 1, 3]) * ORDERED_CALLS_MAX : 5);
-  const isOrdered = workload.isFaultFree && count <= ORDERED_CALLS_MAX;
+  // A leader checks a transaction again while a raise is pending, and a renewal ends a client's wait for the cluster
+  // version early. In both cases a later call may overtake an earlier one.
+  const mayRenewEarly = user.handles.length > 0 && !hasGathered.has(user.client);
+  const isOrdered =
+    workload.isFaultFree && count <= ORDERED_CALLS_MAX && workload.cluster.version >= 4 && !mayRenewEarly;
+  hasGathered.add(user.client);
   const drawData = (): string => (isOrdered ? workload.uniqueText(0) : workload.drawRecord());
   const appends = await Promise.all(Array.from({ length: count }, () => append(drawData())));
   if (!isOrdered) return;
