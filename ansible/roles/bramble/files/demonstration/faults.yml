@@ -42,7 +42,7 @@
   look: { dashboard: Cluster, panels: [Problems, Fault tolerance] }
   expect: >-
     "Node is cut off" appears for {node}, and the fault tolerance drops by one. The others still have a quorum, so writes continue.
-  alerts: After a minute, BrambleNodeUnreachable fires, and with three or four nodes also BrambleNoToleranceLeft.
+  alerts: After a minute, BrambleNodeUnreachable and BrambleFollowerLagging fire, and with three or four nodes also BrambleNoToleranceLeft.
 
 - title: the leader is cut off
   fault: partition
@@ -50,7 +50,7 @@
   what: The leader, {node}, is cut off from the other servers.
   look: { dashboard: Cluster, panels: [Leader, Roles] }
   expect: The others elect a new leader within about a second, and {node} steps down by itself.
-  alerts: After a minute, BrambleNodeUnreachable fires, and with three or four nodes also BrambleNoToleranceLeft.
+  alerts: After a minute, BrambleNodeUnreachable and BrambleFollowerLagging fire, and with three or four nodes also BrambleNoToleranceLeft.
 
 - title: the leader crashes
   fault: kill
