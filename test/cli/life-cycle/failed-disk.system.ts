@@ -1,6 +1,6 @@
 // A holder whose ext4 file system has failed. sim/services covers the combinations.
 
-import { mkdirSync, writeFileSync } from 'node:fs';
+import { mkdirSync, readdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import test from 'ava';
 import { Card } from '../../support/card.ts';
@@ -49,4 +49,16 @@ test('after I/O errors, the service continues from its last save, and the unsave
   writeFileSync(join(other, 'note'), 'third\n');
   start();
   await shows(server, 'b', /"newer files".*\.bramble\/newer-1 on pi1/);
+});
+
+test('a standby that has never held the service is not ready on a failed disk, and has written nothing', async (t) => {
+  const [server, card] = [shared(), new Card(t)];
+  await elect(server, 'c', await firstFolder(t, server, 'c'), as('pi1')).line(/^has first$/);
+  const folder = join(card.path, 'c');
+  mkdirSync(folder);
+  elect(server, 'c', folder, as('pi2'));
+  await shows(server, 'c', /"state":"ok".*"standbys":\["/);
+  t.deepEqual(readdirSync(folder), []);
+  card.turnReadOnly();
+  await shows(server, 'c', /"warning","state":"disk failing".*"standbys":\[\].*pi2 is not ready/);
 });
