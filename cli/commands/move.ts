@@ -15,6 +15,16 @@ export const MOVE: Command = {
     'While the service still runs, NODE gets up to a minute to download a folder of 1 MiB or more, which shortens the outage. A terminal shows the progress. If that fails, or NODE runs an earlier release, it downloads the folder after the stop.',
     'The holder then stops the service, makes the final save of its folder, and stands by. The command waits until systemd and any --probe say that the service has started on the new node. If that start fails, the service returns to a node on which it worked. With --json, it prints {"name","from","to"}.',
     'It changes nothing if the holder’s saves fail, if --prefer would return the service at once, if the holder runs an earlier release, or if NODE is not standing by.',
+    'With --from-last-save, the service also moves while its saves fail, and continues without the changes since the last save. The former holder keeps those, and bramble status reports them as newer files.',
+  ],
+  flags: [
+    {
+      name: 'from-last-save',
+      type: 'switch',
+      help: 'move even if unsaved changes stay behind',
+      isFlagOnly: true,
+    },
+    ...CLIENT_COMMAND.flags,
   ],
   positionals: [{ name: 'NAME' }, { name: 'NODE', optional: true }],
   exits: [EXIT.no, ...CONNECTION_EXITS],
@@ -31,7 +41,8 @@ export const MOVE: Command = {
       context,
       async (client) => {
         const options = await findService(context, client);
-        const moved = await new Move(client, options).run();
+        const isForced = context.settings.switch('from-last-save');
+        const moved = await new Move(client, { ...options, isForced }).run();
         await confirm(context, { name: options.ownName, ...moved }, `${options.label} runs on ${moved.to}.`);
       },
       { endless: true },

@@ -74,7 +74,9 @@ const LifeCycle = z
       z.object({ node: text, count: z.number(), exitCode: z.number() }).meta({ id: 'FailedStarts' }),
     ),
     newerFiles: z.array(
-      z.object({ node: text, path: text, key: text.nullable() }).meta({ id: 'NewerFiles' }),
+      z
+        .object({ node: text, path: text, key: text.nullable(), isTooLarge: z.boolean().optional() })
+        .meta({ id: 'NewerFiles' }),
     ),
     stop: z.object({ node: text, stoppedMsAgo: z.number() }).meta({ id: 'ServiceStop' }).optional(),
     isUnannounced: z.boolean().optional(),

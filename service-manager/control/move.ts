@@ -33,6 +33,8 @@ export interface MoveOptions {
   readonly label: string;
   /** A member's name, a client name or an IP address; null for the next standby. */
   readonly to: string | null;
+  /** Whether the service may continue from the last save, if the holder cannot make another. */
+  readonly isForced?: boolean;
   readonly nodes: readonly NodeFacts[];
   readonly setUps?: readonly SetUp[];
   report(text: string): void;
@@ -134,9 +136,13 @@ export class Move {
   }
 
   async #handOver(holder: Holder, target: Waiter, lock: LockHandle): Promise<string> {
-    const { name, progress } = this.#options;
+    const { name, progress, isForced } = this.#options;
     const from = this.#nameOf(holder);
-    const request: MoveRequest = { from: holder.token, session: target.session };
+    const request: MoveRequest = {
+      from: holder.token,
+      session: target.session,
+      isForced: isForced || undefined,
+    };
     await this.#client.kv.put(moveKey(name), JSON.stringify(request), { lock, bound: true });
     progress?.(`Stopping the service on ${from}`);
     await this.#untilReleased(request, from, lock);
@@ -161,6 +167,11 @@ export class Move {
     return holder.session === target.session || isAnother;
   }
 
+  /** Whether the holder resigns without a save. A failed disk does not recover by waiting. --prefer returns to neither. */
+  #leavesFiles({ record, problem }: View): boolean {
+    return record?.diskFault !== undefined || (problem !== null && this.#options.isForced === true);
+  }
+
   #chooseTarget(view: View, from: string): Waiter {
     const { holder, record, problem } = view;
     const { to, nodes, setUps = [] } = this.#options;
@@ -168,13 +179,12 @@ export class Move {
       throw this.#error(
         `its holder ${from} runs an earlier release, or neither bramble elect nor bramble vip. Restart its unit there instead`,
       );
-    // A failed disk does not recover by waiting, and its node will not take the service back.
-    if (problem !== null && !record.diskFault)
+    if (problem !== null && !this.#leavesFiles(view))
       throw this.#error(
-        `its changes on ${from} are not saved, and would be lost: ${problem}. Correct that first; bramble status may say how`,
+        `its changes on ${from} are not saved, and would be lost: ${problem}. Correct that first; bramble status may say how. To move it without them, add --from-last-save`,
       );
     if (!isLaunched(view)) throw this.#error(`it is ${record.state} on ${from}; try again after that`);
-    if (record.isPreferred && !record.diskFault)
+    if (record.isPreferred && !this.#leavesFiles(view))
       throw this.#error(
         `--prefer would return it to ${from}. Stop its unit there instead, or prefer another node`,
       );
@@ -194,7 +204,7 @@ export class Move {
   async #untilReleased(request: MoveRequest, from: string, lock: LockHandle): Promise<void> {
     const { holder, problem } = await this.#view.until((view) => {
       lock.signal.throwIfAborted();
-      const isUnsaved = view.problem !== null && !view.record?.diskFault;
+      const isUnsaved = view.problem !== null && !this.#leavesFiles(view);
       const stays = isLaunched(view) && (isUnsaved || view.forMs > REACTION_MS);
       return stays || view.holder?.token !== request.from;
     });

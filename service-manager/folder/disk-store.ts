@@ -31,7 +31,7 @@ import { isEdited, markEdits, markIfDifferent, markLeft, markReturned } from './
 import { STATE_FOLDER } from './exclusions.ts';
 import { type FolderOptions, readHistorySize } from './folder-flags.ts';
 import { DamageError, FOLDER_BYTES_MAX, ROOT } from './format.ts';
-import { ChangedError, LimitError, type LocalFolder } from './local-folder.ts';
+import { ChangedError, LimitError, LocalFolder } from './local-folder.ts';
 import { overruleFirstMark, readFirstMark, readMarker, updateMarker } from './markers.ts';
 import { openFolder } from './open-folder.ts';
 import { type Owners, readContainerOwners } from './owners.ts';
@@ -238,6 +238,10 @@ export class DiskStore implements FolderStore {
     if ((await this.#folder.children(ROOT)).length === 0) throw new Error('the folder is empty');
     const copies = (await listNewerCopies(this.#folder)).map((copy) => `${STATE_FOLDER}/${copy}`);
     return [...(await listSalvagedFiles(this.#folder)), ...copies].map((path) => `${this.path}/${path}`);
+  }
+
+  async isTooLarge(path: string): Promise<boolean> {
+    return (await inspect(new LocalFolder(path, this.#options.patterns))).error instanceof LimitError;
   }
 
   /** `failover enable` and `set` wait for this file. */

@@ -179,6 +179,7 @@ export class FolderResource implements Resource {
     const isFirst = this.#finalSave === 'due';
     invariant(this.#site, this.#finalSave !== 'committed', 'a final save commits once');
     if (isFirst && stop.signal) void saves.held?.recordStop?.();
+    this.#weighFailedProbe(stop, saves);
     if (!isFirst) await pause(this.#site.client.clock, saves.backoffMs, signal);
     else if (stop.hasRun) await saver.markAhead().catch(tolerateFolder(this.#site));
     signal.throwIfAborted();
@@ -192,13 +193,9 @@ export class FolderResource implements Resource {
         : reportAbsentFiles(this.#site, this.#site.node, this.#options.store.path);
       await briefly(this.#site, reported);
     }
-    if (!isSaved && isFirst && stop.hasRun && (await this.#disk.examine(saves))) {
-      // The service could not resume here, as it does after any other failed hand-over.
-      if (isHandOver(stop)) this.#term?.end({ reason: 'disk' });
-      await briefly(this.#site, this.#newerFiles.reportUnmarked(saves.lock.token));
-    }
-    if (!isSaved) throw new Error('the final save has failed');
-    this.#reportSkipped(saves);
+    if (isSaved) return this.#reportSkipped(saves);
+    if (isFirst && stop.hasRun) await this.#onFailedFinalSave(stop, saves);
+    throw new Error('the final save has failed');
   }
 
   async finish({ lock }: Term, stop: Stop): Promise<void> {
@@ -241,10 +238,28 @@ export class FolderResource implements Resource {
     await this.#newerFiles.watch('standby', signal);
   }
 
+  /** A failing probe restarts the service in place if only this node has its newest files, and can still use them. */
+  #weighFailedProbe({ reason }: Stop, { problem, isLost }: Saves): void {
+    if (reason !== 'unresponsive' || problem === null) return;
+    this.#term?.end({ reason: isLost || this.hasDiskFault ? reason : 'unresponsive-unsaved' });
+  }
+
+  async #onFailedFinalSave(stop: Stop, saves: Saves): Promise<void> {
+    const hasDiskFault = (await this.#disk.examine(saves)) !== null;
+    // The service could not resume here, as it does after any other failed hand-over.
+    if (hasDiskFault && isHandOver(stop)) this.#term?.end({ reason: 'disk' });
+    this.#weighFailedProbe(stop, saves);
+    const isUnplanned = hasFailed(stop) || stop.reason === 'unresponsive' || stop.reason === 'unhealthy';
+    if (hasDiskFault || (saves.isLost && isUnplanned))
+      await briefly(this.#site, this.#newerFiles.reportUnmarked(saves.lock.token));
+  }
+
   /** Whether the standbys should wait for this node if its final save fails. */
   #mayReturn(stop: Stop): boolean {
     if (this.#options.unit?.isDisabled || hasFailed(stop) || this.hasDiskFault) return false;
-    return !['unhealthy', 'unresponsive', 'disk', 'error', 'maintenance', 'deferred'].includes(stop.reason);
+    return !['unhealthy', 'unresponsive', 'disk', 'error', 'maintenance', 'forced', 'deferred'].includes(
+      stop.reason,
+    );
   }
 
   async #saveRegularly(saves: Saves): Promise<void> {

@@ -42,6 +42,8 @@ export interface FolderStore {
   catchUpIfOutdated(signal: AbortSignal): Promise<void>;
   /** The absolute paths of such copies, and of what a takeover has kept after a power cut. */
   listNewerCopies(): Promise<string[]>;
+  /** Whether the folder, or one of those copies, exceeds the limits of a save. */
+  isTooLarge?(path: string): Promise<boolean>;
   /** Downloads the last save for the next takeover, and leaves the node's own files alone. */
   prefetch(signal: AbortSignal, onProgress: (fraction: number) => void): Promise<void>;
   /** Deletes what no takeover has used of that. It never rejects. */

@@ -6,6 +6,7 @@
  * - Every path from `starting` to `released` passes through `stopping`, so the lock outlasts the resources.
  * - After a signal that stops the service, only the final save, another signal or the lease's end releases the lock.
  * - A hand-over, as to the preferred node or for `bramble move`, releases the lock only after a final save.
+ *   A failing probe counts as one while the saves fail, because its cause may lie elsewhere.
  * - `rescuing` is the only state in which the service runs without the lock, and no state with the lock leads to it.
  *
  * The timers that kill a service before its lease ends (job/job-guard.ts, container/fuse.ts) do not depend on it.
@@ -26,11 +27,13 @@ export const REASONS = {
   lease: { isFinal: true, text: 'the lease is ending' },
   unhealthy: { isFinal: false, text: 'the health check fails' },
   unresponsive: { isFinal: false, text: 'the probe kept failing' },
+  'unresponsive-unsaved': { isFinal: false, text: 'the probe kept failing while the saves failed' },
   unproven: { isFinal: false, text: 'the probe has never passed here, and another node has yet to try' },
   disk: { isFinal: false, text: 'the folder’s disk has failed' },
   disconnected: { isFinal: false, text: 'the network interface is disconnected' },
   preferred: { isFinal: false, text: 'the preferred node is ready' },
   moved: { isFinal: false, text: 'bramble move has requested that' },
+  forced: { isFinal: false, text: 'bramble move --from-last-save has requested that' },
   maintenance: { isFinal: false, text: 'a command needs the service stopped' },
   deferred: { isFinal: false, text: 'another node goes first' },
   owner: { isFinal: false, text: 'bramble failover stop has requested that' },
@@ -143,7 +146,8 @@ function whileCampaigning(state: Campaigning, event: Event, traits: Traits): Sta
 }
 
 /** The service may work where it is, so such a stop must lose nothing. */
-export const isHandOver = ({ reason }: Stop): boolean => ['preferred', 'moved', 'unproven'].includes(reason);
+export const isHandOver = ({ reason }: Stop): boolean =>
+  ['preferred', 'moved', 'unproven', 'unresponsive-unsaved'].includes(reason);
 
 /** Whether this stop leads into the state `stopped` or out of it, within one term. */
 export const keepsLock = ({ reason, isFinal }: Stop): boolean =>
@@ -177,7 +181,9 @@ function amend(state: Ending, event: Event, traits: Traits): State {
   const { cause } = event;
   const { isFinal } = REASONS[cause.reason];
   const hasLostAddress = keepsLock(stop) && (cause.reason === 'error' || cause.reason === 'disconnected');
-  if (cause.reason === 'orphaned' || isHandOver(stop) || hasLostAddress)
+  const mustKeepFiles =
+    stop.reason === 'unresponsive' && cause.reason === 'unresponsive-unsaved' && !stop.isFinal;
+  if (cause.reason === 'orphaned' || isHandOver(stop) || hasLostAddress || mustKeepFiles)
     return withStop({ ...cause, isFinal: stop.isFinal || isFinal });
   if (cause.reason === 'exited') return stop.isFinal ? state : withStop({ isFinal });
   return stop.reason === 'signal' && !stop.isUrged ? withStop({ isUrged: true }) : state;
@@ -196,8 +202,9 @@ function whileSaving(state: Ending, event: Event, traits: Traits): State {
   if (stop.signal !== null && stop.reason !== 'orphaned')
     return name === 'unsaved' ? state : { name: 'unsaved', stop };
   if (isHandOver(stop)) return event.type === 'save-failed' ? { name: 'starting', hasRun: true } : state;
+  if (['maintenance', 'disk', 'forced'].includes(stop.reason)) return abandoned;
   // Nobody has planned a move, so the service must not stay down for its save.
-  return event.type === 'save-overdue' || ['maintenance', 'disk'].includes(stop.reason) ? abandoned : state;
+  return event.type === 'save-overdue' ? abandoned : state;
 }
 
 /** Why the node is in this state; null if the name says it all. */

@@ -5,7 +5,8 @@
  *   starting    until the daemon has started it and the probe has passed, also after a restart
  *   working     from then on
  *   faltering   after a failed probe, until one passes or too many have failed
- *   unproven    if the probe has not passed in time, and no other node is left to try
+ *   unproven    if the probe has not passed in time, and no other node is left to try; also after a restart in
+ *               place, which is all that a failing probe causes while the saves fail
  *
  * Invariant: a service whose probe has never passed is stopped only for a standby that has yet to try, and only once the
  * cluster has recorded this node's attempt. A wrong probe therefore moves a service a limited number of times.
@@ -32,7 +33,8 @@ const STARTING_INTERVAL_MS_MAX = 1_000;
 const NOT_STARTED = 'its unit or container has not started';
 /** The shell's exit codes for a command that it cannot execute or find. Waiting longer rarely helps then. */
 const CANNOT_RUN_EXITS: readonly (number | undefined)[] = [126, 127];
-const FAILURES: readonly Stop['reason'][] = ['unresponsive', 'unproven', 'disk', 'error'];
+const HANGS: readonly Stop['reason'][] = ['unresponsive', 'unresponsive-unsaved'];
+const FAILURES: readonly Stop['reason'][] = [...HANGS, 'unproven', 'disk', 'error'];
 
 export interface MonitorOptions {
   readonly probe: Probe | null;
@@ -60,6 +62,8 @@ export class Monitor implements Participant, DaemonListener {
   #lastRunMs = 0;
   #failedProbes = 0;
   #hasReportedCannotRun = false;
+  /** The stop that is in progress, or from which the service is being restarted within its term. */
+  #stop: Stop | null = null;
 
   constructor(site: Site, options: MonitorOptions) {
     this.#site = site;
@@ -69,6 +73,7 @@ export class Monitor implements Participant, DaemonListener {
 
   async prepare(term: Term): Promise<void> {
     this.#term = term;
+    this.#stop = null;
   }
 
   onChange(state: State): void {
@@ -80,9 +85,11 @@ export class Monitor implements Participant, DaemonListener {
     }
     if (state.name === 'stopping' && isHandOver(state.stop) && this.#isUp) runs.recordHandOver();
     this.#holding.abort();
+    if ('stop' in state) this.#stop = state.stop;
     if (state.name !== 'holding') return this.#enter(null);
     this.#holding = new AbortController();
-    this.#awaitStart();
+    if (this.#stop?.reason === 'unresponsive-unsaved') this.#onRestartInPlace(this.#stop);
+    else this.#awaitStart();
     if (probe !== null) void this.#probeRegularly(probe, this.#holding.signal);
   }
 
@@ -105,10 +112,13 @@ export class Monitor implements Participant, DaemonListener {
     const { reason } = stop;
     const workedMs = this.#workedAtMs === null ? null : site.client.clock.now() - this.#workedAtMs;
     const isFailedExit = reason === 'exited' && (hasFailed(stop) || (workedMs === null && probe !== null));
+    const cause = explainStop(stop);
+    // Otherwise --prefer would undo the owner's move at once.
+    if (reason === 'forced' && stop.isAbandoned)
+      return briefly(site, runs.recordFailure('its saves failed', workedMs, true));
     if (stop.signal !== null || !(isFailedExit || FAILURES.includes(reason)))
       return workedMs === null ? undefined : briefly(site, runs.recordCleanStop());
-    const cause = explainStop(stop);
-    const isCrash = reason === 'unresponsive' || (isFailedExit && this.#lastRunMs >= CRASH_AFTER_MS_MIN);
+    const isCrash = HANGS.includes(reason) || (isFailedExit && this.#lastRunMs >= CRASH_AFTER_MS_MIN);
     const writes = [
       runs.recordFailure(cause, workedMs),
       runs.nameSuccessor(reason === 'unproven'),
@@ -137,6 +147,11 @@ export class Monitor implements Participant, DaemonListener {
     this.#hasReportedCannotRun = false;
     this.#enter('starting', this.#instance === null ? NOT_STARTED : 'the probe has not passed yet', null);
     if (this.#instance !== null && this.#options.probe === null) this.#onWorking();
+  }
+
+  #onRestartInPlace(stop: Stop): void {
+    recordCrash(this.#site, explainStop(stop)).catch(tolerate(this.#site));
+    this.#enter('unproven', 'the probe kept failing, and has not passed since the service was restarted');
   }
 
   #onWorking(): void {

@@ -20,6 +20,8 @@ import { MOVE_POLL_MS, SUCCESSOR_TTL_MS } from './timeouts.ts';
 export interface MoveRequest {
   readonly from: number;
   readonly session: number;
+  /** The holder also resigns if its final save fails. Releases up to 0.14.0 ignore it. */
+  readonly isForced?: true | undefined;
 }
 
 export const moveLock = (name: string): string => companionLock(name, 'move');
@@ -83,7 +85,7 @@ export class MoveRequests implements Participant {
       if (!(await this.#isWaiting(request)) || signal.aborted) return;
       this.#honouredRevision = request.revision;
       this.#site.notice('Handing over, as bramble move has requested.');
-      end({ reason: 'moved' });
+      end({ reason: request.isForced === true ? 'forced' : 'moved' });
     });
   }
 

@@ -31,6 +31,8 @@ const REREAD_MS = 240_000;
 const EDITS_FRACTION = { early: 1 / 20, later: 1 / 1_000 };
 const EDITS_EARLY_MS = 600_000;
 const EDITS_PAUSE_MS_MAX = 600_000;
+/** The part of its time for which a node checks whether its newer files are still too large to be restored. */
+const MEASURING_FRACTION = 1 / 100;
 
 type Role = 'holder' | 'standby';
 
@@ -74,6 +76,7 @@ export class NewerFiles {
   #watchedSinceMs = 0;
   #quietFromMs = 0;
   #findEditsAfterMs = 0;
+  #measured = { paths: '', untilMs: 0, tooLarge: [] as string[] };
 
   constructor(site: Site, store: FolderStore, report: StateReport, disk: DiskWatch) {
     this.#disk = disk;
@@ -101,7 +104,7 @@ export class NewerFiles {
     return this.#idle;
   }
 
-  /** Records that the final save of this term has failed on a disk that cannot store that in the marker. */
+  /** Records that the final save of this term has failed on a disk or a lost folder, whose marker cannot say so. */
   async reportUnmarked(token: number): Promise<void> {
     await this.#idle;
     this.#mayBeUnmarked = true;
@@ -146,7 +149,22 @@ export class NewerFiles {
     const [entry, term] = await Promise.all([this.#site.client.kv.get(this.#key), this.#store.lastTerm()]);
     const record = entry && parseValue<NewerRecord>(entry, { unmarkedToken: 'number' });
     if (term !== null && term.token === record?.unmarkedToken) await this.#store.markAhead();
-    this.#mayBeUnmarked = false;
+    // A lost folder may return later.
+    this.#mayBeUnmarked = record !== null && term === null;
+  }
+
+  /** Undefined if there is none. */
+  async #findTooLarge(paths: readonly string[]): Promise<string[] | undefined> {
+    const { clock } = this.#site.client;
+    const startedAtMs = clock.now();
+    if (paths.join() !== this.#measured.paths || startedAtMs >= this.#measured.untilMs) {
+      const tooLarge: string[] = [];
+      for (const path of paths)
+        if (await this.#store.isTooLarge?.(path).catch(tolerateFolder(this.#site))) tooLarge.push(path);
+      const untilMs = startedAtMs + (clock.now() - startedAtMs) / MEASURING_FRACTION;
+      this.#measured = { paths: paths.join(), untilMs, tooLarge };
+    }
+    return this.#measured.tooLarge.length === 0 ? undefined : this.#measured.tooLarge;
   }
 
   /** The lock and the report of this node's own last term outlast a process that was killed. */
@@ -177,14 +195,17 @@ export class NewerFiles {
     const isPassedOver = (this.#isPassedOver || runsElsewhere) && (await isAhead());
     if (role === 'standby') await this.#noteEdits(signal);
     const copies = (await store.listNewerCopies()).slice(0, NEWER_COPIES_MAX);
+    const paths = [...(isPassedOver ? [store.path] : []), ...copies];
+    const tooLarge = await this.#findTooLarge(paths);
     // That report may be this node's own.
     if (signal.aborted) return;
     this.#isPassedOver = isPassedOver;
-    const paths = [...(isPassedOver ? [store.path] : []), ...copies];
     if (wasAhead || paths.length > 0) this.#quietFromMs = client.clock.now() + QUIET_AFTER_MS;
-    const record: NewerRecord | null = paths.length === 0 ? null : { node, paths };
+    const record: NewerRecord | null = paths.length === 0 ? null : { node, paths, tooLarge };
     // Full disks refuse the lasting key, but not the node's ephemeral one.
-    for (const path of this.#report.update({ newer: paths }) ? paths : []) {
+    for (const path of this.#report.update({ newer: paths, ...(paths.length > 0 && { tooLarge }) })
+      ? paths
+      : []) {
       const loss = `the service has continued without the newer files in ${path}`;
       this.#site.warn(`Warning: ${escapeControls(describePowerCut(path, 'this node') ?? loss)}.`);
     }

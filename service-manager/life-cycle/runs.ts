@@ -100,8 +100,8 @@ export class Runs implements Participant {
     if (this.#own?.failedReturns) await this.#updateAsHolder(false, () => ({ failedReturns: 0 }));
   }
 
-  /** `workedMs` is null after a failed start, and `isTimeout` if that has used up the probe's time limit. */
-  async recordFailure(cause: string, workedMs: number | null, isTimeout = false): Promise<void> {
+  /** `workedMs` is null if the service never worked. `holdsBack`: --prefer must wait although it is the first failure. */
+  async recordFailure(cause: string, workedMs: number | null, holdsBack = false): Promise<void> {
     const { token } = this.#lock as LockHandle;
     const isReturn = this.#isReturn;
     if (this.#own?.failedToken === token) return;
@@ -109,7 +109,7 @@ export class Runs implements Participant {
       if (own.failedToken === token) return {};
       const count = (workedMs ?? 0) >= STEADY_MS ? 0 : own.failedReturns + Number(isReturn);
       // One crash may be chance, but a start that fails is a long outage.
-      const countMin = isTimeout || (isReturn && workedMs === null) ? FAILED_RETURNS_MIN : 0;
+      const countMin = holdsBack || (isReturn && workedMs === null) ? FAILED_RETURNS_MIN : 0;
       const workedToken = workedMs === null ? own.workedToken : token;
       return { workedToken, failedToken: token, cause, failedReturns: Math.max(count, countMin) };
     });

@@ -22,6 +22,8 @@ export class Saves {
   /** Null until the takeover has ended. */
   held: HeldFolder | null = null;
   problem: string | null = null;
+  /** With a problem, whether the path no longer leads to the folder. */
+  isLost = false;
   /** Whether the disk has failed the last save. */
   hasIoError = false;
   /** A save that fails late, as on a disk that is nearly full, would wear the SD cards if it were repeated at once. */
@@ -33,7 +35,6 @@ export class Saves {
   readonly lock: LockHandle;
   readonly #site: Site;
   readonly #store: FolderStore;
-  #isLost = false;
   #failures = 0;
   #published: string | null = null;
   #isPublishing = false;
@@ -63,7 +64,7 @@ export class Saves {
     }
     if (problem !== null) this.held?.saver.markAhead().catch(tolerateFolder(this.#site));
     this.problem = problem;
-    this.#isLost = isLost;
+    this.isLost = isLost;
     void this.#publish();
   }
 
@@ -72,7 +73,7 @@ export class Saves {
     invariant(this.#site, this.held !== null, 'a folder is saved only between its takeover and a stop');
     const startedAtMs = clock.now();
     const timer = clock.after(SLOW_SAVE_MS, () =>
-      this.report(this.problem ?? `a save has taken more than ${formatDuration(SLOW_SAVE_MS)}`, this.#isLost),
+      this.report(this.problem ?? `a save has taken more than ${formatDuration(SLOW_SAVE_MS)}`, this.isLost),
     );
     try {
       await save(held);
@@ -104,7 +105,7 @@ export class Saves {
     const problem = this.problem?.slice(0, PROBLEM_CHARACTERS_MAX) ?? null;
     const value = JSON.stringify({
       problem,
-      isLost: problem === null ? undefined : this.#isLost,
+      isLost: problem === null ? undefined : this.isLost,
     } satisfies SaveReport);
     if (this.#isPublishing || value === this.#published) return;
     this.#isPublishing = true;

@@ -82,6 +82,7 @@ export interface StateRecord extends CandidateState {
   readonly preparation?: PreparationRecord | undefined;
   /** As `paths` in a NewerRecord. */
   readonly newer: readonly string[];
+  readonly tooLarge?: readonly string[] | undefined;
   /** Unlike `warning`, which is about the holder's saves, a standby may have it too. */
   readonly programWarning?: string | undefined;
   /** Whether --prefer names this node. */
@@ -91,7 +92,9 @@ export interface StateRecord extends CandidateState {
 export interface NewerRecord {
   readonly node: string;
   readonly paths: readonly string[];
-  /** The term whose files are ahead of the last save, although a failed disk has kept its marker from saying so. */
+  /** Those of them that `folder restore` would refuse for their size. Releases up to 0.14.0 do not report it. */
+  readonly tooLarge?: readonly string[] | undefined;
+  /** The term whose files are ahead of the last save, although a failed disk or a lost folder has kept its marker from saying so. */
   readonly unmarkedToken?: number | undefined;
 }
 

@@ -122,6 +122,8 @@ export interface NewerFilesFacts {
   readonly path: string;
   /** The key that records them; null while the node runs, and deletes that key by itself. */
   readonly key: string | null;
+  /** Whether they exceed the limits of a save. */
+  readonly isTooLarge?: boolean | undefined;
 }
 
 /** The life cycle of the service that runs under the lock `name`. */

@@ -27,9 +27,14 @@ const TEXT_CHARACTERS_MAX = 400;
 const shorten = (text: string): string => text.slice(0, TEXT_CHARACTERS_MAX).toWellFormed();
 const textOrNull = (value: unknown): string | null => (typeof value === 'string' ? shorten(value) : null);
 
-function newerFiles(node: string, paths: unknown, key: string | null): NewerFilesFacts[] {
+function newerFiles(node: string, paths: unknown, tooLarge: unknown, key: string | null): NewerFilesFacts[] {
   const texts = Array.isArray(paths) ? paths.flatMap((path) => textOrNull(path) ?? []) : [];
-  return texts.slice(0, NEWER_COPIES_MAX + 1).map((path) => ({ node: shorten(node), path, key }));
+  return texts.slice(0, NEWER_COPIES_MAX + 1).map((path) => ({
+    node: shorten(node),
+    path,
+    key,
+    ...(Array.isArray(tooLarge) && tooLarge.includes(path) && { isTooLarge: true }),
+  }));
 }
 
 const crashOf = ({ node, cause }: CrashFacts): CrashFacts => ({ node: shorten(node), cause: shorten(cause) });
@@ -78,9 +83,9 @@ function factsOf(name: string, entries: readonly KvEntry[], isAnnounced: boolean
         failures.push({ node: shorten(node), count, exitCode });
     const record = parseValue<NewerRecord & StateRecord>(entry, { node: 'string' });
     if (record === null) continue;
-    if (kind === 'newer') newer.push(...newerFiles(record.node, record.paths, entry.key));
+    if (kind === 'newer') newer.push(...newerFiles(record.node, record.paths, record.tooLarge, entry.key));
     if (kind !== 'state') continue;
-    newer.push(...newerFiles(record.node, record.newer, null));
+    newer.push(...newerFiles(record.node, record.newer, record.tooLarge, null));
     const alias = aliasOf(record.alias);
     const condition = CONDITIONS.find((each) => each === record.condition);
     const diskFault = DISK_FAULTS.find((each) => each === record.diskFault);

@@ -3,7 +3,7 @@
 import { describePowerCut } from '../records/kept-files.ts';
 import { awaitsItself, isLostFolder } from '../records/sentences.ts';
 import { type Contest, countStarts, isDormant, nameOf, templateOf } from './contest.ts';
-import type { CandidateFacts } from './facts.ts';
+import type { CandidateFacts, NewerFilesFacts, Party } from './facts.ts';
 import { shortPlaceOf } from './places.ts';
 import {
   type Code,
@@ -14,6 +14,7 @@ import {
   note,
 } from './ranking.ts';
 import {
+  type FilesTrouble,
   REMEDY_FOR_CHECK_OF_SERVICE,
   remedyForCrashes,
   remedyForFailingProbe,
@@ -22,6 +23,7 @@ import {
   remedyForLostFolder,
   remedyForNewerFiles,
   remedyForReadOnlyDisk,
+  remedyForUnsavedHang,
   remedyForWait,
 } from './remedies.ts';
 
@@ -45,6 +47,10 @@ const TRANSITIONS: ReadonlyMap<string, Code> = new Map([
 const currentCandidates = ({ lifeCycle }: Contest): CandidateFacts[] =>
   lifeCycle?.candidates.filter(({ state }) => !(lifeCycle.stop && state === 'deferring')) ?? [];
 
+/** The row may know a standby only by its program's name, or by that of its member. */
+const isNode = (contest: Contest, party: Party, node: string): boolean =>
+  party.client === node || shortPlaceOf(party, contest.facts.nodes) === nameOf(contest, node);
+
 export function failedStartFindings(contest: Contest): Finding[] {
   const { name, lifeCycle, report } = contest;
   // A stop is how an owner repairs a service that fails.
@@ -67,20 +73,38 @@ export function failedStartFindings(contest: Contest): Finding[] {
     }));
 }
 
+/** A node that runs takes the report of its files over from the lasting key, unless it cannot read them. */
+function findTrouble(
+  contest: Contest,
+  { node, path, key, isTooLarge }: NewerFilesFacts,
+): FilesTrouble | null {
+  if (isTooLarge) return 'too-large';
+  if (key === null || /\/newer-\d+$/.test(path)) return null;
+  const candidate = currentCandidates(contest).find((each) => each.node === node);
+  if (candidate?.diskFault) return 'disk';
+  const isWaiting = contest.waiters.some((waiter) => isNode(contest, waiter, node));
+  return candidate !== undefined || isWaiting ? 'lost' : 'away';
+}
+
+function describeNewerFiles(contest: Contest, files: NewerFilesFacts, trouble: FilesTrouble | null): string {
+  const place = nameOf(contest, files.node);
+  const where = `${files.path} on ${place}`;
+  if (trouble === null || trouble === 'too-large')
+    return `the service continued without the newer files in ${where}`;
+  const isUp = contest.units.some(({ id }) => id === place);
+  const absence =
+    trouble !== 'away' ? 'could not make its final save' : isUp ? 'does not stand by' : 'is away';
+  return `the service continued without the files in ${where}, which ${absence} and may have newer ones`;
+}
+
 export function newerFilesFindings(contest: Contest): Finding[] {
-  return (contest.lifeCycle?.newerFiles ?? []).map(({ node, path, key }) => {
-    const place = nameOf(contest, node);
-    const isPresent = currentCandidates(contest).some((candidate) => candidate.node === node);
-    const absence = isPresent ? 'could not make its final save' : 'is away';
-    const problem =
-      describePowerCut(path, place) ??
-      (key === null || /\/newer-\d+$/.test(path)
-        ? `the service continued without the newer files in ${path} on ${place}`
-        : `the service continued without the files in ${path} on ${place}, which ${absence} and may have newer ones`);
+  return (contest.lifeCycle?.newerFiles ?? []).map((files) => {
+    const place = nameOf(contest, files.node);
+    const trouble = findTrouble(contest, files);
     return {
       code: 'newer-files',
-      problem,
-      remedy: remedyForNewerFiles({ node: place, path, key }, contest.name),
+      problem: describePowerCut(files.path, place) ?? describeNewerFiles(contest, files, trouble),
+      remedy: remedyForNewerFiles({ ...files, node: place }, contest.name, trouble),
     };
   });
 }
@@ -173,7 +197,7 @@ export function crashFindings(contest: Contest): Finding[] {
 
 /** The disks, and the service that the holder has launched. Their nodes give the reasons, as warnings or states. */
 export function conditionFindings(contest: Contest): Finding[] {
-  const { name, lifeCycle, report } = contest;
+  const { name, lifeCycle, report, folder } = contest;
   if (lifeCycle === undefined || isDormant(contest)) return [];
   const ofDisk = (code: Code, { node }: CandidateFacts): Finding[] => [
     { code, remedy: remedyForReadOnlyDisk(nameOf(contest, node)) },
@@ -181,7 +205,10 @@ export function conditionFindings(contest: Contest): Finding[] {
   if (report?.diskFault) return ofDisk('holder-disk', report);
   if (report?.condition === 'unproven' || report?.condition === 'faltering') {
     const remedy = remedyForFailingProbe(templateOf(contest), name, nameOf(contest, report.node));
-    return [{ code: report.condition, remedy }];
+    if ((folder?.problem ?? null) === null) return [{ code: report.condition, remedy }];
+    // A holder of release 0.14.0, which omits `isLost`, does not honour the command.
+    const offersMove = folder?.isLost === false && contest.standbys.length > 0;
+    return [{ code: 'unsaved-hang', remedy: offersMove ? remedyForUnsavedHang(name) : remedy }];
   }
   if (report === undefined ? lifeCycle.isUnannounced : report.condition === 'starting')
     return [{ code: 'starting' }];

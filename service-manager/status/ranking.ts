@@ -187,6 +187,13 @@ export const SERVICES = [
     when: 'No node holds the election, or its holder is down.',
   },
   {
+    code: 'unsaved-hang',
+    level: 'failure',
+    state: 'probe failing',
+    remedies: ['lost-folder', 'unsaved-hang'],
+    when: 'The probe fails while the holder’s saves fail, so a move would lose changes.',
+  },
+  {
     code: 'unproven',
     level: 'failure',
     state: 'probe failing',

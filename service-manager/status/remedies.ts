@@ -138,6 +138,9 @@ export const remedyForFailingService = (unit: string, name: string, node: string
 export const remedyForFailingProbe = (unit: string, name: string, node: string): string =>
   `repair the service. If it works, correct --probe, or raise --probe-timeout or --probe-start-timeout. To see the probe’s output, run on ${word(node, 'the holder')}:\n  sudo journalctl -u ${unit}@${word(name, 'NAME')}`;
 
+export const remedyForUnsavedHang = (name: string): string =>
+  `repair the saves, and the service or what its probe needs. It stays on its holder meanwhile, because no other node has its latest changes. To move it without them, which the holder then keeps as newer files, run:\n  bramble move ${serviceWord(name)} --from-last-save`;
+
 export const remedyForCrashes = (lock: string, node: string): string =>
   `look for the cause, such as a lack of memory, with sudo journalctl on ${word(node, 'that node')}. Each crash counts for an hour. After a repair, you can end this report with:\n  bramble kv delete --prefix _bramble/life-cycles/${word(lock, 'NAME')}@crash@`;
 
@@ -159,16 +162,34 @@ export const remedyForWait = (name: string, waitingHolder: string | undefined): 
     ? 'start the last holder before the wait ends, so that nothing is lost'
     : `start the last holder before the wait ends, unless it is up: the folder on ${word(waitingHolder, 'that node')} was then unmounted, emptied or replaced. To end the wait, ${chooseFiles(name)}`;
 
-export function remedyForNewerFiles({ node, path, key }: NewerFilesFacts, name: string): string {
+/** What keeps `folder restore` from reading a node's newer files. */
+export type FilesTrouble = 'too-large' | 'disk' | 'lost' | 'away';
+
+const FIRST_STEPS: Readonly<Record<FilesTrouble, (node: string) => string>> = {
+  'too-large': (node) =>
+    `those files exceed the limits of a save, so first move the largest ones away on ${node}`,
+  disk: (node) => `first repair the disk of ${node}, whose errors sudo dmesg shows`,
+  lost: (node) =>
+    `${node} no longer finds those files, so first mount their disk again, or move their folder back`,
+  away: (node) => `first start bramble’s unit on ${node}, with those files in their folder`,
+};
+
+export function remedyForNewerFiles(
+  { node, path, key }: NewerFilesFacts,
+  name: string,
+  trouble: FilesTrouble | null = null,
+): string {
   const place = word(node, 'that node');
   const copy = /\/(newer-\d+)$/.exec(path)?.[1];
   const advice =
     remedyForPowerCut(path, place) ??
+    (trouble && `${FIRST_STEPS[trouble](place)}. This report then prints the command that returns to them`) ??
     (copy
       ? `to return to that copy, run sudo bramble folder restore ${word(name, 'NAME')} ${copy} on ${place}. Otherwise take what you need from it, and then delete it or move it out of the folder`
       : `to return to those files, run sudo bramble folder restore ${word(name, 'NAME')} this-node on ${place}. After the service’s next save, they become a copy there, which this report then names`);
   if (key === null || !/^[\w./:@-]+$/.test(key)) return advice;
-  return `${advice}. If ${place} will not run the service again, end this report with:\n  bramble kv delete ${key}`;
+  const condition = trouble === 'lost' ? 'they are gone for good' : `${place} will not run the service again`;
+  return `${advice}. If ${condition}, end this report with:\n  bramble kv delete ${key}`;
 }
 
 export const remedyForMissingWorkers = (queue: string): string =>

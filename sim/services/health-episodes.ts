@@ -4,7 +4,7 @@ import { DISK_POLL_MS, READY_POLL_MS } from '../../service-manager/life-cycle/ti
 import { DISK_FAULTS } from '../../service-manager/records/disk-faults.ts';
 import { CRASHES_MIN } from '../../service-manager/status/ranking.ts';
 import { type Defect, LATE_MS } from './model-program.ts';
-import { PROBE, type ServiceNode, UNIT_STOP_MS } from './node.ts';
+import { PROBE, type ServiceNode, TTL_MS, UNIT_STOP_MS } from './node.ts';
 import type { Episode, ServiceStage } from './stage.ts';
 
 /** A start that uses up its time, its stop, and the next takeover. */
@@ -29,6 +29,18 @@ const requireServer = (stage: ServiceStage, nodes: readonly ServiceNode[], withi
     stage.until(() => nodes.some((node) => node.serves && node === stage.holder)),
   );
 
+async function failSavesAndProbe(stage: ServiceStage, holder: ServiceNode): Promise<void> {
+  holder.disk.failsSaves = true;
+  holder.write();
+  await stage.pause(stage.prng.pick([0, ATTEMPT_MS]));
+  holder.isProbeWrong = true;
+  await stage.requireStatus(
+    'the probe and the saves fail',
+    ({ level, remedy }) => level === 'failure' && remedy?.endsWith('--from-last-save') === true,
+    ATTEMPT_MS,
+  );
+}
+
 export const HEALTH_EPISODES = {
   hang: {
     mayLose: false,
@@ -45,6 +57,45 @@ export const HEALTH_EPISODES = {
         4_000,
       );
       await requireServer(stage, isAlone ? [holder] : others, ATTEMPT_MS);
+    },
+  },
+  'unsaved-hang': {
+    mayLose: false,
+    needs: { hasProbe: true },
+    async play(stage, holder) {
+      const [{ starts }, others] = [holder, stage.othersOf(holder)];
+      const startsElsewhere = countStarts(stage) - starts;
+      await failSavesAndProbe(stage, holder);
+      await stage.require(
+        'the service restarts',
+        ATTEMPT_MS,
+        stage.until(() => holder.starts > starts),
+      );
+      // The probe's cause may hit every node, come and go, and outlast the start timeout.
+      for (let left = stage.prng.between(1, 4); left > 0; left--) {
+        await stage.pause(stage.prng.between(0, 2 * ATTEMPT_MS));
+        holder.isProbeWrong = stage.prng.chance(0.5);
+        holder.isHung = !holder.isProbeWrong;
+        for (const node of others) node.isProbeWrong = holder.isProbeWrong;
+      }
+      if (countStarts(stage) - holder.starts > startsElsewhere)
+        throw new Error('a failing probe has moved a service whose saves fail');
+    },
+  },
+  'unsaved-hang-ends': {
+    mayLose: true,
+    needs: { hasProbe: true },
+    async play(stage, holder) {
+      const others = stage.othersOf(holder);
+      await failSavesAndProbe(stage, holder);
+      await stage.pause(ATTEMPT_MS);
+      // A daemon would restart a service that exits.
+      const ending = stage.prng.pick(['move', 'disk', stage.setup.hasDaemon ? 'move' : 'exit'] as const);
+      if (ending === 'move') await stage.move(others[0] as ServiceNode, undefined, true);
+      else if (ending === 'exit') holder.crashService();
+      else holder.disk.fault = stage.prng.pick(DISK_FAULTS);
+      await requireServer(stage, others, DISK_MS + TTL_MS);
+      if (ending === 'move') await requireUndisturbed(stage, '--prefer, after a forced move', TTL_MS);
     },
   },
   'dead-waiters': {

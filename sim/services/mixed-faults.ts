@@ -52,6 +52,15 @@ const FAULTS: Readonly<Record<string, Fault>> = {
   'crashed-service': (_stage, node) => node.crashService(),
   'restarted-service': (_stage, node, forMs) => node.restartService(forMs),
   'failing-probe': lasting((node) => raise(node, 'isProbeWrong')),
+  async 'long-unsaved'(stage, node, forMs) {
+    const endSaves = raise(node.disk, 'failsSaves');
+    await stage.pause(forMs);
+    const endProbe = raise(node, 'isProbeWrong');
+    await stage.pause(2 * forMs);
+    endProbe();
+    await stage.pause(forMs);
+    endSaves();
+  },
   'failing-disk': lasting(({ disk }, { prng, history }) => {
     // Together with an outage or a crash, neither the disk nor the cluster can record what is unsaved.
     history.excuse(disk.content, null, disk.attemptedAtMs);
@@ -71,6 +80,7 @@ const FAULTS: Readonly<Record<string, Fault>> = {
   },
   'interrupted-restore': interrupted((stage, _node, client) => stage.restore(client)),
   'interrupted-move': interrupted((stage, node, client) => stage.move(node, client)),
+  'forced-move': interrupted((stage, node, client) => stage.move(node, client, true)),
   'prepared-standby': interrupted((stage, _node, client) => stage.prepareNext(client)),
   'stop-and-edit': interrupted(async (stage, _node, client) => {
     await stage.command(null, client).stop(0);

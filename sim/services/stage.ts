@@ -12,6 +12,7 @@ import type { State } from '../../service-manager/life-cycle/machine.ts';
 import { moveLock } from '../../service-manager/life-cycle/move-request.ts';
 import { readStop } from '../../service-manager/life-cycle/stops.ts';
 import { BACKOFF_MS_MAX } from '../../service-manager/life-cycle/timeouts.ts';
+import { reportKey } from '../../service-manager/records/folders.ts';
 import { lockOfAddress } from '../../service-manager/records/names.ts';
 import { readLifeCycles } from '../../service-manager/status/life-cycle-facts.ts';
 import { lockFacts } from '../../service-manager/status/read.ts';
@@ -224,13 +225,16 @@ export class ServiceStage extends Stage {
 
   async #readRow(): Promise<ServiceRow> {
     const client = this.#owner;
-    const lifeCycles = await readLifeCycles(client, (await client.kv.snapshot(ELECTIONS_PREFIX)).entries);
+    const { entries } = await client.kv.snapshot(ELECTIONS_PREFIX);
+    const lifeCycles = await readLifeCycles(client, entries);
+    const report = entries.find(({ key }) => key === reportKey(this.lockName));
     const recipes = {
       elections: [{ name: this.lockName, value: null }],
       instances: [],
       jobs: [],
       consumers: [],
       lifeCycles,
+      folders: report ? [{ name: this.lockName, savedMsAgo: 0, ...JSON.parse(report.value) }] : [],
     };
     const locks = (await client.locks.list()).map(lockFacts);
     const nodes = this.nodes.map(({ name }) => ({ id: name, address: name, isDown: false, units: [] }));
@@ -275,8 +279,8 @@ export class ServiceStage extends Stage {
     await this.requireStatus('the copies are gone', ({ problems }) => !problems.join().includes(PATH));
   }
 
-  move(to: ServiceNode, client = this.#owner): Promise<unknown> {
-    return new Move(client, this.#optionsFor(to)).run();
+  move(to: ServiceNode, client = this.#owner, isForced = false): Promise<unknown> {
+    return new Move(client, { ...this.#optionsFor(to), isForced }).run();
   }
 
   /** Like a playbook before it restarts the holder's unit. */

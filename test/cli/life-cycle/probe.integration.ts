@@ -1,11 +1,11 @@
 // `bramble elect --probe` with real processes. sim/services covers the combinations.
 
-import { readFileSync, renameSync, rmSync, writeFileSync } from 'node:fs';
+import { mkdirSync, readFileSync, renameSync, rmSync, truncateSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import test from 'ava';
 import { sharedServer, temporaryFolder } from '../../support/processes.ts';
 import { release } from '../../support/releases.ts';
-import { elect, firstFolder, queued, shows } from '../folder/commands.ts';
+import { elect, firstFolder, queued, rowOf, shows } from '../folder/commands.ts';
 
 const shared = sharedServer(test);
 const probing = (node: string, probe: string): string[] => [
@@ -161,3 +161,70 @@ test.serial('status notes a standby’s failed start until the service has start
   }
   await shows(server, 'g', /^(?!.*last start).*"state":"ok".*"standbys":\["/);
 });
+
+test.serial(
+  'a failing probe restarts a service whose saves fail, and each printed remedy works',
+  async (t) => {
+    const server = shared();
+    const [folder, outage] = [await firstFolder(t, server, 'h'), join(temporaryFolder(t), 'outage')];
+    const script = 'echo "has" $(cat note); exec sleep 600';
+    const holder = elect(server, 'h', folder, probing('pi1', `test ! -e ${outage}`), script);
+    await holder.errorLine(/^The probe has passed/);
+    // The standby and the second `status` are of release 0.14.0.
+    const { entry } = await release('15d88021');
+    const other = temporaryFolder(t);
+    const command = ['--', 'sh', '-c', `cd ${other}; ${script}`];
+    const standby = server.start(['elect', 'h', ...probing('pi2', 'true'), '--folder', other, ...command], {
+      entry,
+    });
+    await queued(server, 'h');
+    writeFileSync(join(folder, 'log'), '');
+    truncateSync(join(folder, 'log'), 129 * 2 ** 20);
+    await holder.errorLine(/is not being saved/);
+    writeFileSync(join(folder, 'note'), 'latest\n');
+    writeFileSync(outage, '');
+    await holder.line(/^has latest$/);
+    await shows(server, 'h', /"failure","state":"probe failing".*since the service was restarted/);
+    t.regex(
+      String((await server.run(['status', '--json'], { entry })).stdout),
+      /"failure","state":"probe failing"/,
+    );
+    t.regex((await server.run(['move', 'h'])).stderr, /would be lost.*add --from-last-save/);
+    t.is(standby.stdout, '');
+
+    t.regex((await rowOf(server, 'h'))?.remedy ?? '', /\n {2}bramble move h --from-last-save$/);
+    t.like(await server.run(['move', 'h', '--from-last-save']), { code: 0 });
+    await standby.line(/^has first$/);
+    await shows(server, 'h', /^(?!.*folder restore).*"newer files".*exceed the limits of a save/);
+    rmSync(join(folder, 'log'));
+    rmSync(outage);
+    await shows(server, 'h', /"newer files".*folder restore h this-node on/);
+    t.like(await server.run(['folder', 'restore', 'h', 'this-node', '--folder', folder]), { code: 0 });
+    await shows(server, 'h', /^(?!.*newer files).*"standbys":\["/);
+  },
+);
+
+test.serial(
+  'a failing probe moves a service whose folder is lost, and status waits for that folder',
+  async (t) => {
+    const server = shared();
+    const folder = await firstFolder(t, server, 'i', join(temporaryFolder(t), 'data'));
+    const flags = (node: string, probe: string) => [...probing(node, probe), '--ttl', '4s'];
+    const script = 'echo "has" $(cat note); cd /; exec sleep 600';
+    const outage = join(temporaryFolder(t), 'outage');
+    const holder = elect(server, 'i', folder, flags('pi1', `test ! -e ${outage}`), script);
+    await holder.errorLine(/^The probe has passed/);
+    const standby = elect(server, 'i', temporaryFolder(t), flags('pi2', 'true'), script);
+    await queued(server, 'i');
+    renameSync(folder, `${folder}.old`);
+    mkdirSync(folder);
+    writeFileSync(`${folder}.old/note`, 'latest\n');
+    await holder.errorLine(/is not being saved/);
+    writeFileSync(outage, '');
+    await standby.line(/^has first$/);
+    await shows(server, 'i', /^(?!.*(is away|folder restore)).*"newer files".*first mount their disk again/);
+    renameSync(`${folder}.old`, folder);
+    await shows(server, 'i', /"newer files".*folder restore i this-node on/);
+    t.like(await server.run(['folder', 'restore', 'i', 'this-node', '--folder', folder]), { code: 0 });
+  },
+);
