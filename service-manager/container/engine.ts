@@ -3,6 +3,7 @@
  * names the one in the engine's range that is closest to API_MINOR.
  */
 
+import { hash } from 'node:crypto';
 import { type IncomingMessage, request } from 'node:http';
 import { text } from 'node:stream/consumers';
 import { formatDuration } from '../../host/parsing/durations.ts';
@@ -76,6 +77,12 @@ interface Inspected {
   }[];
 }
 
+interface InspectedImage {
+  readonly Created?: string;
+  readonly RootFS?: { readonly Layers?: readonly string[] };
+  readonly Config?: Readonly<Partial<Record<'Env' | 'Entrypoint' | 'Cmd', readonly string[] | null>>>;
+}
+
 interface Call {
   readonly method: string;
   readonly path: string;
@@ -136,6 +143,18 @@ export class Engine {
       runAs: parseRunAs(Config?.User ?? '', HostConfig.GroupAdd ?? [], Config?.Env ?? []),
       composeFiles: Config?.Labels?.['com.docker.compose.project.config_files'] || null,
     };
+  }
+
+  /** Identifies an image's content. Its id does not, because the classic and the containerd store derive it differently. */
+  async contentIdOf(imageId: string): Promise<string | undefined> {
+    const image = (await this.#request(
+      'GET',
+      `/images/${encodeURIComponent(imageId)}/json`,
+    )) as InspectedImage | null;
+    const { Created = '', RootFS, Config } = image ?? {};
+    if (RootFS?.Layers === undefined) return undefined;
+    const lists = [RootFS.Layers, Config?.Env, Config?.Entrypoint, Config?.Cmd].map((list) => list ?? []);
+    return hash('sha256', JSON.stringify([Date.parse(Created), lists]));
   }
 
   /** The folder for which a volume with the option `bind` stands; null for any other volume. */

@@ -21,6 +21,8 @@ export interface Installation {
    * it is not installed. Releases up to 0.14.0 do not record it.
    */
   readonly packages?: Texts | undefined;
+  /** Equal images have the same, even if their ids differ. Releases up to 0.14.0 do not write it. */
+  readonly contentId?: string | undefined;
   /** A digest of each of its own files and folders in /etc. */
   readonly paths: Texts;
   /** A digest of each file in those, unless they are too many. */

@@ -19,6 +19,7 @@ import { readFolder } from '../folder/folder-flags.ts';
 import { readUnit } from '../job/unit-flag.ts';
 import type { Participant, Site } from '../life-cycle/resource.ts';
 import { aliasOf } from '../records/names.ts';
+import type { Installation } from '../records/set-ups.ts';
 import { readGrace, readTtl } from '../supervisor/hold-flags.ts';
 import type { Digest } from './file-digests.ts';
 import { MainPackage } from './main-package.ts';
@@ -67,15 +68,28 @@ async function openInspector(
   if (container === null) return null;
   const { ContainerError, Engine } = await import('../container/engine.ts');
   const engine = new Engine(context.environment.DOCKER_HOST);
+  let known: Installation | null = null;
+  const inspect = async (): Promise<Installation> => {
+    const { imageId } = await engine.inspect(container);
+    const version = `image ${imageId.slice(0, IMAGE_ID_CHARACTERS)}`;
+    if (known?.version !== version) {
+      const contentId = (await engine.contentIdOf(imageId))?.slice(0, IMAGE_ID_CHARACTERS);
+      known = { version, contentId, paths: {} };
+    }
+    return known;
+  };
   return {
     intervalMs: IMAGE_INTERVAL_MS,
     inspect: () =>
-      engine.inspect(container).then(
-        ({ imageId }) => ({ version: `image ${imageId.slice(0, IMAGE_ID_CHARACTERS)}`, paths: {} }),
-        (error: unknown) => (error instanceof ContainerError ? null : Promise.reject(error)),
-      ),
+      inspect().catch((error: unknown) => (error instanceof ContainerError ? null : Promise.reject(error))),
   };
 }
+
+/** Changes whenever the owner changes how this node runs the service. */
+export const describeFlags = (context: Context): string[] =>
+  context.command.flags
+    .filter(({ name }) => SHOWN_FLAGS.test(name) || ['ttl', 'grace', 'check'].includes(name))
+    .map((flag) => textOf(context, flag));
 
 export async function readLocalSetUp(
   context: Context,

@@ -1,7 +1,7 @@
 /** Names what differs between the nodes' set-ups of a service, for `doctor` and `move`. No IO. */
 
 import { escapeControls } from '../../core/base/printable.ts';
-import type { SetUp, Texts } from '../records/set-ups.ts';
+import type { Installation, SetUp, Texts } from '../records/set-ups.ts';
 import type { NodeFacts, Party } from './facts.ts';
 import { missingParts, type Placed, placeSetUps, setUpOf } from './placed-set-ups.ts';
 
@@ -52,15 +52,22 @@ function describeDigested(setUps: readonly Placed<SetUp>[]): string[] {
   ];
 }
 
+/** Equal images get the id that the first of their nodes has. */
+function versionOf({ version, contentId }: Installation, setUps: readonly SetUp[]): string {
+  const equal = setUps.find(({ installation }) => contentId && installation?.contentId === contentId);
+  return equal?.installation?.version ?? version;
+}
+
 /** One clause for each difference, ready for a terminal. */
 export function describeDifferences(setUps: readonly Placed<SetUp>[]): string[] {
   const all = [
     ...compare(setUps, ({ settings }) => settings).map(
       ([name, groups]) => `${labelOf(name)} is ${describeValues(groups, 'not set')}`,
     ),
-    ...compare(setUps, ({ installation }) => installation && { version: installation.version }).map(
-      ([, groups]) => `it has ${describeValues(groups, 'no package')}`,
-    ),
+    ...compare(
+      setUps,
+      ({ installation }) => installation && { version: versionOf(installation, setUps) },
+    ).map(([, groups]) => `it has ${describeValues(groups, 'no package')}`),
     ...compare(setUps, ({ installation }) => installation?.packages).map(
       ([name, groups]) => `its package ${name} is ${describeValues(groups, 'not installed')}`,
     ),

@@ -32,6 +32,7 @@ function parseSetUp(entry: KvEntry): SetUp[] {
         installation: {
           version: textOf(installation.version),
           ...(installation.packages && { packages: textsOf(installation.packages) }),
+          ...(installation.contentId && { contentId: textOf(installation.contentId) }),
           paths: textsOf(installation.paths),
           files: installation.files ? textsOf(installation.files) : undefined,
         },

@@ -5,6 +5,7 @@ import test from 'ava';
 import { ELECT } from '#cli/commands/elect.ts';
 import { writeKeyFile } from '#core/node/keys-file.ts';
 import { readLocalSetUp } from '#service-manager/set-up/local-set-up.ts';
+import { describeDifferences } from '#service-manager/status/differences.ts';
 import { probe, runCli } from '../../cli/support.ts';
 import { temporaryFolder } from '../../support/processes.ts';
 
@@ -53,4 +54,30 @@ test('a container’s version is its image, and unknown while the engine is down
   await once(server.listen(path), 'listening');
   t.teardown(() => void server.close());
   t.like(await inspector!.inspect(), { version: 'image bbbbbbbbbbbb' });
+});
+
+test('equal images do not differ, although two image stores give them different ids', async (t) => {
+  const read = async (place: string, id: string, image: object) => {
+    const body = {
+      Id: 'a'.repeat(64),
+      Name: '/dns',
+      Image: id,
+      State: {},
+      HostConfig: {},
+      ApiVersion: '1.41',
+    };
+    const server = createServer((_, response) => response.end(JSON.stringify({ ...body, ...image })));
+    const path = join(temporaryFolder(t), 's');
+    await once(server.listen(path), 'listening');
+    t.teardown(() => void server.close());
+    const { inspector, ...setUp } = await setUpOf(['--insecure', '--container', 'dns'], {
+      DOCKER_HOST: `unix://${path}`,
+    });
+    return { ...setUp, place, installation: await inspector!.inspect() } as never;
+  };
+  const image = { Created: '2026-01-02T03:04:05Z', RootFS: { Layers: ['one'] } };
+  const classic = await read('pi1', 'aaaa', { ...image, Config: { Cmd: null } });
+  t.deepEqual(describeDifferences([classic, await read('pi2', 'bbbb', image)]), []);
+  const other = await read('pi2', 'bbbb', { ...image, RootFS: { Layers: ['two'] } });
+  t.deepEqual(describeDifferences([classic, other]), ['it has image aaaa on pi1, but image bbbb on pi2']);
 });
