@@ -83,7 +83,14 @@ const LifeCycle = z
     crashes: z.array(z.object(crash).meta({ id: 'ServiceCrash' })).optional(),
     setbacks: z
       .array(
-        z.object({ ...crash, isLatest: z.boolean(), isHeldBack: z.boolean() }).meta({ id: 'ServiceSetback' }),
+        z
+          .object({
+            ...crash,
+            isLatest: z.boolean(),
+            isHeldBack: z.boolean(),
+            cannotStart: z.boolean().optional(),
+          })
+          .meta({ id: 'ServiceSetback' }),
       )
       .optional(),
   })

@@ -29,7 +29,9 @@ const numbersOf = (device: bigint): string =>
  * proc_pid_mountinfo(5).
  */
 export function findMountFault(device: bigint, mountInfo: string): DiskFault | null {
-  const options = new RegExp(`^\\d+ \\d+ ${numbersOf(device)} .* (\\S+)$`, 'm').exec(mountInfo)?.[1]?.split(',');
+  const options = new RegExp(`^\\d+ \\d+ ${numbersOf(device)} .* (\\S+)$`, 'm')
+    .exec(mountInfo)?.[1]
+    ?.split(',');
   if (options?.includes('shutdown')) return 'io-errors';
   return options?.includes('emergency_ro') ? 'read-only' : null;
 }

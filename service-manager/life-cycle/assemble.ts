@@ -76,7 +76,7 @@ export function assemble(site: Site, role: Role, parts: Parts): Candidate {
     settingsId: settingsId + (parts.probe?.id ?? ''),
     hasProbe: probe !== null,
     preferredNode: node,
-    recordsFailures: (unit ?? probe ?? node) !== null,
+    recordsFailures: (unit ?? probe ?? node ?? folder ?? address ?? parts.program?.daemon ?? null) !== null,
   });
   const monitor = new Monitor(site, {
     probe,

@@ -27,7 +27,7 @@ import type { Daemon, DaemonListener } from './program-resource.ts';
 import type { Participant, Site, Term } from './resource.ts';
 import type { Runs } from './runs.ts';
 import type { StateReport } from './state-report.ts';
-import { CRASH_AFTER_MS_MIN } from './timeouts.ts';
+import { CRASH_AFTER_MS_MIN, START_MS_MAX } from './timeouts.ts';
 
 const STARTING_INTERVAL_MS_MAX = 1_000;
 const NOT_STARTED = 'its unit or container has not started';
@@ -119,8 +119,14 @@ export class Monitor implements Participant, DaemonListener {
     if (stop.signal !== null || !(isFailedExit || FAILURES.includes(reason)))
       return workedMs === null ? undefined : briefly(site, runs.recordCleanStop());
     const isCrash = HANGS.includes(reason) || (isFailedExit && this.#lastRunMs >= CRASH_AFTER_MS_MIN);
+    // A probe that has passed proves the start, unless the service exits at once.
+    const startMsMax = probe === null ? START_MS_MAX : CRASH_AFTER_MS_MIN;
+    // An error with an exit code is a failed restore. One without, such as an address conflict, is not this node's fault.
+    const isFailedRestore = reason === 'error' && stop.exitCode !== undefined;
+    const isFailedStart = (isFailedExit || isFailedRestore) && (workedMs ?? 0) <= startMsMax;
     const writes = [
       runs.recordFailure(cause, workedMs),
+      isFailedStart && runs.recordFailedStart(),
       runs.nameSuccessor(reason === 'unproven'),
       isCrash && recordCrash(site, cause),
     ];

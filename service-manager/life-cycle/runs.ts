@@ -15,6 +15,7 @@ import {
   parseRun,
   type RunRecord,
   recordKey,
+  type UnstartedRecord,
 } from '../records/life-cycles.ts';
 import { companionLock } from './claim.ts';
 import { tolerate } from './errors.ts';
@@ -54,6 +55,7 @@ export class Runs implements Participant {
   readonly #site: Site;
   readonly #options: RunsOptions;
   readonly #key: string;
+  readonly #unstartedKey: string;
   #lock: LockHandle | null = null;
   /** As it was last read or written. */
   #own: RunRecord | null | undefined;
@@ -66,7 +68,9 @@ export class Runs implements Participant {
   constructor(site: Site, options: RunsOptions) {
     this.#site = site;
     this.#options = options;
-    this.#key = recordKey(site.name, `runs@${crc32c(utf8(site.node)).toString(16)}`);
+    const hash = crc32c(utf8(site.node)).toString(16);
+    this.#key = recordKey(site.name, `runs@${hash}`);
+    this.#unstartedKey = recordKey(site.name, `unstarted@${hash}`);
   }
 
   async standBy(): Promise<void> {
@@ -113,6 +117,13 @@ export class Runs implements Participant {
       const workedToken = workedMs === null ? own.workedToken : token;
       return { workedToken, failedToken: token, cause, failedReturns: Math.max(count, countMin) };
     });
+  }
+
+  /** Adds to `recordFailure` that the service has failed at its start. */
+  async recordFailedStart(): Promise<void> {
+    if (!this.#options.recordsFailures) return;
+    const { token } = this.#lock as LockHandle;
+    await this.#site.client.kv.put(this.#unstartedKey, JSON.stringify({ token } satisfies UnstartedRecord));
   }
 
   async hasUntriedStandby(): Promise<boolean> {

@@ -24,7 +24,7 @@ export const recordKey = (
     | 'successor'
     | 'stop'
     | 'rescues'
-    | `${'newer' | 'abandoned' | 'crash' | 'runs'}@${string}`,
+    | `${'newer' | 'abandoned' | 'crash' | 'runs' | 'unstarted'}@${string}`,
 ): string => `${RECORDS_PREFIX}${lock}@${kind}`;
 
 /** Like the key of `reportKey`, it is accepted on a full disk, and skipped by the readers of elections. */
@@ -113,6 +113,14 @@ export interface RunRecord extends CrashFacts {
   readonly failedToken: number;
   /** How often in a row it has failed after --prefer had returned it here. */
   readonly failedReturns: number;
+}
+
+/**
+ * Says that the failure of this term, in its node's RunRecord, was a failed start. It is a key of its own, so that the
+ * owner can end the report by deleting it.
+ */
+export interface UnstartedRecord {
+  readonly token: number;
 }
 
 export const parseRun = (entry: { readonly value: string }): RunRecord | null =>

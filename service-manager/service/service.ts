@@ -19,7 +19,7 @@ import type { ProbeOptions } from '../life-cycle/probe.ts';
 import type { Site } from '../life-cycle/resource.ts';
 import { stoppedWaiting } from '../lock/acquire.ts';
 import { aliasOf } from '../records/names.ts';
-import { reportSetUp } from '../set-up/local-set-up.ts';
+import { describeFlags, reportSetUp } from '../set-up/local-set-up.ts';
 import type { Supervisor } from '../supervisor/supervisor.ts';
 import { OwnUnit } from './own-unit.ts';
 import { openRescueOrder } from './rescue-order.ts';
@@ -112,7 +112,7 @@ export class Service {
       new SupervisedProgram({ context, client, supervisor, folder: folder?.path ?? null, runOptions });
     const unitName = context.environment.BRAMBLE_UNIT;
     const unit = unitName === undefined ? null : new OwnUnit(unitName, folder?.path);
-    const commandLine = JSON.stringify([context.child, supervisor?.program, folder]);
+    const commandLine = JSON.stringify([context.child, supervisor?.program, folder, describeFlags(context)]);
     const observers = [
       ...role.observers,
       ...(this.program === null ? [] : [this.program]),

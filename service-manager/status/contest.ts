@@ -48,7 +48,7 @@ export interface Contest extends Omit<NamedService, 'isDisabled'> {
   readonly on: readonly string[];
   /** The waiters whose node and unit work, and those of them that are also ready. */
   readonly waiters: readonly Party[];
-  readonly standbys: readonly Party[];
+  readonly standbys: LockFacts['waiters'];
 }
 
 type Subject = ServiceId & { readonly value?: string | null };

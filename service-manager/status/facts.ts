@@ -114,6 +114,8 @@ export interface SetbackFacts extends CrashFacts {
   readonly isLatest: boolean;
   /** Whether --prefer waits before it returns the service to this node. */
   readonly isHeldBack: boolean;
+  /** Whether the service could not start or exited at its start, unless the owner has ended that report. */
+  readonly cannotStart?: boolean | undefined;
 }
 
 /** Files without which the service has continued, although they were newer than a crash may lose. */

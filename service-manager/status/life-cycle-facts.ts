@@ -15,8 +15,10 @@ import {
   parseFailures,
   parseRun,
   RECORDS_PREFIX,
+  type RunRecord,
   recordKey,
   type StateRecord,
+  type UnstartedRecord,
 } from '../records/life-cycles.ts';
 import { aliasOf } from '../records/names.ts';
 import type { CandidateFacts, LifeCycleFacts, NewerFilesFacts, SetbackFacts } from './facts.ts';
@@ -48,14 +50,22 @@ function historyOf(entries: readonly KvEntry[], isAnnounced: boolean): Partial<L
     .map(crashOf);
   const runs = ofKind('runs').flatMap((entry) => parseRun(entry) ?? []);
   const lastWorked = runs.reduce((last, run) => Math.max(last, run.workedToken, run.passedToken), 0);
+  const unstarted = ofKind('unstarted').map(
+    (entry) => parseValue<UnstartedRecord>(entry, { token: 'number' })?.token,
+  );
+  const cannotStart = ({ failedToken }: RunRecord): boolean =>
+    failedToken > 0 && unstarted.includes(failedToken);
   const setbacks = runs
-    .filter((run) => (run.hasProbe && run.failedToken > run.workedToken) || isHeldBack(run))
+    .filter(
+      (run) => (run.hasProbe && run.failedToken > run.workedToken) || isHeldBack(run) || cannotStart(run),
+    )
     .map(
       (run): SetbackFacts => ({
         ...crashOf(run),
         session: run.session,
         isLatest: run.failedToken > lastWorked,
         isHeldBack: isHeldBack(run),
+        ...(cannotStart(run) && { cannotStart: true }),
       }),
     );
   return {
@@ -125,7 +135,8 @@ export async function readLifeCycles(
   // A running node's own report comes last, and so replaces its lasting record.
   const byName = Map.groupBy(
     [...entries, ...elections],
-    ({ key }) => /^_bramble\/[^/]+\/([^@]+)@(state@|newer@|crash@|runs@|failures$|stop$)/.exec(key)?.[1],
+    ({ key }) =>
+      /^_bramble\/[^/]+\/([^@]+)@(state@|newer@|crash@|runs@|unstarted@|failures$|stop$)/.exec(key)?.[1],
   );
   const keys = new Set(elections.map(({ key }) => key));
   return [...byName].flatMap(([name, own]) =>

@@ -1,9 +1,10 @@
 /** The rules about what the candidates of an address or an election have recorded in the cluster. No IO. */
 
 import { describePowerCut } from '../records/kept-files.ts';
+import { lockOf } from '../records/names.ts';
 import { awaitsItself, isLostFolder } from '../records/sentences.ts';
 import { type Contest, countStarts, isDormant, nameOf, templateOf } from './contest.ts';
-import type { CandidateFacts, NewerFilesFacts, Party } from './facts.ts';
+import type { CandidateFacts, NewerFilesFacts, Party, SetbackFacts } from './facts.ts';
 import { shortPlaceOf } from './places.ts';
 import {
   type Code,
@@ -24,6 +25,7 @@ import {
   remedyForNewerFiles,
   remedyForReadOnlyDisk,
   remedyForUnsavedHang,
+  remedyForUnstartedStandby,
   remedyForWait,
 } from './remedies.ts';
 
@@ -156,11 +158,37 @@ export function saveAgeFindings({ facts, folder }: Contest): Finding[] {
   ];
 }
 
+/** The setbacks of all standbys, if the service cannot start on any. Otherwise none. */
+function findUnstartedStandbys(contest: Contest): SetbackFacts[] {
+  const { lifeCycle, standbys, report } = contest;
+  const failed = lifeCycle?.setbacks?.filter(({ cannotStart }) => cannotStart) ?? [];
+  const found = standbys.map(
+    (standby) =>
+      failed.find(({ session }) => session !== undefined && session === standby.session) ??
+      failed.find(({ node }) => node !== report?.node && isNode(contest, standby, node)),
+  );
+  return found.includes(undefined) ? [] : [...new Set(found as SetbackFacts[])];
+}
+
 /** The failed starts that still matter. */
 export function setbackFindings(contest: Contest): Finding[] {
   const { facts, name, lock, lifeCycle, report, standbys } = contest;
   const isUnproven = report?.condition === 'starting' || report?.condition === 'unproven';
+  const unstarted = findUnstartedStandbys(contest);
   const findings: Finding[] = [];
+  if (unstarted[0] !== undefined) {
+    const causes = unstarted.map(({ node, cause }) => `on ${nameOf(contest, node)}, ${cause}`);
+    findings.push({
+      code: 'fails-on-standbys',
+      problem: `its last start has failed on every standby (${causes.join('; ')})`,
+      remedy: remedyForUnstartedStandby(
+        templateOf(contest),
+        name,
+        lockOf(contest),
+        nameOf(contest, unstarted[0].node),
+      ),
+    });
+  }
   let remedy: string | undefined;
   for (const { node, session, cause, isLatest, isHeldBack } of lifeCycle?.setbacks ?? []) {
     // The record outlasts a node's part in the service.
@@ -180,7 +208,8 @@ export function setbackFindings(contest: Contest): Finding[] {
         problem: `--prefer does not return it to ${place} for now, where ${cause}`,
       });
       remedy = remedyForHeldBackNode(name, place);
-    } else findings.push(note(`last start on ${place} failed, so test it with bramble move`));
+    } else if (unstarted.length === 0)
+      findings.push(note(`last start on ${place} failed, so test it with bramble move`));
   }
   // If several nodes are held back, the remedy names the one with the latest record.
   return remedy === undefined ? findings : [...findings, { code: 'held-back', remedy }];

@@ -44,7 +44,11 @@ export interface Line extends Pick<ServiceRow, 'level' | 'state'> {
 const OF_HOLDER = ['conflict', 'pinned', 'address-advice', 'dead-holder'] as const;
 const OF_FILES_OR_HOLDER = ['lost-folder', ...OF_HOLDER, 'newer-files'] as const;
 
-const DEGRADED = { level: 'warning', state: 'degraded', remedies: ['held-back', ...OF_HOLDER] } as const;
+const DEGRADED = {
+  level: 'warning',
+  state: 'degraded',
+  remedies: ['held-back', ...OF_HOLDER, 'fails-on-standbys'],
+} as const;
 
 /** The service runs, but it may not survive the next failure. Each other warning says more than these. */
 const WEAKNESSES = [
@@ -73,6 +77,11 @@ const WEAKNESSES = [
     code: 'fails-on-node',
     ...DEGRADED,
     when: `The service has recently failed at ${FAILED_STARTS_OF_NODE_MIN} or more starts on one node.`,
+  },
+  {
+    code: 'fails-on-standbys',
+    ...DEGRADED,
+    when: 'The last start has failed on every standby, and not merely because the probe timed out.',
   },
   {
     code: 'follows-failed-start',

@@ -144,6 +144,9 @@ export const remedyForUnsavedHang = (name: string): string =>
 export const remedyForCrashes = (lock: string, node: string): string =>
   `look for the cause, such as a lack of memory, with sudo journalctl on ${word(node, 'that node')}. Each crash counts for an hour. After a repair, you can end this report with:\n  bramble kv delete --prefix _bramble/life-cycles/${word(lock, 'NAME')}@crash@`;
 
+export const remedyForUnstartedStandby = (unit: string, name: string, lock: string, node: string): string =>
+  `repair the service on ${word(node, 'a standby')}, where sudo journalctl -u ${unit}@${serviceWord(name)} shows its error, and test it with bramble move. To end this report without that test, run:\n  bramble kv delete --prefix _bramble/life-cycles/${serviceWord(lock)}@unstarted@`;
+
 export const remedyForHeldBackNode = (name: string, node: string): string =>
   `repair the service on ${word(node, 'the preferred node')}, and then run:\n  bramble move ${word(name, 'NAME')} ${word(node, 'NODE')}`;
 

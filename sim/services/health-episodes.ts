@@ -155,6 +155,31 @@ export const HEALTH_EPISODES = {
         throw new Error(`a failed move has ended on ${stage.holder?.name}, with ${outcome}`);
     },
   },
+  'broken-standbys': {
+    mayLose: false,
+    needs: { hasProbe: true, hasDaemon: true, preferred: null },
+    async play(stage, holder) {
+      const others = stage.othersOf(holder);
+      const isTimeout = stage.prng.chance(0.3);
+      for (const node of others) {
+        await stage.require(
+          'the standbys are back',
+          ATTEMPT_MS,
+          stage.until(() => others.every(({ state }) => state === 'standby')),
+        );
+        if (isTimeout) node.defect = 'never-serves';
+        else node.failsAtStart = true;
+        await stage.move(node).catch(String);
+        await requireServer(stage, [holder], 3 * ATTEMPT_MS);
+      }
+      await stage.requireStatus(
+        isTimeout ? 'timeouts are no failed starts' : 'no standby can start it',
+        ({ standbys, problems }) =>
+          standbys.length === 2 && problems.join().includes('every standby') !== isTimeout,
+        ATTEMPT_MS,
+      );
+    },
+  },
   'works-on-one-node': {
     mayLose: false,
     needs: { hasProbe: true },

@@ -308,4 +308,26 @@ export const DIFFERENCES: readonly Difference[] = [
       },
     ],
   },
+  {
+    kind: 'corrected',
+    reason: 'A service whose last start has failed on every standby was ok, and is now degraded.',
+    releases: ['15d88021'],
+    edits: [
+      [
+        '/"state":"ok".*last start on pi2 failed, so test it with bramble move/',
+        '/"degraded".*on every standby/',
+      ],
+    ],
+  },
+  {
+    kind: 'corrected',
+    reason:
+      'A failing probe moved a service whose saves failed, which lost its changes. It now restarts in place.',
+    releases: ['15d88021'],
+  },
+  {
+    kind: 'corrected',
+    reason: 'A unit that exited with 0 in order to be restarted counted as crashing.',
+    releases: ['15d88021'],
+  },
 ];

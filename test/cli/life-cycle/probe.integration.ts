@@ -137,30 +137,33 @@ test.serial('a probe whose command is missing is named at once, and passes once 
   t.is(holder.stderr.match(/exited with 127/g)?.length, 1);
 });
 
-test.serial('status notes a standby’s failed start until the service has started there', async (t) => {
-  const server = shared();
-  const broken = join(temporaryFolder(t), 'broken');
-  const start = (node: string) => {
-    const isRepaired = `test ! -e ${broken}.${node}`;
-    const command = `${isRepaired} && exec sleep 600`;
-    return server.start(['elect', 'g', ...probing(node, isRepaired), '--', 'sh', '-c', command]);
-  };
-  writeFileSync(`${broken}.pi2`, '');
-  start('pi1');
-  await shows(server, 'g', /"state":"ok"/);
-  const failing = start('pi2');
-  await queued(server, 'g');
-  t.is((await server.run(['move', 'g', 'pi2'])).code, 1);
-  await failing.ended;
-  rmSync(`${broken}.pi2`);
-  start('pi2');
-  await shows(server, 'g', /"state":"ok".*last start on pi2 failed, so test it with bramble move/);
-  for (const node of ['pi2', 'pi1']) {
+test.serial(
+  'a failed start on the only standby is degraded until the service has started there',
+  async (t) => {
+    const server = shared();
+    const broken = join(temporaryFolder(t), 'broken');
+    const start = (node: string) => {
+      const isRepaired = `test ! -e ${broken}.${node}`;
+      const command = `${isRepaired} && exec sleep 600`;
+      return server.start(['elect', 'g', ...probing(node, isRepaired), '--', 'sh', '-c', command]);
+    };
+    writeFileSync(`${broken}.pi2`, '');
+    start('pi1');
+    await shows(server, 'g', /"state":"ok"/);
+    const failing = start('pi2');
     await queued(server, 'g');
-    t.is((await server.run(['move', 'g', node])).code, 0);
-  }
-  await shows(server, 'g', /^(?!.*last start).*"state":"ok".*"standbys":\["/);
-});
+    t.is((await server.run(['move', 'g', 'pi2'])).code, 1);
+    await failing.ended;
+    rmSync(`${broken}.pi2`);
+    start('pi2');
+    await shows(server, 'g', /"degraded".*failed on every standby \(on pi2, the service exited with 1\)/);
+    for (const node of ['pi2', 'pi1']) {
+      await queued(server, 'g');
+      t.is((await server.run(['move', 'g', node])).code, 0);
+    }
+    await shows(server, 'g', /^(?!.*last start).*"state":"ok".*"standbys":\["/);
+  },
+);
 
 test.serial(
   'a failing probe restarts a service whose saves fail, and each printed remedy works',
@@ -226,5 +229,35 @@ test.serial(
     renameSync(`${folder}.old`, folder);
     await shows(server, 'i', /"newer files".*folder restore i this-node on/);
     t.like(await server.run(['folder', 'restore', 'i', 'this-node', '--folder', folder]), { code: 0 });
+  },
+);
+
+test.serial(
+  'without a probe, the printed command or new settings end the report of a failed start',
+  async (t) => {
+    const server = shared();
+    const start = async (node: string, script: string, ...flags: string[]) => {
+      const folder = node === 'pi1' ? await firstFolder(t, server, 'j') : other;
+      return elect(server, 'j', folder, ['--client-name', node, ...flags], script);
+    };
+    const other = temporaryFolder(t);
+    await (await start('pi1', 'echo started; exec sleep 600')).line(/^started$/);
+    let standby = await start('pi2', 'exit 3');
+    const failOnStandby = async () => {
+      await queued(server, 'j');
+      t.is((await server.run(['move', 'j', 'pi2'])).code, 1);
+      await standby.ended;
+      standby = await start('pi2', 'exit 3');
+      await shows(server, 'j', /"degraded".*failed on every standby/);
+    };
+    await failOnStandby();
+    const command = (await rowOf(server, 'j'))?.remedy?.split('\n  bramble ')[1] ?? '';
+    t.like(await server.run(command.split(' ')), { code: 0 });
+    await shows(server, 'j', /"state":"ok"/);
+    await failOnStandby();
+    standby.kill('SIGTERM');
+    await standby.ended;
+    await start('pi2', 'exit 3', '--stop-timeout', '9s');
+    await shows(server, 'j', /"state":"ok".*"standbys":\["/);
   },
 );
