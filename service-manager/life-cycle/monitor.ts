@@ -99,9 +99,11 @@ export class Monitor implements Participant, DaemonListener {
     if (this.#condition !== null && this.#condition !== 'unproven') this.#awaitStart();
   }
 
-  onAutomaticRestart(): void {
-    if (this.#lastRunMs >= CRASH_AFTER_MS_MIN)
-      recordCrash(this.#site, 'the service exited, and systemd restarted it').catch(tolerate(this.#site));
+  onAutomaticRestart(wasClean: () => Promise<boolean>): void {
+    const record = async (): Promise<void> => {
+      if (!(await wasClean())) await recordCrash(this.#site, 'the service exited, and systemd restarted it');
+    };
+    if (this.#lastRunMs >= CRASH_AFTER_MS_MIN) record().catch(tolerate(this.#site));
     this.#lastRunMs = 0;
   }
 

@@ -25,8 +25,11 @@ export interface StopRequest {
 export interface DaemonListener {
   /** `instance` changes with each start, and is null while the service is starting, stopping or down. */
   onInstance(instance: string | null): void;
-  /** The daemon has restarted the service after a failure. It follows the `onInstance` that ends the former run. */
-  onAutomaticRestart(): void;
+  /**
+   * The daemon has restarted the service. It follows the `onInstance` that ends the former run. `wasClean` finds out
+   * whether that run has exited without an error, as a service may in order to be restarted.
+   */
+  onAutomaticRestart(wasClean: () => Promise<boolean>): void;
 }
 
 /** systemd or a container engine, which may take a while to start the service, and may restart it. */

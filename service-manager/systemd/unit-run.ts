@@ -16,6 +16,7 @@ import { nextTick } from '../life-cycle/ticks.ts';
 import type { AdoptedUnit } from './adopted-unit.ts';
 import {
   cgroupOf,
+  hasEndedCleanly,
   instanceOf,
   isAtRest,
   readUnitState,
@@ -163,9 +164,8 @@ export class UnitRun implements ManagedRun {
     const before = this.#observed ?? state;
     this.#observed = state;
     this.#listener?.onInstance(unit.hasProcesses ? instanceOf(state) : null);
-    // With `Restart=always`, a service may exit with 0 in order to be restarted.
-    const wasClean = before.SubState === 'auto-restart' && before.Result === 'success';
-    if (Number(state.NRestarts) > Number(before.NRestarts) && !wasClean) this.#listener?.onAutomaticRestart();
+    if (Number(state.NRestarts) > Number(before.NRestarts))
+      this.#listener?.onAutomaticRestart(() => hasEndedCleanly(before));
   }
 
   /** Resolves to the exit code once the unit is down for good. */

@@ -7,6 +7,9 @@ import { findDaemonClient } from '../job/daemon-clients.ts';
 /** A package's upgrade reloads systemd, which takes seconds on a Pi. */
 export const SYSTEMCTL_TIMEOUT_MS = 30_000;
 
+/** SD_MESSAGE_UNIT_SUCCESS in sd-messages.h. */
+const UNIT_SUCCESS_MESSAGE = '7ad2d189f7e94e70a38c781354912448';
+
 const PROPERTIES = [
   ...(['Id', 'LoadState', 'Type', 'Slice', 'ExecStart', 'ExecCondition', 'TimeoutStopUSec'] as const),
   ...([
@@ -61,6 +64,17 @@ export const isAtRest = ({ ActiveState, Job }: UnitState): boolean =>
 /** Identifies the unit's present run once systemd says that its start has succeeded. Otherwise null. */
 export const instanceOf = ({ ActiveState, InvocationID }: UnitState): string | null =>
   ['active', 'reloading', 'refreshing'].includes(ActiveState) ? InvocationID : null;
+
+/**
+ * Whether the run that `state` describes has ended without a failure. systemd forgets that at the next start, by default
+ * after 100 ms, so usually only its journal still knows. In doubt, the run has failed.
+ */
+export async function hasEndedCleanly({ SubState, Result, InvocationID }: UnitState): Promise<boolean> {
+  if (SubState === 'auto-restart') return Result === 'success';
+  const matches = ['_PID=1', `INVOCATION_ID=${InvocationID}`, `MESSAGE_ID=${UNIT_SUCCESS_MESSAGE}`];
+  const { stdout } = await tryTool('journalctl', ['--quiet', '--output=cat', ...matches], SYSTEMCTL_TIMEOUT_MS);
+  return stdout !== '';
+}
 
 export const programOf = ({ ExecStart }: UnitState): string => /path=(.*?) ;/.exec(ExecStart)?.[1] ?? '';
 

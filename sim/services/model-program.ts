@@ -182,7 +182,7 @@ export class ModelProgram implements Program {
     if (run === null || run.isSignalled) return;
     if (this.daemon === undefined) return run.end(KILLED_EXIT);
     this.#start(run);
-    this.#listener?.onAutomaticRestart();
+    this.#listener?.onAutomaticRestart(async () => false);
   }
 
   #start(run: Run): void {
