@@ -25,6 +25,7 @@ import {
   isAtRest,
   programOf,
   readUnitState,
+  SYSTEMCTL_TIMEOUT_MS,
   UnitError,
   type UnitState,
 } from './unit-state.ts';
@@ -86,6 +87,15 @@ export class AdoptedUnit {
       return readFileSync(`${this.cgroupFolder}/cgroup.events`, 'latin1').includes('populated 1');
     } catch (error) {
       return !['ENOENT', 'ENODEV'].includes((error as NodeJS.ErrnoException).code ?? '');
+    }
+  }
+
+  get #isFrozen(): boolean {
+    try {
+      return readFileSync(`${this.cgroupFolder}/cgroup.freeze`, 'latin1').startsWith('1');
+    } catch {
+      // It has no cgroup.
+      return false;
     }
   }
 
@@ -160,8 +170,11 @@ export class AdoptedUnit {
 
   /** Retries, because `systemctl start` cancels the request. */
   async #requestStop(): Promise<void> {
-    const stop = async (...flags: string[]): Promise<boolean> =>
-      (await tryTool('systemctl', ['stop', ...flags, '--', this.id])).problem === null;
+    const stop = async (...flags: string[]): Promise<boolean> => {
+      // systemd does not stop a frozen unit, and after a kill it would neither start nor thaw it.
+      if (this.#isFrozen) await tryTool('systemctl', ['thaw', '--', this.id], SYSTEMCTL_TIMEOUT_MS);
+      return (await tryTool('systemctl', ['stop', ...flags, '--', this.id])).problem === null;
+    };
     const timer = setTimeout(() => void stop('--no-block', '--job-mode=ignore-dependencies'), ORDER_WAIT_MS);
     while (!(await stop()) && this.hasProcesses) await sleep(STOP_RETRY_MS);
     clearTimeout(timer);

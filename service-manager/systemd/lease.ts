@@ -47,6 +47,7 @@ processes() { find "$CGROUP" -name cgroup.procs -exec cat {} + 2>/dev/null; }
 stop_within() { timeout "$1" systemctl stop --quiet --job-mode=ignore-dependencies "$UNIT"; }
 # shellcheck disable=SC2046 # Each process id is an argument.
 kill -CONT $(processes) 2>/dev/null
+grep -qs 1 "$CGROUP/cgroup.freeze" && left_until kill_at && timeout "$left" systemctl thaw "$UNIT"
 systemctl stop --quiet --no-block "$UNIT" &
 while left_until kill_at && ! stop_within "$left"; do sleep 0.02; done
 # shellcheck disable=SC2046 # Each process id is an argument.

@@ -25,7 +25,7 @@ const PROPERTIES = [
   ] as const),
   ...(['ConsistsOf', 'Wants', 'WantedBy', 'RequiredBy', 'BoundBy', 'UpheldBy', 'TriggeredBy'] as const),
   ...(['ActiveState', 'Job', 'MainPID', 'ControlGroup', 'NRestarts', 'Result', 'ConditionResult'] as const),
-  ...(['ExecMainCode', 'ExecMainStatus', 'InvocationID', 'SubState'] as const),
+  ...(['ExecMainCode', 'ExecMainStatus', 'InvocationID', 'SubState', 'FreezerState'] as const),
 ];
 
 /** Each value is as `systemctl show` prints it, and empty if the unit lacks the property. */
@@ -105,6 +105,8 @@ export function findUnitProblem(state: UnitState): string | null {
     return 'PAMName= moves its processes into a session, where bramble cannot stop them';
   if (/^(su|runuser)$/.test(basename(programOf(state))) && !/ -u /.test(state.ExecStart))
     return 'it starts a login session, where bramble cannot stop its processes. Give the unit User= instead';
+  if (state.FreezerState === 'frozen' && isAtRest(state))
+    return `it was killed while frozen, so systemd refuses to start or thaw it. Reboot this node, or run: sudo systemctl disable ${Id} && sudo systemctl enable ${Id}`;
   if (state.Transient === 'yes') return 'it is transient, so systemd would forget it when it stops';
   return null;
 }
