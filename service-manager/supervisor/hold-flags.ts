@@ -58,7 +58,14 @@ export function readTimeLimit({ command, settings }: Context): number | null {
 }
 
 /** A move of a folder, a container or a unit is costly, so a short outage must not cause one, and CMD gets time to write its files. */
-const SLOW_MOVE = { ttlMs: 30_000, graceMs: 5_000 };
+export const SLOW_MOVE = { ttlMs: 30_000, graceMs: 5_000 };
+
+/** The default grace period of such a service. */
+export const slowGraceMs = (ttlMs: number): number =>
+  Math.min(
+    graceLimitMs(Math.max(ttlMs, TTL_MIN_MS)),
+    Math.round(Math.min(1, ttlMs / SLOW_MOVE.ttlMs) * SLOW_MOVE.graceMs),
+  );
 
 const movesSlowly = (settings: Context['settings']): boolean =>
   ['folder', 'container', 'unit'].some((flag) => settings.source(flag) !== null);
@@ -80,10 +87,7 @@ export function readGrace(context: Context, ttlMs: number): number | null {
   if (!runsJob(context) && settings.source('grace') === 'flag') throw wrongUsage(`${prefix} requires -- CMD`);
   if (!runsJob(context)) return null;
   const limitMs = graceLimitMs(Math.max(ttlMs, TTL_MIN_MS));
-  if (graceMs === null) {
-    const share = Math.min(1, ttlMs / SLOW_MOVE.ttlMs);
-    return movesSlowly(settings) ? Math.min(limitMs, Math.round(share * SLOW_MOVE.graceMs)) : null;
-  }
+  if (graceMs === null) return movesSlowly(settings) ? slowGraceMs(ttlMs) : null;
   if (graceMs <= limitMs) return graceMs;
   const requiredTtlMs = ttlForGraceMs(graceMs);
   const alternative = requiredTtlMs > TTL_MAX_MS ? '' : `, or --ttl ${formatDuration(requiredTtlMs)} or more`;

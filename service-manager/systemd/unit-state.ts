@@ -72,7 +72,11 @@ export const instanceOf = ({ ActiveState, InvocationID }: UnitState): string | n
 export async function hasEndedCleanly({ SubState, Result, InvocationID }: UnitState): Promise<boolean> {
   if (SubState === 'auto-restart') return Result === 'success';
   const matches = ['_PID=1', `INVOCATION_ID=${InvocationID}`, `MESSAGE_ID=${UNIT_SUCCESS_MESSAGE}`];
-  const { stdout } = await tryTool('journalctl', ['--quiet', '--output=cat', ...matches], SYSTEMCTL_TIMEOUT_MS);
+  const { stdout } = await tryTool(
+    'journalctl',
+    ['--quiet', '--output=cat', ...matches],
+    SYSTEMCTL_TIMEOUT_MS,
+  );
   return stdout !== '';
 }
 

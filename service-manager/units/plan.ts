@@ -9,6 +9,7 @@ import { type Description, type UnitId, unitName, valuesOf } from './description
 import type { Facts } from './plan-facts.ts';
 import { type Change, describeLosingFiles, warnOfChange, warnOfStop } from './plan-warnings.ts';
 import { SETTING_NAMES, TRAITS } from './settings.ts';
+import { survivedOutageMs } from './times.ts';
 
 export interface SettingChange {
   /** A setting's name, or `environment.` and the name of a variable. */
@@ -64,6 +65,7 @@ export function planChange(present: Description | null, wanted: Description | nu
   const lines = [
     heading,
     ...changes.map((change) => describeChange(change, facts)),
+    describeOutage(present, wanted),
     ...(heading === null && !facts.hasOtherChange ? [] : describeJobs(present, wanted)),
     wanted !== null && files !== null && isFolderNews
       ? describeFiles({ present, wanted, facts }, files)
@@ -106,6 +108,13 @@ function describeChange({ setting, from, to }: SettingChange, { origin }: Facts)
   return from === null
     ? `Set ${setting} to ${show(to)}.`
     : `Change ${setting} from ${show(from)} to ${show(to)}.`;
+}
+
+/** Null unless that time is new. */
+function describeOutage(present: Description | null, wanted: Description | null): string | null {
+  const [before, after = null] = [present, wanted].map((each) => each && survivedOutageMs(each));
+  if (after === null || after === before) return null;
+  return `The service survives an outage of the cluster or the network of up to ${after / 1_000} s.`;
 }
 
 function describeJobs(present: Description | null, wanted: Description | null): string[] {

@@ -159,6 +159,7 @@ test('what a play prints has no password', (t) => {
       'Unset check.',
       'Change environment.KEY.',
       'Set command.',
+      'The service survives an outage of the cluster or the network of up to 16.75 s.',
     ],
     warnings: ['bramble-failover@notes.service loses check, which its entry omits.'],
   });
@@ -206,4 +207,16 @@ test('a repeated flag gets a warning if it replaces another value', (t) => {
   const line = '10.0.0.1 --unit a --unit b --ttl 5s --ttl 5s --exclude a --exclude b';
   t.is(parseArguments(VIP_ENABLE, line.split(' '), (text) => warnings.push(text)).flags.get('unit'), 'b');
   t.deepEqual(warnings, ['Warning: --unit is given more than once, and only the last one counts.']);
+});
+
+test('the plan says which outage a service survives, unless that stays the same', (t) => {
+  const outage = (present: Values | null, wanted: Values): string | undefined =>
+    /outage .* up to (\S+ s)\./.exec(
+      planChange(present && describe(present), describe(wanted), FACTS).lines.join('\n'),
+    )?.[1];
+  const app = { command: 'app' };
+  t.is(outage(null, app), '16.75 s');
+  t.is(outage(app, { ...app, ttl: '10s' }), '2.25 s');
+  t.is(outage(app, { ...app, ttl: '10s', grace: '2s' }), '5.25 s');
+  t.is(outage(app, { command: 'other' }), undefined);
 });
