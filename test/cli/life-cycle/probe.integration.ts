@@ -226,6 +226,7 @@ test.serial(
     writeFileSync(outage, '');
     await standby.line(/^has first$/);
     await shows(server, 'i', /^(?!.*(is away|folder restore)).*"newer files".*first mount their disk again/);
+    rmSync(outage);
     renameSync(`${folder}.old`, folder);
     await shows(server, 'i', /"newer files".*folder restore i this-node on/);
     t.like(await server.run(['folder', 'restore', 'i', 'this-node', '--folder', folder]), { code: 0 });

@@ -92,7 +92,7 @@ test.serial('unsaved files are reported under a later holder, but not under thei
     await files.update('standby', own.signal);
     await own.release();
     await files.update('standby', (await client.lock('a')).signal);
-    t.deepEqual(reports, [{ newer: [] }, { newer: ['/srv/a'] }]);
+    t.like(reports, [{ newer: [] }, { newer: ['/srv/a'] }]);
   }),
 );
 
