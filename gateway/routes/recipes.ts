@@ -62,6 +62,7 @@ const candidate = {
   alias: text.optional(),
   condition: z.enum(CONDITIONS).optional(),
   diskFault: z.enum(DISK_FAULTS).optional(),
+  cannotProbe: z.boolean().optional(),
   isEdited: z.boolean().optional(),
   byHand: z.enum(BY_HAND).optional(),
 };

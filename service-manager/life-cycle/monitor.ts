@@ -148,6 +148,8 @@ export class Monitor implements Participant, DaemonListener {
     this.#condition = condition;
     if (wasUp && !this.#isUp) this.#lastRunMs = nowMs - this.#sinceMs;
     if (before === null || wasUp !== this.#isUp) this.#sinceMs = nowMs;
+    const cannotProbe = (condition === 'starting' && this.#hasReportedCannotRun) || undefined;
+    this.#options.report.update({ cannotProbe });
     this.#options.report.setCondition(condition, reason, trouble);
   }
 

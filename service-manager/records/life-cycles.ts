@@ -45,6 +45,8 @@ export interface CandidateState {
   /** Release 0.13.0 reports neither of these. */
   readonly condition?: Condition | undefined;
   readonly diskFault?: DiskFault | undefined;
+  /** Whether the probe's command is missing or not executable. Releases up to 0.14.0 say so only in words. */
+  readonly cannotProbe?: true | undefined;
   /** Whether a standby's files have changed since it last held the service. */
   readonly isEdited?: true | undefined;
   /** Only the node of a stop has it. */

@@ -111,6 +111,7 @@ function factsOf(name: string, entries: readonly KvEntry[], isAnnounced: boolean
       ...(condition && { condition }),
       ...(byHand && { byHand }),
       ...(diskFault && { diskFault }),
+      ...(record.cannotProbe === true && { cannotProbe: true }),
       ...(record.isEdited === true && { isEdited: true }),
       ...(record.preparation && !record.preparation.problem && { isPreparing: true }),
     });

@@ -42,6 +42,8 @@ interface ServiceFacts {
   readonly term: string | null;
   /** The same while the holder waits for the service's daemon or its probe. Otherwise absent. */
   readonly startingTerm?: string;
+  /** Present if that wait is for a probe whose command is missing or not executable. */
+  readonly cannotProbe?: true;
   /** Present from `failover stop` until `failover start`. */
   readonly isStopped?: true;
   /** The recent ones, on all nodes. */
@@ -85,11 +87,12 @@ export function serviceFactsOf(unit: Description, cluster: Facts | null): Servic
   const lock = cluster?.locks?.find((each) => each.name === lockOfUnit(unit));
   const lifeCycle = cluster?.recipes?.lifeCycles?.find((each) => each.name === lockOfUnit(unit));
   // A holder of release 0.12.0 reports no state.
-  const { state = 'holding', condition = 'working' } = holderOf(lifeCycle, lock) ?? {};
+  const { state = 'holding', condition = 'working', cannotProbe } = holderOf(lifeCycle, lock) ?? {};
   return {
     row,
     term: lock?.holder && state === 'holding' && condition !== 'unproven' ? String(lock.holder.token) : null,
     ...(condition === 'starting' && { startingTerm: String(lock?.holder?.token) }),
+    ...(cannotProbe && { cannotProbe }),
     ...(lifeCycle?.stop && { isStopped: true }),
     failedStarts: countStarts(lifeCycle?.failures ?? []),
   };

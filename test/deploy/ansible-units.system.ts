@@ -310,16 +310,18 @@ test('turn: a start may outlast the patience, but a probe that never passes undo
     undo_on: ['pi2', 'pi1'],
   };
   const slowly = (end: object) => [...Array(300).fill(starting(1)), ...Array(300).fill(end)];
+  // The turn must give up long before the service would work.
+  const missing = [...Array(40).fill({ ...starting(1), cannotProbe: true }), ...Array(300).fill(running)];
   const endless = Array.from({ length: 600 }, (_, second) => starting(Math.floor(second / 60)));
   const results = evaluate<{ steps: string }>(
     'scripted_node.run_turn(args[0])',
-    [slowly(running), slowly(unproven), endless].map((stop) => [
+    [slowly(running), slowly(unproven), endless, missing].map((stop) => [
       { turn, before: HOLDER, stop, restart: STANDBY },
     ]),
   );
   t.deepEqual(
     results.map(({ steps }) => steps),
-    ['stop apply restart', 'stop restore', 'stop restore'],
+    ['stop apply restart', 'stop restore', 'stop restore', 'stop restore'],
   );
 });
 

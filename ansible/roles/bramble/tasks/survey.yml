@@ -48,7 +48,7 @@
       PATH=$PATH:/usr/sbin:/sbin
       missing=$(for tool in nft:nftables tc:iproute2 {{ 'sftp:openssh-client' if bramble_backup_target else '' }} \
         {{ 'arping:iputils-arping' if bramble_vips else '' }} \
-        {{ 'host:bind9-host' if (bramble_vips or []) | map(attribute='check', default='') | map('string') | select('match', 'host ') | list else '' }}; do
+        {{ 'host:bind9-host' if bramble_uses_host else '' }}; do
         command -v ${tool%:*} >/dev/null || printf '%s ' ${tool#*:}; done)
       if grep -qs '^ENABLED=yes' /etc/ufw/ufw.conf; then firewall=ufw
       elif nft list ruleset 2>/dev/null | sed '/^table inet bramble/,/^}/d' | grep -qw -e drop -e reject; then firewall=nftables

@@ -81,11 +81,21 @@ bramble_declaration:
   vip: "{{ bramble_vips or [] }}"
   failover: "{{ bramble_services or [] }}"
   work: "{{ bramble_workers or [] }}"
-  # One of these may be a misspelt list. Owners also keep a single address or name in a variable such as bramble_vip.
-  variables: "{{ query('ansible.builtin.varnames', '^.{10,18}$') | difference(bramble_single_values) }}"
+  # One of these may be a misspelt list. Owners also keep a single address or name in a variable such as bramble_vip,
+  # and their machines' addresses in bramble_ips.
+  variables: "{{ query('ansible.builtin.varnames', '^.{10,18}$') | difference(bramble_single_values + bramble_address_lists) }}"
 bramble_single_values: >-
   {% set names = [] %}{% for name in query('ansible.builtin.varnames', '^bramble_(vip|service|worker)[0-9]?$')
   if query('ansible.builtin.vars', name, default=[])[0] is string %}{% set _ = names.append(name) %}{% endfor %}{{ names }}
+bramble_address_lists: >-
+  {% set names = [] %}{% for name in query('ansible.builtin.varnames', '^bramble_([^v]?ips|vps)$')
+  if query('ansible.builtin.vars', name, default=[]) | flatten | select('mapping') | selectattr('address', 'defined') | list | length == 0
+  %}{% set _ = names.append(name) %}{% endfor %}{{ names }}
+# Whether a check or a probe runs `host`.
+bramble_uses_host: >-
+  {% set entries = (bramble_vips or []) + (bramble_services or []) %}{{
+  (entries | map(attribute='check', default='') | list + entries | map(attribute='probe', default='') | list)
+  | map('string') | select('match', 'host ') | list | length > 0 }}
 # The names of those entries' units.
 bramble_declared: >-
   {% set units = [] %}{% for template in ['vip', 'failover', 'work'] %}{% for entry in bramble_declaration[template] %}{%

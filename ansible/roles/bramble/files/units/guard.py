@@ -22,7 +22,8 @@ class SlowStarts:
     def is_starting(self, unit: Unit) -> bool:
         """Each node gets one start, and one of them a second, so that a service which never starts ends the wait."""
         term = unit.get("startingTerm")
-        if term is None:
+        # Waiting does not help a probe whose command is missing.
+        if term is None or unit.get("cannotProbe"):
             return False
         terms = self.terms.setdefault(unit["id"], set())
         terms.add(term)

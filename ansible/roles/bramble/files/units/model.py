@@ -36,6 +36,7 @@ class Row(TypedDict):
 
 class OptionalUnitFacts(TypedDict, total=False):
     startingTerm: str
+    cannotProbe: bool
     isStopped: bool
 
 

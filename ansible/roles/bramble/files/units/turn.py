@@ -93,7 +93,8 @@ class NodeTurn:
             if unit["term"] != term:
                 ended_terms += term is not None
                 term, term_began = unit["term"], seconds
-            if row is not None and row["on"]:
+            cannot_probe = unit.get("cannotProbe", False)
+            if row is not None and row["on"] and not cannot_probe:
                 held_at = seconds
             if starts.is_starting(unit):
                 deadline = seconds + self.patience
@@ -106,7 +107,7 @@ class NodeTurn:
             keeps_failing = max(ended_terms, unit["failedStarts"] - before["failedStarts"]) >= starts_max
             is_unproven = row is not None and row["state"] == "probe failing" and not is_served(row)
             if keeps_failing or is_unproven or seconds > min(deadline, held_at + HOPELESS_SECONDS):
-                failure = "pass its probe" if is_unproven else "keep running"
+                failure = "pass its probe" if is_unproven or cannot_probe else "keep running"
                 return f"the service does not {failure} with the new settings, and {describe_row(row)}"
 
     def hand_over(self, before: Unit) -> str | None:
