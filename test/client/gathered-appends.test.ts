@@ -176,12 +176,25 @@ test('append: a release and a close wait for the gathered calls, and a lost lock
     t.is((await textsOf(b)).length, 10);
   }));
 
-test('append: the caller may reuse its buffer at once', (t) =>
+test('append: a gathered call keeps the bytes that its buffer had when it began', (t) =>
   inCluster(async ({ cluster }) => {
     const { client } = await connectAndWait(cluster);
     const buffer = Buffer.alloc(1);
     await Promise.all([...'abcd'].map((letter) => client.append('log', buffer.fill(letter))));
     t.deepEqual(await textsOf(client), [...'abcd']);
+  }, IN_ORDER));
+
+test('append: each call keeps the fencing token that its options had when it began', (t) =>
+  inCluster(async ({ cluster, b }) => {
+    const { client } = await connectAndWait(cluster);
+    const held = await b.lock('files');
+    const token = { lock: 'files', token: 0 };
+    const calls = [0, 0, 1, 0, 0].map((excess) => {
+      token.token = held.token + excess;
+      return reasonOf(client.append('log', 'record', { token }));
+    });
+    token.token = 0;
+    t.deepEqual(await Promise.all(calls), ['done', 'done', 'token-not-current', 'done', 'done']);
   }, IN_ORDER));
 
 test('append: gathered calls take effect once across a failover, and have an unknown outcome in an outage', (t) =>

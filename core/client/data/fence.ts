@@ -45,7 +45,9 @@ export async function performFenced(
   if (handle !== null && options.token !== undefined) {
     throw new UsageError(`${action}: pass a lock or a token, not both`);
   }
-  const fence = handle === null ? (options.token ?? null) : { lock: handle.name, token: handle.token };
+  const given = handle === null ? (options.token ?? null) : { lock: handle.name, token: handle.token };
+  // The operation may be encoded later, when the caller has changed its object.
+  const fence = given === null ? null : { lock: given.lock, token: given.token };
   if (fence !== null) {
     if (typeof fence.lock !== 'string') {
       throw new UsageError(
