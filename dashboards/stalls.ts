@@ -15,8 +15,9 @@ const REPEATED_PER_SECOND_MIN = 0.25;
 function writeStalls({ series, byCluster, byNode }: Promql) {
   const earlier = `offset ${WRITES_STALLED_MS / 1_000}s`;
   const uptime = series('bramble_server_uptime_seconds');
+  const leader = `${series('bramble_server_role', 'role="leader"')} == 1`;
   // Without the leader's agent, the followers show the same. Rare scrapes would compare a sample with itself.
-  const witnesses = `((${series('bramble_server_role', 'role="leader"')} == 1 or on (cluster) ${series('bramble_has_leader')} == 1) unless on (cluster, node) ${uptime} - ${uptime} ${earlier} < 10)`;
+  const witnesses = `((${leader} or on (cluster) ${series('bramble_has_leader')} == 1) unless on (cluster, node) ${uptime} - ${uptime} ${earlier} < 10)`;
   const index = (name: 'last' | 'commit', offset = ''): string =>
     byCluster('max', `${series(`bramble_${name}_index`)} ${offset} and on (cluster, node) ${witnesses}`);
   const finished = (bound: number | string, range: string): string =>
@@ -27,7 +28,8 @@ function writeStalls({ series, byCluster, byNode }: Promql) {
   // Prometheus 3 stores a whole bound with a decimal point.
   const inTime = `${REQUEST_TIMEOUT_MS / 1_000}(.0)?`;
   const onlyLate = `${finished('.Inf', '30s')} > ${finished(inTime, '30s')} unless ${finished(inTime, '15s')} > 0`;
-  const hasPending = `${series('bramble_last_index')} > ${series('bramble_commit_index')}`;
+  // A former leader finishes no more requests, so its late ones say nothing about the present.
+  const hasPending = `${series('bramble_last_index')} > ${series('bramble_commit_index')} and on (cluster, node) ${leader}`;
   return {
     writesStalled: `group by (cluster) (${index('last', earlier)} > (${index('commit')} == ${index('commit', earlier)}))`,
     /** The leader still commits, but only after the clients' default timeout. */

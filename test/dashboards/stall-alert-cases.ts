@@ -25,6 +25,15 @@ const SITUATIONS: readonly (readonly [string, Record<string, string>, boolean])[
   ['an entry has waited for 15 s', indexes('n1', '7x8 8x51', '7x60'), true],
   ['only a follower’s agent reports that', indexes('n2', '7x8 8x51', '7x60'), true],
   ['every write takes longer than a client waits', { ...BUSY, ...requests('0x60', '0+1x60') }, true],
+  [
+    'a former leader has finished its last requests late',
+    {
+      ...BUSY,
+      ...requests('0x60', '0x7 5x52'),
+      [`bramble_server_role${node('n1', ',role="leader"')}`]: '1x8 0x51',
+    },
+    false,
+  ],
   ['the first write after a long rest has waited for 10 s', indexes('n1', '7x9 8x50', '7x60'), false],
   ['the cluster is idle', indexes('n1', '7x60', '7x60'), false],
   ['entries always wait, but are committed', { ...BUSY, ...requests('0+9x60', '0+10x60') }, false],
