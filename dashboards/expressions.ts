@@ -75,12 +75,22 @@ function quorumExpressions(promql: Promql) {
     byCluster('count', series('up', 'job="bramble"')),
   ].join(' or ')})`;
   const majority = `(floor(${voters} / 2) + 1)`;
-  const spare = `((${byCluster('max', series('bramble_voters_reachable'))} or ${zero}) - ${majority})`;
+  const reachable = `(${byCluster('max', series('bramble_voters_reachable'))} or ${zero})`;
+  const spare = `(${reachable} - ${majority})`;
   const counted = (nodes: string): string => `(${byCluster('count', nodes)} or ${zero})`;
   const { stalledDisks, writesStalled } = stallExpressions(promql);
   const cannotWrite = counted(
     `(${series('bramble_disk_read_only')} == 1 or on (cluster, node) ${stalledDisks}) and on (cluster, node) ${series('bramble_has_leader')} == 1 unless on (cluster, node) ${series('bramble_server_role', 'role="learner"')} == 1`,
   );
+  const unreachable = `${voters} - ${reachable}`;
+  const unheard = counted(
+    `${series('bramble_peer_reachable')} == 0 and on (cluster, node) ${series('bramble_server_role', 'role="leader"')} == 1`,
+  );
+  /**
+   * A voter that cannot store a new term never replies to that term's leader. The leader hears it, but already counts it
+   * as unreachable, so it must not be subtracted twice.
+   */
+  const reachableButCannotWrite = `clamp_min(${cannotWrite} - clamp_min(${unreachable} - ${unheard}, 0), 0)`;
   /**
    * A new leader needs links to a majority. So cut links cost one failure once a majority of the voters has one, and a
    * second once one more voter than that has two. With seven or more voters, further ones are not counted.
@@ -88,7 +98,7 @@ function quorumExpressions(promql: Promql) {
   const [firstCut, secondCut] = [0, 1].map(
     (cuts) => `(${counted(`${cutsAmongFollowers(promql)} > ${cuts}`)} >= bool ${majority} + ${cuts})`,
   );
-  const tolerance = `-${writesStalled} or clamp_min(${spare} - ${cannotWrite} - ${firstCut} - ${secondCut}, -1)`;
+  const tolerance = `-${writesStalled} or clamp_min(${spare} - ${reachableButCannotWrite} - ${firstCut} - ${secondCut}, -1)`;
   return {
     /** How many more voters can fail before quorum is lost; -1 if it is already lost. */
     tolerance,

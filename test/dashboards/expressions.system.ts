@@ -521,6 +521,23 @@ test('tolerance: a voter whose disk has stalled does not count', async (t) => {
   await check(t, { series, expression: expr.tolerance, expected });
 });
 
+test('tolerance: a stalled voter is subtracted once, whether or not it has replied to the leader', async (t) => {
+  for (const [servers, reachable, tolerance] of [
+    [HEALTHY, 4, 1],
+    [fiveServers(/n5>/, ['n5']), 4, 0],
+    [fiveServers(/n5>/, ['n5']), 3, 0],
+  ] as const) {
+    const series = {
+      ...servers,
+      ...indexes('n2', '7x9', '7x9'),
+      ...disk('n2', { inFlight: '0+5x9' }),
+      'bramble_voters_reachable{job="bramble",cluster="c",node="n1"}': `${reachable}x9`,
+    };
+    const expected = { '15s': { '{cluster="c"}': tolerance } };
+    await check(t, { series, expression: expr.tolerance, expected });
+  }
+});
+
 test('roundTripOfNode, lossOfNode: only the line of a bad node rises, and none for a bad link', async (t) => {
   const expression = `count by (node) (${expr.roundTripOfNode} > 0.05 or ${expr.lossOfNode} > 0.01)`;
   for (const series of [links(slowAt(/n3|n1>n2|n2>n1/)), lossyAt(/n3>|n1>n2/), lossyAt(/>n3/)])
