@@ -76,7 +76,8 @@ const START: Command = {
   words: ['failover', 'start'],
   summary: 'Resume a stopped service with its edited files',
   details: [
-    `${NAME_HELP} The node on which it was stopped saves the folder as it is now, and starts the service. A unit or container that you have started by hand is stopped first. The command waits until the start has succeeded. With --json, it prints {"name","node"}.`,
+    `${NAME_HELP} The node on which it was stopped saves the folder as it is now, and starts the service. A unit or container that you have started by hand is stopped first. The command says which files the service resumes with, how they differ from the last save, and how to go back. It waits until the start has succeeded. With --json, it prints {"name","node"}.`,
+    'The last save wins instead if the folder has neither files nor .bramble, if a purge of the service’s package has deleted saved files, or if the node has been installed again without its folder. The node then keeps the other files as a copy.',
     'If that node has died, name another NODE. The service then resumes there from the last save, and the dead node keeps any edits as newer files. If it is alive, the service resumes with its edits, and then moves to NODE.',
   ],
   positionals: [{ name: 'NAME' }, { name: 'NODE', optional: true }],

@@ -1,8 +1,9 @@
 /** Finds the save that a service had at a given time, although its holders' clocks may have been wrong. */
 
 import type { Client } from '../../core/index.ts';
-import { listSaves, readListedSave, type Source, saveName } from '../../service-manager/folder/sources.ts';
+import { listSaves, readListedSave, type Source } from '../../service-manager/folder/sources.ts';
 import type { Summary } from '../../service-manager/folder/summaries.ts';
+import { saveName } from '../../service-manager/records/folders.ts';
 import { localTime } from './times.ts';
 
 /** Clocks that differ by less count as agreeing. */

@@ -2,6 +2,7 @@
 
 import { escapeControls } from '../../core/base/printable.ts';
 import { SESSION_TIMEOUT_MS } from '../../core/base/timeouts.ts';
+import { parseValue } from '../../core/client/recipes/layout.ts';
 import { isRefusal } from '../../core/client/request/outcome.ts';
 import type { Client, LockHandle } from '../../core/index.ts';
 import { CommandError, EXIT } from '../../host/process/exit.ts';
@@ -12,12 +13,16 @@ import { moveLock, requestSuccessor } from '../life-cycle/move-request.ts';
 import { abandonStop, type OwnerRequest, readStop, requestKey } from '../life-cycle/stops.ts';
 import { MOVE_POLL_MS, REPORT_MS } from '../life-cycle/timeouts.ts';
 import type { StopRecord } from '../records/by-hand.ts';
-import { recordKey } from '../records/life-cycles.ts';
+import { headKey, parseHead, saveName } from '../records/folders.ts';
+import { recordKey, type StateRecord, statePrefix } from '../records/life-cycles.ts';
 import { lockOf, serviceOfLock } from '../records/names.ts';
+import { parseResumption } from '../records/resumptions.ts';
 import { nodeOf, placeOf } from '../status/places.ts';
+import { adviseOnChangedFolder } from '../status/remedies.ts';
 import { HolderView, isLaunched, type View } from './holder-view.ts';
 import { isNamed, Move, type MoveOptions, NOT_HELD } from './move.ts';
 import { findFailedStart } from './next-start.ts';
+import { describeResumption } from './resumed-files.ts';
 
 const TTL_MS = 10_000;
 /** Within this time, a candidate has reacted to a request. */
@@ -96,11 +101,9 @@ export class StopStart {
       await Promise.all([this.#endBackoff(), forgetCrashes(client, name)]);
       if (isDisabled) return this.#withServiceLock(stop, (service) => abandonStop(client, service, stop));
       const isElsewhere = to !== null && !isNamed({ client: stop.node }, to, nodes);
-      if (await this.#resume(lock, stop, isElsewhere)) return;
-      if (to === null)
-        throw this.#error(
-          `${stop.node}, which has its files, does not respond. Start that node and its unit. To resume from the last save instead, without any edits, run: bramble failover start ${serviceOfLock(name).name} NODE`,
-        );
+      const head = await client.kv.get(headKey(name)).then((entry) => entry && parseHead(entry));
+      if (await this.#resume(lock, stop, isElsewhere)) return this.#reportFiles(stop, head && saveName(head));
+      if (to === null) throw this.#error(await this.#explainAbsence(stop));
       await this.#resumeOn(to, stop);
     });
     if (isDisabled) return null;
@@ -172,6 +175,34 @@ export class StopStart {
     return hasEnded();
   }
 
+  /** It comes before the wait for the start, because the wrong files may be why that fails. */
+  async #reportFiles(stop: StopRecord, save: string | null): Promise<void> {
+    const client = this.#client;
+    const { name, report } = this.#options;
+    if (stop.path === null) return;
+    const key = recordKey(name, 'resumption');
+    const resumption = parseResumption(await client.kv.get(key), stop);
+    for (const line of describeResumption(name, stop, save, resumption)) report(escapeControls(line));
+    if (resumption !== null) await client.kv.delete(key).catch(ignoreRequestError);
+  }
+
+  /** Why the stopped node has not taken the lock. */
+  async #explainAbsence({ node, path }: StopRecord): Promise<string> {
+    const { name } = this.#options;
+    const service = serviceOfLock(name).name;
+    const report = (await this.#client.kv.snapshot(statePrefix(name))).entries
+      .map((entry) => parseValue<StateRecord>(entry, { node: 'string', state: 'string' }))
+      .find((record) => record?.node === node);
+    if (report?.state === 'deferring') {
+      const { text, remedy } = adviseOnChangedFolder(service, node, path);
+      return `${text}. To continue, ${remedy}`;
+    }
+    const cause = report?.reason
+      ? `cannot take them over: ${report.reason}`
+      : 'does not respond. Start that node and its unit';
+    return `${node}, which has its files, ${cause}. To resume from the last save instead, without any edits, run: bramble failover start ${service} NODE`;
+  }
+
   /** The standbys return to the queue while this command has the lock. */
   #resumeOn(to: string, stop: StopRecord): Promise<void> {
     const client = this.#client;
@@ -187,7 +218,7 @@ export class StopStart {
       if (stop.path !== null)
         report(
           escapeControls(
-            `Resuming from the last save. If ${stop.path} was edited on ${stop.node}, that node keeps it as newer files.`,
+            `Resuming with the last save, because ${stop.node} does not hold the service with ${stop.path}. Any edits stay there. Once that node stands by with that folder, bramble status reports them as newer files, with the command that chooses them.`,
           ),
         );
     });

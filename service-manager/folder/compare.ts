@@ -1,6 +1,7 @@
 /** Compares a node's files with a save by their content. Times and owners do not count, since they are no data. */
 
 import { createHash } from 'node:crypto';
+import { type Difference, EXAMPLES_MAX } from '../records/resumptions.ts';
 import { forEach, readAhead, tryEach } from './file-calls.ts';
 import { BATCH_BYTES, CHUNK_BYTES, type Entry, hashBlocks, type Saved } from './format.ts';
 import { type Item, type Listing, type LocalFolder, READ_FLAGS } from './local-folder.ts';
@@ -50,6 +51,35 @@ export async function findEqual(
 
 export async function equalsSave(folder: LocalFolder, listing: Listing, save: Entries): Promise<boolean> {
   return listing.size === save.size && (await findEqual(folder, listing, save)).size === save.size;
+}
+
+/** A longer path is shortened, so that the examples fit into a key. */
+const EXAMPLE_CHARACTERS_MAX = 80;
+
+export async function findDifference(
+  folder: LocalFolder,
+  listing: Listing,
+  save: Entries,
+): Promise<Difference> {
+  const equal = await findEqual(folder, listing, save);
+  const filesOf = (entries: ReadonlyMap<string, Pick<Saved, 'entry'>>): Set<string> =>
+    new Set([...entries].flatMap(([path, { entry }]) => (entry.type === 'folder' ? [] : path)));
+  const [local, saved] = [filesOf(listing), filesOf(save)];
+  const show = (path: string): string => {
+    const text = Buffer.from(path, 'latin1').toString();
+    return text.length > EXAMPLE_CHARACTERS_MAX
+      ? `…${text.slice(-EXAMPLE_CHARACTERS_MAX).toWellFormed()}`
+      : text;
+  };
+  const list = (paths: string[]) => ({
+    count: paths.length,
+    examples: paths.sort().slice(0, EXAMPLES_MAX).map(show),
+  });
+  return {
+    changed: list([...local].filter((path) => saved.has(path) && !equal.has(path))),
+    added: list([...local].filter((path) => !saved.has(path))),
+    deleted: list([...saved].filter((path) => !local.has(path))),
+  };
 }
 
 export function areEqualSaves(one: Entries, other: Entries): boolean {

@@ -70,6 +70,8 @@ export interface Situation extends Setting {
   /** Whether a copy of the files would contain one that this user cannot read, and that the saves therefore lack. */
   readonly hasUnreadable?: boolean;
   readonly claim?: OwnerClaim | undefined;
+  /** With the claim of a stop that an earlier installation of this node has made, the fencing token of that stop. */
+  readonly inheritedStop?: number | undefined;
 }
 
 export type Decision =
@@ -83,16 +85,25 @@ export type Decision =
   /** `aside` is the kind of a new copy, or the name of one that an interrupted restore has begun. */
   | { readonly type: 'restore'; readonly aside: AsideKind | { readonly name: string } };
 
+/** Whether a new installation lacks the files of its stop, which may have survived on another disk. */
+export function lacksStoppedFiles({ inheritedStop, marker, head, ...setting }: Situation): boolean {
+  if (inheritedStop === undefined || head === null) return false;
+  if (marker?.phase !== 'held' || marker.token < inheritedStop) return true;
+  // A backup of the folder from earlier in the same term has the same token.
+  return !includesSave({ ...setting, marker, head, exclusions: marker.exclusions }, head);
+}
+
 export function decide(situation: Situation): Decision {
   const { name, clusterId, head, marker, first, isEmpty, fingerprint } = situation;
+  const isStranger = lacksStoppedFiles(situation);
   // An empty folder without a marker is probably the mount point of a missing disk.
-  if (situation.claim !== undefined && !(isEmpty && marker === null))
+  if (situation.claim !== undefined && !isStranger && !(isEmpty && marker === null))
     return head === null ? { type: 'first' } : { type: 'keep', isFork: !includesSave(situation, head) };
   const owner = [marker?.name, first?.name].find((other) => other !== undefined && other !== name);
   if (owner !== undefined) return { type: 'refuse', owner };
   if (head === null) return { type: first !== null && (!isEmpty || first.mayBeEmpty) ? 'first' : 'wait' };
   if (marker === null) return { type: 'restore', aside: 'original' };
-  const lasting = lastingKind(situation, marker);
+  const lasting = lastingKind(situation, marker) ?? (isStranger ? 'original' : null);
   const restore = (aside: AsideKind): Decision => ({ type: 'restore', aside: lasting ?? aside });
   if (marker.phase === 'clearing') {
     const mayContinue = lasting === null || /^(original|newer|damaged)-/.test(marker.aside);
@@ -101,7 +112,7 @@ export function decide(situation: Situation): Decision {
   if (marker.phase === 'filling') return restore('original');
   // After a restore from a backup, these files may be the only copy of what was written since.
   if (marker.clusterId !== clusterId) return restore('original');
-  if (continuesSave(marker, head) && !isEmpty) {
+  if (continuesSave(marker, head) && !isEmpty && !isStranger) {
     const wasEdited = marker.fingerprint !== null && marker.fingerprint !== fingerprint;
     return { type: 'keep', isFork: wasEdited || marker.exclusions !== situation.exclusions };
   }

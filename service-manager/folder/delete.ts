@@ -35,7 +35,7 @@ export async function removeSaves(client: Client, name: string): Promise<boolean
   const logs = (await client.logs.list()).filter((log) => names.includes(log.name) && log.guard === name);
   const key = await orNull(client.kv.delete(headKey(name)), 'no-such-key');
   await orNull(client.kv.delete(indexKey(name)), 'no-such-key');
-  for (const kind of ['holder', 'running', 'failures', 'rescues', 'stop'] as const)
+  for (const kind of ['holder', 'running', 'failures', 'rescues', 'stop', 'resumption'] as const)
     await orNull(client.kv.delete(recordKey(name, kind)), 'no-such-key');
   for (const log of logs) await client.logs.delete(log.name);
   return key !== null || logs.length > 0;

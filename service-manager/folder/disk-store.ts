@@ -16,11 +16,13 @@ import { writeUnitFile } from '../health/health-file.ts';
 import type { SupervisedJob } from '../job/job.ts';
 import { PauseError } from '../job/job-pause.ts';
 import { readUnit } from '../job/unit-flag.ts';
+import { tolerateFolder } from '../life-cycle/errors.ts';
 import type { FolderStore, HeldFolder } from '../life-cycle/folder-store.ts';
 import { briefly } from '../life-cycle/pause.ts';
 import { notReady, type Site } from '../life-cycle/resource.ts';
 import type { Impediment, OwnerClaim } from '../life-cycle/start-decision.ts';
 import { msUntilTick } from '../life-cycle/ticks.ts';
+import { isNewInstallation, type StopRecord } from '../records/by-hand.ts';
 import type { DiskFault } from '../records/disk-faults.ts';
 import { type Head, headKey, parseHead } from '../records/folders.ts';
 import { aliasOf } from '../records/names.ts';
@@ -32,6 +34,7 @@ import { STATE_FOLDER } from './exclusions.ts';
 import { type FolderOptions, readHistorySize } from './folder-flags.ts';
 import { DamageError, FOLDER_BYTES_MAX, ROOT } from './format.ts';
 import { ChangedError, LimitError, LocalFolder } from './local-folder.ts';
+import { readMachineId } from './machine-id.ts';
 import { overruleFirstMark, readFirstMark, readMarker, updateMarker } from './markers.ts';
 import { openFolder } from './open-folder.ts';
 import { type Owners, readContainerOwners } from './owners.ts';
@@ -43,6 +46,7 @@ import { listSalvagedFiles } from './salvage.ts';
 import { SaveLogs } from './save-logs.ts';
 import { Saver } from './saver.ts';
 import { listNewerCopies } from './set-aside.ts';
+import { lastSave } from './sources.ts';
 import { catchUp, describeOtherOwner, describeOverruledFirst, inspect } from './takeover.ts';
 import { markIfUnwatched, UNWATCHED_FILE } from './unwatched.ts';
 
@@ -62,6 +66,7 @@ const PACKAGE_POLL_MS = 1_000;
 
 export class DiskStore implements FolderStore {
   readonly path: string;
+  readonly machineId = readMachineId();
   readonly #context: Context;
   readonly #site: Site;
   readonly #label: string;
@@ -75,6 +80,8 @@ export class DiskStore implements FolderStore {
   #isSaved = false;
   /** Null also if a later release has written it. */
   #head: Head | null = null;
+  /** It is read only while a package is removed. */
+  #saved: { readonly digest: string; readonly paths: ReadonlySet<string> } | null = null;
   #isReadingHead = false;
   #isWaiting = false;
   #obstacle: string | null = null;
@@ -93,8 +100,12 @@ export class DiskStore implements FolderStore {
     this.#job = job;
     this.#prefetch = new Prefetch(site.client, site.name);
     this.#folder = openFolder(context, options);
-    this.#removal = new Removal(new ServicePackage(readUnit(context), context.child?.[0]));
-    if (readUnit(context) !== null) void this.#watchPackage();
+    this.#removal = new Removal(new ServicePackage(readUnit(context), context.child?.[0], job));
+    if (readContainer(context) === null) void this.#watchPackage();
+  }
+
+  get wasPurged(): boolean {
+    return this.#removal.wasPurged;
   }
 
   get unwatchedFile(): string {
@@ -209,8 +220,22 @@ export class DiskStore implements FolderStore {
   async #watchPackage(): Promise<never> {
     for (;;) {
       await sleep(msUntilTick(this.#site.client.clock, PACKAGE_POLL_MS), undefined, { ref: false });
-      await this.#removal.poll(this.#folder);
+      await this.#removal.poll(this.#folder, () => this.#readSavedPaths()).catch(tolerateFolder(this.#site));
     }
+  }
+
+  /** Null if this node's files are outdated. A folder without a marker may be that of a stop. */
+  async #readSavedPaths(): Promise<ReadonlySet<string> | null> {
+    const { client, name } = this.#site;
+    const [marker] = await Promise.all([readMarker(this.#folder), this.#readHead()]);
+    const head = this.#head;
+    if (head === null || (marker !== null && !(marker.phase === 'held' && continuesSave(marker, head))))
+      return null;
+    if (this.#saved?.digest !== head.digest) {
+      const { entries } = await lastSave(client, name)(null);
+      this.#saved = { digest: head.digest, paths: new Set(entries.keys()) };
+    }
+    return this.#saved.paths;
   }
 
   async catchUpIfOutdated(signal: AbortSignal): Promise<void> {
@@ -266,9 +291,11 @@ export class DiskStore implements FolderStore {
     signal: AbortSignal,
     onOutage: () => void,
     claim?: OwnerClaim,
+    stop?: StopRecord | null,
   ): Promise<HeldFolder> {
     const { client, notice, onDefect } = this.#site;
     const folder = await this.#reopenToRestore();
+    if (stop?.wasPurged) this.#removal.recall();
     const request = {
       label: this.#label,
       client,
@@ -276,6 +303,7 @@ export class DiskStore implements FolderStore {
       folder,
       signal,
       claim,
+      inheritedStop: stop && isNewInstallation(stop, this.machineId) ? stop.token : undefined,
       removal: this.#removal,
       report: notice,
       onDefect,
@@ -300,6 +328,7 @@ export class DiskStore implements FolderStore {
       saver,
       term: takeover.marker,
       keepsFiles: takeover.keepsFiles,
+      resumption: takeover.resumption,
       saveRunning: (probe) =>
         saver.saveRunning((read) => {
           const readPaused = () => this.#job.whilePaused(read);

@@ -13,10 +13,10 @@ import { readContentId } from './compare.ts';
 import type { Held, Marker, Setting } from './decision.ts';
 import type { LocalFolder } from './local-folder.ts';
 import {
-  hasRemovalMark,
   type IdleMark,
   readIdleMark,
   readMarker,
+  readRemovalMark,
   updateMarker,
   writeIdleMark,
   writeMarker,
@@ -71,7 +71,7 @@ async function look(folder: LocalFolder, marker: Held, signal?: AbortSignal) {
 export async function isEdited(folder: LocalFolder, signal?: AbortSignal): Promise<boolean> {
   const marker = await readMarker(folder);
   // Nobody should be advised to restore what a purge has left.
-  if (marker?.phase !== 'held' || marker.isAhead || (await hasRemovalMark(folder))) return false;
+  if (marker?.phase !== 'held' || marker.isAhead || (await readRemovalMark(folder))) return false;
   const { isNew, mark } = await look(folder, marker, signal);
   if (isNew && !mark.isLeft) await writeIdleMark(folder, mark).catch(() => {});
   return mark.isEdited;

@@ -9,6 +9,7 @@
 import { constants } from 'node:fs';
 import { lchown, mkdir, open } from 'node:fs/promises';
 import { hasShape, type Shape } from '../../core/client/recipes/layout.ts';
+import { type OwnedFile, type Ownership, PACKAGE_NAME } from '../systemd/package.ts';
 import type { FirstMark, Marker } from './decision.ts';
 import { STATE_FOLDER } from './exclusions.ts';
 import { ROOT } from './format.ts';
@@ -20,6 +21,7 @@ const FIRST = `${STATE_FOLDER}/first`;
 const STOPPED = `${STATE_FOLDER}/stopped`;
 const IDLE = `${STATE_FOLDER}/idle`;
 const REMOVED = `${STATE_FOLDER}/removed`;
+const PACKAGES = `${STATE_FOLDER}/packages`;
 const FILE_BYTES = 512;
 
 export const ASIDE_NAME = /^(original|unsaved|previous|newer|damaged|replaced)-(\d{1,9})$/;
@@ -136,13 +138,36 @@ export async function readIdleMark(folder: LocalFolder): Promise<IdleMark | null
 export const writeIdleMark = (folder: LocalFolder, mark: IdleMark): Promise<void> =>
   write(folder, IDLE, mark);
 
-/** Whether the service's package was removed; see removal.ts. */
-export const hasRemovalMark = async (folder: LocalFolder): Promise<boolean> =>
-  (await folder.stat(REMOVED)) !== null;
+/** The service's package was removed; see removal.ts. Releases up to 0.14.0 neither write nor read the field. */
+export interface RemovalMark {
+  readonly hasDeleted?: true;
+}
+
+export async function readRemovalMark(folder: LocalFolder): Promise<RemovalMark | null> {
+  if ((await folder.stat(REMOVED)) === null) return null;
+  return hasShape(await read(folder, REMOVED), { hasDeleted: 'boolean' }) ? { hasDeleted: true } : {};
+}
+
 export const clearRemovalMark = (folder: LocalFolder): Promise<void> => remove(folder, REMOVED);
 
-export async function writeRemovalMark(folder: LocalFolder): Promise<void> {
-  if (await hasStateFolder(folder)) await write(folder, REMOVED, {});
+export async function writeRemovalMark(folder: LocalFolder, mark: RemovalMark): Promise<void> {
+  if (await hasStateFolder(folder)) await write(folder, REMOVED, mark);
+}
+
+const isOwnedFile = (value: unknown): value is OwnedFile =>
+  Array.isArray(value) && typeof value[0] === 'string' && PACKAGE_NAME.test(value[1] ?? '');
+
+export async function readOwnership(folder: LocalFolder): Promise<Ownership | null> {
+  const { files, main } = ((await read(folder, PACKAGES)) ?? {}) as Record<string, unknown>;
+  if (!Array.isArray(files)) return null;
+  return { files: files.filter(isOwnedFile), main: isOwnedFile(main) ? main : null };
+}
+
+/** Resolves to false for a folder without a marker, which may be the mount point of a missing disk. */
+export async function writeOwnership(folder: LocalFolder, ownership: Ownership): Promise<boolean> {
+  if ((await folder.stat(MARKER)) === null) return false;
+  await write(folder, PACKAGES, ownership);
+  return true;
 }
 
 /**

@@ -11,7 +11,7 @@ import { type AsideKind, compareSaves, continuesSave, decide, lastSaveOf } from 
 import { predictMarker } from './edits.ts';
 import { STATE_FOLDER } from './exclusions.ts';
 import type { LocalFolder } from './local-folder.ts';
-import { clearRemovalMark, hasRemovalMark, readMarker, writeMarker } from './markers.ts';
+import { clearRemovalMark, readMarker, readRemovalMark, writeMarker } from './markers.ts';
 import { findEmptied, readMountId, wasCut } from './power-cut.ts';
 import { lacksSavedFile, REMOVAL_PROBLEM } from './removal.ts';
 import type { Chain, Sink } from './replay.ts';
@@ -69,7 +69,7 @@ export async function chooseNewest(
   const { marker, listing } = local;
   if (marker !== null && marker.name !== name) throw new Error(describeOtherOwner(folder, marker.name));
   const held = marker?.phase === 'held' ? marker : null;
-  const wasRemoved = await hasRemovalMark(folder);
+  const removal = await readRemovalMark(folder);
   const mayBeCut = held !== null && (await wasCut(folder, held, local.fingerprint));
   let own: NewestFiles | null = null;
   for (const save of rank(local, saves)) {
@@ -80,7 +80,7 @@ export async function chooseNewest(
         save,
         savedAt: same?.head.savedAt ?? (await folder.stat(`${STATE_FOLDER}/state`))?.mtimeMs ?? 0,
       };
-      if (wasRemoved || mayBeCut) continue;
+      if (removal !== null || mayBeCut) continue;
       break;
     }
     const chain = await save.read(null).catch((error: Error) => {
@@ -90,7 +90,7 @@ export async function chooseNewest(
     if (chain === null) continue;
     const saved = { save, savedAt: save.head.savedAt };
     if (own === null || held === null) return saved;
-    if (wasRemoved && listing !== null && lacksSavedFile(folder, listing, chain.entries)) {
+    if (removal?.hasDeleted || (removal && listing && lacksSavedFile(folder, listing, chain.entries))) {
       warn(REMOVAL_PROBLEM);
       return { ...saved, aside: held.isAhead ? 'newer' : 'original' };
     }

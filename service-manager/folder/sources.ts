@@ -2,7 +2,7 @@
 
 import type { Client } from '../../core/index.ts';
 import { CommandError, EXIT } from '../../host/process/exit.ts';
-import type { Head } from '../records/folders.ts';
+import { type Head, saveName } from '../records/folders.ts';
 import { DamageError, hashBlocks, type Saved } from './format.ts';
 import { readIndex } from './history-index.ts';
 import { ChangedError, fingerprintOf, type LocalFolder, showPath } from './local-folder.ts';
@@ -115,8 +115,6 @@ export function listSaves(
   return untilUnchanged(() => readChain(client, name, list));
 }
 
-/** A number could mean another save by the time the owner has typed it. */
-export const saveName = ({ digest }: Pick<Summary, 'digest'>): string => `save-${digest.slice(0, 10)}`;
 export const SAVE_NAME = /^save-[\da-f]{10}$/;
 
 export async function readListedSave(

@@ -9,14 +9,16 @@ import { shellWord } from '../../host/parsing/paths.ts';
 import { type DefectHandler, invariant } from '../life-cycle/invariant.ts';
 import { recordRescue } from '../life-cycle/overruled.ts';
 import type { OwnerClaim } from '../life-cycle/start-decision.ts';
-import type { Head } from '../records/folders.ts';
-import { contentIdOf, equalsSave } from './compare.ts';
+import { type Head, saveName } from '../records/folders.ts';
+import type { Difference, Resumption } from '../records/resumptions.ts';
+import { contentIdOf, equalsSave, findDifference } from './compare.ts';
 import {
   continuesSave,
   type Decision,
   decide,
   includesSave,
   isOutdated,
+  lacksStoppedFiles,
   type Situation,
 } from './decision.ts';
 import { STATE_FOLDER } from './exclusions.ts';
@@ -27,7 +29,7 @@ import {
   isImmovable,
   LimitError,
   type Listing,
-  type LocalFolder,
+  LocalFolder,
   showPath,
 } from './local-folder.ts';
 import { makeStateFolder, readFirstMark, readMarker, removeFirstMark, writeMarker } from './markers.ts';
@@ -37,7 +39,7 @@ import { type Chain, readHead, replay, type Sink } from './replay.ts';
 import { type Prefetched, type Restored, type RestoreRequest, restore } from './restore.ts';
 import { salvage } from './salvage.ts';
 import type { SaverOptions } from './saver.ts';
-import { lastSave, saveName } from './sources.ts';
+import { lastSave } from './sources.ts';
 
 export interface TakeoverRequest extends DefectHandler {
   readonly client: Client;
@@ -47,6 +49,7 @@ export interface TakeoverRequest extends DefectHandler {
   readonly folder: LocalFolder;
   readonly signal: AbortSignal;
   readonly claim?: OwnerClaim | undefined;
+  readonly inheritedStop?: Situation['inheritedStop'];
   readonly removal?: Removal | undefined;
   /** Brings an earlier download up to this save. Resolves to null if there is none that can be used. */
   readonly prefetched?: (head: Head) => Promise<Prefetched | null>;
@@ -58,6 +61,8 @@ export interface Takeover extends Omit<SaverOptions, 'logs' | 'clock'> {
   readonly keepsFiles: boolean;
   /** Names the files that a power cut has emptied, or the save that a rescue has replaced, if no copy on the disk could record that. */
   readonly warning: string | null;
+  /** Null unless it ends a stop. */
+  readonly resumption: Resumption | null;
 }
 
 export type Local = Pick<Situation, 'marker' | 'first' | 'isEmpty' | 'fingerprint' | 'hasUnreadable'> & {
@@ -122,14 +127,14 @@ export async function whileExclusive<T>(folder: LocalFolder, work: () => Promise
 }
 
 async function takeOverAlone(request: TakeoverRequest): Promise<Takeover> {
-  const { client, lock, folder, signal, claim, removal } = request;
+  const { client, lock, folder, signal, claim, inheritedStop, removal } = request;
   const { name, token } = lock;
   const read = () => Promise.all([client.status(), readHead(client, name)]);
   const [{ clusterId }, { head, revision }] = await outlastOutage(client.clock, read, { signal });
   const identity = await folder.identity();
   const local = await inspect(folder);
   const { exclusions } = folder;
-  const situation = { name, exclusions, clusterId, head, claim, ...local };
+  const situation = { name, exclusions, clusterId, head, claim, inheritedStop, ...local };
   const decision = decide(situation);
   if (decision.type === 'refuse') throw new Error(describeOtherOwner(folder, decision.owner));
   if (decision.type === 'wait') throw new Error('nothing is saved, and its files are not declared the first');
@@ -155,9 +160,9 @@ async function takeOverAlone(request: TakeoverRequest): Promise<Takeover> {
   }
   if (restored !== null && head !== null) {
     chain = restored.chain;
-    await removal?.forget(folder);
     firstToken = restored.skipped.length === 0 ? head.firstToken : token;
   }
+  if (restored !== null || chain === null) await removal?.forget(folder);
   const base = head && { token: head.token, number: head.number };
   const keepsFiles = restored === null;
   if (chain !== null) invariant(request, chain.digest === head?.digest, 'a term begins with the last save');
@@ -180,7 +185,28 @@ async function takeOverAlone(request: TakeoverRequest): Promise<Takeover> {
     isAhead: (keepsFiles && isAhead) || undefined,
   } as const;
   await writeMarker(folder, marker);
-  return { folder, marker, identity, head, revision, chain, keepsFiles, warning, removal };
+  const resumption = claim === 'stop' ? await reviewStop(folder, situation, decision, chain, restored) : null;
+  return { folder, marker, identity, head, revision, chain, keepsFiles, warning, removal, resumption };
+}
+
+/** `chain` is that of the last save. */
+async function reviewStop(
+  folder: LocalFolder,
+  situation: Situation & Local,
+  decision: Decision,
+  chain: Chain | null,
+  restored: Restored | null,
+): Promise<Resumption> {
+  const copy = restored?.aside ?? null;
+  const compare = async (): Promise<Difference | null> => {
+    if (chain === null || (restored !== null && copy === null)) return null;
+    const files = copy === null ? folder : new LocalFolder(`${folder.path}/${STATE_FOLDER}/${copy}`, []);
+    return findDifference(files, await files.list(), chain.entries);
+  };
+  const found = { path: folder.path, difference: await compare().catch(() => null), copy };
+  if (restored === null) return { ...found, lostBecause: null };
+  if (lacksStoppedFiles(situation)) return { ...found, lostBecause: 'new-installation' };
+  return { ...found, lostBecause: decision.type === 'keep' ? 'purge' : 'empty' };
 }
 
 /** A crash leaves most files in place. An owner who clears a standby does not. */
@@ -247,7 +273,8 @@ async function examine(
   const held = marker?.phase === 'held' ? marker : null;
   if (listing !== null && (await removal?.hasDeleted(folder, listing, chain.entries))) {
     report(`Warning: ${REMOVAL_PROBLEM}.`);
-    const isNewer = (claim || held?.isAhead) && (await hasOtherChanges(folder, listing, chain.entries));
+    // The owner may have copied data in since.
+    const isNewer = await hasOtherChanges(folder, listing, chain.entries);
     const decision = { type: 'restore', aside: isNewer ? 'newer' : 'unsaved' } as const;
     return { restored: await restoreSave(request, head, decision, situation), warning: null };
   }

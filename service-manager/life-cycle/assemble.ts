@@ -59,8 +59,7 @@ export function assemble(site: Site, role: Role, parts: Parts): Candidate {
   const preparation = parts.folder && new Preparation(site, parts.folder.store, report);
   // A plain election leaves the work to its caller, so bramble could not stop it.
   const stops =
-    (parts.program ?? address) &&
-    new Stops(site, { path: parts.folder?.store.path ?? null, preparation, unit });
+    (parts.program ?? address) && new Stops(site, { store: parts.folder?.store ?? null, preparation, unit });
   const folder =
     parts.folder && new FolderResource(site, { ...parts.folder, report, unit, probe, stops, rescue });
   const program =

@@ -19,8 +19,9 @@ import { Precedence } from './precedence.ts';
 import type { Probe } from './probe.ts';
 import type { Resource, Site, Term } from './resource.ts';
 import { Saves } from './saves.ts';
-import { type Impediment, type OwnerClaim, ownerChoice, type StopPlace } from './start-decision.ts';
+import { type Impediment, type OwnerClaim, ownerChoice } from './start-decision.ts';
 import type { StateReport } from './state-report.ts';
+import type { Stops } from './stops.ts';
 import { HANDOVER_RETRY_MS } from './timeouts.ts';
 
 const CLAIM_POLL_MS = 250;
@@ -29,7 +30,7 @@ export interface FolderResourceOptions {
   readonly store: FolderStore;
   readonly report: StateReport;
   readonly probe: Probe | null;
-  readonly stops: { readonly place: StopPlace; readonly isKnown: boolean } | null;
+  readonly stops: Pick<Stops, 'place' | 'isKnown' | 'record' | 'resumption'> | null;
   readonly rescue: { readonly isActive: boolean } | null;
   readonly intervalMs: number;
   /** How long a standby waits for a holder that could not make its final save. */
@@ -121,14 +122,16 @@ export class FolderResource implements Resource {
     signal.throwIfAborted();
     const startedAtMs = clock.now();
     const onOutage = (): void => saves.report('the cluster does not respond');
-    const held = await this.#options.store
-      .takeOver(lock, signal, onOutage, this.#claim)
+    const { store, stops } = this.#options;
+    const held = await store
+      .takeOver(lock, signal, onOutage, this.#claim, stops?.record)
       .catch((error: unknown) => {
         if (error instanceof CommandError) end({ reason: 'error', error, exitCode: error.exit });
         throw error;
       });
     invariant(this.#site, held.term.token === lock.token, 'a takeover leaves its own term in the marker');
     saves.held = held;
+    if (stops !== null) stops.resumption = held.resumption;
     this.#finalSave = 'due';
     const steps = [
       this.precedence.markRunning(lock, held.term, this.#options.store.path),

@@ -1,7 +1,9 @@
 /** What the life cycle needs of a folder's files. folder/disk-store.ts has them on a disk, and the simulator in memory. */
 
 import type { LockHandle } from '../../core/index.ts';
+import type { StopRecord } from '../records/by-hand.ts';
 import type { DiskFault } from '../records/disk-faults.ts';
+import type { Resumption } from '../records/resumptions.ts';
 import { LOST_FOLDER } from '../records/sentences.ts';
 import type { Probe } from './probe.ts';
 import type { Impediment, OwnerClaim } from './start-decision.ts';
@@ -21,6 +23,10 @@ export interface TermId {
 
 export interface FolderStore {
   readonly path: string;
+  /** Identifies this installation of the node, if it can. */
+  readonly machineId?: string | undefined;
+  /** Whether a purge of the service's package has deleted saved files since the last restore. */
+  readonly wasPurged?: boolean;
   /** Waits for the cluster, and rejects if the folder's settings are wrong. */
   open(signal: AbortSignal): Promise<void>;
   /** Why this node could not take the folder over now. */
@@ -48,12 +54,13 @@ export interface FolderStore {
   prefetch(signal: AbortSignal, onProgress: (fraction: number) => void): Promise<void>;
   /** Deletes what no takeover has used of that. It never rejects. */
   discardPrefetched(): Promise<void>;
-  /** Puts the right files into the folder. `onOutage` is called when a later save waits for the cluster. */
+  /** Puts the right files into the folder. `onOutage` is called when a later save waits for the cluster. `stop` belongs to the claim of that name. */
   takeOver(
     lock: LockHandle,
     signal: AbortSignal,
     onOutage: () => void,
     claim?: OwnerClaim,
+    stop?: StopRecord | null,
   ): Promise<HeldFolder>;
   /** Shows this node's commands whether the saves fail. */
   showUnsaved(isUnsaved: boolean): void;
@@ -63,6 +70,8 @@ export interface HeldFolder {
   readonly term: TermId;
   /** Whether the node's own files have won, which no save may have yet. */
   readonly keepsFiles: boolean;
+  /** Null unless the takeover ends a stop. */
+  readonly resumption: Resumption | null;
   /** Pauses the service while it reads the changes, once the probe admits that. */
   saveRunning(probe: Probe | null): Promise<void>;
   /** Whether the next save usually does not have this error. */

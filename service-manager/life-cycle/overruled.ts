@@ -7,6 +7,7 @@ import { utf8 } from '../../core/base/bytes.ts';
 import { crc32c } from '../../core/base/crc32c.ts';
 import { hasShape, parseValue } from '../../core/client/recipes/layout.ts';
 import type { Client } from '../../core/index.ts';
+import { isNewInstallation, type StopRecord } from '../records/by-hand.ts';
 import { headKey, parseHead } from '../records/folders.ts';
 import { recordKey } from '../records/life-cycles.ts';
 import type { FolderStore } from './folder-store.ts';
@@ -26,14 +27,12 @@ interface PastRescue {
 const abandonedKey = (name: string, node: string): string =>
   recordKey(name, `abandoned@${crc32c(utf8(node)).toString(16)}`);
 
-/** `token` is that of the term in which the stop saved the files on `node`. */
 export async function recordAbandonedStop(
   client: Client,
   name: string,
-  node: string,
-  token: number,
+  { node, token, machineId }: StopRecord,
 ): Promise<void> {
-  await client.kv.put(abandonedKey(name, node), JSON.stringify({ token }));
+  await client.kv.put(abandonedKey(name, node), JSON.stringify({ token, machineId }));
 }
 
 async function readRescues(client: Client, name: string): Promise<PastRescue[]> {
@@ -50,11 +49,19 @@ export async function recordRescue(client: Client, name: string, rescue: PastRes
   await client.kv.put(recordKey(name, 'rescues'), JSON.stringify(rescues));
 }
 
+/** Whether the folder's marker is from the term of this stop, or from a later attempt to resume. */
+export const hasMarkerOf = async (
+  { token }: Pick<StopRecord, 'token'>,
+  store: FolderStore,
+): Promise<boolean> => ((await store.lastTerm())?.token ?? 0) >= token;
+
 export async function markAbandonedStop({ client, name, node }: Site, store: FolderStore): Promise<void> {
   const entry = await client.kv.get(abandonedKey(name, node));
-  const stop = entry && parseValue<{ token: number }>(entry, { token: 'number' });
+  const stop = entry && parseValue<Pick<StopRecord, 'token' | 'machineId'>>(entry, { token: 'number' });
   if (stop === null) return;
-  await store.markEdits?.(stop.token);
+  // The initial files of a new installation are no edits.
+  if (!isNewInstallation(stop, store.machineId) || (await hasMarkerOf(stop, store)))
+    await store.markEdits?.(stop.token);
   await client.kv.delete(abandonedKey(name, node));
 }
 

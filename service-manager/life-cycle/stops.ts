@@ -17,12 +17,14 @@ import { CommandError, EXIT } from '../../host/process/exit.ts';
 import { parseStop, type StopRecord } from '../records/by-hand.ts';
 import { recordKey } from '../records/life-cycles.ts';
 import { serviceOfLock } from '../records/names.ts';
+import type { Resumption, ResumptionRecord } from '../records/resumptions.ts';
 import { companionLock } from './claim.ts';
 import { tolerate } from './errors.ts';
+import type { FolderStore } from './folder-store.ts';
 import { invariant } from './invariant.ts';
 import type { State } from './machine.ts';
 import { moveLock } from './move-request.ts';
-import { recordAbandonedStop } from './overruled.ts';
+import { hasMarkerOf, recordAbandonedStop } from './overruled.ts';
 import { poll, scoped, unlessAborted } from './pause.ts';
 import type { Preparation, PrepareRequest } from './preparation.ts';
 import type { Resource, Site, Term } from './resource.ts';
@@ -60,18 +62,14 @@ async function deleteRecord(client: Client, lock: LockHandle, kind: 'stop' | 'ho
 }
 
 /** Ends a stop without its node, which keeps and reports any edits when it returns. */
-export async function abandonStop(
-  client: Client,
-  lock: LockHandle,
-  { node, path, token }: StopRecord,
-): Promise<void> {
-  if (path !== null) await recordAbandonedStop(client, lock.name, node, token);
+export async function abandonStop(client: Client, lock: LockHandle, stop: StopRecord): Promise<void> {
+  if (stop.path !== null) await recordAbandonedStop(client, lock.name, stop);
   await deleteRecord(client, lock, 'holder');
   await deleteRecord(client, lock, 'stop');
 }
 
 export interface StopsOptions {
-  readonly path: string | null;
+  readonly store: FolderStore | null;
   /** It shares this poll for requests, so that it costs an idle standby nothing. */
   readonly preparation: Preparation | null;
   /** Whether this process's sandbox still shows a folder that the owner has replaced. */
@@ -79,12 +77,17 @@ export interface StopsOptions {
 }
 
 export class Stops implements Resource {
+  /** What the takeover that ends the stop has found. */
+  resumption: Resumption | null = null;
   readonly #site: Site;
+  readonly #path: string | null;
   readonly #options: StopsOptions;
   readonly #left = new AbortController();
   #isWatching = false;
   /** As it was last read or written. */
   #record: StopRecord | null | undefined;
+  /** Whether the record names another folder on this node, whose marker is now in this one. */
+  #hasMoved = false;
   /** Whether the stopped node or a command has the lock, so that this node can wait in the queue. */
   #isTaken = false;
   #isResuming = false;
@@ -96,13 +99,18 @@ export class Stops implements Resource {
   constructor(site: Site, options: StopsOptions) {
     this.#site = site;
     this.#options = options;
+    this.#path = options.store?.path ?? null;
   }
 
-  /** Another folder on this node does not have the service's files. */
+  /** Another folder on this node does not have the service's files, unless they have moved there with their marker. */
   get place(): StopPlace {
     if (!this.#record) return 'none';
     const { node, path } = this.#record;
-    return node === this.#site.node && path === this.#options.path ? 'here' : 'elsewhere';
+    return node === this.#site.node && (path === this.#path || this.#hasMoved) ? 'here' : 'elsewhere';
+  }
+
+  get record(): StopRecord | null {
+    return this.#record ?? null;
   }
 
   get isKnown(): boolean {
@@ -135,7 +143,9 @@ export class Stops implements Resource {
 
   async check(): Promise<Impediment | null> {
     if (!this.#record || this.place === 'here' || this.#isTaken) return null;
-    const detail = `the service is stopped on ${escapeControls(this.#record.node)}`;
+    const { node, path } = this.#record;
+    const folder = node === this.#site.node ? `, with ${path ?? 'no folder'}` : '';
+    const detail = escapeControls(`the service is stopped on ${node}${folder}`);
     return { kind: 'stopped-elsewhere', detail };
   }
 
@@ -171,11 +181,7 @@ export class Stops implements Resource {
     // The command may have ended during the takeover.
     if (this.#request?.type === 'stop')
       this.#request = (await unlessAborted(this.#readRequest().catch(tolerate(this.#site)), signal)) ?? null;
-    if (this.#isResuming)
-      await unlessAborted(
-        this.#end(term, () => deleteRecord(this.#site.client, term.lock, 'stop')),
-        signal,
-      );
+    if (this.#isResuming) await unlessAborted(this.#endByResuming(term), signal);
     else if (this.#request?.type === 'stop')
       await unlessAborted(this.#begin(term, this.#request.stoppedAt), signal);
     else if (this.place === 'here') term.end({ reason: 'owner' });
@@ -197,6 +203,7 @@ export class Stops implements Resource {
   async #honourRequest(): Promise<void> {
     const { client, name } = this.#site;
     const { signal } = this.#left;
+    if (this.#state === 'stopped') await this.#updateRecord(this.#term as Term).catch(tolerate(this.#site));
     // Unlike a read of the key, a lock listing lets a cluster idle.
     const request = (await readLock(client, moveLock(name))) && (await this.#readRequest());
     this.#request = request;
@@ -215,7 +222,8 @@ export class Stops implements Resource {
 
   async #begin({ lock, end }: Term, stoppedAt: number): Promise<void> {
     const { client, name, node } = this.#site;
-    const record: StopRecord = { node, path: this.#options.path, token: lock.token, stoppedAt };
+    const machineId = this.#options.store?.machineId;
+    const record: StopRecord = { node, path: this.#path, token: lock.token, stoppedAt, machineId };
     const put = () => client.kv.put(recordKey(name, 'stop'), JSON.stringify(record), { lock });
     // If the term ends meanwhile, the next campaign finds out whether the write has taken effect.
     this.#record = undefined;
@@ -229,12 +237,36 @@ export class Stops implements Resource {
     }
   }
 
+  /** Records what the folder could forget, because the owner or a purge may still delete its marks. */
+  async #updateRecord({ lock }: Term): Promise<void> {
+    const { client, name } = this.#site;
+    const before = this.#record;
+    if (!before) return;
+    const wasPurged = before.wasPurged ?? (this.#options.store?.wasPurged || undefined);
+    if (before.path === this.#path && before.wasPurged === wasPurged) return;
+    const record: StopRecord = { ...before, path: this.#path, wasPurged };
+    await client.kv.put(recordKey(name, 'stop'), JSON.stringify(record), { lock });
+    if (this.#record === before) this.#record = record;
+  }
+
+  async #endByResuming(term: Term): Promise<void> {
+    const { client, name } = this.#site;
+    const { lock } = term;
+    if (this.#record && this.resumption) {
+      const { token, stoppedAt } = this.#record;
+      const value = JSON.stringify({ ...this.resumption, token, stoppedAt } satisfies ResumptionRecord);
+      const put = () => client.kv.put(recordKey(name, 'resumption'), value, { lock });
+      // Full disks refuse it, and must not keep the service stopped.
+      await outlastOutage(client.clock, put, { signal: lock.signal }).catch(tolerate(this.#site));
+    }
+    await this.#end(term, () => deleteRecord(client, lock, 'stop'));
+  }
+
   #resume({ end }: Term): void {
-    const { path, unit } = this.#options;
-    if (unit?.hasStaleFolder)
+    if (this.#options.unit?.hasStaleFolder)
       return end({
         reason: 'error',
-        error: new CommandError(`Restarting, because ${path} was replaced`, EXIT.no),
+        error: new CommandError(`Restarting, because ${this.#path} was replaced`, EXIT.no),
       });
     this.#isResuming = true;
     end({ reason: 'resumed' });
@@ -245,9 +277,13 @@ export class Stops implements Resource {
     if (lock.held) this.#record = null;
   }
 
-  #read(signal: AbortSignal): Promise<StopRecord | null> {
-    const { client, name } = this.#site;
-    return outlastOutage(client.clock, () => readStop(client, name), { signal });
+  async #read(signal: AbortSignal): Promise<StopRecord | null> {
+    const { client, name, node } = this.#site;
+    const { store } = this.#options;
+    const record = await outlastOutage(client.clock, () => readStop(client, name), { signal });
+    const mayHaveMoved = store !== null && record?.node === node && record.path !== store.path;
+    this.#hasMoved = mayHaveMoved && (await hasMarkerOf(record, store));
+    return record;
   }
 
   async #readRequest(): Promise<OwnerRequest | null> {

@@ -13,7 +13,17 @@ export interface StopRecord {
   readonly token: number;
   /** Milliseconds since 1970 on the clock of the command's machine. It is only displayed. */
   readonly stoppedAt: number;
+  /** A digest of that node's /etc/machine-id. Releases up to 0.14.0 neither write nor read this field and the next. */
+  readonly machineId?: string | undefined;
+  /** A purge has deleted saved files. It may have deleted the folder's own mark of that too (folder/removal.ts). */
+  readonly wasPurged?: true | undefined;
 }
+
+/** Whether the node of a stop has since been installed again, as on a new SD card. False if either id is unknown. */
+export const isNewInstallation = (
+  stop: Pick<StopRecord, 'machineId'>,
+  machineId: string | undefined,
+): boolean => stop.machineId !== undefined && machineId !== undefined && stop.machineId !== machineId;
 
 export const parseStop = (entry: { readonly value: string } | null): StopRecord | null =>
   entry && parseValue<StopRecord>(entry, { node: 'string', token: 'number', stoppedAt: 'number' });

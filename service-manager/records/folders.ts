@@ -45,6 +45,9 @@ export interface Head extends SaveId {
   readonly blocks?: number;
 }
 
+/** A number could mean another save by the time the owner has typed it. */
+export const saveName = ({ digest }: Pick<Head, 'digest'>): string => `save-${digest.slice(0, 10)}`;
+
 /** Null if no release that this one knows has written the value. */
 export function parseHead(entry: Pick<KvEntry, 'value'>): Head | null {
   const numbers = ['token', 'number', 'firstToken', 'side', 'from', 'savedAt'] as const;

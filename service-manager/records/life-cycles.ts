@@ -23,12 +23,15 @@ export const recordKey = (
     | 'failures'
     | 'successor'
     | 'stop'
+    | 'resumption'
     | 'rescues'
     | `${'newer' | 'abandoned' | 'crash' | 'runs' | 'unstarted'}@${string}`,
 ): string => `${RECORDS_PREFIX}${lock}@${kind}`;
 
+export const statePrefix = (lock: string): string => `${ELECTIONS_PREFIX}${lock}@state@`;
+
 /** Like the key of `reportKey`, it is accepted on a full disk, and skipped by the readers of elections. */
-export const stateKey = (lock: string, token: number): string => `${ELECTIONS_PREFIX}${lock}@state@${token}`;
+export const stateKey = (lock: string, token: number): string => statePrefix(lock) + token;
 
 /** Whether the service that a holder has launched works. life-cycle/monitor.ts describes them. */
 export const CONDITIONS = ['starting', 'working', 'faltering', 'unproven'] as const;

@@ -8,6 +8,7 @@ import { type Contest, nameOf, runsService, templateOf } from './contest.ts';
 import { advised, type Finding, note, OUTLASTS_STOP, type Verdict } from './ranking.ts';
 import {
   adviseOnAbsentStop,
+  adviseOnChangedFolder,
   adviseOnIdleRescue,
   adviseOnRescue,
   adviseOnRunByHand,
@@ -26,7 +27,7 @@ export function editFindings(contest: Contest): Finding[] {
 export function stopFindings(contest: Contest, otherwise: Verdict): Finding[] {
   const { facts, name, lifeCycle, report, on } = contest;
   if (lifeCycle?.stop === undefined) return [];
-  const { node, stoppedMsAgo } = lifeCycle.stop;
+  const { node, stoppedMsAgo, path = null } = lifeCycle.stop;
   const place = nameOf(contest, node);
   const hasFolder = contest.folder !== undefined;
   const notes = [
@@ -43,7 +44,12 @@ export function stopFindings(contest: Contest, otherwise: Verdict): Finding[] {
     return [...notes, advised('run-by-hand', adviseOnRunByHand(name, place))];
   if (OUTLASTS_STOP.includes(otherwise.state)) return notes;
   if (isPresent) return [...notes, { code: 'stopped' }];
-  return [...notes, advised('stop-absent', adviseOnAbsentStop(name, place, hasFolder))];
+  // A node defers to its own stop only if that was made with another folder.
+  const defers = lifeCycle.candidates.some((each) => each.node === node && each.state === 'deferring');
+  const advice = defers
+    ? adviseOnChangedFolder(name, place, path)
+    : adviseOnAbsentStop(name, place, hasFolder);
+  return [...notes, advised('stop-absent', advice)];
 }
 
 export const rescuingNodes = ({ units }: Contest): string[] =>

@@ -135,7 +135,9 @@ export interface LifeCycleFacts {
   readonly failures: readonly FailureFacts[];
   readonly newerFiles: readonly NewerFilesFacts[];
   /** Present from `failover stop` until `failover start`. */
-  readonly stop?: { readonly node: string; readonly stoppedMsAgo: number } | undefined;
+  readonly stop?:
+    | { readonly node: string; readonly stoppedMsAgo: number; readonly path?: string | null }
+    | undefined;
   /** Those of the last hour, the latest last. Both lists are absent if they would be empty. */
   readonly crashes?: readonly CrashFacts[] | undefined;
   readonly setbacks?: readonly SetbackFacts[] | undefined;

@@ -79,7 +79,13 @@ function stopOf(name: string, entries: readonly KvEntry[]): Pick<LifeCycleFacts,
   const stop = parseStop(entries.find(({ key }) => key === recordKey(name, 'stop')) ?? null);
   return stop === null
     ? {}
-    : { stop: { node: shorten(stop.node), stoppedMsAgo: Math.max(0, Date.now() - stop.stoppedAt) } };
+    : {
+        stop: {
+          node: shorten(stop.node),
+          path: textOrNull(stop.path),
+          stoppedMsAgo: Math.max(0, Date.now() - stop.stoppedAt),
+        },
+      };
 }
 
 function factsOf(name: string, entries: readonly KvEntry[], isAnnounced: boolean): LifeCycleFacts {

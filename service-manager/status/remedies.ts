@@ -88,6 +88,15 @@ export const adviseOnAbsentStop = (name: string, node: string, hasFolder: boolea
   remedy: `switch ${word(node, 'that node')} on, or start bramble’s unit there. If it is dead, ${startCommand(name)} NODE resumes on another node${hasFolder ? ' from the last save, without any edits' : ''}`,
 });
 
+/** `path` is the folder with which the service was stopped. */
+export const adviseOnChangedFolder = (name: string, node: string, path: string | null): Advice => ({
+  text: `it was stopped on ${node} ${path === null ? 'without a folder' : `with its files in ${path}`}, but --folder has since been changed there`,
+  remedy:
+    path === null
+      ? `unset --folder on ${word(node, 'that node')} until the service has resumed, and run ${startCommand(name)}`
+      : `move the whole folder to the new path on ${word(node, 'that node')}, including its .bramble, or set --folder back. Then run ${startCommand(name)}. If you add a NODE, it resumes there from the last save instead, without any edits`,
+});
+
 export const noteEditedFiles = (name: string, node: string): string =>
   `the files on ${node} were edited, but are not in use (sudo bramble folder restore ${serviceWord(name)} this-node there would replace the service’s files with them)`;
 

@@ -192,8 +192,15 @@ export const SERVICES: readonly Mutation[] = [
     ...episode('start-elsewhere'),
     title: 'the edits of a stop that has ended on another node are not reported',
     file: `${FOLDER}/stops.ts`,
-    from: 'if (path !== null) await recordAbandonedStop',
+    from: 'if (stop.path !== null) await recordAbandonedStop',
     to: 'if (false) await recordAbandonedStop',
+  },
+  {
+    ...episode('replaced-installation'),
+    title: 'the files of a new installation replace the save of a stop',
+    file: 'service-manager/folder/decision.ts',
+    from: 'const isStranger = lacksStoppedFiles(situation);',
+    to: 'const isStranger = false;',
   },
   {
     ...episode('late-claim'),

@@ -21,6 +21,7 @@ import {
 import type { FolderStore, HeldFolder } from '../../service-manager/life-cycle/folder-store.ts';
 import { recordRescue } from '../../service-manager/life-cycle/overruled.ts';
 import type { Impediment, OwnerClaim } from '../../service-manager/life-cycle/start-decision.ts';
+import { isNewInstallation, type StopRecord } from '../../service-manager/records/by-hand.ts';
 import type { DiskFault } from '../../service-manager/records/disk-faults.ts';
 import { type Head, headKey } from '../../service-manager/records/folders.ts';
 
@@ -35,6 +36,8 @@ export type StoredHead = ModelHead & { readonly clusterId: string };
 
 /** What outlasts a node's processes. */
 export class Disk {
+  /** Counts the node's installations, and stands for its /etc/machine-id. */
+  installation = 1;
   content: number | null = null;
   marker: (Held & Setting) | null = null;
   first: FirstMark | null = null;
@@ -108,7 +111,10 @@ export async function commit(
 
 export class ModelFolder implements FolderStore {
   readonly path = PATH;
+  readonly machineId: string;
   isServicePaused = false;
+  /** Called when a takeover has chosen the files, with the content of the last save. */
+  onTakeover: (saved: number) => void = () => {};
   readonly #client: Client;
   readonly #name: string;
   readonly #disk: Disk;
@@ -119,6 +125,7 @@ export class ModelFolder implements FolderStore {
   constructor(client: Client, name: string, disk: Disk, isLarge = false) {
     disk.prefetched = null;
     this.#blocks = isLarge ? LARGE_BLOCKS : 1;
+    this.machineId = String(disk.installation);
     this.#name = name;
     this.#client = client;
     this.#disk = disk;
@@ -218,6 +225,7 @@ export class ModelFolder implements FolderStore {
     signal: AbortSignal,
     onOutage: () => void,
     claim?: OwnerClaim,
+    stop?: StopRecord | null,
   ): Promise<HeldFolder> {
     const [client, disk, { token }] = [this.#client, this.#disk, lock];
     disk.wasPrepared = disk.prefetched === 'whole';
@@ -233,7 +241,8 @@ export class ModelFolder implements FolderStore {
     if (disk.fault !== null) throw new CommandError('Cannot use the folder', EXIT.no);
     const { marker, first, content } = disk;
     const local = { marker, first, isEmpty: content === null, fingerprint: String(content) };
-    const situation = { name: lock.name, clusterId, head, claim, ...local };
+    const inheritedStop = stop && isNewInstallation(stop, this.machineId) ? stop.token : undefined;
+    const situation = { name: lock.name, clusterId, head, claim, inheritedStop, ...local };
     const decision = decide(situation);
     if (claim === 'rescue' && head !== null && !includesSave(situation, head))
       disk.setAsideAsNewer(head.content);
@@ -242,6 +251,7 @@ export class ModelFolder implements FolderStore {
     const keepsFiles = decision.type !== 'restore';
     if (!keepsFiles && decision.aside === 'newer') disk.setAsideAsNewer();
     if (!keepsFiles) disk.content = (head as ModelHead).content;
+    if (head !== null) this.onTakeover(head.content);
     disk.attemptedAtMs = client.clock.now();
     disk.marker = {
       name: lock.name,
@@ -263,6 +273,7 @@ export class ModelFolder implements FolderStore {
     return {
       term: disk.marker,
       keepsFiles,
+      resumption: null,
       saver,
       async saveRunning(probe) {
         if (disk.pauseMs > 0) await (probe?.admitPause(readPaused) ?? readPaused());

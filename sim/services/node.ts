@@ -168,6 +168,13 @@ export class ServiceNode implements Host {
     if (how === 'old-marker') disk.marker &&= { ...disk.marker, token: 0, number: 1, base: null };
   }
 
+  /** Installs the operating system again while the node is off. Unless `files` is null, they replace the folder. */
+  reinstall(files: Pick<Disk, 'content' | 'marker'> | null): void {
+    const { disk } = this;
+    disk.installation++;
+    if (files !== null) Object.assign(disk, { ...files, first: null });
+  }
+
   startByHand(): void {
     const process = this.#process;
     if (process !== null) this.#stage.cluster.events.soon(process.life, () => process.program.startByHand());
@@ -210,6 +217,14 @@ export class ServiceNode implements Host {
   #requireAlone(): void {
     const other = this.#excluded.find((node) => node.runsService);
     if (other !== undefined) this.#stage.runner.fail(`the service runs on ${this.name} and on ${other.name}`);
+  }
+
+  /** No crash excuses the loss of what a save had. A rescue may leave it in a copy, which `status` must then report. */
+  #requireSaved(saved: number): void {
+    const { history, runner } = this.#stage;
+    const contents = [this.disk.content, ...this.disk.newerCopies.values()];
+    if (!contents.some((content) => history.includes(content, saved)))
+      runner.fail(`the service continues on ${this.name} without what the last save had`);
   }
 
   boot(): void {
@@ -301,6 +316,7 @@ export class ServiceNode implements Host {
     check();
     const program = new ModelProgram(client.clock, this, setup.kind, setup.hasDaemon);
     const store = new ModelFolder(client, lockName, this.disk, setup.isLarge);
+    store.onTakeover = (saved) => this.#requireSaved(saved);
     const { preferred: name, stopTimeoutMs } = setup;
     const onDefect = (error: unknown): void =>
       runner.fail(`a bug in the unit of ${this.name}: ${(error as Error).stack}`);

@@ -91,6 +91,44 @@ export const OWNER_EPISODES = {
       if (stage.holder !== target) throw new Error(`the service has not resumed on ${target.name}`);
     },
   },
+  // The folder is on the replaced SD card, is put back from an earlier backup, or survives on another disk.
+  'replaced-installation': {
+    mayLose: false,
+    async play(stage, holder) {
+      const { prng, history } = stage;
+      const { disk } = holder;
+      const [other] = stage.othersOf(holder) as [ServiceNode];
+      const backup = { content: disk.content, marker: disk.marker };
+      const initial = { content: history.write(null, 'the package', stage.now), marker: null };
+      history.excuse(initial.content, null);
+      const files = prng.pick([initial, backup, null]);
+      const isStopped = prng.chance(0.8);
+      holder.write();
+      if (isStopped) {
+        await stopOn(stage, holder);
+        if (prng.chance(0.5)) holder.edit('in-place');
+      }
+      holder.cutPower();
+      // What only the dead card had is beyond any promise.
+      if (files !== null) history.excuse(disk.content, await stage.readSave());
+      holder.reinstall(files);
+      await stage.pause(prng.between(2_000, 3 * TTL_MS));
+      if (!isStopped) return;
+      const startsFirst = files === initial && prng.chance(0.3);
+      if (startsFirst) await stage.command(other).start();
+      holder.boot();
+      await stage.require(
+        'the new installation joins',
+        WAY_BACK_MS_MAX,
+        stage.until(() => (startsFirst ? ['standby', 'holding'] : ['stopped']).includes(holder.state)),
+      );
+      await stage.pause(TTL_MS);
+      if (!startsFirst)
+        await stage.command(stage.setup.preferred === null ? prng.pick([null, holder, other]) : null).start();
+      else if (holder.disk.newerCopies.size > 0 || (holder.state === 'standby' && disk.marker?.isAhead))
+        throw new Error('the initial files of a new installation count as edits');
+    },
+  },
   rescue: {
     mayLose: true,
     async play(stage, holder) {

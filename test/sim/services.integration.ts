@@ -14,11 +14,13 @@ test.serial('a seed replays its run', async (t) => {
 });
 
 test.serial('a stop ends the backoff although the holder fails just after the request', async (t) => {
-  const result = await runServicesSeed(1_759_741_665_253);
+  const result = await runServicesSeed(1_759_741_665_253, {
+    scenarios: ['stop-of-failing-service', 'mixed-faults'],
+  });
   t.like(result, { failure: null, faults: { 'stop-of-failing-service': 1 } });
 });
 
 test.serial('status shows a stop beside the newer files that a rebooted node reports', async (t) => {
-  const result = await runServicesSeed(2_169_132_519_168);
+  const result = await runServicesSeed(2_169_132_519_168, { scenarios: ['mixed-faults', 'stop-edit-start'] });
   t.like(result, { failure: null, faults: { 'stop-edit-start': 1 } });
 });

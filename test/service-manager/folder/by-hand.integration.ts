@@ -18,6 +18,7 @@ import { Removal } from '#service-manager/folder/removal.ts';
 import { readHead } from '#service-manager/folder/replay.ts';
 import { SaveLogs } from '#service-manager/folder/save-logs.ts';
 import { Saver } from '#service-manager/folder/saver.ts';
+import { lastSave } from '#service-manager/folder/sources.ts';
 import { catchUp, takeOver } from '#service-manager/folder/takeover.ts';
 import type { FolderStore } from '#service-manager/life-cycle/folder-store.ts';
 import { markUnsavedBeforeRescue } from '#service-manager/life-cycle/overruled.ts';
@@ -239,23 +240,29 @@ for (const role of ['holder', 'standby', 'stopped'])
       const service = await newService(t);
       let isRemoved = false;
       const newRemoval = () =>
-        new Removal({ isMissing: async () => isRemoved, isRemoved: async () => isRemoved });
+        new Removal({
+          ownership: { files: [], main: null },
+          readState: async () => (isRemoved ? 'removed' : 'present'),
+        });
+      const readSave = async () => (await lastSave(service.client, service.name)(null)).entries;
       const files = { db: 'precious', other: '1' };
       const { path, stop } = await service.first(files);
       await stop();
       const holder = role === 'holder' ? await service.hold(path, { removal: newRemoval() }) : null;
       isRemoved = true;
       fs.rmSync(join(path, 'db'));
-      if (holder === null) await newRemoval().poll(open(path));
+      if (holder === null) await newRemoval().poll(open(path), readSave);
       else await t.throwsAsync(holder.save(), { message: /package was removed/ });
       await holder?.stop();
       isRemoved = false;
+      writeFiles(path, { db: 'factory' });
       t.false(await isEdited(open(path)));
       const again = await service.hold(path, {
         removal: newRemoval(),
         claim: role === 'stopped' ? 'stop' : undefined,
       });
       t.deepEqual([readFiles(path), await service.saved()], [files, files]);
+      t.deepEqual(readCopies(path), { 'newer-1': { db: 'factory', other: '1' } });
       fs.rmSync(join(path, 'db'));
       await again.save();
       t.deepEqual(await service.saved(), { other: '1' }, 'the service may still delete its files');

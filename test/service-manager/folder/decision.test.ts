@@ -28,6 +28,9 @@ const CLEAN = { ...HELD, fingerprint: 'f' };
 
 const saved = (token: number, number: number, firstToken = 1) => ({ head: { token, number, firstToken } });
 
+const STOP = { ...saved(7, 3), claim: 'stop' } as const;
+const INHERITED = { ...STOP, inheritedStop: 7 };
+
 function summary(decision: Decision): string {
   if (decision.type === 'keep' && decision.isFork) return 'fork';
   if (decision.type !== 'restore') return decision.type;
@@ -47,6 +50,15 @@ const TABLE: readonly [title: string, changes: Partial<Situation>, expected: str
   ['the saves were deleted', {}, 'wait'],
   ['a new cluster has no save', { clusterId: 'd' }, 'wait'],
   ['the saves were deleted during a restore', { marker: { name: 'web', phase: 'filling' } }, 'wait'],
+  ['a stop has replaced the folder', { ...STOP, marker: null }, 'fork'],
+  ['a new installation has no marker', { ...INHERITED, marker: null }, 'original'],
+  ['it has the marker of the stop', INHERITED, 'keep'],
+  [
+    'it has a marker from earlier in that term',
+    { ...INHERITED, marker: { ...CLEAN, number: 2 } },
+    'original',
+  ],
+  ['it has the marker of an earlier term', { ...INHERITED, inheritedStop: 8 }, 'original'],
   ['a new node', { ...saved(9, 1), marker: null }, 'original'],
   ['a second node was declared the first', { ...saved(9, 1), marker: null, first: FIRST }, 'original'],
   ['another node’s first files were saved sooner', { ...saved(9, 1, 9), first: FIRST }, 'original'],

@@ -58,7 +58,7 @@ for (const isWithdrawn of [true, false])
     (t) =>
       inCluster(async ({ a: client }) => {
         const stops = new Stops(siteOf(t, client), {
-          path: null,
+          store: null,
           preparation: null,
           unit: null,
         });
