@@ -9,7 +9,7 @@
 import { RefusedError } from './errors.ts';
 
 /** The releases that added requests or fields, oldest first. */
-export const FEATURE_RELEASES = ['0.1.0', '0.2.0', '0.9.0', '0.15.0'] as const;
+export const FEATURE_RELEASES = ['0.1.0', '0.2.0', '0.9.0'] as const;
 
 interface FeatureRow {
   /** The first release whose servers understand it. */
@@ -36,8 +36,6 @@ export const FEATURES = {
   'lease-actions': { release: '0.9.0', needsRaise: false },
   'pinned-listings': { release: '0.9.0', needsRaise: false },
   'renewal-groups': { release: '0.9.0', needsRaise: true },
-
-  'large-pages': { release: '0.15.0', needsRaise: false },
 } as const satisfies Readonly<Record<string, FeatureRow>>;
 
 export type Feature = keyof typeof FEATURES;

@@ -92,7 +92,6 @@ test('every command needs a cluster version that exists, and survives a round tr
 
 const fence = { lock: 'a', token: 1 };
 const page = { after: '', limit: 1 };
-const logPage = { type: 'read-log', log: 'l', from: 0, limit: 1, waitMs: 0, stale: false } as const;
 const sequenced = (operation: Operation): RequestBody => ({ type: 'operation', operation });
 
 const FEATURE_REQUESTS: Readonly<Record<Feature, RequestBody>> = {
@@ -103,7 +102,7 @@ const FEATURE_REQUESTS: Readonly<Record<Feature, RequestBody>> = {
   'ephemeral-keys': sequenced({ type: 'batch', fence, writes: [{ type: 'kv-bind', key: 'k' }] }),
   'holder-details': { type: 'lock-list', ...page, addresses: true, slots: true, names: true },
   'listed-retention': { type: 'log-list', ...page, keeps: true },
-  'log-identities': { ...logPage, identity: '' },
+  'log-identities': { type: 'read-log', log: 'l', from: 0, limit: 1, waitMs: 0, stale: false, identity: '' },
   'raft-trace': { type: 'raft-notes', since: 0 },
   'client-ids': sequenced({ type: 'new-client-id', sender: 1 }),
   'conditional-force-release': sequenced({ type: 'force-release', lock: 'a', upToToken: 1 }),
@@ -111,14 +110,11 @@ const FEATURE_REQUESTS: Readonly<Record<Feature, RequestBody>> = {
   'lease-actions': { type: 'lease', lease: 'l', action: 'end' },
   'pinned-listings': { type: 'log-list', ...page, listing: 1 },
   'renewal-groups': { type: 'renew-group', add: [], remove: [] },
-  'large-pages': { ...logPage, identity: '', large: true },
 };
 
 test('FEATURES: each row names the first release that decodes its request', async (t) => {
   for (const [index, name] of FEATURE_RELEASES.entries()) {
-    // A release that is not listed yet is this checkout.
-    const commit = RELEASES.find(({ version }) => version === name)?.commit;
-    const release = commit === undefined ? clientCodec : await load(commit);
+    const release = await load(RELEASES.find(({ version }) => version === name)!.commit);
     for (const feature of Object.keys(FEATURES) as Feature[]) {
       const body = FEATURE_REQUESTS[feature];
       const bytes = clientCodec.encodeRequest({ request: 1, attempt: 1, session: 1, sequence: 1, body });

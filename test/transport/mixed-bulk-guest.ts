@@ -13,7 +13,7 @@ import { serverArguments } from '../../lab/local/servers.ts';
 import { CURRENT, release } from '../support/releases.ts';
 
 const HOST = '10.77.0.1';
-/** Enough for the largest datagrams and for large pages. */
+/** Enough for the largest datagrams. */
 const RECORDS = [...Array.from({ length: 112 }, () => 65_536), RECORD_BYTES_MAX].map((size) =>
   randomBytes(size),
 );
