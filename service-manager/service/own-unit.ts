@@ -1,7 +1,8 @@
 /** The systemd unit in which this process runs. */
 
-import { existsSync, lstatSync, readFileSync, realpathSync } from 'node:fs';
+import { existsSync, lstatSync, readFileSync, realpathSync, statSync } from 'node:fs';
 import process from 'node:process';
+import { CONFIG_FOLDER } from '../../host/installation/paths.ts';
 import { tryTool } from '../../host/process/system-tool.ts';
 import { readStat } from '../job/job-processes.ts';
 import { ENABLED_UNITS } from '../status/units.ts';
@@ -51,6 +52,16 @@ export class OwnUnit {
   /** systemd mounts the folder into the unit's sandbox only at its start. */
   get hasStaleFolder(): boolean {
     return readMountsAt(this.#folder) !== this.#mounts;
+  }
+
+  /** When its .env file was written. The unit may not read that file, whose variables the command line does not show. */
+  get settingsChangedAt(): number | null {
+    try {
+      return statSync(this.#name.replace(/^bramble-(\w+)@(.+)\.service$/, `${CONFIG_FOLDER}/$1/$2.env`))
+        .mtimeMs;
+    } catch {
+      return null;
+    }
   }
 
   /** Null if systemd does not respond. */

@@ -112,7 +112,13 @@ export class Service {
       new SupervisedProgram({ context, client, supervisor, folder: folder?.path ?? null, runOptions });
     const unitName = context.environment.BRAMBLE_UNIT;
     const unit = unitName === undefined ? null : new OwnUnit(unitName, folder?.path);
-    const commandLine = JSON.stringify([context.child, supervisor?.program, folder, describeFlags(context)]);
+    const settings = [
+      context.child,
+      supervisor?.program,
+      folder,
+      describeFlags(context),
+      unit?.settingsChangedAt,
+    ];
     const observers = [
       ...role.observers,
       ...(this.program === null ? [] : [this.program]),
@@ -132,7 +138,7 @@ export class Service {
         alias: aliasOf(readUnit(context) ?? readContainer(context)),
         graceMs,
         stopTimeoutMs: options.stopTimeoutMs,
-        settingsId: hash('sha256', commandLine).slice(0, 4),
+        settingsId: hash('sha256', JSON.stringify(settings)).slice(0, 4),
         unit,
         rescueOrder: unit && openRescueOrder(site, options.findAddressObstacle),
       },
