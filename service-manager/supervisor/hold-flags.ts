@@ -18,6 +18,9 @@ export const TTL_FLAG: Flag = {
 /** The default is longer than that of `bramble lock`, so that a short outage does not terminate CMD. */
 export const JOB_TTL_FLAG: Flag = { ...TTL_FLAG, default: '10s' };
 
+/** The shortest TTL with which an address survives a failover of the cluster's leader, and the default for one. */
+export const VIP_TTL_MS_MIN = 4_000;
+
 export const GRACE_FLAG: Flag = {
   name: 'grace',
   type: 'duration',

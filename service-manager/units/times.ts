@@ -3,8 +3,7 @@
 import { RENEW_FRACTION, TTL_MIN_MS } from '../../core/base/limits.ts';
 import { formatDuration, parseDuration } from '../../host/parsing/durations.ts';
 import { graceLimitMs, stopTimes } from '../job/watch-protocol.ts';
-import { SLOW_MOVE, slowGraceMs } from '../supervisor/hold-flags.ts';
-import { VIP_TTL_MS_MIN } from '../vip/lifetime.ts';
+import { SLOW_MOVE, slowGraceMs, VIP_TTL_MS_MIN } from '../supervisor/hold-flags.ts';
 import type { Description } from './description.ts';
 import type { Values } from './settings.ts';
 

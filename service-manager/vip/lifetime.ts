@@ -25,9 +25,6 @@ const LAST_EXTENSION_MS = KERNEL_DELAY_MS + APPLY_MS + 1_000 + 150;
 /** Announcements repeat at growing intervals up to this one, for neighbours that have missed the earlier ones. */
 const ANNOUNCE_INTERVAL_MS_MAX = 10_000;
 
-/** The shortest TTL with which the address survives a failover of the cluster's leader. */
-export const VIP_TTL_MS_MIN = 4_000;
-
 export interface KernelAddress {
   /** Adds the address, or replaces its lifetime. 'retry' asks for a new lifetime, since time has passed. */
   extend(seconds: number): Promise<'retry' | undefined>;
