@@ -259,6 +259,7 @@ test.serial(
     standby.kill('SIGTERM');
     await standby.ended;
     await start('pi2', 'exit 3', '--stop-timeout', '9s');
-    await shows(server, 'j', /"state":"ok".*"standbys":\["/);
+    // The count of the recent failed starts lasts for another three minutes.
+    await shows(server, 'j', /^(?!.*every standby).*"standbys":\["/);
   },
 );
