@@ -186,6 +186,10 @@ const FIRST_STEPS: Readonly<Record<FilesTrouble, (node: string) => string>> = {
   away: (node) => `first start bramble’s unit on ${node}, with those files in their folder`,
 };
 
+/** Only the marker in a folder's .bramble tells its node that the files are newer. */
+const IF_REPLACED =
+  '. If the folder was replaced, this report ends instead, and its files stay there until that node’s next takeover sets them aside';
+
 export function remedyForNewerFiles(
   { node, path, key }: NewerFilesFacts,
   name: string,
@@ -195,7 +199,8 @@ export function remedyForNewerFiles(
   const copy = /\/(newer-\d+)$/.exec(path)?.[1];
   const advice =
     remedyForPowerCut(path, place) ??
-    (trouble && `${FIRST_STEPS[trouble](place)}. This report then prints the command that returns to them`) ??
+    (trouble &&
+      `${FIRST_STEPS[trouble](place)}. This report then prints the command that returns to them${trouble === 'away' ? IF_REPLACED : ''}`) ??
     (copy
       ? `to return to that copy, run sudo bramble folder restore ${word(name, 'NAME')} ${copy} on ${place}. Otherwise take what you need from it, and then delete it or move it out of the folder`
       : `to return to those files, run sudo bramble folder restore ${word(name, 'NAME')} this-node on ${place}. After the service’s next save, they become a copy there, which this report then names`);
