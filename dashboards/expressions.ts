@@ -58,6 +58,9 @@ function alertExpressions(promql: Promql) {
   };
 }
 
+const serversWithoutAgent = ({ series, byNode, byPeer }: Promql): string =>
+  `${byNode('max', series('up', 'job="bramble"'))} == 0 and ${byPeer(series('bramble_peer_reachable'))} == 1`;
+
 /** The number of voters, and how many of them are up. */
 function quorumExpressions(promql: Promql) {
   const { series, byCluster, nodeUp, zero } = promql;
@@ -75,8 +78,11 @@ function quorumExpressions(promql: Promql) {
     byCluster('count', series('up', 'job="bramble"')),
   ].join(' or ')})`;
   const majority = `(floor(${voters} / 2) + 1)`;
-  const reachable = `(${byCluster('max', series('bramble_voters_reachable'))} or ${zero})`;
-  const spare = `(${reachable} - ${majority})`;
+  const reachable = byCluster('max', series('bramble_voters_reachable'));
+  const following = `${series('bramble_server_role', 'role="follower"')} == 1 and on (cluster, node) ${series('bramble_has_leader')} == 1`;
+  /** Only the leader's agent reports the reachable voters. If it is down, the followers show that a quorum exists. */
+  const estimated = `${byCluster('count', following)} + ${byCluster('count', serversWithoutAgent(promql))}`;
+  const spare = `((${reachable} or ${estimated} or ${zero}) - ${majority})`;
   const counted = (nodes: string): string => `(${byCluster('count', nodes)} or ${zero})`;
   const { stalledDisks, writesStalled } = stallExpressions(promql);
   const cannotWrite = counted(
@@ -90,7 +96,7 @@ function quorumExpressions(promql: Promql) {
    * A voter that cannot store a new term never replies to that term's leader. The leader hears it, but already counts it
    * as unreachable, so it must not be subtracted twice.
    */
-  const reachableButCannotWrite = `clamp_min(${cannotWrite} - clamp_min(${unreachable} - ${unheard}, 0), 0)`;
+  const reachableButCannotWrite = `clamp_min(${cannotWrite} - (${unreachable} - ${unheard} > 0 or ${zero}), 0)`;
   /**
    * A new leader needs links to a majority. So cut links cost one failure once a majority of the voters has one, and a
    * second once one more voter than that has two. With seven or more voters, further ones are not counted.
@@ -114,7 +120,7 @@ function quorumExpressions(promql: Promql) {
 
 /** Leaders, roles and terms. */
 function roleExpressions(promql: Promql) {
-  const { series, byNode, byPeer, highest, median, zero, period, interval } = promql;
+  const { series, byNode, highest, median, zero, period, interval } = promql;
   const leader = `${byNode('max', series('bramble_server_role', 'role="leader"'))} == 1`;
   /** 4 leader, 3 follower, 2 candidate, 1 learner, 0 down. */
   const role = byNode(
@@ -128,7 +134,7 @@ function roleExpressions(promql: Promql) {
   );
   const upThroughout = byNode('min', `min_over_time(${series('bramble_server_up')}[${interval}])`);
   const paused = byNode('max', highest(series('bramble_fault_expires_seconds', 'kind="pause"')));
-  const withoutAgent = `${byNode('max', series('up', 'job="bramble"'))} == 0 and ${byPeer(series('bramble_peer_reachable'))} == 1`;
+  const withoutAgent = serversWithoutAgent(promql);
   return {
     /** 0 for each node whose agent is down, while other servers still hear its server. */
     withoutAgent,

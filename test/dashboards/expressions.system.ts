@@ -538,6 +538,17 @@ test('tolerance: a stalled voter is subtracted once, whether or not it has repli
   }
 });
 
+test('tolerance: the followers stand in for the leader’s agent while they have a leader', async (t) => {
+  const series = fiveServers(/n5>/, ['n1', 'n5']);
+  series['up{job="bramble",cluster="c",node="n1"}'] = '0x9';
+  for (const node of ['n2', 'n3', 'n4']) {
+    series[`bramble_server_role{job="bramble",cluster="c",node="${node}",role="follower"}`] = '1x9';
+    series[`bramble_has_leader{job="bramble",cluster="c",node="${node}"}`] = '1x4 0x4';
+  }
+  const expected = { '10s': { '{cluster="c"}': 1 }, '40s': { '{cluster="c"}': -1 } };
+  await check(t, { series, expression: expr.tolerance, expected });
+});
+
 test('roundTripOfNode, lossOfNode: only the line of a bad node rises, and none for a bad link', async (t) => {
   const expression = `count by (node) (${expr.roundTripOfNode} > 0.05 or ${expr.lossOfNode} > 0.01)`;
   for (const series of [links(slowAt(/n3|n1>n2|n2>n1/)), lossyAt(/n3>|n1>n2/), lossyAt(/>n3/)])
