@@ -17,13 +17,18 @@ export function stallOf({ leader, members, servers }: ClusterStatus, measuredMs 
       .find(({ status }) => status?.node === node)
       ?.status?.metrics.find(({ name }) => name === metricName)?.value ?? 0;
   const disks = members
-    .map(({ id, voter }) => ({ node: id, voter, ms: metric(id, 'disk_stalled_ms') }))
+    .map(({ id }) => ({ node: id, ms: metric(id, 'disk_stalled_ms') }))
     .filter(({ ms }) => ms > STALL_LIMIT_MS)
     .sort((a, b) => b.ms - a.ms);
-  // Without either measurement: nothing has been committed since so many disks stalled that no majority is left.
-  const tolerance = Math.floor((members.filter(({ voter }) => voter).length - 1) / 2);
+  // Without either measurement: nothing has been committed since so many voters stalled or fell silent that no majority
+  // is left.
+  const outagesMs = members
+    .filter(({ voter }) => voter)
+    .map(({ id }) => Math.max(metric(id, 'disk_stalled_ms'), metric(leader, `peer_silent_ms.${id}`)))
+    .sort((a, b) => b - a);
+  const tolerance = Math.floor((outagesMs.length - 1) / 2);
   const hasPending = metric(leader, 'last_index') > metric(leader, 'commit_index');
-  const blockedMs = hasPending ? (disks.filter(({ voter }) => voter)[tolerance]?.ms ?? 0) : 0;
+  const blockedMs = hasPending ? (outagesMs[tolerance] ?? 0) : 0;
   const writesMs = leader === null ? 0 : Math.max(metric(leader, 'write_stall_ms'), measuredMs, blockedMs);
   return { writesMs, disks };
 }

@@ -47,6 +47,9 @@ test('describeStall: names the stalled writes and disks, and nothing in a busy, 
     'writes have stalled for 9 s; the disks of n2 and n3 have stalled',
     'a leader of an earlier release does not measure the stall',
   );
+  const withoutN3 = { ...PENDING, 'peer_silent_ms.n3': 20_000 };
+  t.is(told(withoutN3), null);
+  t.is(told(withoutN3, disk(30_000)), 'writes have stalled for 20 s; the disk of n2 has stalled');
 });
 
 test('headline: stalled writes are a failure from 15 s on, whether the leader or an agent measures them', (t) => {
