@@ -100,8 +100,11 @@ export class DiskStore implements FolderStore {
     this.#job = job;
     this.#prefetch = new Prefetch(site.client, site.name);
     this.#folder = openFolder(context, options);
-    this.#removal = new Removal(new ServicePackage(readUnit(context), context.child?.[0], job));
-    if (readContainer(context) === null) void this.#watchPackage();
+    const isContainer = readContainer(context) !== null;
+    // A container's program has a path that may also be that of a package on this node.
+    const main = isContainer ? { mainPid: null } : job;
+    this.#removal = new Removal(new ServicePackage(readUnit(context), context.child?.[0], main));
+    if (!isContainer) void this.#watchPackage();
   }
 
   get wasPurged(): boolean {
@@ -313,6 +316,7 @@ export class DiskStore implements FolderStore {
       throw error instanceof LockLostError ? error : this.#cannotUse(error);
     });
     this.#showSettled();
+    await this.#removal.rereadOwnership(folder);
     const saver = new Saver({
       ...takeover,
       predecessor: this.#savers.get(lock),

@@ -10,7 +10,7 @@
  * removed, but that nobody has compared the files since. It counts only if saved files are still missing.
  */
 
-import type { PackageState, ServicePackage } from '../systemd/package.ts';
+import { NO_OWNERSHIP, type PackageState, type ServicePackage } from '../systemd/package.ts';
 import { findEqual } from './compare.ts';
 import { ROOT } from './format.ts';
 import { type Listing, type LocalFolder, parentOf } from './local-folder.ts';
@@ -120,6 +120,12 @@ export class Removal {
   forget(folder: LocalFolder): Promise<void> {
     this.#restores++;
     return this.#clear(folder);
+  }
+
+  /** Call it after a takeover, before which the owner may have replaced the folder. The next poll corrects its record. */
+  async rereadOwnership(folder: LocalFolder): Promise<void> {
+    const stored = await readOwnership(folder).catch(() => null);
+    if (this.#stored !== null) this.#stored = JSON.stringify(stored ?? NO_OWNERSHIP);
   }
 
   async #clear(folder: LocalFolder): Promise<void> {

@@ -79,6 +79,8 @@ export interface Ownership {
   readonly main: OwnedFile | null;
 }
 
+export const NO_OWNERSHIP: Ownership = { files: [], main: null };
+
 /**
  * `missing`: the unit file or the program is gone although dpkg has removed nothing, as during `npm install -g`.
  * `removing` and `removed`: dpkg has begun to remove one of the packages, and is still at work or not.
@@ -87,7 +89,7 @@ export type PackageState = 'present' | 'missing' | 'removing' | 'removed';
 
 /** The unit file and the program of an adopted unit, or the program of a command, and the main process of either. */
 export class ServicePackage {
-  ownership: Ownership = { files: [], main: null };
+  ownership = NO_OWNERSHIP;
   readonly #unit: string | null;
   readonly #job: { readonly mainPid: number | null };
   #files: readonly string[];

@@ -68,10 +68,11 @@ for (const [title, steps] of Object.entries({
     t.regex((await rowOf(server(), name))?.remedy ?? '', /folder restore \S+ newer-1/);
   });
 
-test('the save outlasts a purge that happens while bramble does not run', async (t) => {
+test('the save outlasts a purge that happens while bramble does not run, also in a replaced folder', async (t) => {
   const { saved } = await play(
     t,
-    `quit; dpkg --purge server; launch; wait $pid || true; ${REINSTALL}; launch; soon grep -q serving log`,
+    `stop; rm -r data/.bramble; start; soon grep -qs '"server"' data/.bramble/packages
+    quit; dpkg --purge server; launch; wait $pid || true; ${REINSTALL}; launch; soon grep -q serving log`,
   );
   t.deepEqual(saved, PRECIOUS);
 });
