@@ -203,9 +203,7 @@ export class NewerFiles {
     if (wasAhead || paths.length > 0) this.#quietFromMs = client.clock.now() + QUIET_AFTER_MS;
     const record: NewerRecord | null = paths.length === 0 ? null : { node, paths, tooLarge };
     // Full disks refuse the lasting key, but not the node's ephemeral one.
-    for (const path of this.#report.update({ newer: paths, tooLarge })
-      ? paths
-      : []) {
+    for (const path of this.#report.update({ newer: paths, tooLarge }) ? paths : []) {
       const loss = `the service has continued without the newer files in ${path}`;
       this.#site.warn(`Warning: ${escapeControls(describePowerCut(path, 'this node') ?? loss)}.`);
     }
