@@ -158,6 +158,9 @@ export class NodeFaults {
       }
     }
     return this.#shape(id, withinNetemLimits(fault), target).catch((error: ApiProblem) => {
+      // If a peer has a conflicting fault, advice about the server's flag would only mislead.
+      if (error.code === 'cannot-be-combined')
+        return this.#injectInServer(id, fault).catch(() => Promise.reject(error));
       const isPeerMissing = error.code === 'agent-silent' || error.status === 404;
       const advice = isPeerMissing ? '; set "direction" to out, or choose another link with "peer"' : '';
       return this.#fallBackToServer(id, fault, `${reasons}${error.message}${advice}`);

@@ -27,6 +27,8 @@ interface Bench {
 
 interface BenchOptions {
   readonly n2Refuses?: boolean;
+  /** The error code of that refusal. */
+  readonly refusalCode?: string;
   /** The other agents refuse the field `clients`, like those of earlier releases. */
   readonly areOthersEarlier?: boolean;
   readonly leader?: string;
@@ -57,7 +59,7 @@ async function bench(t: ExecutionContext, options: BenchOptions = {}): Promise<B
           JSON.stringify({ error: { code: 'bad-request', message: 'no such field' } }),
         );
       }
-      const refusal = { error: { code: 'cannot-be-combined', message: 'n2 says no' } };
+      const refusal = { error: { code: options.refusalCode ?? 'not-possible', message: 'n2 says no' } };
       response.statusCode = options.n2Refuses ? 409 : 201;
       const id = `${body === '' ? '' : JSON.parse(body).node}-other`;
       response.end(JSON.stringify(options.n2Refuses ? refusal : { id }));
@@ -196,6 +198,14 @@ test('NodeFaults: if the other end refuses its half of a fault, the local half d
   const error = await t.throwsAsync(nodeFaults.add({ kind: 'loss', peer: 'n2', percent: 5 }));
   t.regex(error?.message ?? '', /the kernel also rejected it: n2 says no/);
   t.deepEqual(active, []);
+});
+
+test('NodeFaults: a conflict with a fault at the other end is reported as that conflict alone', async (t) => {
+  const { nodeFaults } = await bench(t, { n2Refuses: true, refusalCode: 'cannot-be-combined' });
+  await t.throwsAsync(nodeFaults.add({ kind: 'delay', direction: 'in', delayMs: 20 }), {
+    code: 'cannot-be-combined',
+    message: 'n2 says no',
+  });
 });
 
 test('NodeFaults: nft carries out a partition in both directions at once', async (t) => {
