@@ -110,7 +110,7 @@ export function findUnitProblem(state: UnitState): string | null {
   if (/^(su|runuser)$/.test(basename(programOf(state))) && !/ -u /.test(state.ExecStart))
     return 'it starts a login session, where bramble cannot stop its processes. Give the unit User= instead';
   if (state.FreezerState === 'frozen' && isAtRest(state))
-    return `it was killed while frozen, so systemd refuses to start or thaw it. Reboot this node, or run: sudo systemctl disable ${Id} && sudo systemctl enable ${Id}`;
+    return `it was killed while frozen, so systemd refuses to start or thaw it. Reboot this node, or run: sudo systemctl reset-failed ${Id}; sudo systemctl disable ${Id} && sudo systemctl enable ${Id}`;
   if (state.Transient === 'yes') return 'it is transient, so systemd would forget it when it stops';
   return null;
 }
