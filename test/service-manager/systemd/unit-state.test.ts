@@ -1,10 +1,18 @@
 // Which units `--unit` takes, from what `systemctl show` prints, and how bramble's own unit describes one.
 
+import { writeFileSync } from 'node:fs';
+import process from 'node:process';
 import test from 'ava';
-import { cgroupOf, findUnitProblem, parseUnitState } from '#service-manager/systemd/unit-state.ts';
+import {
+  cgroupOf,
+  findUnitProblem,
+  hasEndedCleanly,
+  parseUnitState,
+} from '#service-manager/systemd/unit-state.ts';
 import { formatEnableCommand, parseDescription } from '#service-manager/units/description.ts';
 import { formatDropIn, instanceGrants, withUnit } from '#service-manager/units/drop-in.ts';
 import { fromEntry, toEntry } from '#service-manager/units/entry.ts';
+import { temporaryFolder } from '../../support/processes.ts';
 
 const runs = (line: string) => ({
   ExecStart: `{ path=${line.split(' ')[0]} ; argv[]=${line} ; ignore_errors=no ; start_time=[n/a] ; pid=0 }`,
@@ -66,4 +74,30 @@ test('the drop-in, the command and the inventory’s entry all keep the unit', (
   const description = parseDescription(instance, '', [dropIn]);
   t.is(formatEnableCommand(description), 'sudo bramble failover enable db --unit postgresql@17-main');
   t.deepEqual(fromEntry(toEntry(description), parseDescription(instance, ''), ''), description);
+});
+
+test('a frozen unit is a problem only once it has been killed, because systemd then cannot thaw it', (t) => {
+  t.is(findUnitProblem(stateOf({ FreezerState: 'frozen', ActiveState: 'active' })), null);
+  t.regex(
+    String(findUnitProblem(stateOf({ FreezerState: 'frozen', ActiveState: 'failed' }))),
+    /reset-failed/,
+  );
+});
+
+test.serial('a run has ended cleanly only if systemd or its journal says so', async (t) => {
+  const folder = temporaryFolder(t);
+  const journal = '#!/bin/sh\ncase "$*" in *INVOCATION_ID=clean*) echo Deactivated successfully.;; esac\n';
+  writeFileSync(`${folder}/journalctl`, journal, { mode: 0o755 });
+  const states = [
+    { SubState: 'auto-restart', Result: 'success' },
+    { SubState: 'auto-restart', Result: 'exit-code', InvocationID: 'clean' },
+    { SubState: 'running', Result: 'success', InvocationID: 'clean' },
+    { SubState: 'running', Result: 'success', InvocationID: 'crashed' },
+  ];
+  // Each call looks its program up before it first waits.
+  const { PATH } = process.env;
+  process.env.PATH = folder;
+  const results = states.map((state) => hasEndedCleanly(stateOf(state)));
+  process.env.PATH = PATH;
+  t.deepEqual(await Promise.all(results), [true, false, true, false]);
 });
