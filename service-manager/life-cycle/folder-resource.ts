@@ -254,7 +254,7 @@ export class FolderResource implements Resource {
     this.#weighFailedProbe(stop, saves);
     const isUnplanned = hasFailed(stop) || stop.reason === 'unresponsive' || stop.reason === 'unhealthy';
     if (hasDiskFault || (saves.isLost && isUnplanned))
-      await briefly(this.#site, this.#newerFiles.reportUnmarked(saves.lock.token));
+      await briefly(this.#site, this.#newerFiles.reportUnmarked(saves.lock.token, !hasDiskFault));
   }
 
   /** Whether the standbys should wait for this node if its final save fails. */

@@ -44,16 +44,14 @@ export async function reportAbsentFiles(
   { client, name }: Site,
   node: string,
   path: string,
-  unmarkedToken?: number,
+  unmarked?: Pick<NewerRecord, 'unmarkedToken' | 'isLost'>,
 ): Promise<void> {
   const key = keyOf(name, node, path);
   const entry = await client.kv.get(key);
   const former = entry && parseValue<NewerRecord>(entry, {});
   const paths = [...new Set([path, ...(Array.isArray(former?.paths) ? former.paths : [])])];
-  await client.kv.put(
-    key,
-    JSON.stringify({ node, paths, unmarkedToken: unmarkedToken ?? former?.unmarkedToken }),
-  );
+  const { unmarkedToken, isLost } = unmarked ?? former ?? {};
+  await client.kv.put(key, JSON.stringify({ node, paths, unmarkedToken, isLost } satisfies NewerRecord));
 }
 
 export class NewerFiles {
@@ -73,6 +71,8 @@ export class NewerFiles {
   #mayBeUnmarked = true;
   /** The same for the keys of overruled.ts. */
   #mayBeOverruled = true;
+  /** Whether the record is about a lost folder that has not returned. */
+  #awaitsFolder = false;
   #watchedSinceMs = 0;
   #quietFromMs = 0;
   #findEditsAfterMs = 0;
@@ -105,11 +105,12 @@ export class NewerFiles {
   }
 
   /** Records that the final save of this term has failed on a disk or a lost folder, whose marker cannot say so. */
-  async reportUnmarked(token: number): Promise<void> {
+  async reportUnmarked(unmarkedToken: number, isLost: boolean): Promise<void> {
     await this.#idle;
     this.#mayBeUnmarked = true;
     this.#recorded = undefined;
-    await reportAbsentFiles(this.#site, this.#site.node, this.#store.path, token);
+    const unmarked = { unmarkedToken, isLost: isLost || undefined };
+    await reportAbsentFiles(this.#site, this.#site.node, this.#store.path, unmarked);
   }
 
   beforeTakeover(): Promise<void> {
@@ -151,6 +152,7 @@ export class NewerFiles {
     if (term !== null && term.token === record?.unmarkedToken) await this.#store.markAhead();
     // A lost folder may return later.
     this.#mayBeUnmarked = record !== null && term === null;
+    this.#awaitsFolder = this.#mayBeUnmarked && record?.isLost === true;
   }
 
   /** Undefined if there is none. */
@@ -179,6 +181,8 @@ export class NewerFiles {
     // What a failed disk says must not end a report.
     if (this.#disk.fault !== null) return;
     if (role === 'standby') await this.#completeMarker();
+    // Nor must the files that have taken a lost folder's place, as in the mount point of its disk.
+    if (role === 'standby' && this.#awaitsFolder) return;
     const { client, name, node } = this.#site;
     const store = this.#store;
     const isAhead = async (): Promise<boolean> =>

@@ -101,6 +101,8 @@ export interface NewerRecord {
   readonly tooLarge?: readonly string[] | undefined;
   /** The term whose files are ahead of the last save, although a failed disk or a lost folder has kept its marker from saying so. */
   readonly unmarkedToken?: number | undefined;
+  /** Whether a lost folder was the cause of that. Releases up to 0.14.0 neither write nor read it. */
+  readonly isLost?: true | undefined;
 }
 
 /** How the service last fared on a node. Fencing tokens order the events, and are 0 for one that has not occurred. */

@@ -221,12 +221,16 @@ test.serial(
     await queued(server, 'i');
     renameSync(folder, `${folder}.old`);
     mkdirSync(folder);
+    // A service goes on writing into the mount point of its missing disk.
+    writeFileSync(join(folder, 'log'), '');
     writeFileSync(`${folder}.old/note`, 'latest\n');
     await holder.errorLine(/is not being saved/);
     writeFileSync(outage, '');
     await standby.line(/^has first$/);
+    await queued(server, 'i');
     await shows(server, 'i', /^(?!.*(is away|folder restore)).*"newer files".*first mount their disk again/);
     rmSync(outage);
+    rmSync(folder, { recursive: true });
     renameSync(`${folder}.old`, folder);
     await shows(server, 'i', /"newer files".*folder restore i this-node on/);
     t.like(await server.run(['folder', 'restore', 'i', 'this-node', '--folder', folder]), { code: 0 });
