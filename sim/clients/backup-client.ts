@@ -20,7 +20,7 @@ const PAUSE_MS = 400;
 const PAGE_DELAY_MS = 15;
 
 export class BackupClient {
-  /** All committed entries, from entry 1 on. */
+  /** All committed entries, from entry 1 on. They are copies, because the server frees its own. */
   readonly #entries: LogEntry[] = [];
 
   watch(raft: Raft): void {
@@ -28,7 +28,8 @@ export class BackupClient {
     raft.ready = (now) => {
       const result = ready(now);
       for (const entry of result.committed)
-        if (entry.index === this.#entries.length + 1) this.#entries.push(entry);
+        if (entry.index === this.#entries.length + 1)
+          this.#entries.push({ ...entry, data: entry.data.slice() });
       return result;
     };
   }
