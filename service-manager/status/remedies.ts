@@ -188,7 +188,7 @@ const FIRST_STEPS: Readonly<Record<FilesTrouble, (node: string) => string>> = {
 
 /** Only the marker in a folder's .bramble tells its node that the files are newer. */
 const IF_REPLACED =
-  '. If the folder was replaced, this report ends instead, and its files stay there until that node’s next takeover sets them aside';
+  '. If the folder was replaced, this report may end instead, and its files stay there until that node’s next takeover sets them aside';
 
 export function remedyForNewerFiles(
   { node, path, key }: NewerFilesFacts,
