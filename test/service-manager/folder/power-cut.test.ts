@@ -1,4 +1,4 @@
-// Which files win after a power cut. A changed marker stands for the boot here; power-cut.system.ts has real cuts.
+// Which files win after a power cut. A changed marker stands for the boot here; power-cut.system-soak.ts has real cuts.
 
 import { rmSync, truncateSync, utimesSync } from 'node:fs';
 import { join } from 'node:path';
