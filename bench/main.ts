@@ -18,7 +18,7 @@ import { comparisonSuite, headlineSuite, idleSuite, WITHOUT_TLS } from './suites
 import { comparisonTable } from './table.ts';
 
 const USAGE = `Usage: npm run bench                      the headline workloads, in about three minutes
-       npm run bench -- --comparison      the manual's whole table, in about fifty minutes
+       npm run bench -- --comparison      the manual's whole table, in about 45 minutes
        npm run bench -- --full            the same
        npm run bench -- --report [FILE]   write saved results into the manual and the README, without measuring
        npm run bench -- --allocations [REVISION…]

@@ -198,8 +198,7 @@ test('the README’s verdict follows from the stored results', (t) => {
   }
   claim('bramble grants locks faster than etcd and NATS,', 'higher', 'lock-64', 'perSecond');
   claim('and replaces a dead leader sooner.', 'lower', 'failover-idle', 'outageMs');
-  claim('It writes', 'lower', largeRows(stored).appends, 'megabytesPerSecond');
-  claim('and reads large records more slowly,', 'lower', largeRows(stored).reads, 'megabytesPerSecond');
+  claim('It appends large records more slowly,', 'lower', largeRows(stored).appends, 'megabytesPerSecond');
   claim('and needs more memory.', 'higher', 'memory-loaded', 'privateMebibytes', 'residentMebibytes');
   t.is(verdict, clauses.join(' '));
 });
