@@ -68,6 +68,8 @@ export class ServiceNode implements Host {
   isHung = false;
   isProbeWrong = false;
   probeId = '';
+  /** When the service last responded to its probe. */
+  respondedAtMs = 0;
   isProgramMissing = false;
   failsAtStart = false;
   failsCheck = false;
@@ -359,7 +361,10 @@ export class ServiceNode implements Host {
     const run = async (): Promise<CheckFailure | null> => {
       await sleep(client.clock, PROBE_RESPONSE_MS);
       if (this.isProbeWrong) return { cause: 'exited with 127', exitCode: 127 };
-      if (this.serves && !store.isServicePaused) return null;
+      if (this.serves && !store.isServicePaused) {
+        this.respondedAtMs = this.#stage.now;
+        return null;
+      }
       await sleep(client.clock, PROBE.timeoutMs);
       return { cause: 'did not finish in time' };
     };

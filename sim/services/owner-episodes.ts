@@ -185,7 +185,8 @@ export const OWNER_EPISODES = {
       await untilRescued(stage, last);
       healOthers();
       for (const node of others) node.boot();
-      await stage.until(() => others.some(({ state }) => state === 'starting'));
+      // The time for the claim begins with the majority, even if an earlier failure makes a node back off first.
+      await stage.until(() => others.some(({ state }) => state === 'starting' || state === 'backing-off'));
       await stage.pause(stage.prng.between(0, CLAIM_WAIT_MS / 4));
       healLast();
       await stage.require(

@@ -206,6 +206,8 @@ export class ServiceStage extends Stage {
         : await this.#readRow().catch(ignoreRequestError);
       // Without a majority, `status` says nothing about the service.
       if (row?.state !== 'ok' || this.now - askedAtMs > STATUS_POLL_MS) truthfulAtMs = this.now;
+      // A service can start, respond and die between two polls.
+      truthfulAtMs = Math.max(truthfulAtMs, ...this.nodes.map(({ respondedAtMs }) => respondedAtMs));
       if (this.now - truthfulAtMs > FALSE_OK_MS_MAX)
         this.runner.fail('status says ok of a service that does not serve');
     }

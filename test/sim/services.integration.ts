@@ -24,3 +24,11 @@ test.serial('status shows a stop beside the newer files that a rebooted node rep
   const result = await runServicesSeed(2_169_132_519_168, { scenarios: ['mixed-faults', 'stop-edit-start'] });
   t.like(result, { failure: null, faults: { 'stop-edit-start': 1 } });
 });
+
+test.serial('a service that serves only between two polls makes `ok` true', async (t) => {
+  t.like(await runServicesSeed(20_270_105_266), { failure: null, faults: { 'dead-waiters': 1 } });
+});
+
+test.serial('a rescuing node keeps the service although the returning nodes back off first', async (t) => {
+  t.like(await runServicesSeed(20_270_106_185), { failure: null, faults: { 'late-claim': 1 } });
+});
