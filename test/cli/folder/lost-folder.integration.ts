@@ -88,7 +88,7 @@ test.serial('the files of a replaced folder are kept if the service continues wi
   await holder.errorLine(/^Keeping the lock/);
   holder.kill('SIGTERM');
   await standby.line(/^has first$/);
-  await shows(server, 'kept', /"newer files".*If the folder was replaced, this report ends/);
+  await shows(server, 'kept', /"newer files".*If the folder was replaced, this report may end/);
   const returned = start('kept', folder, 'pi1');
   await queued(server, 'kept');
   await shows(server, 'kept', /"state":"ok"/);
