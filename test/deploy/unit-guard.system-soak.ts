@@ -190,6 +190,9 @@ step('a unit that systemd restarts for ever is reported as failing, with its exi
   await bed.ssh(await holderOf(SERVICE), 'systemctl restart app');
   await shows(nodes[0]!, 'bramble status', 'has failed at .* with exit code 7');
   await onAll('rm /run/fails');
+  // If the start has also failed on both standbys, `status` says so until the owner ends that report.
+  const holder = await holderOf(SERVICE);
+  await bed.ssh(holder, 'bramble kv delete --prefix _bramble/life-cycles/app@unstarted@');
   await settled();
 });
 
