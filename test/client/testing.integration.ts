@@ -1,4 +1,4 @@
-// `bramble/testing`. test/deploy/application.integration.ts runs it from the package, under three test runners.
+// `bramble/testing`. test/deploy/application.soak.ts runs it from the package, under three test runners.
 
 import test from 'ava';
 import { connect, UnreachableError, UsageError } from '#core/index.ts';

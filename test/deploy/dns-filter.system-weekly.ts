@@ -1,6 +1,6 @@
 // The recipes for a virtual address, block by block, on Debian nodes with systemd, Avahi and keepalived, and with
 // dnsmasq and then unbound. pi3 only votes. The nodes have no route to the internet, so their resolvers answer for
-// example.com by themselves. test/service-manager/vip/vip.system.ts covers a dead upstream and an outage.
+// example.com by themselves. test/service-manager/vip/vip.system-soak.ts covers a dead upstream and an outage.
 // Each test continues with the nodes of the one before, and the address is sampled throughout.
 
 import { readFileSync } from 'node:fs';

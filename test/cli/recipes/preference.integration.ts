@@ -1,4 +1,4 @@
-// `elect --prefer` against a real server. test/service-manager/vip/vip.system.ts covers health checks and older candidates.
+// `elect --prefer` against a real server. test/service-manager/vip/vip.system-soak.ts covers health checks and older candidates.
 
 import test from 'ava';
 import { eventually, isRunning, startServer } from '../../support/processes.ts';
