@@ -68,6 +68,11 @@ async function whenStarted(unit: string): Promise<string> {
   return containerPid();
 }
 
+// A killed unit's lease should end soon. But `killAndStop` lets no unit recover from a lost lease, so a renewal on a
+// busy machine needs several seconds before the grace period begins.
+const TTL = '15s';
+const GRACE = '2s';
+
 /** The unit is kept from restarting, since a new bramble would also stop the container. */
 async function killAndStop(unit: string): Promise<string> {
   await run(`mkdir -p /run/systemd/system/${unit}.service.d; cd /run/systemd/system/${unit}.service.d
@@ -89,9 +94,8 @@ async function killAndStop(unit: string): Promise<string> {
 test.serial('failover: the recipe’s commands run the container, and it ends with the unit', async (t) => {
   t.timeout(10 * 60_000);
   await run(recipe('docker create'));
-  await run(
-    'echo FAILOVER_TTL=10s >>/etc/bramble/failover/notes.env; systemctl restart bramble-failover@notes',
-  );
+  await run(`printf 'FAILOVER_TTL=${TTL}\\nFAILOVER_GRACE=${GRACE}\\n' >>/etc/bramble/failover/notes.env
+    systemctl restart bramble-failover@notes`);
   t.is(await killAndStop('bramble-failover@notes'), 'success\nstopped');
 });
 
@@ -101,7 +105,7 @@ test.serial(
     t.timeout(10 * 60_000);
     const node = nodes[0]!;
     const { address } = bed.node(43);
-    const enable = `bramble vip enable ${address} --ttl 10s --grace 2s --container notes --folder /srv/notes --first`;
+    const enable = `bramble vip enable ${address} --ttl ${TTL} --grace ${GRACE} --container notes --folder /srv/notes --first`;
     const refused = await bed.ssh(node, `docker update --restart unless-stopped notes; ${enable}`);
     t.is(refused.code, 78);
     t.regex(refused.stderr, /docker update --restart no notes/);
