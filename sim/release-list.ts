@@ -1,6 +1,6 @@
 /**
- * The releases, oldest first. The compatibility tests, the simulator and the table in docs/operations/upgrade.md follow
- * from this list.
+ * The releases, oldest first. The table in docs/operations/upgrade.md follows from this list. Tests and the simulator
+ * run only the programs of the last one.
  */
 
 export const RELEASES = [
@@ -29,6 +29,7 @@ export const RELEASES = [
   { version: '0.12.0', commit: 'b2578a75', clusterVersion: 5, formatAdds: 'nothing' },
   { version: '0.13.0', commit: '588afec6', clusterVersion: 5, formatAdds: 'nothing' },
   { version: '0.14.0', commit: '15d88021', clusterVersion: 5, formatAdds: 'nothing' },
+  { version: '0.15.0', commit: '5311f4bf', clusterVersion: 5, formatAdds: 'nothing' },
 ] as const;
 
 export type ListedRelease = (typeof RELEASES)[number];

@@ -1,9 +1,10 @@
-// Runs a release's own tests against this checkout. The release comes from git history, and its public entry points are
+// Runs the previous release's own tests against this checkout. The release comes from git history, and its public entry points are
 // replaced with ones that forward to today's. Its tests change only as differences.ts lists.
 
 import { execFileSync } from 'node:child_process';
 import {
   existsSync,
+  globSync,
   mkdirSync,
   mkdtempSync,
   readFileSync,
@@ -15,7 +16,7 @@ import { join } from 'node:path';
 import process from 'node:process';
 import { pathToFileURL } from 'node:url';
 import type { ExecutionContext, TestFn } from 'ava';
-import type { ReleaseCommit } from '#sim/release-list.ts';
+import { PREVIOUS_RELEASE } from '#sim/release-list.ts';
 import { compileCache } from '../runner/compile-cache.ts';
 import { ownInputs } from '../runner/inputs.ts';
 import { type Outcome, outcomeOf } from '../runner/outcome.ts';
@@ -24,8 +25,9 @@ import { SourceTree } from '../runner/source-tree.ts';
 import { ENTRY, startProgram } from '../support/processes.ts';
 import { PYTHON_PACKAGE, pythonTools } from '../support/python.ts';
 import { DIFFERENCES } from './differences.ts';
-import { SUITES } from './suites.ts';
+import { SUITE } from './suites.ts';
 
+const { commit, version } = PREVIOUS_RELEASE;
 const ROOT = join(import.meta.dirname, '..', '..');
 const AVA = join(ROOT, 'node_modules', '.bin', 'ava');
 /** Through these, a release's tests reach today's build. */
@@ -47,11 +49,11 @@ const AVA_CONFIG = {
 };
 
 /** Returns the folder. It shares the packages of this checkout. */
-export function extractTests(release: ReleaseCommit): string {
+export function extractTests(): string {
   mkdirSync(join(ROOT, '.artifacts'), { recursive: true });
-  const folder = mkdtempSync(join(ROOT, '.artifacts', `tests-${release}-`));
+  const folder = mkdtempSync(join(ROOT, '.artifacts', `tests-${commit}-`));
   const archive = join(folder, 'sources.tar');
-  execFileSync('git', ['archive', '-o', archive, release], { cwd: ROOT });
+  execFileSync('git', ['archive', '-o', archive, commit], { cwd: ROOT });
   execFileSync('tar', ['-xf', archive, '-C', folder]);
   symlinkSync(join(ROOT, 'node_modules'), join(folder, 'node_modules'));
   // Some tests read an even earlier release from the history.
@@ -63,19 +65,20 @@ export function extractTests(release: ReleaseCommit): string {
       writeFileSync(join(folder, path), `export * from ${JSON.stringify(pathToFileURL(target))};\n`);
   }
   writeFileSync(join(folder, 'ava.config.js'), `export default ${JSON.stringify(AVA_CONFIG)};\n`);
-  applyDifferences(release, folder);
+  applyDifferences(folder);
   return folder;
 }
 
-function applyDifferences(release: ReleaseCommit, folder: string): void {
-  const paths = SUITES[release].map((file) => join(folder, 'test', file));
+function applyDifferences(folder: string): void {
+  const paths = [
+    ...SUITE.map((file) => join(folder, 'test', file)),
+    ...globSync(join(folder, 'clients/python/tests/*.py')),
+  ];
   let sources = paths.map((path) => readFileSync(path, 'utf8'));
-  const edits = DIFFERENCES.filter(({ releases }) => releases.includes(release)).flatMap(
-    ({ edits = [] }) => edits,
-  );
+  const edits = DIFFERENCES.flatMap(({ edits = [] }) => edits);
   for (const [before, after] of edits) {
     const edited = sources.map((source) => source.replaceAll(before, after));
-    if (edited.join() === sources.join()) throw new Error(`No test of ${release} contains ${before}`);
+    if (edited.join() === sources.join()) throw new Error(`No test of ${version} contains ${before}`);
     sources = edited;
   }
   for (const [at, path] of paths.entries()) writeFileSync(path, sources[at] as string);
@@ -106,19 +109,19 @@ const usesPythonSources = (tests: SourceTree, file: string): boolean =>
 
 /**
  * Declares one test for each of the release's test files. A file does not run if an equal one has passed on this source,
- * as today's test or as that of any release.
+ * as today's test or as the release's.
  */
-export function testRelease(test: TestFn, release: ReleaseCommit, files: readonly string[]): void {
+export function testSuite(test: TestFn): void {
   const record = ResultRecord.ofRunner(import.meta.filename);
   let extracted: string | undefined;
-  test.after.always(`remove the tests of ${release}`, () => {
+  test.after.always(`remove the tests of ${version}`, () => {
     if (extracted !== undefined) rmSync(extracted, { recursive: true, force: true });
   });
-  for (const name of files) {
-    test.serial(`${release}: ${name} passes against today's build`, async (t) => {
-      extracted ??= extractTests(release);
+  for (const name of SUITE) {
+    test.serial(`${version}: ${name} passes against today's build`, async (t) => {
+      extracted ??= extractTests();
       const [folder, file] = [extracted, `test/${name}`];
-      const tests = new SourceTree(folder, release);
+      const tests = new SourceTree(folder, commit);
       const execute = () => passes(t, folder, process.execPath, [AVA, file]);
       if (record === null || usesPythonSources(tests, file)) await execute();
       else await record.runUnlessPassed(t, file, execute, tests);
@@ -126,13 +129,9 @@ export function testRelease(test: TestFn, release: ReleaseCommit, files: readonl
   }
 }
 
-/** Runs the pytest suite of a release against today's gateway, with today's Python package or with the release's own. */
-async function pytestPasses(
-  t: ExecutionContext,
-  release: ReleaseCommit,
-  client: 'current' | 'released',
-): Promise<void> {
-  const folder = extractTests(release);
+/** Runs the pytest suite of the release against today's gateway, with today's Python package or with the release's own. */
+async function pytestPasses(t: ExecutionContext, client: 'current' | 'released'): Promise<void> {
+  const folder = extractTests();
   t.teardown(() => rmSync(folder, { recursive: true, force: true }));
   const project = join(folder, 'clients', 'python');
   if (client === 'current') {
@@ -142,9 +141,9 @@ async function pytestPasses(
   await passes(t, project, join(await pythonTools('client'), 'pytest'), ['-q', '--tb=short']);
 }
 
-export function testPythonSuite(test: TestFn, release: ReleaseCommit): void {
+export function testPythonSuite(test: TestFn): void {
   for (const client of ['current', 'released'] as const)
-    test.serial(`${release}: pytest passes with the ${client} Python package`, (t) =>
-      pytestPasses(t, release, client),
+    test.serial(`${version}: pytest passes with the ${client} Python package`, (t) =>
+      pytestPasses(t, client),
     );
 }

@@ -1,9 +1,7 @@
-// All black-box tests of the previous release against today's build. releases.weekly.ts has those of the earlier releases.
+// All black-box tests of the previous release against today's build.
 
 import test from 'ava';
-import { PREVIOUS_RELEASE } from '#sim/release-list.ts';
-import { testPythonSuite, testRelease } from './old-tests.ts';
-import { SUITES } from './suites.ts';
+import { testPythonSuite, testSuite } from './old-tests.ts';
 
-testRelease(test, PREVIOUS_RELEASE.commit, SUITES[PREVIOUS_RELEASE.commit]);
-testPythonSuite(test, PREVIOUS_RELEASE.commit);
+testSuite(test);
+testPythonSuite(test);

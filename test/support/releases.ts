@@ -5,7 +5,7 @@ import { pathToFileURL } from 'node:url';
 import { CLUSTER_VERSION } from '#core/base/cluster-version.ts';
 import { connect } from '#core/index.ts';
 import { extractRelease } from '#sim/cli/releases.ts';
-import { type ListedRelease, RELEASES, type ReleaseCommit } from '#sim/release-list.ts';
+import { type ListedRelease, PREVIOUS_RELEASE, RELEASES, type ReleaseCommit } from '#sim/release-list.ts';
 import { ENTRY } from './processes.ts';
 
 export interface Program {
@@ -35,3 +35,8 @@ export async function release(commit: ReleaseCommit): Promise<Program> {
   const { clusterVersion } = RELEASES.find((each) => each.commit === commit) as ListedRelease;
   return { name: commit, version: clusterVersion, entry, connect: library.connect };
 }
+
+export const previousRelease = (): Promise<Program> => release(PREVIOUS_RELEASE.commit);
+
+/** The folder with the previous release's sources. */
+export const previousReleaseFolder = (): string => extractRelease(PREVIOUS_RELEASE.commit);
