@@ -167,6 +167,16 @@ export function isRefusal(error: unknown, ...reasons: readonly Reason[]): boolea
   return error instanceof RefusedError && reasons.some((reason) => reason === error.reason);
 }
 
+/**
+ * Whether the cluster refused a request because it needs the next cluster version. The request was not executed.
+ *
+ * A leader that supports that version refuses it with `version-too-low` until the raise. One that does not cannot decode
+ * it and calls it `malformed`, which has no other cause because the client validates its requests.
+ */
+export function needsNextVersion(error: unknown): boolean {
+  return isRefusal(error, 'version-too-low', 'malformed');
+}
+
 /** A `catch` handler for an operation that the leader of an earlier release cannot decode. */
 export const explainOlderLeader =
   (errorContext: RequestContext, feature: Feature) =>
