@@ -3,13 +3,13 @@
  * or a folder may still have a name that has since become another service's alias. That name then keeps its meaning.
  */
 
-import { globSync } from 'node:fs';
 import { stat } from 'node:fs/promises';
 import { join, resolve } from 'node:path';
 import { lockName } from '../../core/client/recipes/layout.ts';
 import type { Client } from '../../core/index.ts';
 import { withClient } from '../../host/connection/client.ts';
 import { thisNode } from '../../host/installation/node-config.ts';
+import { entriesOf } from '../../host/io/folder-entries.ts';
 import { notice } from '../../host/io/report.ts';
 import type { Context } from '../../host/parsing/command.ts';
 import { fromFolder } from '../../host/parsing/paths.ts';
@@ -75,7 +75,7 @@ async function isInSource(context: Context, word: string, source: string): Promi
   const [home = '', copy] = path.split(`/${STATE_FOLDER}/`);
   if (copy !== undefined) return (await lockOfFolder(home)) === word;
   const automatic = /^[^/]+\.backup$/.test(source) ? [join(thisNode.backupSettings().folder, source)] : [];
-  const inside = globSync('*.backup', { cwd: path }).map((file) => join(path, file));
+  const inside = entriesOf(path, '.backup').map((file) => join(path, file));
   // A pipe can be read only once.
   for (const backup of [path, ...automatic, ...inside])
     if (

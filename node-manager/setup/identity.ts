@@ -1,12 +1,12 @@
 /** Chooses a node's name and address. */
 
-import { globSync } from 'node:fs';
 import { BlockList } from 'node:net';
 import { hostname, networkInterfaces } from 'node:os';
 import { NODE_ID_PATTERN } from '../../core/base/limits.ts';
 import { hostOf, portOf } from '../../host/installation/addresses.ts';
 import { CLONE_ADVICE, ERASE_ADVICE } from '../../host/installation/advice.ts';
 import type { Identity } from '../../host/installation/schema.ts';
+import { wantsLinks } from '../../host/io/folder-entries.ts';
 import { parseServerAddress } from '../../host/parsing/addresses.ts';
 import type { Settings } from '../../host/parsing/settings.ts';
 import { CommandError, EXIT, wrongUsage } from '../../host/process/exit.ts';
@@ -25,12 +25,11 @@ export interface Machine {
 
 /** Omits virtual addresses, which the machine holds only for a while. */
 export function thisMachine(): Machine {
+  const links = wantsLinks();
   const addresses = Object.entries(networkInterfaces()).flatMap(([device, entries = []]) =>
     entries
       .filter(({ family, internal }) => family === 'IPv4' && !internal)
-      .filter(
-        ({ address }) => globSync(`/etc/systemd/system/*.wants/bramble-vip@${address}.service`).length === 0,
-      )
+      .filter(({ address }) => !links.some((link) => link.endsWith(`/bramble-vip@${address}.service`)))
       .map(({ address, cidr }) => ({ device, address, prefix: Number(cidr?.split('/')[1] ?? 32) })),
   );
   return { hostName: hostname(), addresses };

@@ -1,6 +1,7 @@
 /** Shows a unit's state to the node's agent, through files in its runtime directory that anyone may read. */
 
-import { chmodSync, existsSync, globSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { chmodSync, existsSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { entriesOf } from '../../host/io/folder-entries.ts';
 import type { Context } from '../../host/parsing/command.ts';
 import type { CheckFailure } from './check-failure.ts';
 
@@ -31,8 +32,9 @@ export const hasUnitSettled = (address: string): boolean =>
 export const hasFolderSettled = (name: string): boolean => existsSync(`/run/bramble-failover/${name}/folder`);
 
 /** Whether a unit of this machine holds its address or runs its service. */
-export function holdsService(folder = '/run/bramble-{vip,failover}'): boolean {
-  return globSync(`${folder}/*/state`).some((path) => {
+export function holdsService(folders = ['/run/bramble-vip', '/run/bramble-failover']): boolean {
+  const paths = folders.flatMap((folder) => entriesOf(folder).map((name) => `${folder}/${name}/state`));
+  return paths.some((path) => {
     try {
       return /^(holding|last-resort|stopping|stopped|rescuing)$/m.test(readFileSync(path, 'utf8'));
     } catch {

@@ -1,10 +1,11 @@
 /** Keeps a unit that bramble no longer runs from starting by itself, and undoes that if bramble adopts it again. */
 
-import { existsSync, globSync, readFileSync, realpathSync } from 'node:fs';
+import { existsSync, readFileSync, realpathSync } from 'node:fs';
 import { basename, dirname } from 'node:path';
 import { createFolder, removeFile, replaceWithLink } from '../../core/node/durable-files.ts';
 import { writeFile } from '../../host/installation/files.ts';
 import { changeUnitLinks } from '../../host/installation/unit-links.ts';
+import { entriesOf, wantsLinks } from '../../host/io/folder-entries.ts';
 import { readUnitState, systemctl, type UnitState, unitList } from './unit-state.ts';
 
 export const UNITS = '/etc/systemd/system';
@@ -23,7 +24,10 @@ const recordOf = (id: string): string => `/run/bramble-leases/${id}.off`;
 export async function turnOff(state: UnitState): Promise<string> {
   const { Id: id, FragmentPath, SourcePath } = state;
   const triggers = unitList(state.TriggeredBy);
-  const links = globSync(`/{run/systemd/generator*,usr/lib/systemd/system}/*.wants/${id}`);
+  const generated = entriesOf('/run/systemd').filter((name) => name.startsWith('generator'));
+  const links = [...generated.map((name) => `/run/systemd/${name}`), '/usr/lib/systemd/system']
+    .flatMap((folder) => wantsLinks(folder))
+    .filter((link) => basename(link) === id);
   const isInitScript = SourcePath.startsWith('/etc/init.d/');
   // The unit comes last, because systemd refuses to start a socket whose service already runs.
   const disabled = [...(await Promise.all(triggers.map(readUnitState))), state]

@@ -3,10 +3,11 @@
  * works during a boot and after a rollback. The unit stays enabled, because packages restart only enabled units.
  */
 
-import { existsSync, globSync, readdirSync, readFileSync } from 'node:fs';
+import { existsSync, readdirSync, readFileSync } from 'node:fs';
 import { basename, dirname } from 'node:path';
 import { makeDurable, removeEmptyFolder, removeFile } from '../../core/node/durable-files.ts';
 import { writeFile } from '../../host/installation/files.ts';
+import { entriesOf } from '../../host/io/folder-entries.ts';
 import { runTool } from '../../host/process/system-tool.ts';
 import { serviceOfLock } from '../records/names.ts';
 import { turnBackOn, turnOff, UNITS } from './boot-setting.ts';
@@ -33,10 +34,10 @@ export const describeGuard = ({ id, lock }: Guard): string =>
   `${id} now starts only while this node holds the lock. To undo that, run: ${disableCommand(lock)}`;
 
 export const listGuards = (): Guard[] =>
-  globSync(pathOf('*')).map((path) => ({
-    id: basename(dirname(path), '.d'),
-    lock: /^# Lock: (.*)/m.exec(readFileSync(path, 'utf8'))?.[1] ?? '',
-  }));
+  entriesOf(UNITS, '.d')
+    .map((name) => basename(name, '.d'))
+    .filter((id) => existsSync(pathOf(id)))
+    .map((id) => ({ id, lock: /^# Lock: (.*)/m.exec(readFileSync(pathOf(id), 'utf8'))?.[1] ?? '' }));
 
 /** Resolves to whether the unit had no effective guard for this lock. */
 export async function installGuard({ Id: id, ExecCondition }: UnitState, lock: string): Promise<boolean> {

@@ -1,8 +1,9 @@
 /** Reads the descriptions of this node's addresses, services and workers. */
 
-import { existsSync, globSync, readFileSync } from 'node:fs';
+import { existsSync, readFileSync } from 'node:fs';
 import { dirname } from 'node:path';
 import { thisNode } from '../../host/installation/node-config.ts';
+import { entriesOf, wantsLinks } from '../../host/io/folder-entries.ts';
 import type { Place } from '../folder/local-folder.ts';
 import { serviceOfLock } from '../records/names.ts';
 import { type Description, hasCommandLine, parseDescription, TEMPLATES, type UnitId } from './description.ts';
@@ -12,12 +13,14 @@ import type { Installed } from './rules.ts';
 
 export const settingsFile = ({ template, name }: UnitId) => `${template}/${name}.env` as const;
 
-export const enabledUnits = (): UnitId[] =>
-  TEMPLATES.flatMap((template) =>
-    globSync(`/etc/systemd/system/*.wants/bramble-${template}@*.service`)
-      .sort()
+export function enabledUnits(): UnitId[] {
+  const links = wantsLinks().filter((path) => path.endsWith('.service'));
+  return TEMPLATES.flatMap((template) =>
+    links
+      .filter((path) => path.includes(`/bramble-${template}@`))
       .map((path) => ({ template, name: path.slice(path.lastIndexOf('@') + 1, -'.service'.length) })),
   );
+}
 
 export const isEnabled = ({ template, name }: UnitId): boolean =>
   enabledUnits().some((unit) => unit.template === template && unit.name === name);
@@ -33,9 +36,7 @@ function readIfAllowed(path: string): string {
 
 function dropInsOf(unit: UnitId): string[] {
   const cwd = dirname(dropInPath(unit));
-  return globSync('*.conf', { cwd })
-    .sort()
-    .map((name) => `${cwd}/${name}`);
+  return entriesOf(cwd, '.conf').map((name) => `${cwd}/${name}`);
 }
 
 export const ownersDropIns = (unit: UnitId): string[] =>
@@ -77,9 +78,10 @@ export const isSetUp = (unit: UnitId): boolean => isEnabled(unit) || thisNode.ha
 /** Includes the units that are disabled, and still have their settings. */
 export const unitsWithSettings = (): UnitId[] =>
   TEMPLATES.flatMap((template) =>
-    globSync('?*.env', { cwd: `${thisNode.folder}/${template}` })
-      .sort()
-      .map((file) => ({ template, name: file.slice(0, -'.env'.length) })),
+    entriesOf(`${thisNode.folder}/${template}`, '.env').map((file) => ({
+      template,
+      name: file.slice(0, -'.env'.length),
+    })),
   );
 
 /** What a change begins with. Unlike the readers above, it throws if the settings cannot be read. */

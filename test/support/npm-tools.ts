@@ -5,6 +5,10 @@ import { mkdirSync } from 'node:fs';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
 import { CACHE } from '../../deploy/build/places.ts';
+import manifest from '../../package.json' with { type: 'json' };
+
+/** The oldest version that the npm package declares. */
+export const OLDEST_NODE = manifest.engines.node.slice('>='.length);
 
 /** The tools with which programmers test applications and check packages. */
 export const APPLICATION_TOOLS = [

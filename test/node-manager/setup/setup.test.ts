@@ -273,7 +273,7 @@ test('after a membership change, the holder of a virtual address restarts it lat
     writeFile(join(folder, '10.0.0.53/state'), `${state}\n`);
     const done: string[] = [];
     await restartUnits(units, {
-      holdsService: () => holdsService(folder),
+      holdsService: () => holdsService([folder]),
       pause: async () => done.push('pause'),
       restart: async (some) => done.push(some.join(' ')),
     });
