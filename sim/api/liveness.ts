@@ -1,6 +1,5 @@
 /** Liveness checks for the time after the faults have healed. The model checks only safety. */
 
-import { CLUSTER_VERSION } from '../../core/base/cluster-version.ts';
 import { RECORD_BYTES_MAX, RESERVE_BYTES_MAX, SPACE_CHECK_MS } from '../../core/base/limits.ts';
 import { diskCostBytes } from '../../core/server/replica/disk-admission.ts';
 import { convergedMembers, describeProgress, findDivergence } from '../checks/agreement.ts';
@@ -50,8 +49,7 @@ export async function reuseLease(user: User): Promise<void> {
   const leases = workload
     .singleton(Leases)
     .all.filter(({ name, grantRecord }) => name !== undefined && grantRecord !== null);
-  if (leases.length === 0 || workload.has('many-grants') || workload.cluster.version < CLUSTER_VERSION)
-    return;
+  if (leases.length === 0 || workload.has('many-grants')) return;
   const lease = user.prng.pick(leases);
   const attempt = async () => {
     for (const lock of LOCKS) await forceRelease(user, lock);

@@ -6,6 +6,8 @@
 import { CLUSTER_VERSION } from '../../core/base/cluster-version.ts';
 import type { Prng } from '../../core/base/prng.ts';
 
+const CLUSTER_VERSION_MIN = 5;
+
 /** Groups of operations, each with the fraction of seeds that enable it. */
 const FEATURES = {
   keys: 0.6,
@@ -94,7 +96,7 @@ export function drawPlan(prng: Prng, isSmall: boolean): Plan {
   if (!features.some((name) => FEATURES[name] >= 0.3 && name !== 'idempotency')) features.push('keys');
   const plan: Plan = {
     servers,
-    version: isOldVersion ? prng.pick([1, 2, 3, CLUSTER_VERSION - 1, CLUSTER_VERSION - 1]) : CLUSTER_VERSION,
+    version: isOldVersion ? CLUSTER_VERSION_MIN : CLUSTER_VERSION,
     upgrade,
     raisesVersion: isOldVersion && prng.chance(0.5),
     users: prng.between(1, 4),

@@ -114,7 +114,7 @@ async function runIncarnation(
   faults: Faults,
   needsBackup: boolean,
 ): Promise<Backup | null> {
-  const { plan, cluster } = workload;
+  const { plan } = workload;
   const first = await prepare(workload);
   const users = [
     first,
@@ -134,7 +134,7 @@ async function runIncarnation(
     perform(auditor, singleWrite(auditor, { put: 'b', value: workload.uniqueText(0) })),
   );
   await reuseLease(auditor);
-  if (plan.restartsAfterTrims && cluster.version === CLUSTER_VERSION) await restartAfterTrims(auditor);
+  if (plan.restartsAfterTrims) await restartAfterTrims(auditor);
   let takenBackup = backup;
   for (let tries = 0; needsBackup && takenBackup === null; tries++) {
     if (tries === 10) throw new Error('no backup succeeds');

@@ -26,7 +26,7 @@ type Outcome<T> =
 export type Call<T> = Outcome<T> & { readonly label: string; readonly fromMs: number; readonly toMs: number };
 
 export interface CallOptions {
-  /** The cluster version that the call needs; 1 by default. */
+  /** The cluster version that the call needs, if it is above the lowest that serves. */
   readonly minVersion?: number;
   /** The reasons with which the state machine may reject the call. */
   readonly refusals?: readonly Reason[];
@@ -83,7 +83,7 @@ export class User {
   ): Promise<Call<T>> {
     const { workload } = this;
     const { log, fail } = workload.runner;
-    const { minVersion = 1, refusals = [], isFencedRetry = false } = options;
+    const { minVersion = 0, refusals = [], isFencedRetry = false } = options;
     const label = `${this.life.name} ${description[0]}(${description.slice(1).map(abbreviate).join(', ')})`;
     const version = workload.cluster.version;
     const fromMs = workload.now();
@@ -127,10 +127,7 @@ export class User {
       case 'disk-full':
         return failedIf(workload.plan.disks !== 'ample' || workload.has('injected-faults'));
       case 'too-many-sessions':
-        // Below cluster version 5 each lease uses a session, and only a few sessions are reserved for clients.
-        return failedIf(
-          workload.has('many-clients') || (workload.has('many-grants') && workload.plan.version < 5),
-        );
+        return failedIf(workload.has('many-clients'));
       case 'too-many-idempotency-keys':
         return failedIf(workload.has('idempotency'));
     }

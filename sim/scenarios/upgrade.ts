@@ -14,7 +14,8 @@ import { requiredClusterVersion } from '../../core/wire/traits.ts';
 import type { Events } from '../world/events.ts';
 import type { ServerProcess } from '../world/server-process.ts';
 
-const OLD_VERSION = 1;
+const CLUSTER_VERSION_MIN = 5;
+
 /** When each server is upgraded. The spare server goes first, because it may join the cluster at any time. */
 const UPGRADE_AT_MS = [100, 1_100, 2_100, 0];
 /** When a follower is rolled back, and when it is upgraded again. */
@@ -48,8 +49,8 @@ export class Upgrade {
   constructor(options: UpgradeOptions) {
     this.#options = options;
     for (const server of options.servers) {
-      server.versionMax = OLD_VERSION;
-      server.foundingVersion = OLD_VERSION;
+      server.versionMax = CLUSTER_VERSION_MIN;
+      server.foundingVersion = CLUSTER_VERSION_MIN;
     }
   }
 
@@ -60,7 +61,7 @@ export class Upgrade {
     events.after(ROLLBACK_AT_MS, null, () => {
       const follower = servers.find(({ server }) => server?.inside.raft.role === 'follower');
       if (follower === undefined) return;
-      this.#install(follower, OLD_VERSION);
+      this.#install(follower, CLUSTER_VERSION_MIN);
       const reupgradeInMs = REUPGRADE_AT_MS - ROLLBACK_AT_MS;
       events.after(reupgradeInMs, null, () => this.#install(follower, CLUSTER_VERSION));
     });
@@ -79,7 +80,7 @@ export class Upgrade {
     events.after(REPLACE_AFTER_MS, null, () => {
       // If the server was restarted in the meantime, retry the upgrade.
       if (!server.isUp) server.versionMax = version;
-      else if (version !== OLD_VERSION) this.#install(server, version);
+      else if (version !== CLUSTER_VERSION_MIN) this.#install(server, version);
     });
     events.after(START_AFTER_MS, null, () => {
       if (server.starts > 0) server.start();

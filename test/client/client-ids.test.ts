@@ -27,14 +27,6 @@ test('a sequenced write is executed once, through any client and across a failov
   });
 });
 
-test('below version 5 client ids and numbered writes of any size are refused', async (t) => {
-  const reasons = await inCluster(async ({ a }) => {
-    const large = a.append('file_0', new Uint8Array(100_000), { clientId: '1', sequence: 1 });
-    return [await reasonOf(large), await reasonOf(a.newClientId())];
-  }, 4);
-  t.deepEqual(reasons, ['version-too-low', 'version-too-low']);
-});
-
 test('a client id without a sequence number, or together with an idempotency key, is a usage error', async (t) => {
   const names = await inCluster(({ a }) => {
     const wrong = [

@@ -98,31 +98,14 @@ test('append: gathered calls keep their order among all other calls of the clien
     );
   }, IN_ORDER));
 
-for (const version of [1, 3, 4])
-  test(`append: concurrent calls keep their order at cluster version ${version}`, (t) =>
-    inCluster(
-      async ({ cluster }) => {
-        const { client, sent } = await connect(cluster);
-        t.deepEqual(await offsetsOf(appendMany(client, 10)), range(10));
-        const calls = [...appendMany(client, 10), client.logs.delete('log')];
-        t.deepEqual(await Promise.all(calls.map(reasonOf)), Array(11).fill('done'));
-        t.is(sent.includes(9), version === 4);
-      },
-      { ...IN_ORDER, version },
-    ));
-
-test('append: a client begins to gather after the cluster version was raised', (t) =>
-  inCluster(
-    async ({ cluster, a, pause }) => {
-      const { client, sent } = await connect(cluster);
-      await Promise.all(appendMany(client, 10));
-      await a.members.raiseVersion();
-      await pause(31_000);
-      await Promise.all(appendMany(client, 10));
-      t.is(sent.at(-1), 9);
-    },
-    { ...IN_ORDER, version: 3 },
-  ));
+test('append: concurrent calls keep their order before another operation', (t) =>
+  inCluster(async ({ cluster }) => {
+    const { client, sent } = await connect(cluster);
+    t.deepEqual(await offsetsOf(appendMany(client, 10)), range(10));
+    const calls = [...appendMany(client, 10), client.logs.delete('log')];
+    t.deepEqual(await Promise.all(calls.map(reasonOf)), Array(11).fill('done'));
+    t.true(sent.includes(9));
+  }, IN_ORDER));
 
 test('append: a gathered call fails with the error that it has alone', (t) =>
   inCluster(async ({ cluster }) => {

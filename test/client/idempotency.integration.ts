@@ -54,10 +54,3 @@ test('--idempotency-key: a command that runs twice takes effect once', async (t)
   t.is(code, 4);
   t.regex(stderr, /use a new one for each request.*\[key-of-another-request\]/);
 });
-
-test('idempotencyKey: below cluster version 4 the refusal names the command that raises it', async (t) => {
-  const server = await startServer(t, { environment: { BRAMBLE_CLUSTER_VERSION_MAX: '3' } });
-  const error = await t.throwsAsync((await connectTo(t, server)).kv.put('k', '1', { idempotencyKey: '1' }));
-  t.like(error, { code: 4, reason: 'version-too-low' });
-  t.regex(String(error), /bramble cluster-version raise/);
-});

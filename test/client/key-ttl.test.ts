@@ -86,11 +86,3 @@ test('write: beside an original verb, a field named touch is ignored', async (t)
     t.is((await a.read('log')).records.length, 1);
   });
 });
-
-test('below cluster version 5, kv.touch is refused and no key has a TTL', async (t) => {
-  await inCluster(async ({ a }) => {
-    await a.kv.put('k', 'v');
-    t.is(await reasonOf(a.kv.touch('k', 1_000)), 'version-too-low');
-    t.is(await a.kv.ttl('k'), null);
-  }, 4);
-});

@@ -1,51 +1,48 @@
 import test from 'ava';
-import { SESSIONS_MAX, SESSIONS_RESERVED } from '#core/base/limits.ts';
 import { inCluster, reasonOf } from '../support/simulated.ts';
 
 const lease = 'ab'.repeat(16);
 
-for (const version of [4, 5]) {
-  test(`version ${version}: a lease is refused in any mode but the one it holds or awaits`, async (t) => {
-    const reasons = await inCluster(async ({ a, b }) => {
-      const waiting = 'cd'.repeat(16);
-      await a.leases.acquire('data', { lease, slots: 2, ttlMs: 60_000 });
-      await a.leases.acquire('data', { lease: waiting, ttlMs: 60_000, waitMs: 0 });
-      const requested = [
-        { lease },
-        { lease, shared: true },
-        { lease, slots: 3 },
-        { lease: waiting, shared: true },
-        { lease, slots: 2 },
-      ];
-      const reasons = [];
-      for (const options of requested)
-        reasons.push(await reasonOf(b.leases.acquire('data', { ...options, waitMs: 0 })));
-      return reasons;
-    }, version);
-    t.deepEqual(reasons, [...Array(4).fill('lease-of-another-mode'), 'done']);
+test('a lease is refused in any mode but the one it holds or awaits', async (t) => {
+  const reasons = await inCluster(async ({ a, b }) => {
+    const waiting = 'cd'.repeat(16);
+    await a.leases.acquire('data', { lease, slots: 2, ttlMs: 60_000 });
+    await a.leases.acquire('data', { lease: waiting, ttlMs: 60_000, waitMs: 0 });
+    const requested = [
+      { lease },
+      { lease, shared: true },
+      { lease, slots: 3 },
+      { lease: waiting, shared: true },
+      { lease, slots: 2 },
+    ];
+    const reasons = [];
+    for (const options of requested)
+      reasons.push(await reasonOf(b.leases.acquire('data', { ...options, waitMs: 0 })));
+    return reasons;
   });
+  t.deepEqual(reasons, [...Array(4).fill('lease-of-another-mode'), 'done']);
+});
 
-  test(`version ${version}: a lease that lost its lock or its queue position acquires the lock again at its next acquire`, async (t) => {
-    const tokens = await inCluster(async ({ a, b, pause }) => {
-      const take = async () => (await a.leases.acquire('valve', { lease })).token;
-      const tokens = [await take()];
-      await (await b.lock('valve')).release({ durable: true });
-      tokens.push(await take());
-      await b.locks.forceRelease('valve');
-      tokens.push(await take());
-      await a.leases.release(lease);
-      const held = await b.lock('valve');
-      await a.leases.acquire('valve', { lease, waitMs: 0 });
-      await pause(2_100);
-      await held.release({ durable: true });
-      return [...tokens, await take()];
-    }, version);
-    t.true(
-      tokens.every((token, at) => token !== null && token > (tokens[at - 1] ?? 0)),
-      String(tokens),
-    );
+test('a lease that lost its lock or its queue position acquires the lock again at its next acquire', async (t) => {
+  const tokens = await inCluster(async ({ a, b, pause }) => {
+    const take = async () => (await a.leases.acquire('valve', { lease })).token;
+    const tokens = [await take()];
+    await (await b.lock('valve')).release({ durable: true });
+    tokens.push(await take());
+    await b.locks.forceRelease('valve');
+    tokens.push(await take());
+    await a.leases.release(lease);
+    const held = await b.lock('valve');
+    await a.leases.acquire('valve', { lease, waitMs: 0 });
+    await pause(2_100);
+    await held.release({ durable: true });
+    return [...tokens, await take()];
   });
-}
+  t.true(
+    tokens.every((token, at) => token !== null && token > (tokens[at - 1] ?? 0)),
+    String(tokens),
+  );
+});
 
 test('of two concurrent acquires of one lease, only the one whose mode was granted succeeds', async (t) => {
   const [reasons, mode] = await inCluster(async ({ a, b }) => {
@@ -59,17 +56,6 @@ test('of two concurrent acquires of one lease, only the one whose mode was grant
     reasons,
     mode === 'shared' ? ['done', 'lease-of-another-mode'] : ['lease-of-another-mode', 'done'],
   );
-});
-
-test('below version 5 leases leave sessions for other clients', async (t) => {
-  const reasons = await inCluster(async ({ cluster, a, b }) => {
-    await a.leases.acquire('first', { ttlMs: 60_000 });
-    const machine = cluster.leader?.server?.inside.machine;
-    const counts = { ...machine?.counts, sessions: SESSIONS_MAX - SESSIONS_RESERVED };
-    Object.defineProperty(machine, 'counts', { value: counts });
-    return [await reasonOf(a.leases.acquire('second')), await reasonOf(b.locks.forceRelease('first'))];
-  }, 4);
-  t.deepEqual(reasons, ['too-many-leases', 'done']);
 });
 
 test('a renewal with a token and an acquire with once report the loss of the lock, also after a failover', async (t) => {

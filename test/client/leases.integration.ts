@@ -95,10 +95,3 @@ test('bramble lease: acquire, renew and release work from separate processes', a
   t.is((await shared().run(['lease', 'acquire', 'cli', '--lease', place, '--ttl', '1m'])).code, 0);
   t.is((await shared().run(['lease', 'renew', lease])).code, 4);
 });
-
-test('leases: below cluster version 4 the refusal names the command that raises it', async (t) => {
-  const server = await startServer(t, { environment: { BRAMBLE_CLUSTER_VERSION_MAX: '3' } });
-  const error = await t.throwsAsync((await connectTo(t, server)).leases.acquire('files'));
-  t.like(error, { code: 4, reason: 'version-too-low' });
-  t.regex(String(error), /bramble cluster-version raise/);
-});

@@ -72,19 +72,6 @@ test('elections, services, jobs and consumers keep such a name apart from its pr
   });
 });
 
-test('below version 5 every use of such a name is refused, and the message names the remedy', async (t) => {
-  await inCluster(async ({ cluster }) => {
-    const a = startNode(cluster, 'pi1').client;
-    for (const call of [...calls(a, 'jobs/backup'), ...calls(a, 'app:migrate')]) {
-      const message = /"\/" and ":" in lock names.*`bramble cluster-version raise`/;
-      t.like(await t.throwsAsync(call, { message }, String(call)), { reason: 'version-too-low' });
-    }
-    t.deepEqual(await a.locks.list(), []);
-    await a.members.raiseVersion();
-    t.is(await reasonOf(a.lock('jobs/backup')), 'done');
-  }, 4);
-});
-
 test('other characters stay invalid in lock names, and / and : in log names', async (t) => {
   await inCluster(async ({ cluster }) => {
     const a = startNode(cluster, 'pi1').client;

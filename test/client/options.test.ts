@@ -115,12 +115,6 @@ test('options: put, cas and add honour ttlMs, alone and in a transaction', (t) =
     t.is(await reasonOf(a.kv.put('a', 'x', { ttlMs: 0 })), 'bad-ttl');
   }));
 
-test('options: ttlMs is refused below cluster version 5, and nothing is written', (t) =>
-  inCluster(async ({ a }) => {
-    t.is(await reasonOf(a.kv.put('a', 'x', { ttlMs: 1_000 })), 'version-too-low');
-    t.is(await a.kv.get('a'), null);
-  }, 4));
-
 test('options: cas and add honour ifRevision and bound', (t) =>
   inCluster(async ({ a }) => {
     await a.kv.put('n', '1');

@@ -30,14 +30,3 @@ test('DELETE /v1/locks/NAME?up-to-token revokes the lock only from the holder th
   t.is((await release(token)).status, 200);
   t.deepEqual(await client.locks.list(), []);
 });
-
-test('below cluster version 5, up-to-token is refused and the holder keeps the lock', async (t) => {
-  const server = await startServer(t, { environment: { BRAMBLE_CLUSTER_VERSION_MAX: '4' } });
-  const { ask } = await startGateway(t, [server.address]);
-  await using client = await connect({ servers: [server.address], insecure: true });
-  const { token } = await client.lock('a', { ttlMs: 60_000 });
-  t.like(await jsonOf(ask(`/locks/a?up-to-token=${token}`, { method: 'DELETE' })), {
-    reason: 'version-too-low',
-  });
-  t.is((await ask('/locks/a', { method: 'DELETE' })).status, 200);
-});

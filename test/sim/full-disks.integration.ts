@@ -1,7 +1,6 @@
 // However the disks filled up, the cluster accepts a deletion or a trim and reclaims the space.
 
 import test, { type ExecutionContext } from 'ava';
-import { CLUSTER_VERSION } from '#core/base/cluster-version.ts';
 import type { Client } from '#core/client/client.ts';
 import type { ServerProcess } from '#sim/world/server-process.ts';
 import { Cluster, type Settings, simulated } from '../support/simulated.ts';
@@ -163,14 +162,10 @@ test.serial('deleting keys frees disks that values have filled', (t) =>
   }),
 );
 
-for (const [where, version] of [
-  ['servers', CLUSTER_VERSION],
-  ['followers', CLUSTER_VERSION],
-  ['followers', 4],
-] as const) {
-  test.serial(`at cluster version ${version} a burst leaves the reserves of the ${where} intact`, (t) =>
+for (const where of ['servers', 'followers'] as const) {
+  test.serial(`a burst leaves the reserves of the ${where} intact`, (t) =>
     simulated(() => {
-      const cluster = start({ syncMs: [50, 100], version });
+      const cluster = start({ syncMs: [50, 100] });
       const reserves = (): unknown[] => cluster.servers.map(({ disk }) => disk.read('/data/reserve')?.length);
       const whole = reserves();
       limit(cluster, cluster[where], 200_000);

@@ -8,8 +8,8 @@ const LOCK_COUNT = 200;
 const RENEW_EVERY_MS = 500;
 
 /** A cluster in which the host `client-1` holds LOCK_COUNT locks, every second one with a TTL of a minute. */
-function scene(version = 5) {
-  const cluster = Cluster.formed(1, { syncMs: [0.5, 2], version });
+function scene() {
+  const cluster = Cluster.formed(1, { syncMs: [0.5, 2] });
   const { holder, locks } = cluster.run(async (client) => {
     const lock = (_: unknown, at: number) => client.lock(`lock-${at}`, { ttlMs: at % 2 ? 60_000 : 2_000 });
     return { holder: client, locks: await Promise.all(Array.from({ length: LOCK_COUNT }, lock)) };
@@ -96,14 +96,4 @@ test('renewal group: a partitioned holder loses each lock at its own deadline, b
       locks.filter(({ ttlMs }) => ttlMs === 2_000).map(({ name }) => name),
     );
     t.true((locks[1]?.remainingMs ?? 0) > 45_000);
-  }));
-
-test('renewal group: below cluster version 5 each lock renews itself', (t) =>
-  simulated(() => {
-    const { cluster, requests, lost } = scene(4);
-    const before = requests('renew-group');
-    cluster.advance(10 * RENEW_EVERY_MS);
-    t.is(requests('renew-group'), before);
-    t.true(requests('renew') >= 5 * LOCK_COUNT);
-    t.deepEqual(lost(), []);
   }));

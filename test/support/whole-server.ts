@@ -24,7 +24,6 @@ export function withWholeServer(
   const defaults = {
     size: 1,
     files: 2,
-    version: 1,
     reserveBytes: TEST_RESERVE_BYTES,
     fileSystem: () => disk,
   };

@@ -90,7 +90,6 @@ export async function acquireLease(
     ['leases.acquire', lock, options],
     () => user.client.leases.acquire(lock, options),
     {
-      minVersion: 4,
       refusals: [
         ...(['lease-ended', 'waiter-not-heard', 'too-many-waiters', 'too-many-grants'] as const),
         ...(user.workload.has('many-grants') ? (['too-many-leases'] as const) : []),
@@ -152,7 +151,6 @@ async function renew(user: User, lease: NamedLease): Promise<void> {
     ['leases.renew', name, options],
     () => user.client.leases.renew(name, options),
     {
-      minVersion: 4,
       refusals: ['lease-ended'],
     },
   );
@@ -176,7 +174,6 @@ async function releaseLease(user: User, lease: NamedLease, withinMs: number | nu
   const run = () =>
     withinMs === null ? leases.release(name).then(() => true) : leases.releaseUnlessRenewed(name, withinMs);
   const call = await user.call(['leases.release', name, withinMs], run, {
-    minVersion: 4,
     refusals: ['lease-ended'],
   });
   if (call.type === 'refused') observeNotHeld(user, lease, call);

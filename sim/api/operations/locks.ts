@@ -54,7 +54,6 @@ export async function acquire(
     ...(workload.has('many-grants') || workload.has('leases') ? (['too-many-waiters'] as const) : []),
   ];
   const call = await user.call(['lock', lock, options], () => user.client.lock(lock, options), {
-    minVersion: (options.slots ?? 1) > 1 ? 4 : 1,
     refusals: ['lock-is-held', 'wait-cancelled', ...limitRefusals],
   });
   if (call.type === 'ok') {

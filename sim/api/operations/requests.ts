@@ -6,8 +6,6 @@ import {
   COUNTER_MAX,
   KEY_TTL_MAX_MS,
   KEYS_MAX,
-  OLD_KEY_PATTERN,
-  OLD_VALUE_BYTES_MAX,
   RECORD_BYTES_MAX,
   VALUE_BYTES_MAX,
 } from '../../../core/base/limits.ts';
@@ -26,22 +24,13 @@ import { LOCKS, LOGS } from '../workload.ts';
 /** A write without the options that all writes share. */
 export interface Request {
   readonly description: readonly unknown[];
-  /** The minimum cluster version that supports the write. */
-  readonly minVersion: number;
+  /** The minimum cluster version that supports the write, if it is above the lowest that serves. */
+  readonly minVersion?: number;
   readonly writes: readonly Write[];
   /** `required`: the write creates an ephemeral key. `none`: it takes neither a lock nor a fencing token. */
   readonly fence: 'none' | 'optional' | 'required';
   readonly run: (client: Client, options: WriteOptions) => Promise<readonly number[]>;
   readonly effect: (model: Model, fence: Fence | null, call: { fromMs: number; toMs: number }) => Result;
-}
-
-function requiredVersion(write: Write): number {
-  if ('append' in write) return 1;
-  if ('ttlMs' in write) return 5;
-  if ('add' in write || 'ifRevision' in write || 'bound' in write || !OLD_KEY_PATTERN.test(keyOf(write)))
-    return 4;
-  const texts = ['value' in write ? write.value : '', ('expect' in write && write.expect) || ''];
-  return texts.some((text) => utf8Bytes(text) > OLD_VALUE_BYTES_MAX) ? 4 : 1;
 }
 
 const fenceFor = (writes: readonly Write[]): Request['fence'] =>
@@ -72,7 +61,6 @@ export function singleWrite({ workload, prng }: User, operation: Write): Request
   };
   return {
     description: ['append' in operation ? 'append' : 'kv', operation],
-    minVersion: requiredVersion(operation),
     writes: [operation],
     fence: fenceFor([operation]),
     run: async (client, options) => [await run(client, options)],
@@ -108,7 +96,6 @@ export function transaction(writes: readonly Write[]): Request {
     writes.length === 1 && ['add', 'ifRevision', 'bound', 'ttlMs'].some((field) => field in first);
   return {
     description: isSingle ? ['kv', first] : ['write', writes],
-    minVersion: Math.max(4, ...writes.map(requiredVersion)),
     writes,
     fence: fenceFor(writes),
     run: async (client, options) => (await client.write(writes, options)).results,
@@ -181,13 +168,11 @@ export function drawManyKeys({ workload, prng }: User): Request {
 
 function logRequest(
   description: readonly unknown[],
-  minVersion: number,
   run: (client: Client, options: WriteOptions) => Promise<unknown>,
   effect: Request['effect'],
 ): Request {
   return {
     description,
-    minVersion,
     writes: [],
     fence: 'none',
     effect,
@@ -198,7 +183,6 @@ function logRequest(
 export function createLog(name: string, extraOptions: CreateLogOptions = {}): Request {
   return logRequest(
     ['logs.create', name, extraOptions],
-    extraOptions.keep === undefined ? 1 : 4,
     ({ logs }, options) => logs.create(name, { ...options, ...extraOptions }),
     (model) => model.createLog(name, extraOptions.guard ?? null, extraOptions.keep ?? {}),
   );
@@ -207,7 +191,6 @@ export function createLog(name: string, extraOptions: CreateLogOptions = {}): Re
 export function deleteLog(name: string): Request {
   return logRequest(
     ['logs.delete', name],
-    1,
     ({ logs }, options) => logs.delete(name, options),
     (model) => model.deleteLog(name),
   );
@@ -216,7 +199,6 @@ export function deleteLog(name: string): Request {
 export function trimLog(name: string, before: number): Request {
   return logRequest(
     ['logs.trim', name, before],
-    1,
     ({ logs }, options) => logs.trim(name, before, options),
     (model) => model.trimLog(name, before),
   );
@@ -225,7 +207,6 @@ export function trimLog(name: string, before: number): Request {
 export function keepLog(name: string, keep: KeepOptions): Request {
   return logRequest(
     ['logs.keep', name, keep],
-    4,
     ({ logs }, options) => logs.keep(name, keep, options),
     (model, _, { toMs }) => model.keepLog(name, keep, toMs),
   );

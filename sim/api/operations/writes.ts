@@ -44,16 +44,9 @@ export async function perform(
   const { lock, token, idempotencyKey, clientId, sender } = options;
   const fence = lock === undefined ? (token ?? null) : { lock: lock.name, token: lock.token };
   const isDeduplicated = (idempotencyKey ?? clientId) !== undefined;
-  const isFencedKey = fence !== null && request.description[0] !== 'append';
-  const minVersion = Math.max(
-    request.minVersion,
-    isFencedKey ? 2 : 1,
-    isDeduplicated ? 4 : 1,
-    clientId === undefined ? 1 : 5,
-  );
   const description = [...request.description, { ...options, lock: lock?.token }];
   const call = await user.call(description, () => request.run(user.client, options), {
-    minVersion,
+    minVersion: request.minVersion,
     refusals: REFUSALS,
     isFencedRetry: isDeduplicated && lock !== undefined,
   });
@@ -80,10 +73,7 @@ export async function perform(
     if (call.type === 'ok') return mismatch(result, call.value);
     // If a fencing token is invalid for several reasons, the server may report any of them.
     const isFenced = FENCE_REASONS.includes(result) && FENCE_REASONS.includes(call.reason);
-    // A session that was opened below cluster version 5 gets the reason that older clients know (toClientResult).
-    const isOlderReason =
-      result === 'values-full' && call.reason === 'too-many-keys' && workload.plan.version < 5;
-    return isFenced || isOlderReason ? null : mismatch(result, call.reason);
+    return isFenced ? null : mismatch(result, call.reason);
   };
   const group = call.type === 'unknown' && fence === null && !isDeduplicated ? request : undefined;
   if (call.type === 'refused' && !isDeduplicated) user.observe(call, (model) => apply(model.copy()));
@@ -168,7 +158,6 @@ export async function newClientId(user: User): Promise<void> {
   const { clientIds } = workload.issued;
   const options = user.maybe(0.4, { sender: 'an importer' });
   const call = await user.call(['newClientId', options], () => user.client.newClientId(options), {
-    minVersion: 5,
     refusals:
       clientIds.length + workload.outcomes.unknown + workload.plan.users >= CLIENT_IDS_MAX
         ? ['too-many-client-ids']
@@ -227,8 +216,7 @@ export async function appendConcurrently(user: User): Promise<void> {
   // A leader checks a transaction again while a raise is pending, and a renewal ends a client's wait for the cluster
   // version early. In both cases a later call may overtake an earlier one.
   const mayRenewEarly = user.handles.length > 0 && !hasGathered.has(user.client);
-  const isOrdered =
-    workload.isFaultFree && count <= ORDERED_CALLS_MAX && workload.cluster.version >= 4 && !mayRenewEarly;
+  const isOrdered = workload.isFaultFree && count <= ORDERED_CALLS_MAX && !mayRenewEarly;
   hasGathered.add(user.client);
   const drawData = (): string => (isOrdered ? workload.uniqueText(0) : workload.drawRecord());
   const appends = await Promise.all(Array.from({ length: count }, () => append(drawData())));

@@ -94,10 +94,3 @@ test('a client that takes only the lock is a leader without a value, until its l
     t.is(await b.elections.leader('db'), null);
   });
 });
-
-test('a campaign succeeds on a cluster without ephemeral keys', async (t) => {
-  await inCluster(async ({ a, b }) => {
-    const { token } = await a.elections.campaign('db', 'pi1');
-    t.deepEqual(await b.elections.leader('db'), { name: 'db', value: null, token });
-  }, 2);
-});

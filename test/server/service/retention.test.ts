@@ -8,34 +8,29 @@ async function startOf(client: Client): Promise<number | undefined> {
   return (await client.logs.list()).find(({ name }) => name === 'l')?.start;
 }
 
-for (const [version, what, start] of [
-  [5, 'keeps the ages of the records', 1],
-  [4, 'resets the ages of the records, as f2b6ee89 does', 0],
-] as const) {
-  test(`logs.keep with the same age limit at cluster version ${version} ${what}`, async (t) => {
-    const found = await inCluster(async ({ a, pause }) => {
-      await a.logs.create('l', { keep: { ageMs: 5_000 } });
-      await a.append('l', 'old');
-      for (let round = 0; round < 4; round++) {
-        await pause(2_000);
-        await a.logs.keep('l', round % 2 === 0 ? { ageMs: 5_000 } : { ageMs: 5_000, bytes: 1_000 });
-      }
-      return startOf(a);
-    }, version);
-    t.is(found, start);
+test('logs.keep with the same age limit keeps the ages of the records', async (t) => {
+  const found = await inCluster(async ({ a, pause }) => {
+    await a.logs.create('l', { keep: { ageMs: 5_000 } });
+    await a.append('l', 'old');
+    for (let round = 0; round < 4; round++) {
+      await pause(2_000);
+      await a.logs.keep('l', round % 2 === 0 ? { ageMs: 5_000 } : { ageMs: 5_000, bytes: 1_000 });
+    }
+    return startOf(a);
   });
+  t.is(found, 1);
+});
 
-  test(`no trim under the old limit follows a raise that is in flight, at cluster version ${version}`, async (t) => {
-    const found = await inCluster(async ({ a, cluster, pause }) => {
-      await a.logs.create('l', { keep: { bytes: 4 } });
-      await a.write(['one', 'two'].map((data) => ({ append: 'l', data })));
-      // The leader checks the log while the raise waits for the disks.
-      for (const { disk } of cluster.servers) disk.syncMs = [1_400, 1_400];
-      await a.logs.keep('l', { bytes: 1_000 });
-      for (const { disk } of cluster.servers) disk.syncMs = [1, 1];
-      await pause(3_000);
-      return startOf(a);
-    }, version);
-    t.is(found, 0);
+test('no trim under the old limit follows a raise that is in flight', async (t) => {
+  const found = await inCluster(async ({ a, cluster, pause }) => {
+    await a.logs.create('l', { keep: { bytes: 4 } });
+    await a.write(['one', 'two'].map((data) => ({ append: 'l', data })));
+    // The leader checks the log while the raise waits for the disks.
+    for (const { disk } of cluster.servers) disk.syncMs = [1_400, 1_400];
+    await a.logs.keep('l', { bytes: 1_000 });
+    for (const { disk } of cluster.servers) disk.syncMs = [1, 1];
+    await pause(3_000);
+    return startOf(a);
   });
-}
+  t.is(found, 0);
+});

@@ -10,32 +10,30 @@ function crowd(cluster: Cluster): void {
   Object.defineProperty(table, 'bytes', { get: () => real() + IDEMPOTENCY_TABLE_BYTES_MAX - 10_000 });
 }
 
-for (const version of [4, 5]) {
-  test(`version ${version}: a sender that fills the idempotency keys blocks only itself, until its keys expire on an idle cluster`, async (t) => {
-    const result = await inCluster(async ({ cluster, a, b, pause }) => {
-      await a.kv.put('a', 'b');
-      crowd(cluster);
-      const put = (idempotencyKey: string, sender?: string) =>
-        reasonOf(a.kv.put('a', 'b', { idempotencyKey, sender }));
-      let count = 0;
-      while (count < 100 && (await put(`import ${count}`, 'importer')) === 'done') count++;
-      const during = [
-        await put('one more', 'importer'),
-        await put('import 0', 'importer'),
-        await put('through the same client', 'sensor'),
-        await reasonOf(b.kv.put('a', 'b', { idempotencyKey: 'another client' })),
-      ];
-      await pause(1.2 * CACHED_RESULT_TTL_MS);
-      const left = cluster.leader?.server?.inside.machine.counts.cachedResults;
-      return { during, left, later: await put('one more', 'importer') };
-    }, version);
-    t.deepEqual(result, {
-      during: ['too-many-idempotency-keys', 'done', 'done', 'done'],
-      left: 0,
-      later: 'done',
-    });
+test('a sender that fills the idempotency keys blocks only itself, until its keys expire on an idle cluster', async (t) => {
+  const result = await inCluster(async ({ cluster, a, b, pause }) => {
+    await a.kv.put('a', 'b');
+    crowd(cluster);
+    const put = (idempotencyKey: string, sender?: string) =>
+      reasonOf(a.kv.put('a', 'b', { idempotencyKey, sender }));
+    let count = 0;
+    while (count < 100 && (await put(`import ${count}`, 'importer')) === 'done') count++;
+    const during = [
+      await put('one more', 'importer'),
+      await put('import 0', 'importer'),
+      await put('through the same client', 'sensor'),
+      await reasonOf(b.kv.put('a', 'b', { idempotencyKey: 'another client' })),
+    ];
+    await pause(1.2 * CACHED_RESULT_TTL_MS);
+    const left = cluster.leader?.server?.inside.machine.counts.cachedResults;
+    return { during, left, later: await put('one more', 'importer') };
   });
-}
+  t.deepEqual(result, {
+    during: ['too-many-idempotency-keys', 'done', 'done', 'done'],
+    left: 0,
+    later: 'done',
+  });
+});
 
 test('a key with a TTL is deleted on an idle cluster, never early, and then nothing more is written', async (t) => {
   const result = await inCluster(async ({ cluster, a, pause }) => {

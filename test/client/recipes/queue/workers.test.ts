@@ -250,6 +250,5 @@ test('wrong arguments and an old cluster are reported', async (t) => {
       await t.throwsAsync(drain(a, copy, options as object), { name: 'UsageError' });
     for (const name of ['a/b', 'x'.repeat(52)])
       t.is(await reasonOf(a.queues.work('jobs', name, copy)), 'bad-name');
-    t.is(await reasonOf(drain(a)), 'version-too-low');
-  }, 4);
+  });
 });
