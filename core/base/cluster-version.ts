@@ -14,6 +14,7 @@
  *   5   client ids with sequence numbers; keys with a TTL; a lease quota separate from sessions; changing a log's
  *       retention keeps the ages of its records; logs are stored in segments; a force-release can spare later
  *       holders; `/` and `:` in lock names; one renewal for all locks of a session
+ *   6   fenced trims, deletions and retention changes of logs; writes that keep a key's TTL and owner
  *
  * The limits that the state machine reads are also part of a version (test/state-machine/format-limits.test.ts).
  *
@@ -21,7 +22,10 @@
  * server supports. So one binary is enough to rehearse an upgrade, a rollback and a version raise.
  */
 
-export const CLUSTER_VERSION = 5;
+export const CLUSTER_VERSION: number = 6;
+
+/** The lowest version at which a leader serves. */
+export const CLUSTER_VERSION_MIN = 5;
 
 /** The user-visible features of each version. */
 export const VERSION_FEATURES: Readonly<Record<number, string>> = {
@@ -29,6 +33,7 @@ export const VERSION_FEATURES: Readonly<Record<number, string>> = {
   3: '10,000 locks per client, reliable cancellation of waits, deduplicated membership changes',
   4: 'idempotency keys, counters, transactions, named leases, ephemeral keys, values of 64 KiB, semaphores, log retention',
   5: 'client ids with sequence numbers, keys with a TTL, leases that use no session, trims that free disk space at once, / and : in lock names',
+  6: 'trims and deletions of logs that check their fencing token atomically, counters and writes that keep a key’s lifetime',
 };
 
 /** Whether a valid lock name needs cluster version 5. */

@@ -82,6 +82,10 @@ export type LogOperation =
       /** Needs cluster version 4. */
       readonly keep?: Retention;
     }
+  | LogMaintenance;
+
+/** A change that deletes records, at once or later. It needs no fencing token, even if the log has a guard. */
+export type LogMaintenance =
   /** Changes a log's retention. Needs cluster version 4. */
   | {
       readonly type: 'keep-log';
@@ -93,16 +97,24 @@ export type LogOperation =
   | { readonly type: 'delete-log'; readonly log: string }
   | { readonly type: 'trim-log'; readonly log: string; readonly before: number };
 
+/** A key's lifetime is its TTL and the grant that owns it. A new value removes both, unless the write keeps them. */
+export interface LifetimeChoice {
+  /** Needs cluster version 6, from which on the leader sets it in every `kv-add`. */
+  readonly keepsLifetime?: true;
+}
+
 /** One write of a transaction. */
 export type TransactionWrite =
-  | KeyOperation
+  | (Extract<KeyOperation, { type: 'kv-put' }> & LifetimeChoice)
+  | (Extract<KeyOperation, { type: 'kv-cas' }> & LifetimeChoice)
+  | Extract<KeyOperation, { type: 'kv-delete' }>
   /** Adds `by` to the key's integer value. An absent key counts as 0. */
-  | { readonly type: 'kv-add'; readonly key: string; readonly by: number }
+  | ({ readonly type: 'kv-add'; readonly key: string; readonly by: number } & LifetimeChoice)
   /** Changes nothing, but fails unless the key has this revision. 0: the key must not exist. */
   | { readonly type: 'kv-check'; readonly key: string; readonly revision: number }
   /** Makes the key ephemeral: it is deleted when the transaction's grant, exclusive or shared, ends. */
   | { readonly type: 'kv-bind'; readonly key: string }
-  /** Deletes the key after `ttlMs`, unless it changes before. Needs cluster version 5. */
+  /** Deletes the key after `ttlMs`, unless a later write removes its lifetime. Needs cluster version 5. */
   | { readonly type: 'kv-expire'; readonly key: string; readonly ttlMs: number }
   | { readonly type: 'append'; readonly log: string; readonly data: Uint8Array };
 
@@ -112,8 +124,8 @@ export type WriteOperation =
   | KeyOperation
   /** A transaction: applies all writes in order, or none. Needs cluster version 4. */
   | { readonly type: 'batch'; readonly fence: Fence | null; readonly writes: readonly TransactionWrite[] }
-  /** Executes the operation only if the fencing token is current. Needs cluster version 2. */
-  | { readonly type: 'fenced'; readonly fence: Fence; readonly operation: KeyOperation };
+  /** Executes the operation only if the fencing token is current. Needs cluster version 2 for a key, and 6 for a log. */
+  | { readonly type: 'fenced'; readonly fence: Fence; readonly operation: KeyOperation | LogMaintenance };
 
 /** Identifies a write of a client that numbers its writes. Needs cluster version 5. */
 export interface ClientSequence {

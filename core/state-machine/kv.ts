@@ -156,7 +156,7 @@ export class Kv {
     return this.put(key, value, draft);
   }
 
-  /** Makes a key ephemeral: it is deleted when the grant ends. A later write to the key makes it permanent again. */
+  /** Makes a key ephemeral: it is deleted when the grant ends. A later change of the key removes the binding. */
   bind(key: string, token: number): void {
     assert(this.#entries.has(key), () => `ephemeral key ${key} does not exist`);
     this.#unbind(key);

@@ -7,7 +7,7 @@ import { assert } from '../base/assert.ts';
 import { utf8Bytes } from '../base/bytes.ts';
 import { CODES, type Code, type Reason } from '../base/codes.ts';
 import { KEYS_MAX, VALUE_BYTES_MAX, VALUES_BYTES_MAX } from '../base/limits.ts';
-import type { OperationResult, TransactionWrite } from './commands.ts';
+import type { LifetimeChoice, OperationResult, TransactionWrite } from './commands.ts';
 import { done, type EffectsDraft, refused } from './effects.ts';
 import type { KeyExpiryImage } from './image.ts';
 import type { KeyExpiries } from './key-expiries.ts';
@@ -18,13 +18,20 @@ import type { Logs } from './logs.ts';
 interface KeyState {
   readonly value: string | null;
   readonly revision: number;
+  /** The fencing token of the grant that owns the key, or 0 if the key is not ephemeral. */
+  readonly ownerToken: number;
+  /** In cluster time. Null if the key has no TTL. */
+  readonly expiresAtMs: number | null;
 }
+
+/** The key that a write sets, and what becomes of its lifetime. */
+type Target = { readonly key: string } & LifetimeChoice;
 
 /** A validated change, which can no longer fail. */
 type StagedChange =
   | { readonly type: 'put'; readonly key: string; readonly value: string }
   | { readonly type: 'delete'; readonly key: string }
-  | { readonly type: 'bind'; readonly key: string }
+  | { readonly type: 'bind'; readonly key: string; readonly token: number }
   | { readonly type: 'expire'; readonly expiry: KeyExpiryImage }
   | { readonly type: 'append'; readonly log: string; readonly data: Uint8Array };
 
@@ -87,8 +94,8 @@ export class Transaction {
       return done();
     }
     if (change.type === 'bind') {
-      this.#kv.bind(change.key, this.#token);
-      draft.bound.push(this.#token);
+      this.#kv.bind(change.key, change.token);
+      draft.bound.push(change.token);
       return done();
     }
     return change.type === 'put'
@@ -98,7 +105,14 @@ export class Transaction {
 
   #keyState(key: string): KeyState {
     const entry = this.#kv.get(key);
-    return this.#keyStates.get(key) ?? { value: entry?.value ?? null, revision: entry?.revision ?? 0 };
+    return (
+      this.#keyStates.get(key) ?? {
+        value: entry?.value ?? null,
+        revision: entry?.revision ?? 0,
+        ownerToken: this.#kv.ownerToken(key),
+        expiresAtMs: this.#expiries.atMs(key),
+      }
+    );
   }
 
   #stage(write: TransactionWrite): Refusal | null {
@@ -107,14 +121,14 @@ export class Transaction {
     const { value, revision } = this.#keyState(key);
     switch (write.type) {
       case 'kv-put':
-        return this.#put(key, write.value);
+        return this.#put(write, write.value);
       case 'kv-delete':
         if (value === null) return { code: CODES.notFound, reason: 'no-such-key' };
         this.#keyCount -= 1;
         this.#valueBytes -= utf8Bytes(value);
         return this.#change(key, null, { type: 'delete', key });
       case 'kv-cas':
-        if (value === write.expect) return this.#put(key, write.value);
+        if (value === write.expect) return this.#put(write, write.value);
         return {
           code: CODES.comparisonFailed,
           reason: write.expect === null ? 'key-exists' : 'value-differs',
@@ -126,15 +140,12 @@ export class Transaction {
       case 'kv-bind':
       case 'kv-expire':
         if (value === null) return { code: CODES.notFound, reason: 'no-such-key' };
-        this.#staged.push(
-          write.type === 'kv-bind'
-            ? { type: 'bind', key }
-            : { type: 'expire', expiry: { key, revision, atMs: this.#logs.timeMs + write.ttlMs } },
-        );
+        if (write.type === 'kv-bind') this.#bind(key, this.#token);
+        else this.#expire(key, this.#logs.timeMs + write.ttlMs);
         this.#results.push(revision);
         return null;
       case 'kv-add':
-        return this.#add(key, value ?? '0', write.by);
+        return this.#add(write, value ?? '0', write.by);
     }
   }
 
@@ -148,8 +159,8 @@ export class Transaction {
     return null;
   }
 
-  #put(key: string, value: string): Refusal | null {
-    const previous = this.#keyState(key).value;
+  #put({ key, keepsLifetime }: Target, value: string): Refusal | null {
+    const { value: previous, ownerToken, expiresAtMs } = this.#keyState(key);
     if (previous === null && this.#keyCount >= KEYS_MAX)
       return { code: CODES.badRequest, reason: 'too-many-keys' };
     const bytes = utf8Bytes(value);
@@ -159,23 +170,38 @@ export class Transaction {
     if (valueBytes > VALUES_BYTES_MAX) return { code: CODES.badRequest, reason: 'values-full' };
     this.#valueBytes = valueBytes;
     if (previous === null) this.#keyCount += 1;
-    return this.#change(key, value, { type: 'put', key, value });
+    this.#change(key, value, { type: 'put', key, value });
+    if (keepsLifetime && ownerToken !== 0) this.#bind(key, ownerToken);
+    if (keepsLifetime && expiresAtMs !== null) this.#expire(key, expiresAtMs);
+    return null;
   }
 
-  #add(key: string, value: string, by: number): Refusal | null {
+  #bind(key: string, token: number): void {
+    this.#keyStates.set(key, { ...this.#keyState(key), ownerToken: token });
+    this.#staged.push({ type: 'bind', key, token });
+  }
+
+  #expire(key: string, atMs: number): void {
+    const state = this.#keyState(key);
+    this.#keyStates.set(key, { ...state, expiresAtMs: atMs });
+    this.#staged.push({ type: 'expire', expiry: { key, revision: state.revision, atMs } });
+  }
+
+  #add(target: Target, value: string, by: number): Refusal | null {
     const sum = Number(value) + by;
     if (!INTEGER_PATTERN.test(value) || !Number.isSafeInteger(Number(value)))
       return { code: CODES.comparisonFailed, reason: 'not-a-number' };
     if (!Number.isSafeInteger(sum)) return { code: CODES.badRequest, reason: 'number-too-large' };
-    const refusal = this.#put(key, String(sum));
+    const refusal = this.#put(target, String(sum));
     if (refusal === null) this.#results[this.#results.length - 1] = sum;
     return refusal;
   }
 
-  /** Stages a change. Its result is the new revision. */
+  /** Stages a change, which removes the key's lifetime. Its result is the new revision. */
   #change(key: string, value: string | null, change: StagedChange): null {
     this.#revision += 1;
-    this.#keyStates.set(key, { value, revision: value === null ? 0 : this.#revision });
+    const revision = value === null ? 0 : this.#revision;
+    this.#keyStates.set(key, { value, revision, ownerToken: 0, expiresAtMs: null });
     this.#staged.push(change);
     this.#results.push(this.#revision);
     return null;

@@ -10,6 +10,7 @@ import type { Logs } from './logs.ts';
 import { Transaction } from './transaction.ts';
 
 type Append = Extract<WriteOperation, { type: 'append' }>;
+type Fenced = Extract<WriteOperation, { type: 'fenced' }>;
 
 export class Writes {
   readonly #kv: Kv;
@@ -37,7 +38,7 @@ export class Writes {
       case 'trim-log':
         return this.#logs.trim(operation.log, operation.before, draft);
       case 'fenced':
-        return this.#checkFence(null, operation.fence, draft) ?? this.#kv.change(operation.operation, draft);
+        return this.#checkFenced(operation, draft) ?? this.execute(operation.operation, draft);
       case 'batch':
         return (
           this.#checkTransactionFence(operation.writes, operation.fence, draft) ??
@@ -51,6 +52,19 @@ export class Writes {
     }
   }
 
+  /**
+   * Returns null if the operation passes the fencing check. Anyone may maintain a log without a token, so the check
+   * only stops a former holder: any current grant passes, also a shared one, whichever lock guards the log.
+   */
+  #checkFenced({ fence, operation }: Fenced, draft: EffectsDraft): OperationResult | null {
+    return 'log' in operation && this.#isGranted(fence) ? null : this.#checkFence(null, fence, draft);
+  }
+
+  /** Whether the token belongs to a current grant of its lock, exclusive or shared. */
+  #isGranted({ lock, token }: Fence): boolean {
+    return this.#locks.grant(token)?.lock === lock;
+  }
+
   /** Returns null if every write passes the fencing check. */
   #checkTransactionFence(
     writes: readonly TransactionWrite[],
@@ -60,8 +74,7 @@ export class Writes {
     if (fence === null && writes.some(({ type }) => type === 'kv-bind'))
       return refused(CODES.notHolder, 'token-required');
     // A shared grant does not exclude other writers, but its holder may write its own ephemeral keys.
-    const grant = fence === null ? null : this.#locks.grant(fence.token);
-    if (grant !== null && grant.lock === fence?.lock && writesOnlyEphemeralKeys(writes)) return null;
+    if (fence !== null && this.#isGranted(fence) && writesOnlyEphemeralKeys(writes)) return null;
     const logs = writes.flatMap((write) => (write.type === 'append' ? [write.log] : []));
     const guards = new Set([null, ...logs.map((log) => this.#logs.get(log)?.guard ?? null)]);
     for (const guard of guards) {

@@ -7,6 +7,7 @@ import type { ClusterChange, Effects, Operation } from '../state-machine/command
 export function auditedAction(operation: Operation | ClusterChange, effects?: Effects): AuditedAction | null {
   switch (operation.type) {
     case 'once':
+    case 'fenced':
       return auditedAction(operation.operation);
     case 'administer':
       return auditedAction(operation.change);

@@ -17,8 +17,10 @@ import type {
   ClusterChange,
   Fence,
   KeyOperation,
+  LifetimeChoice,
   LockMode,
   LogInfo,
+  LogMaintenance,
   Operation,
   Retention,
   SessionProfile,
@@ -72,17 +74,30 @@ export const CLUSTER_CHANGES: Variants<ClusterChange> = {
   'raise-version': [16, {}],
 };
 
+const PUT = { key: NAME, value: VALUE };
+const CAS = { key: NAME, expect: nullable(VALUE), value: VALUE };
+const ADD = { key: NAME, by: SIGNED };
+
 const KEY_OPERATIONS: Variants<KeyOperation> = {
-  'kv-put': [9, { key: NAME, value: VALUE }],
+  'kv-put': [9, PUT],
   'kv-delete': [10, { key: NAME }],
-  'kv-cas': [11, { key: NAME, expect: nullable(VALUE), value: VALUE }],
+  'kv-cas': [11, CAS],
 };
+
+/** The layout of a step that keeps its key's lifetime. */
+const keepingLifetime = <Layout>(tag: number, layout: Layout) => ({
+  tag,
+  when: ({ keepsLifetime }: LifetimeChoice) => keepsLifetime === true,
+  layout: { ...layout, keepsLifetime: implied(true) },
+});
 
 /** These share their tags with the operations. An append has no fence here, because the transaction has one. */
 const TRANSACTION_WRITE = union<TransactionWrite>('transaction write', {
-  ...KEY_OPERATIONS,
+  'kv-put': [9, PUT, keepingLifetime(29, PUT)],
+  'kv-delete': KEY_OPERATIONS['kv-delete'],
+  'kv-cas': [11, CAS, keepingLifetime(30, CAS)],
   append: [5, { log: NAME, data: BYTES }],
-  'kv-add': [18, { key: NAME, by: SIGNED }],
+  'kv-add': [18, ADD, keepingLifetime(31, ADD)],
   'kv-check': [19, { key: NAME, revision: VARINT }],
   'kv-bind': [20, { key: NAME }],
   'kv-expire': [27, { key: NAME, ttlMs: VARINT }],
@@ -91,19 +106,11 @@ const TRANSACTION_WRITE = union<TransactionWrite>('transaction write', {
 const CREATE_LOG = { log: NAME, guard: nullable(NAME) };
 const KEEP_LOG = { log: NAME, keep: RETENTION };
 
-/** The operations that may have an idempotency key. */
-const WRITES: Variants<WriteOperation> = {
+/** The operations that `fenced` can contain. */
+const FENCEABLE: Variants<KeyOperation | LogMaintenance> = {
   ...KEY_OPERATIONS,
-  append: [5, { log: NAME, data: BYTES, fence: nullable(FENCE) }],
-  'create-log': [
-    6,
-    CREATE_LOG,
-    { tag: 23, when: ({ keep }) => keep !== undefined, layout: { keep: RETENTION, ...CREATE_LOG } },
-  ],
   'delete-log': [7, { log: NAME }],
   'trim-log': [8, { log: NAME, before: VARINT }],
-  fenced: [13, { fence: FENCE, operation: union<KeyOperation>('key operation', KEY_OPERATIONS) }],
-  batch: [17, { fence: nullable(FENCE), writes: list(DECODED_BATCH_WRITES_MAX, TRANSACTION_WRITE) }],
   'keep-log': [
     22,
     KEEP_LOG,
@@ -113,6 +120,22 @@ const WRITES: Variants<WriteOperation> = {
       layout: { ...KEEP_LOG, keepsAges: implied(true) },
     },
   ],
+};
+
+/** The operations that may have an idempotency key. */
+const WRITES: Variants<WriteOperation> = {
+  ...FENCEABLE,
+  append: [5, { log: NAME, data: BYTES, fence: nullable(FENCE) }],
+  'create-log': [
+    6,
+    CREATE_LOG,
+    { tag: 23, when: ({ keep }) => keep !== undefined, layout: { keep: RETENTION, ...CREATE_LOG } },
+  ],
+  fenced: [
+    13,
+    { fence: FENCE, operation: union<KeyOperation | LogMaintenance>('fenced operation', FENCEABLE) },
+  ],
+  batch: [17, { fence: nullable(FENCE), writes: list(DECODED_BATCH_WRITES_MAX, TRANSACTION_WRITE) }],
 };
 
 const ACQUIRE: Codec<Extract<Operation, { type: 'acquire' }>> = {

@@ -16,6 +16,7 @@ import type {
   Command,
   Fence,
   KeyOperation,
+  LifetimeChoice,
   Operation,
   SessionProfile,
   TransactionWrite,
@@ -56,10 +57,10 @@ type Table<Item extends { readonly type: string }, Field extends keyof Traits<It
 
 /** A step has no lock of its own: only its transaction is fenced. */
 export const STEP_TRAITS: Table<TransactionWrite, 'version' | 'grows' | 'sender' | 'needsTime'> = {
-  'kv-put': { version: 4, grows: true, sender: 'writer', needsTime: false },
+  'kv-put': { version: valueStepVersion, grows: true, sender: 'writer', needsTime: false },
   'kv-delete': { version: 4, grows: false, sender: 'writer', needsTime: false },
-  'kv-cas': { version: 4, grows: true, sender: 'writer', needsTime: false },
-  'kv-add': { version: 4, grows: true, sender: 'writer', needsTime: false },
+  'kv-cas': { version: valueStepVersion, grows: true, sender: 'writer', needsTime: false },
+  'kv-add': { version: valueStepVersion, grows: true, sender: 'writer', needsTime: false },
   'kv-check': { version: 4, grows: false, sender: 'writer', needsTime: false },
   'kv-bind': { version: 4, grows: true, sender: 'writer', needsTime: false },
   'kv-expire': { version: 5, grows: true, sender: 'writer', needsTime: true },
@@ -155,7 +156,7 @@ export const OPERATION_TRAITS: Table<Operation, keyof Traits<Operation>> = {
   },
 
   fenced: {
-    version: ({ operation }) => Math.max(2, operationVersion(operation)),
+    version: ({ operation }) => ('log' in operation ? 6 : Math.max(2, operationVersion(operation))),
     grows: ({ operation }) => growthOf(operation),
     sender: ({ operation }) => senderOf(operation),
     needsTime: ({ operation }, hasAgeLimit) => needsTime(operation, hasAgeLimit),
@@ -227,6 +228,10 @@ export const COMMAND_TRAITS: Table<Command, 'version' | 'grows'> = {
   'expire-keys': { version: 5, grows: false },
   compact: { version: 5, grows: false },
 };
+
+function valueStepVersion({ keepsLifetime }: LifetimeChoice): number {
+  return keepsLifetime === true ? 6 : 4;
+}
 
 function ownLock({ lock }: { readonly lock: string }): string {
   return lock;

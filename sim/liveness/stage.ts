@@ -5,6 +5,7 @@ import { BrambleError } from '../../core/base/errors.ts';
 import type { Prng } from '../../core/base/prng.ts';
 import { Client } from '../../core/client/client.ts';
 import { type ClusterPlan, Incarnation } from '../api/incarnation.ts';
+import { PREVIOUS_RELEASE } from '../release-list.ts';
 import type { Runner } from '../runner.ts';
 import type { Life } from '../world/events.ts';
 import type { Release } from '../world/server-process.ts';
@@ -25,7 +26,7 @@ export class Stage {
     this.prng = runner.prng;
     this.cluster = new Incarnation(runner, {
       servers: this.prng.chance(0.25) ? 5 : 3,
-      version: CLUSTER_VERSION,
+      version: releases.length === 0 ? CLUSTER_VERSION : PREVIOUS_RELEASE.clusterVersion,
       upgrade: 'done',
       features: [],
       disks: 'ample',

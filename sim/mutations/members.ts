@@ -60,8 +60,8 @@ export const MEMBERS: readonly Mutation[] = [
   {
     title: 'a key is changed under a stale fencing token',
     file: 'core/state-machine/writes.ts',
-    from: 'return this.#checkFence(null, operation.fence, draft) ?? this.#kv',
-    to: 'return this.#kv',
+    from: ': this.#checkFence(null, fence, draft);',
+    to: ': null;',
     within: 100,
   },
   {

@@ -4,6 +4,7 @@
  */
 
 import type { Prng } from '../../core/base/prng.ts';
+import { PREVIOUS_RELEASE } from '../release-list.ts';
 import type { SimulatedCluster } from '../world/cluster.ts';
 import type { Release, ServerProcess } from '../world/server-process.ts';
 
@@ -26,8 +27,10 @@ export class MixedReleases {
   constructor(options: MixedReleasesOptions) {
     this.#options = options;
     this.#releases = [...options.releases, null];
-    for (const server of options.cluster.servers)
+    for (const server of options.cluster.servers) {
       server.release = options.prng.pick([...this.#releases, null]);
+      server.foundingVersion = PREVIOUS_RELEASE.clusterVersion;
+    }
   }
 
   begin(): void {

@@ -146,3 +146,32 @@ test('Logs.create: refuses a log beyond LOGS_MAX with a reason, and allows it af
   driver.run(session, { type: 'delete-log', log: 'file_5' });
   t.is(driver.run(session, create)?.code, 0);
 });
+
+for (const operation of [
+  { type: 'trim-log', log: 'books', before: 1 },
+  { type: 'delete-log', log: 'books' },
+  { type: 'keep-log', log: 'books', keep: { bytes: 1 }, keepsAges: true },
+] as const)
+  test(`${operation.type} refuses a stale token, and accepts none or a current one of any lock`, (t) => {
+    const attempt = (name: 'stale' | 'misnamed' | 'guard' | 'other' | 'shared' | 'none') => {
+      const driver = new Driver();
+      const session = driver.open();
+      driver.run(session, { type: 'create-log', log: 'books', guard: 'books' });
+      const stale = { lock: 'books', token: driver.hold(session, 'books') };
+      driver.release(session, 'books', stale.token);
+      const guard = { lock: 'books', token: driver.hold(session, 'books') };
+      driver.append(session, 'books', 'written by the successor', guard);
+      const other = { lock: 'prune', token: driver.hold(session, 'prune') };
+      const shared = { lock: 'read', token: driver.hold(session, 'read', { mode: 'shared' }) };
+      const misnamed = { lock: 'books', token: other.token };
+      const fence = { stale, misnamed, guard, other, shared, none: null }[name];
+      const result = driver.run(session, fence === null ? operation : { type: 'fenced', fence, operation });
+      const { machine, effects } = driver;
+      const isIntact = machine.log('books')?.start === 0 && !machine.keeps.has('books');
+      return [result?.reason, isIntact, effects.hasStaleToken];
+    };
+    for (const name of ['stale', 'misnamed'] as const)
+      t.deepEqual(attempt(name), ['token-not-current', true, true], name);
+    for (const name of ['guard', 'other', 'shared', 'none'] as const)
+      t.deepEqual(attempt(name), ['none', false, false], name);
+  });

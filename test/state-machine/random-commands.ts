@@ -7,6 +7,7 @@ import type {
   Command,
   KeyOperation,
   LockMode,
+  LogMaintenance,
   Operation,
   TransactionWrite,
   UnresponsiveWaiter,
@@ -161,7 +162,9 @@ export class RandomCommands {
         'kv-expire': { type: 'kv-expire', key, ttlMs: rng.between(1, 600_000) },
         append: { type: 'append', log: rng.pick(LOGS), data: rng.bytes(rng.between(1, 20)) },
       };
-      return rng.pick([keyOperation, ...Object.values(others)]);
+      const step = rng.pick<TransactionWrite>([keyOperation, ...Object.values(others)]);
+      const setsValue = step.type === 'kv-put' || step.type === 'kv-cas' || step.type === 'kv-add';
+      return setsValue && rng.chance(0.5) ? { ...step, keepsLifetime: true } : step;
     });
     return {
       type: 'batch',
@@ -204,19 +207,26 @@ export class RandomCommands {
         fence: fence === null ? null : { lock: fence, token: this.#token(machine, fence) },
       };
     }
+    const maybeFenced = (operation: KeyOperation | LogMaintenance): Operation =>
+      rng.chance(0.7)
+        ? operation
+        : { type: 'fenced', fence: { lock, token: this.#token(machine, lock) }, operation };
     if (choice < 80) {
       const ages = rng.chance(0.5) ? ({ keepsAges: true } as const) : {};
-      if (rng.chance(0.3)) return { type: 'keep-log', log, keep: { bytes: rng.between(1, 100) }, ...ages };
+      if (rng.chance(0.3))
+        return maybeFenced({ type: 'keep-log', log, keep: { bytes: rng.between(1, 100) }, ...ages });
       const keep = rng.chance(0.3) ? { keep: { ageMs: 30_000 } } : {};
       return { type: 'create-log', log, guard: rng.pick([null, 'files', 'a', '../a']), ...keep };
     }
-    if (choice < 81) return { type: 'delete-log', log };
+    if (choice < 81) return maybeFenced({ type: 'delete-log', log });
     if (choice < 83)
-      return { type: 'trim-log', log, before: rng.between(0, (machine.log(log)?.count ?? 0) + 2) };
+      return maybeFenced({
+        type: 'trim-log',
+        log,
+        before: rng.between(0, (machine.log(log)?.count ?? 0) + 2),
+      });
     if (choice === 99 && rng.chance(0.3)) return { type: 'close-session' };
-    const operation = this.#keyOperation(choice, key, value);
-    if (rng.chance(0.7)) return operation;
-    return { type: 'fenced', fence: { lock, token: this.#token(machine, lock) }, operation };
+    return maybeFenced(this.#keyOperation(choice, key, value));
   }
 
   /** Usually names a waiting acquire. Otherwise it names one that was never seen or has ended. */

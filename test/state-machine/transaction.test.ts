@@ -121,7 +121,7 @@ test('transaction: a random one has the same effect as its writes one by one, or
 });
 
 test('transaction: a step cannot store a value that is too large, even if validation has missed it', (t) => {
-  const { kv } = new Driver().machine;
-  const transaction = new Transaction(kv as never, null as never, null as never, 0);
+  const { kv, keyExpiries } = new Driver().machine;
+  const transaction = new Transaction(kv as never, null as never, keyExpiries as never, 0);
   t.like(transaction.run([put('a', 'x'.repeat(65_537))], emptyEffects()), { reason: 'bad-value', value: 1 });
 });

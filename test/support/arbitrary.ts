@@ -10,6 +10,7 @@ import type {
   Command,
   KeyOperation,
   LockMode,
+  LogMaintenance,
   Operation,
   OperationResult,
   Retention,
@@ -70,15 +71,13 @@ const OLDER_REASONS = REASONS.slice(0, REASONS.indexOf('internal-error'));
 export const OPERATION_TYPES = keysOf(OPERATION_TRAITS);
 export const STEP_TYPES = keysOf(STEP_TRAITS);
 export const COMMAND_TYPES = keysOf(COMMAND_TRAITS);
-const KEY_OPERATIONS = { 'kv-put': 0, 'kv-delete': 0, 'kv-cas': 0 };
-const KEY_OPERATION_TYPES = keysOf<KeyOperation['type']>(KEY_OPERATIONS);
+type Fenceable = KeyOperation | LogMaintenance;
+const FENCEABLE = { 'kv-put': 0, 'kv-delete': 0, 'kv-cas': 0, 'keep-log': 0, 'delete-log': 0, 'trim-log': 0 };
+const FENCEABLE_TYPES = keysOf<Fenceable['type']>(FENCEABLE);
 const WRITE_TYPES = keysOf<WriteOperation['type']>({
-  ...KEY_OPERATIONS,
+  ...FENCEABLE,
   append: 0,
   'create-log': 0,
-  'keep-log': 0,
-  'delete-log': 0,
-  'trim-log': 0,
   fenced: 0,
   batch: 0,
 });
@@ -201,7 +200,7 @@ function operationFields(prng: Prng, type: Operation['type']): EveryField<Operat
       return {
         type,
         fence: fence(prng),
-        operation: operation(prng, prng.pick(KEY_OPERATION_TYPES)) as KeyOperation,
+        operation: operation(prng, prng.pick(FENCEABLE_TYPES)) as Fenceable,
       };
     case 'administer':
       return { type, change: change(prng, prng.pick(CHANGE_TYPES)) };
@@ -238,13 +237,16 @@ export const step = (prng: Prng, type: TransactionWrite['type'] = prng.pick(STEP
 
 function stepFields(prng: Prng, type: TransactionWrite['type']): EveryField<TransactionWrite> {
   const key = name(prng);
+  const keepsLifetime = optional(prng, true as const);
   switch (type) {
     case 'kv-put':
     case 'kv-delete':
-    case 'kv-cas':
-      return keyOperationFields(prng, type);
+    case 'kv-cas': {
+      const fields = keyOperationFields(prng, type);
+      return fields.type === 'kv-delete' ? fields : { ...fields, keepsLifetime };
+    }
     case 'kv-add':
-      return { type, key, by: Math.floor(signed(prng)) };
+      return { type, key, by: Math.floor(signed(prng)), keepsLifetime };
     case 'kv-check':
       return { type, key, revision: counter(prng) };
     case 'kv-bind':

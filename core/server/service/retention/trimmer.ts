@@ -86,7 +86,8 @@ export class Trimmer {
   /** Tracks proposed retention changes. */
   proposed(command: Command, index: number): void {
     if (command.type !== 'request') return;
-    const operation = command.operation.type === 'once' ? command.operation.operation : command.operation;
+    let { operation } = command;
+    while ('operation' in operation) operation = operation.operation;
     if (operation.type !== 'keep-log') return;
     const { replica } = this.#options;
     const { log, keep } = operation;

@@ -2,7 +2,7 @@
 
 import { hex, Writer } from '../../../base/bytes.ts';
 import { COURSEWORK_TTL_MS, DIGEST_BYTES, TTL_MIN_MS } from '../../../base/limits.ts';
-import type { Operation, WriteOperation } from '../../../state-machine/commands.ts';
+import type { Operation, TransactionWrite, WriteOperation } from '../../../state-machine/commands.ts';
 import { OPERATION } from '../../../wire/operation-codec.ts';
 import type { Crypto } from '../../../wire/seal.ts';
 import type { ReplicatedState } from '../../replica/interface.ts';
@@ -14,7 +14,10 @@ export interface CompletionContext {
   readonly crypto: Pick<Crypto, 'digest'>;
 }
 
-/** Raises a short TTL to one that survives a failover, and computes the digest that goes with an idempotency key. */
+/**
+ * Raises a short TTL to one that survives a failover, computes the digest that goes with an idempotency key, and selects
+ * the behaviour of the cluster version. The digest is that of the client's request, so a retry matches after a raise.
+ */
 export function completeOperation(
   operation: Operation,
   session: number,
@@ -26,15 +29,23 @@ export function completeOperation(
       digest: digestOf(operation, context),
       operation: completeWrite(operation.operation, context),
     };
-  if (operation.type === 'keep-log') return completeWrite(operation, context);
+  if (operation.type === 'keep-log' || operation.type === 'fenced' || operation.type === 'batch')
+    return completeWrite(operation, context);
   if (operation.type !== 'acquire') return operation;
   const ttlMsMin =
     context.replica.machine.profileOf(session) === 'coursework' ? COURSEWORK_TTL_MS : TTL_MIN_MS;
   return operation.ttlMs >= ttlMsMin ? operation : { ...operation, ttlMs: ttlMsMin };
 }
 
-function completeWrite(write: WriteOperation, context: CompletionContext): WriteOperation {
-  return write.type === 'keep-log' && context.replica.version >= 5 ? { ...write, keepsAges: true } : write;
+function completeWrite<Write extends WriteOperation>(write: Write, context: CompletionContext): Write {
+  const { version } = context.replica;
+  if (write.type === 'fenced') return { ...write, operation: completeWrite(write.operation, context) };
+  if (write.type === 'batch' && version >= 6) return { ...write, writes: write.writes.map(completeStep) };
+  return write.type === 'keep-log' && version >= 5 ? { ...write, keepsAges: true } : write;
+}
+
+function completeStep(step: TransactionWrite): TransactionWrite {
+  return step.type === 'kv-add' ? { ...step, keepsLifetime: true } : step;
 }
 
 /**
