@@ -1,4 +1,4 @@
-// npm's prepare script. After npm ci in a checkout it links the pinned Node and writes the single-file Python client.
+// npm's prepare script. After npm ci in a checkout it links the pinned Node.
 // Before npm installs bramble from a git address or a folder, it also builds the package's files.
 'use strict';
 
@@ -12,9 +12,6 @@ const root = path.join(__dirname, '..');
 const pinned = path.join(root, 'node_modules', '.bin', 'node');
 // Without a pinned Node, link-node.cjs has checked that this one is recent enough. On Windows the link is a script.
 const node = process.platform !== 'win32' && existsSync(pinned) ? pinned : process.execPath;
-const build = (script) =>
-  execFileSync(node, [path.join(root, 'deploy', 'build', script)], { stdio: 'inherit' });
-
-build('python.ts');
 // npm sets this variable when it installs the package as a dependency.
-if (process.env.npm_package_resolved !== undefined) build('npm.ts');
+if (process.env.npm_package_resolved !== undefined)
+  execFileSync(node, [path.join(root, 'deploy', 'build', 'npm.ts')], { stdio: 'inherit' });

@@ -81,11 +81,6 @@ const GATEWAY: Command = {
       variable: 'BRAMBLE_GATEWAY_ALLOW_ORIGIN',
     },
     {
-      name: 'legacy-requests',
-      type: 'switch',
-      help: 'for programs written before release 0.9.0: return a key’s bare value despite Accept: application/json, and ignore unknown fields, headers and bodies unless they resemble a condition',
-    },
-    {
       name: 'fence-acquires',
       type: 'switch',
       help: 'refuse a request that acquires a lock or gets a client id if its Bramble-Token header is stale; by default these requests ignore the header, because they write no data',

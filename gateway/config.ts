@@ -25,7 +25,6 @@ export interface GatewayConfig {
   readonly hostNames: readonly string[];
   /** Allowed CORS origins, in the form that browsers send. `*` allows all. */
   readonly allowedOrigins: readonly string[];
-  readonly isLegacy: boolean;
   readonly fencesAcquires: boolean;
 }
 
@@ -87,7 +86,6 @@ export function readGatewayConfig({ settings, folder }: Context): GatewayConfig 
     isOpen: tokensFile === null,
     tokensFile: tokensFile ?? optionalTokensFile,
     certificate: certFile === null || tlsKeyFile === null ? null : { certFile, keyFile: tlsKeyFile },
-    isLegacy: settings.switch('legacy-requests'),
     fencesAcquires: settings.switch('fence-acquires'),
     hostNames: settings.list('host-names') ?? [],
     allowedOrigins: (settings.list('allow-origin') ?? []).map((item) =>

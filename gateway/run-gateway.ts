@@ -83,7 +83,6 @@ export async function runGateway(context: Context): Promise<number> {
     leaseStreams,
     workerRenewals: new WorkerRenewals(nodeClock),
     limiter: new Limiter(limits, client, nodeClock),
-    isLegacy: config.isLegacy,
     fencesAcquires: config.fencesAcquires,
     stopping: stopping.signal,
   };
@@ -127,7 +126,8 @@ export function allRoutes(about: Parameters<typeof aboutRoutes>[1]): readonly Ro
     ...TRANSACTION_ROUTES,
     ...LOCK_ROUTES,
     ...LEASE_ROUTES,
-    ...[...WORKER_ROUTES, ...QUEUE_ROUTES].map((route): Route => ({ ...route, isAlwaysStrict: true })),
+    ...WORKER_ROUTES,
+    ...QUEUE_ROUTES,
     ...recipeRoutes(),
     TOKEN_ROUTE,
   ];

@@ -21,7 +21,7 @@ export const WRITE_LINES_BYTES_MAX = 8 * RECORD_BYTES_MAX;
  *
  * @throws CommandError (usage error) that names the line and the field
  */
-export function parseWrites(bytes: Uint8Array, isLegacy = false): Write[] {
+export function parseWrites(bytes: Uint8Array): Write[] {
   if (bytes.length > WRITE_LINES_BYTES_MAX)
     throw wrongUsage(`bramble write: stdin has more than ${WRITE_LINES_BYTES_MAX} bytes`);
   const writes: Write[] = [];
@@ -31,7 +31,7 @@ export function parseWrites(bytes: Uint8Array, isLegacy = false): Write[] {
       .split(/\r\n?|\n/)
       .entries()) {
       location = `line ${index + 1}: `;
-      if (line.trim() !== '') writes.push(parseWrite(line.trim(), isLegacy));
+      if (line.trim() !== '') writes.push(parseWrite(line.trim()));
     }
   } catch (error) {
     throw wrongUsage(`bramble write: stdin, ${location}${(error as Error).message}`);
@@ -39,8 +39,8 @@ export function parseWrites(bytes: Uint8Array, isLegacy = false): Write[] {
   return writes;
 }
 
-function parseWrite(line: string, isLegacy: boolean): Write {
-  const write = withoutUnsetFields(parseObjectLine(line), isLegacy);
+function parseWrite(line: string): Write {
+  const write = withoutUnsetFields(parseObjectLine(line));
   const names = Object.keys(write);
   const verbs = verbsAmong((name) => names.includes(name));
   const [verb] = verbs;
@@ -50,7 +50,7 @@ function parseWrite(line: string, isLegacy: boolean): Write {
     );
   const validFields: readonly string[] = fieldsOf(verb);
   const unknownField = names.find((name) => name !== verb && !validFields.includes(name));
-  if (unknownField !== undefined && !isLegacy)
+  if (unknownField !== undefined)
     throw new Error(
       `unknown field ${JSON.stringify(unknownField)}; "${verb}" takes ${validFields.join(', ')}`,
     );
@@ -85,14 +85,7 @@ export const WRITE: Command = {
     'Prints one line per operation: the revision, the counter value or the offset. If any operation fails, none is applied.',
     FENCE_HELP,
   ],
-  flags: [
-    {
-      name: 'legacy-requests',
-      type: 'switch',
-      help: 'for scripts written before release 0.9.0: ignore unknown fields unless they resemble a condition',
-    },
-    ...WRITE_FLAGS,
-  ],
+  flags: WRITE_FLAGS,
   exits: [...CONNECTION_EXITS, EXIT.lockLost],
   examples: [
     'bramble write --lock painter < changes.jsonl',
@@ -101,7 +94,7 @@ export const WRITE: Command = {
   async run(context) {
     const fence = readFence(context);
     const input = await readInput(context, WRITE_LINES_BYTES_MAX);
-    const writes = parseWrites(input, context.settings.switch('legacy-requests'));
+    const writes = parseWrites(input);
     return withClient(context, async (client) => {
       const { results } = await withFence(context, client, fence, (options) => client.write(writes, options));
       if (context.settings.switch('json')) await context.output.json({ results });

@@ -1,6 +1,5 @@
 /**
- * The file with the limits of API tokens. It lies beside the token file, because release 0.11.0 refuses an unknown field
- * there and an unknown key in its configuration.
+ * The file with the limits of API tokens. It lies beside the token file.
  *
  *   { "sensor": { "keys": 1000, "logs": 5, "leases": 10, "ttl": "1m", "requestsPerSecond": 50 } }
  */

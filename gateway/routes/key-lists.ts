@@ -27,8 +27,7 @@ async function list(call: Call): Promise<Outcome> {
   const since = id ? validate(SINCE.schema, id, LAST_EVENT_ID.name) : call.get(SINCE);
   if (form === EVENTS) return eventStream(call.parts.clock, (writer) => watch(call, prefix, since, writer));
   // A listing has all changes since revision 0.
-  if (since && !call.parts.isLegacy)
-    throw badRequest(`${id ? LAST_EVENT_ID.name : SINCE.name} needs as=events`);
+  if (since) throw badRequest(`${id ? LAST_EVENT_ID.name : SINCE.name} needs as=events`);
   const { signal } = call.request;
   const { revision, entries } = await call.client.kv.snapshot(prefix, {
     stale: call.get(STALE),

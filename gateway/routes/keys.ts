@@ -64,12 +64,12 @@ const TTL = inQuery(
   longDuration(KeyTtlMs),
   'The key is deleted after this time, unless it is written again.',
 );
-const CERTAIN = inQuery(
-  'certain',
-  Switch,
-  'Fail instead of reporting no TTL if the leader is too old to know.',
-);
 const ADD = inQuery('add', decimal(Signed), 'How much to add, 1 by default. It may be negative.');
+const IGNORE_BODY = inQuery(
+  'ignore-body',
+  Switch,
+  'Accept any body, such as a webhook’s payload, and ignore it. Without this, a body is refused.',
+);
 
 const TEXT: Form = { name: 'text', type: 'text/plain', help: 'the value alone' };
 /** Libraries such as axios accept JSON and text alike, and their programs expect the value. */
@@ -94,13 +94,13 @@ async function get(call: Call): Promise<Reply> {
 
 async function getTtl(call: Call): Promise<Reply> {
   const key = call.required(KEY);
-  return json(KeyTtl, { key, ttlMs: await call.client.kv.ttl(key, { certain: call.get(CERTAIN) }) });
+  return json(KeyTtl, { key, ttlMs: await call.client.kv.ttl(key) });
 }
 
 const UTF8 = new TextDecoder('utf-8', { fatal: true, ignoreBOM: true });
 
-function decodeValue({ request, body, parts }: Call): string {
-  checkCharset(request.headers, body, parts.isLegacy);
+function decodeValue({ request, body }: Call): string {
+  checkCharset(request.headers, body);
   try {
     return UTF8.decode(body);
   } catch {
@@ -224,9 +224,10 @@ export const KEY_ROUTES: readonly Route[] = [
     summary: 'Add to a number',
     details: 'An absent key counts as 0. 412 if the value is not an integer. To store a value, use PUT.',
     right: 'write',
-    parameters: [...KEY_AND_CONDITIONS, ADD, BOUND, TTL, ...WRITE_PARAMETERS],
-    bodyHint: 'use PUT to store a value, or ?add=N to add to a number',
-    bodyIgnoredWith: ADD,
+    parameters: [...KEY_AND_CONDITIONS, ADD, BOUND, TTL, IGNORE_BODY, ...WRITE_PARAMETERS],
+    bodyHint:
+      'use PUT to store a value, ?add=N to add to a number, Bramble-Token or If-Match for a condition, or ?ignore-body for a webhook',
+    bodyIgnoredWith: IGNORE_BODY,
     responses: { 200: { help: 'The new value', schema: Sum, headers: ETAG } },
     run: (call) => call.withinLimit('keys', [call.required(KEY)], () => add(call)),
   },
@@ -248,7 +249,7 @@ export const KEY_ROUTES: readonly Route[] = [
     summary: 'Read the remaining TTL of a key',
     details: '404 if the key does not exist.',
     right: 'read',
-    parameters: [KEY, CERTAIN],
+    parameters: [KEY],
     responses: { 200: { help: 'The key and its remaining TTL', schema: KeyTtl } },
     run: getTtl,
   },

@@ -7,20 +7,23 @@
  * - A stream never takes a lock again for a lease that has lost it. A client that reconnects must learn of the loss.
  */
 
-import { CODES, type Lease as LeaseState, RefusedError } from 'bramble';
+import { CODES, type HolderOptions, type Lease as LeaseState, RefusedError } from 'bramble';
+import * as z from 'zod';
 import type { Reply, Stream } from '../http/messages.ts';
-import { asIndefinite, refused } from '../http/problem.ts';
+import { asIndefinite, badRequest, refused } from '../http/problem.ts';
 import {
   decimal,
   duration,
   Lease,
   LeaseName,
+  LockLine,
   LockName,
   PositiveInteger,
   ReleasedLease,
 } from '../http/schemas.ts';
 import { ClientDisconnected } from '../http/stream-writer.ts';
 import type { Call } from '../routing/call.ts';
+import { optionsBody, readOptions } from '../routing/json-body.ts';
 import { json, type Route } from '../routing/route.ts';
 import { lockStream, untilAborted, waitBeforeHeaders } from './lock-lines.ts';
 import {
@@ -51,6 +54,28 @@ const TOKEN = inQuery(
   decimal(PositiveInteger),
   'Renew only the grant with this fencing token; otherwise 409.',
 );
+
+/** A program may send back the response or the line that granted its lock. */
+const Grant = z
+  .strictObject(
+    {
+      token: PositiveInteger.nullable().describe(
+        '409 unless the lease holds its lock with this fencing token.',
+      ),
+      lock: LockName.describe('409 unless the lease holds or awaits this lock.'),
+      lease: LeaseName.describe('The same as in the path.'),
+      ttlMs: Lease.shape.ttlMs,
+      remainingMs: Lease.shape.remainingMs,
+      state: LockLine.shape.state,
+      mode: LockLine.shape.mode,
+    },
+    'an object',
+  )
+  .partial()
+  .meta({
+    id: 'Grant',
+    description: 'A fencing token, or a whole grant. The body changes nothing about the lease.',
+  });
 
 export interface LeaseStreamOptions {
   readonly lock: string;
@@ -156,32 +181,55 @@ function trackedAcquire(call: Call): Promise<Reply> {
   );
 }
 
-/** The fencing token that the lease's grant must have, from the query or the body. */
-function expectedToken(call: Call): number | undefined {
-  const [token, other] = new Set([call.get(TOKEN) ?? [], call.leaseTokens].flat());
-  if (other === undefined) return token;
+/** What a request expects of its lease. */
+interface Expected {
+  readonly token: number | undefined;
+  readonly lock: string | undefined;
+}
+
+const notHeld = (detail: string) => refused(CODES.notHolder, 'lease-ended', detail);
+
+function expectedOf(call: Call): Expected {
+  const { token, lock, lease, ...rest } = readOptions(call, Grant);
+  if (lease !== undefined && lease !== call.required(LEASE))
+    throw badRequest('The body names another lease than the path');
+  // Every grant names its lock. Without it, `ttlMs` is probably meant to change the lease.
+  const [setting] = Object.keys(rest);
+  if (setting !== undefined && lock === undefined)
+    throw badRequest(`The body cannot set "${setting}"; send only "token", or a whole grant`);
+  const [first, second] = new Set([call.get(TOKEN) ?? [], token ?? []].flat());
+  if (second !== undefined) throw notHeld(`The lease cannot have both fencing tokens ${first} and ${second}`);
+  return { token: first, lock };
+}
+
+async function renewAs(
+  call: Call,
+  { token, lock }: Expected,
+  holder: HolderOptions = {},
+): Promise<LeaseState> {
+  const state = await call.client.leases.renew(call.required(LEASE), { ...holder, token });
+  if (lock === undefined || lock === state.lock) return state;
   throw refused(
     CODES.notHolder,
-    'lease-ended',
-    `The lease cannot have both fencing tokens ${token} and ${other}`,
+    'lease-of-another-lock',
+    `The lease is for lock "${state.lock}", not "${lock}"`,
   );
 }
 
-async function renew(call: Call): Promise<Reply> {
-  const options = { ...holderOptions(call), token: expectedToken(call) };
-  return leaseReply(await call.client.leases.renew(call.required(LEASE), options));
-}
+const renew = async (call: Call): Promise<Reply> =>
+  leaseReply(await renewAs(call, expectedOf(call), holderOptions(call)));
 
 async function release(call: Call): Promise<Reply> {
   const lease = call.required(LEASE);
+  const expected = expectedOf(call);
+  const { token, lock } = expected;
   await call.parts.leaseAcquires.waitForAbandoned(lease);
-  const token = expectedToken(call);
-  // A release has no condition, so a renewal checks the token.
-  if (token !== undefined)
-    await call.client.leases.renew(lease, { token }).catch((error: unknown) => {
-      if (!(error instanceof RefusedError && error.reason === 'lease-ended')) throw error;
-      const detail = `Cannot release the lease: it has ended, or does not have the fencing token ${token}`;
-      throw refused(CODES.notHolder, 'lease-ended', detail);
+  // A release has no condition, so a renewal checks the grant.
+  if (token !== undefined || lock !== undefined)
+    await renewAs(call, expected).catch((error: unknown) => {
+      if (token === undefined || !(error instanceof RefusedError && error.reason === 'lease-ended'))
+        throw error;
+      throw notHeld(`Cannot release the lease: it has ended, or does not have the fencing token ${token}`);
     });
   await call.client.leases.release(lease);
   return json(ReleasedLease, { lease });
@@ -202,6 +250,7 @@ export const LEASE_ROUTES: readonly Route[] = [
     details:
       'After 202, send the same request again, to any gateway, to keep the position in the queue. Choose a new lease for each acquisition: one that has ended takes the lock again, with another `token`.',
     parameters: [LOCK, LEASE, WAIT, ...LOCK_OPTIONS],
+    isAcquire: true,
     responses: HELD_OR_WAITING,
     run: trackedAcquire,
   },
@@ -213,7 +262,7 @@ export const LEASE_ROUTES: readonly Route[] = [
     details:
       'Renew it every quarter of `ttlMs`. After 200, the lock is held for `ttlMs` from the moment when the client sent the request. 409: the lease has ended, or the request has a stale fencing token, be it in the query, in `Bramble-Token` or in a body such as `{"token":17}`.',
     parameters: [LEASE, TOKEN, CLIENT],
-    toleratesBody: true,
+    body: optionsBody(Grant),
     responses: HELD_OR_WAITING,
     run: renew,
   },
@@ -225,7 +274,7 @@ export const LEASE_ROUTES: readonly Route[] = [
     details:
       'The next waiter gets the lock immediately. 409: the lease had already ended, or the request has a stale fencing token, as in a renewal.',
     parameters: [LEASE],
-    toleratesBody: true,
+    body: optionsBody(Grant),
     responses: { 200: { help: 'The lease has ended', schema: ReleasedLease } },
     run: release,
   },

@@ -48,7 +48,7 @@ const LEASE = inQuery(
 const UP_TO_TOKEN = inQuery(
   'up-to-token',
   decimal(PositiveInteger),
-  'Release only the holders whose fencing token is at most this; 409 if all holders have a higher one. Needs cluster version 5.',
+  'Release only the holders whose fencing token is at most this; 409 if all holders have a higher one.',
 );
 
 async function holdLock(call: Call): Promise<Stream> {
@@ -136,6 +136,7 @@ export const LOCK_ROUTES: readonly Route[] = [
     right: 'write',
     parameters: [LOCK, WAIT, LEASE, ...LOCK_OPTIONS],
     isIdempotent: true,
+    isAcquire: true,
     responses: {
       200: { help: 'Lines, until the lock or the connection ends', type: LINES.type, schema: LockLine },
     },

@@ -19,6 +19,7 @@ import {
   Text,
 } from '../http/schemas.ts';
 import type { Call } from '../routing/call.ts';
+import { parseFence } from '../routing/fencing.ts';
 import type { Form, Parameter } from '../routing/route-spec.ts';
 
 const parameterIn =
@@ -54,10 +55,6 @@ const CLIENT_ID_HELP =
   'An id from `POST /v1/clients`. With a sequence number it takes the place of `Idempotency-Key`.';
 const SEQUENCE_HELP =
   'The number of this write, counted from 1 for each client id. A retry has the same number.';
-/**
- * The client id is also accepted in the query. An older gateway refuses an unknown query parameter, whereas it would
- * ignore the header and execute a retry twice.
- */
 const CLIENT_IDS = [
   inHeader('Bramble-Client-Id', ClientId, CLIENT_ID_HELP),
   inQuery('client-id', ClientId, 'The same as `Bramble-Client-Id`.'),
@@ -121,10 +118,11 @@ function storedKey({ principal }: Call, header: string): string {
 }
 
 function fenceOf(call: Call): FenceOptions {
-  const [, lock, token] = /^(.+):(\d+)$/.exec(call.get(TOKEN) ?? '') ?? [];
-  if (lock === undefined) return {};
-  call.checkScope(lock);
-  return { token: { lock, token: Number(token) } };
+  const header = call.get(TOKEN);
+  if (header === undefined) return {};
+  const token = parseFence(header);
+  call.checkScope(token.lock);
+  return { token };
 }
 
 /** Returns a write's fencing and idempotency options. */

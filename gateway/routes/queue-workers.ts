@@ -250,6 +250,7 @@ export const WORKER_ROUTES: readonly Route[] = [
     right: 'write',
     parameters: [LOG, QUEUE, LEASE, TTL, FROM, HOST, CLIENT],
     isIdempotent: true,
+    isAcquire: true,
     responses: HELD_OR_WAITING,
     run: trackedJoin,
   },

@@ -3,7 +3,7 @@
 import { CODES, type Write } from 'bramble';
 import { keyDeletion } from '../../core/base/audit.ts';
 import { BATCH_WRITES_MAX } from '../../core/base/limits.ts';
-import { byVerb, VERB_NAMES, VERBS, verbsAmong } from '../../core/client/options/verbs.ts';
+import { VERB_NAMES, VERBS, verbsAmong } from '../../core/client/options/verbs.ts';
 import { withoutUnsetFields } from '../../host/io/unset-fields.ts';
 import { checkRight } from '../access/access.ts';
 import type { Reply } from '../http/messages.ts';
@@ -19,23 +19,13 @@ import { ownerOf, WRITE_PARAMETERS, writeOptionsOf } from './parameters.ts';
 /** Exceeds the servers' transaction size limit even if JSON escapes every character, which takes six bytes. */
 export const WRITES_BYTES_MAX = 7 * 1_048_576;
 
-/** These pass unknown fields to the client library, which refuses only those that resemble an option. */
-const LEGACY_WRITES = byVerb(VERB_NAMES, (verb) => WRITES[verb].loose());
-
 /** Selects the schema by the operation's kind, so that an error names a field and not every alternative. */
 export function parseWrite(call: Call, input: unknown, index: number): Write {
   const label = `Write ${index + 1}`;
-  const { isLegacy } = call.parts;
-  const fields = typeof input === 'object' && input !== null ? withoutUnsetFields(input, isLegacy) : {};
-  const [kind, ...otherVerbs] = verbsAmong((name) => name in fields);
+  const fields = typeof input === 'object' && input !== null ? withoutUnsetFields(input) : {};
+  const [kind] = verbsAmong((name) => name in fields);
   if (kind === undefined) throw badRequest(`${label} must be an object with one of ${VERB_NAMES.join(', ')}`);
-  // The scope is checked for one name only, and a key's value is never decoded.
-  const misplaced = [...otherVerbs, ...(kind === 'append' ? [] : ['encoding'])].find(
-    (name) => name in fields,
-  );
-  if (misplaced !== undefined) throw badRequest(`${label} has the unknown field "${misplaced}"`);
-  const schema = (isLegacy ? LEGACY_WRITES : WRITES)[kind];
-  const write = validate<object>(schema, fields, label) as Write & { readonly encoding?: 'base64' };
+  const write = validate<object>(WRITES[kind], fields, label) as Write & { readonly encoding?: 'base64' };
   call.checkScope(Reflect.get(write, kind), VERBS[kind].target === 'log' ? 'name' : 'key');
   if ('add' in write) checkIncrement(call, write.by ?? 1);
   if ('cas' in write && write.expect !== null)
@@ -114,10 +104,11 @@ export const TRANSACTION_ROUTES: readonly Route[] = [
     path: '/v1/clients',
     summary: 'Get a client id for numbered, idempotent writes',
     details:
-      'Send the id and a sequence number with each write. The cluster executes each number once, and keeps the responses to the newest ones. An older number is refused with `sequence-too-old`, and an expired id with `client-id-unknown`. Only the API token that got the id can use it. Needs cluster version 5.',
+      'Send the id and a sequence number with each write. The cluster executes each number once, and keeps the responses to the newest ones. An older number is refused with `sequence-too-old`, and an expired id with `client-id-unknown`. Only the API token that got the id can use it.',
     right: 'write',
     parameters: [],
     isIdempotent: true,
+    isAcquire: true,
     responses: { 201: { help: 'The id', schema: IssuedClientId } },
     run: newClient,
   },

@@ -2,7 +2,7 @@
  * A validated request, as passed to a route's handler.
  *
  * Invariant: the whole request is validated before the handler runs. A parameter that the route does not declare is
- * refused, because a misspelt one would silently change the request's meaning.
+ * refused, because a misspelt one would silently change the request's meaning. So is a body, which may hold a condition.
  */
 
 import type { Client, Clock } from 'bramble';
@@ -13,13 +13,14 @@ import type { Table } from '../access/limits-file.ts';
 import type { Principal, Right } from '../access/tokens.ts';
 import type { Request } from '../http/messages.ts';
 import { badRequest, problem } from '../http/problem.ts';
+import { Fence } from '../http/schemas.ts';
 import { quoteInput, validate } from '../http/validation.ts';
 import type { Feeds } from '../state/feed.ts';
 import type { LeaseAcquires } from '../state/lease-acquires.ts';
 import type { LeaseStreams } from '../state/lease-streams.ts';
 import type { Listings } from '../state/listings.ts';
 import type { WorkerRenewals } from '../state/worker-renewals.ts';
-import { checkFence, type Fence, fencesInBody, fencesInPayload, parseFence } from './fencing.ts';
+import { checkFence, parseFence } from './fencing.ts';
 import { checkDigests, checkHeaders } from './headers.ts';
 import { negotiate } from './negotiation.ts';
 import type { Form, Parameter, RouteSpec } from './route-spec.ts';
@@ -34,39 +35,16 @@ export interface Components {
   readonly leaseStreams: LeaseStreams;
   readonly workerRenewals: WorkerRenewals;
   readonly limiter: Limiter;
-  /** Whether ambiguous requests mean what they did before release 0.9.0 (`--legacy-requests`). */
-  readonly isLegacy: boolean;
   /** Whether acquires and requests for a client id check `Bramble-Token` (`--fence-acquires`). */
   readonly fencesAcquires: boolean;
   /** Aborts when the gateway shuts down. */
   readonly stopping: AbortSignal;
 }
 
-const PLACEHOLDER = /^(\{\s*\}|\[\s*\]|null|""|)$/;
-/** A JSON or form field that has the name of a condition or of a query parameter. */
-const OPTION =
-  /(^|["&])(if[\w-]{1,20}|keep[\w-]{0,10}|revision|expect|value|add|by|before|guard|ttl|wait|shared|slots|prefix|since|from|last|limit)("\s*:|=)/i;
-/** A field with a fencing token, `17` or `LOCK:17`. A webhook's own token is usually other text. */
-const FENCE = /(^|["&])([\w-]{0,10}token|fence)("\s*:\s*"?|=)([^"&:]{1,255}:)?\d+\s*($|["&,}])/i;
-const EXPECTED_STATE = /(^|["&])(expected[\w-]{0,10}|(prev|mod)[_-]?revision)("\s*:|=)/i;
-/** A setting that a serializer has written as unset. A null condition, value or amount may have been meant, and stays. */
-const UNSET_SETTING = /"(?!if|revision|expect|value|add|by|before)[\w-]{1,32}"\s*:\s*null\s*,?/gi;
+/** What HTTP libraries send in place of no body. */
+const PLACEHOLDER = /^\s*(\{\s*\}\s*|\[\s*\]\s*|null\s*|""\s*)?$/;
 
-/**
- * Decides whether a route that takes no body may ignore one. Many HTTP libraries send a placeholder such as `{}`. But a
- * body with data or an option must be refused, since the request would otherwise succeed without it.
- */
-function mayIgnoreBody(route: RouteSpec, body: Buffer, isLegacy: boolean): boolean {
-  const text = body.toString().replace(UNSET_SETTING, '').trim();
-  if (PLACEHOLDER.test(text)) return true;
-  if (OPTION.test(text)) return false;
-  if (route.method === 'GET' || route.toleratesBody) return true;
-  if (!isLegacy || EXPECTED_STATE.test(text)) return false;
-  // A route has a hint if its body is probably data for another method. An object may be a webhook's payload.
-  if (route.bodyHint !== undefined && !text.startsWith('{')) return false;
-  if (route.bodyIgnoredWith !== undefined) return fencesInPayload(body, isLegacy).length === 0;
-  return !FENCE.test(text) && fencesInBody(body).length === 0;
-}
+export const isEmptyBody = (body: Buffer): boolean => body.length === 0 || PLACEHOLDER.test(body.toString());
 
 export interface CallOptions {
   readonly route: RouteSpec;
@@ -77,18 +55,10 @@ export interface CallOptions {
   readonly principal: Principal;
 }
 
-/** The size limit of a body that a route ignores. Some clients cannot send a POST without a body. */
+/** The size limit of a body that a route ignores. */
 const IGNORED_BODY_BYTES_MAX = 262_144;
-/** Each fencing token in an ignored body may cost a read. */
-const BODY_FENCES_MAX = 8;
 const NO_BODY = Buffer.alloc(0);
 const NO_QUERY: ReadonlyMap<string, string> = new Map();
-
-function limited(fences: Fence[]): Fence[] {
-  if (fences.length > BODY_FENCES_MAX)
-    throw badRequest(`The body has more than ${BODY_FENCES_MAX} fencing tokens`);
-  return fences;
-}
 
 export class Call {
   readonly #route: RouteSpec;
@@ -107,11 +77,11 @@ export class Call {
   constructor({ route, request, pathParameters, components, principal }: CallOptions) {
     this.#route = route;
     this.request = request;
-    this.parts = route.isAlwaysStrict ? { ...components, isLegacy: false } : components;
+    this.parts = components;
     this.client = components.client;
     this.principal = principal;
     this.#query = parseQuery(route, request.query);
-    checkHeaders(route, request, this.parts.isLegacy);
+    checkHeaders(route, request);
     for (const parameter of route.parameters) {
       const { name, in: location, schema } = parameter;
       const text =
@@ -143,43 +113,27 @@ export class Call {
 
   async readBody(): Promise<void> {
     const { body, bodyHint, bodyIgnoredWith, method, path } = this.#route;
-    const isIgnored = bodyIgnoredWith !== undefined && this.get(bodyIgnoredWith) !== undefined;
+    const isIgnored = bodyIgnoredWith !== undefined && this.get(bodyIgnoredWith) === true;
     const bytesMax = body?.bytesMax ?? IGNORED_BODY_BYTES_MAX;
     const takesBody = body !== undefined || isIgnored;
     const received = await this.request.body(bytesMax);
     if (received === null && takesBody)
       throw problem('too-large', `The body has more than ${bytesMax} bytes`);
-    if (received === null || !(takesBody || mayIgnoreBody(this.#route, received, this.parts.isLegacy)))
+    if (received === null || !(takesBody || isEmptyBody(received)))
       throw badRequest(`${method} ${path.replace('+', '')} takes no body${bodyHint ? `; ${bodyHint}` : ''}`);
-    const fences = isIgnored ? limited(fencesInPayload(received, this.parts.isLegacy)) : [];
-    for (const fence of fences) await checkFence(this.client, fence);
     checkDigests(this.request.headers, received);
     this.#body = received;
   }
 
-  /**
-   * Throws if the request has a stale fencing token that its route does not declare. A route with `toleratesBody`
-   * belongs to a lease, and compares `leaseTokens` itself.
-   */
-  async checkFences(): Promise<void> {
-    const { toleratesBody = false } = this.#route;
-    // A program may send the header with every request, even with the one that replaces a lost lock.
-    if (!toleratesBody && !this.parts.fencesAcquires) return;
-    for (const fence of this.#undeclaredFences()) {
-      // A lease's name is enough to renew or release it, whatever the API token's scope.
-      if (fence.lock !== null && !toleratesBody) this.checkScope(fence.lock);
-      if (fence.lock !== null || !toleratesBody) await checkFence(this.client, fence);
-    }
-  }
-
-  /** The undeclared fencing tokens that name no lock. */
-  get leaseTokens(): number[] {
-    return this.#undeclaredFences().flatMap(({ lock, token }) => (lock === null ? token : []));
-  }
-
-  #undeclaredFences(): Fence[] {
-    const inBody = this.#route.toleratesBody ? limited(fencesInBody(this.#body)) : [];
-    return [...parseFence(this.request.headers['bramble-token']), ...inBody];
+  /** Throws if `Bramble-Token` is stale. For the routes that do not pass it to the servers with a write. */
+  async checkFence(): Promise<void> {
+    const header = this.request.headers['bramble-token'];
+    const { isAcquire = false } = this.#route;
+    if (!header || (isAcquire && !this.parts.fencesAcquires)) return;
+    const fence = parseFence(validate(Fence, header, 'Bramble-Token'));
+    // The other routes belong to a lease, whose name is enough to use it, whatever the API token's scope.
+    if (isAcquire) this.checkScope(fence.lock);
+    await checkFence(this.client, fence);
   }
 
   may(right: Right): boolean {
@@ -209,11 +163,10 @@ export class Call {
   form(): Form {
     const { forms = [], hasFallbackForm } = this.#route;
     const formName = this.#query.get('as');
-    const choose = (offered: readonly Form[]): Form | undefined =>
-      negotiate(offered, this.request.headers.accept) ?? (hasFallbackForm ? offered[0] : undefined);
-    const legacyForm = this.parts.isLegacy ? choose(forms.filter((form) => !form.losesTies)) : undefined;
     const found =
-      formName === undefined ? (legacyForm ?? choose(forms)) : forms.find((form) => form.name === formName);
+      formName === undefined
+        ? (negotiate(forms, this.request.headers.accept) ?? (hasFallbackForm ? forms[0] : undefined))
+        : forms.find((form) => form.name === formName);
     if (found !== undefined) return found;
     const declared = forms.map((form) => `${form.name} (${form.type})`).join(', ');
     const wanted = formName === undefined ? 'Accept matches no form' : `as is ${quoteInput(formName)}`;

@@ -129,7 +129,7 @@ export class Dispatcher {
       request.onEnd(() => this.#calls.delete(call));
     }
     await call.readBody();
-    if (route.isIdempotent) await call.checkFences();
+    if (route.isIdempotent) await call.checkFence();
     const outcome = await route.run(call);
     if (call.audited !== null) this.#audit.record(call.audited, this.#access.actorOf(request));
     if (route.method !== 'GET') return outcome;

@@ -34,22 +34,19 @@ const SINGLE_VALUED =
   /^(host|authorization|idempotency-key|last-event-id|bramble-(token|client-id|sequence))$/;
 /** Content codings that leave the body as it is. Some clients name the charset there. */
 const NO_CODING = /^(identity|none|utf-?8|binary|)$/i;
-/** The names under which a client may have meant to send a fencing token. */
-const FENCE_LIKE = /^bramble-(tok|tko|fenc|lock)/;
+/** The names under which a client may have meant to send a condition. RFC 9110 has writes ignore If-Modified-Since. */
+const CONDITION_LIKE = /^(x-)?(bramble-|fenc(e|ing)-token$|if-(?!modified-since$))/;
 
 export function checkHeaders(
   route: RouteSpec,
   { headers, repeatedHeaders }: Pick<Request, 'headers' | 'repeatedHeaders'>,
-  isLegacy: boolean,
 ): void {
   const duplicate = repeatedHeaders.find((name) => SINGLE_VALUED.test(name));
   if (duplicate !== undefined) throw badRequest(`The header ${duplicate} is given more than once`);
   // A read has no effect, so it tolerates headers meant for writes. conditions.ts evaluates its conditions.
   if (route.method === 'GET') return;
   const coding = headers['content-encoding'];
-  // A record can hold compressed bytes, which its readers then decompress.
-  const isOpaque = route.body === undefined || (isLegacy && route.id === 'append');
-  if (coding !== undefined && !NO_CODING.test(coding) && !isOpaque) {
+  if (coding !== undefined && !NO_CODING.test(coding) && route.body !== undefined) {
     const detail = `Content-Encoding is ${quoteInput(coding)}; send the body uncompressed`;
     throw problem('unsupported-content', detail, { 'accept-encoding': 'identity' });
   }
@@ -61,8 +58,7 @@ export function checkHeaders(
   }
   for (const name of Object.keys(headers)) {
     const dashedName = name.replaceAll('_', '-');
-    const mayBeMisspelt = isLegacy ? FENCE_LIKE.test(dashedName) : dashedName.startsWith('bramble-');
-    if (!SEMANTIC_HEADERS.has(dashedName) && !mayBeMisspelt) continue;
+    if (!SEMANTIC_HEADERS.has(dashedName) && !CONDITION_LIKE.test(dashedName)) continue;
     if (isHonoured(route, name, headers)) continue;
     const supported = route.parameters.filter((item) => item.in === 'header').map((item) => item.name);
     const hint = supported.length === 0 ? '' : `; it takes ${supported.join(', ')}`;
@@ -75,7 +71,7 @@ function isHonoured(route: RouteSpec, name: string, headers: Request['headers'])
   // Bramble-Client only names the client in lock listings, so ignoring it changes no result.
   if (name === 'bramble-client') return true;
   if (headers[name] === '') return true;
-  // These routes write no data. `Call.checkFences` checks their fencing token.
+  // These routes write no data. `Call.checkFence` checks their fencing token.
   if (route.isIdempotent && /^((x-)?idempotency-key|bramble-token)$/.test(name)) return true;
   if (name === 'x-idempotency-key') return headers['idempotency-key'] !== undefined;
   if (/^x-.*method/.test(name)) return String(headers[name]).toUpperCase() === route.method;
@@ -84,15 +80,12 @@ function isHonoured(route: RouteSpec, name: string, headers: Request['headers'])
   return route.parameters.some((item) => item.in === 'header' && item.name.toLowerCase() === name);
 }
 
-/**
- * Throws if the body declares a charset other than UTF-8, unless it is plain ASCII in an ASCII-compatible charset. With
- * `isLegacy`, such a charset is taken for a library's default label on UTF-8.
- */
-export function checkCharset(headers: Request['headers'], body: Uint8Array, isLegacy: boolean): void {
+/** Throws if the body declares a charset other than UTF-8, unless it is plain ASCII in an ASCII-compatible charset. */
+export function checkCharset(headers: Request['headers'], body: Uint8Array): void {
   const charset = /;\s*charset="?([^";\s]*)/i.exec(headers['content-type'] ?? '')?.[1];
   if (charset === undefined || /^('?utf[-_]?8|$)/i.test(charset)) return;
   const extendsAscii = !/^(utf|ucs|unicode|ibm|ebcdic)/i.test(charset);
-  if (extendsAscii && (isLegacy || body.every((byte) => byte < 0x80))) return;
+  if (extendsAscii && body.every((byte) => byte < 0x80)) return;
   throw problem('unsupported-content', `Content-Type has the charset ${quoteInput(charset)}; send UTF-8`);
 }
 

@@ -4,16 +4,16 @@ import type * as z from 'zod';
 import { parseJson } from '../../core/base/json.ts';
 import { badRequest } from '../http/problem.ts';
 import { validate } from '../http/validation.ts';
-import type { Call } from './call.ts';
+import { type Call, isEmptyBody } from './call.ts';
 import { checkCharset } from './headers.ts';
 import type { RouteSpec } from './route-spec.ts';
 
 const OPTIONS_BYTES_MAX = 262_144;
 
-export function parseJsonBody({ request, body, parts: { isLegacy } }: Call): unknown {
-  checkCharset(request.headers, body, isLegacy);
+export function parseJsonBody({ request, body }: Call): unknown {
+  checkCharset(request.headers, body);
   try {
-    return (isLegacy ? JSON.parse : parseJson)(new TextDecoder('utf-8', { fatal: true }).decode(body));
+    return parseJson(new TextDecoder('utf-8', { fatal: true }).decode(body));
   } catch (error) {
     throw badRequest(`The body is not valid JSON in UTF-8: ${(error as Error).message}`);
   }
@@ -28,5 +28,5 @@ export const optionsBody = (schema: z.ZodType, bytesMax = OPTIONS_BYTES_MAX): Ro
 });
 
 export function readOptions<T>(call: Call, schema: z.ZodType<T>): T {
-  return validate(schema, call.body.length === 0 ? {} : parseJsonBody(call), 'The body');
+  return validate(schema, isEmptyBody(call.body) ? {} : parseJsonBody(call), 'The body');
 }

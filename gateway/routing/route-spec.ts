@@ -24,10 +24,7 @@ export interface Form {
   readonly help: string;
   /** The schema of the response body. The default is a string. */
   readonly schema?: z.ZodType;
-  /**
-   * If the `Accept` header gives this form and another one the same quality, the other one is chosen. With
-   * `--legacy-requests`, any other acceptable form is.
-   */
+  /** If the `Accept` header gives this form and another one the same quality, the other one is chosen. */
   readonly losesTies?: true;
 }
 
@@ -55,10 +52,7 @@ export interface RouteSpec {
   /** The right that the API token must have, or null for a public route. */
   readonly right: Right | null;
   readonly parameters: readonly Parameter[];
-  /**
-   * The request body that the route accepts. If absent, a body is ignored, or refused with `bodyHint` as advice
-   * (`mayIgnoreBody` in call.ts).
-   */
+  /** The request body that the route accepts. If absent, a body is refused, with `bodyHint` as advice. */
   readonly body?: {
     readonly help: string;
     readonly bytesMax: number;
@@ -67,14 +61,15 @@ export interface RouteSpec {
     readonly content: Readonly<Record<string, z.ZodType>>;
   };
   readonly bodyHint?: string;
-  /** The route cannot be mistaken for one that stores its body or reads conditions from it. */
-  readonly toleratesBody?: true;
-  /** The body is ignored if the request has this parameter. */
-  readonly bodyIgnoredWith?: Parameter;
+  /** The body is ignored if the request sets this switch. */
+  readonly bodyIgnoredWith?: Parameter<boolean>;
   /** A retry has no further effect, so an `Idempotency-Key` is honoured without being stored. */
   readonly isIdempotent?: true;
-  /** `--legacy-requests` does not apply, because no program from before release 0.9.0 uses the route. */
-  readonly isAlwaysStrict?: true;
+  /**
+   * The route ignores `Bramble-Token` unless the gateway has `--fence-acquires`. A program may send the header with every
+   * request, even with the one that replaces a lost lock.
+   */
+  readonly isAcquire?: true;
   /** The available response formats. The first is the default. */
   readonly forms?: readonly Form[];
   /** A request whose `Accept` matches no form gets the default, not a 406. */

@@ -42,7 +42,7 @@ test('bound: each holder of a shared lock has its own keys, which are deleted wh
 function startService({ start }: TestServer) {
   const register = ['1', '2', '3'].map((key) => `"$0" "$1" kv put "dead/${key}" up --bound`);
   const script = `${register.join(' && ')} && echo registered && exec sleep 1000`;
-  const entry = join(import.meta.dirname, '..', '..', 'agent', 'main.js');
+  const entry = join(import.meta.dirname, '..', '..', 'bin', 'main.js');
   return start(['lock', 'dead', '--shared', '--', 'sh', '-c', script, process.execPath, entry]);
 }
 

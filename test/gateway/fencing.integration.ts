@@ -10,7 +10,7 @@ const site = shared(test, async (scope) => {
   const server = await startServer(scope);
   const client = await connectTo(scope, server);
   const gateways = await Promise.all(
-    [[], ['--legacy-requests'], ['--fence-acquires']].map((flags) =>
+    [[], ['--fence-acquires']].map((flags) =>
       startGateway(scope, [server.address], { flags: ['--insecure', ...flags] }),
     ),
   );
@@ -20,18 +20,29 @@ const site = shared(test, async (scope) => {
     (await client.leases.acquire('deploy', { lease: LEASE, ttlMs: 600_000 })).token as number;
   const stale = await acquire();
   await client.leases.release(LEASE);
-  const [url, legacyUrl, fencingUrl] = gateways.map((gateway) => gateway.url) as [string, string, string];
-  return { acquire, stale, url, legacyUrl, fencingUrl };
+  const [url, fencingUrl] = gateways.map((gateway) => gateway.url) as [string, string];
+  return { acquire, stale, url, fencingUrl };
 });
 
+/** The forms that a renewal and a release check. */
 const withToken = (token: number): RequestInit[] => [
   { headers: { 'bramble-token': `deploy:${token}` } },
   ...[
     `{"token": ${token}}`,
-    `{\n  "lease": "${LEASE}",\n  "lock": "deploy",\n  "token": ${token}.0\n}\n`,
+    `{\n  "lease": "${LEASE}",\n  "lock": "deploy",\n  "token": ${token}.0,"ttlMs":600000,"remainingMs":1.5\n}\n`,
+    `{"lock":"deploy","state":"leased","token":${token},"ttlMs":600000}`,
+  ].map((body) => ({ body })),
+];
+
+/** The forms that no route takes. */
+const withMisplacedToken = (token: number): RequestInit[] => [
+  { headers: { 'x-bramble-token': `deploy:${token}` } },
+  { headers: { 'bramble-token': `deploy ${token}` } },
+  ...[
+    `{"token":${token},"node":"pi1"}`,
     `{"fencingToken":"deploy:${token}"}`,
-    `{"fencing_token":"${token}"}`,
     `lock=deploy&token=${token}`,
+    '{"ifRevision":987654}',
   ].map((body) => ({ body })),
 ];
 
@@ -42,35 +53,45 @@ async function statusOf(url: string, method: string, init: RequestInit): Promise
 }
 
 test.serial('every route that changes something refuses a stale token', async (t) => {
-  const { acquire, stale, url, legacyUrl, fencingUrl } = site();
+  const { acquire, stale, url, fencingUrl } = site();
   await acquire();
   const { paths } = (await (await fetch(`${url}/v1/openapi.json`)).json()) as {
-    paths: Record<string, Record<string, { operationId: string; requestBody?: object }>>;
+    paths: Record<string, Record<string, { operationId: string }>>;
   };
-  const names: Record<string, string> = { lease: LEASE, lock: 'deploy', key: 'key', log: 'log' };
+  const names: Record<string, string> = {
+    lease: LEASE,
+    lock: 'deploy',
+    key: 'key',
+    log: 'log',
+    queue: 'q',
+    claim: '1.1.1.1',
+  };
   const queries: Record<string, string[]> = { acquireLease: ['?lock=deploy'], addToKey: ['', '?add=1'] };
   const routes = Object.entries(paths).flatMap(([path, methods]) =>
     Object.entries(methods).map(([method, route]) => ({ path, method: method.toUpperCase(), ...route })),
   );
   const changing = routes.filter(({ method }) => method !== 'GET');
   t.true(changing.length >= 13);
-  for (const { path, method, operationId, requestBody } of changing) {
+  for (const { path, method, operationId } of changing) {
     const target = path.replace(/\{(\w+)\}/g, (_, name) => names[name] as string);
-    // A body that the route takes is data.
-    const data = { ...withToken(stale)[0], body: '[{"add":"key"}]' };
+    const takesData = /^(putKey|append|write)$/.test(operationId);
+    const isAcquire = /^(acquireLease|holdLock|createClientId|joinQueue)$/.test(operationId);
     for (const query of queries[operationId] ?? [''])
-      for (const init of requestBody === undefined ? withToken(stale) : [data]) {
-        const acceptsHeader =
-          /^(acquireLease|holdLock|createClientId)$/.test(operationId) && 'headers' in init;
-        for (const base of acceptsHeader ? [fencingUrl] : [url, legacyUrl]) {
-          const status = await statusOf(base + target + query, method, init);
-          t.true(
-            status === 400 || status === 409,
-            `${status} for ${method} ${target}${query} ${JSON.stringify(init)}`,
-          );
-        }
+      for (const init of [...withToken(stale), ...withMisplacedToken(stale)]) {
+        if (takesData && init.body !== undefined) continue;
+        const base = isAcquire && init.body === undefined ? fencingUrl : url;
+        const status = await statusOf(
+          base + target + query,
+          method,
+          takesData ? { ...init, body: '[{"add":"key"}]' } : init,
+        );
+        t.true(
+          status === 400 || status === 409,
+          `${status} for ${method} ${target}${query} ${JSON.stringify(init)}`,
+        );
       }
   }
+  t.is(await (await fetch(`${url}/v1/kv/key`)).text(), '1');
 });
 
 test.serial('a client that sends its last token with every request can replace a lost lock', async (t) => {
@@ -96,79 +117,53 @@ test.serial('a renewal and a release get 409 with a stale token, and 200 with th
   t.regex(await refusal.text(), new RegExp(`Cannot release the lease: .* fencing token ${stale}"`));
 });
 
-test.serial(
-  'an increment gets 409 with a stale token in its body, and 200 with the current one',
-  async (t) => {
-    const { acquire, stale, url } = site();
-    const current = withToken(await acquire());
-    for (const [index, init] of withToken(stale).entries()) {
-      t.is(await statusOf(`${url}/v1/kv/key?add=1`, 'POST', init), 409);
-      t.is(await statusOf(`${url}/v1/kv/key?add=1`, 'POST', current[index] as RequestInit), 200);
-    }
-  },
-);
-
-test.serial('a body that means nothing to a route is still accepted', async (t) => {
+test.serial('a renewal and a release accept no body, and refuse one that they cannot honour', async (t) => {
   const { acquire, url } = site();
-  await acquire();
-  for (const body of [
-    'ping',
-    '{"token":"7f3a"}',
-    '{"token":null}',
-    '{"token":0}',
-    '{"csrf_token":123,"user":{"token":4}}',
-  ])
-    for (const path of [`leases/${LEASE}`, 'kv/key?add=1'])
-      t.is(await statusOf(`${url}/v1/${path}`, 'POST', { body }), 200, `${path} ${body}`);
-});
-
-function multipart(fields: Record<string, string>): FormData {
-  const form = new FormData();
-  for (const [name, value] of Object.entries(fields)) form.set(name, value);
-  return form;
-}
-
-test.serial('an increment counts a webhook whose own token is a number', async (t) => {
-  const { stale, url, legacyUrl } = site();
-  const statuses = (body: string | FormData, query = '?add=1'): Promise<number[]> =>
-    Promise.all([url, legacyUrl].map((base) => statusOf(`${base}/v1/kv/hook${query}`, 'POST', { body })));
-  const payloads = [
-    '{"event":"open","token":"482913"}',
-    '{"Token":482913,"state":"open"}',
-    '[{"event":"open","token":482913}]',
-    "{'event': 'open', 'token': '482913'}",
-    'id=7&token=482913',
-    Array.from({ length: 20 }, (_, at) => `event=open&token=${at + 1_000}`).join('\n'),
-    'The door was opened with token: 482913',
-    multipart({ event: 'open', token: '482913' }),
-  ];
-  for (const body of payloads) t.deepEqual(await statuses(body), [200, 200], String(body));
-  t.is(await (await fetch(`${url}/v1/kv/hook`)).text(), String(2 * payloads.length));
-  t.deepEqual(await statuses('{"event":"open","token":"482913"}', ''), [400, 200]);
-  for (const body of [
-    '{"event":"open","lock":"door","token":482913}',
-    '{"event":"open","lock":{"token":482913}}',
-  ])
-    t.deepEqual(await statuses(body), [409, 200], body);
-  for (const body of [
-    `token=${stale}`,
-    `[{"token":${stale}}]`,
-    `{"event":"open","fencing_token":${stale}}`,
-    `{"event":"open","token":"deploy:${stale}"}`,
-    `event=open&token=deploy%3A${stale}`,
-    `{"lock":"deploy","state":"held","token":${stale},"mode":"exclusive","ttlMs":2000}`,
-    multipart({ token: String(stale) }),
-  ])
-    t.deepEqual(await statuses(body), [409, 409], String(body));
-});
-
-test.serial('a lease and a deletion check a plain token beside other fields', async (t) => {
-  const { acquire, stale, url, legacyUrl } = site();
-  await acquire();
-  const init = { body: `{"event":"done","token":${stale}}` };
-  for (const base of [url, legacyUrl]) {
-    for (const method of ['POST', 'DELETE'])
-      t.is(await statusOf(`${base}/v1/leases/${LEASE}`, method, init), 409);
-    t.is(await statusOf(`${base}/v1/kv/key`, 'DELETE', init), 400);
+  const lease = `${url}/v1/leases/${LEASE}`;
+  for (const method of ['POST', 'DELETE']) {
+    const token = await acquire();
+    const refusals = {
+      ping: 400,
+      '{"ttlMs":5000}': 400,
+      [`{"token":${token},"node":"pi1"}`]: 400,
+      [`{"lease":"${'cd'.repeat(16)}"}`]: 400,
+      [`{"token":${token},"lock":"other"}`]: 409,
+    };
+    for (const [body, status] of Object.entries(refusals))
+      t.is(await statusOf(lease, method, { body }), status, body);
+    t.is(await acquire(), token, 'the lease still has its grant');
+    for (const body of ['', '{}', 'null', '{"token":null}']) {
+      await acquire();
+      t.is(await statusOf(lease, method, { body }), 200, body);
+    }
   }
+});
+
+test.serial('a worker claims and leaves with a current token, but not with a stale one', async (t) => {
+  const { acquire, stale, url } = site();
+  const worker = `${url}/v1/queues/log/q/workers/${'ef'.repeat(16)}`;
+  const headersOf = (token: number) => ({ headers: { 'bramble-token': `deploy:${token}` } });
+  const current = await acquire();
+  t.is(await statusOf(worker, 'PUT', headersOf(stale)), 200);
+  const claim = (token: number) =>
+    statusOf(`${worker}/claim`, 'POST', { ...headersOf(token), body: '{"follow":false}' });
+  t.deepEqual([await claim(stale), await claim(current)], [409, 200]);
+  t.is(await statusOf(worker, 'DELETE', headersOf(stale)), 409);
+  t.is(await statusOf(worker, 'DELETE', headersOf(current)), 200);
+});
+
+test.serial('an increment refuses a body unless its URL says to ignore it', async (t) => {
+  const { acquire, stale, url } = site();
+  const form = new FormData();
+  form.set('token', '482913');
+  const payloads = [`{"token":${await acquire()}}`, '{"event":"open","token":"482913"}', 'opened', form];
+  const hook = `${url}/v1/kv/hook`;
+  for (const body of payloads) {
+    for (const query of ['', '?add=1', '?add=1&ignore-body=false'])
+      t.is(await statusOf(hook + query, 'POST', { body }), 400, `${query} ${body}`);
+    t.is(await statusOf(`${hook}?ignore-body`, 'POST', { body }), 200, String(body));
+  }
+  const fenced = { headers: { 'bramble-token': `deploy:${stale}` }, body: 'opened' };
+  t.is(await statusOf(`${hook}?ignore-body`, 'POST', fenced), 409);
+  t.is(await (await fetch(hook)).text(), String(payloads.length));
 });

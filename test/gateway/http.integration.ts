@@ -38,6 +38,10 @@ test('a request that the gateway cannot honour is refused by name and changes no
     [400, /If-None-Match/, 'PUT', '/kv/kept', { 'if-none-match': '7' }, '1'],
     [400, /if_match/, 'PUT', '/kv/kept', { if_match: '"7"' }, '1'],
     [400, /bramble-tokn/, 'PUT', '/kv/kept', { 'bramble-tokn': 'a:1' }, '1'],
+    [400, /x-bramble-token/, 'PUT', '/kv/kept', { 'x-bramble-token': 'a:1' }, '1'],
+    [400, /x-fencing-token/, 'POST', '/kv/kept', { 'x-fencing-token': '1' }],
+    [400, /if-revision/, 'DELETE', '/kv/kept', { 'if-revision': '9' }],
+    [400, /"certain" is unknown/, 'GET', '/ttl/kept?certain'],
     [400, /Method-Override/, 'POST', '/kv/kept', { 'x-http-method-override': 'DELETE' }],
     [400, /If-Match/, 'POST', '/logs/kept', { 'if-match': '"7"' }, '1'],
     [400, /Bramble-Token/, 'DELETE', '/logs/kept', { 'bramble-token': 'a:1' }],
@@ -57,6 +61,9 @@ test('a request that the gateway cannot honour is refused by name and changes no
     [400, /ttl/, 'POST', '/locks/a?ttl=2h'],
     [400, /lease/, 'POST', '/locks/a?lease=zz'],
     [400, /"if_revision"/, ...writes('{"put":"kept","value":"1","if_revision":9}')],
+    [400, /ifRevision/, ...writes('{"add":"kept","ifRevision":null}')],
+    [400, /"delete"/, ...writes('{"put":"kept","value":"1","delete":"kept"}')],
+    [400, /"encoding"/, ...writes('{"put":"kept","value":"MQ==","encoding":"base64"}')],
     [400, /"value"/, ...writes('{"add":"kept","value":9}')],
     [400, /"ifRevision"/, ...writes('{"append":"kept","data":"1","ifRevision":9}')],
     [400, /bound/, ...writes('{"put":"kept","value":"1","bound":"true"}')],
@@ -70,6 +77,22 @@ test('a request that the gateway cannot honour is refused by name and changes no
   }
   t.deepEqual([await text('/kv/kept'), await text('/logs/kept')], ['21', '']);
   t.like(await jsonOf(send('POST', '/kv/kept?add=2', {}, '{}')), { value: 23 });
+});
+
+test('the parts of a request that request nothing are accepted', async (t) => {
+  for (const body of ['{}', '{ }\r\n', '[]', 'null', '""', '\n'])
+    for (const [method, path] of [
+      ['POST', '/kv/idle'],
+      ['DELETE', '/kv/idle'],
+      ['PUT', '/logs/idle'],
+      ['DELETE', '/logs/idle'],
+    ] as const)
+      t.true((await send(method, path, {}, body)).ok, `${method} ${path} ${body}`);
+  const headers = { 'content-encoding': 'UTF-8', 'x-http-method-override': 'PUT', 'if-modified-since': '0' };
+  t.true((await send('PUT', '/kv/idle', headers, '1')).ok);
+  const unset = '[{"put":"idle","value":"1","bound":null,"ttlMs":null,"data":null}]';
+  t.true((await send('POST', '/writes', {}, unset)).ok);
+  t.true((await send('GET', '/kv?prefix=idle&prefix=idle&since=0')).ok);
 });
 
 test('every method of a key evaluates If-Match and If-None-Match', async (t) => {

@@ -5,12 +5,8 @@ import { join } from 'node:path';
 import test, { type ExecutionContext } from 'ava';
 import * as limits from '#core/base/limits.ts';
 import { startGateway } from '../support/gateways.ts';
-import { connectTo, startBramble, startServer, type TestServer } from '../support/processes.ts';
+import { connectTo, startServer, type TestServer } from '../support/processes.ts';
 import { pythonFolder, startPython } from '../support/python.ts';
-import { release } from '../support/releases.ts';
-
-// Unpacking and loading a release blocks this process, so it must not overlap with the tests' requests.
-const { entry } = await release('3d35284f');
 
 const DAY_MS = 86_400_000;
 const WRITE_BYTES = limits.RECORD_BYTES_MAX / limits.BATCH_WRITES_MAX;
@@ -124,21 +120,12 @@ print("held")
 time.sleep(600)
 `;
 
-const python =
-  (usesOldGateway: boolean): Surface =>
-  async (t, server) => {
-    const gateway = await startGateway(t, [server.address]);
-    const folder = await pythonFolder(t, gateway);
-    let { url } = gateway;
-    if (usesOldGateway) {
-      const args = ['gateway', '--insecure', '--listen', '127.0.0.1:0', '--servers', server.address];
-      url = JSON.parse(await startBramble(t, args, { entry }).line(/"listening"/)).address;
-    }
-    // Gateways up to 0.11.0 refuse a full transaction in which JSON escapes every character.
-    const writes = usesOldGateway ? writesOf('x') : MAX.writes;
-    writeFileSync(join(folder, 'max.json'), JSON.stringify({ ...MAX, writes }));
-    await startPython(t, folder, PYTHON, { urls: [url], timeoutS: MAX.waitMs / 1_000 }).line(/held/);
-  };
+const python: Surface = async (t, server) => {
+  const gateway = await startGateway(t, [server.address]);
+  const folder = await pythonFolder(t, gateway);
+  writeFileSync(join(folder, 'max.json'), JSON.stringify(MAX));
+  await startPython(t, folder, PYTHON, { urls: [gateway.url], timeoutS: MAX.waitMs / 1_000 }).line(/held/);
+};
 
 const acceptsMaximums = test.macro(async (t, surface: Surface) => {
   const server = await startServer(t);
@@ -159,5 +146,4 @@ const acceptsMaximums = test.macro(async (t, surface: Surface) => {
 test('the library accepts every maximum', acceptsMaximums, library);
 test('the command line accepts every maximum', acceptsMaximums, commandLine);
 test('HTTP accepts every maximum', acceptsMaximums, http);
-test('Python accepts every maximum', acceptsMaximums, python(false));
-test('Python accepts every maximum through a gateway of 0.11.0', acceptsMaximums, python(true));
+test('Python accepts every maximum', acceptsMaximums, python);

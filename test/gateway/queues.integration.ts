@@ -15,8 +15,7 @@ const cluster = shared(test, async (scope) => {
   const file = join(temporaryFolder(scope), 'tokens.json');
   const tokens = { mine: { token: TOKEN, prefixes: ['mine'] }, writer: { token: WRITER, may: ['write'] } };
   writeFileSync(file, JSON.stringify(tokens), { mode: 0o600 });
-  // Even a gateway that is lenient with old routes is strict with these.
-  const flags = ['--insecure', '--optional-tokens', file, '--legacy-requests'];
+  const flags = ['--insecure', '--optional-tokens', file];
   const client = await connect({ servers: [address], insecure: true });
   scope.teardown(() => client.close());
   return { address, client, gateway: await startGateway(scope, [address], { flags }) };

@@ -1,14 +1,7 @@
-// Streams of events and of leases through reconnects, outages and stalls.
-
-import { execFileSync } from 'node:child_process';
-import { once } from 'node:events';
-import { writeFileSync } from 'node:fs';
-import { type AddressInfo, createServer, type Socket } from 'node:net';
-import { join } from 'node:path';
+import type { Socket } from 'node:net';
 import test from 'ava';
 import { jsonOf, Reading, sharedGateway, startGateway, type TestGateway } from '../support/gateways.ts';
-import { eventually, startServer, temporaryFolder } from '../support/processes.ts';
-import { startPython } from '../support/python.ts';
+import { eventually, startServer } from '../support/processes.ts';
 import { connectTo } from './raw.ts';
 
 const gateway = sharedGateway(test);
@@ -125,39 +118,6 @@ test('a closed connection releases its lease, unless the client has moved to ano
     return isFree();
   }, 'a lease is released');
   t.deepEqual([(await renew(moved)).status, (await renew(stalled)).status], [200, 200]);
-});
-
-test('bramble.py of release f2b6ee89 learns that a broken connection has cost it the lock', async (t) => {
-  const folder = temporaryFolder(t);
-  const source = execFileSync('git', ['show', 'f2b6ee89:agent/gateway/bramble.py'], {
-    cwd: import.meta.dirname,
-  });
-  writeFileSync(join(folder, 'bramble.py'), source);
-  let hasRoom: Promise<unknown> = Promise.resolve();
-  const sockets: Socket[] = [];
-  const proxy = createServer(async (near) => {
-    near.on('error', () => {});
-    await hasRoom;
-    const far = connectTo(gateway());
-    sockets.push(near, far);
-    near.pipe(far).pipe(near);
-  }).listen(0, '127.0.0.1');
-  t.teardown(() => void proxy.close());
-  await once(proxy, 'listening');
-  // The lease lasts for an hour, so only the gateway can report the loss.
-  const program = `
-lock = client.lock("oven", ttl=3600).__enter__()
-print("held")
-while not lock.lost:
-    time.sleep(0.01)
-print(lock._loss["reason"])
-`;
-  const urls = [`http://127.0.0.1:${(proxy.address() as AddressInfo).port}`];
-  const python = startPython(t, folder, program, { urls });
-  await python.line(/held/);
-  hasRoom = eventually(async () => (await tokensOf(gateway(), 'oven')).length === 0, 'the lease is released');
-  for (const socket of sockets) socket.destroy();
-  t.is((await python.ended).stdout.toString(), 'held\nlease-ended\n');
 });
 
 test('watchers that stay connected while the cluster is replaced get a reset', async (t) => {

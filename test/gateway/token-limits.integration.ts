@@ -10,12 +10,10 @@ import {
   connectTo,
   eventually,
   jsonLines,
-  startBramble,
   startServer,
   temporaryFolder,
 } from '../support/processes.ts';
 import { pythonFolder, startPython } from '../support/python.ts';
-import { release } from '../support/releases.ts';
 
 const SECRETS = { sensor: 'the-secret-of-the-sensor', other: 'the-secret-of-the-other' };
 const newLease = (): string => randomBytes(16).toString('hex');
@@ -190,36 +188,24 @@ client.put("home/new", "")`;
   );
 });
 
-test.serial(
-  'a changed limits file takes effect, an invalid one does not, and 0.11.0 runs beside it',
-  async (t) => {
-    const { file, limitsFile, server, command, gateway, sensor } = await withLimits(t, '--keys 0');
-    t.is(statSync(limitsFile).mode & 0o777, 0o644);
-    t.is((await command('limit sensor --logs 2')).stdout.toString(), 'sensor: keys 0, logs 2\n');
-    t.deepEqual(
-      [(await command('limit senser --keys 1')).code, (await command('limit sensor')).code],
-      [1, 2],
-    );
-    const { entry } = await release('3d35284f');
-    await startBramble(
-      t,
-      ['gateway', '--insecure', '--listen', '127.0.0.1:0', '--servers', server.address, '--tokens', file],
-      { entry },
-    ).line(/listening/);
-    const offline = await bramble(t, ['gateway', 'token', 'list', '--json', '--tokens', file]);
-    t.like(jsonLines(offline.stdout)[0], { name: 'sensor', limits: { keys: 0, logs: 2 }, usage: undefined });
-    t.regex(offline.stderr, /Cannot show the usage/);
+test.serial('a changed limits file takes effect, and an invalid one does not', async (t) => {
+  const { file, limitsFile, command, gateway, sensor } = await withLimits(t, '--keys 0');
+  t.is(statSync(limitsFile).mode & 0o777, 0o644);
+  t.is((await command('limit sensor --logs 2')).stdout.toString(), 'sensor: keys 0, logs 2\n');
+  t.deepEqual([(await command('limit senser --keys 1')).code, (await command('limit sensor')).code], [1, 2]);
+  const offline = await bramble(t, ['gateway', 'token', 'list', '--json', '--tokens', file]);
+  t.like(jsonLines(offline.stdout)[0], { name: 'sensor', limits: { keys: 0, logs: 2 }, usage: undefined });
+  t.regex(offline.stderr, /Cannot show the usage/);
 
-    writeFileSync(limitsFile, readFileSync(limitsFile, 'utf8').replace('keys', 'kyes'));
-    await gateway.running.errorLine(/unknown field.*kyes.*the previous limits stay/);
-    t.is(await sensor('PUT /kv/home/a', 1), 'over-limit');
-    writeFileSync(limitsFile, '{"sensor": {"keys": 1}, "senser": {}}');
-    await gateway.running.errorLine(/senser.*no token has that name/);
-    t.deepEqual([await sensor('PUT /kv/home/a', 1), await sensor('PUT /kv/home/b', 1)], ['ok', 'over-limit']);
-    rmSync(limitsFile);
-    await eventually(async () => (await sensor('PUT /kv/home/b', 1)) === 'ok', 'the end of the limits');
-  },
-);
+  writeFileSync(limitsFile, readFileSync(limitsFile, 'utf8').replace('keys', 'kyes'));
+  await gateway.running.errorLine(/unknown field.*kyes.*the previous limits stay/);
+  t.is(await sensor('PUT /kv/home/a', 1), 'over-limit');
+  writeFileSync(limitsFile, '{"sensor": {"keys": 1}, "senser": {}}');
+  await gateway.running.errorLine(/senser.*no token has that name/);
+  t.deepEqual([await sensor('PUT /kv/home/a', 1), await sensor('PUT /kv/home/b', 1)], ['ok', 'over-limit']);
+  rmSync(limitsFile);
+  await eventually(async () => (await sensor('PUT /kv/home/b', 1)) === 'ok', 'the end of the limits');
+});
 
 test.serial(
   'the gateway logs refusals and removals with the token’s name, but no secret, value or put',

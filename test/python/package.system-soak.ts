@@ -1,4 +1,4 @@
-// The Python package as users meet it: with the servers of an earlier release, as a single file, and installed by pip.
+// The Python package as users meet it: with the servers of the previous release, as a single file, and installed by pip.
 
 import { cpSync, existsSync, readdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
@@ -7,13 +7,13 @@ import test, { type ExecutionContext } from 'ava';
 import { bundlePython } from '../../gateway/python-bundle.ts';
 import { ENTRY, temporaryFolder } from '../support/processes.ts';
 import { PYTHON_PACKAGE } from '../support/python.ts';
-import { release } from '../support/releases.ts';
+import { previousRelease } from '../support/releases.ts';
 import { pytest, succeeds, tools } from './package-tools.ts';
 
-test('pytest passes against a server and a gateway of f2b6ee89', async (t) => {
-  const { entry } = await release('f2b6ee89');
+test('pytest passes against a server and a gateway of the previous release', async (t) => {
+  const { entry } = await previousRelease();
   const files = ['api', 'locks', 'recipes', 'streams'].map((name) => `tests/test_${name}.py`);
-  await pytest(t, [...files, '-m', 'not current', '-k', 'not https'], { BRAMBLE_TEST_MAIN: entry });
+  await pytest(t, [...files, '-k', 'not https'], { BRAMBLE_TEST_MAIN: entry });
 });
 
 const FIXTURE_TEST = `from bramble import TestServer

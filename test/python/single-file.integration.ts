@@ -1,24 +1,12 @@
-// The single file that gateways serve, and programs that were written against the file of f2b6ee89.
+// The single file that gateways serve.
 
-import { readFileSync, writeFileSync } from 'node:fs';
+import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import test from 'ava';
-import { ROOT } from '../../deploy/build/places.ts';
 import { bundlePython } from '../../gateway/python-bundle.ts';
 import { startGateway } from '../support/gateways.ts';
-import { startProgram, startServer, temporaryFolder } from '../support/processes.ts';
+import { startServer, temporaryFolder } from '../support/processes.ts';
 import { pythonFolder, startPython } from '../support/python.ts';
-import { release } from '../support/releases.ts';
-
-test('the prepare script leaves an importable bramble.py at its released path', async (t) => {
-  await startProgram(t, process.execPath, [join(ROOT, 'deploy/build/python.ts')]).ended;
-  const folder = join(ROOT, 'agent/gateway');
-  t.is(readFileSync(join(folder, 'bramble.py'), 'utf8'), bundlePython());
-  t.like(await startProgram(t, 'python3', ['-Bc', 'import bramble'], { folder }).ended, {
-    code: 0,
-    stderr: '',
-  });
-});
 
 test('bundlePython: refuses modules that cannot share one namespace', (t) => {
   const folder = temporaryFolder(t);
@@ -32,11 +20,10 @@ test('bundlePython: refuses modules that cannot share one namespace', (t) => {
   t.throws(bundle('if True:\n    from .a import x'), { message: /not at the top/ });
 });
 
-const earlierProgram = test.macro(async (t, file: 'served' | 'f2b6ee89') => {
+test('a program runs with the served file', async (t) => {
   const server = await startServer(t);
   const gateway = await startGateway(t, [server.address]);
-  const folder =
-    file === 'served' ? await pythonFolder(t, gateway) : join((await release(file)).entry, '..', 'gateway');
+  const folder = await pythonFolder(t, gateway);
   const program = `
 assert client.get("none") is None
 revision = client.put("a/b c?", "grün")
@@ -90,9 +77,6 @@ print("fine")
   const { code, stdout, stderr } = await startPython(t, folder, program, { urls: [gateway.url] }).ended;
   t.deepEqual([code, stdout.toString(), stderr], [0, 'fine\n', '']);
 });
-
-test('a program for the client of f2b6ee89 runs with the served file', earlierProgram, 'served');
-test('a program for the client of f2b6ee89 runs with that client', earlierProgram, 'f2b6ee89');
 
 test('when a gateway dies, a holder goes on at the next one, and each of its writes happens once', async (t) => {
   const server = await startServer(t);

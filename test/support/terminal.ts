@@ -48,7 +48,7 @@ export async function openTerminal(t: Teardown, server: TestServer): Promise<Ter
   const sshPort = await freePort();
   writeFileSync(
     join(base, 'bramble'),
-    '#!/bin/sh\nexec /mnt/node_modules/.bin/node /mnt/agent/main.js "$@"\n',
+    '#!/bin/sh\nexec /mnt/node_modules/.bin/node /mnt/bin/main.js "$@"\n',
     {
       mode: 0o755,
     },

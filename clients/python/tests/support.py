@@ -18,7 +18,7 @@ from typing import Any, NamedTuple
 ROOT = Path(__file__).resolve().parents[3]
 NODE = os.environ.get("BRAMBLE_TEST_NODE", str(ROOT / "node_modules" / ".bin" / "node"))
 # Another release's entry point runs the same tests against that release.
-MAIN = os.environ.get("BRAMBLE_TEST_MAIN", str(ROOT / "agent" / "main.js"))
+MAIN = os.environ.get("BRAMBLE_TEST_MAIN", str(ROOT / "bin" / "main.js"))
 WAIT_TIMEOUT_S = 60
 SHORTEST_TTL_S = 1.6
 

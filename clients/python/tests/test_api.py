@@ -151,7 +151,6 @@ def test_both_clients_have_the_same_methods() -> None:
     assert blocking == concurrent
 
 
-@pytest.mark.current
 def test_keys_with_a_ttl_expire(client: bramble.Client, name: str) -> None:
     client.put(f"{name}/long", "v", ttl=3600)
     client.put(f"{name}/a", "v", ttl=2)
@@ -159,14 +158,12 @@ def test_keys_with_a_ttl_expire(client: bramble.Client, name: str) -> None:
     eventually(lambda: list(client.keys(name)) == [f"{name}/long"])
 
 
-@pytest.mark.current
 def test_retention_can_be_removed(client: bramble.Client, name: str) -> None:
     client.create_log(name, guard=name, keep_age=60)
     client.set_retention(name)
     assert [(info.guard, info.keep_age) for info in client.logs() if info.name == name] == [(name, None)]
 
 
-@pytest.mark.current
 def test_writes_use_no_idempotency_keys(relay: Relay, name: str) -> None:
     client = bramble.Client(relay.url)
     assert [client.add(name) for _ in range(3)] == [1, 2, 3]
@@ -174,7 +171,6 @@ def test_writes_use_no_idempotency_keys(relay: Relay, name: str) -> None:
     assert b"Idempotency-Key" not in relay.requests
 
 
-@pytest.mark.current
 def test_keys_come_in_pages_with_whole_values(client: bramble.Client, name: str) -> None:
     values = ["", "grün", "x" * 199 + "\U0001f600", "y" * 60_000, *map(str, range(1100))]
     writes = [bramble.Put(f"{name}/{at:04} +&", value) for at, value in enumerate(values)]

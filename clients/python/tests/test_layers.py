@@ -1,6 +1,5 @@
-"""The layers of the package, and the module paths of release 0.9.0."""
+"""The layers of the package."""
 
-import importlib
 import re
 from pathlib import Path
 
@@ -15,9 +14,3 @@ def test_a_layer_imports_only_earlier_layers() -> None:
     for path in MODULES:
         imported = re.findall(r"from \.\.(\w*)", path.read_text(encoding="utf-8"))
         assert set(imported) <= set(LAYERS[: LAYERS.index(path.parent.name)]), path
-
-
-def test_each_module_can_be_imported_without_its_layer() -> None:
-    for path in MODULES:
-        name = path.parent.name if path.stem == "__init__" else path.stem
-        assert importlib.import_module(f"bramble.{name}").__file__ == getattr(bramble, name).__file__ == str(path)

@@ -56,7 +56,6 @@ def progress(client: Client, log: str) -> list[tuple[int, int, str]]:
     return [(one.offset, one.lag, one.state) for one in client.consumers(log)]
 
 
-@pytest.mark.current
 @pytest.mark.parametrize("suffix", ["/backup", ":17", "//a/", "/../a"])
 def test_lock_names_have_slashes_and_colons(client: Client, name: str, suffix: str) -> None:
     lock = client.lock(name + suffix)
@@ -109,7 +108,6 @@ def test_an_instance_registers_again_until_it_deregisters(client: Client, name: 
     assert client.instances(name) == []
 
 
-@pytest.mark.current
 def test_a_consumer_commits_its_writes_with_its_position(client: Client, name: str) -> None:
     def handle(record: Record, context: ConsumerContext) -> None:
         with contextlib.suppress(bramble.ComparisonFailed):
@@ -136,7 +134,6 @@ def test_a_consumer_commits_its_writes_with_its_position(client: Client, name: s
     assert drain(client, name, start="end") == ""
 
 
-@pytest.mark.current
 def test_a_consumer_that_loses_its_lock_repeats_the_record_but_not_its_writes(client: Client, name: str) -> None:
     seen, stop = [], threading.Event()
 
@@ -161,7 +158,6 @@ def test_a_consumer_that_loses_its_lock_repeats_the_record_but_not_its_writes(cl
     assert seen == ["a", "a", "b"]
 
 
-@pytest.mark.current
 def test_a_commit_whose_response_is_lost_is_applied_once(client: Client, relay: Relay, name: str) -> None:
     def handle(_: Record, context: ConsumerContext) -> None:
         relay.drops_responses = True
@@ -176,7 +172,6 @@ def test_a_commit_whose_response_is_lost_is_applied_once(client: Client, relay: 
     assert (client.get(name), progress(client, name)) == ("1", [(1, 0, "ok")])
 
 
-@pytest.mark.current
 def test_a_consumer_reports_gaps_but_continues_after_a_restore(client: Client, name: str) -> None:
     fill(client, name, "abc")
     client.seek_consumer(name, "reader", "start")
@@ -252,7 +247,6 @@ def test_failed_and_lost_runs_use_up_the_attempts(client: Client, name: str) -> 
     assert client.once(name, id, every=DAY, attempts=6).reason == "succeeded"
 
 
-@pytest.mark.current
 def test_invalid_arguments_and_foreign_values_are_refused(client: Client, name: str) -> None:
     invalid: list[dict[str, Any]] = [{"every": 0.5}, {"attempts": 0}, {"time_zone": "Mars/Olympus"}]
     for options in invalid:
@@ -270,7 +264,6 @@ def test_invalid_arguments_and_foreign_values_are_refused(client: Client, name: 
 
 
 @pytest.mark.usefixtures("set_clock")
-@pytest.mark.current
 def test_the_recipes_work_with_asyncio(url: str, name: str) -> None:
     async def main() -> None:
         client, committed = bramble.AsyncClient(url), asyncio.Event()
@@ -296,7 +289,6 @@ def test_the_recipes_work_with_asyncio(url: str, name: str) -> None:
     asyncio.run(main())
 
 
-@pytest.mark.current
 def test_a_position_from_another_cluster_is_valid_only_for_a_true_copy(client: Client, name: str) -> None:
     def create(records: str) -> None:
         client.create_log(name)

@@ -14,7 +14,6 @@ import bramble
 
 LOST = b""
 DONE = response(200, {"revision": 7})
-OLD_GATEWAY = problem(400, "bad-request", detail='The parameter "client-id" is unknown here; known are bound')
 TOKEN = "a-secret-api-token"
 
 
@@ -44,7 +43,7 @@ def test_a_stalled_gateway_is_skipped(fake: FakeGateway) -> None:
         problem(409, "client-id-unknown", 7),
         problem(409, "sequence-too-old", 4),
         response(404, "Not Found"),
-        OLD_GATEWAY,
+        problem(400, "bad-request"),
     ],
     ids=lambda data: data[9:12].decode(),
 )
@@ -63,12 +62,6 @@ def test_the_recorded_refusal_ends_the_doubt(fake: FakeGateway) -> None:
     assert not caught.value.may_have_happened
 
 
-def test_a_write_in_doubt_passes_over_an_old_gateway(fake: FakeGateway) -> None:
-    fake.script = [LOST, OLD_GATEWAY, DONE]
-    assert bramble.Client(fake.url).put("k", "v") == 7
-    assert numbers(fake) == ["client-id=1&sequence=1"] * 3
-
-
 @pytest.mark.parametrize("reason", ["client-id-unknown", "sequence-too-old"])
 def test_a_write_without_doubt_moves_to_a_new_id(fake: FakeGateway, reason: str) -> None:
     fake.script = [DONE, problem(409, reason, 4), DONE]
@@ -77,29 +70,13 @@ def test_a_write_without_doubt_moves_to_a_new_id(fake: FakeGateway, reason: str)
     assert numbers(fake) == [f"client-id={name}&sequence={number}" for name in (1, 2) for number in (1, 2)]
 
 
-@pytest.mark.parametrize(
-    "refusal", [problem(404, "no-such-route"), problem(503, "version-too-low", 5), problem(503, "disk-full", 5)]
-)
+@pytest.mark.parametrize("refusal", [problem(503, "version-too-low", 5), problem(503, "disk-full", 5)])
 def test_without_ids_a_retry_keeps_its_idempotency_key(fake: FakeGateway, refusal: bytes) -> None:
     fake.id_refusal, fake.script = refusal, [LOST, DONE]
     client = bramble.Client(fake.url)
     assert [client.put("k", "v") for _ in range(2)] == [7, 7]
     first, retry, second = (seen.headers["Idempotency-Key"] for seen in fake.seen)
     assert first == retry != second
-
-
-def test_an_old_gateway_gets_an_idempotency_key(fake: FakeGateway) -> None:
-    fake.script = [OLD_GATEWAY, DONE]
-    assert bramble.Client(fake.url).put("k", "v") == 7
-    assert numbers(fake) == ["client-id=1&sequence=1", "key"]
-
-
-def test_an_old_gateway_gets_no_ttl_that_it_would_ignore(fake: FakeGateway) -> None:
-    fake.id_refusal = problem(404, "no-such-route")
-    fake.script = [fake.id_refusal]
-    with pytest.raises(bramble.Error, match="too old"):
-        bramble.Client(fake.url).transaction([bramble.Put("k", "v", ttl=5)])
-    assert [seen.method for seen in fake.seen] == ["GET"]
 
 
 def test_a_forked_child_draws_its_own_id(fake: FakeGateway) -> None:

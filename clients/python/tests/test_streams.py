@@ -105,7 +105,6 @@ def test_a_watcher_resumes_from_a_revision(client: bramble.Client, name: str) ->
     assert next(client.watch(name, since=revision, known=[f"{name}/a"]))[:2] == (f"{name}/a", None)
 
 
-@pytest.mark.current
 def test_a_watch_reports_that_its_gateway_has_no_cluster(caplog: pytest.LogCaptureFixture) -> None:
     stop = threading.Event()
     with socket.socket(type=socket.SOCK_DGRAM) as silent, ThreadPoolExecutor() as pool:

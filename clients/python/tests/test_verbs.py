@@ -9,12 +9,9 @@ import urllib.request
 from typing import Any
 
 import pytest
-from support import FakeGateway, problem
 
 import bramble
 from bramble._data._transaction import transaction_body
-
-pytestmark = pytest.mark.current
 
 KINDS = [kind for kind in typing.get_args(bramble.Write) if kind is not bramble.WithOptions]
 WRAPPED = (bramble.CompareAndSwap, bramble.Add)
@@ -92,11 +89,3 @@ def test_touch_resets_the_ttl_and_keeps_the_entry(client: bramble.Client, name: 
     assert client.touch(name, 3600, revision=revision) == revision
     assert (client.ttl(name) or 0) > 60
     assert client.entry(name) == ("v", revision)
-
-
-def test_an_old_gateway_gets_no_condition_that_it_would_ignore(fake: FakeGateway) -> None:
-    fake.id_refusal = problem(404, "no-such-route")
-    fake.script = [fake.id_refusal]
-    with pytest.raises(bramble.Error, match="too old"):
-        bramble.Client(fake.url).add("k", revision=3)
-    assert [seen.method for seen in fake.seen] == ["GET"]

@@ -21,6 +21,10 @@ test('parseWrites: reads the same writes however an editor or a shell has saved 
     t.deepEqual(parseWrites(bytes), WRITES);
 });
 
+test('parseWrites: drops the fields that a serializer has written as unset', (t) => {
+  t.deepEqual(parseWrites(Buffer.from('{"add":"n","bound":null,"ttlMs":null,"value":null}')), [{ add: 'n' }]);
+});
+
 const REFUSED: readonly (readonly [string | Buffer, RegExp])[] = [
   [
     '{"put":"a","value":"b","if_revision":1}',

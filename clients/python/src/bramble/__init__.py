@@ -13,8 +13,6 @@ AsyncClient has the same methods for asyncio. Both need only the standard librar
 The module is also a pytest plugin with the fixture `bramble_server`. It has no tests, so: PYTEST_DONT_REWRITE.
 """
 
-import sys
-
 from ._async_client import AsyncClient
 from ._base._async_stream import AsyncStream
 from ._base._errors import (
@@ -110,9 +108,3 @@ __all__ = [
 for _name in __all__:
     if isinstance(globals()[_name], type):
         globals()[_name].__module__ = __name__
-
-# Imports and pickles of release 0.9.0 name each module without its layer, such as `bramble._errors`.
-for _path, _module in sys.modules.copy().items():
-    if _path.startswith(f"{__name__}._"):
-        _name = _path.rpartition(".")[2]
-        globals()[_name] = sys.modules.setdefault(f"{__name__}.{_name}", _module)

@@ -112,8 +112,7 @@ class TestServer:
             return json.loads(line)
         cause = cast(IO[bytes], self._process.stderr).read().decode("utf-8", "replace").strip()
         code = self._process.wait()
-        hint = " (the program must be newer than release 0.11.0)" if code == 2 else ""
-        raise RuntimeError(f"{failure}: {cause or f'exit code {code}'}{hint}")
+        raise RuntimeError(f"{failure}: {cause or f'exit code {code}'}")
 
 
 def pytest_addoption(parser: Any, pluginmanager: Any) -> None:

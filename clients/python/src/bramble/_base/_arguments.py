@@ -33,13 +33,7 @@ def milliseconds_of(seconds: float, name: str) -> int:
 
 
 def duration_of(seconds: float | None, name: str) -> str | None:
-    if seconds is None:
-        return None
-    milliseconds = milliseconds_of(seconds, name)
-    # Gateways up to release 0.11.0 parse ten digits before the point, which is 115 days in milliseconds.
-    if 10**10 <= milliseconds < 10**13:
-        return f"{milliseconds // 1000}.{milliseconds % 1000:03}s"
-    return f"{milliseconds}ms"
+    return None if seconds is None else f"{milliseconds_of(seconds, name)}ms"
 
 
 def condition_of(revision: int | None) -> dict[str, str]:

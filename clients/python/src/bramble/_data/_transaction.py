@@ -110,13 +110,6 @@ def _put_options(write: Put | WithOptions) -> dict[str, object]:
     return _given(ifRevision=write.revision, bound=write.bound or None, ttlMs=ttl_ms)
 
 
-def _needs_new_gateway(write: Write) -> bool:
-    """Whether the write has an option that a gateway of release 0.2.0 would ignore."""
-    if isinstance(write, WithOptions):
-        return bool(_put_options(write))
-    return isinstance(write, Put) and write.ttl is not None
-
-
 def _given(**options: object) -> dict[str, object]:
     return {name: value for name, value in options.items() if value is not None}
 
@@ -170,10 +163,11 @@ class KeyWrites:
 
         `revision`, `bound` and `ttl` are as for `put`.
         """
-        write = WithOptions(Add(key, number), revision, bound, ttl)
-        if has_dot_segment(key) or _needs_new_gateway(write):
+        if has_dot_segment(key):
+            write = WithOptions(Add(key, number), revision, bound, ttl)
             return (await self.transaction([write], lock, idempotency_key=idempotency_key))[0]
-        request = Request("POST", with_query(path_of("kv", key), {"add": str(number)}))
+        query = {"add": str(number), "bound": bool(bound), "ttl": duration_of(ttl, "ttl")}
+        request = Request("POST", with_query(path_of("kv", key), query), condition_of(revision))
         return await self._write(request, "value", lock, idempotency_key)
 
     async def delete(
@@ -185,7 +179,7 @@ class KeyWrites:
         idempotency_key: str | None = None,
     ) -> None:
         """Deletes a key, or raises NotFound. With `revision`, the key must have that revision."""
-        if has_dot_segment(key) or revision == 0:  # Older gateways ignore If-None-Match on a DELETE.
+        if has_dot_segment(key):
             await self.transaction([Delete(key, revision)], lock, idempotency_key=idempotency_key)
             return
         request = Request("DELETE", path_of("kv", key), condition_of(revision))
@@ -229,10 +223,7 @@ class KeyWrites:
         self, writes: Iterable[Write], lock: BaseLock | Fence | None = None, *, idempotency_key: str | None = None
     ) -> list[int]:
         """Executes all writes or none. Returns for each the offset (Append), the sum (Add) or the revision."""
-        writes = list(writes)
         request = Request("POST", "/v1/writes", {"Content-Type": "application/json"}, transaction_body(writes))
-        if any(_needs_new_gateway(write) for write in writes):
-            request = request._replace(needs_new_gateway=True)
         return list(await self._write(request, "results", lock, idempotency_key))
 
     async def _write(

@@ -1,11 +1,8 @@
 """Makes writes safe to retry: the cluster executes each at most once.
 
 A write carries a client id that the cluster issued, and the id's next sequence number. An id serves one write at a
-time, so the cluster's window of recent numbers always covers the write in flight. Where the gateway or the cluster has
-no client ids, a write carries a random idempotency key.
-
-The id travels in the query. A gateway that does not know it refuses the request; it would ignore a header, and execute
-a retry again.
+time, so the cluster's window of recent numbers always covers the write in flight. While the cluster refuses to issue
+an id, a write carries a random idempotency key.
 
 Invariant: a write that is in doubt never changes its id, number or key.
 """
@@ -18,9 +15,9 @@ from collections.abc import Callable, Mapping
 from typing import Any
 
 from .._base._arguments import with_query
-from .._base._errors import Error, Unavailable, own_problem
+from .._base._errors import Error, Unavailable
 from .._base._runtime import PerProcess, T, now
-from .._http._gateways import Gateways, Request, Response, is_transient, lacks_client_ids
+from .._http._gateways import Gateways, Request, Response, is_transient
 
 # The cluster keeps an unused id, and the response to an idempotency key, for ten minutes.
 _ID_IDLE_MAX_S = 240.0
@@ -56,29 +53,17 @@ class Writer:
                 client_id.used_at = began
                 return result
             except Error as error:
-                is_unsupported = lacks_client_ids(error.problem) or error.reason == "version-too-low"
                 is_valid = error.reason not in _ID_ENDED
-                if error.may_have_happened or (is_valid and not is_unsupported):
+                if error.may_have_happened or is_valid:
                     raise
-                if is_unsupported or is_new:
+                if is_new:
                     self._without_ids_until = now() + _WITHOUT_IDS_S
             finally:
                 if is_valid:
                     self._idle.get().append(client_id)
-        if request.needs_new_gateway:
-            await self._refuse_old_gateway(deadline)
         key = os.urandom(16).hex() if idempotency_key is None else idempotency_key
         keyed = request._replace(headers={**request.headers, "Idempotency-Key": key})
         return await self._gateways.send(keyed, parse, deadline)
-
-    async def _refuse_old_gateway(self, deadline: float) -> None:
-        try:
-            await self._gateways.send(Request("GET", "/v1/ready"), Response.json, deadline)
-        except Error as error:
-            if error.reason != "no-such-route":
-                raise
-            detail = "The gateway is too old for keys with a TTL, and for the options of add and compare_and_swap"
-            raise Error(own_problem("version-too-low", detail)) from None
 
     async def _take_id(self, deadline: float) -> _ClientId | None:
         if now() < self._without_ids_until:

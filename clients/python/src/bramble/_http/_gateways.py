@@ -41,11 +41,6 @@ def is_transient(problem: Mapping[str, Any]) -> bool:
     return problem.get("status") in _TRANSIENT_STATUSES and problem["reason"] != "version-too-low"
 
 
-def lacks_client_ids(problem: Mapping[str, Any]) -> bool:
-    """Whether the response comes from a gateway that is too old for numbered writes."""
-    return problem["reason"] == "bad-request" and '"client-id" is unknown' in str(problem.get("detail"))
-
-
 class Request(NamedTuple):
     method: str
     target: str
@@ -57,8 +52,6 @@ class Request(NamedTuple):
     is_repeatable: bool = True
     #: The caller reads the body from `Response.connection`.
     is_stream: bool = False
-    #: The body has a field that a gateway without client ids would ignore.
-    needs_new_gateway: bool = False
     attempt_timeout: float = ATTEMPT_TIMEOUT_S
     #: How long the gateway may delay its response on purpose, and the same request with another such wait.
     long_poll: float = 0
@@ -153,7 +146,7 @@ class Gateways:
                 problem = failure.problem
                 timeouts += failure.timed_out
             in_doubt = in_doubt or (request.is_write and problem.get("mayHaveHappened", True))
-            if not request.is_transient(problem) and not (in_doubt and lacks_client_ids(problem)):
+            if not request.is_transient(problem):
                 is_recorded = problem.get("code") in _RECORDED_CODES and not problem.get("mayHaveHappened", True)
                 raise _unknown(problem) if in_doubt and not is_recorded else refusal(problem)
             logger.debug("Attempt %d failed: %s", attempt, problem.get("detail"))

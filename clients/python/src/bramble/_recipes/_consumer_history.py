@@ -43,7 +43,7 @@ def extend_history(history: Marks, record: Record) -> Marks:
 
 
 def parse_history(value: object, offset: int) -> Marks:
-    """Returns no marks unless `value` is a history that ends at `offset`. Earlier releases stored none."""
+    """Returns no marks unless `value` is a history that ends at `offset`. Positions before 0.11.0 have none."""
     if not isinstance(value, list) or not value:
         return ()
     for mark in value:

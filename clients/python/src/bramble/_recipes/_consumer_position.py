@@ -7,7 +7,6 @@ import re
 from typing import NamedTuple
 
 from .._base._arguments import path_of, with_query
-from .._base._errors import Error, own_problem
 from .._base._results import Record
 from .._data._operations import Operations
 from .._http._gateways import Request
@@ -20,9 +19,9 @@ _CHECKSUM_BYTES = 256
 class Position(NamedTuple):
     #: The next record to consume.
     offset: int
-    #: CLUSTER.LOG_ID, or empty if the servers are too old to report it.
+    #: CLUSTER.LOG_ID, or empty in a position that was stored before the servers reported it.
     identity: str
-    #: Of the previous record. Releases up to 0.10.0 verify the position with it alone.
+    #: Of the previous record. It alone verifies a position that has no history.
     checksum: int | None = None
     #: Verifies the position in another cluster, where the log has another identity.
     history: Marks = ()
@@ -68,9 +67,7 @@ def checksum_of(data: bytes) -> int:
 async def position_at(operations: Operations, log: str, where: str) -> Position:
     """The position of the oldest retained record ("start"), or of the next record to be appended ("end")."""
     target = with_query(path_of("logs", log), {"as": "jsonl", "limit": 0, "last": 0 if where == "end" else None})
-    after = await operations._gateways.send(Request("GET", target), lambda reply: reply.headers.get("bramble-after"))
-    if after is None:
-        raise Error(own_problem("version-too-low", "The gateway is too old for consumers; upgrade it"))
+    after = await operations._gateways.send(Request("GET", target), lambda reply: reply.headers["bramble-after"])
     offset, _, identity = after.partition("@")
     return Position(int(offset) + 1, identity)
 
@@ -86,7 +83,7 @@ async def with_history(operations: Operations, log: str, position: Position) -> 
 async def locate(operations: Operations, log: str, stored: Position, budget_bytes: int) -> tuple[str, Position]:
     """Returns "ok" and the position to continue at, or else "trimmed" or "log-replaced" and the start of the log."""
     start = await position_at(operations, log, "start")
-    is_same_log = stored.identity in (start.identity, "") or not start.identity
+    is_same_log = stored.identity in (start.identity, "")
     if not is_same_log and stored.identity.partition(".")[0] == start.identity.partition(".")[0]:
         return "log-replaced", start
     if stored.offset < start.offset:

@@ -161,15 +161,10 @@ class Elections(RecipeSteps):
         key = ELECTIONS + lock_name(name)
         if leader := _leader_of(key, (await self._entry(key, deadline=deadline)).value):
             return leader
-        try:
-            locks = await self._list("/v1/locks", deadline, name=name)
-        except Error as error:
-            if error.reason != "bad-request":  # An older gateway does not know the parameter.
-                raise
-            locks = await self._list("/v1/locks", deadline)
+        locks = await self._list("/v1/locks", deadline, name=name)
         # An expired grant stays in the lock table until another client waits.
         for lock in map(lock_info_from, locks):
-            for holder in lock.holders if lock.name == name else ():
+            for holder in lock.holders:
                 if holder.mode == "exclusive" and holder.remaining != 0:
                     return Leader(name, None, holder.token)
         return None

@@ -130,8 +130,6 @@ class QueueWorker:
         #: The gateway derives the worker's back-off from this number.
         self._failures = 0
         self._is_waiting_reported = False
-        #: A gateway of release 0.12.0 refuses this option of a claim.
-        self._confirm = {"confirm": True}
         #: What has ended a slot. The other slots then finish their jobs, and end too.
         self._errors: list[BaseException] = []
         self.lock = lock
@@ -207,20 +205,12 @@ class QueueWorker:
         wait = min(LONG_POLL_S, options.ttl / 2, self._gateways.settings.timeout / 2)
         body = {"slot": slot, "attempts": self._jobs.attempts, "follow": bool(options.follow)}
 
-        def request(confirm: Mapping[str, object], wait: float) -> Request:
-            more = {"waitMs": milliseconds_of(wait, "wait"), "skipGaps": options.on_gap is not None}
-            return json_request(f"{self._own_path}/claim", {**body, **more, **confirm})
+        def request(wait: float) -> Request:
+            more = {"waitMs": milliseconds_of(wait, "wait"), "skipGaps": options.on_gap is not None, "confirm": True}
+            return json_request(f"{self._own_path}/claim", {**body, **more})
 
         while True:
-            confirm = self._confirm
-            poll = long_poll(functools.partial(request, confirm), wait)
-            try:
-                claimed: Mapping[str, Any] = await self._send_until_stopped(poll)
-            except Error as error:
-                if not confirm or 'unknown field "confirm"' not in str(error):
-                    raise
-                self._confirm = {}
-                continue
+            claimed: Mapping[str, Any] = await self._send_until_stopped(long_poll(request, wait))
             for job in claimed.get("parked", ()):
                 logger.warning("Job %d of %s is parked: %s", job["offset"], self._queue, job["error"])
             for gap in claimed.get("gaps", ()):
