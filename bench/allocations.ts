@@ -11,9 +11,6 @@ const ROLES = ['client', 'leader', 'follower'] as const;
 /** Bytes per operation, by workload. */
 export type Allocations = Record<string, Record<(typeof ROLES)[number], number>>;
 
-/** 0.9.0 has the highest rates of lock cycles and reads, and 0.10.0 that of appends. */
-export const FASTEST_RELEASES = ['0.9.0', '0.10.0'];
-
 /** What the optimizer removes differs between runs, and a garbage collection would reset the count. */
 const V8_FLAGS = [
   // Only two functions of the simulator are optimized, which would otherwise allocate up to a quarter of the bytes.

@@ -4,9 +4,10 @@ import { existsSync, mkdtempSync, rmSync } from 'node:fs';
 import { loadavg, tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
+import { PREVIOUS_RELEASE } from '#sim/release-list.ts';
 import { identityOfCheckout } from '../deploy/build/identity.ts';
 import { readOptions } from '../deploy/options.ts';
-import { allocationTable, FASTEST_RELEASES } from './allocations.ts';
+import { allocationTable } from './allocations.ts';
 import { type Baseline, build, ETCD, NATS } from './baselines.ts';
 import { describeMachine, softwareVersions } from './machine.ts';
 import { bridgeUnavailableReason, enterBridge, isInNamespaces, LOOPBACK } from './network.ts';
@@ -22,7 +23,7 @@ const USAGE = `Usage: npm run bench                      the headline workloads,
        npm run bench -- --full            the same
        npm run bench -- --report [FILE]   write saved results into the manual and the README, without measuring
        npm run bench -- --allocations [REVISION…]
-                                          only the bytes that an operation allocates, beside the fastest releases or REVISIONs
+                                          only the bytes that an operation allocates, beside the previous release or REVISIONs
 
   --only TEXT,…   measure only the rows whose id contains a TEXT
   --seconds N     the duration of a round; default 2, or 1 for the headline workloads alone
@@ -99,7 +100,7 @@ if (values.report) {
   process.exit(0);
 }
 if (values.allocations)
-  process.exit(printAllocations(positionals.length > 0 ? positionals : FASTEST_RELEASES) ? 0 : 2);
+  process.exit(printAllocations(positionals.length > 0 ? positionals : [PREVIOUS_RELEASE.version]) ? 0 : 2);
 const defaults = small
   ? { seconds: 0.25, rounds: 1 }
   : isComparison
@@ -181,5 +182,5 @@ if (results.rows.length === 0) fail(`No row's id contains ${only}`);
 process.stdout.write(
   `\n${comparisonTable(results)}\n\n${describeConditions(results)}\nCipher: ${results.ciphers.join(', ') || 'not recorded'}\nResults: ${resultsFile}\n`,
 );
-if (only === '') printAllocations(FASTEST_RELEASES);
+if (only === '') printAllocations([PREVIOUS_RELEASE.version]);
 process.exit(0);

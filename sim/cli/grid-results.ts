@@ -11,7 +11,7 @@ import { fileURLToPath } from 'node:url';
 import { atOnce } from '../../core/base/steps.ts';
 import type { Result, Sampler } from '../grid/comparison.ts';
 import { type Cell, simulateCell } from '../grid/simulation.ts';
-import { RELEASES } from '../release-list.ts';
+import { PREVIOUS_RELEASE } from '../release-list.ts';
 import type { RunOptions, Steps } from '../runner.ts';
 import { simulateBatch } from '../search/batch.ts';
 import { simulateCalls } from '../search/calls.ts';
@@ -23,6 +23,8 @@ import { inMacrotask, settle } from './run-seed.ts';
 
 /** The version that stands for the code in this checkout. */
 export const TODAY = 'today';
+/** The version that it is compared with. */
+export const PREVIOUS = PREVIOUS_RELEASE.version;
 
 const ROOT = fileURLToPath(new URL('../..', import.meta.url));
 
@@ -54,7 +56,7 @@ type Simulate<Input, Output> = (input: Input, release: Release | null, options: 
 
 function cached<Input, Output>(kind: keyof typeof HASHES, simulate: Simulate<Input, Output>) {
   return async (input: Input, version: string, seed: number): Promise<Output> => {
-    const listed = RELEASES.find((release) => release.version === version);
+    const listed = version === TODAY ? undefined : PREVIOUS_RELEASE;
     const [{ world, core }, name] = [HASHES[kind], JSON.stringify(input)];
     const file = join(ROOT, '.artifacts/grid', world, listed?.commit ?? core, `${hashOf(name)},${seed}.json`);
     if (existsSync(file)) return JSON.parse(readFileSync(file, 'utf8'));

@@ -1,21 +1,19 @@
-/** `npm run sim:grid` prints the situations in which this checkout is worse than one of the last two releases. */
+/** `npm run sim:grid` prints the situations in which this checkout is worse than the previous release. */
 
 import process from 'node:process';
 import { parseArgs } from 'node:util';
-import { CELLS, exceptionFor, releasesBetterIn } from '../grid/cells.ts';
+import { CELLS, exceptionFor } from '../grid/cells.ts';
 import { compare, RULES, SEEDS_MIN } from '../grid/comparison.ts';
 import type { Cell } from '../grid/simulation.ts';
-import { describeFinding, describeMeans, print, releasesBefore } from './findings.ts';
-import { samplerOf, TODAY } from './grid-results.ts';
+import { describeFinding, describeMeans, print } from './findings.ts';
+import { PREVIOUS, samplerOf, TODAY } from './grid-results.ts';
 
-const HELP = `Usage: npm run sim:grid -- [--cells REGEX] [--version X.Y.Z] [--all]
+const HELP = `Usage: npm run sim:grid -- [--cells REGEX] [--all]
 
-Runs combinations of links, loads and faults on this checkout and on the two releases before it, and prints what is
-worse than in either. A cell with an exception also runs on the releases that the exception names. A cell is named
-SERVER-LINKS,CLIENT-LINKS,LOAD,FAULT. Results are kept in .artifacts/grid.
+Runs combinations of links, loads and faults on this checkout and on the previous release, and prints what is worse. A
+cell is named SERVER-LINKS,CLIENT-LINKS,LOAD,FAULT. Results are kept in .artifacts/grid.
 
   --cells REGEX    run only the cells whose name matches
-  --version X.Y.Z  compare this release, instead of the checkout, with the two before it
   --all            also print each cell's means over its first ${SEEDS_MIN} seeds
 
 Exit code: 1 if a line begins with WORSE, otherwise 0. A line with "noted" concerns a measure that fails nothing, and
@@ -23,16 +21,15 @@ one with "listed" an exception in sim/grid/cells.ts.
 `;
 
 /** Returns false if the cell fails. */
-async function judge(cell: Cell, version: string, releases: readonly string[]): Promise<boolean> {
+async function judge(cell: Cell): Promise<boolean> {
   let passes = true;
-  for (const release of releases)
-    for (const finding of await compare(samplerOf(cell), version, release)) {
-      const exception = exceptionFor(cell, finding);
-      const verdict = exception !== undefined ? 'listed' : RULES[finding.measure].fails ? 'WORSE' : 'noted';
-      print(`${verdict} ${cell}: ${describeFinding(finding)}`);
-      if (exception !== undefined) print(`  ${exception.reason}`);
-      passes &&= verdict !== 'WORSE';
-    }
+  for (const finding of await compare(samplerOf(cell), TODAY, PREVIOUS)) {
+    const exception = exceptionFor(cell, finding);
+    const verdict = exception !== undefined ? 'listed' : RULES[finding.measure].fails ? 'WORSE' : 'noted';
+    print(`${verdict} ${cell}: ${describeFinding(finding)}`);
+    if (exception !== undefined) print(`  ${exception.reason}`);
+    passes &&= verdict !== 'WORSE';
+  }
   return passes;
 }
 
@@ -40,7 +37,6 @@ async function main(): Promise<number> {
   const { values } = parseArgs({
     options: {
       cells: { type: 'string', default: '' },
-      version: { type: 'string', default: TODAY },
       all: { type: 'boolean' },
       help: { type: 'boolean', short: 'h' },
     },
@@ -49,19 +45,16 @@ async function main(): Promise<number> {
     process.stdout.write(HELP);
     return 0;
   }
-  const compared = new Set(releasesBefore(values.version));
   const cells = CELLS.filter((cell) => new RegExp(values.cells).test(cell.join()));
   if (cells.length === 0) throw new Error(`--cells matches none of these cells:\n${CELLS.join('\n')}`);
   let failed = 0;
   for (const cell of cells) {
-    const releases = releasesBefore(values.version, releasesBetterIn(cell));
-    for (const release of releases) compared.add(release);
     if (values.all === true)
-      for (const version of [...releases, values.version])
+      for (const version of [PREVIOUS, TODAY])
         print(`${cell} in ${version}: ${await describeMeans(samplerOf(cell), version)}`);
-    if (!(await judge(cell, values.version, releases))) failed += 1;
+    if (!(await judge(cell))) failed += 1;
   }
-  print(`${failed} of ${cells.length} cells are worse than in ${[...compared].join(' or ')}`);
+  print(`${failed} of ${cells.length} cells are worse than in ${PREVIOUS}`);
   return failed === 0 ? 0 : 1;
 }
 

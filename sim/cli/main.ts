@@ -48,10 +48,9 @@ Scenarios: ${SCENARIO_NAMES.join(', ')}
 Scenarios of --liveness: ${SCRIPT_NAMES.join(', ')}
 Scenarios of --load: ${LOAD_SCRIPT_NAMES.join(', ')}
 Scenarios of --services: ${EPISODE_NAMES.join(', ')}
-mixed-releases runs the servers of earlier releases from git history, with upgrades and rollbacks as faults. With --load,
-it gives them the followers and a quarter of the clients; servers=0.10.0 and clients=0.10.0 give one release all of them.
-With --api, it gives them all servers, and the clients append concurrently.
-A few such seeds fail, because clients up to 0.11.0 do not limit their retransmissions.
+mixed-releases runs servers of the previous release from git history, with upgrades and rollbacks as faults. With --load,
+it gives that release the followers and a quarter of the clients; servers=X.Y.Z and clients=X.Y.Z give it all of them.
+With --api, it gives it all servers, and the clients append concurrently.
 
 Exit code: 0 if at least one seed ran and none found a violation, otherwise 1.
 `;

@@ -1,31 +1,19 @@
-/** Extracts earlier releases from git history into .artifacts/releases, and loads their servers and client libraries. */
+/** Extracts a commit from git history into .artifacts/releases, and loads its server and client library. */
 
 import { execFileSync } from 'node:child_process';
-import {
-  existsSync,
-  mkdirSync,
-  mkdtempSync,
-  readFileSync,
-  renameSync,
-  rmSync,
-  symlinkSync,
-  writeFileSync,
-} from 'node:fs';
+import { existsSync, mkdirSync, mkdtempSync, renameSync, rmSync, symlinkSync } from 'node:fs';
 import { join } from 'node:path';
 import { fileURLToPath, pathToFileURL } from 'node:url';
-import { CLUSTER_VERSION } from '../../core/base/cluster-version.ts';
-import { RELEASES } from '../release-list.ts';
+import { PREVIOUS_RELEASE } from '../release-list.ts';
 import { earlierRelease } from '../world/earlier-release.ts';
 import type { Release } from '../world/server-process.ts';
 
 const ROOT = fileURLToPath(new URL('../..', import.meta.url));
 const CACHE = join(ROOT, '.artifacts', 'releases');
 
-/** The releases that share today's cluster version, so that a server may move between any of them. */
-export const SIMULATED = RELEASES.filter(({ clusterVersion }) => clusterVersion === CLUSTER_VERSION);
-
-export function loadReleases(): Promise<Release[]> {
-  return Promise.all(SIMULATED.map(loadRelease));
+/** The releases whose servers and clients may run beside today's. */
+export async function loadReleases(): Promise<Release[]> {
+  return [await loadRelease(PREVIOUS_RELEASE)];
 }
 
 export async function loadRelease({
@@ -51,12 +39,6 @@ export function extractRelease(commit: string): string {
   return folder;
 }
 
-/** A server of 0.9.0 sometimes exits when two logs create the same directory, which would fail tests at random. */
-function removeDirectoryRace(folder: string): void {
-  const file = join(folder, 'core/storage/fs/real-file-system.ts');
-  writeFileSync(file, readFileSync(file, 'utf8').replace(' || fs.existsSync(parent)', ''));
-}
-
 /** Test files run in parallel, so the folder appears by a rename. */
 function extract(commit: string, folder: string): void {
   mkdirSync(CACHE, { recursive: true });
@@ -66,7 +48,6 @@ function extract(commit: string, folder: string): void {
     execFileSync('git', ['archive', '-o', archive, commit, '.', ':!test', ':!docs'], { cwd: ROOT });
     execFileSync('tar', ['-xf', archive, '-C', temporary]);
     rmSync(archive);
-    if (commit === 'c07638f2') removeDirectoryRace(temporary);
     // Its agent must import its own core. Other packages resolve to this checkout's.
     mkdirSync(join(temporary, 'node_modules'));
     symlinkSync('../core', join(temporary, 'node_modules', 'bramble'));

@@ -7,7 +7,7 @@ import { Prng } from '../../core/base/prng.ts';
 import { type Run, Runner, type RunOptions, type Steps } from '../runner.ts';
 import { readBesideBackup, readBesideSnapshot, readLogs } from './slow-links.ts';
 import {
-  matchFastestRelease,
+  matchPreviousRelease,
   overloadWithAppends,
   overloadWithLockBurst,
   overloadWithLocks,
@@ -27,7 +27,7 @@ const SCRIPTS = {
   backup: [readBesideBackup, 3],
   snapshot: [readBesideSnapshot, 3],
   freezes: [freezeInTurn, 5],
-  'earlier-rate': [matchFastestRelease, 3],
+  'earlier-rate': [matchPreviousRelease, 3],
   'lock-burst': [overloadWithLockBurst, 3],
 } satisfies Record<string, [(stage: LoadStage) => Promise<void>, number]>;
 

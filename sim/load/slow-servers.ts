@@ -11,8 +11,6 @@ const KEPT_FRACTION = 0.8;
 const SETTLE_MS = 1_000;
 /** A new client has also fetched the list of members after this time. */
 const CONNECTED_MS = 2_500;
-/** The fastest release under overload, which later ones must match. */
-const FASTEST_RELEASE = '0.10.0';
 
 interface Workload {
   readonly name: string;
@@ -128,10 +126,7 @@ async function overload(
   await crowd.grow(clients, withinMs);
   const { perSecond, datagrams } = await crowd.measure(4_000);
   stage.atLeast(`${name}/s with ${clients} clients`, perSecond, KEPT_FRACTION * peak);
-  // Released clients retransmit and probe as they always did.
-  const { clients: release, isMixed } = stage.cast;
-  const datagramsMax = release === null && !isMixed ? 2 * requests : Number.POSITIVE_INFINITY;
-  stage.atMost('datagrams from the clients for each', datagrams, datagramsMax);
+  stage.atMost('datagrams from the clients for each', datagrams, 2 * requests);
   crowd.shrink(SATURATING_CLIENTS);
   const recovered = await crowd.measure(2_000);
   stage.atLeast(`${name}/s after the overload`, recovered.perSecond, KEPT_FRACTION * saturated.perSecond);
@@ -155,8 +150,8 @@ export function overloadWithReads(stage: LoadStage): Promise<void> {
   return overload(stage, READS, { datagramMs: 1, clients: 170, withinMs: stage.prng.pick([0, 500, 2_000]) });
 }
 
-/** Runs the same lock clients on FASTEST_RELEASE and on this run's releases. */
-export async function matchFastestRelease(stage: LoadStage): Promise<void> {
+/** Runs the same lock clients on the previous release and on this run's. */
+export async function matchPreviousRelease(stage: LoadStage): Promise<void> {
   const measure = async (on: LoadStage): Promise<Rate> => {
     await on.form();
     const crowd = new Crowd(on, LOCK_CYCLES);
@@ -167,7 +162,7 @@ export async function matchFastestRelease(stage: LoadStage): Promise<void> {
     return crowd.measure(4_000);
   };
   const { runner, cast, cluster } = stage;
-  const release = cast.releases.find(({ name }) => name === FASTEST_RELEASE)!;
+  const release = cast.releases.at(-1)!;
   const earlier = new LoadStage(
     runner,
     { ...cast, servers: release, clients: release, isMixed: false },
@@ -175,7 +170,7 @@ export async function matchFastestRelease(stage: LoadStage): Promise<void> {
   );
   const goal = await measure(earlier);
   earlier.cluster.end();
-  stage.report(`lock cycles/s of ${FASTEST_RELEASE}`, goal.perSecond);
+  stage.report(`lock cycles/s of ${release.name}`, goal.perSecond);
   const { perSecond, datagrams } = await measure(stage);
   // Two runs of one release differ by a few percent.
   stage.atLeast('lock cycles/s', perSecond, 0.95 * goal.perSecond);

@@ -3,10 +3,6 @@
  * process, which knows how to start its server. The caller loads it, since that needs git (sim/cli/releases.ts).
  */
 
-import { SEGMENT_BYTES } from '../../core/base/limits.ts';
-import type { Server } from '../../core/server/server.ts';
-import type { Storage } from '../../core/storage/interface.ts';
-import type { Endpoint } from '../../core/transport/interface.ts';
 import type { ClientLibrary } from './client-library.ts';
 import type { Life } from './events.ts';
 import type { Release, ServerProcess, ServerProcessOptions } from './server-process.ts';
@@ -18,35 +14,24 @@ export function earlierRelease(name: string, Process: typeof ServerProcess, libr
 
 function start(Process: typeof ServerProcess, owner: ServerProcess, options: ServerProcessOptions): Life {
   const { world } = options;
-  const onRecovered = (storage: Storage): void => {
-    owner.storage = storage;
-    owner.diskId = storage.recovered.storageId;
-    world.onRecovered?.(owner, storage);
-  };
-  const onServer = (server: Server): void => {
-    owner.server = server;
-    world.onOpened?.(owner, server.inside.raft);
-  };
-  const onEndpoint = (endpoint: Endpoint): void => world.onEndpoint?.(owner, endpoint);
-  const afterEvent = (): void => world.afterEvent?.(owner);
-  const onFailure = (error: Error): void => world.onFailure(owner, error);
-  // 0.9.0 takes its hooks as options and has no defaults. Later releases take them from the world.
-  const hooks = { onRecovered, onServer, onEndpoint, afterEvent, onFailure, onDamage: onFailure };
   const process = new Process({
     ...options,
-    ...hooks,
     prng: options.prng.fork(),
     world: {
-      files: 1,
-      segmentBytes: SEGMENT_BYTES,
-      log: () => {},
       ...world,
       snapshotAfterEntries: owner.snapshotAfterEntries,
-      afterEvent,
-      onRecovered: (_, storage) => onRecovered(storage),
-      onOpened: ({ server }) => onServer(server as Server),
-      onEndpoint: (_, endpoint) => onEndpoint(endpoint),
-      onFailure: (_, error) => onFailure(error),
+      afterEvent: () => world.afterEvent?.(owner),
+      onRecovered: (_, storage) => {
+        owner.storage = storage;
+        owner.diskId = storage.recovered.storageId;
+        world.onRecovered?.(owner, storage);
+      },
+      onOpened: ({ server }, raft) => {
+        owner.server = server;
+        world.onOpened?.(owner, raft);
+      },
+      onEndpoint: (_, endpoint) => world.onEndpoint?.(owner, endpoint),
+      onFailure: (_, error) => world.onFailure(owner, error),
     },
   });
   const { disk, starts, foundingVersion } = owner;

@@ -3,7 +3,6 @@
 import test, { type ExecutionContext } from 'ava';
 import type { BenchResult } from '#cli/benchmark/run.ts';
 import { connectTo, eventually, type ServerOptions, startServer } from '../support/processes.ts';
-import { release } from '../support/releases.ts';
 
 async function startWithData(t: ExecutionContext, options: ServerOptions = {}) {
   const server = await startServer(t, options);
@@ -34,29 +33,26 @@ async function startWithData(t: ExecutionContext, options: ServerOptions = {}) {
   return { server, client, contents, before, startEndless };
 }
 
-test.serial(
-  'bench: reports every workload and removes its data, on a server of an earlier release',
-  async (t) => {
-    const { server, contents, before } = await startWithData(t, { entry: (await release('f2b6ee89')).entry });
-    const workloads = ['lock', 'contended', 'append', 'get', 'put'];
-    const flags = ['--workloads', workloads.join(), '--clients', '3', '--duration', '100ms', '--json'];
-    const { code, stdout, stderr } = await server.run(['bench', ...flags]);
-    t.is(code, 0, stderr);
-    const results = String(stdout)
-      .trim()
-      .split('\n')
-      .map((line) => JSON.parse(line) as BenchResult);
-    t.deepEqual(
-      results.map(({ workload }) => workload),
-      workloads,
-    );
-    for (const { clients, operations, perSecond, p50Ms, p99Ms, maxMs } of results) {
-      t.is(clients, 3);
-      t.true(operations >= 3 && perSecond > 0 && p50Ms > 0 && p50Ms <= p99Ms && p99Ms <= maxMs);
-    }
-    t.deepEqual(await contents(), before);
-  },
-);
+test.serial('bench: reports every workload and removes its data', async (t) => {
+  const { server, contents, before } = await startWithData(t);
+  const workloads = ['lock', 'contended', 'append', 'get', 'put'];
+  const flags = ['--workloads', workloads.join(), '--clients', '3', '--duration', '100ms', '--json'];
+  const { code, stdout, stderr } = await server.run(['bench', ...flags]);
+  t.is(code, 0, stderr);
+  const results = String(stdout)
+    .trim()
+    .split('\n')
+    .map((line) => JSON.parse(line) as BenchResult);
+  t.deepEqual(
+    results.map(({ workload }) => workload),
+    workloads,
+  );
+  for (const { clients, operations, perSecond, p50Ms, p99Ms, maxMs } of results) {
+    t.is(clients, 3);
+    t.true(operations >= 3 && perSecond > 0 && p50Ms > 0 && p50Ms <= p99Ms && p99Ms <= maxMs);
+  }
+  t.deepEqual(await contents(), before);
+});
 
 test.serial(
   'bench: removes its data after a signal, a closed stdout or an error, or says how to',

@@ -3,9 +3,7 @@
 import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import test from 'ava';
-import { RELEASES } from '#sim/release-list.ts';
 import { bramble, connectTo, jsonLines, startServer, temporaryFolder } from '../support/processes.ts';
-import { CURRENT, release } from '../support/releases.ts';
 
 test('kv history prints earlier values, and a line of its JSON can be imported', async (t) => {
   const server = await startServer(t);
@@ -22,29 +20,26 @@ test('kv history prints earlier values, and a line of its JSON can be imported',
   t.is((await server.run(['kv', 'history', 'absent'])).code, 1);
 });
 
-for (const commit of [...RELEASES.map((each) => each.commit), null]) {
-  test(`kv export --backup reads a backup of ${commit ?? 'this release'} without a server`, async (t) => {
-    const { entry, version } = commit === null ? CURRENT : await release(commit);
-    const server = await startServer(t, { entry });
-    const client = await connectTo(t, server);
-    await client.logs.create('orders');
-    await client.append('orders', 'a record');
-    for (const key of ['app/b', 'app/a', 'other']) await client.kv.put(key, `two\nlines of ${key}`);
-    if (version >= 4) await client.kv.put('app/ephemeral', '', { lock: await client.lock('l'), bound: true });
-    if (version >= 5) await client.kv.put('app/ttl', '', { ttlMs: 3_600_000 });
-    const file = join(temporaryFolder(t), 'backup');
-    t.is((await server.run(['backup', file], { entry })).code, 0);
-    const { code, stdout } = await bramble(t, ['kv', 'export', 'app/', '--backup', file]);
-    t.is(code, 0);
-    const [a, b, ...rest] = jsonLines<{ key: string; ttlMs?: number }>(stdout);
-    t.deepEqual(
-      [a, b],
-      ['app/a', 'app/b'].map((key) => ({ key, value: `two\nlines of ${key}` })),
-    );
-    const withTtl = rest.map(({ key, ttlMs = 0 }) => [key, ttlMs > 3_000_000 && ttlMs <= 3_600_000]);
-    t.deepEqual(withTtl, version >= 5 ? [['app/ttl', true]] : []);
-  });
-}
+test('kv export --backup reads a backup without a server', async (t) => {
+  const server = await startServer(t);
+  const client = await connectTo(t, server);
+  await client.logs.create('orders');
+  await client.append('orders', 'a record');
+  for (const key of ['app/b', 'app/a', 'other']) await client.kv.put(key, `two\nlines of ${key}`);
+  await client.kv.put('app/ephemeral', '', { lock: await client.lock('l'), bound: true });
+  await client.kv.put('app/ttl', '', { ttlMs: 3_600_000 });
+  const file = join(temporaryFolder(t), 'backup');
+  t.is((await server.run(['backup', file])).code, 0);
+  const { code, stdout } = await bramble(t, ['kv', 'export', 'app/', '--backup', file]);
+  t.is(code, 0);
+  const [a, b, ...rest] = jsonLines<{ key: string; ttlMs?: number }>(stdout);
+  t.deepEqual(
+    [a, b],
+    ['app/a', 'app/b'].map((key) => ({ key, value: `two\nlines of ${key}` })),
+  );
+  const withTtl = rest.map(({ key, ttlMs = 0 }) => [key, ttlMs > 3_000_000 && ttlMs <= 3_600_000]);
+  t.deepEqual(withTtl, [['app/ttl', true]]);
+});
 
 test('the server logs who deleted a prefix, and one pipe brings it back from an intact backup', async (t) => {
   const server = await startServer(t);

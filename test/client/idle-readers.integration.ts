@@ -1,4 +1,4 @@
-// A long poll outlasts failovers and lost responses, with the servers of any release, and still reports an outage.
+// A long poll outlasts failovers and lost responses, also with the servers of the previous release, and still reports an outage.
 
 import test from 'ava';
 import { UnreachableError } from '#core/base/errors.ts';
@@ -75,10 +75,9 @@ for (const [outage, downCount] of [
       );
     }));
 
-test('the search sees that crashes of the leader end the readers of 0.14.0, and not today’s', async (t) => {
+test('crashes of the leader end none of the search’s readers', async (t) => {
   const failovers = { how: 'kill', count: 3, atMs: 6_000, gapMs: 8_000 } as const;
   const situation: ReaderSituation = { type: 'readers', timeoutMs: 10_000, failovers, changes: [] };
   const sample = samplerOf(situation);
   for (const run of await sample(TODAY, 3)) t.like(run, { failedCalls: 0, unknownStates: 0 });
-  t.true((await sample('0.14.0', 1)).every(({ failedCalls = 0 }) => failedCalls > 0));
 });

@@ -1,12 +1,11 @@
-// Lock names with / and : in a mixed cluster with the real program of the last release, and in each stored format.
+// Lock names with / and : in each stored format.
 
 import { join } from 'node:path';
 import test from 'ava';
 import { RECORD_BYTES_MAX } from '#core/base/limits.ts';
 import { type Client, connect } from '#core/index.ts';
 import { Cluster } from '../support/cluster.ts';
-import { bramble, eventually, freePort, startServer, temporaryFolder } from '../support/processes.ts';
-import { release } from '../support/releases.ts';
+import { bramble, freePort, startServer, temporaryFolder } from '../support/processes.ts';
 
 const NAME = 'jobs/db:backup';
 
@@ -17,41 +16,16 @@ async function allHaveSnapshots(client: Client): Promise<boolean> {
   );
 }
 
-test('such a name is refused until the raise, and then survives a restart, a snapshot and a restore', async (t) => {
-  const old = await release('f2b6ee89');
-  const cluster = await Cluster.start(t, 3, { run: { entry: old.entry } });
+test('such a name survives a restart, a snapshot and a restore', async (t) => {
+  const cluster = await Cluster.start(t, 3);
   const client = await cluster.connect();
   const environment = { ...cluster.environment, BRAMBLE_TIMEOUT: '60s' };
   const run = (...words: string[]) => bramble(t, words, { environment });
-  const expectRefused = async (): Promise<void> => {
-    const message = /in lock names.*`bramble cluster-version raise`/;
-    await t.throwsAsync(client.lock(NAME), { message });
-    await t.throwsAsync(client.leases.acquire(NAME), { message });
-    await t.throwsAsync(client.logs.create('guarded', { guard: NAME }), { message });
-  };
   const restart = async (members: typeof cluster.members): Promise<void> => {
     await Promise.all(members.map((member) => cluster.kill(member)));
     await Promise.all(members.map((member) => cluster.launch(member)));
     await cluster.leader(client);
   };
-  await expectRefused();
-  cluster.run = {};
-  await restart([cluster.member('n1')]);
-  await eventually(async () => {
-    await client.members.transferLeader('n1').catch(() => {});
-    return (await cluster.leader(client)).id === 'n1';
-  }, 'the new program leads');
-  await expectRefused();
-
-  await restart([cluster.member('n2'), cluster.member('n3')]);
-  await eventually(
-    () =>
-      client.members.raiseVersion().then(
-        () => true,
-        () => false,
-      ),
-    'the raise',
-  );
   await client.logs.create('guarded', { guard: NAME });
   const { lease, token } = await client.leases.acquire(NAME, { ttlMs: 600_000 });
   const fence = { token: { lock: NAME, token: token as number } };
@@ -72,9 +46,7 @@ test('such a name is refused until the raise, and then survives a restart, a sna
     `${token}`,
   );
   t.is(appended.code, 0, appended.stderr);
-  const oldClient = await old.connect({ servers: cluster.addresses, insecure: true, timeoutMs: 30_000 });
-  const listed = await oldClient.locks.list().finally(() => oldClient.close());
-  t.like(listed, [{ lock: NAME }]);
+  t.like(await client.locks.list(), [{ lock: NAME }]);
 
   const folder = temporaryFolder(t);
   const [file, dataDir] = [join(folder, 'backup'), join(folder, 'data')];

@@ -173,13 +173,6 @@ export class Upgrade {
     }
   }
 
-  /** Below version 4 a write with an idempotency key is refused, whatever its size, and the leader survives it. */
-  async expectKeyedWriteRefused(): Promise<void> {
-    const append = this.#client.append('current-plain', 'x'.repeat(5_000), { idempotencyKey: 'early' });
-    // After a retransmission the same refusal is reported as an unknown outcome.
-    await this.#t.throwsAsync(append, { message: /cluster-version raise/ });
-  }
-
   async expectRaiseRefused(): Promise<void> {
     this.#t.like(await this.#t.throwsAsync(this.#client.members.raiseVersion()), { definite: true });
     this.#t.is(await this.#number('n1', 'cluster_version'), this.#old.version);

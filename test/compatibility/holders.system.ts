@@ -3,4 +3,4 @@
 import test from 'ava';
 import { testHolders } from './holders/run.ts';
 
-testHolders(test, null);
+testHolders(test);

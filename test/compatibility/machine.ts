@@ -15,8 +15,6 @@ import type { Program } from '../support/releases.ts';
 
 /** The working and home folder, at the same path on every machine so that outputs can be compared. */
 export const HOME = '/run/home';
-/** An address of the machine at which a firewall drops TCP. */
-export const FIREWALLED = '10.0.0.99';
 const SYSTEM_PATH = '/usr/sbin:/usr/bin:/sbin:/bin';
 
 /** The arguments are the checkout, the home folder and the cache. nftables records the servers that get a datagram. */
@@ -35,11 +33,9 @@ mount -o remount,bind,ro "$1"
 mount -o remount,bind,ro /
 ip link set lo up
 ip address add 10.0.0.11/16 dev lo
-ip address add ${FIREWALLED}/16 dev lo
 nft 'table ip test {
   set contacted { type ipv4_addr; flags dynamic; }
   chain output { type filter hook output priority 0; udp dport 7700 add @contacted { ip daddr }; }
-  chain input { type filter hook input priority 0; ip daddr ${FIREWALLED} ip protocol tcp drop; }
 }'
 echo ready
 exec cat`;

@@ -1,11 +1,10 @@
-// Users' own dashboards and alert routes refer to the metrics, labels and alerts of the releases.
+// Users' own dashboards and alert routes refer to the metrics, labels and alerts of the previous release.
 
 import { readFileSync } from 'node:fs';
 import { pathToFileURL } from 'node:url';
 import test from 'ava';
-import { RELEASES } from '#sim/release-list.ts';
 import { METRICS, type Metric } from '../../agent/metrics/table.ts';
-import { release } from '../support/releases.ts';
+import { previousReleaseFolder } from '../support/releases.ts';
 
 const RULES = 'dashboards/prometheus/rules/bramble.yml';
 
@@ -15,15 +14,13 @@ const metricFacts = (metrics: Readonly<Record<string, Metric>>): string[] =>
   );
 const alertNames = (rules: URL): string[] => readFileSync(rules, 'utf8').match(/alert: \w+/g)!;
 
-for (const { commit } of RELEASES) {
-  test(`release ${commit}: its metrics with their labels and buckets, and its alerts, still exist`, async (t) => {
-    const root = new URL('..', pathToFileURL((await release(commit)).entry));
-    const table = await import(new URL('agent/metrics/table.ts', root).href);
-    const released = [...metricFacts(table.METRICS), ...alertNames(new URL(RULES, root))];
-    const current = [...metricFacts(METRICS), ...alertNames(new URL(`../../${RULES}`, import.meta.url))];
-    t.deepEqual(
-      released.filter((fact) => !current.includes(fact)),
-      [],
-    );
-  });
-}
+test('the previous release’s metrics with their labels and buckets, and its alerts, still exist', async (t) => {
+  const root = pathToFileURL(`${previousReleaseFolder()}/`);
+  const table = await import(new URL('agent/metrics/table.ts', root).href);
+  const released = [...metricFacts(table.METRICS), ...alertNames(new URL(RULES, root))];
+  const current = [...metricFacts(METRICS), ...alertNames(new URL(`../../${RULES}`, import.meta.url))];
+  t.deepEqual(
+    released.filter((fact) => !current.includes(fact)),
+    [],
+  );
+});

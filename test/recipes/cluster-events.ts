@@ -1,7 +1,7 @@
 // The matrix's columns for the events that happen to the whole cluster.
 
 import { eventually, type Running } from '../support/processes.ts';
-import { release } from '../support/releases.ts';
+import { previousRelease } from '../support/releases.ts';
 import { all, type Check, type Column } from './matrix.ts';
 import { type Cell, DAY_MS, NOON, type Site, starts } from './site.ts';
 
@@ -153,10 +153,10 @@ export const RESTORE: Column = {
   },
 };
 
-const previousEntry = async (): Promise<string> => (await release('c07638f2')).entry;
+const previousEntry = async (): Promise<string> => (await previousRelease()).entry;
 
 export const UPGRADE: Column = {
-  title: 'rolling upgrade: recipes keep running, and share their state with 0.9.0',
+  title: 'rolling upgrade: recipes keep running, and share their state with the previous release',
   release: previousEntry,
   steps: [
     async ({ cluster, client, gateways }) => {
@@ -191,7 +191,7 @@ export const UPGRADE: Column = {
       await cell.expectRun(null, { everyMs: 3_600_000, nowMs: NOON + 2 * DAY_MS });
       await cell.expectRun('2026-03-12T18', { everyMs: 3_600_000, nowMs: NOON + 2.25 * DAY_MS });
     },
-    work: 'release 0.9.0 has no queues; see SHARED_QUEUE',
+    work: 'SHARED_QUEUE covers it',
     async consume(cell, strike) {
       await consumeTo(cell, 1, { entry: await previousEntry() });
       await cell.publish('b');
@@ -214,12 +214,12 @@ export const UPGRADE: Column = {
 };
 
 export const SHARED_QUEUE: Column = {
-  title: 'shared queue: beside a worker of 0.12.0, each job runs once',
+  title: 'shared queue: beside a worker of the previous release, each job runs once',
   cells: {
     ...all('the rolling upgrade covers it'),
     async work(cell) {
       const { client } = cell.site;
-      const workers = [cell.start(), cell.start({ entry: (await release('b2578a75')).entry })];
+      const workers = [cell.start(), cell.start({ entry: await previousEntry() })];
       await cell.untilWorkers(2);
       const jobs = Array.from({ length: 120 }, (_, at) => String(at));
       await client.write(jobs.map((data) => ({ append: cell.name, data })));

@@ -1,8 +1,6 @@
 import test from 'ava';
-import { releasesBefore } from '#sim/cli/findings.ts';
-import { TODAY } from '#sim/cli/grid-results.ts';
-import { CELLS, EXCEPTIONS, exceptionFor, releasesBetterIn } from '#sim/grid/cells.ts';
-import { compare, MEASURES, RULES } from '#sim/grid/comparison.ts';
+import { CELLS, EXCEPTIONS, exceptionFor } from '#sim/grid/cells.ts';
+import { compare, MEASURES } from '#sim/grid/comparison.ts';
 import { CLIENT_LINKS, FAULTS, LOADS, SERVER_LINKS } from '#sim/grid/conditions.ts';
 import type { Measured } from '#sim/grid/simulation.ts';
 
@@ -49,16 +47,11 @@ test('grid: an exception names a cell, and ends at its limit', (t) => {
     EXCEPTIONS.filter(({ cell }) => !CELLS.some((each) => each.join() === cell.join())),
     [],
   );
-  for (const { cell, releases, limits } of EXCEPTIONS)
-    for (const measure of MEASURES.filter((each) => each in limits)) {
-      const finding = { measure, mean: limits[measure]!, release: releases[0]!, releaseMean: 0 };
-      const worse = finding.mean + (RULES[measure].better === 'less' ? 1 : -1);
-      t.truthy(exceptionFor(cell, finding));
-      t.falsy(exceptionFor(cell, { ...finding, mean: worse }));
-    }
-});
-
-test('grid: only a cell with an exception is also compared with the release that the exception names', (t) => {
-  const compared = CELLS.filter((cell) => releasesBefore(TODAY, releasesBetterIn(cell)).includes('0.12.0'));
-  t.deepEqual(compared.toSorted(), EXCEPTIONS.map(({ cell }) => cell).toSorted());
+  const [cell, other] = [CELLS[0]!, CELLS[1]!];
+  const exceptions = [{ cell, limits: { elections: 2 }, reason: '' }];
+  const finding = { measure: 'elections', mean: 2, release: '', releaseMean: 0 } as const;
+  t.truthy(exceptionFor(cell, finding, exceptions));
+  t.falsy(exceptionFor(cell, { ...finding, mean: 3 }, exceptions));
+  t.falsy(exceptionFor(cell, { ...finding, measure: 'lostLocks' }, exceptions));
+  t.falsy(exceptionFor(other, finding, exceptions));
 });

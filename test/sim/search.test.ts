@@ -1,8 +1,6 @@
 import test from 'ava';
-import { releasesBefore } from '#sim/cli/findings.ts';
-import { TODAY } from '#sim/cli/grid-results.ts';
 import type { Measure, Sampler } from '#sim/grid/comparison.ts';
-import { listedCause, releasesBetterIn } from '#sim/search/costs.ts';
+import { type Cost, listedCause } from '#sim/search/costs.ts';
 import { search } from '#sim/search/search.ts';
 import { describeSituation, drawSituation, type Situation } from '#sim/search/situations.ts';
 
@@ -13,7 +11,6 @@ const OUTAGE: Situation = {
   incidents: [{ type: 'outage', atMs: 3_000, forMs: 20_000 }],
   changes: [],
 };
-const BROKEN_WORKER: Situation = { ...OUTAGE, incidents: [{ type: 'broken-worker', atMs: 5_000 }] };
 const SLOWER_LINK: Situation = {
   type: 'calls',
   load: { type: 'steady', call: 'read', clients: 1, perSecond: 20, timeoutMs: 10_000 },
@@ -30,31 +27,21 @@ test('search: a difference is reported only if further seeds confirm it', async 
   const count = async (worseSeeds: number): Promise<number> => {
     const sample: Sampler = async (version, length) =>
       Array.from({ length }, (_, at) => ({ lostLocks: version === 'today' && at < worseSeeds ? 1 : 0 }));
-    return (await search(SLOWER_LINK, sample, { version: 'today', releases: ['0.13.0'] })).length;
+    return (await search(SLOWER_LINK, sample, { version: 'today', release: 'previous' })).length;
   };
   t.deepEqual([await count(0), await count(1), await count(3), await count(10)], [0, 0, 0, 1]);
 });
 
-test('search: a known cost covers only its situations, releases and measures, and ends at its limit', (t) => {
-  const isListed = (
-    situation: Situation,
-    measure: Measure,
-    mean: number,
-    releaseMean: number,
-    release = '0.12.0',
-  ) => listedCause(situation, { measure, mean, release, releaseMean }) !== undefined;
-  t.true(isListed(OUTAGE, 'parkedGoodJobs', 37, 21));
-  t.false(isListed(OUTAGE, 'parkedGoodJobs', 37, 21, '0.13.0'));
-  t.false(isListed(OUTAGE, 'parkedGoodJobs', 144, 21));
-  t.false(isListed(BROKEN_WORKER, 'parkedGoodJobs', 12, 0));
-  t.true(isListed(SLOWER_LINK, 'loadWaitMs', 600, 400));
-  t.false(isListed(SLOWER_LINK, 'loadWaitMs', 3_700, 500));
-  t.false(isListed(SLOWER_LINK, 'lostLocks', 1, 0));
-});
-
-test('search: only a situation with a known cost is also compared with the release that the cost names', (t) => {
-  const releasesOf = (situation: Situation) => releasesBefore(TODAY, releasesBetterIn(situation));
-  t.deepEqual(releasesOf({ ...SLOWER_LINK, changes: [] }), releasesBefore(TODAY));
-  t.deepEqual(releasesOf(SLOWER_LINK), ['0.12.0', ...releasesBefore(TODAY)]);
-  t.true(releasesOf(OUTAGE).includes('0.12.0'));
+test('search: a known cost covers only its situations and measures, and ends at its limit', (t) => {
+  const cost: Cost = {
+    cause: '',
+    appliesTo: ({ type }) => type === 'calls',
+    limits: { loadWaitMs: (releasedMs) => 2 * releasedMs },
+  };
+  const isListed = (situation: Situation, measure: Measure, mean: number) =>
+    listedCause(situation, { measure, mean, release: '', releaseMean: 400 }, [cost]) !== undefined;
+  t.true(isListed(SLOWER_LINK, 'loadWaitMs', 800));
+  t.false(isListed(SLOWER_LINK, 'loadWaitMs', 801));
+  t.false(isListed(SLOWER_LINK, 'writeWaitMs', 800));
+  t.false(isListed(OUTAGE, 'loadWaitMs', 800));
 });

@@ -1,20 +1,17 @@
-// IP fragments may only ever be a gain: compares the transport with that of earlier releases on bad paths.
+// IP fragments may only ever be a gain: compares the transport with that of the previous release on bad paths.
 
 import { join } from 'node:path';
 import { pathToFileURL } from 'node:url';
 import test from 'ava';
 import { RESEND_MIN_MS } from '#core/base/limits.ts';
 import type { createEndpoint } from '#core/transport/endpoint.ts';
-import type { ReleaseCommit } from '#sim/release-list.ts';
 import { ethernet, type Path } from '../support/ip-fragments.ts';
-import { releaseFolder } from '../support/releases.ts';
+import { previousReleaseFolder } from '../support/releases.ts';
 
-async function endpointOf(commit: ReleaseCommit): Promise<{ create: typeof createEndpoint }> {
-  const file = join(releaseFolder(commit), 'core/transport/endpoint.ts');
-  return { create: (await import(pathToFileURL(file).href)).createEndpoint };
-}
-
-const RELEASES = { '0.9.0': await endpointOf('c07638f2'), '0.10.0': await endpointOf('ba92ad20') };
+const { createEndpoint: create } = (await import(
+  pathToFileURL(join(previousReleaseFolder(), 'core/transport/endpoint.ts')).href
+)) as { createEndpoint: typeof createEndpoint };
+const RELEASE = { create };
 const SEEDS = [1, 2, 3];
 const RECORDS = 24;
 /** Allows for the few probes. */
@@ -35,27 +32,25 @@ function totalMs(options: Omit<Parameters<typeof ethernet>[0], 'seed'>): number 
 }
 
 for (const [title, path] of Object.entries(PATHS)) {
-  test(`on ${title}, large records are no slower than with 0.10.0`, (t) => {
-    const earlierMs = totalMs({ ...path, client: RELEASES['0.10.0'], server: RELEASES['0.10.0'] });
+  test(`on ${title}, large records are no slower than with the previous release`, (t) => {
+    const earlierMs = totalMs({ ...path, client: RELEASE, server: RELEASE });
     const currentMs = totalMs(path);
     t.log(`${currentMs} ms against ${earlierMs} ms`);
     t.true(currentMs <= TOLERANCE * earlierMs, `${currentMs} ms against ${earlierMs} ms`);
   });
 }
 
-for (const [name, release] of Object.entries(RELEASES)) {
-  test(`an endpoint of ${name} receives large datagrams, and sends as fast as to its own release`, (t) => {
-    const { send, server } = ethernet({ seed: 1, server: release });
-    send(10);
-    t.true(send(20).datagrams <= 20 * 4);
-    t.is(server.received.filter(({ message }) => !message.includes(0)).length, 30);
-    const earlierMs = totalMs({ client: release, server: release });
-    t.true(totalMs({ server: release }) <= TOLERANCE * earlierMs);
-    t.true(totalMs({ client: release }) <= TOLERANCE * earlierMs);
-  });
-}
+test('an endpoint of the previous release receives large datagrams, and sends as fast as to its own release', (t) => {
+  const { send, server } = ethernet({ seed: 1, server: RELEASE });
+  send(10);
+  t.true(send(20).datagrams <= 20 * 4);
+  t.is(server.received.filter(({ message }) => !message.includes(0)).length, 30);
+  const earlierMs = totalMs({ client: RELEASE, server: RELEASE });
+  t.true(totalMs({ server: RELEASE }) <= TOLERANCE * earlierMs);
+  t.true(totalMs({ client: RELEASE }) <= TOLERANCE * earlierMs);
+});
 
-const PREVIOUS = { ...(await endpointOf('15d88021')), isLocal: () => true };
+const PREVIOUS = { create, isLocal: () => true };
 /** After these records, a sender uses its largest datagrams. */
 const HEALTHY_RECORDS = 100;
 
@@ -66,7 +61,7 @@ const CHANGES: Record<string, Partial<Path> & { bytesPerMs?: number }> = {
 };
 
 for (const [title, { bytesPerMs = 125_000, ...path }] of Object.entries(CHANGES)) {
-  test(`on a link that ${title} under the largest datagrams, records take about as long as with 0.14.0`, (t) => {
+  test(`on a link that ${title} under the largest datagrams, records take about as long as with the previous release`, (t) => {
     const changedMs = (client: typeof PREVIOUS | Omit<typeof PREVIOUS, 'create'>, seed: number): number => {
       const scene = ethernet({ seed, client, server: PREVIOUS });
       scene.send(HEALTHY_RECORDS);
@@ -83,8 +78,3 @@ for (const [title, { bytesPerMs = 125_000, ...path }] of Object.entries(CHANGES)
     t.true(currentMs <= TOLERANCE * earlierMs + RESEND_MIN_MS, `${currentMs} ms against ${earlierMs} ms`);
   });
 }
-
-test('a receiver of 0.14.0 that wants no IP fragments gets only probes of the size that it ignores', (t) => {
-  const { send } = ethernet({ seed: 1, server: { create: PREVIOUS.create } });
-  t.true(send(2 * HEALTHY_RECORDS).fragmented <= 2);
-});

@@ -8,9 +8,8 @@ import { randomBytes } from 'node:crypto';
 import { join } from 'node:path';
 import { RECORD_BYTES_MAX } from '#core/base/limits.ts';
 import type { Client } from '#core/index.ts';
-import { PREVIOUS_RELEASE } from '#sim/release-list.ts';
 import { serverArguments } from '../../lab/local/servers.ts';
-import { CURRENT, release } from '../support/releases.ts';
+import { CURRENT, previousRelease } from '../support/releases.ts';
 
 const HOST = '10.77.0.1';
 /** Enough for the largest datagrams. */
@@ -34,7 +33,7 @@ const run = (input: string) =>
   execFileSync('sh', ['-e'], { input, env: { PATH: '/usr/sbin:/usr/bin:/sbin:/bin' } });
 
 run(`ip link set lo up mtu 1500; ip address add ${HOST}/32 dev lo`);
-const previous = await release(PREVIOUS_RELEASE.commit);
+const previous = await previousRelease();
 const peers = [previous, CURRENT, previous].map(({ entry }, index) => {
   const [id, address] = [`n${index + 1}`, `${HOST}:${7_700 + index}`];
   return { id, address, listen: address, dataDir: join(process.argv[2]!, id), entry };

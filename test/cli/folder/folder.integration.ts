@@ -14,7 +14,7 @@ import {
   startServer,
   temporaryFolder,
 } from '../../support/processes.ts';
-import { release } from '../../support/releases.ts';
+import { previousRelease } from '../../support/releases.ts';
 import { elect, exported, firstFolder, NOTES, queued, rowOf, shows } from './commands.ts';
 import { readCopies, readFiles, writeFiles } from './support.ts';
 
@@ -26,36 +26,29 @@ function exceedLimit(folder: string): () => void {
   return () => rmSync(join(folder, 'huge'));
 }
 
-test.serial(
-  'with a server of 0.11.0, nodes wait for the first files, and a move loses nothing',
-  async (t) => {
-    const { entry } = await release('3d35284f');
-    const server = await startServer(t, { entry });
-    const [one, two] = [temporaryFolder(t), temporaryFolder(t)];
-    const [first, second] = [elect(server, 'a', one), elect(server, 'a', two)];
-    await second.errorLine(/^Waiting for the first files of "a"/);
-    await firstFolder(t, server, 'a', one);
-    await first.line(/^has first$/);
-    await queued(server, 'a');
-    t.is((await server.run(['folder', 'delete', 'a'])).code, 1);
-    first.kill('SIGTERM');
-    t.is((await first.ended).code, 0);
-    await second.line(/^has first -stopped$/);
-    t.regex(second.stderr, /Restored .* from the save of \S+ ago\.\n/);
-    await shows(server, 'a', /"ok".*folder saved \S+ ago/);
+test.serial('nodes wait for the first files, and a move loses nothing', async (t) => {
+  const server = await startServer(t);
+  const [one, two] = [temporaryFolder(t), temporaryFolder(t)];
+  const [first, second] = [elect(server, 'a', one), elect(server, 'a', two)];
+  await second.errorLine(/^Waiting for the first files of "a"/);
+  await firstFolder(t, server, 'a', one);
+  await first.line(/^has first$/);
+  await queued(server, 'a');
+  t.is((await server.run(['folder', 'delete', 'a'])).code, 1);
+  first.kill('SIGTERM');
+  t.is((await first.ended).code, 0);
+  await second.line(/^has first -stopped$/);
+  t.regex(second.stderr, /Restored .* from the save of \S+ ago\.\n/);
+  await shows(server, 'a', /"ok".*folder saved \S+ ago/);
 
-    const old = (...args: string[]) => server.start(args, { entry });
-    t.like(await old('elect', 'a', '--folder', one, '--', 'true').ended, { code: 2 });
-    const { services } = JSON.parse((await old('status', '--json').ended).stdout.toString());
-    t.like(services, { length: 1, 0: { name: 'a' } });
-    old('elect', 'a', '--', 'sleep', '600');
-    await queued(server, 'a');
-    second.kill('SIGTERM');
-    await shows(server, 'a', /not saved.*the holder runs without --folder/);
-    t.is((await server.run(['folder', 'delete', 'a'])).code, 0);
-    t.like(await rowOf(server, 'a'), { state: 'ok', details: [] });
-  },
-);
+  const { entry } = await previousRelease();
+  server.start(['elect', 'a', '--', 'sleep', '600'], { entry });
+  await queued(server, 'a');
+  second.kill('SIGTERM');
+  await shows(server, 'a', /not saved.*the holder runs without --folder/);
+  t.is((await server.run(['folder', 'delete', 'a'])).code, 0);
+  t.like(await rowOf(server, 'a'), { state: 'ok', details: [] });
+});
 
 test.serial(
   'a holder that has only just acquired the lock is not reported as lacking --folder',

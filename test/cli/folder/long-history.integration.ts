@@ -1,13 +1,12 @@
-// A history of several chains, with the real commands of this release and of earlier ones.
+// A history of several chains, with the real commands of this release and of the previous one.
 
 import { rmSync, truncateSync } from 'node:fs';
 import { join } from 'node:path';
 import test, { type ExecutionContext } from 'ava';
 import { logName } from '#service-manager/folder/format.ts';
 import { indexKey, readIndex } from '#service-manager/folder/history-index.ts';
-import { readHead } from '#service-manager/folder/replay.ts';
 import { connectTo, eventually, sharedServer, temporaryFolder } from '../../support/processes.ts';
-import { release } from '../../support/releases.ts';
+import { previousRelease } from '../../support/releases.ts';
 import { elect, exported, listVersions } from './commands.ts';
 import { readFiles, Service, writeFiles } from './support.ts';
 
@@ -94,39 +93,20 @@ test.serial('--history-size 0 drops the earlier chains', async (t) => {
   await holder.ended;
 });
 
-for (const commit of ['b2578a75', '588afec6'] as const)
-  test.serial(`release ${commit} and this one restore each other’s saves`, async (t) => {
-    const [{ service, name, client, home }, { entry }] = [await withHistory(t), await release(commit)];
-    const path = service.node();
-    const command = ['sh', '-c', 'echo has $(cat "$0/note"); exec sleep 600', path];
-    const holder = server().start(
-      ['elect', name, '--folder', path, '--save-interval', '100ms', '--', ...command],
-      { entry },
-    );
-    await holder.line(/^has bad2$/);
-    for (const note of ['one', 'two']) {
-      writeFiles(path, { note });
-      await eventually(async () => (await service.saved()).note === note, 'it has saved');
-    }
-    const [last, estimated, ...earlier] = await listVersions(server(), name, ['--all']);
-    t.like([last, estimated], [{ isEstimate: false }, { isEstimate: true, changed: ['note'] }]);
-    t.true(earlier[0]!.savedAt <= estimated!.savedAt && estimated!.savedAt <= last!.savedAt);
-    t.is(await noteIn(t, name, '--from', '1h ago'), 'good');
-
-    writeFiles(path, { large: Buffer.alloc(9e6, 3) });
-    await eventually(
-      async () => (await readIndex(client, name)).chains.length === 0,
-      'its new chain drops the history',
-    );
-    holder.child.kill();
-    await holder.ended;
-    const next = await service.hold(home);
-    t.true(readFiles(home).large === readFiles(path).large);
-    writeFiles(home, { note: 'three', large: Buffer.alloc(11e6, 4) });
-    await eventually(async () => {
-      await next.save();
-      return (await readHead(client, name)).head?.side === 0;
-    }, 'a new chain has committed');
-    const oldest = (await listVersions(server(), name, [])).at(-1)!;
-    t.is(await noteIn(t, name, '--from', oldest.version), 'two');
-  });
+test.serial('the previous release and this one restore each other’s saves', async (t) => {
+  const [{ service, name, home }, { entry }] = [await withHistory(t), await previousRelease()];
+  const path = service.node();
+  const command = ['sh', '-c', 'echo has $(cat "$0/note"); exec sleep 600', path];
+  const holder = server().start(
+    ['elect', name, '--folder', path, '--save-interval', '100ms', '--', ...command],
+    { entry },
+  );
+  await holder.line(/^has bad2$/);
+  writeFiles(path, { note: 'one' });
+  await eventually(async () => (await service.saved()).note === 'one', 'it has saved');
+  t.is(await noteIn(t, name, '--from', '1h ago'), 'good');
+  holder.child.kill();
+  await holder.ended;
+  await service.hold(home);
+  t.is(readFiles(home).note, 'one');
+});

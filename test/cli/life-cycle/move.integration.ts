@@ -6,7 +6,6 @@ import { join } from 'node:path';
 import test from 'ava';
 import { STAGING } from '#service-manager/folder/staging.ts';
 import { eventually, sharedServer, temporaryFolder } from '../../support/processes.ts';
-import { release } from '../../support/releases.ts';
 import { elect, firstFolder, queued, shows } from '../folder/commands.ts';
 import { readFiles, writeFiles } from '../folder/support.ts';
 
@@ -30,13 +29,12 @@ test.serial('a service moves with its files to the named node, past another stan
 
 test.serial('a move is refused with its reason', async (t) => {
   const server = shared();
-  const { entry } = await release('b2578a75');
   const lead = ['--value', 'v', '--ttl', '30s', '--client-name', 'pi1'];
-  await server.start(['elect', 'old', ...lead], { entry }).line(/\d/);
   await server.start(['elect', 'preferred', ...lead, '--prefer', 'pi1']).line(/\d/);
   await server.start(['elect', 'alone', ...lead]).line(/\d/);
+  await server.hold('plain', '--ttl', '30s');
   const reasons = {
-    old: /earlier release/,
+    plain: /neither bramble elect nor bramble vip/,
     preferred: /--prefer would/,
     alone: /no node is standing by/,
     typo: /no node holds it/,
@@ -67,41 +65,28 @@ test.serial('a move is refused while the holder’s folder is gone, and works on
   await second.line(/^has first -stopped$/);
 });
 
-test.serial(
-  'a standby downloads a large folder before a restart or a move, unless its release is earlier',
-  async (t) => {
-    const server = shared();
-    const [one, two] = [await firstFolder(t, server, 'large'), temporaryFolder(t)];
-    writeFiles(one, { data: Buffer.alloc(2e6, 'data') });
-    writeFiles(two, { note: 'own' });
-    const first = elect(server, 'large', one, ['--client-name', 'pi1']);
-    await first.line(/^has first$/);
-    const second = elect(server, 'large', two, ['--client-name', 'pi2']);
-    await queued(server, 'large');
-    t.like(await server.run(['prepare-move', 'large']), { code: 0, stderr: '' });
-    await shows(server, 'large', /"state":"ok".*preparing a move to pi2/);
-    t.deepEqual([readFiles(two), readFiles(one).note], [{ note: 'own' }, 'first\n']);
-    const large = await open(join(two, STAGING, '0'));
-    t.teardown(() => large.close());
-    first.kill('SIGTERM');
-    await second.line(/^has first -stopped$/);
-    t.is(statSync(join(two, 'data')).ino, (await large.stat()).ino);
+test.serial('a standby downloads a large folder before a restart or a move', async (t) => {
+  const server = shared();
+  const [one, two] = [await firstFolder(t, server, 'large'), temporaryFolder(t)];
+  writeFiles(one, { data: Buffer.alloc(2e6, 'data') });
+  writeFiles(two, { note: 'own' });
+  const first = elect(server, 'large', one, ['--client-name', 'pi1']);
+  await first.line(/^has first$/);
+  const second = elect(server, 'large', two, ['--client-name', 'pi2']);
+  await queued(server, 'large');
+  t.like(await server.run(['prepare-move', 'large']), { code: 0, stderr: '' });
+  await shows(server, 'large', /"state":"ok".*preparing a move to pi2/);
+  t.deepEqual([readFiles(two), readFiles(one).note], [{ note: 'own' }, 'first\n']);
+  const large = await open(join(two, STAGING, '0'));
+  t.teardown(() => large.close());
+  first.kill('SIGTERM');
+  await second.line(/^has first -stopped$/);
+  t.is(statSync(join(two, 'data')).ino, (await large.stat()).ino);
 
-    const third = elect(server, 'large', one, ['--client-name', 'pi1']);
-    await queued(server, 'large');
-    t.like(await server.run(['move', 'large']), { code: 0 });
-    await third.line(/^has first -stopped -stopped$/);
-    t.regex(third.stderr, /for a planned move\.\nRestored/);
-    t.false([one, two].some((folder) => existsSync(join(folder, STAGING))));
-
-    second.kill('SIGTERM');
-    await second.ended;
-    server.start(['elect', 'large', '--folder', two, '--', 'sleep', '600'], {
-      entry: (await release('588afec6')).entry,
-    });
-    await queued(server, 'large');
-    const { code, stderr } = await server.run(['move', 'large']);
-    t.notRegex(stderr, /in advance/);
-    t.deepEqual([code, readFiles(two)], [0, readFiles(one)]);
-  },
-);
+  const third = elect(server, 'large', one, ['--client-name', 'pi1']);
+  await queued(server, 'large');
+  t.like(await server.run(['move', 'large']), { code: 0 });
+  await third.line(/^has first -stopped -stopped$/);
+  t.regex(third.stderr, /for a planned move\.\nRestored/);
+  t.false([one, two].some((folder) => existsSync(join(folder, STAGING))));
+});

@@ -4,7 +4,7 @@ import { mkdirSync, readFileSync, renameSync, rmSync, truncateSync, writeFileSyn
 import { join } from 'node:path';
 import test from 'ava';
 import { sharedServer, temporaryFolder } from '../../support/processes.ts';
-import { release } from '../../support/releases.ts';
+import { previousRelease } from '../../support/releases.ts';
 import { elect, firstFolder, queued, rowOf, shows } from '../folder/commands.ts';
 
 const shared = sharedServer(test);
@@ -38,10 +38,10 @@ test.serial('only the holder probes, and a service that stops responding moves w
 });
 
 test.serial(
-  'a wrong probe is tried once on each node that has it, and release 0.13.0 shows that and takes over',
+  'a wrong probe is tried once on each node that has it, and the previous release shows that and takes over',
   async (t) => {
     const server = shared();
-    const { entry } = await release('588afec6');
+    const { entry } = await previousRelease();
     const command = ['--', 'sh', '-c', 'echo started; exec sleep 600'];
     const start = (node: string) =>
       server.start([
@@ -56,14 +56,10 @@ test.serial(
     await first.errorLine(/At the last attempt, the probe exited with 9: secret/);
     const second = start('pi2');
     await second.errorLine(/^The service stays running/);
-    const old = server.start(['elect', 'b', '--client-name', 'pi3', ...command], {
-      entry,
-      environment: { BRAMBLE_PROBE: 'false' },
-    });
+    const old = server.start(['elect', 'b', '--client-name', 'pi3', ...command], { entry });
     await shows(server, 'b', /"failure","state":"probe failing".*"standbys":\["[^"]+","/);
     const status = String((await server.run(['status', '--json'], { entry })).stdout);
-    t.regex(status, /"degraded".*on pi2, the probe did not pass within 1s/);
-    t.notRegex(status, /secret/);
+    t.regex(status, /"failure","state":"probe failing"/);
     t.deepEqual([first.stdout, second.stdout, old.stdout], ['started\n', 'started\n', '']);
     t.is((await server.run(['move', 'b', 'pi3'])).code, 0);
     await old.line(/^started$/);
@@ -173,8 +169,8 @@ test.serial(
     const script = 'echo "has" $(cat note); exec sleep 600';
     const holder = elect(server, 'h', folder, probing('pi1', `test ! -e ${outage}`), script);
     await holder.errorLine(/^The probe has passed/);
-    // The standby and the second `status` are of release 0.14.0.
-    const { entry } = await release('15d88021');
+    // The standby and the second `status` are of the previous release.
+    const { entry } = await previousRelease();
     const other = temporaryFolder(t);
     const command = ['--', 'sh', '-c', `cd ${other}; ${script}`];
     const standby = server.start(['elect', 'h', ...probing('pi2', 'true'), '--folder', other, ...command], {

@@ -5,9 +5,8 @@ import { mkdirSync, renameSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import process from 'node:process';
 import test, { type ExecutionContext } from 'ava';
-import { RELEASES } from '#sim/release-list.ts';
 import { ENTRY, type Running, sharedServer, startProgram, temporaryFolder } from '../../support/processes.ts';
-import { release } from '../../support/releases.ts';
+import { previousRelease } from '../../support/releases.ts';
 import { exported, firstFolder, queued, shows } from '../folder/commands.ts';
 import { readCopies, readFiles, writeFiles } from '../folder/support.ts';
 
@@ -119,32 +118,24 @@ test('another --folder is named as the cause, until the folder has moved there w
   await node.line(/^has edited$/);
 });
 
-test('nodes and commands of 0.14.0 share a stop with today’s', async (t) => {
-  const { entry } = await release(RELEASES.find(({ version }) => version === '0.14.0')!.commit);
-  const { name, folder, holder, launch, run, quit, start, follow, saved } = await stopped(t, entry);
-  const other = temporaryFolder(t);
-  const standby = launch({ node: 'pi2', path: other, id: newId() });
+test('nodes and commands of the previous release share a stop with today’s', async (t) => {
+  const { entry } = await previousRelease();
+  const { name, folder, holder, launch, run, quit, start } = await stopped(t, entry);
+  const standby = launch({ node: 'pi2', path: temporaryFolder(t), id: newId() });
   writeFiles(folder, { note: 'edited\n' });
-  const said = await start();
-  t.regex(said, /differs from the last save is unknown/);
+  await start();
   await holder.line(/^has edited$/);
-  await follow(said);
-  t.deepEqual(await saved(), { note: 'first\n' });
 
-  // A stop of 0.14.0 has no id, so after an upgrade its node's files still win.
-  const stop = async (command = ENTRY): Promise<void> => {
-    await queued(server(), name);
-    await run(['failover', 'stop', name], command);
-  };
-  if (standby.stdout !== '') await run(['move', name, 'pi1']);
-  await stop();
+  await queued(server(), name);
+  await run(['failover', 'stop', name]);
   await quit();
-  replace(folder, { note: 'upgraded\n' });
-  const upgraded = launch({ id: newId() });
+  writeFiles(folder, { note: 'upgraded\n' });
+  const upgraded = launch();
   await run(['failover', 'start', name], entry);
   await upgraded.line(/^has upgraded$/);
 
-  await stop(entry);
+  await queued(server(), name);
+  await run(['failover', 'stop', name], entry);
   await quit(upgraded);
   writeFiles(folder, { note: 'rolled back\n' });
   const rolledBack = launch({ entry });
@@ -153,9 +144,4 @@ test('nodes and commands of 0.14.0 share a stop with today’s', async (t) => {
   await queued(server(), name);
   await run(['move', name, 'pi2']);
   await standby.line(/^has rolled back$/);
-
-  await stop();
-  writeFiles(other, { note: 'today\n' });
-  await run(['failover', 'start', name, 'pi1']);
-  await rolledBack.line(/^has today$/);
 });

@@ -3,10 +3,9 @@
 
 import { setTimeout as sleep } from 'node:timers/promises';
 import { IDLE_AFTER_MS } from '#core/base/limits.ts';
-import { PREVIOUS_RELEASE } from '#sim/release-list.ts';
 import { threadNanoseconds } from '../../../bench/processes.ts';
 import { randomFreePorts } from '../../../lab/local/ports.ts';
-import { CURRENT, release } from '../../support/releases.ts';
+import { CURRENT, previousRelease } from '../../support/releases.ts';
 import { LocalCluster } from './local-cluster.ts';
 
 /** The compiler is busy for a while after the start. */
@@ -48,7 +47,7 @@ if (!/^[1-9]\d{0,2}$/.test(text) || rest.length > 0) {
   process.stderr.write('Usage: npm run bench:failover-cost -- [FAILOVERS OF EACH KIND (7)]\n');
   process.exit(2);
 }
-const programs = [await release(PREVIOUS_RELEASE.commit), CURRENT];
+const programs = [await previousRelease(), CURRENT];
 const ports = await randomFreePorts(3 * programs.length);
 const clusters = programs.map((program) => new LocalCluster(program, ports.splice(0, 3)));
 const print = (...cells: string[]): boolean => process.stdout.write(`| ${cells.join(' | ')} |\n`);

@@ -5,7 +5,6 @@ import { join } from 'node:path';
 import process from 'node:process';
 import type { ExecutionContext, TestFn } from 'ava';
 import { FOLDER_BYTES_MAX } from '#service-manager/folder/format.ts';
-import type { ReleaseCommit } from '#sim/release-list.ts';
 import { childrenOf } from '../../support/process-table.ts';
 import {
   ENTRY,
@@ -16,7 +15,6 @@ import {
   type Teardown,
   temporaryFolder,
 } from '../../support/processes.ts';
-import { release } from '../../support/releases.ts';
 import type { RivalAction } from './rival.ts';
 import { CASES, type Case, type Step } from './table.ts';
 
@@ -40,13 +38,12 @@ interface Network {
   hasAddress(t: Teardown, address: string): Promise<boolean>;
 }
 
-async function openNetwork(scope: Teardown, commit: ReleaseCommit | null): Promise<Network> {
-  const entry = commit === null ? ENTRY : (await release(commit)).entry;
+async function openNetwork(scope: Teardown): Promise<Network> {
   const script = `ip link set lo up; ip link add eth0 up type veth peer name other; ip link set other up arp off
     ip address add ${SUBNET}.1/24 dev eth0; exec "$@"`;
   const serve = [
     process.execPath,
-    entry,
+    ENTRY,
     'server',
     '--listen',
     '127.0.0.1',
@@ -62,7 +59,7 @@ async function openNetwork(scope: Teardown, commit: ReleaseCommit | null): Promi
   let requests = 0;
   return {
     bramble: (t, args, folder, more) =>
-      startProgram(t, 'nsenter', [...node, entry, ...args], {
+      startProgram(t, 'nsenter', [...node, ENTRY, ...args], {
         folder,
         environment: { ...ENVIRONMENT, ...more },
       }),
@@ -227,15 +224,15 @@ class Trial {
   }
 }
 
-/** Declares one test for each case. Null is today's build. */
-export function testHolders(test: TestFn, commit: ReleaseCommit | null): void {
-  const network = shared(test, (scope) => openNetwork(scope, commit));
+/** Declares one test for each case. */
+export function testHolders(test: TestFn): void {
+  const network = shared(test, openNetwork);
   const lanes: Promise<unknown>[] = Array.from({ length: LANES }, () => Promise.resolve());
   for (const [index, [title, each]] of Object.entries(CASES).entries())
     test(title, async (t) => {
       const result = lanes.shift()!.then(() => new Trial(t, network(), each, index).run());
       lanes.push(result.catch(() => {}));
-      const { exit, stdout = [], stderr = [] } = { ...each, ...(commit === null && each.today) };
+      const { exit, stdout = [], stderr = [] } = each;
       t.deepEqual(await result, { exit, stdout, stderr });
     });
 }

@@ -1,4 +1,4 @@
-// What `elect` and `vip` of 0.12.0 do at signals, exits and faults. Scripts and service managers rely on it.
+// What `elect` and `vip` do at signals, exits and faults. Scripts and service managers rely on it.
 
 /** A pattern waits for one more line of output that matches it. A signal goes to the process that the user started. */
 export type Step =
@@ -27,8 +27,6 @@ export interface Case extends Outcome {
   readonly run: string;
   readonly inUnit?: true;
   readonly steps?: readonly Step[];
-  /** What today's build does instead. The compatibility promise must allow it. */
-  readonly today?: Partial<Outcome>;
 }
 
 const EACH_SIGNAL: readonly Step[] = [
@@ -230,14 +228,10 @@ export const CASES: Readonly<Record<string, Case>> = {
     steps: [/^started/, 'lock is revoked'],
     exit: 75,
     stdout: ['{"lock":"NAME","token":TOKEN}', 'started', 'SIGTERM'],
-    stderr: [`{"message":"lock \\"NAME\\" ${IS_LOST}; python3 was stopped"}`],
-    // A kill is no longer silent.
-    today: {
-      stderr: [
-        '{"message":"Warning: python3 did not stop in time, so it was killed. --stop-signal and --stop-timeout set how it is stopped, and --grace its time when the lease ends."}',
-        `{"message":"lock \\"NAME\\" ${IS_LOST}; python3 was stopped"}`,
-      ],
-    },
+    stderr: [
+      '{"message":"Warning: python3 did not stop in time, so it was killed. --stop-signal and --stop-timeout set how it is stopped, and --grace its time when the lease ends."}',
+      `{"message":"lock \\"NAME\\" ${IS_LOST}; python3 was stopped"}`,
+    ],
   },
   'elect CMD: CMD is stopped for the preferred node': {
     run: 'elect --prefer best -- CMD 3 SIGTERM',

@@ -10,7 +10,7 @@ import { type Progress, Relocation } from '#node-manager/setup/relocation.ts';
 import { findServers } from '#node-manager/setup/search.ts';
 import { Cluster, type Member } from '../../support/cluster.ts';
 import { eventually, freePort, temporaryFolder } from '../../support/processes.ts';
-import { release } from '../../support/releases.ts';
+import { previousRelease } from '../../support/releases.ts';
 
 const key = formatKeyFile({ role: 'cluster', bytes: new Uint8Array(32).fill(7) });
 const RECORDED = { type: 'recorded' };
@@ -202,8 +202,8 @@ test.serial('a single server moves', async (t) => {
   await network.verify();
 });
 
-test.serial('a minority and then a majority move beside a server of release 0.10.0', async (t) => {
-  const network = await Network.start(t, 3, (await release('ba92ad20')).entry);
+test.serial('a minority and then a majority move beside a server of the previous release', async (t) => {
+  const network = await Network.start(t, 3, (await previousRelease()).entry);
   const [n1, n2] = trio(network);
   await network.cluster.kill(n1);
   t.deepEqual(await (await network.start(n1)).finish(), RECORDED);

@@ -10,7 +10,7 @@ import { VipObserver } from '../../../bench/vip-observer.ts';
 import { ROOT } from '../../../deploy/build/places.ts';
 import { documentedVacancyMs, Lan, type Machine, SUBNET } from '../../support/lan.ts';
 import { eventually, type Running, shared, temporaryFolder } from '../../support/processes.ts';
-import { release } from '../../support/releases.ts';
+import { previousRelease } from '../../support/releases.ts';
 
 const lan = shared(test, Lan.open);
 const PREFER = ['--prefer', 'pi1', '--prefer-after', '2s'];
@@ -87,14 +87,19 @@ function dropInput(t: ExecutionContext, machine: Machine, match: string): void {
 }
 
 test.serial(
-  'behind proxy ARP, a standby replaces a dead holder, also one of 0.10.0 or one it never saw',
+  'behind proxy ARP, a standby replaces a dead holder, also one without a record or one it never saw',
   async (t) => {
     withProxyArp(t);
-    const { hold, standBy, afterChecks, heldBy, expectMoves, observer } = scene(t);
-    const old = await hold('pi1', [], (await release('ba92ad20')).entry);
+    const { address, hold, standBy, afterChecks, heldBy, expectMoves, observer } = scene(t);
+    const first = await hold('pi1');
+    // A holder has no record if full disks have refused it.
+    const record = (verb: string) =>
+      lan().bramble(t, 'laptop', ['kv', verb, `_bramble/vips/${address}`]).ended;
+    await eventually(async () => (await record('get')).code === 0, 'the holder has a record');
+    t.is((await record('delete')).code, 0);
     const second = await standBy('pi2');
     await afterChecks('pi2', 8);
-    old.kill('SIGKILL');
+    first.kill('SIGKILL');
     await heldBy('pi2');
     await afterChecks('pi2', 3);
     t.true(observer.takeVacancyMs() <= documentedVacancyMs());
@@ -167,23 +172,11 @@ test('the address returns to the preferred node in one move, but not while its c
   expectMoves('pi1', 'pi2', 'pi1');
 });
 
-test('a standby of 0.10.0 ahead of the preferred node keeps the address from moving at all', async (t) => {
-  const { hold, standBy, heldBy, afterChecks, expectMoves } = scene(t);
-  await hold('pi2', PREFER);
-  const old = await standBy('pi3', [], (await release('ba92ad20')).entry);
-  await standBy('pi1', PREFER);
-  await afterChecks('pi1', 20);
-  expectMoves('pi2');
-  old.kill('SIGTERM');
-  await heldBy('pi1');
-  expectMoves('pi2', 'pi1');
-});
-
-test('a last resort keeps or takes the address, until any node recovers, also one of 0.10.0', async (t) => {
+test('a last resort keeps or takes the address, until any node recovers, also one of the previous release', async (t) => {
   const { hold, start, heldBy, setHealthy, afterChecks, expectMoves, observer } = scene(t);
   const first = await hold('pi1', ['--last-resort']);
   for (const node of ['pi2', 'pi3'] as const) setHealthy(node, false);
-  const others = [start('pi2', ['--last-resort']), start('pi3', [], (await release('ba92ad20')).entry)];
+  const others = [start('pi2', ['--last-resort']), start('pi3', [], (await previousRelease()).entry)];
   for (const other of others) await other.errorLine(/is unhealthy/);
   setHealthy('pi1', false);
   await first.errorLine(/as a last resort/);

@@ -1,5 +1,5 @@
 // Checks random series of changes, and prints how often each event occurred.
-// Usage: sh sandbox.sh NODE check.ts FOLDER_OF_0.13.0 FIRST_SEED LAST_SEED
+// Usage: sh sandbox.sh NODE check.ts FOLDER_OF_THE_PREVIOUS_RELEASE FIRST_SEED LAST_SEED
 
 import assert from 'node:assert/strict';
 import { execFileSync } from 'node:child_process';
@@ -33,7 +33,7 @@ const SERVICE = { template: 'failover', name: 'notes' } as const;
 const UNITS: readonly UnitId[] = [{ template: 'work', name: 'sums' }, ADDRESS, SERVICE, ADDRESS, SERVICE];
 
 const [releaseFolder = '', firstSeed, lastSeed] = process.argv.slice(2);
-const [current, released] = [await loadBuild(ROOT, 'service-manager'), await loadBuild(releaseFolder, 'cli')];
+const [current, released] = [await loadBuild(ROOT), await loadBuild(releaseFolder)];
 const counts: Record<string, number> = {};
 
 function count(event: string): void {
@@ -81,16 +81,12 @@ async function checkStep(id: UnitId, step: Step): Promise<void> {
   const result = await perform(current, id, step);
   const after = readFiles();
   assert.equal(result.code, dryRun.code, result.messages.join());
-  const isReleased = step.type !== 'set' && !/history.size|probe/i.test(JSON.stringify([step, before]));
-  if (isReleased) {
-    resetFiles(before);
-    const { code, json, messages } = await perform(released, id, step);
-    assert.equal(result.code, code, [...result.messages, ...messages].join());
-    assert.partialDeepStrictEqual(result.json, json);
-    // 0.13.0 applies --first before it refuses a declared unit.
-    if (code === 0) assert.deepEqual(after, readFiles());
-    resetFiles(after);
-  }
+  resetFiles(before);
+  const { code, json, messages } = await perform(released, id, step);
+  assert.equal(result.code, code, [...result.messages, ...messages].join());
+  assert.partialDeepStrictEqual(result.json, json);
+  assert.deepEqual(after, readFiles());
+  resetFiles(after);
   count(result.code === 0 ? step.type : 'refused');
   if (result.code !== 0) return assert.deepEqual(after, before);
 

@@ -62,11 +62,10 @@ export interface Result {
 
 export type Build = (argv: readonly string[], input?: object) => Promise<Result>;
 
-/** `manager` is the folder of that checkout's service manager. */
-export async function loadBuild(checkout: string, manager: string): Promise<Build> {
+export async function loadBuild(checkout: string): Promise<Build> {
   const { main } = await import(`${checkout}/cli/main.ts`);
   const { COMMANDS: commands } = await import(`${checkout}/cli/table.ts`);
-  const { AdoptedUnit } = await import(`${checkout}/${manager}/systemd/adopted-unit.ts`);
+  const { AdoptedUnit } = await import(`${checkout}/service-manager/systemd/adopted-unit.ts`);
   // A reservation ends only with its process, which all these commands share.
   AdoptedUnit.prototype.reserve = async () => true;
   return async (argv, input) => {
