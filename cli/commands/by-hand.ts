@@ -51,7 +51,7 @@ const STOP: Command = {
   ],
   positionals: [{ name: 'NAME' }],
   exits: [EXIT.no, ...CONNECTION_EXITS],
-  exitNotes: ['1 no node holds the service, or one runs an earlier release.'],
+  exitNotes: ['1 no node holds the service, or a client of its lock would ignore the stop.'],
   examples: ['bramble failover stop mosquitto'],
   run: (context) =>
     withService(context, async (service, name, label) => {

@@ -181,7 +181,7 @@ export const FOLDER_RESTORE: Command = {
     ...CLIENT_FLAGS,
   ],
   exits: [EXIT.no, ...CONNECTION_EXITS, EXIT.lockLost],
-  exitNotes: ['1 the version cannot be used, or the holder runs an earlier release.'],
+  exitNotes: ['1 the version cannot be used, or the holder runs without --folder.'],
   examples: [
     'sudo bramble folder restore 192.168.1.83 previous-2',
     'sudo bramble folder restore mosquitto "20 minutes ago"',

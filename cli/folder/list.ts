@@ -151,7 +151,7 @@ function describeReach({ saves, saveCount }: History): string {
   const sentences = [`The cluster’s saves reach back to ${timeOf(oldest)}, ${ageOf(oldest)} ago.`];
   if (saves.length < saveCount) sentences.push(`--all lists all ${saveCount.toLocaleString('en')}.`);
   if (saves.some(({ isEstimate }) => isEstimate))
-    sentences.push('A time with ~ is an estimate, because an earlier release made that save.');
+    sentences.push('A time with ~ is an estimate, because that save has no time recorded.');
   return sentences.join(' ');
 }
 

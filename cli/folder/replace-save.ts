@@ -1,6 +1,6 @@
 /**
  * Makes a version the last save, under the service's lock. The save has that lock's token, so no node's files continue
- * it, and every node of every release restores it at its next takeover.
+ * it, and every node restores it at its next takeover.
  *
  * Invariants:
  * - The save that is replaced is durable in a copy on this node before anything is sent to the cluster.

@@ -16,7 +16,7 @@ const HANDSHAKE_MARGIN_MS = 150;
  */
 export const handshakeLimitMs = (statusMs: number): number => statusMs + HANDSHAKE_MARGIN_MS;
 
-/** The part of the agent's ClusterView that the commands use. Earlier releases lack the optional fields. */
+/** The part of the agent's ClusterView that the commands use. */
 export interface AgentView {
   readonly node: string;
   readonly leader: string | null;

@@ -156,7 +156,7 @@ export class NodeConfig {
         reader === undefined ? undefined : { mode: 0o600, owner: await userIds(reader) },
       );
     }
-    // The name goes in client.env, because release 0.10.0 would refuse it in client.json. An owner's own name stays.
+    // A client name that the owner has set stays.
     const variables = readText(this.path('client.env'));
     if (server.node === hostname().split('.')[0] || /^\s*BRAMBLE_CLIENT_NAME=/m.test(variables)) return;
     writeFile(this.path('client.env'), `${variables.trimEnd()}\nBRAMBLE_CLIENT_NAME=${server.node}\n`);

@@ -10,8 +10,7 @@ export interface Stall {
   readonly disks: readonly { readonly node: string; readonly ms: number }[];
 }
 
-/** `measuredMs` is what an agent has measured, which also works with a leader of an earlier release. */
-export function stallOf({ leader, members, servers }: ClusterStatus, measuredMs = 0): Stall {
+export function stallOf({ leader, members, servers }: ClusterStatus): Stall {
   const metric = (node: string | null, metricName: string): number =>
     servers
       .find(({ status }) => status?.node === node)
@@ -20,17 +19,7 @@ export function stallOf({ leader, members, servers }: ClusterStatus, measuredMs 
     .map(({ id }) => ({ node: id, ms: metric(id, 'disk_stalled_ms') }))
     .filter(({ ms }) => ms > STALL_LIMIT_MS)
     .sort((a, b) => b.ms - a.ms);
-  // Without either measurement: nothing has been committed since so many voters stalled or fell silent that no majority
-  // is left.
-  const outagesMs = members
-    .filter(({ voter }) => voter)
-    .map(({ id }) => Math.max(metric(id, 'disk_stalled_ms'), metric(leader, `peer_silent_ms.${id}`)))
-    .sort((a, b) => b - a);
-  const tolerance = Math.floor((outagesMs.length - 1) / 2);
-  const hasPending = metric(leader, 'last_index') > metric(leader, 'commit_index');
-  const blockedMs = hasPending ? (outagesMs[tolerance] ?? 0) : 0;
-  const writesMs = leader === null ? 0 : Math.max(metric(leader, 'write_stall_ms'), measuredMs, blockedMs);
-  return { writesMs, disks };
+  return { writesMs: leader === null ? 0 : metric(leader, 'write_stall_ms'), disks };
 }
 
 /** Such as "writes have stalled for 20 s; the disks of n2 and n3 have stalled". Null if nothing has stalled. */

@@ -14,15 +14,11 @@ const BYTE_TABLES: readonly string[] = ['values', 'idempotency-keys'];
 /** The same threshold as in the alert BrambleTableNearlyFull. */
 const NEARLY_FULL_FRACTION = 0.8;
 
-/**
- * Returns the usage according to the server with the highest applied index. Servers of older releases do not report
- * table metrics, and are skipped.
- */
+/** Returns the usage according to the server with the highest applied index. */
 export function tableUsage({ servers }: Pick<ClusterStatus, 'servers'>): TableUsage[] {
   const [metrics = new Map<string, number>()] = servers
     .map(({ status }) => new Map(status?.metrics.map(({ name, value }) => [name, value])))
-    .filter((reported) => reported.has(`${USED_METRIC_PREFIX}sessions`))
-    .sort((a, b) => (b.get('applied_index') ?? 0) - (a.get('applied_index') ?? 0));
+    .sort((a, b) => (b.get('applied_index') ?? -1) - (a.get('applied_index') ?? -1));
   return [...metrics].flatMap(([name, used]) => {
     if (!name.startsWith(USED_METRIC_PREFIX)) return [];
     const table = name.slice(USED_METRIC_PREFIX.length);

@@ -102,7 +102,7 @@ export function assessSetUps(
 async function readFindings(client: Client, showsAliases: boolean): Promise<Finding[]> {
   const facts = await readServiceFacts(client, await client.status({ everyMember: true }));
   const rows = showsAliases ? serviceRows(facts) : serviceRows(facts).map(withoutAlias);
-  const setUps = facts.recipes?.setUps?.length ? await attempt(readSetUps(client)) : null;
+  const setUps = facts.recipes?.setUps.length ? await attempt(readSetUps(client)) : null;
   return [...assessServices(rows), ...assessSetUps(rows, setUps ?? [], facts)];
 }
 

@@ -60,9 +60,7 @@ export function findOmissions(members: readonly Member[], hosts: ReadonlyMap<str
     const lacking = unitsOf(member).filter((unit) => !hasEntry(unit));
     return [
       ...lacking.map(({ name }) => `To get the entry of ${name}, run this command on ${id}.`),
-      ...(workers === undefined
-        ? [`${id} may have further units, because its agent is down or runs an earlier release.`]
-        : []),
+      ...(workers === undefined ? [`${id} may have further units, because its agent is down.`] : []),
     ];
   });
 }
@@ -102,10 +100,7 @@ async function copyEntries(
     thisNode.read('client')?.servers ?? [],
     thisNode.secret('client.key'),
   );
-  const status = await client.status({ everyMember: true });
-  const rows = await readServices(client, status);
-  const versionOf = (node: string) =>
-    status.servers.find((server) => server.status?.node === node)?.status?.version;
+  const rows = await readServices(client, await client.status({ everyMember: true }));
   for (const unit of enabledUnits().map(readManagedDescription)) {
     const others = members.filter((member) => hasUnit(member, unit, rows)).map(({ id }) => id);
     const owner = unit.folder && (await describeOwner(unit.folder.path));
@@ -116,14 +111,7 @@ async function copyEntries(
     });
     const { client_name: _, interface: _interface, ...shared } = entry;
     const list = INVENTORY_LISTS[unit.template];
-    // An earlier release may refuse the entry.
-    const skipped = others.filter((id) => versionOf(id) !== versionOf(self));
-    for (const id of new Set(skipped))
-      notice(
-        context,
-        `${id} gets no entry for ${unit.name}, because it does not report the same release as ${self}.`,
-      );
-    for (const id of new Set([self, ...others.filter((other) => !skipped.includes(other))]))
+    for (const id of new Set([self, ...others]))
       hosts.set(id, {
         ...hosts.get(id),
         [list]: [...(hosts.get(id)?.[list] ?? []), id === self ? entry : shared],

@@ -2,8 +2,7 @@
  * An invitation is `bramble-invitation-1.DATA.`, where DATA is JSON in zlib format and base64url. The final dot reveals
  * truncation, and zlib's checksum reveals other damage. Error messages never quote an invitation.
  *
- * The API tokens' limits follow in DATA as a second zlib stream. Releases up to 0.12.0 ignore that, whereas they refuse
- * an unknown field.
+ * The API tokens' limits follow in DATA as a second zlib stream.
  */
 
 import { deflateSync, inflateSync } from 'node:zlib';

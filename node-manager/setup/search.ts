@@ -1,6 +1,6 @@
 /**
  * Finds the cluster's servers when their addresses have changed. It sends each candidate an ordinary status request, so
- * only a server with the cluster's key responds, and a server of any release does.
+ * only a server with the cluster's key responds.
  */
 
 import { setTimeout as sleep } from 'node:timers/promises';

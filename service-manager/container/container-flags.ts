@@ -5,7 +5,6 @@ import type { Context, Flag } from '../../host/parsing/command.ts';
 import { wrongUsage } from '../../host/process/exit.ts';
 import { readUnit } from '../job/unit-flag.ts';
 
-/** It has no variable: a release that lacks the flag would ignore that, and hold the lock without the container. */
 export const CONTAINER_FLAG: Flag = {
   name: 'container',
   type: 'text',

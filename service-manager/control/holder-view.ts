@@ -35,7 +35,7 @@ export const hasRenewed = (
   elapsedMs: number,
 ): boolean => remainingMs > formerMs - elapsedMs + ttlMs * RENEWAL_FRACTION_MIN;
 
-/** Release 0.13.0 reports no condition, and earlier ones no state. */
+/** A plain holder of the lock reports no state, and a candidate without a service no condition. */
 export function hasStarted({ holder, record, forMs }: View): boolean {
   if (holder === undefined) return false;
   // A dead standby may still get the lock, and reports nothing either, but it does not renew its lease.

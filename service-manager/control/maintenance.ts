@@ -18,7 +18,7 @@ import { hasRenewed } from './holder-view.ts';
 /** If the command is killed, the service stays down for this long, or for its own TTL if that is shorter. */
 const TTL_MS_MAX = 10_000;
 const POLL_MS = 500;
-/** A holder of this release has reported its state or honoured the claim within this time. */
+/** A holder has reported its state or honoured the claim within this time. */
 const HOLDER_REACTION_MS = 3 * MAINTENANCE.pollMs;
 /** A dead standby stays in the queue until its session expires. */
 const STANDBY_REACTION_MS = SESSION_TIMEOUT_MS + HOLDER_REACTION_MS;
@@ -71,7 +71,7 @@ async function cannotStop(
   const names = new Set([placeOf(party ?? {}, nodes), placeOf(party ?? {}, [])]);
   const who = escapeControls([...names].join(' as '));
   return new CommandError(
-    `Cannot stop "${name}": its ${role}, ${who}, runs an earlier release or lacks --folder. Upgrade bramble there and restart its unit, or stop that unit. Nothing was changed`,
+    `Cannot stop "${name}": its ${role}, ${who}, runs without --folder. Add that flag there, or stop its unit. Nothing was changed`,
     EXIT.no,
   );
 }

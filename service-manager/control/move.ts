@@ -177,7 +177,7 @@ export class Move {
     const { to, nodes, setUps = [] } = this.#options;
     if (record === null)
       throw this.#error(
-        `its holder ${from} runs an earlier release, or neither bramble elect nor bramble vip. Restart its unit there instead`,
+        `its holder ${from} runs neither bramble elect nor bramble vip. Restart it there instead`,
       );
     if (problem !== null && !this.#leavesFiles(view))
       throw this.#error(
@@ -246,7 +246,7 @@ export class Move {
       ({ session, node, failedToken }) =>
         failedToken >= former.token && (session === target.session || isNamed(target, node, nodes)),
     );
-    const cause = failed ? `because ${failed.cause}` : 'or a standby of an earlier release was first';
+    const cause = failed ? `because ${failed.cause}` : 'or another client of the lock was first';
     throw this.#error(
       `it now runs ${place}. It has failed on ${this.#nameOf(target)}, ${cause}; see bramble status`,
     );

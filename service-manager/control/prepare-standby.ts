@@ -15,7 +15,7 @@ import { BRIEF_MS, MOVE_POLL_MS, PREPARATION_MS_MAX } from '../life-cycle/timeou
 import { type PreparationRecord, type StateRecord, stateKey } from '../records/life-cycles.ts';
 import { HolderView, type View } from './holder-view.ts';
 
-/** A standby that has not reacted by then runs an earlier release, or is dead. */
+/** A standby that has not reacted by then is dead, or has no folder. */
 const REACTION_MS = MOVE_POLL_MS + BRIEF_MS;
 
 export interface StandbyOptions extends Pick<PrepareRequest, 'session' | 'isForLater'> {
@@ -26,10 +26,9 @@ export interface StandbyOptions extends Pick<PrepareRequest, 'session' | 'isForL
   progress?(text: string): void;
 }
 
-/** Waiting only helps while the service works. Release 0.13.0 reports no condition, and earlier ones no state. */
+/** Waiting only helps while the service works. */
 const isServing = ({ record }: View): boolean =>
-  record === null ||
-  (record.state === 'holding' && (record.condition ?? 'working') === 'working' && !record.diskFault);
+  record?.state === 'holding' && (record.condition ?? 'working') === 'working' && !record.diskFault;
 
 async function readProgress(
   client: Client,

@@ -28,7 +28,7 @@ export function describeResumption(
   const goBack = save === null ? [] : [`To go back to that save, ${restore(save)}`];
   if (resumption === null)
     return [
-      `Resumed on ${node}, which has not reported its files, because it runs release 0.14.0 or the servers’ disks are full. Whether ${path} differs from the last save is unknown.`,
+      `Resumed on ${node}, which has not reported its files, perhaps because the servers’ disks are full. Whether ${path} differs from the last save is unknown.`,
       ...goBack,
     ];
   const { lostBecause, difference, copy } = resumption;

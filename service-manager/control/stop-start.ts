@@ -119,23 +119,21 @@ export class StopStart {
     return { node: (await new Move(client, this.#options).run()).to, warning: null };
   }
 
-  /** A candidate of an earlier release would start the service as soon as the stopped node reboots. */
+  /** A client that knows nothing of stops would get the lock as soon as the stopped node reboots. */
   async #requireCandidates(lock: LockHandle): Promise<void> {
     const client = this.#client;
     const { name, nodes, setUps = [] } = this.#options;
-    const refusal = (who: string): CommandError =>
-      this.#error(
-        `${who} runs an earlier release, or no service under that lock, and would ignore the stop. Upgrade bramble there and restart its unit, or disable that unit. Nothing was changed`,
-      );
     const withUnit = nodes.filter(({ units }) => units.some((unit) => lockOf(unit) === name));
     const unrecorded = withUnit.find(
       ({ id }) => !setUps.some(({ node }) => isNamed({ client: id }, node, nodes)),
     );
-    // A set-up may have the node's --client-name.
-    if (unrecorded !== undefined && withUnit.length > setUps.length) throw refusal(unrecorded.id);
-    // The record names its node, so a namesake would resume with its own stale files.
+    // The record names its node, so a namesake would resume with its own stale files. Namesakes share one set-up.
     if (withUnit.length > setUps.length)
-      throw this.#error('two of its nodes have the same host name. Rename one, and restart its unit');
+      throw this.#error(
+        unrecorded === undefined
+          ? 'two of its nodes have the same host name. Rename one, and restart its unit'
+          : `${unrecorded.id} has not recorded its set-up, as when its unit fails or has the --client-name of another node. Correct or disable that unit. Nothing was changed`,
+      );
     await this.#request(lock, { type: 'check' });
     // A dead client stays in the queue until its session expires.
     const deadlineMs = client.clock.now() + SESSION_TIMEOUT_MS + REACTION_MS;
@@ -152,7 +150,10 @@ export class StopStart {
       const silent = parties.find(
         (party) => !sessions.includes(party.session) && !nodeOf(party, nodes)?.isDown,
       );
-      if (silent !== undefined && client.clock.now() > deadlineMs) throw refusal(placeOf(silent, nodes));
+      if (silent !== undefined && client.clock.now() > deadlineMs)
+        throw this.#error(
+          `${placeOf(silent, nodes)} runs no service under that lock, and would ignore the stop. Stop that client, or disable its unit. Nothing was changed`,
+        );
       return silent === undefined;
     });
   }

@@ -42,9 +42,9 @@ export interface Held extends SaveId {
   readonly base: SaveId | null;
   /** Identifies the files as they were after the final save; null before it. */
   readonly fingerprint: string | null;
-  /** Identifies their content then. Releases up to 0.13.0 do not write it. */
+  /** Identifies their content then. Absent in markers written before 0.14.0. */
   readonly contentId?: string | undefined;
-  /** Identifies the machine's boot and the disk's mount during the term. Releases up to 0.13.0 do not write it. */
+  /** Identifies the machine's boot and the disk's mount during the term. Absent in markers written before 0.14.0. */
   readonly mountId?: string | undefined;
   /** The files have changes that no save has, beyond what a crash may lose. */
   readonly isAhead?: true | undefined;

@@ -113,7 +113,7 @@ export class Draft {
   /** Returns the record that commits the save, and the chain as it is after that, except for its end. */
   async finish(note: SaveNote): Promise<{ record: Buffer; chain: Omit<Chain, 'end'> }> {
     await this.#begin();
-    // Releases up to 0.13.0 reject an unknown operation, so the note is added to one that has no effect.
+    // The format has no operation for the note, so it is added to one that has no effect.
     this.#operations.push(
       JSON.stringify({ type: 'remove', path: STATE_FOLDER, ...note } satisfies Operation),
     );

@@ -9,10 +9,7 @@ import { runsJob } from '../container/container-flags.ts';
 
 const INTERVAL_MS_MIN = 100;
 
-/**
- * Only --history-size has a variable. A release that lacks the others would ignore theirs, and run the service on
- * outdated files.
- */
+/** Only --history-size has a variable. A unit has the others on the command line of its drop-in. */
 export const FOLDER_FLAGS: readonly Flag[] = [
   {
     name: 'folder',

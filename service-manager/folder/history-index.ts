@@ -1,8 +1,8 @@
 /**
  * The key that lists a folder's earlier chains, which is a stored format (docs/internals/recipes.md).
  *
- * It changes only when a new chain commits. A chain is dropped by a trim alone, because that works on a full disk, and
- * because releases up to 0.13.0 trim without knowing this key. A reader therefore checks which chains still exist.
+ * It changes only when a new chain commits. A chain is dropped by a trim alone, because that works on a full disk. A
+ * reader therefore checks which chains still exist.
  */
 
 import { hasShape, INTERNAL_PREFIX, parseValue } from '../../core/client/recipes/layout.ts';

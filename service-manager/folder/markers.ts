@@ -138,7 +138,7 @@ export async function readIdleMark(folder: LocalFolder): Promise<IdleMark | null
 export const writeIdleMark = (folder: LocalFolder, mark: IdleMark): Promise<void> =>
   write(folder, IDLE, mark);
 
-/** The service's package was removed; see removal.ts. Releases up to 0.14.0 neither write nor read the field. */
+/** The service's package was removed; see removal.ts. `hasDeleted` is absent in marks written before 0.15.0. */
 export interface RemovalMark {
   readonly hasDeleted?: true;
 }

@@ -59,7 +59,7 @@ export async function reviewFolder(place: Place): Promise<Record<'notes' | 'warn
   }));
   if (excess === null) return { notes, warnings };
   const problem = `${excess}, so it would never be saved. Move files out of it, or leave them on this node with --exclude.`;
-  // Release 0.12.0 starts such a service, whose saves begin once its folder has shrunk.
+  // The saves begin once the folder has shrunk.
   return { notes, warnings: [...warnings, `${place.path} is too large: ${problem}`] };
 }
 

@@ -46,7 +46,7 @@ export async function recordStop(folder: LocalFolder): Promise<void> {
     await writeStopMark(folder, fingerprintOf(listing));
 }
 
-/** Whether the machine went down during the marker's term. With the marker of an earlier release, it may have. */
+/** Whether the machine went down during the marker's term. If the marker has no `mountId`, it may have. */
 export async function wasCut(
   folder: LocalFolder,
   marker: Held,

@@ -17,7 +17,7 @@ interface Changes {
 export interface Summary extends SavePosition, Changes {
   /** The time of the save on its holder's clock, in milliseconds since 1970. */
   readonly changedAt: number;
-  /** Releases up to 0.13.0 record no time, so it is that of the latest modification in the save. */
+  /** A save written before 0.14.0 has no time, so it gets that of its latest modification. */
   readonly isEstimate: boolean;
   readonly isRestore: boolean;
   readonly files: number;

@@ -4,7 +4,6 @@ import { commandName } from '../../host/parsing/arguments.ts';
 import type { Context, Flag } from '../../host/parsing/command.ts';
 import { wrongUsage } from '../../host/process/exit.ts';
 
-/** It has no variable: a release that lacks the flag would ignore that, and hold the lock without the unit. */
 export const UNIT_FLAG: Flag = {
   name: 'unit',
   type: 'text',

@@ -1,8 +1,8 @@
 /**
  * One wait for the lock. The node queues for it while nothing impedes it, as `decideRequest` (start-decision.ts) says.
  *
- * Invariant: an impeded node is not in the queue. Every waiter can therefore take over, whatever its release, and a
- * lock without a holder or a waiter means that no node is fit.
+ * Invariant: an impeded node is not in the queue. Every waiter can therefore take over, and a lock without a holder or
+ * a waiter means that no node is fit.
  */
 
 import type { LockHandle } from '../../core/index.ts';

@@ -4,14 +4,13 @@ import type { LockHandle } from '../../core/index.ts';
 import type { StopRecord } from '../records/by-hand.ts';
 import type { DiskFault } from '../records/disk-faults.ts';
 import type { Resumption } from '../records/resumptions.ts';
-import { LOST_FOLDER } from '../records/sentences.ts';
 import type { Probe } from './probe.ts';
 import type { Impediment, OwnerClaim } from './start-decision.ts';
 
 /** A save fails with it if the path no longer leads to the folder that the term began with. */
 export class LostFolderError extends Error {
   constructor() {
-    super(LOST_FOLDER);
+    super('the folder is missing, or was unmounted, emptied or replaced');
   }
 }
 

@@ -20,7 +20,7 @@ import { MOVE_POLL_MS, SUCCESSOR_TTL_MS } from './timeouts.ts';
 export interface MoveRequest {
   readonly from: number;
   readonly session: number;
-  /** The holder also resigns if its final save fails. Releases up to 0.14.0 ignore it. */
+  /** The holder also resigns if its final save fails. */
   readonly isForced?: true | undefined;
 }
 

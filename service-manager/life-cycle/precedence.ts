@@ -19,7 +19,6 @@ import type { LockHandle } from '../../core/index.ts';
 import { formatDuration } from '../../host/parsing/durations.ts';
 import { headKey, parseHead, reportKey } from '../records/folders.ts';
 import { recordKey } from '../records/life-cycles.ts';
-import { describeAwaitedHolder } from '../records/sentences.ts';
 import { tolerate } from './errors.ts';
 import type { TermId } from './folder-store.ts';
 import { invariant } from './invariant.ts';
@@ -85,7 +84,7 @@ export class Precedence {
     const { node } = this.#wait.mark;
     return {
       kind: 'last-holder',
-      detail: describeAwaitedHolder(node, formatDuration(this.#waitMs)),
+      detail: `${node} may have newer files than the last save, and gets ${formatDuration(this.#waitMs)} to return`,
       awaitedNode: node,
     };
   }
@@ -174,7 +173,7 @@ export class Precedence {
     await this.#writes;
   }
 
-  /** Null also if a later holder has saved, as one of release 0.12.0 does without touching the keys. */
+  /** Null also if a later term has saved without updating the keys, as in data written by 0.12.0. */
   async #readMark(signal: AbortSignal): Promise<Mark | null> {
     const { client, name } = this.#site;
     const read = () => Promise.all([readHolderMark(this.#site), client.kv.get(headKey(name))]);

@@ -220,7 +220,7 @@ export class Runs implements Participant {
     return this.#own;
   }
 
-  /** They are in the order of the queue. Those of earlier releases have no record. */
+  /** They are in the order of the queue. A plain client of the lock has no record. */
   async #readStandbys(): Promise<Standby[]> {
     const [lock, records] = await Promise.all([
       this.#site.client.locks.find(this.#site.name),

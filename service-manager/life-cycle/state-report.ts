@@ -96,7 +96,7 @@ export class StateReport implements Participant {
     if (this.update({ programWarning }) && warning !== null) warn(`Warning: ${warning}`);
   }
 
-  /** The condition and the disk's fault also go into the fields that release 0.13.0 shows. */
+  /** `status` takes the reasons for the condition and the disk's fault from `reason` and `programWarning`. */
   #describe(): StateRecord {
     const { node, condition, diskFault } = this.#record;
     if (condition === undefined) return this.#record;

@@ -20,7 +20,7 @@ export const DISK_POLL_MS = READY_POLL_MS;
 export const BRIEF_MS = 2_000;
 /** A node publishes its state after this time, because a shorter state is not worth a write to the servers' SD cards. */
 export const REPORT_DELAY_MS = 300;
-/** A holder of this release has reported its state within this time. */
+/** A holder has reported its state within this time. */
 export const REPORT_MS = 3_000;
 
 // --- telling an outage from a leader election ------------------------------------------------------------------------
@@ -79,7 +79,7 @@ export const HANDOVER_RETRY_MS = 60_000;
 export const PREPARATION_MS_MAX = 60_000;
 /** How long the standby keeps a download that no move has used. */
 export const DOWNLOAD_KEPT_MS = 300_000;
-/** How long a failed holder's choice of its successor lasts. A successor of an earlier release does not delete it. */
+/** How long a failed holder's choice of its successor lasts. A successor that dies does not delete it. */
 export const SUCCESSOR_TTL_MS = 15_000;
 
 // --- relations -------------------------------------------------------------------------------------------------------
@@ -87,7 +87,7 @@ export const SUCCESSOR_TTL_MS = 15_000;
 assert(BRIEF_MS > FAILOVER_BOUND_MS, 'a brief wait must outlast a leader election');
 assert(
   REPORT_MS > REPORT_DELAY_MS + FAILOVER_BOUND_MS,
-  'a late report must not look like an earlier release',
+  'a late report must not look like a plain holder of the lock',
 );
 assert(WITNESS_OUTAGE_MS_MIN > FAILOVER_BOUND_MS, 'a leader election must not make a standby defer');
 assert(

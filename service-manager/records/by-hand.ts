@@ -13,7 +13,7 @@ export interface StopRecord {
   readonly token: number;
   /** Milliseconds since 1970 on the clock of the command's machine. It is only displayed. */
   readonly stoppedAt: number;
-  /** A digest of that node's /etc/machine-id. Releases up to 0.14.0 neither write nor read this field and the next. */
+  /** A digest of that node's /etc/machine-id. This field and the next are absent in records written before 0.15.0. */
   readonly machineId?: string | undefined;
   /** A purge has deleted saved files. It may have deleted the folder's own mark of that too (folder/removal.ts). */
   readonly wasPurged?: true | undefined;

@@ -19,7 +19,7 @@ export const reportKey = (lock: string): string => ELECTIONS_PREFIX + lock + REP
 export interface SaveReport {
   /** Why the holder's changes are not being saved. */
   readonly problem: string | null;
-  /** With a problem, whether the path no longer leads to the folder. Releases up to 0.14.0 say so only in words. */
+  /** With a problem, whether the path no longer leads to the folder. */
   readonly isLost?: boolean | undefined;
 }
 
@@ -41,7 +41,7 @@ export interface Head extends SaveId {
   readonly digest: string;
   /** Milliseconds since 1970 on the holder's clock. It is only displayed. */
   readonly savedAt: number;
-  /** The room that the files take, in blocks of 4 KiB. Release 0.12.0 neither writes nor reads it. */
+  /** The room that the files take, in blocks of 4 KiB. Absent in heads written by 0.12.0. */
   readonly blocks?: number;
 }
 

@@ -43,12 +43,11 @@ export interface CandidateState {
   /** A state of life-cycle/machine.ts, and why the node is in it. */
   readonly state: string;
   readonly reason: string | null;
-  /** In the state `deferring`, the last holder. Releases up to 0.14.0 name it only in the reason. */
+  /** In the state `deferring`, the last holder. */
   readonly awaitedNode?: string | undefined;
-  /** Release 0.13.0 reports neither of these. */
   readonly condition?: Condition | undefined;
   readonly diskFault?: DiskFault | undefined;
-  /** Whether the probe's command is missing or not executable. Releases up to 0.14.0 say so only in words. */
+  /** Whether the probe's command is missing or not executable. */
   readonly cannotProbe?: true | undefined;
   /** Whether a standby's files have changed since it last held the service. */
   readonly isEdited?: true | undefined;
@@ -56,7 +55,7 @@ export interface CandidateState {
   readonly byHand?: ByHand | undefined;
   /** What is wrong with its service, or what its saves leave out. */
   readonly warning: string | null;
-  /** The name of the unit or container that it runs. Release 0.13.0 does not report it. */
+  /** The name of the unit or container that it runs. */
   readonly alias?: string | undefined;
 }
 
@@ -97,11 +96,11 @@ export interface StateRecord extends CandidateState {
 export interface NewerRecord {
   readonly node: string;
   readonly paths: readonly string[];
-  /** Those of them that `folder restore` would refuse for their size. Releases up to 0.14.0 do not report it. */
+  /** Those of them that `folder restore` would refuse for their size. Absent in records written before 0.15.0. */
   readonly tooLarge?: readonly string[] | undefined;
   /** The term whose files are ahead of the last save, although a failed disk or a lost folder has kept its marker from saying so. */
   readonly unmarkedToken?: number | undefined;
-  /** Whether a lost folder was the cause of that. Releases up to 0.14.0 neither write nor read it. */
+  /** Whether a lost folder was the cause of that. Absent in records written before 0.15.0. */
   readonly isLost?: true | undefined;
 }
 

@@ -18,10 +18,10 @@ export interface Installation {
   readonly version: string;
   /**
    * This node's version of the package of the holder's main process, by its name, if that is another package. Empty if
-   * it is not installed. Releases up to 0.14.0 do not record it.
+   * it is not installed. Absent in records written before 0.15.0.
    */
   readonly packages?: Texts | undefined;
-  /** Equal images have the same, even if their ids differ. Releases up to 0.14.0 do not write it. */
+  /** Equal images have the same, even if their ids differ. Absent in records written before 0.15.0. */
   readonly contentId?: string | undefined;
   /** A digest of each of its own files and folders in /etc. */
   readonly paths: Texts;

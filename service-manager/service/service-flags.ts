@@ -17,7 +17,6 @@ import { readPreferredNode } from './prefer-flags.ts';
 /** These suspend or resume a process, and so cannot end it. */
 const JOB_CONTROL = /^SIG(STOP|TSTP|TTIN|TTOU|CONT)$/;
 
-/** They have variables, so that a unit still starts after a rollback to a release that lacks them. */
 export const STOP_FLAGS: readonly Flag[] = [
   {
     name: 'stop-signal',

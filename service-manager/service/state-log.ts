@@ -43,7 +43,7 @@ export class StateLog implements Participant {
     if (isUnit) notice(context, line);
     if (state.name === 'not-ready') this.#announcement = setTimeout(announce, ANNOUNCE_AFTER_MS);
     else if (announcement !== undefined) announce();
-    // `enable` and released playbooks conclude from the file that the unit has accepted its settings.
+    // `enable` and the playbooks conclude from the file that the unit has accepted its settings.
     this.#hasSettled ||= !('stop' in state) && state.name !== 'joining' && state.name !== 'starting';
     if (this.#hasSettled) writeUnitFile(context, 'state', state.name);
   }

@@ -18,8 +18,6 @@ export interface AgentFacts {
   readonly faults: Advice | null;
   /** The nodes whose server has exited, so that only their agent knows the cause. */
   readonly readOnlyNodes: readonly string[];
-  /** For how long the agent has seen no commit of the leader's entries. */
-  readonly writeStallMs?: number;
 }
 
 /** The agents are not authenticated, so their names are escaped for the terminal. */
@@ -34,7 +32,6 @@ export async function readAgentFacts(status: ClusterStatus, handshakeMs?: number
     otherServers = [],
     faults,
     nodes = [],
-    writeStallMs,
   } = JSON.parse(JSON.stringify(view ?? {}), (_, value) =>
     typeof value === 'string' ? escapeControls(value) : value,
   );
@@ -53,7 +50,6 @@ export async function readAgentFacts(status: ClusterStatus, handshakeMs?: number
     otherServers: [...found, ...otherServers.filter(isNew)],
     faults: describeFaults(faults),
     readOnlyNodes,
-    ...(Number.isFinite(writeStallMs) ? { writeStallMs } : {}),
   };
 }
 

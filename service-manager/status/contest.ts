@@ -113,12 +113,12 @@ function findRetired({ nodes, locks, recipes }: Facts): Set<string> {
     ...(locks ?? []).flatMap((lock) => (partiesOf(lock).length > 0 ? lock.name : [])),
     ...(recipes?.setUps ?? []).flatMap((setUp) => (isDisabled(setUp, nodes) ? [] : setUp.name)),
   ]);
-  return new Set(recipes?.setUps?.flatMap(({ name }) => (inUse.has(name) ? [] : name)));
+  return new Set(recipes?.setUps.flatMap(({ name }) => (inUse.has(name) ? [] : name)));
 }
 
 /** A node that has disabled the service no longer fails at it. */
 export function withoutDisabledNodes({ nodes, recipes }: Facts, lifeCycle: LifeCycleFacts): LifeCycleFacts {
-  const disabled = recipes?.setUps?.filter(
+  const disabled = recipes?.setUps.filter(
     (setUp) => setUp.name === lifeCycle.name && isDisabled(setUp, nodes),
   );
   const remains = ({ node }: { readonly node: string }): boolean =>
@@ -215,7 +215,7 @@ export function findContests(facts: Facts): Contest[] {
   const locks = byName(facts.locks ?? []);
   const folders = byName(facts.recipes?.folders);
   const setUps = Map.groupBy(facts.recipes?.setUps ?? [], ({ name }) => name);
-  const lifeCycles = byName(facts.recipes?.lifeCycles?.map((each) => withoutDisabledNodes(facts, each)));
+  const lifeCycles = byName(facts.recipes?.lifeCycles.map((each) => withoutDisabledNodes(facts, each)));
   const inUse = findInUse(facts, [...lifeCycles.values()]);
   const withNewerFiles = [...lifeCycles.values()].flatMap(({ name, newerFiles }) =>
     newerFiles.length > 0 ? name : [],

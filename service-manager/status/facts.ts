@@ -53,7 +53,7 @@ export interface NodeFacts {
   /** For how long it has been down, if an agent has seen it before. */
   readonly silentMs?: number | undefined;
   readonly units: readonly Unit[];
-  /** The enabled instances of `bramble-work@`. Absent without a report of its agent, and up to release 0.13.0. */
+  /** The enabled instances of `bramble-work@`. Absent without a report of its agent. */
   readonly workers?: readonly string[] | undefined;
   readonly failedWorkers?: readonly FailedWorker[] | undefined;
 }
@@ -155,10 +155,9 @@ export interface QueueFacts {
   readonly waiting: number;
   readonly running: number;
   readonly parked: number;
-  /** A gateway of release 0.12.0 omits these two. */
-  readonly problem?: 'too-many-delayed' | 'stalled' | null | undefined;
+  readonly problem: 'too-many-delayed' | 'stalled' | null;
   readonly throttled?: boolean | undefined;
-  readonly suspects?: number | undefined;
+  readonly suspects: number;
   readonly workers: readonly {
     /** It may end with `@` and the name of the worker's machine. */
     readonly name: string;
@@ -183,16 +182,25 @@ export interface RecipeFacts {
     readonly lag: number;
     readonly state: PositionState;
   }[];
-  /** Absent from the response of an earlier release’s gateway. */
-  readonly folders?: readonly FolderFacts[];
-  /** Likewise. */
-  readonly queues?: readonly QueueFacts[];
-  readonly lifeCycles?: readonly LifeCycleFacts[];
-  readonly setUps?: readonly SetUpFacts[];
+  readonly folders: readonly FolderFacts[];
+  readonly queues: readonly QueueFacts[];
+  readonly lifeCycles: readonly LifeCycleFacts[];
+  readonly setUps: readonly SetUpFacts[];
 }
 
+export const NO_RECIPES: RecipeFacts = {
+  elections: [],
+  instances: [],
+  jobs: [],
+  consumers: [],
+  folders: [],
+  queues: [],
+  lifeCycles: [],
+  setUps: [],
+};
+
 /** The locks that show who runs these recipes. */
-export const locksOf = ({ elections, consumers, lifeCycles = [] }: RecipeFacts): string[] => [
+export const locksOf = ({ elections, consumers, lifeCycles }: RecipeFacts): string[] => [
   ...[...elections, ...lifeCycles].map(({ name }) => name),
   ...consumers.map(({ lock }) => lock),
 ];

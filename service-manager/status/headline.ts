@@ -19,8 +19,8 @@ type Problem = { readonly level: ServiceRow['level']; readonly text: string };
 const warning = (text: string): Problem => ({ level: 'warning', text });
 const failure = (text: string): Problem => ({ level: 'failure', text });
 
-function clusterProblems(status: ClusterStatus, { writeStallMs }: AgentFacts): Problem[] {
-  const stall = stallOf(status, writeStallMs);
+function clusterProblems(status: ClusterStatus): Problem[] {
+  const stall = stallOf(status);
   const nameOf = (address: string): string =>
     status.members.find((member) => member.address === address)?.id ?? address;
   const isQuiet = (id: string): boolean =>
@@ -50,7 +50,7 @@ export function headline(
   { colour }: Pick<Output, 'colour'>,
 ): string {
   const [worst, ...others] = [
-    ...clusterProblems(status, facts),
+    ...clusterProblems(status),
     ...rows.flatMap(({ kind, level, state, ...names }) =>
       level === 'ok' ? [] : { level, text: `${kind} ${titleOf(names)}: ${state}` },
     ),

@@ -2,7 +2,6 @@
 
 import { describePowerCut } from '../records/kept-files.ts';
 import { lockOf } from '../records/names.ts';
-import { awaitsItself, isLostFolder } from '../records/sentences.ts';
 import { type Contest, countStarts, isDormant, nameOf, templateOf } from './contest.ts';
 import type { CandidateFacts, NewerFilesFacts, Party, SetbackFacts } from './facts.ts';
 import { shortPlaceOf } from './places.ts';
@@ -133,7 +132,8 @@ export function candidateFindings(contest: Contest): Finding[] {
   }
   const deferring = candidates.filter(({ state }) => state === 'deferring');
   if (on.length === 0 && deferring.length > 0) {
-    const lastHolder = deferring.find(awaitsItself);
+    // The last holder waits for itself if its folder no longer has its files.
+    const lastHolder = deferring.find(({ node, awaitedNode }) => awaitedNode === node);
     findings.push({
       code: 'waiting',
       remedy: remedyForWait(name, lastHolder && nameOf(contest, lastHolder.node)),
@@ -145,7 +145,7 @@ export function candidateFindings(contest: Contest): Finding[] {
 export function saveFindings({ name, folder, on }: Contest): Finding[] {
   if (folder === undefined || folder.problem === null) return [];
   const unsaved: Finding = { code: 'not-saved', problem: `changes are not saved: ${folder.problem}` };
-  return isLostFolder(folder)
+  return folder.isLost
     ? [unsaved, { code: 'lost-folder', remedy: remedyForLostFolder(name, on[0]) }]
     : [unsaved];
 }
@@ -235,8 +235,7 @@ export function conditionFindings(contest: Contest): Finding[] {
   if (report?.condition === 'unproven' || report?.condition === 'faltering') {
     const remedy = remedyForFailingProbe(templateOf(contest), name, nameOf(contest, report.node));
     if ((folder?.problem ?? null) === null) return [{ code: report.condition, remedy }];
-    // A holder of release 0.14.0, which omits `isLost`, does not honour the command.
-    const offersMove = folder?.isLost === false && contest.standbys.length > 0;
+    const offersMove = !folder?.isLost && contest.standbys.length > 0;
     return [{ code: 'unsaved-hang', remedy: offersMove ? remedyForUnsavedHang(name) : remedy }];
   }
   if (report === undefined ? lifeCycle.isUnannounced : report.condition === 'starting')

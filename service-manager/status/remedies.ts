@@ -5,7 +5,6 @@
 
 import type { ClusterStatus } from '../../core/client/admin/status.ts';
 import { remedyForPowerCut } from '../records/kept-files.ts';
-import { diskTroubleOf } from '../records/sentences.ts';
 import type { Advice, NewerFilesFacts, Unit } from './facts.ts';
 
 /** Servers probe each other several times in this time. */
@@ -30,11 +29,10 @@ export const adviseOnReadOnlyNode = (node: string): Advice => ({
 export const remedyForFullDisk = (node: string): string =>
   `delete files on ${node}, or free bramble’s own data with bramble log trim. To see what takes the space, run there:\n  sudo du -xh /var | sort -h | tail`;
 
-/** Null for a health without a specific remedy. */
+/** Null for a health without a specific remedy. A server reports its health only as a sentence (core/server/status.ts). */
 export function remedyForHealth(node: string, health: string): string | null {
-  const trouble = diskTroubleOf(health);
-  if (trouble === null) return null;
-  return trouble === 'full' ? remedyForFullDisk(node) : remedyForReadOnlyDisk(node);
+  if (health.startsWith('disk read-only')) return remedyForReadOnlyDisk(node);
+  return /^disk (nearly )?full/.test(health) ? remedyForFullDisk(node) : null;
 }
 
 export const adviseOnConflict = (address: string, mac: string): Advice => ({

@@ -6,7 +6,7 @@
 import { lockOf, type ServiceId } from '../records/names.ts';
 import type { SetUpFacts } from '../records/parts.ts';
 import { withoutDisabledNodes } from './contest.ts';
-import type { Facts, LifeCycleFacts, LockFacts, RecipeFacts } from './facts.ts';
+import { type Facts, type LifeCycleFacts, type LockFacts, NO_RECIPES, type RecipeFacts } from './facts.ts';
 import { nodeOf, UNKNOWN_PLACE } from './places.ts';
 import { LEVELS } from './row.ts';
 import { type ServiceRow, serviceRows } from './rows.ts';
@@ -31,11 +31,9 @@ export interface PublicFacts {
   readonly elections: readonly { readonly name: string; readonly hasConflict: boolean }[];
   readonly unsavedFolders: readonly string[];
   readonly lifeCycles: readonly LifeCycleFacts[];
-  /** A gateway of release 0.13.0 omits them. */
-  readonly setUps?: readonly SetUpFacts[];
+  readonly setUps: readonly SetUpFacts[];
 }
 
-const NO_RECIPES: RecipeFacts = { elections: [], instances: [], jobs: [], consumers: [] };
 const verdictOf = ({ kind, name, alias, level, state }: ServiceRow): Verdict => ({
   kind,
   name,
@@ -53,7 +51,7 @@ export const rowOf = (verdict: Verdict): ServiceRow => ({
 const isContest = ({ kind }: ServiceRow): boolean => kind === 'address' || kind === 'election';
 
 export function publicFacts(recipes: RecipeFacts, locks: readonly LockFacts[]): PublicFacts {
-  const { elections, folders = [], lifeCycles = [], setUps = [] } = recipes;
+  const { elections, folders, lifeCycles, setUps } = recipes;
   const rows = serviceRows({ nodes: [], locks, recipes, formatSpan: String });
   return {
     verdicts: rows.flatMap((row) => (isContest(row) ? [] : verdictOf(row))).slice(0, VERDICTS_MAX),
@@ -73,7 +71,7 @@ function contestVerdict(facts: Facts, row: ServiceRow): Verdict {
   const [place] = row.on;
   const isPublic = place === UNKNOWN_PLACE || nodes.some(({ id }) => id === place);
   const verdict = { ...verdictOf(row), holder: place === undefined ? 'nobody' : isPublic ? place : 'other' };
-  const lifeCycle = recipes?.lifeCycles?.find(({ name }) => name === lockOf(row as ServiceId));
+  const lifeCycle = recipes?.lifeCycles.find(({ name }) => name === lockOf(row as ServiceId));
   if (lifeCycle === undefined) return verdict;
   const { crashes = [], candidates, stop } = withoutDisabledNodes(facts, lifeCycle);
   const failing = candidates.flatMap(({ node, diskFault }) =>
@@ -87,7 +85,7 @@ function contestVerdict(facts: Facts, row: ServiceRow): Verdict {
   };
 }
 
-/** `known` is null without a gateway of this release. */
+/** `known` is null without a gateway. */
 export function verdicts(facts: Pick<Facts, 'nodes' | 'locks'>, known: PublicFacts | null): Verdict[] {
   // The gateway's facts are some seconds older than the locks, and an election ends with its holder.
   const held = new Set(facts.locks?.flatMap(({ name, holder }) => (holder === null ? [] : name)));
@@ -98,7 +96,7 @@ export function verdicts(facts: Pick<Facts, 'nodes' | 'locks'>, known: PublicFac
       .map(({ name, hasConflict }) => ({ name, value: null, ...(hasConflict && { conflict: '' }) })),
     folders: known.unsavedFolders.map((name) => ({ name, savedMsAgo: null, problem: '' })),
     lifeCycles: known.lifeCycles,
-    setUps: known.setUps ?? [],
+    setUps: known.setUps,
   };
   const all = { ...facts, recipes, formatSpan: String };
   const contests = serviceRows(all)

@@ -308,7 +308,7 @@ function runResult(end: JobEnd, reporter: JobReporter): RunResult {
 /**
  * Decides when a suspended job (Ctrl-Z, or terminal input from the background) yields its lock. As with `flock`, it
  * keeps the lock while no other client wants it. A waiter could otherwise block indefinitely, so the job yields once
- * there is a waiter and it has been suspended for longer than the lock's TTL. Release 0.1.0 needed no waiter.
+ * there is a waiter and it has been suspended for longer than the lock's TTL.
  *
  * Returns a function that reports whether to yield the lock now. Call it periodically.
  */

@@ -14,7 +14,6 @@ import { runTool, tryTool } from '../../host/process/system-tool.ts';
 import { declareFirst } from '../folder/open-folder.ts';
 import { hasFolderSettled, hasUnitSettled } from '../health/health-file.ts';
 import { readUnit } from '../job/unit-flag.ts';
-import { saysSettled } from '../records/sentences.ts';
 import { STATE_PREFIX } from '../service/state-log.ts';
 import { readUnitState, type UnitState } from '../systemd/unit-state.ts';
 import { type Description, lockOfUnit, unitName } from './description.ts';
@@ -183,8 +182,7 @@ async function awaitStart(instance: Instance): Promise<{ messages: string[]; has
     const match = `_SYSTEMD_INVOCATION_ID=${run}`;
     const { stdout } = await tryTool('journalctl', [match, '--quiet', '--output=cat']);
     const messages = stdout.split('\n').filter((line) => line !== '' && !line.startsWith(STATE_PREFIX));
-    const hasSaidSo = messages.some((line) => saysSettled(template, line));
-    if (hasExited || hadSettled || hasSaidSo || performance.now() > deadline)
+    if (hasExited || hadSettled || performance.now() > deadline)
       return { messages: messages.slice(0, MESSAGES_MAX), hasExited };
   }
 }

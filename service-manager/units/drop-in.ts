@@ -1,8 +1,6 @@
 /**
  * The drop-in with which one instance of `bramble-vip@` or `bramble-failover@` gets further flags, and the rights that
  * they need. The templates stay as they are.
- *
- * The flags are on the command line, not in a variable, so that a release which lacks them refuses to start.
  */
 
 import { existsSync, readFileSync, statSync } from 'node:fs';

@@ -21,7 +21,7 @@ export const INVENTORY_LISTS = {
   work: 'bramble_workers',
 } as const satisfies Record<Template, string>;
 
-/** The playbooks and the package of every release recognize their files by this beginning. */
+/** The playbooks and the package recognize their files by this beginning. */
 const ANSIBLE_HEADER = '# Written by Ansible';
 const DECLARED = '# The entry has:';
 

@@ -1,6 +1,6 @@
 /**
  * Turns a command or an inventory's entry into what the node should have. Each has its own rule for a setting that it
- * omits, on which released scripts and inventories depend. No IO.
+ * omits, on which scripts and inventories depend. No IO.
  */
 
 import { isDeepStrictEqual } from 'node:util';

@@ -85,9 +85,8 @@ export function serviceFactsOf(unit: Description, cluster: Facts | null): Servic
   const row = rows.find((each) => each.kind === KINDS[template] && each.name === label) ?? null;
   if (template === 'work') return { row, term: null, failedStarts: 0 };
   const lock = cluster?.locks?.find((each) => each.name === lockOfUnit(unit));
-  const lifeCycle = cluster?.recipes?.lifeCycles?.find((each) => each.name === lockOfUnit(unit));
-  // A holder of release 0.12.0 reports no state.
-  const { state = 'holding', condition = 'working', cannotProbe } = holderOf(lifeCycle, lock) ?? {};
+  const lifeCycle = cluster?.recipes?.lifeCycles.find((each) => each.name === lockOfUnit(unit));
+  const { state, condition, cannotProbe } = holderOf(lifeCycle, lock) ?? {};
   return {
     row,
     term: lock?.holder && state === 'holding' && condition !== 'unproven' ? String(lock.holder.token) : null,

@@ -185,7 +185,6 @@ export class AddressResource implements Resource {
     this.#client.kv.put(ELECTIONS_PREFIX + lock.name, value, { lock, bound: true }).catch(() => {});
   }
 
-  /** Released playbooks wait for a message that begins with `Holding` or `Standing by`. */
   #report(state: string, text: string): void {
     void confirm(this.#context, { address: this.#options.address, state }, text);
   }

@@ -27,7 +27,7 @@ export class Vacancy {
   readonly #client: Client;
   /** Has the MAC addresses of the former holders, separated by spaces. It outlasts a power cut of all nodes. */
   readonly #key: string;
-  /** The last holder that this node saw as a standby. A holder of release 0.10.0 does not record itself. */
+  /** The last holder that this node saw as a standby. A holder cannot record itself while the disks are full. */
   #observed: { readonly token: number; readonly mac: string } | null = null;
 
   constructor(client: Client, address: string) {

@@ -14,6 +14,7 @@ import { readStop } from '../../service-manager/life-cycle/stops.ts';
 import { BACKOFF_MS_MAX } from '../../service-manager/life-cycle/timeouts.ts';
 import { reportKey } from '../../service-manager/records/folders.ts';
 import { lockOfAddress } from '../../service-manager/records/names.ts';
+import { NO_RECIPES } from '../../service-manager/status/facts.ts';
 import { readLifeCycles } from '../../service-manager/status/life-cycle-facts.ts';
 import { lockFacts } from '../../service-manager/status/read.ts';
 import { type ServiceRow, serviceRows } from '../../service-manager/status/rows.ts';
@@ -231,10 +232,8 @@ export class ServiceStage extends Stage {
     const lifeCycles = await readLifeCycles(client, entries);
     const report = entries.find(({ key }) => key === reportKey(this.lockName));
     const recipes = {
+      ...NO_RECIPES,
       elections: [{ name: this.lockName, value: null }],
-      instances: [],
-      jobs: [],
-      consumers: [],
       lifeCycles,
       folders: report ? [{ name: this.lockName, savedMsAgo: 0, ...JSON.parse(report.value) }] : [],
     };

@@ -8,6 +8,7 @@ import { promisify } from 'node:util';
 import test from 'ava';
 import { assessServices } from '#node-manager/doctor/services.ts';
 import type { Facts, RecipeFacts } from '#service-manager/status/facts.ts';
+import { NO_RECIPES } from '#service-manager/status/facts.ts';
 import { RECIPES, SERVICES } from '#service-manager/status/ranking.ts';
 import { serviceRows } from '#service-manager/status/rows.ts';
 import { publicFacts, verdicts } from '#service-manager/status/verdicts.ts';
@@ -26,7 +27,7 @@ const SECRET = 'private text';
 const withRecipes = (recipes: object, more: object = {}): Situation => ({
   nodes: [],
   locks: [],
-  recipes: { elections: [], instances: [], jobs: [], consumers: [], ...recipes },
+  recipes: { ...NO_RECIPES, ...recipes },
   formatSpan: String,
   ...more,
 });

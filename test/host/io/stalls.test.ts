@@ -43,20 +43,15 @@ test('describeStall: names the stalled writes and disks, and nothing in a busy, 
   t.is(told(PENDING, disk(30_000)), 'the disk of n2 has stalled');
   t.is(told({ ...PENDING, write_stall_ms: 4_200 }), 'writes have stalled for 4 s');
   t.is(
-    told(PENDING, disk(9_000), disk(30_000)),
+    told({ ...PENDING, write_stall_ms: 9_000 }, disk(9_000), disk(30_000)),
     'writes have stalled for 9 s; the disks of n2 and n3 have stalled',
-    'a leader of an earlier release does not measure the stall',
   );
-  const withoutN3 = { ...PENDING, 'peer_silent_ms.n3': 20_000 };
-  t.is(told(withoutN3), null);
-  t.is(told(withoutN3, disk(30_000)), 'writes have stalled for 20 s; the disk of n2 has stalled');
 });
 
-test('headline: stalled writes are a failure from 15 s on, whether the leader or an agent measures them', (t) => {
+test('headline: stalled writes are a failure from 15 s on', (t) => {
   const facts = { backups: null, otherServers: [], faults: null, readOnlyNodes: [] };
-  const shown = (leader: Metrics, more = {}): string =>
-    headline(cluster(leader), [], { ...facts, ...more }, { colour: (colour, text) => `${colour} ${text}` });
+  const shown = (leader: Metrics): string =>
+    headline(cluster(leader), [], facts, { colour: (colour, text) => `${colour} ${text}` });
   t.is(shown({ ...PENDING, write_stall_ms: 8_000 }), 'green No problem found.');
   t.is(shown({ ...PENDING, write_stall_ms: 15_000 }), 'red Needs attention: writes have stalled for 15 s');
-  t.is(shown(PENDING, { writeStallMs: 16_000 }), 'red Needs attention: writes have stalled for 16 s');
 });

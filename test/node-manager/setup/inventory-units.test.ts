@@ -35,6 +35,6 @@ test('findOmissions: names the units without an entry, and the nodes whose units
   const members = [{ id: 'pi2', workers: ['sum', 'render'] }, { id: 'pi3' }, { id: 'pi4', workers: [] }];
   t.deepEqual(findOmissions(members, new Map([['pi2', { bramble_workers: [{ name: 'sum' }] }]])), [
     'To get the entry of render, run this command on pi2.',
-    'pi3 may have further units, because its agent is down or runs an earlier release.',
+    'pi3 may have further units, because its agent is down.',
   ]);
 });

@@ -40,7 +40,7 @@ test('an invitation survives line breaks, spaces and surrounding text', (t) => {
   );
 });
 
-test('an invitation carries the tokens’ limits where earlier releases ignore them', (t) => {
+test('an invitation carries the tokens’ limits in a second stream', (t) => {
   const limited = { ...INVITATION, tokenLimits: '{"sensor":{"keys":271}}' };
   const line = encodeInvitation(limited);
   t.deepEqual(decodeInvitation(line), limited);

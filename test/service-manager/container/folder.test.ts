@@ -47,7 +47,7 @@ test('an owner is translated only if this node’s container runs as the result'
   ] as const) {
     const { users, groups } = readContainerOwners(runAs, host);
     t.is(`${users.idOf('pi', 1000)}:${groups.idOf('pi', 1000)}`, expected, JSON.stringify(runAs));
-    t.is(users.nameOf(1001), 'pi', 'a save keeps the name, as in earlier releases');
+    t.is(users.nameOf(1001), 'pi', 'a save keeps the name');
   }
   const unknown = readContainerOwners(null, host).users;
   t.is(unknown.idOf('pi', 1001), 1001);

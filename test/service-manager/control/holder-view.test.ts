@@ -1,4 +1,4 @@
-// When a command takes a holder that reports nothing for one of an earlier release.
+// When a command takes a holder that reports nothing to have started.
 
 import test from 'ava';
 import { hasStarted, type View } from '#service-manager/control/holder-view.ts';

@@ -13,7 +13,7 @@ test.serial('a stop is refused if a client of the lock does not confirm it', (t)
   inCluster(async ({ a: client }) => {
     await client.lock('a');
     const command = new StopStart(client, { name: 'a', label: 'a', to: null, nodes: [], report() {} });
-    await t.throwsAsync(command.stop(0), { message: /runs an earlier release/ });
+    await t.throwsAsync(command.stop(0), { message: /would ignore the stop/ });
     t.is(await readStop(client, 'a'), null);
   }),
 );

@@ -14,6 +14,7 @@ import { Runs } from '#service-manager/life-cycle/runs.ts';
 import { readStop, requestKey, Stops } from '#service-manager/life-cycle/stops.ts';
 import { reportKey } from '#service-manager/records/folders.ts';
 import { CRASHES_MAX } from '#service-manager/records/life-cycles.ts';
+import { NO_RECIPES } from '#service-manager/status/facts.ts';
 import { readLifeCycles } from '#service-manager/status/life-cycle-facts.ts';
 import { serviceRows } from '#service-manager/status/rows.ts';
 import { inCluster } from '../../support/simulated.ts';
@@ -133,7 +134,7 @@ test.serial(
 test('status points to --probe if a failing check keeps a service from starting', (t) => {
   const candidates = [{ node: 'pi1', token: 1, state: 'unhealthy', reason: null, warning: null }];
   const lifeCycles = [{ name: 'a', candidates, failures: [], newerFiles: [] }];
-  const recipes = { elections: [], instances: [], jobs: [], consumers: [], lifeCycles };
+  const recipes = { ...NO_RECIPES, lifeCycles };
   t.regex(serviceRows({ nodes: [], locks: [], recipes, formatSpan: String })[0]?.remedy ?? '', /--probe/);
 });
 

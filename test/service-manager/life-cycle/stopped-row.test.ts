@@ -1,4 +1,5 @@
 import test from 'ava';
+import { NO_RECIPES } from '#service-manager/status/facts.ts';
 import { serviceRows } from '#service-manager/status/rows.ts';
 
 test('a service that was disabled everywhere reports its newer files, and no missing holder', (t) => {
@@ -9,7 +10,7 @@ test('a service that was disabled everywhere reports its newer files, and no mis
     failures: [],
     newerFiles,
   }));
-  const recipes = { elections: [], instances: [], jobs: [], consumers: [], lifeCycles };
+  const recipes = { ...NO_RECIPES, lifeCycles };
   const rows = serviceRows({ nodes: [], locks: [], recipes, formatSpan: String });
   t.is(rows.length, 2);
   for (const row of rows) {

@@ -4,6 +4,7 @@ import test from 'ava';
 import { assessServices } from '#node-manager/doctor/services.ts';
 import { rescuePath } from '#service-manager/records/by-hand.ts';
 import type { CandidateFacts, Unit } from '#service-manager/status/facts.ts';
+import { NO_RECIPES } from '#service-manager/status/facts.ts';
 import { serviceRows } from '#service-manager/status/rows.ts';
 import { readUnits } from '#service-manager/status/units.ts';
 import { writeFiles } from '../../cli/folder/support.ts';
@@ -21,7 +22,7 @@ function rowsWith(queue: string[], report: Partial<CandidateFacts>, more = {}, f
   return serviceRows({
     nodes: ['n1', 'n2'].map((id) => ({ id, address: id, isDown: false, units: [UNIT] })),
     locks: [{ name: 'web', holder, waiters }],
-    recipes: { elections: [], instances: [], jobs: [], consumers: [], lifeCycles, folders },
+    recipes: { ...NO_RECIPES, lifeCycles, folders },
     formatSpan,
   });
 }

@@ -12,6 +12,7 @@ import type {
   RecipeFacts,
   Unit,
 } from '#service-manager/status/facts.ts';
+import { NO_RECIPES } from '#service-manager/status/facts.ts';
 import { describeFaults } from '#service-manager/status/faults.ts';
 import { remedyForUnresponsive } from '#service-manager/status/remedies.ts';
 import { serviceRows } from '#service-manager/status/rows.ts';
@@ -21,7 +22,6 @@ import { delayParts } from '../../support/cluster-view.ts';
 
 const VIP = '10.0.0.53';
 const HELD = { hasAddress: true };
-const NO_RECIPES: RecipeFacts = { elections: [], instances: [], jobs: [], consumers: [] };
 
 /** A node for each unit. `down` stands for a dead node. */
 const nodesWith = (...units: (Partial<Unit> | 'down')[]): NodeFacts[] =>
@@ -194,6 +194,7 @@ const job = (name: string, more: Partial<JobFacts> = {}): JobFacts => ({
 test('serviceRows: puts failures first, then warnings, and lists an address once', (t) => {
   const consumer = { log: 'l', lag: 3, state: 'ok' as const };
   const recipes: RecipeFacts = {
+    ...NO_RECIPES,
     elections: [
       { name: 'e', value: 'v' },
       { name: `vip-${VIP}`, value: 'pi1' },
@@ -228,6 +229,8 @@ test('serviceRows: a queue shows its jobs and where they run, and warns of parke
       waiting: 0,
       running: 0,
       parked: 0,
+      suspects: 0,
+      problem: null,
       workers: [],
       ...more,
     };

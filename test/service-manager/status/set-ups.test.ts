@@ -5,6 +5,7 @@ import { assessSetUps } from '#node-manager/doctor/services.ts';
 import type { SetUp } from '#service-manager/records/set-ups.ts';
 import { compareForMove } from '#service-manager/status/differences.ts';
 import type { Facts, LockFacts, NodeFacts, RecipeFacts, Unit } from '#service-manager/status/facts.ts';
+import { NO_RECIPES } from '#service-manager/status/facts.ts';
 import { serviceRows } from '#service-manager/status/rows.ts';
 import { parseUnits } from '#service-manager/status/units.ts';
 import { publicFacts, verdicts } from '#service-manager/status/verdicts.ts';
@@ -42,7 +43,7 @@ const factsWith = (recipes: Partial<RecipeFacts>, more: Partial<Facts> = {}) => 
   locks: queue(party(1), 2, 3),
   formatSpan: String,
   ...more,
-  recipes: { elections: [], instances: [], jobs: [], consumers: [], ...recipes },
+  recipes: { ...NO_RECIPES, ...recipes },
 });
 const rowsOf = (recipes: Partial<RecipeFacts>, more?: Partial<Facts>) =>
   serviceRows(factsWith(recipes, more));
@@ -132,7 +133,17 @@ test('a failing worker shows in its queue’s row, or in a row of its own', (t) 
   const failedWorkers = [{ name: 'sum', reason: 'exited with 1' }];
   const nodes = nodesWith({ units: [], failedWorkers }).slice(0, 1);
   const queues = [
-    { log: 'l', name: 'sum', state: 'ok' as const, waiting: 0, running: 0, parked: 0, workers: [] },
+    {
+      log: 'l',
+      name: 'sum',
+      state: 'ok' as const,
+      waiting: 0,
+      running: 0,
+      parked: 0,
+      suspects: 0,
+      problem: null,
+      workers: [],
+    },
   ];
   for (const [name, recipes] of Object.entries({ sum: {}, 'sum of l': { queues } })) {
     t.like(rowsOf(recipes, { nodes }), [{ name, problems: ['n1 has a failed unit: exited with 1'] }]);
