@@ -7,13 +7,7 @@ import { existsSync, statfsSync, statSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { makeDurable, removeEmptyFolder, removeFile } from '../../core/node/durable-files.ts';
 import { findProgram } from '../../core/node/programs.ts';
-import {
-  type BackupStep,
-  ENABLE_COMMAND,
-  PYTHON,
-  readNodeBackups,
-  TIMER,
-} from '../../host/installation/backups.ts';
+import { type BackupStep, ENABLE_COMMAND, PYTHON, TIMER } from '../../host/installation/backups.ts';
 import { readText, writeFile } from '../../host/installation/files.ts';
 import { thisNode } from '../../host/installation/node-config.ts';
 import { BACKUP_DEFAULTS, type BackupSettings } from '../../host/installation/schema.ts';
@@ -46,16 +40,6 @@ export async function enableBackups(context: Context): Promise<void> {
     if (!(error instanceof CommandError)) throw error;
     context.output.message(`Warning: this node takes no backups. ${error.message}`);
   }
-}
-
-/** A purge keeps the backups, but retention cannot tell them from those of a new cluster. */
-export function warnOfEarlierBackups({ output }: Context, server: { cluster: string; node: string }): void {
-  const prefix = `${server.cluster}-${server.node}`;
-  const { folder, ageMs } = readNodeBackups({ ...BACKUP_DEFAULTS, prefix });
-  if (ageMs !== null)
-    output.message(
-      `Warning: ${folder} has backups of an earlier cluster, which this one’s will replace within a week. To keep them, move them to another folder.`,
-    );
 }
 
 async function enableTimer(): Promise<void> {

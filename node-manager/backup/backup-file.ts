@@ -14,20 +14,20 @@
  * backup interrupted by a signal removes its temporary file. After kill -9, the next backup to that path removes it.
  */
 
-import { createReadStream, fstatSync, lstatSync, statSync } from 'node:fs';
+import { createReadStream, existsSync, fstatSync, lstatSync, statSync } from 'node:fs';
 import { type FileHandle, open } from 'node:fs/promises';
 import process from 'node:process';
 import { buffer as readAll } from 'node:stream/consumers';
 import { StreamReader } from '../../core/base/byte-streams.ts';
-import { Reader, utf8, Writer } from '../../core/base/bytes.ts';
+import { Reader, Writer } from '../../core/base/bytes.ts';
 import { crc32c } from '../../core/base/crc32c.ts';
 import type { Steps } from '../../core/base/steps.ts';
 import { commitDraft, removeFile } from '../../core/node/durable-files.ts';
 import { writeAll } from '../../core/storage/fs/descriptors.ts';
 import type { SnapshotBytes } from '../../core/wire/peer-codec.ts';
 import { CommandError, EXIT, wrongUsage } from '../../host/process/exit.ts';
+import { BACKUP_MAGIC as MAGIC, readOrigin } from './backup-origin.ts';
 
-const MAGIC = utf8('bramble backup 1\n');
 const CHUNK_BYTES = 1_048_576;
 const BLOCK_OVERHEAD_BYTES = 8;
 /** Large enough for a state machine in which every table (keys, locks, sessions and so on) is at its size limit. */
@@ -39,7 +39,11 @@ const TERMINATION_SIGNALS = ['SIGINT', 'SIGTERM', 'SIGHUP'] as const;
  * version.
  */
 async function checkReplaceable(file: string, path: string): Promise<void> {
-  if (lstatSync(file, { throwIfNoEntry: false })?.isFile() !== true) return;
+  const isFile = lstatSync(file, { throwIfNoEntry: false })?.isFile();
+  // The rename would replace whatever is at `path`. Replacing /dev/stdout would affect the whole machine.
+  if (isFile === false && file === path)
+    throw wrongUsage(`Cannot write ${path}: it is a link, directory or device, not a regular file`);
+  if (isFile !== true) return;
   const expected = MAGIC.subarray(0, 'bramble backup '.length);
   const head = await readAll(createReadStream(file, { end: expected.length - 1 })).catch((error: Error) => {
     if ((error as NodeJS.ErrnoException).code === 'ENOENT') return new Uint8Array();
@@ -54,8 +58,25 @@ async function checkReplaceable(file: string, path: string): Promise<void> {
 }
 
 /**
+ * If `path` is a backup of another cluster than `draft`, renames it to `path.CLUSTER_ID` and returns that name. The
+ * cluster may be lost, and this file its last backup. Only a later backup of that cluster replaces the renamed file.
+ */
+async function moveOtherClusterAside(path: string, draft: string): Promise<string | null> {
+  const origin = existsSync(path) ? await readOrigin(path) : null;
+  if (origin === null || origin.clusterId === (await readOrigin(draft))?.clusterId) return null;
+  for (let aside = `${path}.${origin.clusterId}`; ; aside += '.1') {
+    if (existsSync(aside)) {
+      const earlier = await readOrigin(aside);
+      if (earlier?.clusterId !== origin.clusterId || earlier.index > origin.index) continue;
+    }
+    commitDraft(path, aside);
+    return aside;
+  }
+}
+
+/**
  * Writes a backup to `path`. `writeBlocks` gets two functions: `block` writes one block, and `restart` discards all blocks
- * written so far.
+ * written so far. Resolves to the new name of another cluster's backup that was at `path`, or null.
  */
 export async function writeBackup(
   path: string,
@@ -63,11 +84,7 @@ export async function writeBackup(
     block: (bytes: Uint8Array | SnapshotBytes) => Promise<void>,
     restart: () => Promise<void>,
   ) => Promise<void>,
-): Promise<void> {
-  // The rename would replace whatever is at `path`. Replacing /dev/stdout would affect the whole machine.
-  if (lstatSync(path, { throwIfNoEntry: false })?.isFile() === false) {
-    throw wrongUsage(`Cannot write ${path}: it is a link, directory or device, not a regular file`);
-  }
+): Promise<string | null> {
   const temporary = `${path}.new`;
   await checkReplaceable(path, path);
   await checkReplaceable(temporary, path);
@@ -121,11 +138,13 @@ export async function writeBackup(
     await block(new Uint8Array());
     await flush();
     await file.sync();
+    const aside = ownsTemporaryName(file) ? await moveOtherClusterAside(path, temporary) : null;
     if (!ownsTemporaryName(file)) {
       const problem = 'another backup to this file has started';
       throw new CommandError(`Cannot write ${path}: ${problem}; run one at a time`, EXIT.refused);
     }
     commitDraft(temporary, path);
+    return aside;
   } catch (error) {
     removeTemporary(file);
     // Wrap only file system errors, such as a full disk. Other errors already have a clear message.

@@ -3,7 +3,6 @@
 import type { Reason } from '../../core/base/codes.ts';
 import { crc32c } from '../../core/base/crc32c.ts';
 import { RefusedError } from '../../core/base/errors.ts';
-import { lacksFeature } from '../../core/base/features.ts';
 import { retry } from '../../core/client/request/retry.ts';
 import type { Client } from '../../core/index.ts';
 import type { LogInfo } from '../../core/state-machine/commands.ts';
@@ -47,7 +46,7 @@ export async function backUp(context: Context): Promise<number> {
   return withClient(context, async (client) => {
     const { output } = context;
     let summary = { index: 0, logs: 0, records: 0 };
-    await writeBackup(path, async (write, restart) => {
+    const aside = await writeBackup(path, async (write, restart) => {
       const copy = async (): Promise<void> => {
         const countBytes = progressCounter(output, 'Copied');
         const writeBlock = (bytes: Uint8Array): Promise<void> => {
@@ -65,6 +64,7 @@ export async function backUp(context: Context): Promise<number> {
         await restart();
       });
     });
+    reportAside(output, path, aside);
     const { index, logs, records } = summary;
     if (context.settings.switch('json')) await output.json({ file: path, index, logs, records });
     else if (!context.settings.switch('quiet'))
@@ -79,7 +79,7 @@ async function backUpStopped({ folder, settings, output }: Context, path: string
   const { index, term, logs } = server.payload;
   let records = 0;
   try {
-    await writeBackup(path, async (writeBlock) => {
+    const aside = await writeBackup(path, async (writeBlock) => {
       const countBytes = progressCounter(output, 'Copied');
       await writeBlock(new SnapshotBytes(server.payload));
       for await (const record of server.records()) {
@@ -88,6 +88,7 @@ async function backUpStopped({ folder, settings, output }: Context, path: string
         records += 1;
       }
     });
+    reportAside(output, path, aside);
   } finally {
     await server.close();
   }
@@ -100,6 +101,10 @@ async function backUpStopped({ folder, settings, output }: Context, path: string
     );
   }
   return EXIT.fine;
+}
+
+function reportAside(output: Output, path: string, aside: string | null): void {
+  if (aside !== null) output.message(`${path} was a backup of another cluster, so it is kept as ${aside}`);
 }
 
 /** Returns a function that counts bytes and updates the terminal's progress line at each MiB. */
@@ -155,9 +160,8 @@ export async function copyLogs(
     try {
       if (isPinned) return await client.recordsOf(index, { id, from });
     } catch (error) {
-      // A new leader has not pinned the records, and a server of an older release does not support this request.
-      const isUnpinned = error instanceof RefusedError && error.reason === 'history-trimmed';
-      if (!isUnpinned && !lacksFeature(error, 'pinned-backups')) throw error;
+      // A new leader has not pinned the records.
+      if (!(error instanceof RefusedError && error.reason === 'history-trimmed')) throw error;
       isPinned = false;
     }
     const { records } = await client.read(name, {

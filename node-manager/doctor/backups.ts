@@ -15,7 +15,10 @@ import {
 import { thisNode } from '../../host/installation/node-config.ts';
 import { CommandError } from '../../host/process/exit.ts';
 import { tryTool } from '../../host/process/system-tool.ts';
+import type { ServerConfig } from '../server/server-config.ts';
+import { localClusterId } from './cluster.ts';
 import { type Finding, ok, warning } from './finding.ts';
+import { listOtherBackups } from './other-backups.ts';
 
 export interface BackupState extends NodeBackups {
   readonly isEnabled: boolean;
@@ -28,7 +31,7 @@ export interface BackupState extends NodeBackups {
   readonly ageMsMax: number;
 }
 
-export async function checkBackups(server: { cluster: string; node: string }): Promise<readonly Finding[]> {
+export async function checkBackups(server: ServerConfig): Promise<readonly Finding[]> {
   if (!existsSync(PACKAGED_TIMER)) return [];
   const succeeds = async (...args: string[]) => (await tryTool('systemctl', args, 5_000)).problem === null;
   try {
@@ -44,7 +47,7 @@ export async function checkBackups(server: { cluster: string; node: string }): P
       hasStored: existsSync(join(settings.state, 'local')),
       ageMsMax: settings.max_age_seconds * 1_000,
     };
-    return [assessBackups(state)];
+    return [assessBackups(state), ...(await listOtherBackups(settings, await localClusterId(server)))];
   } catch (error) {
     if (!(error instanceof CommandError)) throw error;
     return [warning('backups', error.message, 'correct that file')];

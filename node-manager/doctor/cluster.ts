@@ -27,7 +27,7 @@ import { assessTables, findCulprits } from './tables.ts';
 
 /** A handshake and a request take two round trips. */
 const TIMEOUT_MS = 2.5 * ROUND_TRIP_MS_MAX;
-const ORIGINAL_TIMEOUT_MS = 2_000;
+const BRIEF_TIMEOUT_MS = 2_000;
 
 export async function checkCluster(config: ServerConfig, version: string): Promise<readonly Finding[]> {
   const lost = lostAddress(config);
@@ -50,13 +50,19 @@ export async function checkCluster(config: ServerConfig, version: string): Promi
   return [warning('address', `the move to ${config.listen} is waiting for a majority`, remedy), ...findings];
 }
 
+/** Null if this node's server does not respond or belongs to no cluster. `checkCluster` reports that. */
+export async function localClusterId({ listen, keyFile }: ServerConfig): Promise<string | null> {
+  const status = await queryStatus([connectableAddress(listen)], keyFile, BRIEF_TIMEOUT_MS).catch(() => null);
+  return status?.clusterId || null;
+}
+
 /** A clone of a node's disk looks like that node at a new address, except that the original still responds. */
 async function assessLostAddress(
   { node, listen, keyFile, dataDir }: ServerConfig,
   lost: LostAddress,
 ): Promise<Finding> {
   // Only root can read the key.
-  const query = () => queryStatus([listen], keyFile, ORIGINAL_TIMEOUT_MS).catch(() => null);
+  const query = () => queryStatus([listen], keyFile, BRIEF_TIMEOUT_MS).catch(() => null);
   const atFormer = dataDir === DATA_FOLDER ? await query() : null;
   return atFormer?.servers[0]?.status?.node === node
     ? wrong(

@@ -13,7 +13,7 @@ import { notice } from '../../host/io/report.ts';
 import type { Context } from '../../host/parsing/command.ts';
 import { CommandError, EXIT, wrongUsage } from '../../host/process/exit.ts';
 import { describeOtherServers } from '../../service-manager/status/other-servers.ts';
-import { enableBackups, warnOfEarlierBackups } from '../backup/automatic.ts';
+import { enableBackups } from '../backup/automatic.ts';
 import { connectTo, isVoting, readStatus, reportNode } from './cluster.ts';
 import { readExistingServer } from './existing.ts';
 import { chooseIdentity } from './identity.ts';
@@ -78,7 +78,6 @@ async function start(context: Context, founder: Founder): Promise<number> {
   await writeFiles(founder);
   await startServices(context);
   await enableBackups(context);
-  if (founder.isKeyNew) warnOfEarlierBackups(context, founder.server);
   return reportVoter(context, founder);
 }
 

@@ -2,19 +2,23 @@
 
     backup.py CONFIG
 
-CONFIG is a JSON file with fields of `Config`. The file and each field are optional. The Debian package installs this script,
-and it also runs beside earlier releases, so it may use only the commands and flags that all releases have.
+CONFIG is a JSON file with fields of `Config`. The file and each field are optional. The Debian package installs this script.
 
 A backup gets its final name only after it is verified or completely uploaded. Old backups are deleted only after that,
-and only those of this cluster and node.
+and only those with this node's prefix. A cluster that replaces a lost one has the same prefix but another id, so the newest
+backup of each cluster id stays, and so does every file whose origin is unknown.
+
+SFTP cannot read just the start of a file, so `origins.json` in the folder `state` remembers the origins of the copies.
+`other-copies.json` there lists the copies of other clusters, for `bramble doctor`.
 
 Each step leaves its result in the folder `state`, for the commands and the agent. The step `local` stores the backup, and
 `remote` copies it. A success updates the time of the file STEP, and a failure writes its message to STEP.failed.
-Released playbooks also look for the words "Cannot copy" in the output.
+The role looks for the words "Cannot copy" in the output.
 """
 
 from __future__ import annotations
 
+import io
 import json
 import os
 import re
@@ -27,11 +31,12 @@ from collections.abc import Iterator
 from contextlib import contextmanager, suppress
 from dataclasses import dataclass, fields
 from pathlib import Path
-from typing import Any
+from typing import Any, NamedTuple
 
 OTHER_FOLDER = "with bramble auto-backup enable --folder, or with the Ansible variable bramble_backup_folder"
 # Exists while bramble-backup-retry.service runs the backup.
 RETRY_FLAG = Path("/run/bramble-backup-retry/active")
+MAGIC = b"bramble backup 1\n"
 
 
 @dataclass(frozen=True)
@@ -47,6 +52,16 @@ class Config:
     ssh_key: str = "/etc/bramble/backup-ssh.key"
     max_age_seconds: float = 129600
     state: str = "/var/lib/bramble-backup"
+
+
+class Origin(NamedTuple):
+    cluster: str
+    # The last Raft log entry in the backup. It orders the backups of a cluster, whatever the clocks said.
+    entry: int
+
+
+# By file name. A backup whose origin is unknown is absent.
+Origins = dict[str, Origin]
 
 
 def read_json(path: Path) -> dict[str, Any]:
@@ -95,14 +110,69 @@ def sync(*paths: Path) -> None:
 
 
 def newest_first(config: Config, names: list[str]) -> list[str]:
-    """The backups of this cluster and node among `names`."""
+    """The backups with this node's prefix among `names`."""
     own = re.compile(re.escape(config.prefix) + r"-\d{8}T\d{6}Z\.backup")
     return sorted(filter(own.fullmatch, names), reverse=True)
 
 
-def expired(config: Config, names: list[str], newest: str) -> list[str]:
+def read_varint(head: io.BytesIO) -> int:
+    value = shift = 0
+    while (byte := head.read(1)[0]) >= 0x80:
+        value |= (byte & 0x7F) << shift
+        shift += 7
+    return value | byte << shift
+
+
+def read_origin(path: Path) -> Origin | None:
+    """Reads the same bytes as node-manager/backup/backup-origin.ts."""
+    try:
+        with path.open("rb") as file:
+            head = io.BytesIO(file.read(128))
+        magic, _block_bytes = head.read(len(MAGIC)), head.read(4)
+        entry, _term, _configuration_bytes, _format, id_bytes = (read_varint(head) for _ in range(5))
+        cluster = head.read(min(id_bytes, 128)).decode("latin-1")
+    except (OSError, IndexError):
+        return None
+    return Origin(cluster, entry) if magic == MAGIC and re.fullmatch("[0-9a-f]{32}", cluster) else None
+
+
+def local_origins(config: Config) -> Origins:
+    names = newest_first(config, os.listdir(config.folder))
+    return {name: origin for name in names if (origin := read_origin(Path(config.folder, name)))}
+
+
+def remembered_origins(config: Config) -> Origins:
+    try:
+        return {name: Origin(*origin) for name, origin in json.loads(Path(config.state, "origins.json").read_bytes()).items()}
+    except (OSError, AttributeError, TypeError, ValueError):
+        return {}
+
+
+def write_state(config: Config, name: str, value: object) -> None:
+    draft = Path(config.state, f"{name}.new")
+    draft.write_text(json.dumps(value))
+    sync(draft)
+    os.replace(draft, Path(config.state, name))
+
+
+def cluster_of(name: str, origins: Origins) -> str | None:
+    return origins[name].cluster if name in origins else None
+
+
+def expired(config: Config, names: list[str], newest: str, origins: Origins) -> list[str]:
     """The names to delete. `newest` always stays, even if the clock was set back."""
-    return [name for name in newest_first(config, names) if name != newest][config.keep - 1 :]
+    older = [name for name in newest_first(config, names) if name != newest]
+
+    def is_last_of_other_cluster(name: str) -> bool:
+        cluster = cluster_of(name, origins)
+        if cluster == cluster_of(newest, origins):
+            return False
+        # Files of unknown origin may each come from a different cluster.
+        if cluster is None:
+            return True
+        return name == max((each for each in older if cluster_of(each, origins) == cluster), key=lambda each: origins[each].entry)
+
+    return [name for name in older[config.keep - 1 :] if not is_last_of_other_cluster(name)]
 
 
 def data_bytes(config: Config) -> int:
@@ -175,7 +245,12 @@ def back_up(config: Config) -> Path:
     finally:
         clean_up()
     os.sync()
-    for old in expired(config, os.listdir(folder), name):
+    origins = local_origins(config)
+    if config.copy_to:
+        # A copy can outlive its local file. Without its origin it is never deleted, so a failure here loses nothing.
+        with suppress(OSError):
+            write_state(config, "origins.json", remembered_origins(config) | origins)
+    for old in expired(config, os.listdir(folder), name, origins):
         (folder / old).unlink()
     sync(folder)
     return folder / name
@@ -197,9 +272,20 @@ def copy(config: Config, backup: Path) -> None:
 
     draft = f"{config.prefix}.part"
     # With -f, the destination syncs the file before older ones are deleted. A server that cannot do so ignores it.
-    names = sftp(f'put -f "{backup}" {draft}', f"rename {draft} {backup.name}", "ls -1").splitlines()
-    if old := expired(config, [name.strip() for name in names], backup.name):
+    listing = sftp(f'put -f "{backup}" {draft}', f"rename {draft} {backup.name}", "ls -ln").splitlines()
+    # With -n, the client formats the lines, so their columns do not depend on the server.
+    rows = [line.split(maxsplit=8) for line in listing]
+    sizes = {row[8]: int(row[4]) for row in rows if len(row) == 9 and row[4].isdigit()}
+    local = local_origins(config)
+    origins = remembered_origins(config) | local
+    old = expired(config, list(sizes), backup.name, origins)
+    if old:
         sftp(*(f"rm {name}" for name in old))
+    kept = [name for name in newest_first(config, list(sizes)) if name not in old]
+    write_state(config, "origins.json", {name: origins[name] for name in kept if name in origins} | local)
+    others = [name for name in kept if cluster_of(name, origins) != cluster_of(backup.name, origins)]
+    files = [{"name": name, "bytes": sizes[name], "clusterId": cluster_of(name, origins)} for name in others]
+    write_state(config, "other-copies.json", {"copyTo": config.copy_to, "files": files})
 
 
 def write_metrics(config: Config) -> None:
