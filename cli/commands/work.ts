@@ -61,7 +61,7 @@ const WORK: Command = {
     'Start this command on every node. Each record is a job, which one worker at a time runs. CMD receives the record on stdin, and BRAMBLE_LOG, BRAMBLE_OFFSET, BRAMBLE_QUEUE, BRAMBLE_ATTEMPT, BRAMBLE_LOCK and BRAMBLE_TOKEN. When it exits with 0, the job is done; with --json bramble then prints {"log","queue","offset","attempt"}.',
     'A job runs at least once, and its result is committed exactly once. With --results, that result is CMD’s stdout, as one record. Empty output adds no record, and more than 1,023 KiB fails the attempt. A worker whose --results or --tag differs from a running one’s exits with 78 before its first job.',
     'With --tag, every job adds a record, which begins with LOG/NAME/OFFSET and a tab. bramble work wait --print then prints the results in the order of their jobs.',
-    'After CMD has exited with 0, bramble waits up to 5 s for background processes to close its output. It then warns, and commits what it has.',
+    'After CMD has exited with 0, bramble waits up to 5 s for background processes to close its output. With --results, the attempt fails if one still has its stdout, because the result may be incomplete.',
     'A failed job is retried after a delay, preferably on another worker, and parked after --attempts. If a worker dies, is suspended or loses its lock, another one runs its jobs. A termination signal is passed to CMD, and its job returns to the queue without using an attempt, even if CMD exits with 0, unless you pass --finishes-work.',
     'If the cluster is unreachable at the start, bramble says so and waits for it, unless --timeout is set. It exits with 5 after --wait.',
   ],

@@ -2,7 +2,7 @@
  * Runs the CMD of `bramble work` for each job.
  *
  * Invariant: a job is completed only after CMD has exited with 0, and without --finishes-work only if no termination
- * signal came first.
+ * signal came first. With --results, every process must also have closed CMD's stdout.
  */
 
 import { setTimeout as sleep } from 'node:timers/promises';
@@ -34,6 +34,7 @@ import { tagResult } from './tagged-results.ts';
 const RESULT_BYTES_MAX = RECORD_BYTES_MAX - 1_024;
 /** How long to wait for the stderr of a terminated CMD. A suspended wrapper does not report it. */
 const REPORT_WAIT_MS = 1_000;
+const OPEN_OUTPUT_REMEDY = `End the script with "wait", or redirect that process's stdout and stderr`;
 
 export interface WorkerPlan {
   readonly log: string;
@@ -200,7 +201,7 @@ class CommandWorker {
     lock: LockHandle,
   ): Promise<Buffer> {
     const { log, name, results, graceMs, timeLimitMs } = this.#plan;
-    const { job, program } = supervisor;
+    const { job } = supervisor;
     if (job.isSuspended) this.#leave(SUSPENDED);
     // After a suspend, the wrapper may not have reported the end of the previous run yet.
     await job.whenIdle();
@@ -226,20 +227,21 @@ class CommandWorker {
       .finally(suspension.stop);
     if (suspension.signal.aborted) this.#leave(SUSPENDED);
     const exit = await this.#exitCode(result, lock);
-    if (
-      this.#interrupted.aborted &&
-      (exit !== EXIT.fine || !this.#context.settings.switch('finishes-work'))
-    ) {
-      this.#context.output.message(
-        `${program} was interrupted, so job ${record.offset} of "${log}" will run again`,
-      );
-      throw this.#interrupted.reason;
-    }
+    if (exit !== EXIT.fine || !this.#context.settings.switch('finishes-work'))
+      this.#returnIfInterrupted(record);
     return this.#outputOf(result, exit, record);
   }
 
+  /** After a termination signal, gives the job back without using an attempt. */
+  #returnIfInterrupted({ log, offset }: LogRecord): void {
+    if (!this.#interrupted.aborted) return;
+    const { program } = this.#main;
+    this.#context.output.message(`${program} was interrupted, so job ${offset} of "${log}" will run again`);
+    throw this.#interrupted.reason;
+  }
+
   /** Throws if the attempt has failed. */
-  async #outputOf(result: RunResult, exit: number, { log, offset }: LogRecord): Promise<Buffer> {
+  async #outputOf(result: RunResult, exit: number, record: LogRecord): Promise<Buffer> {
     const { captured, stopped: isOverLimit } = result.end as Extract<JobEnd, { type: 'ended' }>;
     const report = isOverLimit
       ? Promise.race([captured, sleep(REPORT_WAIT_MS, undefined, { ref: false })])
@@ -250,9 +252,18 @@ class CommandWorker {
     if (exit !== EXIT.fine)
       throw new AttemptError(exit, stderr, isOverLimit ? 'exceeded its time limit' : null);
     if (stdout === undefined) throw new AttemptError(exit, stderr, 'ended, but its output was lost');
+    if (isOpen && this.#plan.results !== null) {
+      this.#returnIfInterrupted(record);
+      throw new AttemptError(
+        exit,
+        stderr,
+        `exited while a background process kept its stdout open. ${OPEN_OUTPUT_REMEDY}`,
+      );
+    }
+    // Without --results, the output goes to the worker's own stdout and stderr, and nothing is stored.
     if (isOpen)
       this.#context.output.message(
-        `Warning: the output of job ${offset} of "${log}" may be incomplete, because a background process of ${this.#main.program} kept it open. End the script with "wait", or redirect that process's stdout and stderr`,
+        `Warning: the output of job ${record.offset} of "${record.log}" may be incomplete, because a background process of ${this.#main.program} kept it open. ${OPEN_OUTPUT_REMEDY}`,
       );
     return Buffer.from(stdout, 'base64');
   }

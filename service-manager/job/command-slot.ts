@@ -54,6 +54,8 @@ export class CommandSlot {
   #isTerminated = false;
   /** True from CMD's exit until its captured output is reported. */
   #awaitsOutput = false;
+  /** Whether a signal came in that time. It may have killed the process that was still writing. */
+  #isOutputInterrupted = false;
   /** Whether CMD has started after a signal to the group, and so has missed it. */
   #hasMissedSignal = false;
   #fallbackTimer: NodeJS.Timeout | null = null;
@@ -148,6 +150,7 @@ export class CommandSlot {
   /** Reports a signal that the wrapper has received. Call the result once it is known whether CMD's group got it too. */
   onSignal(signal: NodeJS.Signals): (wasForGroup: boolean) => void {
     const hadCommand = this.#child !== null;
+    this.#isOutputInterrupted = this.#awaitsOutput;
     // The signal may also kill a filter. The watcher must learn of it first, or it would commit the incomplete output.
     if (hadCommand || this.#awaitsOutput) this.#options.send({ type: 'signalled', signal });
     return (wasForGroup) => {
@@ -192,9 +195,11 @@ export class CommandSlot {
       if (input === undefined) this.commandEnd = end;
       if (capture === undefined) return this.#options.send(end);
       this.#awaitsOutput = true;
+      this.#isOutputInterrupted = false;
       void capture.finish().then((captured) => {
         this.#awaitsOutput = false;
-        this.#options.send({ ...end, captured });
+        const isOpen = captured.isOpen || this.#isOutputInterrupted;
+        this.#options.send({ ...end, captured: { ...captured, isOpen } });
       });
     });
     this.#watchLease();

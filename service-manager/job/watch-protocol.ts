@@ -41,7 +41,7 @@ export interface Captured {
   readonly stdout: string | null;
   /** The end of it. */
   readonly stderr: string;
-  /** True if a background process still had CMD's output open at the end of the wait. */
+  /** True if a background process still had CMD's output open at the end of the wait, or when a signal came. */
   readonly isOpen: boolean;
 }
 

@@ -40,38 +40,56 @@ test.serial(
   },
 );
 
-test.serial('late output is part of a result, and a background process causes only a warning', async (t) => {
-  await submit('a', 'late\ndaemon\nempty\nbad');
-  const script = `case $(cat) in
+test.serial(
+  'late output is part of a result, and an attempt fails while a background process has its stdout',
+  async (t) => {
+    await submit('a', 'late\ndaemon\nempty\nbad\ndetached');
+    const script = `case $(cat) in
     late) echo heading; exec > >(sleep 0.5; tr a-z A-Z); echo body;;
     daemon) echo started; sleep 600 & ;;
     bad) exit 1;;
+    detached) echo started; sleep 600 >/dev/null & ;;
   esac`;
-  const { stderr } = await work(
-    'a --name q --results a.out --tag --attempts 1 --concurrency 4 --no-follow',
-    script,
-  ).ended;
-  t.deepEqual(stderr.match(/job \d of "a" may be incomplete/g), ['job 1 of "a" may be incomplete']);
-  t.regex((await run('read a.out')).stdout, /^a\/q\/1\tstarted$/m);
-  const printed = await run('work wait a --name q --print a.out --json');
-  t.is(printed.code, 1);
-  t.deepEqual(
-    jsonLines(printed.stdout),
-    ['heading\nBODY\n', 'started\n', ''].map((data, offset) => ({ log: 'a', queue: 'q', offset, data })),
-  );
-  t.regex((await run('work wait a --name q --print a')).stderr, /4 jobs are without a tagged result in "a"/);
-});
-
-test.serial(
-  'a stop that also ends a filter returns the job, and commits no part of its output',
-  async (t) => {
-    await submit('d', 'one');
-    const script = 'echo heading; (while kill -0 $$; do sleep 0.1; done; kill $PPID) 2>/dev/null &';
-    const { stderr } = await work('d --name q --results d.out', script).ended;
-    t.regex(stderr, /job 0 of "d" will run again/);
-    t.like(await run('read d.out'), { code: 0, stdout: '' });
+    const { stderr } = await work(
+      'a --name q --results a.out --tag --attempts 1 --concurrency 4 --no-follow',
+      script,
+    ).ended;
+    t.deepEqual(stderr.match(/Job \d(?= of "a" is parked: .* kept its stdout open)/g), ['Job 1']);
+    const printed = await run('work wait a --name q --print a.out --json');
+    t.is(printed.code, 1);
+    t.deepEqual(jsonLines(printed.stdout), [
+      { log: 'a', queue: 'q', offset: 0, data: 'heading\nBODY\n' },
+      { log: 'a', queue: 'q', offset: 2, data: '' },
+      { log: 'a', queue: 'q', offset: 4, data: 'started\n' },
+    ]);
+    t.regex(
+      (await run('work wait a --name q --print a')).stderr,
+      /5 jobs are without a tagged result in "a"/,
+    );
   },
 );
+
+test.serial('without --results, a background process that keeps the output open fails no job', async (t) => {
+  await submit('e', 'one');
+  const script = 'while kill -0 $PPID; do sleep 0.1; done >/dev/null 3>&2 2>/dev/null &';
+  await work('e --name q --attempts 1 --time-limit 2s --no-follow', script).ended;
+  t.like(await run('work wait e --name q'), { code: 0 });
+});
+
+for (const [log, flags] of [
+  ['d', ''],
+  ['f', ' --finishes-work'],
+] as const)
+  test.serial(
+    `a stop that also ends a filter returns the job, and commits no part of its output${flags}`,
+    async (t) => {
+      await submit(log, 'one');
+      const script = 'echo heading; (while kill -0 $$; do sleep 0.1; done; kill $PPID) 2>/dev/null &';
+      const { stderr } = await work(`${log} --name q --results ${log}.out${flags}`, script).ended;
+      t.regex(stderr, /job 0 of "." will run again/);
+      t.like(await run(`read ${log}.out`), { code: 0, stdout: '' });
+    },
+  );
 
 test.serial('a mistyped queue, skipped jobs and a queue that feeds itself are reported', async (t) => {
   await submit('b', 'one');
