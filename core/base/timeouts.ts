@@ -73,6 +73,10 @@ export const REPORT_TTL_MS = 3 * REPORT_EVERY_MS + ROUND_TRIP_MS_MAX;
 export const JOIN_EVERY_MS = 1_000;
 /** Such a request is outdated after this time. */
 export const JOIN_REQUEST_TTL_MS = 3 * JOIN_EVERY_MS + ROUND_TRIP_MS_MAX;
+/** An empty server without peers listens this long for the members of an existing cluster before it founds its own. */
+export const FOUNDER_LISTENS_MS = 1_500;
+/** It waits this much longer for a server that has called to name its cluster, which takes a handshake and a query. */
+export const CALLER_REPLY_MS_MAX = 2 * ROUND_TRIP_MS_MAX;
 /** A member without a leader for this long may have been removed, so it requests to join. */
 export const LEADERLESS_MS_MAX = 3_000;
 /** The bounds of the time between two periodic checks. They enclose two heartbeat intervals of a busy cluster. */
@@ -355,6 +359,7 @@ assert(IDLE_NOTICE_MS >= 2 * ELECTION_TIMEOUT_CEILING_MS, 'followers must hear t
 assert(PROBE_EVERY_MS + SLEEP_MS_MAX < RESPONSIVE_MS, 'probes alone must keep an idle peer responsive');
 assert(2 * (PROBE_EVERY_MS + SLEEP_MS_MAX) < DOWN_AFTER_MS, 'a peer must not be down after one lost probe');
 assert(DOWN_AFTER_MS < MOVED_AFTER_MS, 'a member must be down before another address replaces its own');
+assert(FOUNDER_LISTENS_MS > 8 * SLEEP_MS_MAX, 'a founder must hear an idle member despite lost hellos');
 assert(LEADERLESS_MS_MAX > 2 * FAILOVER_BOUND_MS, 'a failover must not look like a removal');
 assert(
   LEADERLESS_MS_MAX <= PAUSES_REMEMBERED_MS,

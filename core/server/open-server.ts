@@ -19,6 +19,7 @@ import {
   replayBacklog,
   storedConfiguration,
 } from './replica/initial-state.ts';
+import { Callers, type CallingMember } from './replica/peers/callers.ts';
 import { Discovery, type DiscoveryResult, type Peer } from './replica/peers/discovery.ts';
 import { Server } from './server.ts';
 import type { ServerOptions } from './server-options.ts';
@@ -60,13 +61,18 @@ export interface ServerSettings
   readonly peers: readonly Peer[];
   /** Addresses of servers of an existing cluster. */
   readonly join: readonly Address[];
+  /** Whether a server that is alone first checks that no member of an existing cluster calls its address. */
+  readonly listensBeforeFounding?: boolean;
   /** The initial cluster version, if this server bootstraps the cluster. */
   readonly foundingVersion: number;
   readonly transport: Pick<EndpointOptions, 'keys' | 'packetBytesMax' | 'isLocal' | 'bootsMax'>;
 }
 
 /** Why there is no server. The storage and the socket are closed. */
-type NotOpened = Extract<DiscoveryResult, { type: 'wrong-cluster' }> | { readonly type: 'shut-down' };
+export type NotOpened =
+  | Extract<DiscoveryResult, { type: 'wrong-cluster' }>
+  | { readonly type: 'called'; readonly member: CallingMember }
+  | { readonly type: 'shut-down' };
 
 type Membership = Pick<ServerOptions, 'clusterId' | 'founding'>;
 
@@ -115,11 +121,16 @@ async function joinOrBootstrap(
   const stored = storedConfiguration(storage.recovered);
   if (stored !== null) return { type: 'member', socket, clusterId: stored.clusterId, founding: null };
   if (peers.length <= 1 && join.length === 0) {
+    if (config.listensBeforeFounding) {
+      const refusal = await listenForMembers(ports, config, socket);
+      if (refusal !== null) return refusal;
+      socket = await network.listen();
+    }
     const self = { node, storageId: storage.recovered.storageId, address: network.ownAddress(), voter: true };
     return { type: 'member', socket, ...(await bootstrap(ports, config, [self])) };
   }
   const result = await discover(ports, config, socket);
-  if (result.type === 'shut-down' || result.type === 'wrong-cluster') return result;
+  if (result.type !== 'join' && result.type !== 'found') return result;
   // The peers have responded, so their names now resolve.
   await network.refreshOwnAddress?.();
   // From here on, encryption keys depend on the cluster id, so the server needs a new endpoint on the same port.
@@ -136,6 +147,27 @@ async function joinOrBootstrap(
     voter: true,
   }));
   return { type: 'member', socket, ...(await bootstrap(ports, config, members)) };
+}
+
+/** Resolves to null if this server may found a cluster. Closes the socket. */
+async function listenForMembers(
+  ports: ServerPorts,
+  config: ServerSettings,
+  socket: DatagramSocket,
+): Promise<NotOpened | null> {
+  const { storage, clock, shutdownRequested = new Promise(() => {}) } = ports;
+  const callers = new Callers({
+    self: { node: config.node, storageId: storage.recovered.storageId },
+    socket,
+    openEndpoint: (filtered) => openEndpoint(ports, config, filtered, null),
+    clock,
+  });
+  const result = await Promise.race([
+    callers.result.then((member): NotOpened | null => member && { type: 'called', member }),
+    shutdownRequested.then((): NotOpened => ({ type: 'shut-down' })),
+  ]);
+  await callers.close();
+  return result;
 }
 
 /** Queries the peers, and then closes the socket. */

@@ -219,6 +219,7 @@ export class LabCluster {
     const agentDir = `${local.dataDir}-agent`;
     const agents = all.map((each) => each.address).join(',');
     const args = [...serverArguments(local, all), '--key-file', this.keyFile, '--allow-fault-injection'];
+    if (all.length === 1) args.push('--new-cluster');
     const server = this.#child({ what: `server ${id}`, logName: id, args, agentDir });
     // Only the first node's agent exports the gateway's metrics.
     const gateway = [local === all[0] ? '--gateway' : '--console-gateway', this.gateway];

@@ -17,7 +17,7 @@ import { isLocalAddress } from '../../core/node/local-network.ts';
 import { createLogger } from '../../core/node/logger.ts';
 import { currentPacketBytesMax } from '../../core/node/packet-size.ts';
 import { votersOf } from '../../core/raft/configuration.ts';
-import { openServer, type ServerSettings } from '../../core/server/open-server.ts';
+import { type NotOpened, openServer, type ServerSettings } from '../../core/server/open-server.ts';
 import { storedConfiguration } from '../../core/server/replica/initial-state.ts';
 import type { Server } from '../../core/server/server.ts';
 import { FaultyDisk } from '../../core/storage/fs/faulty-disk.ts';
@@ -93,14 +93,10 @@ export async function runServer(config: ServerConfig, context: Context): Promise
     },
     settingsOf(config, context, keys, quarantined.length > 0),
   );
-  if (opened.type === 'wrong-cluster') {
-    throw badConfiguration(
-      `--cluster is ${config.cluster}, but ${opened.node} belongs to cluster ${opened.clusterName}`,
-    );
-  }
-  if (opened.type === 'shut-down') {
+  if (opened.type !== 'opened') {
     await removePidFile();
-    return EXIT.fine;
+    if (opened.type === 'shut-down') return EXIT.fine;
+    throw badConfiguration(describeRefusal(config, opened));
   }
   const { server } = opened;
   onStateLoaded();
@@ -136,6 +132,13 @@ export async function runServer(config: ServerConfig, context: Context): Promise
   return EXIT.fine;
 }
 
+function describeRefusal(config: ServerConfig, refusal: Exclude<NotOpened, { type: 'shut-down' }>): string {
+  if (refusal.type === 'wrong-cluster')
+    return `--cluster is ${config.cluster}, but ${refusal.node} belongs to cluster ${refusal.clusterName}`;
+  const { node, address, clusterName } = refusal.member;
+  return `Cannot form a new cluster in the empty directory ${config.dataDir}: ${node} at ${address} still calls this server as a member of cluster ${clusterName}. To rejoin that cluster and fetch its data, start this server with --join ${address} and without --peers; on a node with the Debian package, run sudo bramble join. To start an empty cluster instead, stop the other servers first, or pass --new-cluster`;
+}
+
 /** Calls `callback` once this server is a voter that knows its leader. */
 function whenVoting(server: Server, callback: () => Promise<void>): NodeJS.Timeout {
   const timer = setInterval(() => {
@@ -162,6 +165,8 @@ function settingsOf(
     // A server with quarantined data is not really empty, so it may join a cluster but not bootstrap one.
     peers: hadData ? [] : (config.peers ?? []),
     join: hadData ? peerAddresses(config) : (config.join ?? []),
+    // No member can know a port that the system has just chosen.
+    listensBeforeFounding: !config.isNewCluster && !config.listen.endsWith(':0'),
     foundingVersion: SUPPORTED_VERSION_MAX,
     versionMax: SUPPORTED_VERSION_MAX,
     transport: {

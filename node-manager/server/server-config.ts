@@ -34,6 +34,8 @@ export interface ServerConfig {
   readonly peers: readonly { readonly id: string; readonly address: string }[] | null;
   /** Servers of an existing cluster to join, or null. */
   readonly join: readonly string[] | null;
+  /** Whether to found a single-server cluster without listening for the members of an existing one. */
+  readonly isNewCluster: boolean;
   /** An absolute path. */
   readonly dataDir: string;
   readonly cluster: string;
@@ -82,6 +84,11 @@ export const SERVER_FLAGS: readonly Flag[] = [
     type: 'list',
     placeholder: 'HOST:PORT,…',
     help: 'servers of an existing cluster to join. Start with an empty data directory, then run bramble members add',
+  },
+  {
+    name: 'new-cluster',
+    type: 'switch',
+    help: 'with an empty data directory and no other servers listed, form a cluster at once, even if members of an existing one still call this address',
   },
   {
     name: 'data',
@@ -204,6 +211,7 @@ export function readServerConfig(settings: Settings, folder: string): ServerConf
     advertise,
     peers,
     join,
+    isNewCluster: settings.switch('new-cluster'),
     dataDir: fromFolder(folder, settings.text('data') as string),
     cluster,
     files,

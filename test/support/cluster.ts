@@ -103,7 +103,7 @@ export class Cluster {
   begin(member: Member, flags?: readonly string[]): Running {
     const args = [...serverArguments(member, flags ? [] : this.members), ...this.keyFlags, ...(flags ?? [])];
     // A test run that is killed leaves no servers behind: they end with the pipe.
-    const environment = { ...this.run.environment, BRAMBLE_PARENT_PIPE: '1' };
+    const environment = { BRAMBLE_NEW_CLUSTER: '1', ...this.run.environment, BRAMBLE_PARENT_PIPE: '1' };
     const options = { ...this.run, environment, keepStdin: true };
     member.running = startBramble(this.#t, [...args, ...(this.#options.flags ?? [])], options);
     return member.running;

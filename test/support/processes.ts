@@ -278,7 +278,12 @@ export async function startServer(t: Teardown, options: ServerOptions = {}): Pro
     ['server', '--listen', listen, '--data', dataDir, ...(options.flags ?? [])],
     // A test run that is killed leaves no server behind: it ends with the pipe.
     {
-      environment: { BRAMBLE_PARENT_PIPE: '1', ...security, ...options.environment },
+      environment: {
+        BRAMBLE_PARENT_PIPE: '1',
+        BRAMBLE_NEW_CLUSTER: '1',
+        ...security,
+        ...options.environment,
+      },
       keepStdin: true,
       entry: options.entry,
     },

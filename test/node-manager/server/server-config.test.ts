@@ -32,6 +32,7 @@ test('readServerConfig: uses the defaults for flags that are left out', async (t
     advertise: null,
     peers: null,
     join: null,
+    isNewCluster: false,
     dataDir: '/here/bramble-data',
     cluster: 'bramble',
     files: 100,
@@ -46,7 +47,7 @@ test('readServerConfig: uses the defaults for flags that are left out', async (t
 test('readServerConfig: reads every flag that is given', async (t) => {
   const { config } = await read([
     ...['--node', 'pi-2', '--listen', '[::]:7701', '--advertise', '10.1.0.2', '--data', '/var/x'],
-    ...['--peers', 'pi-1=10.0.0.1:7700,pi-2=10.0.0.2', '--cluster', 'home', '--files', '0'],
+    ...['--peers', 'pi-1=10.0.0.1:7700,pi-2=10.0.0.2', '--cluster', 'home', '--files', '0', '--new-cluster'],
     ...['--key-file', 'k', '--previous-key-file', 'old/k', '--allow-fault-injection', '--no-ip-fragments'],
   ]);
   t.deepEqual(config, {
@@ -58,6 +59,7 @@ test('readServerConfig: reads every flag that is given', async (t) => {
       { id: 'pi-2', address: '10.0.0.2:7700' },
     ],
     join: null,
+    isNewCluster: true,
     dataDir: '/var/x',
     cluster: 'home',
     files: 0,
