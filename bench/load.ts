@@ -36,7 +36,7 @@ async function openWatches({
     const { client } = await connectWithCounters(servers, keyFile);
     const { revision: since } = await client.kv.snapshot('idle/');
     const watch = async (prefix: string): Promise<void> => {
-      for await (const _ of client.kv.watch(prefix, { since })) onChange();
+      for await (const _ of client.kv.watch(prefix, { since, keys: [] })) onChange();
     };
     for (let index = first; index < count; index += width) void watch(idle ? `idle/${index}/` : 'bench-0');
   }

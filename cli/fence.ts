@@ -4,7 +4,6 @@
  */
 
 import { RefusedError } from '../core/base/errors.ts';
-import { lacksFeature } from '../core/base/features.ts';
 import type { Client, OnceOptions, WriteOptions } from '../core/index.ts';
 import type { Context, Flag } from '../host/parsing/command.ts';
 import { wrongUsage } from '../host/process/exit.ts';
@@ -111,9 +110,8 @@ async function retryWithoutInheritedToken<T>(
     );
   }
   const isExplicit = settings.source('lock') === 'flag' || settings.switch('bound');
-  // CMD runs under a shared lock, whose token does not permit writes, or the servers cannot fence this write yet.
-  const mayWorkUnfenced = error.reason === 'token-is-shared' || lacksFeature(error, 'fenced-key-writes');
-  if (isExplicit || !mayWorkUnfenced) throw error;
+  // CMD runs under a shared lock, whose token does not permit writes.
+  if (isExplicit || error.reason !== 'token-is-shared') throw error;
   // Keys and unguarded logs need no token. For a guarded log, the first error is more informative.
   return write().catch((retryError: unknown) => {
     throw retryError instanceof RefusedError && retryError.reason === 'token-required' ? error : retryError;

@@ -10,7 +10,7 @@
 
 import process from 'node:process';
 import { UsageError } from './base/errors.ts';
-import { FULL_TABLE_CODE, type Logger, WATCH_GAP_CODE, WORKER_CODE } from './base/ports.ts';
+import { FULL_TABLE_CODE, type Logger, WORKER_CODE } from './base/ports.ts';
 import { Client } from './client/client.ts';
 import { knownOptions } from './client/options/validate-names.ts';
 import { openClientEndpoint } from './node/client-endpoint.ts';
@@ -157,9 +157,8 @@ export interface ConnectOptions {
    */
   readonly name?: string | undefined;
   /**
-   * Receives a line for each lost lock, each ended session, each watch that may have missed deletions, each recipe
-   * that finds a table full, and each failure or outage of a queue's worker. By default only the last three are
-   * reported, as process warnings.
+   * Receives a line for each lost lock, each ended session, each recipe that finds a table full, and each failure or
+   * outage of a queue's worker. By default only the last two are reported, as process warnings.
    */
   readonly logger?: Logger | undefined;
   /** The local address to bind, as a numeric `host:port`. By default the system chooses. */
@@ -185,8 +184,7 @@ const checkOptions = knownOptions<ConnectOptions>('{ servers: ["10.0.0.11:7700"]
 const DEFAULT_LOGGER: Logger = {
   log(_level, message, fields) {
     const code = fields?.code;
-    if (code === WATCH_GAP_CODE || code === FULL_TABLE_CODE || code === WORKER_CODE)
-      process.emitWarning(message, { code });
+    if (code === FULL_TABLE_CODE || code === WORKER_CODE) process.emitWarning(message, { code });
   },
 };
 

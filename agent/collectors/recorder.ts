@@ -4,7 +4,6 @@
  */
 
 import type { Client, Clock, ServerStatus } from 'bramble';
-import { lacksFeature } from '../../core/base/features.ts';
 import type { FaultView, ServerRecording } from '../api.ts';
 import { clockShift } from './clock-shift.ts';
 import { TraceRing } from './trace-ring.ts';
@@ -30,8 +29,6 @@ export class Recorder {
   #startedAtMs: number | null = null;
   #nextSequence = 0;
   #clockOffsetMs = 0;
-  /** Set to the server's uptime if it does not support tracing. The agent retries only after the server restarts. */
-  #legacyUptimeMs: number | null = null;
   #fetching: Promise<void> | null = null;
 
   constructor(options: RecorderOptions) {
@@ -57,16 +54,10 @@ export class Recorder {
   }
 
   async #fetchPages(): Promise<void> {
-    const uptimeMs = this.#options.server.status?.uptimeMs ?? 0;
-    const isLegacy = this.#legacyUptimeMs !== null && uptimeMs >= this.#legacyUptimeMs;
-    this.#legacyUptimeMs = isLegacy ? uptimeMs : null;
-    if (isLegacy) return;
     try {
       for (let pages = 0; pages < PAGES_MAX; pages++) if (!(await this.#fetchPage())) return;
-    } catch (error) {
-      if (!lacksFeature(error, 'raft-trace')) return this.#ring.markOutage();
-      this.#legacyUptimeMs = uptimeMs;
-      this.#ring.reset();
+    } catch {
+      this.#ring.markOutage();
     }
   }
 

@@ -14,7 +14,7 @@ export const KV_EXPORT: Command = {
   summary: 'Print keys and values as JSON Lines, for kv import',
   details: [
     'Prints {"key","value"} for each key that begins with PREFIX, sorted by key, as of one revision. If the leader changes during the export, later lines may correct earlier ones; the value null is a deletion.',
-    'A key with a TTL also has "ttlMs", its remaining time, which starts again at the import. Ephemeral (bound) keys are omitted, as in a backup, unless the leader runs an earlier release. An export has no revisions.',
+    'A key with a TTL also has "ttlMs", its remaining time, which starts again at the import. Ephemeral (bound) keys are omitted, as in a backup. An export has no revisions.',
   ],
   positionals: [{ name: 'PREFIX', optional: true }],
   flags: [

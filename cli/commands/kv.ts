@@ -74,22 +74,12 @@ export const KV_TTL: Command = {
     'Prints a time such as 1m29s, rounded down, or none for a key without a TTL. With --json, ttlMs has the milliseconds, or null.',
   ],
   positionals: [{ name: 'KEY' }],
-  flags: [
-    {
-      name: 'certain',
-      type: 'switch',
-      help: 'fail instead of warning if the leader is too old to know',
-      isFlagOnly: true,
-    },
-    ...CLIENT_FLAGS,
-  ],
   exits: EXITS,
   examples: ['bramble kv ttl sensors/kitchen'],
   async run(context) {
     const key = readKey(context);
     return withClient(context, async (client) => {
-      const certain = context.settings.switch('certain');
-      const ttlMs = await client.kv.ttl(key, { certain }).catch((error: unknown) => {
+      const ttlMs = await client.kv.ttl(key).catch((error: unknown) => {
         throw isRefusal(error, 'no-such-key') ? new CommandError(`Key "${key}" not found`, EXIT.no) : error;
       });
       await print(context, { key, ttlMs }, ttlMs === null ? 'none' : compactDuration(ttlMs));
@@ -161,8 +151,9 @@ export const KV_WATCH: Command = {
   summary: 'Watch the keys that begin with PREFIX: print each change, or run CMD for it',
   details: [
     'Runs until Ctrl-C. Each line has the key, a tab and the new value; a deletion has only the key. With --json, a deletion has the value null. If the cluster is unreachable at the start, bramble says so and waits for it, unless --timeout is set.',
-    'CMD runs once per change, sequentially. It receives the new value on stdin, and the change in BRAMBLE_KEY, BRAMBLE_VALUE and BRAMBLE_REVISION. BRAMBLE_VALUE is unset for a deletion. If CMD fails, the watch reports the failure and continues. To run CMD for all keys, pass "" as PREFIX.',
-    '--since resumes after a revision, as printed by --json. If the servers have compacted that revision, the watch warns on stderr that it may have missed deletions, and prints the latest change of each key.',
+    'CMD runs once per change, sequentially. It receives the new value on stdin, and the change in BRAMBLE_KEY, BRAMBLE_VALUE and BRAMBLE_REVISION. BRAMBLE_VALUE is unset for a deletion. To run CMD for all keys, pass "" as PREFIX.',
+    'If CMD fails, the watch reports the failure and continues. With --initial or --latest, it also retries that change until CMD succeeds or the key changes again: after 1 s, and then after twice as long each time, up to a minute. Changes of other keys run in between.',
+    '--since resumes after a revision, as printed by --json. If the servers no longer have all changes since then, the watch cannot report the deletions, and exits with 4 and the reason history-trimmed. Discard your copy, and start again with --initial.',
     'When piped to head -1, the command exits at the second change, because it detects a closed pipe only when it writes.',
   ],
   positionals: [{ name: 'PREFIX', optional: true }],
@@ -193,24 +184,24 @@ export const KV_WATCH: Command = {
     const { settings, child } = context;
     const since = settings.number('since') ?? undefined;
     const initial = settings.switch('initial');
+    const latest = settings.switch('latest');
     if (initial && since !== undefined) {
       throw wrongUsage('bramble kv watch: --initial and --since are mutually exclusive');
     }
     if (child !== null) warnIfProcessOne(context.output, process.pid);
-    const { runForChange } = await import('../../service-manager/job/change-command.ts');
+    const { runForChanges } = await import('../../service-manager/job/change-command.ts');
     return withClient(
       context,
       async (client) => {
         const onOutage = outageReporter(context);
-        const changes = client.kv.watch(readKey(context), {
-          initial,
-          since,
-          latest: settings.switch('latest'),
-          onOutage,
-        });
-        for await (const change of changes) {
-          if (child !== null) await runForChange(context, child, change);
-          else await printEntry(context, change);
+        const changes = client.kv.watch(readKey(context), { initial, since, latest, onOutage });
+        try {
+          if (child !== null) await runForChanges(context, child, changes, { retries: initial || latest });
+          else for await (const change of changes) await printEntry(context, change);
+        } catch (error) {
+          if (isRefusal(error, 'history-trimmed'))
+            context.output.message('To start again, use --initial instead of --since.');
+          throw error;
         }
       },
       { endless: true, startWait: {} },

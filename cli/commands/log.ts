@@ -201,7 +201,7 @@ export const LOG_TRIM: Command = {
   details: [
     'The remaining records keep their offsets. Reading a trimmed record is refused with code 8.',
     'Each server reclaims the space by copying the remaining records into a new file; the old one goes no later than the next snapshot. A small trim of a large log is copied later, together with further trims.',
-    'On a disk without room for the copy, the server splits the log into segments instead. That needs cluster version 5.',
+    'On a disk without room for the copy, the server splits the log into segments instead.',
   ],
   positionals: [{ name: 'NAME' }],
   flags: [

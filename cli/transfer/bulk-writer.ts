@@ -43,7 +43,7 @@ class BulkWriter {
       } catch (error) {
         if (!(error instanceof RefusedError) || error.code === CODES.notHolder) throw error;
         // A refused transaction has no effect, so retry its writes one by one. That skips the deletion of an absent
-        // key, finds the write that exceeds a limit, and works on a cluster version without transactions.
+        // key, and finds the write that exceeds a limit.
         for (const write of batch) await this.#writeOne(write);
       }
       onProgress();

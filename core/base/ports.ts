@@ -46,9 +46,7 @@ export interface Logger {
   log(level: LogLevel, message: string, fields?: LogFields): void;
 }
 
-// The `code` fields of warnings that a result may be wrong. They reach the user even if nothing else is logged.
-export const WATCH_GAP_CODE = 'BRAMBLE_WATCH_GAP';
-export const UNKNOWN_TTL_CODE = 'BRAMBLE_UNKNOWN_TTL';
+// The `code` fields of the warnings that reach the user even if nothing else is logged.
 export const FULL_TABLE_CODE = 'BRAMBLE_FULL_TABLE';
 export const WORKER_CODE = 'BRAMBLE_WORKER';
 

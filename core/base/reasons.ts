@@ -154,7 +154,7 @@ export const REASON_TABLE: Readonly<Record<Reason, ReasonRow>> = {
   ),
   'history-trimmed': row(
     'The servers have compacted the changes since the requested revision.',
-    'List the keys again, and watch from that revision. `kv.watch` does so automatically.',
+    'List the keys again, and watch from that revision. `kv.watch` does so automatically, but with `since` it needs `keys` or `onGap`.',
   ),
   'lease-ended': row(
     'The lease has expired, was released, or never existed.',

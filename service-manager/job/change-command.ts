@@ -3,18 +3,36 @@
 import { spawn } from 'node:child_process';
 import process from 'node:process';
 import type { KvChange } from '../../core/index.ts';
+import { nodeClock } from '../../core/node/clock.ts';
 import type { Context } from '../../host/parsing/command.ts';
+import { compactDuration } from '../../host/parsing/durations.ts';
 import { CommandError, EXIT } from '../../host/process/exit.ts';
+import { handleWithRetries } from './change-retries.ts';
 import { withShellFallback } from './inherited.ts';
 import { spawnWithInput } from './input-file.ts';
 import { connectionVariables } from './job-environment.ts';
 
-/** Runs CMD and waits for it to exit. Reports a failure on stderr, and throws if CMD cannot be started. */
-export async function runForChange(
+/** Runs CMD for each change, and reports its failures. With `retries`, it runs CMD again for a change that failed. */
+export async function runForChanges(
+  context: Context,
+  argv: readonly string[],
+  changes: AsyncGenerator<KvChange>,
+  { retries }: { readonly retries: boolean },
+): Promise<void> {
+  await handleWithRetries(changes, nodeClock, async (change, retryMs) => {
+    const failure = await runForChange(context, argv, change);
+    if (failure === null) return true;
+    context.output.message(retries ? `${failure}; retrying in ${compactDuration(retryMs)}` : failure);
+    return !retries;
+  });
+}
+
+/** Runs CMD and waits for it to exit. Resolves to a description of its failure, or null. Throws if CMD cannot be started. */
+async function runForChange(
   context: Context,
   argv: readonly string[],
   change: KvChange,
-): Promise<void> {
+): Promise<string | null> {
   const [program, ...rest] = argv as [string, ...string[]];
   const { key, value } = change;
   const env = changeEnvironment(context, change);
@@ -34,8 +52,7 @@ export async function runForChange(
         resolve(code === 0 ? null : description);
       });
     });
-    if (problem !== null)
-      context.output.message(`${program} ${problem} while handling the change of "${key}"`);
+    return problem && `${program} ${problem} while handling the change of "${key}"`;
   } finally {
     process.off('SIGTERM', forwardSignal);
   }

@@ -117,8 +117,8 @@ export const CLIENTS: readonly Mutation[] = [
   {
     title: 'a client sends requests to a new leader before it retries its release',
     file: 'core/client/session/session.ts',
-    from: 'this.#deferredReleases.conditionFor(operation) ?? this.#hints',
-    to: 'this.#hints',
+    from: 'this.#deferredReleases.conditionFor(operation) ?? undefined',
+    to: 'undefined',
     within: 40,
     scenarios: ['lost-releases'],
   },

@@ -13,6 +13,7 @@ import {
   type RunOptions,
   sharedServer,
   startProgram,
+  temporaryFolder,
 } from '../support/processes.ts';
 
 const server = sharedServer(test, { secure: true });
@@ -325,12 +326,33 @@ test.serial('kv watch prints changes and deletions', async (t) => {
   t.regex(watch.stdout, /"value":"2"/);
 });
 
+test.serial(
+  'kv watch -- CMD retries a failed CMD with --initial or --latest, and otherwise only reports it',
+  async (t) => {
+    const { revision } = jsonLines(await ok(t, ['kv', 'put', 'retry', '1', '--json']))[0] as {
+      revision: number;
+    };
+    const since = ['--since', `${revision - 1}`];
+    const failOnce = (flags: readonly string[]) => {
+      const script = 'if mkdir "$0/failed" 2>/dev/null; then exit 3; fi; echo "applied $BRAMBLE_VALUE"';
+      return server().start(['kv', 'watch', 'retry', ...flags, '--', 'sh', '-c', script, temporaryFolder(t)]);
+    };
+    const plain = failOnce(since);
+    await plain.errorLine(/^sh exited with 3 while handling the change of "retry"$/);
+    await Promise.all(
+      [['--initial'], [...since, '--latest']].map((flags) => failOnce(flags).line(/^applied 1$/)),
+    );
+    await ok(t, ['kv', 'put', 'retry', '2']);
+    t.is(await plain.line(/^applied/), 'applied 2');
+  },
+);
+
 test.serial('kv watch -- CMD runs CMD for each change, --since begins after a revision', async (t) => {
   const [first] = jsonLines(await ok(t, ['kv', 'put', 'run/a', '1', '--json'])) as { revision: number }[];
   const script = `echo "$BRAMBLE_KEY=\${BRAMBLE_VALUE-gone} $BRAMBLE_REVISION <$(cat /dev/stdin)>"; exit 3`;
   const watch = server().start(['kv', 'watch', 'run/', '--initial', '--', 'sh', '-c', script]);
   await watch.line(/^run\/a=1 \d+ <1>$/);
-  await watch.errorLine(/^sh exited with 3 while handling the change of "run\/a"$/);
+  await watch.errorLine(/^sh exited with 3 while handling the change of "run\/a"; retrying in 1s$/);
   await ok(t, ['kv', 'put', 'run/a', 'two words']);
   await watch.line(/^run\/a=two words \d+ <two words>$/);
   await ok(t, ['kv', 'delete', 'run/a']);

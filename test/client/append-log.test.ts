@@ -199,8 +199,8 @@ test('tail: stops at the end unless follow is set', async (t) => {
   await flush();
 });
 
-test('tail: fails when a shorter log of the same name replaces the log that it follows', async (t) => {
-  let count = 3;
+test('tail: a reader that starts beyond the end waits until the log reaches that offset', async (t) => {
+  let count = 1;
   const { clock, client } = scene({
     [A]: willing({
       'read-log': ({ body }, reply) => {
@@ -212,14 +212,6 @@ test('tail: fails when a shorter log of the same name replaces the log that it f
       },
     }),
   });
-  const tail = client.tail('log', { follow: true });
-  for (const offset of [0, 1, 2]) t.is((await settled(clock, tail.next())).value?.offset, offset);
-  count = 1;
-  await t.throwsAsync(settled(clock, tail.next()), {
-    instanceOf: RefusedError,
-    message: /deleted or replaced/,
-  });
-  // A reader that starts beyond the end waits until the log reaches that offset.
   const later = client.tail('log', { from: 2, follow: true });
   const next = later.next();
   await pass(clock, 3_000, 10);

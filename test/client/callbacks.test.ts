@@ -44,7 +44,7 @@ test('onQueued: when the callback throws, an abort still reaches the server', as
   stop.abort();
   await t.throwsAsync(waiting, { name: 'AbortError' });
   await pass(clock, 100);
-  t.is(servers.of('cancel').length, 1);
+  t.is(servers.of('cancel-acquire').length, 1);
   t.true(await isThrown('onQueued'));
 });
 

@@ -21,10 +21,10 @@ test('Client: append opens a session once, and resolves to the offset', async (t
   t.deepEqual(await settled(clock, client.append('log', 'y')), { offset: 7 });
   t.is(servers.of('open-session').length, 1);
   t.deepEqual(
-    servers.of('append').map(({ request }) => [request.session, request.sequence, request.answeredBelow]),
+    servers.of('append').map(({ request }) => [request.session, request.sequence]),
     [
-      [1, 1, 1],
-      [1, 2, 2],
+      [1, 1],
+      [1, 2],
     ],
   );
 });
@@ -53,7 +53,7 @@ test('Client: reads, ping and lists open no session', async (t) => {
   t.is(servers.of('open-session').length, 0);
 });
 
-test('Client.locks.list: gives each holder’s address, and retries without addresses if the server refuses them', async (t) => {
+test('Client.locks.list: gives each holder’s address', async (t) => {
   const grant = { owner: 1, mode: 'shared', depth: 1, ttlMs: 2_000, remainingMs: 5 } as const;
   const grants = [
     { ...grant, session: 3, token: 8 },
@@ -67,10 +67,6 @@ test('Client.locks.list: gives each holder’s address, and retries without addr
   const addresses = [{ session: 4, address: '10.0.0.7:4242' }];
   const [named] = await list((_request, reply) => reply({ ...page, addresses }));
   t.deepEqual(named?.grants, [grants[0], { ...grants[1], address: '10.0.0.7:4242' }] as never);
-  const [plain] = await list(({ body }, reply) =>
-    reply('addresses' in body ? refused(4, 'malformed') : page),
-  );
-  t.deepEqual(plain?.grants, grants);
 });
 
 test('Client.faults: when the server is unresponsive, adding a fault has an unknown outcome', async (t) => {

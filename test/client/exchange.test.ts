@@ -306,11 +306,11 @@ test('Exchange: a sequenced request that gets no response has an unknown outcome
     /^Cannot append to "log": no response within 1000 ms \(\d+ attempts, the last to /,
   );
   t.true(clock.now() - started <= 1_001);
-  // The client has abandoned the request. The server need not keep it, and drops it if it arrives late.
+  // The client has abandoned the request. It reuses the slot, so the server drops the request if it arrives late.
   await pass(clock, 1);
   client.append('log', 'y').catch(() => {});
   await pass(clock, 5);
-  t.is(servers.of('append').at(-1)?.request.answeredBelow, 2);
+  t.like(servers.of('append').at(-1)?.request, { sequence: 2, body: { slot: 0 } });
 });
 
 for (const reason of ['no-leader', 'disk-stalled'] as const) {

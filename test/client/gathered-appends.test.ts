@@ -8,7 +8,7 @@ import type { WriteOptions } from '#core/client/options/types.ts';
 import { decodeRequest, encodeResponse } from '#core/wire/client-codec.ts';
 import type { ResponseBody } from '#core/wire/client-messages.ts';
 import { Life } from '#sim/world/events.ts';
-import { answer, oneServer, pass, refused, settled } from '../support/fake-servers.ts';
+import { answer, oneServer, pass, refused } from '../support/fake-servers.ts';
 import { type Cluster, inCluster, reasonOf } from '../support/simulated.ts';
 
 /** A network that keeps the order of datagrams. */
@@ -46,7 +46,7 @@ async function connect(cluster: Cluster, timeoutMs?: number) {
   return { client, sent, sizes };
 }
 
-/** Like `connect`, once the client knows the cluster version. */
+/** Like `connect`, once the client has discovered the members. */
 async function connectAndWait(cluster: Cluster, timeoutMs?: number) {
   const connected = await connect(cluster, timeoutMs);
   await cluster.pause(1_500);
@@ -60,7 +60,7 @@ test('append: the first of a turn leaves at once, and the others as one transact
     const calls = appendMany(client, 20);
     t.deepEqual(sent, ['append']);
     t.deepEqual(await offsetsOf(calls), range(20));
-    t.deepEqual(sent, ['append', 'status', 19]);
+    t.deepEqual(sent, ['append', 19]);
     t.deepEqual(
       await textsOf(client),
       range(20).map((at) => `record ${at}`),
@@ -218,11 +218,10 @@ test('append: a transaction fits one datagram, so that no later request overtake
     t.true(Math.max(...sizes) < DATAGRAM_BYTES_MAX - 52);
   }, IN_ORDER));
 
-/** A fake server whose status reports cluster version 5. The test responds to the transactions in session 1 itself. */
+/** A fake server. The test responds to the transactions in session 1 itself. */
 async function fakeServer() {
   const texts = { node: 'n1', version: '', cluster: '', clusterId: '', health: 'ok' };
-  const metrics = [{ name: 'cluster_version', value: 5 }];
-  const status = { ...texts, leader: null, term: 1, members: [], insecure: true, uptimeMs: 0, metrics };
+  const status = { ...texts, leader: null, term: 1, members: [], insecure: true, uptimeMs: 0, metrics: [] };
   let sessions = 0;
   const scene = oneServer({
     status: { type: 'status', status },
@@ -251,16 +250,6 @@ test('append: gathered calls keep their order when they are retried in a new ses
   respond(servers.sent.splice(0), refused(7, 'session-unknown'));
   await pass(clock, 5);
   t.deepEqual(sentTypes(), ['append', 'batch', 'kv-put']);
-});
-
-test('append: gathered calls are sent alone if the reported cluster version was not committed', async (t) => {
-  const { clock, client, servers, respond, sentTypes } = await fakeServer();
-  const calls = appendMany(client, 3);
-  await pass(clock, 1);
-  respond(servers.of('batch'), refused(4, 'version-too-low'));
-  t.deepEqual(sentTypes(), ['append', 'batch', 'append', 'append']);
-  for (const [at, sent] of servers.of('append').entries()) respond([sent], answer(at));
-  t.deepEqual(await settled(clock, offsetsOf(calls)), range(3));
 });
 
 test('append: gathered calls share the datagram of the earlier calls of their turn, so the network keeps their order', (t) =>

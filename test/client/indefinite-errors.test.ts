@@ -147,7 +147,10 @@ test('indefinite outcome: a membership change that an earlier leader began stays
 test('indefinite outcome: a membership change without a sequence number stays indefinite after a lost response', async (t) => {
   const remove: Handler = (request, ...rest) =>
     (request.request === 2 ? afterLoss : always)(refused(5, 'change-under-way'))(request, ...rest);
-  const { clock, client } = oneServer({ 'member-remove': remove }, { timeoutMs: TIMEOUT_MS });
+  const { clock, client } = oneServer(
+    { 'open-session': refused(4, 'too-many-sessions'), 'member-remove': remove },
+    { timeoutMs: TIMEOUT_MS },
+  );
   await t.throwsAsync(settled(clock, client.members.remove('n3')), { instanceOf: UnknownOutcomeError });
 });
 

@@ -73,16 +73,3 @@ test('kv.touch: refuses a false condition, a stale fencing token, a bad TTL and 
     t.is(await a.kv.ttl('k'), null);
   });
 });
-
-test('write: beside an original verb, a field named touch is ignored', async (t) => {
-  await inCluster(async ({ a }) => {
-    await a.logs.create('log');
-    const stray = { touch: 'k' };
-    await a.write([
-      { ...stray, put: 'k', value: 'v' },
-      { ...stray, append: 'log', data: 'x' },
-    ]);
-    t.is(await a.kv.ttl('k'), null);
-    t.is((await a.read('log')).records.length, 1);
-  });
-});

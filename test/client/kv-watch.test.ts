@@ -1,7 +1,7 @@
 // Watches that are stopped after any change and resumed from it.
 
 import test from 'ava';
-import { type Logger, sleep } from '#core/base/ports.ts';
+import { sleep } from '#core/base/ports.ts';
 import { Prng } from '#core/base/prng.ts';
 import type { Client } from '#core/client/client.ts';
 import { A, pass, settled } from '../support/fake-servers.ts';
@@ -110,20 +110,42 @@ test('kv.watch: fails with an onGap that rejects, and can be closed by an onGap 
   t.like(await settled(clock, closed.next()), { done: true });
 });
 
-test('kv.watch: without keys and onGap it warns before the next change, and yields only what changed', async (t) => {
-  for (const [options, expected] of [
-    [{ since: 3 }, ['warning', 'changed']],
-    [{ since: 3, keys: ['deleted'] }, ['deleted']],
-    // This revision is of another cluster.
-    [{ since: 99 }, ['warning', 'unchanged']],
+test('kv.watch: without keys and onGap it fails at a gap, before it yields a later change', async (t) => {
+  // The revision 99 is of another cluster.
+  for (const [since, message] of [
+    [3, /may have missed deletions, because the servers have compacted the changes after revision 3/],
+    [99, /may have missed deletions, because a different or restored cluster responds/],
   ] as const) {
-    const events: string[] = [];
-    const logger: Logger = { log: (_level, text) => /missed deletions/.test(text) && events.push('warning') };
-    const { clock, client } = storeWithGap().scene({ logger });
-    const watching = client.kv.watch('', options);
-    events.push((await settled(clock, watching.next())).value!.key);
-    t.deepEqual(events, [...expected]);
-    await watching.return();
+    for (const options of [{}, { latest: true }, { onOutage: () => {} }]) {
+      const { clock, client } = storeWithGap().scene();
+      const watching = client.kv.watch('', { since, ...options });
+      t.like(await t.throwsAsync(settled(clock, watching.next()), { message }), {
+        code: 8,
+        reason: 'history-trimmed',
+      });
+    }
+  }
+});
+
+test('kv.watch: a resumed watch also fails at a gap that it meets later', async (t) => {
+  const store = storeWithGap();
+  const { clock, client } = store.scene();
+  const watching = client.kv.watch('', { since: store.revision });
+  store.put('next', 'new');
+  t.like((await settled(clock, watching.next())).value, { key: 'next' });
+  store.put('unchanged', null);
+  store.forget();
+  t.like(await t.throwsAsync(settled(clock, watching.next())), { reason: 'history-trimmed' });
+});
+
+test('kv.watch: with keys it yields the compacted deletions, and then only what changed', async (t) => {
+  const { clock, client } = storeWithGap().scene();
+  await using watching = client.kv.watch('', { since: 3, keys: ['unchanged', 'changed', 'deleted'] });
+  for (const change of [
+    { key: 'deleted', value: null },
+    { key: 'changed', value: 'new' },
+  ]) {
+    t.like((await settled(clock, watching.next())).value, change);
   }
 });
 

@@ -225,7 +225,7 @@ for (const begins of ['with what is there', 'with a list after a gap'] as const)
     store.forget();
     const { clock, client, servers } = store.scene();
     const isInitial = begins === 'with what is there';
-    const watching = client.kv.watch('', isInitial ? { initial: true } : { since: 1 });
+    const watching = client.kv.watch('', isInitial ? { initial: true } : { since: 1, keys: [] });
     t.is((await settled(clock, watching.next())).value?.value, '8');
     store.revision = 0;
     store.forget();
@@ -245,7 +245,7 @@ test('kv.watch: with since, it yields nothing older than that revision, even if 
   for (const key of ['a/old', 'a/new', 'a/new']) store.put(key, `${store.revision}`);
   store.forget();
   const { clock, client } = store.scene();
-  const watching = client.kv.watch('', { since: 1 });
+  const watching = client.kv.watch('', { since: 1, keys: ['a/old'] });
   t.is((await settled(clock, watching.next())).value?.key, 'a/new');
   const next = watching.next();
   await pass(clock, 10);

@@ -1,18 +1,17 @@
-// Listings from servers that keep nothing between pages, as those of earlier releases.
+// Listings from servers that keep nothing between pages, as after a change of the leader.
 
 import test from 'ava';
 import { UnavailableError } from '#core/base/errors.ts';
 import { Prng } from '#core/base/prng.ts';
 import type { KvEntry } from '#core/wire/client-messages.ts';
-import { A, type Handler, pass, refused, settled } from '../support/fake-servers.ts';
+import { A, type Handler, pass, settled } from '../support/fake-servers.ts';
 import { Store } from '../support/fake-store.ts';
 
-/** A server that does not know numbered listings. `between` runs after each request that it serves. */
-function earlierRelease(store: Store, between: () => void) {
+/** A server that pins no listing. `between` runs after each request that it serves. */
+function unpinned(store: Store, between: () => void) {
   const stage = store.scene();
   const serve = stage.servers.handlers.get(A) as Handler;
   stage.servers.handlers.set(A, (request, reply, sent) => {
-    if ('listing' in request.body) return reply(refused(4, 'malformed'));
     serve(request, reply, sent);
     between();
   });
@@ -44,7 +43,7 @@ test('kv.snapshot: shows exactly its revision while keys are created, changed an
       );
     };
     transaction();
-    const { clock, client } = earlierRelease(store, transaction);
+    const { clock, client } = unpinned(store, transaction);
     const { revision, entries } = await settled(clock, client.kv.snapshot('a/'));
     t.deepEqual(entries, states.get(revision), `seed ${seed}`);
   }
@@ -52,7 +51,7 @@ test('kv.snapshot: shows exactly its revision while keys are created, changed an
 
 test('kv.snapshot: fails instead of mixing revisions if the changes between two pages are always compacted', async (t) => {
   const store = filled(4);
-  const { clock, client } = earlierRelease(store, () => {
+  const { clock, client } = unpinned(store, () => {
     store.put('a/0', 'again');
     store.forget();
   });

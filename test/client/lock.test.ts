@@ -2,7 +2,7 @@
 
 import test from 'ava';
 import { LockLostError, RefusedError, UnknownOutcomeError, UsageError } from '#core/base/errors.ts';
-import { CLOCK_DRIFT_MAX, SESSION_WINDOW } from '#core/base/limits.ts';
+import { CLOCK_DRIFT_MAX, REQUESTS_IN_FLIGHT_MAX } from '#core/base/limits.ts';
 import type { Client } from '#core/client/client.ts';
 import type { LockHandle } from '#core/client/lock/lock.ts';
 import type { LockOptions } from '#core/client/options/types.ts';
@@ -290,7 +290,7 @@ for (const end of ['release', 'close'] as const) {
   test(`LockHandle: ${end} waits for appends that are queued for a session`, async (t) => {
     const { clock, servers, client } = oneServer();
     const lock = await hold(clock, client);
-    const appending = Array.from({ length: 60 }, (_, number) => client.append('log', `${number}`, { lock }));
+    const appending = Array.from({ length: 60 }, (_, number) => client.append(`log${number}`, 'x', { lock }));
     const ending = end === 'release' ? lock.release() : client.close();
     await settled(clock, Promise.all([...appending, ending]));
     t.is(servers.of('append').length, 60);
@@ -325,16 +325,19 @@ test('LockHandle: once the lock is lost, the client does not send the appends th
     renew: refused(2, 'token-not-current'),
   });
   const lock = await hold(clock, client);
-  const appending = Promise.allSettled(Array.from({ length: 36 }, () => client.append('log', 'x', { lock })));
+  const count = REQUESTS_IN_FLIGHT_MAX + 4;
+  const appending = Promise.allSettled(
+    Array.from({ length: count }, (_, at) => client.append(`log${at}`, 'x', { lock })),
+  );
   await pass(clock, 1_000);
   t.true(lock.signal.aborted);
   const sent = held.length;
-  t.true(sent < 36);
+  t.true(sent < count);
   for (const reply of held) reply();
   const outcomes = await settled(clock, appending);
   t.is(held.length, sent);
   const lost = outcomes.filter((one) => one.status === 'rejected' && one.reason instanceof LockLostError);
-  t.is(lost.length, 36 - sent);
+  t.is(lost.length, count - sent);
   t.is(servers.of('open-session').length, 1);
 });
 
@@ -389,22 +392,20 @@ test('LockHandle: reenter() acquires with the same owner, and each hold needs it
 });
 
 test('LockHandle: a shared holder that re-enters as exclusive is refused, and gets no shared entry instead', async (t) => {
-  const { clock, servers, client } = oneServer({
+  const { clock, client } = oneServer({
     acquire: ({ attempt, body }, reply) => {
       const isExclusive = JSON.stringify(body).includes('"exclusive"');
       reply(isExclusive ? noAnswer(4, 'shared-holder-asks-exclusive') : answer(5, 2_000, attempt));
     },
   });
   const lock = await hold(clock, client, { shared: true });
-  for (let count = 0; count < SESSION_WINDOW; count++) {
+  for (let count = 0; count < 2; count++) {
     const requested = count % 2 === 0 ? { shared: false } : ({ mode: 'exclusive' } as const);
     await t.throwsAsync(settled(clock, lock.reenter(requested)), { instanceOf: RefusedError });
   }
   t.is(lock.depth, 1);
   t.is(await settled(clock, lock.reenter()), lock);
   t.is(lock.depth, 2);
-  await settled(clock, client.append('log', 'x'));
-  t.is(servers.of('open-session').length, 1, 'none of them reserves capacity');
 });
 
 test('LockHandle: a release during a re-entry releases both entries, and reports no loss', async (t) => {
@@ -475,23 +476,19 @@ test('LockHandle: the client releases a re-entry that the server grants long aft
 });
 
 for (const end of ['left', 'lost'] as const) {
-  test(`LockHandle: a full window reserves capacity to release late re-entries, even after the lock was ${end}`, async (t) => {
+  test(`LockHandle: the client releases late re-entries, even after the lock was ${end}`, async (t) => {
     let isOut = true;
     const acquire: Handler = ({ attempt, body }, reply) => {
-      if (JSON.stringify(body).includes('"busy"')) reply({ type: 'ack' });
-      else if (!JSON.stringify(body).includes('"wait":false')) reply(answer(5, 2_000, attempt));
+      if (!JSON.stringify(body).includes('"wait":false')) reply(answer(5, 2_000, attempt));
       else if (!isOut) reply(answer(9, 2_000, attempt));
     };
     const renew: Handler = (_request, reply) => reply(refused(2, 'lease-ended'));
     const handlers = { acquire, ...(end === 'lost' ? { renew } : {}) };
     const { clock, servers, client } = oneServer(handlers, { timeoutMs: 1_000 });
     const lock = await hold(clock, client);
-    client.lock('busy').catch(() => {});
     const entries = Promise.allSettled([lock.reenter(), lock.reenter(), lock.reenter()]);
     await settled(clock, entries);
     if (end === 'left') await settled(clock, lock.release());
-    for (let count = 0; count < SESSION_WINDOW; count++) await settled(clock, client.append('log', 'x'));
-    t.is(servers.of('open-session').length, 2);
     isOut = false;
     await pass(clock, 3_000);
     const released = servers.of('release').map(({ request }) => JSON.stringify(request.body));
@@ -534,8 +531,6 @@ test('LockHandle: a release succeeds while the client closes, even if the server
 test('LockHandle: the client retries a release that was lost in an outage until a server responds', async (t) => {
   let isOut = true;
   let answered = 0;
-  // The release must keep its sequence number. Each new number would use up a window position while the window is
-  // stuck.
   const numbers = new Set<number>();
   const { clock, servers, client } = oneServer({
     release: (request, reply) => {
@@ -554,6 +549,6 @@ test('LockHandle: the client retries a release that was lost in an outage until 
   t.deepEqual([answered, numbers.size], [1, 1]);
   await settled(clock, client.append('log', 'x'));
   const last = servers.of('append')[0]?.request;
-  t.is(last?.answeredBelow, last?.sequence, 'its sequence number no longer blocks the window');
+  t.like(last?.body, { slot: 0 }, 'its slot is free again');
   await settled(clock, client.close());
 });

@@ -2,7 +2,7 @@
 
 import test from 'ava';
 import { RefusedError, UnknownOutcomeError, UnreachableError, UsageError } from '#core/base/errors.ts';
-import { FAILOVER_BOUND_MS, SESSION_WINDOW } from '#core/base/limits.ts';
+import { FAILOVER_BOUND_MS } from '#core/base/limits.ts';
 import type { LockOptions } from '#core/client/options/types.ts';
 import type { ResponseBody } from '#core/wire/client-messages.ts';
 import {
@@ -20,7 +20,7 @@ import {
 } from '../support/fake-servers.ts';
 
 const ack: ResponseBody = { type: 'ack' };
-const fail = (): never => {
+const _fail = (): never => {
   throw new Error('nothing was sent');
 };
 const queue: Handler = (_request, reply) => reply(ack);
@@ -74,18 +74,11 @@ test('lock: with try, the client does not queue and gets code 2 if the lock is h
   t.like(body, { operation: { wait: false } });
 });
 
-test('lock: a refused acquire frees the capacity reserved for its release, so many refusals need no second session', async (t) => {
-  const { clock, servers, client } = oneServer({ acquire: noAnswer(2, 'lock-is-held') });
-  for (let tries = 0; tries < 2 * SESSION_WINDOW; tries++)
-    await t.throwsAsync(settled(clock, client.lock('files', { try: true })), { instanceOf: RefusedError });
-  t.is(servers.of('open-session').length, 1);
-});
-
 test('lock: when waitMs expires, the client sends a cancel and the server’s response ends the wait', async (t) => {
   let cancelled = false;
   const { clock, servers, client } = oneServer({
     acquire: (_request, reply) => reply(cancelled ? noAnswer(2, 'wait-cancelled') : ack),
-    cancel: (_request, reply) => {
+    'cancel-acquire': (_request, reply) => {
       cancelled = true;
       reply(answer());
     },
@@ -95,9 +88,10 @@ test('lock: when waitMs expires, the client sends a cancel and the server’s re
   });
   t.is((error as RefusedError).code, 2);
   t.is((error as RefusedError).reason, 'wait-cancelled');
-  t.is(servers.of('cancel').length, 1);
+  t.is(servers.of('cancel-acquire').length, 1);
   t.true(
-    (servers.of('cancel')[0]?.request.sequence ?? 0) > (servers.of('acquire')[0]?.request.sequence ?? 0),
+    (servers.of('cancel-acquire')[0]?.request.sequence ?? 0) >
+      (servers.of('acquire')[0]?.request.sequence ?? 0),
   );
   t.is(servers.of('release').length, 0);
 });
@@ -106,7 +100,7 @@ test('lock: when the grant wins the race with the cancel, the client releases th
   let cancelled = false;
   const { clock, servers, client } = oneServer({
     acquire: (request, reply) => reply(cancelled ? answer(5, 2_000, request.attempt) : ack),
-    cancel: (_request, reply) => {
+    'cancel-acquire': (_request, reply) => {
       cancelled = true;
       reply(noAnswer(1, 'no-such-lock', 5));
     },
@@ -120,24 +114,11 @@ test('lock: when the grant wins the race with the cancel, the client releases th
   t.is(servers.of('renew').length, 0);
 });
 
-test('lock: the client sends no cancel until a server has acknowledged the acquire', async (t) => {
-  let heard = false;
-  const { clock, servers, client } = oneServer({
-    acquire: (_request, reply) => (heard ? reply(ack) : undefined),
-  });
-  client.lock('files', { waitMs: 100 }).catch(() => {});
-  await pass(clock, 2_000);
-  t.is(servers.of('cancel').length, 0);
-  heard = true;
-  await pass(clock, 3_000);
-  t.true(servers.of('cancel').length > 0);
-});
-
 test('lock: an aborted signal ends the wait with its reason', async (t) => {
   let cancelled = false;
   const { clock, client } = oneServer({
     acquire: (_request, reply) => reply(cancelled ? noAnswer(2, 'wait-cancelled') : ack),
-    cancel: (_request, reply) => {
+    'cancel-acquire': (_request, reply) => {
       cancelled = true;
       reply(answer());
     },
@@ -198,42 +179,10 @@ test('lock: if its session ended during an outage, a waiter queues again in a ne
     willing({
       acquire: ({ session }, reply) =>
         reply(session === 1 ? refused(7, 'session-unknown') : answer(9, 2_000)),
-      'open-session': (_request, reply) => reply({ type: 'opened', session: 2 }),
+      'open-session': (_request, reply) => reply({ type: 'opened', session: 2, hasTable: true }),
     }),
   );
   t.is((await settled(clock, waiting)).token, 9);
-});
-
-test('lock: if a wait ends during an outage, the client keeps its sequence number open and cancels when a server returns', async (t) => {
-  let silent = false;
-  let cancelled = false;
-  const { clock, servers, client } = oneServer(
-    {
-      acquire: (_request, reply) => {
-        if (!silent) reply(cancelled ? answer(5, 2_000, 0) : ack);
-      },
-      cancel: (_request, reply) => {
-        if (silent) return;
-        cancelled = true;
-        reply(noAnswer(1, 'no-such-lock', 5));
-      },
-    },
-    { timeoutMs: 2_000 },
-  );
-  const waiting = client.lock('files', { waitMs: 2_000 });
-  await pass(clock, 1_000);
-  silent = true;
-  await t.throwsAsync(settled(clock, waiting), { instanceOf: UnknownOutcomeError });
-  await settled(clock, client.append('log', 'x'));
-  const [{ request: acquire } = fail()] = servers.of('acquire');
-  t.is(servers.of('append').at(-1)?.request.answeredBelow, acquire.sequence, 'the server still has it');
-  silent = false;
-  await pass(clock, 3_500);
-  // The server granted the lock before the cancel arrived, so the client releases it.
-  t.is(servers.of('release').length, 1);
-  await settled(clock, client.append('log', 'x'));
-  const last = servers.of('append').at(-1)?.request;
-  t.is(last?.answeredBelow, last?.sequence);
 });
 
 test('lock: without any server, it throws UnreachableError after waitMs, but allows enough time for a failover', async (t) => {
@@ -269,34 +218,13 @@ test('lock: an ACK that arrives after waitMs does not prolong the wait', async (
   const { clock, client } = oneServer(
     {
       acquire: (_request, reply) => void (clock.now() < since + 1_100 && reply(ack)),
-      cancel: () => {},
+      'cancel-acquire': () => {},
     },
     { timeoutMs: 2_000 },
   );
   const since = clock.now();
   const waiting = client.lock('files', { waitMs: 1_000 });
   await t.throwsAsync(settled(clock, waiting, 4_000), { instanceOf: UnknownOutcomeError });
-});
-
-test('lock: if releases have used up the capacity for a cancel, the client defers the cancel and releases a late grant', async (t) => {
-  let isFree = false;
-  let entered = 3;
-  const acquire: Handler = ({ body, attempt }, reply) =>
-    reply(!isFree && JSON.stringify(body).includes('"busy"') ? ack : answer(5, 2_000, attempt));
-  const release: Handler = (_request, reply) => reply(answer(entered > 0 ? --entered : 0));
-  const { clock, servers, client } = oneServer({ acquire, release });
-  const held = await settled(clock, client.lock('mine'));
-  const waiting = client.lock('busy', { waitMs: 1_000 });
-  await pass(clock, 5);
-  for (let count = 0; count < SESSION_WINDOW; count++) await settled(clock, client.append('log', 'x'));
-  await settled(clock, held.release());
-  t.is(servers.of('release').length, 3);
-  await pass(clock, 2_000);
-  t.is(servers.of('cancel').length, 0);
-  isFree = true;
-  await t.throwsAsync(settled(clock, waiting), { instanceOf: RefusedError });
-  await pass(clock, 100);
-  t.is(servers.of('release').length, 4);
 });
 
 test('lock: if the client cannot confirm a grant, the caller waits not much longer than waitMs', async (t) => {
@@ -432,28 +360,4 @@ test('lock: the client releases a grant that arrives after the caller gave up, a
   t.is(released, 1);
   await settled(clock, client.close());
   t.is(clock.timers, 0);
-});
-
-test('Client.close: sends no close-session if an unanswered release keeps the session’s window full', async (t) => {
-  let isGranted = false;
-  const { clock, servers, client } = oneServer(
-    {
-      acquire: (_request, reply) => reply(isGranted ? answer(5, 2_000, 0) : ack),
-      // The grant won the race with the cancel, so the client has to release it.
-      cancel: (_request, reply) => {
-        isGranted = true;
-        reply(noAnswer(1, 'no-such-lock', 5));
-      },
-      release: () => {},
-    },
-    { timeoutMs: 500 },
-  );
-  await settled(
-    clock,
-    client.lock('files', { waitMs: 50 }).catch(() => {}),
-  );
-  const appends = Array.from({ length: SESSION_WINDOW - 1 }, () => client.append('log', 'x'));
-  await settled(clock, Promise.all(appends));
-  await settled(clock, client.close());
-  t.is(servers.of('close-session').length, 0);
 });

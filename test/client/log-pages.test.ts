@@ -9,13 +9,12 @@ import { precedingName } from '#core/client/data/log-pages.ts';
 import type { ReadOptions } from '#core/client/options/types.ts';
 import { A, type Handler, refused, scene, settled, willing } from '../support/fake-servers.ts';
 
-/** Serves a log whose records hold their own offsets. An older server does not understand `identity`. */
-function logs(state: { id: number; start: number; count: number }, isOlder: boolean): Handler {
+/** Serves a log whose records hold their own offsets. */
+function logs(state: { id: number; start: number; count: number }): Handler {
   return willing({
     'read-log': ({ body }, reply) => {
       if (body.type !== 'read-log') return;
       const { from, identity } = body;
-      if (isOlder && identity !== undefined) return reply(refused(4, 'malformed'));
       const own = `c.${state.id}`;
       if (identity !== undefined && identity !== '' && identity !== own)
         return reply(refused(1, 'no-such-log'));
@@ -34,52 +33,48 @@ function logs(state: { id: number; start: number; count: number }, isOlder: bool
   });
 }
 
-for (const isOlder of [false, true]) {
-  const servers = isOlder ? 'an older server' : 'a server';
+test('read, tail: without from, reading a trimmed log starts at the first record that is kept', async (t) => {
+  const { clock, client } = scene({ [A]: logs({ id: 1, start: 2, count: 4 }) });
+  const { records, next } = await settled(clock, client.read('log'));
+  t.deepEqual([records.map(({ text }) => text), next], [['2', '3'], 4]);
+  const tail = client.tail('log');
+  t.is((await settled(clock, tail.next())).value?.offset, 2);
+  await t.throwsAsync(settled(clock, client.read('log', { from: 0 })), { instanceOf: RefusedError });
+});
 
-  test(`read, tail: without from, reading a trimmed log starts at the first record that is kept; ${servers}`, async (t) => {
-    const { clock, client } = scene({ [A]: logs({ id: 1, start: 2, count: 4 }, isOlder) });
-    const { records, next } = await settled(clock, client.read('log'));
-    t.deepEqual([records.map(({ text }) => text), next], [['2', '3'], 4]);
-    const tail = client.tail('log');
-    t.is((await settled(clock, tail.next())).value?.offset, 2);
-    await t.throwsAsync(settled(clock, client.read('log', { from: 0 })), { instanceOf: RefusedError });
+test('read, tail: with last, reading starts that many records before the end, or at the first that is kept', async (t) => {
+  const state = { id: 1, start: 2, count: 6 };
+  const { clock, client } = scene({ [A]: logs(state) });
+  const read = async (options: ReadOptions) =>
+    (await settled(clock, client.read('log', options))).records.map(({ offset }) => offset);
+  t.deepEqual(await read({ last: 3 }), [3, 4, 5]);
+  t.deepEqual(await read({ last: 3, limit: 2 }), [3, 4]);
+  t.deepEqual(await read({ last: 9 }), [2, 3, 4, 5]);
+  t.deepEqual(await read({ last: 0 }), []);
+  const tail = client.tail('log', { last: 1, follow: true });
+  t.is((await settled(clock, tail.next())).value?.offset, 5);
+  const news = client.tail('log', { last: 0 });
+  t.true((await settled(clock, news.next())).done);
+  const both = { from: 0, last: 1 };
+  await t.throwsAsync(client.read('log', both), {
+    instanceOf: UsageError,
+    message: /from and last cannot/,
   });
+  await t.throwsAsync(client.tail('log', { last: -1 }).next(), { instanceOf: UsageError });
+});
 
-  test(`read, tail: with last, reading starts that many records before the end, or at the first that is kept; ${servers}`, async (t) => {
-    const state = { id: 1, start: 2, count: 6 };
-    const { clock, client } = scene({ [A]: logs(state, isOlder) });
-    const read = async (options: ReadOptions) =>
-      (await settled(clock, client.read('log', options))).records.map(({ offset }) => offset);
-    t.deepEqual(await read({ last: 3 }), [3, 4, 5]);
-    t.deepEqual(await read({ last: 3, limit: 2 }), [3, 4]);
-    t.deepEqual(await read({ last: 9 }), [2, 3, 4, 5]);
-    t.deepEqual(await read({ last: 0 }), []);
-    const tail = client.tail('log', { last: 1, follow: true });
-    t.is((await settled(clock, tail.next())).value?.offset, 5);
-    const news = client.tail('log', { last: 0 });
-    t.true((await settled(clock, news.next())).done);
-    const both = { from: 0, last: 1 };
-    await t.throwsAsync(client.read('log', both), {
-      instanceOf: UsageError,
-      message: /from and last cannot/,
-    });
-    await t.throwsAsync(client.tail('log', { last: -1 }).next(), { instanceOf: UsageError });
-  });
-
-  test(`tail: fails rather than skip records that were trimmed before it read them; ${servers}`, async (t) => {
-    const state = { id: 1, start: 0, count: 2 };
-    const { clock, client } = scene({ [A]: logs(state, isOlder) });
-    const tail = client.tail('log', { follow: true });
-    for (const offset of [0, 1]) t.is((await settled(clock, tail.next())).value?.offset, offset);
-    Object.assign(state, { start: 5, count: 7 });
-    await t.throwsAsync(settled(clock, tail.next()), { instanceOf: RefusedError, message: /trimmed away/ });
-  });
-}
+test('tail: fails rather than skip records that were trimmed before it read them', async (t) => {
+  const state = { id: 1, start: 0, count: 2 };
+  const { clock, client } = scene({ [A]: logs(state) });
+  const tail = client.tail('log', { follow: true });
+  for (const offset of [0, 1]) t.is((await settled(clock, tail.next())).value?.offset, offset);
+  Object.assign(state, { start: 5, count: 7 });
+  await t.throwsAsync(settled(clock, tail.next()), { instanceOf: RefusedError, message: /trimmed away/ });
+});
 
 test('LogRecord.cursor: reading continues after the record, and fails on another log of the same name', async (t) => {
   const state = { id: 1, start: 0, count: 3 };
-  const { clock, client } = scene({ [A]: logs(state, false) });
+  const { clock, client } = scene({ [A]: logs(state) });
   const { records, cursor } = await settled(clock, client.read('log', { limit: 2 }));
   t.is(records[1]?.cursor, cursor);
   const rest = await settled(clock, client.read('log', { from: cursor }));

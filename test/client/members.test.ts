@@ -25,7 +25,7 @@ const MEMBER = {
 } as const;
 
 /**
- * Two servers. n1 is the leader until a client requests a transfer. `onTransfer` supplies its response to each attempt.
+ * Two servers that refuse sessions. n1 is the leader until a client requests a transfer. `onTransfer` supplies its response to each attempt.
  * With `hangs`, n1 stops responding after that request, and n2 is the leader after three status requests.
  */
 function pair(
@@ -37,6 +37,7 @@ function pair(
   let requested = 0;
   const server = (node: string): Handler =>
     willing({
+      'open-session': refused(4, 'too-many-sessions'),
       status: (_request, reply) => {
         if (hasHung && node === 'n1') return;
         if (hasHung && ++requested === 3) leader = 'n2';

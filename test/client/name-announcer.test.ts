@@ -90,17 +90,6 @@ test('NameAnnouncer: the client sends a new leader the names that are still in u
   await settled(clock, client.close());
 });
 
-test('NameAnnouncer: when an older server refuses names, the client stops sending them and keeps its lock', async (t) => {
-  const older = willing({ introduce: (_request, reply) => reply(refused(4, 'malformed')) });
-  const { clock, servers, client } = scene({ [A]: older }, { name: 'gateway' });
-  const lock = await settled(clock, client.lock('files'));
-  await pass(clock, 5_000, 10);
-  await settled(clock, client.lock('other', { holder: 'alice' }));
-  t.true(lock.held);
-  t.is(announced(servers).length, 1);
-  await settled(clock, client.close());
-});
-
 test('NameAnnouncer: a client without a name sends no announcement', async (t) => {
   const { clock, servers, client } = oneServer({}, { name: '' });
   await settled(clock, client.lock('files'));

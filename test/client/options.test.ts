@@ -1,5 +1,4 @@
-// Options from untyped callers: misspelled names are refused before anything is sent, and unrelated fields are
-// tolerated.
+// Options from untyped callers: unknown names are refused before anything is sent.
 
 import test from 'ava';
 import { UsageError } from '#core/base/errors.ts';
@@ -19,6 +18,9 @@ const inWrite =
 const CALLS: Record<string, readonly [Call, ...string[]]> = {
   'kv.put': [
     (c, o) => c.kv.put('k', 'v', o),
+    'ifAbsent',
+    'nx',
+    'lease',
     'ifrevision',
     'if_revision',
     'ifRevison',
@@ -28,13 +30,22 @@ const CALLS: Record<string, readonly [Call, ...string[]]> = {
   ],
   'kv.cas': [(c, o) => c.kv.cas('k', null, 'v', o), 'ttlSeconds', 'Lock', 'lokc', 'bund'],
   'kv.add': [(c, o) => c.kv.add('k', 1, o), 'idempotency_key', 'idempotenceKey', 'clientID', 'seq'],
-  'kv.delete': [(c, o) => c.kv.delete('k', o), 'ifMatch', 'fencingToken'],
+  'kv.delete': [(c, o) => c.kv.delete('k', o), 'ifValue', 'ifMatch', 'fencingToken'],
   'kv.get': [(c, o) => c.kv.get('k', o), 'Stale'],
   'kv.list': [(c, o) => c.kv.list('', o).next(), 'stal', 'abortSignal'],
   'kv.watch': [(c, o) => c.kv.watch('', o).next(), 'revision', 'inital', 'ongap'],
   append: [(c, o) => c.append('l', 'x', o), 'idempotencykey', 'ifRevision'],
   write: [(c, o) => c.write([{ add: 'k' }], o), 'ifRevision', 'ttlMs', 'tokn'],
-  'a put of write': [inWrite({ put: 'k', value: 'v' }), 'if_revision', 'ttl', 'delete', 'lock', 'expect'],
+  'a put of write': [
+    inWrite({ put: 'k', value: 'v' }),
+    'ifAbsent',
+    'if_revision',
+    'ttl',
+    'delete',
+    'touch',
+    'lock',
+    'expect',
+  ],
   'an add of write': [inWrite({ add: 'k' }), 'value', 'amount'],
   'an append of write': [inWrite({ append: 'l', data: 'x' }), 'ifRevision', 'idempotencyKey'],
   read: [(c, o) => c.read('l', o), 'offset', 'limt', 'cursor'],
@@ -62,36 +73,33 @@ for (const [title, [call, ...names]] of Object.entries(CALLS)) {
   });
 }
 
-test('options: unrelated fields, undefined values and a misspelling beside the real option are tolerated', async (t) => {
-  const { clock, client } = oneServer();
-  const foreign = {
-    traceId: 1,
-    clock: 1,
-    block: 1,
-    log: 1,
-    found: 1,
-    state: 1,
-    shard: 1,
-    folder: 1,
-    retries: 1,
-  };
-  const options = { ...foreign, revision: undefined, ttl: 5, ttlMs: 5_000 };
-  await t.notThrowsAsync(settled(clock, client.kv.put('k', 'v', options)));
+test('options: an unknown option is refused even if it is null, false or inherited, but not if it is undefined', async (t) => {
+  const { clock, client, servers } = oneServer();
+  for (const options of [
+    { nx: null },
+    { nx: false },
+    { nx: 1, ifRevision: 0 },
+    Object.create({ nx: true }),
+  ]) {
+    const message = /unknown option "nx"; the known ones are .*ifRevision/;
+    await t.throwsAsync(client.kv.put('k', 'v', options), { instanceOf: UsageError, message });
+  }
+  t.is(servers.sent.length, 0);
+  const unset = { nx: undefined, ttlMs: 5_000 };
+  await t.notThrowsAsync(settled(clock, client.kv.put('k', 'v', unset)));
   await t.notThrowsAsync(
-    settled(clock, client.write([{ put: 'k', value: 'v', ...options }], foreign as never)),
+    settled(clock, client.write([{ put: 'k', value: 'v', delete: undefined, ...unset }])),
   );
-  await t.notThrowsAsync(settled(clock, client.read('l', foreign as never)));
-  await t.notThrowsAsync(settled(clock, client.lock('a', options)));
 });
 
 test('options: a refused release keeps the lock, and a truthy switch is not read as false', async (t) => {
   const { clock, client } = oneServer();
   const lock = await settled(clock, client.lock('a'));
-  await t.throwsAsync(lock.release({ Durable: true } as never), { message: /did you mean "durable"/ });
+  await t.throwsAsync(lock.release({ Durable: true } as never), { message: /unknown option "Durable"/ });
   await t.throwsAsync(lock.release({ durable: 1 } as never), { message: /durable is 1, not true or false/ });
-  await t.throwsAsync(lock.reenter({ share: true } as never), { message: /did you mean "shared"/ });
+  await t.throwsAsync(lock.reenter({ share: true } as never), { message: /unknown option "share"/ });
+  await t.throwsAsync(lock.release(true as never), { message: /the options are true, not an object/ });
   t.true(lock.held);
-  await t.notThrowsAsync(settled(clock, lock.release('SIGINT' as never)));
 });
 
 test('options: put, cas and add honour ttlMs, alone and in a transaction', (t) =>

@@ -1,15 +1,15 @@
-// Sessions: how the client opens them and keeps them alive, their windows of 32, and the effect of waiting acquires.
+// Sessions: how the client opens them and keeps them alive, and how many requests it sends at once.
 
 import test from 'ava';
 import { BrambleError, RefusedError, UnreachableError } from '#core/base/errors.ts';
 import {
-  BUSY_RECORD_BYTES_MAX,
-  BUSY_SESSIONS_MAX,
   KEEP_ALIVE_MS,
+  LARGE_RECORD_UNITS_MAX,
   RECORD_BYTES_MAX,
   REQUEST_TIMEOUT_MS,
+  REQUESTS_IN_FLIGHT_MAX,
   SEND_QUEUE_BYTES_PER_REMOTE,
-  SESSION_WINDOW,
+  SMALL_RECORD_BYTES_MAX,
   VALUE_BYTES_MAX,
 } from '#core/base/limits.ts';
 import type { Client } from '#core/client/client.ts';
@@ -43,47 +43,24 @@ function holdingAppends() {
   return { ...made, held, answerAll };
 }
 
-test('Sessions: at most 32 requests are in flight; the others are queued', async (t) => {
+/** Each goes to a log of its own, so that the client does not gather them. */
+const appendMany = (client: Client, length: number) =>
+  Array.from({ length }, (_, at) => client.append(`log${at}`, 'x'));
+
+test('Sessions: the requests in flight are limited, and each response lets a queued one start', async (t) => {
   const { clock, servers, client, held, answerAll } = holdingAppends();
-  const all = Promise.all(Array.from({ length: 40 }, () => client.append('log', 'x')));
+  const all = Promise.all(appendMany(client, REQUESTS_IN_FLIGHT_MAX + 8));
   await pass(clock, 10);
-  t.is(sequences(servers.of('append')).length, SESSION_WINDOW);
-  // Answering the second request does not move the window, because the window starts at the oldest open request.
+  t.is(sequences(servers.of('append')).length, REQUESTS_IN_FLIGHT_MAX);
   held[1]?.();
   await pass(clock, 5);
-  t.is(sequences(servers.of('append')).length, SESSION_WINDOW);
-  held[0]?.();
-  await pass(clock, 5);
-  t.deepEqual(sequences(servers.of('append')).slice(SESSION_WINDOW), [33, 34]);
-  const later = servers.of('append').find(({ request }) => request.sequence === 33);
-  t.is(later?.request.answeredBelow, 3);
+  t.is(sequences(servers.of('append')).length, REQUESTS_IN_FLIGHT_MAX + 1);
   for (let turn = 0; turn < 5; turn++) await answerAll();
-  t.is((await settled(clock, all)).length, 40);
+  t.is((await settled(clock, all)).length, REQUESTS_IN_FLIGHT_MAX + 8);
   t.is(servers.of('open-session').length, 1);
 });
 
-test('Sessions: the client opens more sessions for many callers, up to a limit, and gives each request only one number', async (t) => {
-  const { clock, servers, client, held, answerAll } = holdingAppends();
-  const all = Promise.all(Array.from({ length: 400 }, () => client.append('log', 'x')));
-  await pass(clock, 20);
-  t.is(held.length, BUSY_SESSIONS_MAX * SESSION_WINDOW);
-  t.is(servers.of('open-session').length, BUSY_SESSIONS_MAX);
-  for (let turn = 0; turn < 20; turn++) await answerAll();
-  await settled(clock, all);
-  const requests = new Set(
-    servers.of('append').map(({ request }) => `${request.session}/${request.sequence}`),
-  );
-  t.is(requests.size, 400);
-});
-
-test('Sessions: the client opens no extra session for large records, however many callers there are', async (t) => {
-  const { clock, servers, client } = oneServer();
-  const record = new Uint8Array(BUSY_RECORD_BYTES_MAX + 1);
-  await settled(clock, Promise.all(Array.from({ length: 200 }, () => client.append('log', record))));
-  t.is(servers.of('open-session').length, 1);
-});
-
-test('Sessions: the client opens no extra session for large values, whichever call writes them', async (t) => {
+test('Sessions: large values share the budget of large records, whichever call writes them', async (t) => {
   const value = 'x'.repeat(VALUE_BYTES_MAX);
   const token = { lock: 'files', token: 7 };
   const puts: ((client: Client) => Promise<unknown>)[] = [
@@ -94,24 +71,22 @@ test('Sessions: the client opens no extra session for large values, whichever ca
     (client) => client.write([{ put: 'k', value }]),
   ];
   for (const put of puts) {
-    const { clock, servers, client } = oneServer();
-    await settled(clock, Promise.all(Array.from({ length: 200 }, () => put(client))));
-    t.is(servers.of('open-session').length, 1, String(put));
+    const { clock, servers, client } = oneServer({ operation: { type: 'ack' } });
+    for (let count = 0; count < 50; count++) put(client).catch(() => {});
+    await pass(clock, 10);
+    t.true(sequences(servers.of('operation')).length <= LARGE_RECORD_UNITS_MAX, String(put));
   }
 });
 
-test('Sessions: even with many open sessions, large records fill only one window, and small records overtake them', async (t) => {
+test('Sessions: large records have a budget, and small records overtake them', async (t) => {
   const { clock, client, held, answerAll } = holdingAppends();
-  const small = Promise.all(Array.from({ length: 400 }, () => client.append('log', 'x')));
-  for (let turn = 0; turn < 20; turn++) await answerAll();
-  await settled(clock, small);
-  const record = new Uint8Array(BUSY_RECORD_BYTES_MAX + 1);
+  const record = new Uint8Array(SMALL_RECORD_BYTES_MAX + 1);
   const large = Promise.all(Array.from({ length: 100 }, () => client.append('log', record)));
   await pass(clock, 10);
-  t.is(held.length, SESSION_WINDOW);
+  t.is(held.length, LARGE_RECORD_UNITS_MAX);
   const passing = client.append('log', 'x');
   await pass(clock, 10);
-  t.is(held.length, SESSION_WINDOW + 1);
+  t.is(held.length, LARGE_RECORD_UNITS_MAX + 1);
   for (let turn = 0; turn < 9; turn++) await answerAll();
   await settled(clock, Promise.all([large, passing]));
 });
@@ -128,8 +103,8 @@ test('Sessions: the largest records fill at most half of the send queue for a se
 
 test('Sessions: a request stays queued beyond its timeout, as long as earlier requests get responses', async (t) => {
   const { clock, client, held } = holdingAppends();
-  const many = 2 * BUSY_SESSIONS_MAX * SESSION_WINDOW;
-  const all = Promise.all(Array.from({ length: many }, () => client.append('log', 'x')));
+  const many = 2 * REQUESTS_IN_FLIGHT_MAX;
+  const all = Promise.all(appendMany(client, many));
   const startedAt = clock.now();
   for (let answered = 0; answered < many; answered += 32) {
     await pass(clock, REQUEST_TIMEOUT_MS / 10, 50);
@@ -141,7 +116,7 @@ test('Sessions: a request stays queued beyond its timeout, as long as earlier re
 
 test('Sessions: when responses stop, queued requests fail together with those in flight', async (t) => {
   const { clock, client, held } = holdingAppends();
-  const appends = Array.from({ length: 300 }, () => client.append('log', 'x'));
+  const appends = appendMany(client, 300);
   const outcomes = Promise.allSettled(appends);
   await pass(clock, REQUEST_TIMEOUT_MS / 2, 50);
   const answered = held.splice(0, 32);
@@ -151,66 +126,14 @@ test('Sessions: when responses stop, queued requests fail together with those in
   t.is(failed.length, appends.length - answered.length);
 });
 
-test('Sessions: a waiting acquire blocks its window, so the client opens another session for later requests', async (t) => {
-  const queue: Handler = (request, reply) => {
-    const { body } = request;
-    const waits =
-      body.type === 'operation' && body.operation.type === 'acquire' && body.operation.lock === 'busy';
-    reply(waits ? { type: 'ack' } : answer(5, 2_000, request.attempt));
-  };
-  const { clock, servers, client } = oneServer({ acquire: queue });
-  const held = await settled(clock, client.lock('mine'));
-  client.lock('busy').catch(() => {});
-  await pass(clock, 5);
-  for (let count = 0; count < 100; count++) await settled(clock, client.append('log', 'x'));
-  const bySession = new Map<number, number>();
-  for (const { request } of servers.of('append')) {
-    bySession.set(request.session, (bySession.get(request.session) ?? 0) + 1);
-  }
-  t.is(servers.of('open-session').length, 2);
-  // In the first session, the waiting acquire takes one sequence number. Three more are reserved: for the release of
-  // "mine", and for the cancel and the release of "busy".
-  t.is(bySession.get(1), SESSION_WINDOW - 1 - 3);
-  await settled(clock, held.release());
-  t.is(servers.of('release')[0]?.request.session, 1);
-});
-
-test('Sessions: the client closes an extra session once it is idle, but not while it holds a lock', async (t) => {
-  let busy = true;
-  const { clock, servers, client } = oneServer({
-    acquire: (request, reply) => {
-      const waits = busy && JSON.stringify(request.body).includes('"busy"');
-      reply(waits ? { type: 'ack' } : answer(5, 2_000, request.attempt));
-    },
-  });
-  const waiting = client.lock('busy');
-  await pass(clock, 5);
-  for (let count = 0; count < 60; count++) await settled(clock, client.append('log', 'x'));
-  t.is(servers.of('open-session').length, 2);
-  const held = await settled(clock, client.lock('held'));
-  await pass(clock, KEEP_ALIVE_MS + 100, 5);
-  t.true(held.held);
-  t.is(servers.of('close-session').length, 0, 'a lock is held in it');
-  await settled(clock, held.release());
-  busy = false;
-  const lock = await settled(clock, waiting);
-  await settled(clock, lock.release());
-  await pass(clock, KEEP_ALIVE_MS + 100, 5);
-  t.deepEqual(
-    servers.of('close-session').map(({ request }) => request.session),
-    [2],
-  );
-});
-
-test('Sessions: closing a client that had extra sessions leaves no timer, which would keep its process alive', async (t) => {
-  const { clock, servers, client, answerAll } = holdingAppends();
-  const all = Promise.all(Array.from({ length: 100 }, () => client.append('log', 'x')));
+test('Sessions: closing a client that had queued requests leaves no timer, which would keep its process alive', async (t) => {
+  const { clock, client, answerAll } = holdingAppends();
+  const all = Promise.all(appendMany(client, 300));
   for (let turn = 0; turn < 9; turn++) {
     await pass(clock, 5);
     await answerAll();
   }
   await settled(clock, all);
-  t.true(servers.of('open-session').length > 1);
   await settled(clock, client.close());
   t.is(clock.timers, 0);
 });
@@ -245,7 +168,7 @@ test('Sessions: when a keep-alive shows that an idle session has ended, the next
 test('Sessions: the client retries an unanswered open-session with the same nonce', async (t) => {
   const { clock, servers, client } = oneServer({
     'open-session': (request, reply) =>
-      request.attempt < 3 ? undefined : reply({ type: 'opened', session: 9 }),
+      request.attempt < 3 ? undefined : reply({ type: 'opened', session: 9, hasTable: true }),
   });
   await settled(clock, client.append('log', 'x'));
   const nonces = servers
@@ -276,24 +199,9 @@ test('Sessions: when the server refuses with too-many-sessions, every waiting re
   }
 });
 
-test('Sessions: when the server refuses an extra session, the requests continue in the existing one', async (t) => {
-  let opened = 0;
-  const { clock, servers, client } = oneServer({
-    'open-session': (_request, reply) => {
-      opened += 1;
-      reply(opened === 1 ? { type: 'opened', session: 1 } : refused(4, 'too-many-sessions'));
-    },
-  });
-  const all = Array.from({ length: 200 }, () => client.append('log', 'x'));
-  await settled(clock, Promise.all(all));
-  t.is(servers.of('open-session').length, 2);
-});
-
 test('Sessions: a request that is still queued at its timeout fails with a definite error', async (t) => {
   const { clock, client } = oneServer({ append: { type: 'ack' } }, { timeoutMs: 1_000 });
-  const first = Array.from({ length: SESSION_WINDOW }, () =>
-    client.append('log', 'x').catch((error) => error),
-  );
+  const first = appendMany(client, REQUESTS_IN_FLIGHT_MAX).map((call) => call.catch((error) => error));
   const last = client.append('log', 'y').catch((error) => error);
   const error = await settled(clock, last);
   t.true(error instanceof UnreachableError && error.definite);
@@ -350,22 +258,13 @@ test('Sessions: closing a client ends its waits for locks', async (t) => {
   await announced;
 });
 
-test('Sessions: a client at its lock limit gets an error that names the limit', async (t) => {
-  const { clock, client } = oneServer({}, { timeoutMs: 2_000 });
-  const requested = Array.from({ length: 2_000 }, (_, at) => client.lock(`l${at}`, { ttlMs: 60_000 }));
-  const results = await settled(clock, Promise.allSettled(requested));
-  const refused = results.flatMap((result) => (result.status === 'rejected' ? [result.reason] : []));
-  t.true(refused.length > 0 && refused.length < 100, `${refused.length}`);
-  t.true(refused.every((error) => /limit of held and awaited locks; release some/.test(error.message)));
-});
-
-test('Sessions: other requests cannot take the capacity that a lock reserves for its release', async (t) => {
+test('Sessions: a release does not wait for the requests in flight', async (t) => {
   const { clock, servers, client, answerAll } = holdingAppends();
   const lock = await settled(clock, client.lock('a'));
-  const all = Promise.all(Array.from({ length: 40 }, () => client.append('log', 'x')));
+  const all = Promise.all(appendMany(client, REQUESTS_IN_FLIGHT_MAX + 8));
   await pass(clock, 10);
   await settled(clock, lock.release());
   t.is(servers.of('release').length, 1);
   for (let turn = 0; turn < 5; turn++) await answerAll();
-  t.is((await settled(clock, all)).length, 40);
+  t.is((await settled(clock, all)).length, REQUESTS_IN_FLIGHT_MAX + 8);
 });

@@ -20,13 +20,6 @@ import {
   willing,
 } from '../support/fake-servers.ts';
 
-/** A server that opens sessions with a table, numbered from 1. */
-function withTable(overrides: Partial<Record<string, Handler>> = {}): Handler {
-  let sessions = 0;
-  const open: Handler = (_request, reply) => reply({ type: 'opened', session: ++sessions, hasTable: true });
-  return willing({ 'open-session': open, ...overrides });
-}
-
 const ack: Handler = (_request, reply) => reply({ type: 'ack' });
 
 const placeOf = ({ request: { sequence, body } }: Sent) => ({
@@ -42,7 +35,7 @@ test('Sessions: one client holds many locks, and waits for others, in one sessio
     if (JSON.stringify(request.body).includes('"busy')) reply({ type: 'ack' });
     else willing()(request, reply, sent);
   };
-  const { clock, servers, client } = scene({ [A]: withTable({ acquire }) });
+  const { clock, servers, client } = scene({ [A]: willing({ acquire }) });
   const options = { ttlMs: 3_600_000 };
   for (let number = 0; number < 300; number++) client.lock(`busy${number}`, options).catch(() => {});
   await pass(clock, 20);
@@ -58,7 +51,7 @@ test('Sessions: one client holds many locks, and waits for others, in one sessio
 test('lock: when waitMs expires, the client cancels the acquire by slot and number, even if no server acknowledged it', async (t) => {
   let isTakenBack = false;
   const { clock, servers, client } = scene({
-    [A]: withTable({
+    [A]: willing({
       acquire: (_request, reply) => void (isTakenBack && reply(noAnswer(2, 'wait-cancelled'))),
       'cancel-acquire': (_request, reply) => {
         isTakenBack = true;
@@ -87,7 +80,7 @@ test('lock: the client keeps the slot of an unanswered acquire until it can canc
       isSilent ? undefined : handler(...heard);
   const { clock, servers, client } = scene(
     {
-      [A]: withTable({
+      [A]: willing({
         acquire: () => {},
         'cancel-acquire': whenHeard((_request, reply) => reply(answer(5, 2_000, 0))),
       }),
@@ -101,10 +94,7 @@ test('lock: the client keeps the slot of an unanswered acquire until it can canc
   isSilent = false;
   await pass(clock, 3_000);
   t.is(servers.of('release').length, 1);
-  await settled(
-    clock,
-    Promise.all([client.append('log', 'x'), client.append('log', 'x'), client.append('log', 'x')]),
-  );
+  await settled(clock, Promise.all(['a', 'b', 'c'].map((log) => client.append(log, 'x'))));
   t.true(servers.of('append').some((sent) => placeOf(sent).slot === slotOf('acquire')));
 });
 
@@ -113,7 +103,7 @@ for (const how of ['stopped', 'asleep'] as const) {
     let hasEnded = false;
     const inEnded = (session: number): boolean => hasEnded && session === 1;
     const { clock, servers, client } = scene({
-      [A]: withTable({
+      [A]: willing({
         'keep-alive': ({ session }, reply) =>
           reply(inEnded(session) ? refused(7, 'session-unknown') : { type: 'kept-alive' }),
         append: ({ session }, reply) =>
@@ -131,7 +121,7 @@ for (const how of ['stopped', 'asleep'] as const) {
       await pass(clock, 1_000, 100);
     } else clock.skip(2 * SESSION_TIMEOUT_MS);
     const sent = servers.of('append').length;
-    const appends = Array.from({ length: 20 }, () => client.append('log', 'y'));
+    const appends = Array.from({ length: 20 }, (_, at) => client.append(`log${at}`, 'y'));
     await flush();
     t.is(servers.of('append').length, sent, 'a server must first confirm that the session is alive');
     const offsets = await settled(clock, Promise.all(appends));
@@ -146,7 +136,7 @@ for (const how of ['stopped', 'asleep'] as const) {
 }
 
 test('Sessions: if the session survived a pause of the process, the client sends one keep-alive and opens no new session', async (t) => {
-  const { clock, servers, client } = scene({ [A]: withTable({ acquire: ack }) });
+  const { clock, servers, client } = scene({ [A]: willing({ acquire: ack }) });
   await settled(clock, client.append('log', 'x'));
   clock.skip(2 * SESSION_TIMEOUT_MS);
   await settled(clock, client.append('log', 'y'));
@@ -156,7 +146,7 @@ test('Sessions: if the session survived a pause of the process, the client sends
 
 test('lock: the client cancels a refused acquire if an earlier, unanswered attempt may still arrive', async (t) => {
   const { clock, servers, client } = scene({
-    [A]: withTable({
+    [A]: willing({
       acquire: ({ attempt }, reply) => void (attempt > 1 && reply(refused(4, 'too-many-grants'))),
       'cancel-acquire': (_request, reply) => reply(noAnswer(2, 'wait-cancelled')),
     }),
@@ -164,4 +154,18 @@ test('lock: the client cancels a refused acquire if an earlier, unanswered attem
   await t.throwsAsync(settled(clock, client.lock('files')), { instanceOf: UnknownOutcomeError });
   await pass(clock, 20);
   t.is(servers.of('cancel-acquire').length, 1);
+});
+
+test('Sessions: a session without a table is closed, and the call names the raise of the cluster version', async (t) => {
+  let hasTable = false;
+  const open: Handler = (_request, reply) =>
+    reply({ type: 'opened', session: 1, ...(hasTable && { hasTable }) });
+  const { clock, servers, client } = scene({ [A]: willing({ 'open-session': open }) });
+  const error = await t.throwsAsync(settled(clock, client.kv.put('k', 'v')), {
+    message: /bramble cluster-version raise/,
+  });
+  t.like(error, { reason: 'version-too-low', definite: true });
+  t.deepEqual(servers.of('operation').map(operationOf), [{ type: 'close-session' }]);
+  hasTable = true;
+  await t.notThrowsAsync(settled(clock, client.kv.put('k', 'v')));
 });

@@ -1,6 +1,6 @@
 // A server exits on a Raft entry that it cannot decode, and its state diverges if it refuses what the others execute.
 // So whatever the traits allow at cluster version N must pass the real decoder and validation of every release that can
-// be a member at that version. The same decoders check the client's table of features.
+// be a member at that version.
 
 import { join } from 'node:path';
 import { pathToFileURL } from 'node:url';
@@ -8,12 +8,9 @@ import { inspect } from 'node:util';
 import test from 'ava';
 import { hex } from '#core/base/bytes.ts';
 import { CLUSTER_VERSION, VERSION_FEATURES } from '#core/base/cluster-version.ts';
-import { FEATURE_RELEASES, FEATURES, type Feature, releaseIndexOf } from '#core/base/features.ts';
 import { Prng } from '#core/base/prng.ts';
 import type { Command, Operation } from '#core/state-machine/commands.ts';
 import * as validation from '#core/state-machine/validate.ts';
-import * as clientCodec from '#core/wire/client-codec.ts';
-import type { RequestBody } from '#core/wire/client-messages.ts';
 import * as codec from '#core/wire/command-codec.ts';
 import { requiredClusterVersion } from '#core/wire/traits.ts';
 import { RELEASES, type ReleaseCommit } from '#sim/release-list.ts';
@@ -48,10 +45,10 @@ const SAMPLES: readonly Command[] = Array.from({ length: scale(1_000) }, () => [
 const describe = (sample: Command): string =>
   inspect(sample, { depth: 5, maxStringLength: 70, maxArrayLength: 8 });
 
-type Reader = typeof codec & typeof clientCodec & typeof validation;
+type Reader = typeof codec & typeof validation;
 
 async function load(commit: ReleaseCommit): Promise<Reader> {
-  const files = ['wire/command-codec.ts', 'wire/client-codec.ts', 'state-machine/validate.ts'];
+  const files = ['wire/command-codec.ts', 'state-machine/validate.ts'];
   const urls = files.map((file) => pathToFileURL(join(releaseFolder(commit), 'core', file)).href);
   return Object.assign({}, ...(await Promise.all(urls.map((url) => import(url)))));
 }
@@ -88,39 +85,4 @@ test('every command needs a cluster version that exists, and survives a round tr
     t.deepEqual(codec.decodeCommand(codec.encodeCommand(sample)), { ok: true, value: sample });
   }
   t.truthy(VERSION_FEATURES[CLUSTER_VERSION], 'VERSION_FEATURES describes the newest version');
-});
-
-const fence = { lock: 'a', token: 1 };
-const page = { after: '', limit: 1 };
-const sequenced = (operation: Operation): RequestBody => ({ type: 'operation', operation });
-
-const FEATURE_REQUESTS: Readonly<Record<Feature, RequestBody>> = {
-  'fenced-key-writes': sequenced({ type: 'fenced', fence, operation: { type: 'kv-delete', key: 'k' } }),
-  'holder-addresses': { type: 'lock-list', ...page, addresses: true },
-  'pinned-backups': { type: 'backup-records', index: 1, log: 1, from: 0 },
-  'client-names': { type: 'introduce', names: [] },
-  'ephemeral-keys': sequenced({ type: 'batch', fence, writes: [{ type: 'kv-bind', key: 'k' }] }),
-  'holder-details': { type: 'lock-list', ...page, addresses: true, slots: true, names: true },
-  'listed-retention': { type: 'log-list', ...page, keeps: true },
-  'log-identities': { type: 'read-log', log: 'l', from: 0, limit: 1, waitMs: 0, stale: false, identity: '' },
-  'raft-trace': { type: 'raft-notes', since: 0 },
-  'client-ids': sequenced({ type: 'new-client-id', sender: 1 }),
-  'conditional-force-release': sequenced({ type: 'force-release', lock: 'a', upToToken: 1 }),
-  'key-lifetimes': { type: 'kv-list', prefix: '', ...page, stale: false, owners: true, lifetimes: true },
-  'lease-actions': { type: 'lease', lease: 'l', action: 'end' },
-  'pinned-listings': { type: 'log-list', ...page, listing: 1 },
-  'renewal-groups': { type: 'renew-group', add: [], remove: [] },
-};
-
-test('FEATURES: each row names the first release that decodes its request', async (t) => {
-  for (const [index, name] of FEATURE_RELEASES.entries()) {
-    const release = await load(RELEASES.find(({ version }) => version === name)!.commit);
-    for (const feature of Object.keys(FEATURES) as Feature[]) {
-      const body = FEATURE_REQUESTS[feature];
-      const bytes = clientCodec.encodeRequest({ request: 1, attempt: 1, session: 1, sequence: 1, body });
-      t.is(release.decodeRequest(bytes).ok, releaseIndexOf(feature) <= index, `${feature} in ${name}`);
-      if (body.type === 'operation')
-        t.is(FEATURES[feature].needsRaise, requiredClusterVersion(requestOf(body.operation)) > 1, feature);
-    }
-  }
 });

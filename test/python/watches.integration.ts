@@ -9,8 +9,8 @@ import { pythonFolder, startPython } from '../support/python.ts';
 
 /** Each watcher keeps a copy of the keys, and prints it when `app/last` arrives. */
 const program = (since: number): string => `
-import asyncio, logging
-logging.basicConfig(stream=sys.stdout, format="%(threadName)s warned: %(message)s")
+import asyncio
+threading.excepthook = lambda failure: sys.stdout.write(f"{failure.thread.name} failed: {failure.exc_value.reason}\\n")
 started = threading.Barrier(4, action=lambda: print("started"))
 
 def keep_copy(changes, copy):
@@ -38,7 +38,7 @@ for name, changes in watches.items():
 `;
 
 for (const cause of ['a compaction', 'a restore']) {
-  test(`after ${cause}, each watch delivers the deletion or warns before the next change`, async (t) => {
+  test(`after ${cause}, each watch delivers the deletion or fails before the next change`, async (t) => {
     const server = await startServer(t);
     const client = await connectTo(t, server);
     const [backup, dataDir] = ['backup', 'data'].map((name) => join(temporaryFolder(t), name)) as [
@@ -71,8 +71,7 @@ for (const cause of ['a compaction', 'a restore']) {
     const output = (await python.ended).stdout.toString();
     for (const name of ['plain', 'asyncio', 'known'])
       t.true(output.includes(`${name} has ['app/first', 'app/last']`), output);
-    t.regex(output, /bare warned: .* may have missed deletions.*bare has/s);
-    t.is(output.match(/may have missed/g)?.length, 1);
+    t.deepEqual(output.match(/^(bare .*|.* failed.*)$/gm), ['bare failed: history-trimmed']);
     const headers = { 'last-event-id': String(revision) };
     const events = new Reading(await fleet.gateway(0).ask('/kv?prefix=app/&as=events', { headers }));
     t.regex(await events.until(/app\/last/), /event: reset.*app\/first.*app\/last/s);

@@ -174,7 +174,7 @@ export function willing(overrides: Overrides = {}): Handler {
       case 'open-session': {
         const session = sessionsByNonce.get(body.nonce) ?? ++sessions;
         sessionsByNonce.set(body.nonce, session);
-        return reply({ type: 'opened', session });
+        return reply({ type: 'opened', session, hasTable: true });
       }
       case 'keep-alive':
         return reply({ type: 'kept-alive' });

@@ -119,15 +119,22 @@ def test_a_watch_reports_that_its_gateway_has_no_cluster(caplog: pytest.LogCaptu
                 stop.set()
 
 
-@pytest.mark.parametrize(("since", "known", "warnings"), [(5, None, 1), (5, [], 0), (0, None, 0), (None, None, 0)])
-def test_a_watcher_warns_before_the_next_change_if_it_cannot_know_the_deletions(
-    fake: FakeGateway, caplog: pytest.LogCaptureFixture, since: int | None, known: list[str] | None, warnings: int
+@pytest.mark.parametrize(("since", "known"), [(5, []), (0, None), (None, None)])
+def test_a_watcher_that_knows_the_keys_of_its_caller_continues_after_a_gap(
+    fake: FakeGateway, since: int | None, known: list[str] | None
 ) -> None:
     fake.script = [stream(RESET, change("a", "v", 6), RESET, change("b", "v", 9)), listing("b")]
     changes = bramble.Client(fake.url).watch(since=since, known=known)
-    for expected in [("a", "v", 6), ("a", None, None), ("b", "v", 9)]:
-        assert next(changes) == expected
-        assert caplog.text.count("may have missed deletions") == warnings
+    assert [next(changes) for _ in range(3)] == [("a", "v", 6), ("a", None, None), ("b", "v", 9)]
+
+
+def test_a_watcher_fails_at_a_gap_if_it_cannot_know_the_deletions(fake: FakeGateway) -> None:
+    fake.script = [stream(change("a", "v", 6), RESET, change("b", "v", 9))]
+    changes = bramble.Client(fake.url).watch(since=5)
+    assert next(changes) == ("a", "v", 6)
+    with pytest.raises(bramble.Error, match="may have missed deletions") as raised:
+        next(changes)
+    assert raised.value.reason == "history-trimmed"
 
 
 def test_a_watcher_of_latest_values_finds_the_deletion_of_a_value_that_it_read_ahead(fake: FakeGateway) -> None:

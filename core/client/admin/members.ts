@@ -87,7 +87,7 @@ export class Members {
   }
 
   /**
-   * Transfers leadership to any voter, in a cluster that does not deduplicate changes.
+   * Transfers leadership to any voter, without a session, so that the servers do not deduplicate the request.
    *
    * All retries go to the leader found first. If the client retried n1's request at the new leader n2, n2 would
    * transfer leadership again, perhaps back to n1. If n1 is unresponsive and another server is now the leader, the
@@ -120,7 +120,7 @@ export class Members {
   }
 
   /**
-   * Raises the cluster version to the highest that every member supports. After that, servers of older releases
+   * Raises the cluster version to the highest that every member supports. After that, a server that does not support it
    * cannot join.
    *
    * @throws RefusedError code 5 with reason version-not-supported if a member does not support a higher version
@@ -162,7 +162,8 @@ export class Members {
   /** True if changes have sequence numbers, so that the servers ignore late or duplicate requests. */
   async #isSequenced(errorContext: RequestContext): Promise<boolean> {
     try {
-      return await this.#sessions.hasTable(errorContext);
+      await this.#sessions.open(errorContext);
+      return true;
     } catch (error) {
       // No session is available. Send the change without a sequence number: it may be needed to repair the cluster.
       if (error instanceof RefusedError) return false;

@@ -13,7 +13,6 @@ import {
   checkSignal,
   encodeRecord,
   formatValue,
-  unlessIndex,
 } from '../options/arguments.ts';
 import { CHECK_OPTIONS } from '../options/schemas.ts';
 import type {
@@ -50,7 +49,7 @@ export interface ReadResult {
 
 /** A log and its retention policy. */
 export interface ListedLog extends LogInfo {
-  /** Absent if the log retains everything, or if the server is too old to report it. */
+  /** Absent if the log retains everything. */
   readonly keep?: KeepOptions;
 }
 
@@ -167,8 +166,7 @@ export class AppendLogs {
     const stale = options.stale === true ? { stale: true } : {};
     return listAll<ListedLog>(this.#reader, LIST_CONTEXT, Number.POSITIVE_INFINITY, async (listing, last) => {
       const body = { type: 'log-list', after: last?.name ?? '', limit: LOGS_MAX, ...stale } as const;
-      const fields = { 'listed-retention': { keeps: true }, 'pinned-listings': { listing } };
-      const { logs, keeps, more } = await this.#reader.readWithFeatures(LIST_CONTEXT, body, fields);
+      const { logs, keeps, more } = await this.#reader.read(LIST_CONTEXT, { ...body, keeps: true, listing });
       const retentionByLog = new Map(keeps?.map(({ log, keep }) => [log, { keep }]));
       return { items: logs.map((log) => ({ ...log, ...retentionByLog.get(log.name) })), more };
     });
@@ -203,8 +201,7 @@ export class AppendLogs {
     );
   }
 
-  async delete(log: string, given?: OnceOptions, collection?: unknown): Promise<void> {
-    const options = onceUnlessIndex(given, collection);
+  async delete(log: string, options: OnceOptions = {}): Promise<void> {
     const action = `Cannot delete log "${log}"`;
     checkLogName(log, action);
     CHECK_OPTIONS.once(options, action);
@@ -212,8 +209,7 @@ export class AppendLogs {
   }
 
   /** Deletes the records below `before`. The other records keep their offsets. */
-  async trim(log: string, before: number, given?: OnceOptions, collection?: unknown): Promise<void> {
-    const options = onceUnlessIndex(given, collection);
+  async trim(log: string, before: number, options: OnceOptions = {}): Promise<void> {
     const action = `Cannot trim log "${log}" below ${before}`;
     checkLogName(log, action);
     checkNonNegativeInteger(before, 'before', action);
@@ -253,9 +249,4 @@ function parseRetention(keep: KeepOptions, action: string): Retention {
     throw new UsageError(`${action}: ${label} is ${formatValue(limit)}, not a positive integer`, 'bad-keep');
   }
   return { ...(bytes === undefined ? {} : { bytes }), ...(ageMs === undefined ? {} : { ageMs }) };
-}
-
-/** `Array.from` and iterators pass an index without the collection. These options have no condition that it could mean. */
-function onceUnlessIndex(given: OnceOptions | undefined, collection: unknown): OnceOptions {
-  return typeof given === 'number' ? {} : unlessIndex(given, collection);
 }

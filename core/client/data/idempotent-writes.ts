@@ -9,7 +9,7 @@ import type { Operation, WriteOperation } from '../../state-machine/commands.ts'
 import { checkIdempotencyKey, formatValue } from '../options/arguments.ts';
 import { CHECK_OPTIONS } from '../options/schemas.ts';
 import type { OnceOptions, SenderOptions } from '../options/types.ts';
-import { explainOlderLeader, refusal } from '../request/outcome.ts';
+import { refusal } from '../request/outcome.ts';
 import type { Sessions } from '../session/sessions.ts';
 
 const SALT_RANGE = 10 ** CLIENT_ID_SALT_DIGITS;
@@ -52,9 +52,7 @@ export async function newClientId(
     type: 'new-client-id',
     sender: hashSender(options, errorContext.action) * SALT_RANGE + salt,
   } as const;
-  const { code, reason, value } = await sessions
-    .perform(errorContext, operation)
-    .catch(explainOlderLeader(errorContext, 'client-ids'));
+  const { code, reason, value } = await sessions.perform(errorContext, operation);
   if (code !== CODES.done) throw refusal(errorContext, code, reason);
   return value + String(salt).padStart(CLIENT_ID_SALT_DIGITS, '0');
 }

@@ -3,15 +3,15 @@
  *
  * If the servers have compacted the changes that a watch needs, it lists the keys again and yields the differences. It
  * may then miss intermediate values, but never the latest value. It can miss a deletion only if it does not know the
- * caller's keys, and then it first calls `onGap` or logs a warning.
+ * caller's keys, and then it first calls `onGap`, or fails without that callback.
  *
  * Invariant: a caller that has received a change has received all changes up to its revision, so a new watch `since`
  * that revision misses nothing.
  */
 
-import { UnreachableError } from '../../base/errors.ts';
+import { CODES } from '../../base/codes.ts';
+import { RefusedError, UnreachableError } from '../../base/errors.ts';
 import { KV_CHANGES_KEPT, LONG_POLL_MS_DEFAULT } from '../../base/limits.ts';
-import { type Logger, WATCH_GAP_CODE } from '../../base/ports.ts';
 import type { KvChange } from '../../state-machine/commands.ts';
 import type { KvEntry } from '../../wire/client-messages.ts';
 import { awaitGapCallback, awaitNotification } from '../callbacks.ts';
@@ -73,10 +73,11 @@ export class KeyWatch {
         this.#resetRevisions();
         mustRelist = true;
       }
+      if (mustRelist && !canDetectDeletions && !onGap) throw this.#gapError();
       try {
         if (mustRelist) {
           // If `onGap` fails because of an outage, it is called again.
-          if (!canDetectDeletions) await this.#reportGap(onGap, startup.logger);
+          if (!canDetectDeletions && onGap) await this.#reportGap(onGap);
           canDetectDeletions = true;
           const changes = await this.#differences();
           mustRelist = false;
@@ -109,15 +110,19 @@ export class KeyWatch {
     }
   }
 
-  async #reportGap(onGap: WatchOptions['onGap'], logger: Logger): Promise<void> {
-    if (!onGap) {
-      const cause =
-        this.#since < 0
-          ? 'a different or restored cluster responds'
-          : `the servers have compacted the changes after revision ${this.#since}`;
-      const message = `The watch of "${this.#prefix}" may have missed deletions, because ${cause}; list the keys again`;
-      return logger.log('warn', message, { code: WATCH_GAP_CODE });
-    }
+  #gapError(): RefusedError {
+    const cause =
+      this.#since < 0
+        ? 'a different or restored cluster responds'
+        : `the servers have compacted the changes after revision ${this.#since}`;
+    return new RefusedError(
+      `${this.#errorContext.action}: it may have missed deletions, because ${cause}; discard your copy, and watch again from the current keys`,
+      CODES.trimmed,
+      'history-trimmed',
+    );
+  }
+
+  async #reportGap(onGap: () => void): Promise<void> {
     await awaitGapCallback(onGap(), this.#errorContext.action, this.#signal);
     this.#signal.throwIfAborted();
     this.#owesAllKeys = true;

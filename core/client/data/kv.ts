@@ -1,9 +1,7 @@
 /** The key-value API: a method for each verb that writes a key, and the reads and watches. */
 
-import { CODES } from '../../base/codes.ts';
-import { RefusedError, UsageError } from '../../base/errors.ts';
+import { UsageError } from '../../base/errors.ts';
 import { KEY_BYTES_MAX } from '../../base/limits.ts';
-import { UNKNOWN_TTL_CODE } from '../../base/ports.ts';
 import type { KvChange } from '../../state-machine/commands.ts';
 import type { KvEntry } from '../../wire/client-messages.ts';
 import { checkFunction, checkKey, checkNonNegativeInteger, checkSignal } from '../options/arguments.ts';
@@ -15,6 +13,7 @@ import type {
   WatchOptions,
   WriteOptions,
 } from '../options/types.ts';
+import { checkNoOptions } from '../options/validate-names.ts';
 import { type KeyVerb, VERBS, type WriteFields } from '../options/verbs.ts';
 import type { Reader } from '../request/reader.ts';
 import { outlastOutage, type Startup } from '../request/retry.ts';
@@ -51,7 +50,6 @@ export class KeyValues {
   readonly #sessions: Sessions;
   readonly #reader: Reader;
   readonly #startup: Startup;
-  #hasWarnedOfTtl = false;
 
   constructor(sessions: Sessions, reader: Reader, startup: Startup) {
     this.#sessions = sessions;
@@ -69,36 +67,22 @@ export class KeyValues {
   }
 
   /**
-   * Returns the milliseconds until a key expires, or null if it has no TTL. A leader of release 0.10.0 or earlier does
-   * not report whether an ephemeral key has a TTL. The client then warns once and returns null, or with `certain`, throws.
-   * A number in place of the options is ignored, so that the method can be passed to `map`.
+   * Returns the milliseconds until a key expires, or null if it has no TTL. The method can be passed to `map`.
    *
-   * @throws RefusedError code 1 if the key is absent; with `certain`, reason version-too-low if the TTL is unknown
+   * @throws RefusedError code 1 if the key is absent
    */
-  async ttl(
-    key: string,
-    options: { readonly certain?: boolean | undefined } | number = {},
-  ): Promise<number | null> {
+  async ttl(key: string): Promise<number | null> {
     const action = `Cannot read the TTL of "${key}"`;
     checkKey(key, action);
-    if (typeof options === 'object') CHECK_OPTIONS.ttl(options, action);
-    const ttlMs = await readTtl(this.#reader, { action, key });
-    if (ttlMs !== 'unknown') return ttlMs;
-    const cause = "the leader's release does not report the TTL of an ephemeral key; upgrade that server";
-    if (typeof options === 'object' && options.certain)
-      throw new RefusedError(`${action}: ${cause}`, CODES.badRequest, 'version-too-low');
-    if (!this.#hasWarnedOfTtl)
-      this.#startup.logger.log('warn', `Key "${key}" may have a TTL, because ${cause}`, {
-        code: UNKNOWN_TTL_CODE,
-      });
-    this.#hasWarnedOfTtl = true;
-    return null;
+    checkNoOptions(arguments[1], action);
+    return readTtl(this.#reader, { action, key });
   }
 
   /** Returns the key's changes among the last 4,096 changes to all keys, which the servers keep, and its current value. */
   async history(key: string): Promise<KvHistory> {
     const action = `Cannot read the history of "${key}"`;
     checkKey(key, action);
+    checkNoOptions(arguments[1], action);
     return readHistory(this.#reader, key, action);
   }
 
@@ -160,7 +144,7 @@ export class KeyValues {
 
   /**
    * Makes a key expire `ttlMs` from now, whether or not it had a TTL. Its value and revision stay, so watches see no
-   * change. Resolves to that revision. Needs cluster version 5.
+   * change. Resolves to that revision.
    *
    * @throws RefusedError code 1 if the key is absent
    */
@@ -190,7 +174,7 @@ export class KeyValues {
       { fenceOptions: options, action },
     );
     const step = steps.length === 1 ? steps[0] : undefined;
-    // A simple change is sent as a single operation, which clusters without transactions also accept.
+    // A simple change is sent as a single operation, which is smaller than a transaction.
     const { value, results } = await (step?.type === 'kv-put' ||
     step?.type === 'kv-delete' ||
     step?.type === 'kv-cas'
@@ -204,8 +188,8 @@ export class KeyValues {
   /**
    * Reads the entries whose keys begin with `prefix`, all as of one revision.
    *
-   * @throws UnavailableError with reason history-trimmed if the revision is compacted before the last page arrives, in
-   * every attempt. Servers of older releases do not pin the revision, so heavy writes can cause this
+   * @throws UnavailableError with reason history-trimmed if, in every attempt, the server loses the revision that it
+   * pinned and compacts it before the last page arrives
    */
   async snapshot(prefix = '', options: SnapshotOptions = {}): Promise<KvSnapshot> {
     checkListing(prefix, options);
@@ -220,6 +204,7 @@ export class KeyValues {
     const action = `Cannot list "${prefix}"`;
     checkPrefix(prefix, action);
     checkNonNegativeInteger(limit, 'limit', action);
+    checkNoOptions(arguments[3], action);
     if (typeof after !== 'string' || new TextEncoder().encode(after).length > KEY_BYTES_MAX)
       throw new UsageError(`${action}: after must be a string of at most ${KEY_BYTES_MAX} bytes`);
     return readPage(this.#reader, prefix, after, limit);
@@ -249,7 +234,10 @@ export class KeyValues {
   /**
    * Watches the keys that begin with `prefix`, starting at the first `next()`. A deletion has the value null.
    *
-   * To resume later without missing a change, pass the `revision` of the last change as `since`.
+   * To resume later without missing a change, pass the `revision` of the last change as `since`, with `keys` or `onGap`.
+   *
+   * @throws RefusedError code 8 with reason history-trimmed if a watch with `since` may have missed deletions, and has
+   * neither `keys` nor `onGap`
    */
   watch(prefix = '', options: WatchOptions = {}): AsyncGenerator<KvChange, void, undefined> {
     return cancellableIterator(options?.signal, (signal) => this.#watch(prefix, options, signal));

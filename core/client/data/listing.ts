@@ -1,8 +1,8 @@
 /**
  * Paginated listings that are consistent as of one revision.
  *
- * The server pins its state for each listing id (server/service/reads/listings.ts). A new leader does not have that state,
- * and servers of older releases pin none. A page of keys then has a different revision than the earlier pages, and the
+ * The server pins its state for each listing id (server/service/reads/listings.ts). A new leader does not have that state.
+ * A page of keys then has a different revision than the earlier pages, and the
  * client applies the changes between the two revisions to what it has read. If those changes are compacted, or the
  * server refuses a page of logs or locks, the listing restarts. So a snapshot returns no entry before the last page
  * has arrived.
@@ -10,7 +10,6 @@
 
 import { CODES } from '../../base/codes.ts';
 import { RefusedError } from '../../base/errors.ts';
-import { lacksFeature } from '../../base/features.ts';
 import { PAGE_RECORDS_MAX } from '../../base/limits.ts';
 import type { KvChange } from '../../state-machine/commands.ts';
 import type { KvEntry, ResponseBody } from '../../wire/client-messages.ts';
@@ -35,7 +34,7 @@ export interface KvPage {
   /** The store's revision when the page was read. */
   readonly revision: number;
   /**
-   * Sorted by key. `owner` is the grant that owns an ephemeral key; servers of earlier releases omit it. `ttlMs` is the
+   * Sorted by key. `owner` is the grant that owns an ephemeral key. `ttlMs` is the
    * remaining TTL of a key that has one.
    */
   readonly entries: readonly (KvEntry & {
@@ -51,14 +50,20 @@ export async function readPage(
   prefix: string,
   after: string,
   limit: number,
+  errorContext: RequestContext = { action: `Cannot list "${prefix}"` },
 ): Promise<KvPage> {
-  const errorContext = { action: `Cannot list "${prefix}"` };
-  const body = { type: 'kv-list', prefix, after, limit, stale: false } as const;
-  const page = await reader.readWithFeatures(errorContext, body, { 'key-lifetimes': LIFETIME_FIELDS });
+  const body = {
+    type: 'kv-list',
+    prefix,
+    after,
+    limit,
+    stale: false,
+    owners: true,
+    lifetimes: true,
+  } as const;
+  const page = await reader.read(errorContext, body);
   return { revision: page.revision, more: page.more, entries: pageEntries(page) };
 }
-
-const LIFETIME_FIELDS = { owners: true, lifetimes: true };
 
 function pageEntries({ entries, owners = [], lifetimes = [] }: KeysResponse): KvPage['entries'] {
   const ownerByKey = new Map(owners.map(({ key, ...owner }) => [key, { owner }]));
@@ -74,24 +79,17 @@ function pageEntries({ entries, owners = [], lifetimes = [] }: KeysResponse): Kv
 export async function readTtl(
   reader: Reader,
   errorContext: RequestContext & { readonly key: string },
-): Promise<number | null | 'unknown'> {
-  const body = { type: 'kv-list', prefix: errorContext.key, after: '', limit: 1, stale: false } as const;
-  // `readWithFeatures` would hide a TTL just after an upgrade. A leader without this feature has no key with a TTL.
-  const page = await reader.read(errorContext, { ...body, ...LIFETIME_FIELDS }).catch((error: unknown) => {
-    if (!lacksFeature(error, 'key-lifetimes')) throw error;
-    return reader.read(errorContext, body);
-  });
-  const [entry] = pageEntries(page);
+): Promise<number | null> {
+  const [entry] = (await readPage(reader, errorContext.key, '', 1, errorContext)).entries;
   if (entry?.key !== errorContext.key) throw refusal(errorContext, CODES.notFound, 'no-such-key');
-  // A leader of release 0.10.0 or earlier marks an ephemeral key with 0, whether or not the key has a TTL.
-  return page.lifetimes?.[0]?.ttlMs === 0 ? 'unknown' : (entry.ttlMs ?? null);
+  return entry.ttlMs ?? null;
 }
 
 /** An entry of `kv.scan`, or a correction of an earlier one. */
 export interface ScannedKey extends KvChange {
   /** The remaining TTL, if the key has one. */
   readonly ttlMs?: number;
-  /** True if the key is ephemeral. Servers of earlier releases omit it. */
+  /** True if the key is ephemeral. */
   readonly bound?: true;
 }
 
@@ -116,12 +114,7 @@ async function withCurrentLifetime(
 ): Promise<ScannedKey> {
   const errorContext = { action: `Cannot list "${change.key}"` };
   const body = { type: 'kv-list', prefix: change.key, after: '', limit: 1, stale: false } as const;
-  const page = await reader.readWithFeatures(
-    errorContext,
-    body,
-    { 'key-lifetimes': { lifetimes: true } },
-    signal,
-  );
+  const page = await reader.read(errorContext, { ...body, lifetimes: true }, signal);
   return { ...withLifetimes(page).find(({ key }) => key === change.key), ...change };
 }
 
@@ -147,7 +140,7 @@ async function retryListing<T>(
     }
   }
   throw new RefusedError(
-    `${errorContext.action}: no consistent listing in ${ATTEMPTS_MAX} attempts, because the data changes too fast; retry later, and upgrade any server of an earlier release`,
+    `${errorContext.action}: no consistent listing in ${ATTEMPTS_MAX} attempts, because the data changes too fast; retry later`,
     CODES.unavailable,
     'history-trimmed',
   );
@@ -217,15 +210,13 @@ async function* readPages(
   }: SnapshotOptions & { readonly lifetimes?: boolean },
 ): AsyncGenerator<{ readonly changes: readonly ScannedKey[]; readonly revision: number }, void, undefined> {
   const errorContext = { action: `Cannot list "${prefix}"` };
+  const pin = { listing: listingId };
   let revision: number | null = null;
   let characters = 0;
   for (let after = '', more = true; more; ) {
     const body = { type: 'kv-list', prefix, after, limit: PAGE_RECORDS_MAX, stale } as const;
-    const fields = {
-      'pinned-listings': { listing: listingId },
-      ...(lifetimes ? { 'key-lifetimes': { lifetimes } } : {}),
-    };
-    const page = await reader.readWithFeatures(errorContext, body, fields, signal);
+    const fields = { ...(lifetimes ? { lifetimes } : {}), ...pin };
+    const page = await reader.read(errorContext, { ...body, ...fields }, signal);
     for (const { key, value } of page.entries) characters += key.length + value.length;
     if (onProgress) await awaitNotification(onProgress(characters), reader.clock);
     more = page.more && page.entries.length > 0;

@@ -9,7 +9,6 @@
 import { hex } from '../../base/bytes.ts';
 import { CODES, type Reason } from '../../base/codes.ts';
 import { lateUseError, RefusedError, UsageError } from '../../base/errors.ts';
-import { lacksFeature } from '../../base/features.ts';
 import {
   CLOCK_DRIFT_MAX,
   COUNTER_MAX,
@@ -30,6 +29,7 @@ import {
 } from '../options/arguments.ts';
 import { CHECK_OPTIONS } from '../options/schemas.ts';
 import type { LeaseOptions, RenewOptions } from '../options/types.ts';
+import { checkNoOptions } from '../options/validate-names.ts';
 import { adaptiveBackoff } from '../request/backoff.ts';
 import type { Channel } from '../request/channel.ts';
 import type { Exchange, Outcome } from '../request/exchange.ts';
@@ -62,7 +62,6 @@ type Acquire = Extract<Operation, { type: 'acquire' }>;
 
 const LEASE_PATTERN = /^[0-9a-f]{32}$/;
 const WAIT_DEFAULT_MS = 10_000;
-const UNCHECKED_RELEASE_MS_MAX = 250;
 /** Refusals that reveal the lease's state. Any other failure after the acquire is indefinite. */
 const LEASE_STATE_REASONS: readonly Reason[] = [
   'lease-ended',
@@ -163,6 +162,7 @@ export class Leases {
   async release(lease: string): Promise<void> {
     const errorContext = { action: 'Cannot release the lease' };
     checkLease(lease, errorContext.action);
+    checkNoOptions(arguments[1], errorContext.action);
     const { session } = await this.#requestState(lease, errorContext);
     const outcome = await this.#begin(session, CLOSE_OPERATION, CLOSE_REQUEST_NUMBER).outcome;
     if (outcome.type === 'response') return;
@@ -182,22 +182,15 @@ export class Leases {
     const errorContext = { action: 'Cannot release the lease' };
     checkLease(lease, errorContext.action);
     checkWait(withinMs, errorContext.action);
+    checkNoOptions(arguments[2], errorContext.action);
     const now = timeWithSuspends(this.#channel.clock);
     const since = now() - withinMs;
     const hints = () => ({ unlessRenewedWithinMs: Math.min(COUNTER_MAX, Math.ceil(now() - since)) });
-    try {
-      const outcome = await this.#start({ type: 'lease', lease, action: 'end' }, hints).outcome;
-      if (outcome.type === 'response') return false;
-      if (outcome.type === 'withdrawn') throw failure(errorContext, outcome, this.#timeoutMs);
-      if (!lacksFeature(outcome, 'lease-actions')) throw this.#failure(errorContext, outcome);
-      // A leader of an older release cannot check for a renewal. Release only if `withinMs` is so short that a renewal
-      // is unlikely; otherwise let the TTL expire.
-      if (withinMs > UNCHECKED_RELEASE_MS_MAX) return false;
-      await this.release(lease);
-    } catch (error) {
-      if (!isRefusal(error, 'lease-ended')) throw error;
-    }
-    return true;
+    const outcome = await this.#start({ type: 'lease', lease, action: 'end' }, hints).outcome;
+    if (outcome.type === 'response') return false;
+    const error = failure(errorContext, outcome, this.#timeoutMs);
+    if (isRefusal(error, 'lease-ended')) return true;
+    throw error;
   }
 
   #toLease(lease: string, { lock, token, ttlMs, sentAt }: LeaseResponse): Lease {
@@ -224,8 +217,6 @@ export class Leases {
   ): Promise<LeaseResponse> {
     const exchange = this.#start({ type: 'lease', lease, ...(action === undefined ? {} : { action }) });
     const outcome = await exchange.outcome;
-    if (action !== undefined && lacksFeature(outcome, 'lease-actions'))
-      return this.#requestState(lease, errorContext);
     if (outcome.type !== 'response' || outcome.body.type !== 'leased')
       throw this.#failure(errorContext, outcome);
     // If the attempt is so old that its send time is no longer recorded, assume that the lease has no time left.
@@ -320,10 +311,7 @@ export class Leases {
   }
 }
 
-/**
- * Throws if the lease is for a different lock or mode than requested, because another client has reused its id. Servers
- * of older releases do not report the mode.
- */
+/** Throws if the lease is for a different lock or mode than requested, because another client has reused its id. */
 function checkMatches(
   leased: LeaseResponse,
   requested: Acquire,

@@ -67,8 +67,6 @@ export interface LockHandle {
    * @throws LockLostError if the lock is no longer held
    */
   reenter(options?: ReenterOptions): Promise<LockHandle>;
-  /** @hidden This overload lets the method be a callback. */
-  release(): Promise<void>;
   /**
    * Releases one hold. The last release waits for this handle's pending writes, and then frees the lock. Does nothing
    * if the lock was already released or its client is closed.

@@ -54,12 +54,8 @@ async function readLocks(
   limit: number,
 ): Promise<ItemPage<LockInfo>> {
   const body = { type: 'lock-list', after, limit } as const;
-  const fields = {
-    'holder-addresses': { addresses: true },
-    'holder-details': { slots: true, names: true },
-    'pinned-listings': { listing },
-  };
-  const response = await reader.readWithFeatures(LIST_CONTEXT, body, fields);
+  const fields = { addresses: true, slots: true, names: true, listing };
+  const response = await reader.read(LIST_CONTEXT, { ...body, ...fields });
   const { addresses = [], slots = [], names = [], locks, more } = response;
   const addressBySession = new Map(addresses.map(({ session, address }) => [session, address]));
   const slotsByToken = new Map(slots.map((holder) => [holder.token, holder.slots]));

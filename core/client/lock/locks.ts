@@ -34,11 +34,11 @@ import { knownOptions } from '../options/validate-names.ts';
 import { adaptiveBackoff } from '../request/backoff.ts';
 import type { Channel } from '../request/channel.ts';
 import type { Outcome } from '../request/exchange.ts';
-import { explainOlderLeader, failure, type RequestContext, refusal } from '../request/outcome.ts';
+import { failure, type RequestContext, refusal } from '../request/outcome.ts';
 import { checkClientName, type NameAnnouncer } from '../session/name-announcer.ts';
 import type { Session, StartedRequest } from '../session/session.ts';
 import type { Admission, Sessions } from '../session/sessions.ts';
-import { type Acquire, type Cancellation, cancellationFor } from './cancel-acquire.ts';
+import { type Acquire, Cancellation } from './cancel-acquire.ts';
 import { HeldLock, type LockHandle } from './lock.ts';
 import { RenewalGroup } from './renewal-group.ts';
 
@@ -88,9 +88,7 @@ export async function forceRelease(
     lock,
     ...(upToToken === undefined ? {} : { upToToken }),
   } as const;
-  const { code, reason } = await sessions
-    .perform(errorContext, operation)
-    .catch(explainOlderLeader(errorContext, 'conditional-force-release'));
+  const { code, reason } = await sessions.perform(errorContext, operation);
   if (reason === 'token-not-current')
     throw new RefusedError(
       `${errorContext.action}: every current holder has a fencing token above ${upToToken}`,
@@ -231,7 +229,7 @@ export class Locks {
       throw failure(errorContext, outcome, timeoutMs);
     }
     const { answer: result, grantAttempt } = outcome.body;
-    session.finish(sequence, result);
+    session.finish(sequence);
     if (result.code !== CODES.done) {
       if (result.reason === 'waiter-not-heard') return { type: 'again' };
       this.#throwIfStopped(interruption, errorContext, options);
@@ -260,16 +258,14 @@ export class Locks {
   async #sendAcquire(operation: Acquire, context: Context): Promise<SentAcquire> {
     const { errorContext, options, timeoutMs, interruption, onSent } = context;
     const { entropy } = this.#channel;
-    let sent: SentAcquire | null = null;
     let queued = false;
     const onAck = (): void => {
       if (!queued && operation.wait) {
         queued = true;
         void runCallback(() => options.onQueued?.());
       }
-      if (interruption.reason !== null) sent?.cancellation.send();
     };
-    const admission: Admission = { kind: 'acquire', largeUnits: 0, session: null, errorContext, timeoutMs };
+    const admission: Admission = { kind: 'ordinary', largeUnits: 0, session: null, errorContext, timeoutMs };
     const start = (session: Session): SentAcquire => {
       this.#throwIfStopped(interruption, errorContext, options);
       onSent();
@@ -288,10 +284,10 @@ export class Locks {
         sequence,
         slot,
         exchange,
-        cancellation: cancellationFor(session, started, operation),
+        cancellation: new Cancellation(session, started, operation),
       };
     };
-    sent = this.#sessions.admitNow(admission, start);
+    let sent = this.#sessions.admitNow(admission, start);
     if (sent === null) {
       const stopped = new Promise<never>((_resolve, reject) => {
         interruption.wake = () => {
@@ -340,9 +336,8 @@ export class Locks {
     return handle;
   }
 
-  /** Servers that give a session no table are too old for renewal groups. */
   #groupOf(session: Session): RenewalGroup | null {
-    if (!session.hasTable || session.ended) return null;
+    if (session.ended) return null;
     let group = this.#groups.get(session);
     if (group === undefined)
       this.#groups.set(session, (group = new RenewalGroup(session, this.#channel.clock)));
@@ -380,11 +375,11 @@ export class Locks {
   #abandon({ session, sequence, cancellation }: SentAcquire, operation: Acquire, outcome: Outcome): void {
     // A server may have refused one attempt while another is still in flight.
     const isIndefinite = (outcome.type === 'timed-out' || outcome.type === 'refused') && outcome.isIndefinite;
-    if (session.ended || !isIndefinite) return session.finish(sequence, null);
+    if (session.ended || !isIndefinite) return session.finish(sequence);
     cancellation
       .result()
       .then((result) => {
-        session.finish(sequence, result);
+        session.finish(sequence);
         if (result?.code === CODES.done && !session.ended)
           this.#createHandle(result, operation, { session, autoRenew: false }).discard();
       })

@@ -5,8 +5,8 @@
  * ones, and renews the whole group. The response identifies the group. If it is not the group that the members joined,
  * because the leader has changed or revoked a member, they are not confirmed, and join again at once.
  *
- * Whatever is unusual goes to the lock, which then renews itself (lock.ts): a rejected token, a failed round, a passed
- * deadline, or a cluster below version 5. So does a session's only lock. A lock returns here after its next renewal.
+ * Whatever is unusual goes to the lock, which then renews itself (lock.ts): a rejected token, a failed round, or a passed
+ * deadline. So does a session's only lock. A lock returns here after its next renewal.
  *
  * Invariants:
  *
@@ -15,15 +15,11 @@
  */
 
 import { ChurnSet } from '../../base/churn.ts';
-import { lacksFeature } from '../../base/features.ts';
 import { CLOCK_DRIFT_MAX, RENEW_FRACTION, RENEWAL_TOKENS_MAX } from '../../base/limits.ts';
 import type { Clock, Timer } from '../../base/ports.ts';
 import { hasSleptSince, SUSPEND_POLL_MS } from '../../base/suspend-aware-timers.ts';
 import type { Exchange, Outcome } from '../request/exchange.ts';
 import type { Session } from '../session/session.ts';
-
-/** How long locks renew themselves after the servers have refused a group. By then they may have been upgraded. */
-const UNSUPPORTED_MS = 60_000;
 
 /** When the client sent the last confirmed renewal of a group. All members share this object. */
 export interface GroupConfirmation {
@@ -82,23 +78,20 @@ export class RenewalGroup {
   /** The value of `clock.sleptMs` at the last check. After a machine suspend, all leases may have expired. */
   #sleptMs = 0;
   #hasSlept = false;
-  #unsupportedUntil = Number.NEGATIVE_INFINITY;
 
   constructor(session: Session, clock: Clock) {
     this.#session = session;
     this.#clock = clock;
   }
 
-  /** Takes over a lock's renewal and deadline. Returns false if the lock must renew itself. */
-  add(lock: Renewable): boolean {
-    if (this.#clock.now() < this.#unsupportedUntil) return false;
+  /** Takes over a lock's renewal and deadline. */
+  add(lock: Renewable): void {
     if (this.#isEmpty) {
       this.#sleptMs = this.#clock.sleptMs?.() ?? 0;
       this.#hasSlept = false;
     }
     this.#wait(lock);
     this.#scheduleAt(this.#waitingDueAt);
-    return true;
   }
 
   /** Calls the lock's `notifyRenewed` after each renewal of the group, while it is a member. */
@@ -250,12 +243,6 @@ export class RenewalGroup {
   }
 
   #onOutcomes(round: Round, outcomes: readonly Outcome[]): void {
-    const isUnsupported = outcomes.some((each) => lacksFeature(each, 'renewal-groups'));
-    if (isUnsupported) {
-      this.#unsupportedUntil = this.#clock.now() + UNSUPPORTED_MS;
-      this.#sentTokens.clear();
-      this.#endedTokens.clear();
-    }
     const result = combine(round.exchanges, outcomes);
     if (result === null) return this.#dissolve();
     const { sentAt, id, rejected } = result;

@@ -20,7 +20,6 @@ import {
 } from '../../base/limits.ts';
 import type { LockMode, SharingMode } from '../../state-machine/commands.ts';
 
-/** Checks the name of a log. */
 /** An invalid name that is long or has several lines is probably a value in the wrong place, and may be a secret. */
 function withoutValue(action: string, name: unknown): string {
   const isValue = typeof name === 'string' && (name.length > NAME_BYTES_MAX || /[\r\n]./.test(name));
@@ -107,24 +106,6 @@ export function parseSlots(
 export function checkMode(mode: LockMode, action: string): void {
   if (mode === 'shared' || mode === 'exclusive') return;
   throw new UsageError(`${action}: mode is "${mode}", neither "shared" nor "exclusive"`);
-}
-
-/** `example` shows valid options in the error message. */
-export function checkOptions(options: object, example: string, action: string): void {
-  if (typeof options === 'object' && options !== null) return;
-  throw new UsageError(
-    `${action}: the options are ${excerpt(String(options))}, not an object such as ${example}`,
-  );
-}
-
-/**
- * The options of a method that had none in an earlier release. `map` and `forEach` pass an index or a key in their place,
- * and then the collection. Without the collection the value may be a misplaced option, which must still be refused.
- */
-export function unlessIndex<T extends object>(options: T | undefined, collection: unknown): Partial<T> {
-  return options === undefined || (typeof options !== 'object' && typeof collection === 'object')
-    ? {}
-    : options;
 }
 
 /** Validates a callback early. A non-function would otherwise throw later, where the caller cannot catch it. */

@@ -19,7 +19,7 @@ import type {
   WriteOptions,
 } from './types.ts';
 import { knownOptions, type OptionKinds } from './validate-names.ts';
-import { byVerb, fieldsOf, KEY_VERBS, ORIGINAL_VERBS, VERB_NAMES, VERBS, type Verb } from './verbs.ts';
+import { byVerb, fieldsOf, KEY_VERBS, VERB_NAMES, VERBS, type Verb } from './verbs.ts';
 
 const withReason = (names: readonly string[], reason: string): Record<string, string> =>
   Object.fromEntries(names.map((name) => [name, reason]));
@@ -44,7 +44,6 @@ const ACQUIRE_OPTIONS = {
 
 export const CHECK_OPTIONS = {
   get: knownOptions<ListOptions>('{ stale: true }', { stale: 'value' }),
-  ttl: knownOptions<{ certain?: boolean }>('{ certain: true }', { certain: 'switch' }),
   snapshot: knownOptions<SnapshotOptions>('{ stale: true }', {
     stale: 'value',
     signal: 'value',
@@ -123,7 +122,7 @@ export const CHECK_VERB_OPTIONS = byVerb(KEY_VERBS, (verb) =>
 );
 
 const MISPLACED_IN_WRITES = {
-  ...withReason(ORIGINAL_VERBS, 'is a second operation; use one write for each operation'),
+  ...withReason(VERB_NAMES, 'is a second operation; use one write for each operation'),
   ...withReason(['lock', 'token', 'idempotencyKey'], 'is for the whole transaction; pass it in the options'),
 };
 

@@ -71,8 +71,7 @@ export interface LeaseOptions extends HolderOptions {
   readonly lease?: string | undefined;
   /**
    * If true, the call fails with `lease-ended` if this id has already held and lost a lock; the error's `cause` then
-   * has the reason `lease-used`. The servers remember the last 10,000 such ids until they restart. Servers of older
-   * releases remember none.
+   * has the reason `lease-used`. The servers remember the last 10,000 such ids until they restart.
    */
   readonly once?: boolean | undefined;
   /** How long the lease lasts without a renewal, in milliseconds; 2,000 by default, and 1,600 at least. */
@@ -156,11 +155,14 @@ export interface WatchOptions {
    */
   readonly latest?: boolean | undefined;
   /**
-   * Starts after this revision. If the servers have compacted it, the watch yields the latest change of each key, and
-   * reports compacted deletions only for the keys in `keys`.
+   * Starts after this revision. If the servers have compacted it, or a restored cluster responds, the watch cannot know
+   * which of the caller's keys were deleted. It then fails with `history-trimmed`, unless `keys` or `onGap` is set.
    */
   readonly since?: number | undefined;
-  /** With `since`: the keys that the caller has cached, such as a map's `keys()`. */
+  /**
+   * With `since`: the keys that the caller has cached, such as a map's `keys()`. After compaction or a restore, the
+   * watch yields the deletions of these keys and the latest change of each other key.
+   */
   readonly keys?: Iterable<string> | undefined;
   /** Aborts the iteration, which rejects with the signal's reason. */
   readonly signal?: AbortSignal | undefined;
@@ -173,7 +175,7 @@ export interface WatchOptions {
   readonly onOutage?: ((error: UnreachableError) => void) | undefined;
   /**
    * With `since` but without `keys`: awaited if the watch may have missed deletions, after compaction or a restore.
-   * Discard your copy in it, because the watch then yields all current keys. Without this callback, the watch warns.
+   * Discard your copy in it, because the watch then yields all current keys.
    */
   readonly onGap?: (() => void) | undefined;
 }

@@ -22,8 +22,7 @@ export interface PutOptions extends RevisionOptions {
   readonly bound?: boolean | undefined;
   /**
    * The key is deleted after this time, from 1 ms to a year, unless it changes first: a later write without `ttlMs`
-   * makes it permanent. The time counts while the cluster has a leader, and a failover can extend it. Needs cluster
-   * version 5.
+   * makes it permanent. The time counts while the cluster has a leader, and a failover can extend it.
    */
   readonly ttlMs?: number | undefined;
 }
@@ -52,7 +51,7 @@ export interface VerbRow {
   /** In this order, they follow the key as the arguments of the verb's method. */
   readonly required: readonly Field[];
   readonly optional: readonly Field[];
-  /** Fields of other verbs that the library refuses instead of ignoring them, each with the reason. */
+  /** Fields of other verbs that are easily given to this one, each with the explanation for its refusal. */
   readonly misplaced: Readonly<Partial<Record<Field, string>>>;
   readonly result: 'revision' | 'sum' | 'offset';
   /** The refusals that are a negative result rather than an error. The verb's command exits with 1 for them. */
@@ -151,17 +150,9 @@ export type Write = {
 export const VERB_NAMES = Object.keys(VERBS) as readonly Verb[];
 export const KEY_VERBS = VERB_NAMES.filter((verb) => VERBS[verb].target === 'key') as readonly KeyVerb[];
 
-/**
- * Two of these in one write are an error. Beside one of them, any later verb is only an unknown field, because a
- * released program may have a stray field of its name.
- */
-export const ORIGINAL_VERBS: readonly Verb[] = ['put', 'delete', 'cas', 'add', 'append'];
-
 /** The verbs among a write's fields. A valid write has exactly one. */
-export function verbsAmong(hasField: (name: string) => boolean): readonly Verb[] {
-  const original = ORIGINAL_VERBS.filter(hasField);
-  return original.length > 0 ? original : VERB_NAMES.filter(hasField);
-}
+export const verbsAmong = (hasField: (name: string) => boolean): readonly Verb[] =>
+  VERB_NAMES.filter(hasField);
 
 export const fieldsOf = (verb: Verb): readonly Field[] => [...VERBS[verb].required, ...VERBS[verb].optional];
 

@@ -90,11 +90,8 @@ export async function locatePosition(
   const start = await positionAt(client, log, 'start');
   const storedCursor = parseCursor(stored.cursor);
   const startCursor = parseCursor(start.cursor);
-  // Servers of older releases report no identity.
-  const isSameLog =
-    storedCursor.identity === startCursor.identity ||
-    storedCursor.identity === '' ||
-    startCursor.identity === '';
+  // The identity is empty in a position that was stored beside a server of 0.1.0.
+  const isSameLog = storedCursor.identity === startCursor.identity || storedCursor.identity === '';
   if (!isSameLog && storedCursor.cluster === startCursor.cluster)
     return { state: 'log-replaced', position: start };
   if (storedCursor.offset < startCursor.offset) return { state: 'trimmed', position: start };

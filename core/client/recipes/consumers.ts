@@ -57,10 +57,10 @@ export interface ConsumerInfo {
   readonly state: 'ok' | 'trimmed' | 'log-replaced' | 'log-deleted';
 }
 
-// Without waitMs, whose synonyms would be refused: releases up to 0.10.0 ignore a stray `timeoutMs` or `wait` here.
-const checkOptions = knownOptions<Omit<ConsumeOptions, 'waitMs'>>("{ from: 'end' }", {
+const checkOptions = knownOptions<ConsumeOptions>("{ from: 'end' }", {
   from: 'value',
   follow: 'switch',
+  waitMs: 'value',
   ttlMs: 'value',
   timeLimitMs: 'value',
   holder: 'value',
@@ -70,10 +70,9 @@ const checkOptions = knownOptions<Omit<ConsumeOptions, 'waitMs'>>("{ from: 'end'
   onOutage: 'value',
 });
 
-/** A queue's worker takes these arguments too. */
+/** Checks the values that a consumer and a queue's worker have in common. Each checks the options' names itself. */
 export function checkConsumeArguments(handler: unknown, options: ConsumeOptions, action: string): void {
   if (typeof handler !== 'function') throw new UsageError(`${action}: the handler is not a function`);
-  checkOptions(options, action);
   checkSignal(options.signal, action);
   checkWait(options.waitMs ?? 0, action);
   checkTimeLimit(options.timeLimitMs, action);
@@ -126,6 +125,7 @@ export class Consumers {
   ): Promise<void> {
     const action = `Cannot consume "${log}" as "${name}"`;
     const { key, lock: consumerLock } = lockAndKey(log, name, action);
+    checkOptions(options, action);
     checkConsumeArguments(handler, options, action);
     const client = this.#client;
     const { ttlMs, holder, signal, onQueued, onOutage } = options;

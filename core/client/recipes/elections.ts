@@ -3,7 +3,6 @@
  * ephemeral key. A client that takes only the lock is therefore a valid candidate.
  */
 
-import { lacksFeature } from '../../base/features.ts';
 import { sleep } from '../../base/ports.ts';
 import type { KvEntry } from '../../wire/client-messages.ts';
 import { cancellableIterator } from '../data/cancellable-iterator.ts';
@@ -131,9 +130,8 @@ export class Elections {
   }
 
   /**
-   * Publishes the value of a leader that acquired the election's lock with `client.lock`. Does nothing if the cluster
-   * version is too low for ephemeral keys. If the table of keys or values is full, it warns, and the leader has no value
-   * until there is room.
+   * Publishes the value of a leader that acquired the election's lock with `client.lock`. If the table of keys or
+   * values is full, it warns, and the leader has no value until there is room.
    *
    * @throws LockLostError if the lock is no longer held
    */
@@ -146,7 +144,6 @@ export class Elections {
     try {
       await writeWithRetry(this.#client, [put], { action, lock });
     } catch (error) {
-      if (lacksFeature(error, 'ephemeral-keys')) return;
       if (!isTableFull(error)) throw error;
       // An earlier value would mislead the observers.
       await this.#client.kv.delete(put.put, { lock }).catch((cause: unknown) => {

@@ -16,7 +16,6 @@ type Put = Extract<Write, { put: string }>;
 /** Each refused attempt costs an entry in the Raft log. */
 const PUBLISH_RETRY_MS = 2_000;
 
-/** Clients of a cluster below version 3 get `too-many-keys` for both tables. */
 export const isTableFull = (error: unknown): error is RefusedError =>
   isRefusal(error, 'too-many-keys', 'values-full');
 

@@ -39,10 +39,8 @@ export interface ChannelCounters {
 
 /** Holds requests back to send them together. They must leave before later ones, and with the earlier ones of their turn. */
 export interface Gathering {
-  /** Called before another request starts. */
+  /** Called before another request starts, and before the transport sends the datagrams of this turn. */
   flush(): void;
-  /** Called before the transport sends the datagrams of this turn. */
-  endTurn(): void;
 }
 
 export class Channel implements SearchHost, WindowHost {
@@ -61,8 +59,6 @@ export class Channel implements SearchHost, WindowHost {
    * addresses.
    */
   clusterEpoch = 1;
-  /** The cluster version that a server last reported; 0 if none has. */
-  clusterVersion = 0;
   gathering: Gathering | null = null;
   /** When the client last received a response other than a refusal. */
   lastSuccessAt = Number.NEGATIVE_INFINITY;
@@ -88,9 +84,9 @@ export class Channel implements SearchHost, WindowHost {
     this.tracker = options.tracker;
     this.logger = guardLogger(options.logger ?? SILENT_LOGGER);
     this.#discoversMembers = options.discoversMembers ?? false;
-    this.tracker.onUnknownServer = (address) => void this.requestStatus(address);
+    this.tracker.onUnknownServer = (address) => void this.#requestStatus(address);
     this.endpoint.onMessage((from, message) => this.#onMessage(from, message));
-    this.endpoint.onFlush?.(() => this.gathering?.endTurn());
+    this.endpoint.onFlush?.(() => this.gathering?.flush());
     this.endpoint.onFirstFragment((from, id, start) => {
       const head = responseHead(start);
       const exchange = head === null ? undefined : this.#pending.get(head.request);
@@ -99,7 +95,6 @@ export class Channel implements SearchHost, WindowHost {
     this.endpoint.onFound((address, hasRestarted, isOtherCluster) => {
       if (isOtherCluster) {
         this.clusterEpoch++;
-        this.clusterVersion = 0;
         const message =
           'a different cluster now responds; the sessions and locks of the previous cluster have ended';
         this.logger.log('warn', message, { address });
@@ -158,17 +153,13 @@ export class Channel implements SearchHost, WindowHost {
 
   /** Fetches the member list, unless the client has done so before. */
   discoverMembers(): void {
-    if (this.#membersRequestedAt < 0) void this.requestStatus(this.tracker.current);
+    if (this.#membersRequestedAt < 0) void this.#requestStatus(this.tracker.current);
   }
 
-  /** False if the client has just requested a status. */
-  get mayRequestStatus(): boolean {
-    return this.#discoversMembers && this.clock.now() - this.#membersRequestedAt >= MEMBER_LIST_INTERVAL_MS;
-  }
-
-  /** Learns the members and the cluster version from a server, if `mayRequestStatus`. */
-  async requestStatus(pinned: Address): Promise<void> {
-    if (!this.mayRequestStatus) return;
+  /** Learns the members from a server, unless the client has just requested a status. */
+  async #requestStatus(pinned: Address): Promise<void> {
+    if (!this.#discoversMembers || this.clock.now() - this.#membersRequestedAt < MEMBER_LIST_INTERVAL_MS)
+      return;
     this.#membersRequestedAt = this.clock.now();
     const result = await this.start({
       body: { type: 'status' },
@@ -178,8 +169,7 @@ export class Channel implements SearchHost, WindowHost {
         2 * (this.tracker.estimate(pinned).smoothedMs ?? this.tracker.timeoutMs(pinned)),
     }).outcome;
     if (result.type !== 'response' || result.body.type !== 'status') return;
-    const { node, members, metrics } = result.body.status;
-    this.clusterVersion = metrics.find(({ name }) => name === 'cluster_version')?.value ?? 0;
+    const { node, members } = result.body.status;
     // The client may reach this server through a relay. Keep that address, so that the client does not bypass the relay.
     this.tracker.setMembers(members.map(({ id, address }) => (id === node ? pinned : address)));
   }

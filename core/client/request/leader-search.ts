@@ -214,8 +214,7 @@ export class LeaderSearch {
     // A much longer time may include a pause of this process.
     if (now - probe.sentAt < RESEND_CEILING_MS / 2)
       tracker.estimate(probe.to).record(now - probe.sentAt, now, !probe.isImmediate);
-    // Leaders up to 0.10.0 refuse a keep-alive without a session.
-    if (body.type !== 'refused' || body.reason === 'session-unknown') {
+    if (body.type !== 'refused') {
       tracker.onResponse(probe.to, now);
       this.onServed();
       tracker.endOutage();

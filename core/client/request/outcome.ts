@@ -3,7 +3,6 @@
  * only if the request cannot have taken effect.
  */
 
-import { isVersion5LockName } from '../../base/cluster-version.ts';
 import { CODES, type Code, codeRow, type Reason } from '../../base/codes.ts';
 import {
   type BrambleError,
@@ -13,7 +12,6 @@ import {
   UnknownOutcomeError,
   UnreachableError,
 } from '../../base/errors.ts';
-import { type Feature, lacksFeature } from '../../base/features.ts';
 import { KEYS_MAX, LOGS_MAX, RECORD_BYTES_MAX, RECORD_BYTES_MIN } from '../../base/limits.ts';
 import type { Address, Endpoint } from '../../transport/interface.ts';
 import type { ResponseBody } from '../../wire/client-messages.ts';
@@ -102,8 +100,8 @@ const DESCRIPTIONS: Readonly<Partial<Record<Reason, Description>>> = {
     'the remaining responsive servers would not form a majority; start or replace the unresponsive servers first, or let them catch up',
   'version-not-supported':
     'a member is unreachable or supports no higher version; see `bramble cluster-version`',
-  'version-too-low': ({ lock }) =>
-    `the cluster version is too low for ${isVersion5LockName(lock) ? '"/" and ":" in lock names' : 'this feature'}; once all servers run the new release, run \`bramble cluster-version raise\``,
+  'version-too-low':
+    'the cluster version is too low for this feature; once all servers run the new release, run `bramble cluster-version raise`',
   'change-under-way': 'another membership change or leadership transfer is in progress',
   'no-successor': 'no other server could take over',
   'lease-ended': 'the lease has ended or never existed',
@@ -156,9 +154,6 @@ export function describeReason(reason: Reason, errorContext: RequestContext): st
 }
 
 export function refusal(errorContext: RequestContext, code: Code, reason: Reason): RefusedError {
-  // The client has validated the name, so only a server of an older release refuses it.
-  if (reason === 'bad-name' && isVersion5LockName(errorContext.lock))
-    return refusal(errorContext, code, 'version-too-low');
   const description = reason === 'none' ? codeRow(code).meaning : describeReason(reason, errorContext);
   return new RefusedError(`${errorContext.action}: ${description}`, code, reason);
 }
@@ -176,13 +171,6 @@ export function isRefusal(error: unknown, ...reasons: readonly Reason[]): boolea
 export function needsNextVersion(error: unknown): boolean {
   return isRefusal(error, 'version-too-low', 'malformed');
 }
-
-/** A `catch` handler for an operation that the leader of an earlier release cannot decode. */
-export const explainOlderLeader =
-  (errorContext: RequestContext, feature: Feature) =>
-  (error: unknown): never => {
-    throw lacksFeature(error, feature) ? refusal(errorContext, CODES.badRequest, 'version-too-low') : error;
-  };
 
 /**
  * Advice for the caller about servers that do not respond. A network error, if known, is reported as the cause. Servers

@@ -12,14 +12,11 @@
  *   transaction fits one datagram, because smaller messages overtake a fragmented one.
  * - Outcomes reach the callers in the order of the responses, so that retries in a new session keep that order too.
  * - The appends of a transaction would all have the same outcome alone, apart from their offsets.
- * - The client learns the cluster version first. If it had to resend refused appends, later requests would overtake them.
  */
 
 import { CODES } from '../../base/codes.ts';
 import { BATCH_WRITES_MAX, DATAGRAM_BYTES_MAX } from '../../base/limits.ts';
-import type { Timer } from '../../base/ports.ts';
 import type { Operation } from '../../state-machine/commands.ts';
-import { STEP_TRAITS } from '../../wire/traits.ts';
 import type { Channel, Gathering } from '../request/channel.ts';
 import type { Exchange } from '../request/exchange.ts';
 import type { Outcome } from '../request/outcome.ts';
@@ -32,8 +29,6 @@ const DATAGRAM_OVERHEAD_BYTES = 96;
 const STEP_OVERHEAD_BYTES = 4;
 /** A transaction has the latest deadline of its appends, so those may differ by only this much. */
 const DEADLINE_SPREAD_MS_MAX = 10;
-/** How often the client checks whether the cluster version has been raised to one with transactions. */
-const VERSION_CHECK_INTERVAL_MS = 30_000;
 
 const NEVER_SENT: Outcome = {
   type: 'refused',
@@ -51,7 +46,7 @@ export interface AppendSender {
     options: { readonly timeoutMs: number; readonly onOutcome?: (outcome: Outcome) => void },
     number?: RequestNumber,
   ): { readonly exchange: Exchange };
-  finish(sequence: number, result: null): void;
+  finish(sequence: number): void;
 }
 
 interface Gathered {
@@ -65,8 +60,6 @@ interface Run {
   readonly first: Append;
   readonly firstOutcome: Promise<Outcome>;
   readonly others: Gathered[];
-  /** False once its turn has ended. The run then only waits for the cluster version. */
-  isOpen: boolean;
 }
 
 const stepBytes = ({ log, data }: Append): number => STEP_OVERHEAD_BYTES + log.length + data.length;
@@ -79,9 +72,6 @@ export class GatheredAppends implements Gathering {
   readonly #session: AppendSender;
   #run: Run | null = null;
   #isTurnEndScheduled = false;
-  #versionCheckAt = Number.NEGATIVE_INFINITY;
-  /** Limits the wait for the cluster version. */
-  #versionTimer: Timer | null = null;
 
   constructor(channel: Channel, session: AppendSender) {
     this.#channel = channel;
@@ -96,7 +86,7 @@ export class GatheredAppends implements Gathering {
   add(append: Append, number: RequestNumber, timeoutMs: number): Promise<Outcome> {
     const { clock } = this.#channel;
     const run = this.#run;
-    if (run?.isOpen === true && hasSameTarget(run.first, append)) {
+    if (run !== null && hasSameTarget(run.first, append)) {
       // The caller may reuse its buffer before the turn ends.
       const copy = { ...append, data: new Uint8Array(append.data) };
       const deadline = clock.now() + timeoutMs;
@@ -106,44 +96,19 @@ export class GatheredAppends implements Gathering {
     if (!this.#isTurnEndScheduled) clock.soon(this.#onTurnEnd);
     this.#isTurnEndScheduled = true;
     const firstOutcome = this.#session.begin(append, { timeoutMs }, number).exchange.outcome;
-    this.#run = { first: append, firstOutcome, others: [], isOpen: true };
+    this.#run = { first: append, firstOutcome, others: [] };
     this.#channel.gathering = this;
     return firstOutcome;
   }
 
-  get #hasTransactions(): boolean {
-    return this.#channel.clusterVersion >= (STEP_TRAITS.append.version as number);
-  }
-
   readonly #onTurnEnd = (): void => {
     this.#isTurnEndScheduled = false;
-    this.endTurn();
+    this.flush();
   };
-
-  endTurn(): void {
-    const channel = this.#channel;
-    const { clock, tracker } = channel;
-    const run = this.#run;
-    if (run?.isOpen !== true) return;
-    const needsVersion =
-      run.others.length > 1 && !this.#hasTransactions && clock.now() >= this.#versionCheckAt;
-    if (!needsVersion || !channel.mayRequestStatus) return this.flush();
-    run.isOpen = false;
-    this.#versionCheckAt = clock.now() + VERSION_CHECK_INTERVAL_MS;
-    const remainingMs = Math.min(...run.others.map(({ deadline }) => deadline)) - clock.now();
-    const waitMs = Math.min(tracker.timeoutMs(tracker.current), Math.max(0, remainingMs) / 4);
-    this.#versionTimer = clock.after(waitMs, () => this.flush());
-    // This one request may overtake the run.
-    channel.gathering = null;
-    void channel.requestStatus(tracker.current).then(() => this.#run === run && this.flush());
-    channel.gathering = this;
-  }
 
   #takeRun(): Run | null {
     const run = this.#run;
     this.#run = null;
-    this.#versionTimer?.cancel();
-    this.#versionTimer = null;
     return run;
   }
 
@@ -153,7 +118,7 @@ export class GatheredAppends implements Gathering {
     if (run === null || run.others.length === 0) return;
     for (const group of this.#split(run)) {
       if (group.length > 1) this.#sendTogether(group, run);
-      else for (const each of group) this.#sendAlone(each, each.number);
+      else for (const each of group) this.#sendAlone(each);
     }
   }
 
@@ -166,7 +131,7 @@ export class GatheredAppends implements Gathering {
     const { endpoint, tracker } = this.#channel;
     const pathBytes = endpoint.pathInfo(tracker.current)?.datagramBytes ?? DATAGRAM_BYTES_MAX;
     const overheadBytes = DATAGRAM_OVERHEAD_BYTES + (first.fence?.lock.length ?? 0);
-    const bytesMax = this.#hasTransactions ? Math.min(pathBytes, DATAGRAM_BYTES_MAX) - overheadBytes : 0;
+    const bytesMax = Math.min(pathBytes, DATAGRAM_BYTES_MAX) - overheadBytes;
     const groups: Gathered[][] = [];
     let group: Gathered[] = [];
     let bytes = 0;
@@ -183,7 +148,7 @@ export class GatheredAppends implements Gathering {
     return groups;
   }
 
-  #sendAlone({ append, deadline, resolve }: Gathered, number?: RequestNumber): void {
+  #sendAlone({ append, number, deadline, resolve }: Gathered): void {
     if (this.#session.ended) return resolve(NEVER_SENT);
     this.#session.begin(
       append,
@@ -207,18 +172,14 @@ export class GatheredAppends implements Gathering {
     const resolveAll = (shared: Outcome): void => {
       for (const [at, { resolve }] of group.entries()) resolve(outcomeAt(shared, at));
     };
-    if (outcome.type === 'refused' && outcome.reason === 'version-too-low' && !outcome.isIndefinite) {
-      // A server reports a raise of the cluster version before it is committed.
-      this.#channel.clusterVersion = 0;
-      for (const each of group) this.#sendAlone(each);
-    } else if (codeOf(outcome) === CODES.notHolder) {
+    if (codeOf(outcome) === CODES.notHolder) {
       // A transaction checks its fencing token before the log and its guard, and an append after them. So if both are
       // wrong, the first append has the reason that the others would have alone.
       void firstOutcome.then((first) =>
         resolveAll((codeOf(first) ?? CODES.done) === CODES.done ? outcome : first),
       );
     } else resolveAll(outcome);
-    for (const { number } of group.slice(1)) this.#session.finish(number.sequence, null);
+    for (const { number } of group.slice(1)) this.#session.finish(number.sequence);
   }
 }
 

@@ -2,13 +2,11 @@
  * Announces the client's name to the leader, so that operators can see who holds or waits for a lock.
  *
  * Names live only in the leader's memory. The client announces its name with the first acquire or audited operation in a
- * session, and again to each new leader. No API call waits for an announcement or fails with it; servers of older
- * releases refuse it.
+ * session, and again to each new leader. No API call waits for an announcement or fails with it.
  */
 
 import { toClientName } from '../../base/client-name.ts';
 import { UsageError } from '../../base/errors.ts';
-import { lacksFeature } from '../../base/features.ts';
 import { NAMES_PER_MESSAGE_MAX, REQUEST_TIMEOUT_MS } from '../../base/limits.ts';
 import type { Timer } from '../../base/ports.ts';
 import type { ClientName } from '../../wire/client-messages.ts';
@@ -32,7 +30,6 @@ export class NameAnnouncer {
   readonly #sessions = new Map<number, Map<number, string>>();
   /** The sessions of the leases that were announced to the current leader. */
   readonly #announcedLeases = new Set<number>();
-  #isUnsupported = false;
   #reannounceTimer: Timer | null = null;
 
   /** `name` is null if the client has none. */
@@ -83,7 +80,6 @@ export class NameAnnouncer {
   }
 
   #announceAgain(): void {
-    this.#isUnsupported = false;
     this.#announcedLeases.clear();
     this.#reannounceTimer?.cancel();
     if (this.#sessions.size === 0) return;
@@ -99,14 +95,13 @@ export class NameAnnouncer {
   }
 
   #announce(session: number, names: readonly ClientName[]): void {
-    if (names.length === 0 || this.#isUnsupported || this.#channel.closed) return;
+    if (names.length === 0 || this.#channel.closed) return;
     const exchange = this.#channel.start({
       body: { type: 'introduce', names },
       session,
       timeoutMs: REQUEST_TIMEOUT_MS,
     });
     void exchange.outcome.then((outcome) => {
-      if (lacksFeature(outcome, 'client-names')) this.#isUnsupported = true;
       // The same server may lead after an outage. The owners' names are too many to repeat under overload.
       const own = names.filter(({ owner }) => owner === 0);
       if (outcome.type === 'timed-out' && this.#sessions.has(session)) this.#announce(session, own);

@@ -1,56 +1,27 @@
 /**
  * Assigns sequence numbers to a session's requests, so that the servers execute each at most once, and limits how many
- * are in flight. A session uses either a slot table or a sliding window. The two differ only here and in how an acquire
- * is cancelled (lock/cancel-acquire.ts).
+ * are in flight. Each open request has its own slot in the session's table on the servers. Reusing a slot tells the
+ * servers that the client has received the previous result in it.
  */
 
 import { assert } from '../../base/assert.ts';
 import { ChurnMap } from '../../base/churn.ts';
 import { REQUESTS_IN_FLIGHT_MAX } from '../../base/limits.ts';
-import type { Operation, OperationResult } from '../../state-machine/commands.ts';
+import type { Operation } from '../../state-machine/commands.ts';
 
 /**
  * The kind of capacity that a request needs. An 'ending' request, such as a release, must not wait for other requests,
  * because they may be waiting for it.
  */
-export type RequestKind = 'ordinary' | 'acquire' | 're-enter' | 'ending';
+export type RequestKind = 'ordinary' | 'ending';
 
 export interface RequestNumber {
   readonly sequence: number;
-  /** The request's slot in the table of open requests; undefined with a window. */
-  readonly slot: number | undefined;
+  /** The request's slot in the table of open requests. */
+  readonly slot: number;
 }
 
-export interface RequestNumbers {
-  /**
-   * All requests with lower sequence numbers have completed. Always 1 with a slot table, where reusing a slot tells the
-   * servers that its previous request has completed.
-   */
-  readonly answeredBelow: number;
-  /** True if no request is in flight and no capacity is reserved for a held lock. */
-  readonly idle: boolean;
-  /** True if a request can begin now. */
-  hasCapacity(kind: RequestKind): boolean;
-  /** True if a request can start once those in flight complete. If false, it needs another session. */
-  willHaveCapacity(kind: RequestKind): boolean;
-  begin(operation: Operation): RequestNumber;
-  /** Marks a request as long-running: it waits in a lock's queue, or is a deferred release. */
-  markQueued(sequence: number): void;
-  /**
-   * Frees a request's number. `result` is null if the client has abandoned the request; `isIndefinite` is true if a
-   * server may still have it.
-   */
-  finish(sequence: number, result: OperationResult | null, isIndefinite: boolean): void;
-  /** This owner will send no further requests for its lock. */
-  removeOwner(owner: number): void;
-}
-
-/**
- * Sequence numbers for a session with a slot table. Each open request has its own slot. Reusing a slot tells the
- * servers that the client has received the previous result in it.
- */
-export class TableNumbers implements RequestNumbers {
-  readonly answeredBelow = 1;
+export class RequestNumbers {
   #nextSequence = 1;
   #slotCount = 0;
   readonly #freeSlots: number[] = [];
@@ -61,16 +32,14 @@ export class TableNumbers implements RequestNumbers {
   /** How many open requests are not marked as queued. */
   #inFlight = 0;
 
+  /** True if no request is open. */
   get idle(): boolean {
     return this.#open.size === 0;
   }
 
+  /** True if a request can begin now. */
   hasCapacity(kind: RequestKind): boolean {
     return kind === 'ending' || this.#inFlight < REQUESTS_IN_FLIGHT_MAX;
-  }
-
-  willHaveCapacity(): boolean {
-    return true;
   }
 
   begin(operation: Operation): RequestNumber {
@@ -82,6 +51,7 @@ export class TableNumbers implements RequestNumbers {
     return { sequence, slot };
   }
 
+  /** Marks a request as long-running: it waits in a lock's queue, or is a deferred release. */
   markQueued(sequence: number): void {
     const request = this.#open.get(sequence);
     if (request === undefined || request.isQueued) return;
@@ -89,7 +59,8 @@ export class TableNumbers implements RequestNumbers {
     this.#inFlight--;
   }
 
-  finish(sequence: number, _result: OperationResult | null, isIndefinite: boolean): void {
+  /** Frees a request's number. `isIndefinite` is true if it has no result, and a server may still have it. */
+  finish(sequence: number, isIndefinite: boolean): void {
     const request = this.#open.get(sequence);
     assert(request !== undefined, () => `request ${sequence} finished twice`);
     this.#open.delete(sequence);
@@ -98,6 +69,4 @@ export class TableNumbers implements RequestNumbers {
     if (!isIndefinite || !request.mayWait) this.#freeSlots.push(request.slot);
     if (!request.isQueued) this.#inFlight--;
   }
-
-  removeOwner(): void {}
 }

@@ -21,13 +21,7 @@ import type { Channel } from '../request/channel.ts';
 import type { Exchange, ExchangeOptions, Outcome } from '../request/exchange.ts';
 import { DeferredReleases } from './deferred-releases.ts';
 import { type Append, type AppendSender, GatheredAppends } from './gathered-appends.ts';
-import {
-  type RequestKind,
-  type RequestNumber,
-  type RequestNumbers,
-  TableNumbers,
-} from './request-numbers.ts';
-import { WindowNumbers } from './window-numbers.ts';
+import { type RequestKind, type RequestNumber, RequestNumbers } from './request-numbers.ts';
 
 export interface StartedRequest extends RequestNumber {
   readonly session: Session;
@@ -58,8 +52,6 @@ type Hooks = Partial<Pick<ExchangeOptions, 'hints' | 'onDeferred' | 'onSettled'>
 
 export interface SessionOptions {
   readonly timeoutMs: number;
-  /** True if the servers track the session's open requests in a slot table, false if they use a window. */
-  readonly hasTable: boolean;
   /** True if the session has at most one request in flight. */
   readonly isSequential: boolean;
   /** Called whenever there may be capacity for another request. */
@@ -71,14 +63,11 @@ export interface SessionOptions {
 /** A running process sends keep-alives sooner than this, so a longer gap means that it was paused. */
 const PAUSE_THRESHOLD_MS = 2 * KEEP_ALIVE_MS;
 
-const operationBody = (operation: Operation, slot: number | undefined): RequestBody =>
-  slot === undefined ? { type: 'operation', operation } : { type: 'operation', operation, slot };
-
 export class Session implements AppendSender {
   readonly id: number;
   readonly #channel: Channel;
   readonly #options: SessionOptions;
-  readonly #numbers: RequestNumbers;
+  readonly #numbers = new RequestNumbers();
   readonly #deferredReleases = new DeferredReleases();
   readonly #appends: GatheredAppends;
   #ended = false;
@@ -91,21 +80,16 @@ export class Session implements AppendSender {
     this.id = id;
     this.#channel = channel;
     this.#options = options;
-    this.#numbers = options.hasTable ? new TableNumbers() : new WindowNumbers(!options.isSequential);
     this.#appends = new GatheredAppends(channel, this);
     this.#sentAt = channel.clock.now();
     this.#scheduleKeepAlive(MEMBER_DISCOVERY_DELAY_MS);
-  }
-
-  get hasTable(): boolean {
-    return this.#options.hasTable;
   }
 
   get ended(): boolean {
     return this.#ended;
   }
 
-  /** True if no request is open and no capacity is reserved for a lock. */
+  /** True if no request is open. */
   get idle(): boolean {
     return this.#numbers.idle;
   }
@@ -118,14 +102,9 @@ export class Session implements AppendSender {
     return !this.#isUnconfirmed && this.#numbers.hasCapacity(kind);
   }
 
-  /** True if a request can start once those in flight complete. */
-  willHaveCapacity(kind: RequestKind): boolean {
-    return this.#numbers.willHaveCapacity(kind);
-  }
-
-  /** Whether `gather` accepts an append. Servers that use a window have no transactions. */
+  /** Whether `gather` accepts an append. */
   mayGather(append: Append): boolean {
-    return this.hasTable && !this.#options.isSequential && GatheredAppends.isSmall(append);
+    return !this.#options.isSequential && GatheredAppends.isSmall(append);
   }
 
   /** Begins an append that may share a transaction with its neighbours. */
@@ -138,8 +117,8 @@ export class Session implements AppendSender {
     options: BeginOptions,
     { sequence, slot } = this.#numbers.begin(operation),
   ): StartedRequest {
-    const body = operationBody(operation, slot);
-    if (options.mayDefer === true && this.hasTable && operation.type === 'release')
+    const body = { type: 'operation', operation, slot } as const;
+    if (options.mayDefer === true && operation.type === 'release')
       return {
         session: this,
         sequence,
@@ -158,14 +137,12 @@ export class Session implements AppendSender {
     const onAck = (): void => {
       this.#numbers.markQueued(sequence);
       options.onAck?.();
-      if (this.hasTable) this.#options.onCapacity();
+      this.#options.onCapacity();
     };
-    const { backoff, timeoutMs, blocking } = options;
-    // A waiting acquire blocks a sliding window until the client knows that it waits.
-    const reportsQueueing = options.reportsQueueing === true || !this.hasTable;
+    const { backoff, timeoutMs, blocking, reportsQueueing = false } = options;
     const beginOptions: BeginOptions =
       blocking === true ? { backoff, timeoutMs, blocking, onAck, reportsQueueing } : options;
-    const hints = this.#deferredReleases.conditionFor(operation) ?? this.#hints;
+    const hints = this.#deferredReleases.conditionFor(operation) ?? undefined;
     const exchange = this.#start(body, sequence, beginOptions, { onSettled, hints });
     return { session: this, sequence, slot, exchange };
   }
@@ -180,7 +157,7 @@ export class Session implements AppendSender {
         this.#options.onCapacity();
       },
       onSettled: (outcome) => {
-        if (this.#deferredReleases.onSettled(lock, sequence)) this.finish(sequence, extractResult(outcome));
+        if (this.#deferredReleases.onSettled(lock, sequence)) this.finish(sequence);
         this.#whenSettled(outcome);
       },
     });
@@ -189,29 +166,20 @@ export class Session implements AppendSender {
 
   /** Resends an unfinished request with the same sequence number, after its first exchange gave up. */
   resend({ sequence, slot }: RequestNumber, operation: Operation, options: BeginOptions): Exchange {
-    const body = operationBody(operation, slot);
+    const body = { type: 'operation', operation, slot } as const;
     return this.#start(body, sequence, options);
   }
 
   /** Retries an unfinished request without a deadline. Returns null if a server refused it or the session has ended. */
   async retryUntilResult(request: RequestNumber, operation: Operation): Promise<OperationResult | null> {
     const result = extractResult(await this.resend(request, operation, NO_DEADLINE).outcome);
-    this.finish(request.sequence, result);
+    this.finish(request.sequence);
     return result;
   }
 
-  /**
-   * Frees a request's sequence number. `result` is null if the client has abandoned the request; `isIndefinite` is true
-   * if a server may still have it.
-   */
-  finish(sequence: number, result: OperationResult | null, isIndefinite = false): void {
-    this.#numbers.finish(sequence, result, isIndefinite);
-    this.#options.onCapacity();
-  }
-
-  /** Frees the capacity reserved for an owner that no longer holds its lock and will send nothing more for it. */
-  removeOwner(owner: number): void {
-    this.#numbers.removeOwner(owner);
+  /** Frees a request's sequence number. `isIndefinite` is true if it has no result, and a server may still have it. */
+  finish(sequence: number, isIndefinite = false): void {
+    this.#numbers.finish(sequence, isIndefinite);
     this.#options.onCapacity();
   }
 
@@ -220,15 +188,13 @@ export class Session implements AppendSender {
     return this.#start(body, 0, { timeoutMs });
   }
 
-  readonly #hints = (): RequestHints => ({ answeredBelow: this.#numbers.answeredBelow });
-
   readonly #whenSettled = (outcome: Outcome): void => {
     if (outcome.type === 'refused' && outcome.code === CODES.sessionEnded)
       this.#markEnded('its session has ended');
   };
 
   readonly #whenFinished = (outcome: Outcome, sequence: number): void => {
-    this.finish(sequence, extractResult(outcome), outcome.type !== 'response' && outcome.isIndefinite);
+    this.finish(sequence, outcome.type !== 'response' && outcome.isIndefinite);
     this.#whenSettled(outcome);
   };
 
@@ -236,7 +202,7 @@ export class Session implements AppendSender {
     body: RequestBody,
     sequence: number,
     options: BeginOptions,
-    { onSettled = this.#whenSettled, hints = this.#hints, onDeferred }: Hooks = {},
+    { onSettled = this.#whenSettled, hints, onDeferred }: Hooks = {},
   ): Exchange {
     assert(!this.#ended, () => `session ${this.id} has ended`);
     this.#checkAfterPause(0);

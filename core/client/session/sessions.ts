@@ -1,26 +1,25 @@
 /**
- * The client's session pool. A sequenced request waits here for capacity in a session, and then runs in that session.
+ * The client's current session. A sequenced request waits here for capacity in it, and then runs in it.
  *
- * The client opens a session on demand and closes it in `close`. One session with a slot table is enough. If the
- * servers use windows, the client may open more (session-demand.ts).
+ * The client opens a session on demand, opens the next one when that has ended, and closes it in `close`.
  *
  * Invariants:
  *
  * - A request that may have started in one session is never sent in another, unless it has an idempotency key.
  * - After a retry in another session, only a cached result is definite: every other failure is an unknown outcome.
  * - The queue of waiting requests is bounded.
- * - The client opens one session at a time.
+ * - The client has at most one session.
  */
 
 import { ChurnSet } from '../../base/churn.ts';
 import { CODES } from '../../base/codes.ts';
 import { type BrambleError, lateUseError, RefusedError, UnreachableError } from '../../base/errors.ts';
 import {
-  BUSY_RECORD_BYTES_MAX,
   CLIENT_QUEUE_MAX,
   CLOSE_TIMEOUT_MS,
   LARGE_RECORD_UNIT_BYTES,
-  SESSION_WINDOW,
+  LARGE_RECORD_UNITS_MAX,
+  SMALL_RECORD_BYTES_MAX,
 } from '../../base/limits.ts';
 import type { Timer } from '../../base/ports.ts';
 import type { Operation, OperationResult, SessionProfile } from '../../state-machine/commands.ts';
@@ -40,7 +39,6 @@ import { mayRetryInNewSession } from '../request/retry-policy.ts';
 import { contentBytes, InFlightRequests } from './in-flight.ts';
 import type { RequestKind } from './request-numbers.ts';
 import type { BeginOptions, Session, StartedRequest } from './session.ts';
-import { SessionDemand } from './session-demand.ts';
 import { SessionOpener } from './session-opener.ts';
 
 export interface SessionsOptions {
@@ -96,9 +94,8 @@ const isDeferred = (outcome: Outcome): boolean =>
 export class Sessions {
   readonly #channel: Channel;
   readonly #options: SessionsOptions;
-  readonly #sessions: Session[] = [];
+  #session: Session | null = null;
   readonly #opener: SessionOpener;
-  readonly #demand: SessionDemand;
   readonly #inFlight: InFlightRequests;
   /** The queued requests in arrival order: those that any session may take, and those restricted to one session. */
   readonly #queue = new ChurnSet<QueuedRequest>();
@@ -117,29 +114,20 @@ export class Sessions {
     this.#channel = channel;
     this.#options = options;
     this.#inFlight = new InFlightRequests(channel);
-    this.#demand = new SessionDemand(channel.clock, this.#sessions, (session) => this.#close(session));
     this.#opener = new SessionOpener(channel, options, (session) => ({
-      onCapacity: () => this.#onCapacity(session()),
+      onCapacity: () => this.#onCapacity(),
       onEnd: (reason) => this.#onEnd(session(), reason),
     }));
     // In a different cluster the same session id may belong to another client.
     channel.onOtherCluster = (address) => {
       const reason = `a server of a different cluster responded at ${address}; check the list of servers`;
-      for (const session of [...this.#sessions]) session.end(reason);
+      this.#session?.end(reason);
     };
   }
 
   /** Opens a session if there is none. */
   async open(errorContext: RequestContext): Promise<void> {
     await this.admit({ kind: 'ordinary', largeUnits: 0, session: null, errorContext }, () => {});
-  }
-
-  /** True if the servers use slot tables, as they do from cluster version 3. Opens a session if there is none. */
-  hasTable(errorContext: RequestContext): Promise<boolean> {
-    return this.admit(
-      { kind: 'ordinary', largeUnits: 0, session: null, errorContext },
-      ({ hasTable }) => hasTable,
-    );
   }
 
   /**
@@ -198,7 +186,7 @@ export class Sessions {
   ): Promise<Outcome> {
     const { kind = 'ordinary', session = null, onStart, onLate, mayDefer = false } = options;
     // Limit the large requests in flight: more would only wait for the servers' disks.
-    const largeUnits = bytes > BUSY_RECORD_BYTES_MAX ? Math.ceil(bytes / LARGE_RECORD_UNIT_BYTES) : 0;
+    const largeUnits = bytes > SMALL_RECORD_BYTES_MAX ? Math.ceil(bytes / LARGE_RECORD_UNIT_BYTES) : 0;
     const request: Admission = { kind, session, errorContext, largeUnits };
     const start = (target: Session): StartedRequest | { readonly gathered: Promise<Outcome> } => {
       onStart?.();
@@ -221,7 +209,7 @@ export class Sessions {
     const isLate = outcome.type === 'timed-out' && !started.session.ended;
     const result = outcome.type === 'response' && outcome.body.type === 'answer' ? outcome.body.answer : null;
     if (isLate) void started.session.retryUntilResult(started, operation).then(onLate);
-    else started.session.finish(started.sequence, result);
+    else started.session.finish(started.sequence);
     if (!isLate && result === null) onLate(null);
     return outcome;
   }
@@ -265,13 +253,12 @@ export class Sessions {
           remainingMs > 0 &&
           request.timeoutMs === undefined &&
           request.session === null &&
-          this.#willHaveCapacity(request.kind)
+          this.#session !== null
         ) {
           queued.timer = clock.after(remainingMs, timedOut);
           return;
         }
-        const hint =
-          this.#sessions.length === 0 && this.#opener.exchange?.refusal === null ? this.#hint() : '';
+        const hint = this.#session === null && this.#opener.exchange?.refusal === null ? this.#hint() : '';
         const message = `${request.errorContext.action}: not sent within ${timeoutMs} ms, ${this.#explainDelay(request.errorContext)}`;
         queued.fail(new UnreachableError(`${message}; the request was not executed${hint}`));
       };
@@ -305,11 +292,8 @@ export class Sessions {
 
   /** Explains, for an error message, why a request stayed in the queue. */
   #explainDelay(errorContext: RequestContext): string {
-    if (this.#demand.isAtLimit) {
-      return 'this client has reached its limit of held and awaited locks; release some, or open another client';
-    }
     const { exchange } = this.#opener;
-    const isResponsive = this.#sessions.length > 0 && this.#channel.tracker.failedRounds === 0;
+    const isResponsive = this.#session !== null && this.#channel.tracker.failedRounds === 0;
     if (exchange === null) {
       return isResponsive ? 'too many of its requests are unanswered' : 'no server responded';
     }
@@ -329,82 +313,50 @@ export class Sessions {
         );
       } else if (session.hasCapacity(request.kind)) request.start(session);
     }
-    let mustOpen = false;
-    let hasBlockedSmallRequest = false;
-    // The kinds of request for which no session has capacity. This runs after every response, with up to thousands of
-    // queued requests, so the sessions are searched only once for each kind.
-    const kindsWithoutCapacity = new Set<RequestKind>();
     for (const request of this.#queue) {
-      if (request.largeUnits > 0 && this.#largeUnitsInFlight >= SESSION_WINDOW) continue;
-      const session = kindsWithoutCapacity.has(request.kind) ? null : this.#sessionWithCapacity(request.kind);
-      if (session !== null) {
-        request.start(session);
-        continue;
-      }
-      hasBlockedSmallRequest ||= request.largeUnits === 0;
-      if (kindsWithoutCapacity.has(request.kind)) continue;
-      kindsWithoutCapacity.add(request.kind);
-      mustOpen ||= !this.#willHaveCapacity(request.kind);
-      // If not even an ordinary request fits, no later request can start either.
-      if (this.#sessionWithCapacity('ordinary') === null) break;
+      if (request.largeUnits > 0 && this.#largeUnitsInFlight >= LARGE_RECORD_UNITS_MAX) continue;
+      const session = this.#sessionWithCapacity(request.kind);
+      if (session === null) break;
+      request.start(session);
     }
-    mustOpen ||= hasBlockedSmallRequest && this.#demand.needsAnotherSession(this.#queue.size);
-    if (mustOpen && !this.#closed && !this.#demand.isAtLimit) void this.#open();
+    if (this.#session === null && this.#queue.size > 0 && !this.#closed) void this.#open();
   }
 
   /** The session in which the request can begin now without overtaking an earlier one, or null. */
   #availableSession({ kind, session, largeUnits }: Admission): Session | null {
-    if (this.#closed || (largeUnits > 0 && this.#largeUnitsInFlight >= SESSION_WINDOW)) return null;
+    if (this.#closed || (largeUnits > 0 && this.#largeUnitsInFlight >= LARGE_RECORD_UNITS_MAX)) return null;
     if (session === null) return this.#queue.size === 0 ? this.#sessionWithCapacity(kind) : null;
     return this.#sessionBoundQueue.size === 0 && session.hasCapacity(kind) ? session : null;
   }
 
   #sessionWithCapacity(kind: RequestKind): Session | null {
-    return this.#sessions.find((session) => session.hasCapacity(kind)) ?? null;
-  }
-
-  /** True if some session will have capacity once its requests in flight complete. */
-  #willHaveCapacity(kind: RequestKind): boolean {
-    return this.#sessions.some((session) => session.willHaveCapacity(kind));
+    return this.#session?.hasCapacity(kind) === true ? this.#session : null;
   }
 
   async #open(): Promise<void> {
     if (this.#opener.exchange !== null) return;
     const since = this.#channel.clock.now();
     const opened = await this.#opener.open();
-    if ('session' in opened) this.#sessions.push(opened.session);
+    if ('session' in opened) this.#session = opened.session;
     else {
       const { failed } = opened;
       for (const request of [...this.#queue]) {
-        const hasFailed = failed.type === 'refused' || request.since <= since;
-        if (hasFailed && !this.#willHaveCapacity(request.kind))
+        if (failed.type === 'refused' || request.since <= since)
           request.fail(readFailure(request.errorContext, failed, this.#options.timeoutMs));
       }
-      this.#demand.onOpenFailed();
     }
     this.#dispatch();
   }
 
-  #onCapacity(session: Session): void {
+  #onCapacity(): void {
     if (this.#queue.size + this.#sessionBoundQueue.size > 0) this.#dispatch();
-    if (!this.#closed) this.#demand.closeIfIdle(session);
   }
 
   #onEnd(session: Session, reason: string): void {
-    this.#remove(session);
+    this.#session = null;
     const wasInUse = !this.#closed && !session.idle;
     if (wasInUse) this.#channel.logger.log('warn', 'session ended', { session: session.id });
     this.onSessionEnd(session, reason);
-  }
-
-  #remove(session: Session): void {
-    const at = this.#sessions.indexOf(session);
-    if (at >= 0) this.#sessions.splice(at, 1);
-  }
-
-  #close(session: Session): void {
-    this.#remove(session);
-    void this.#sendClose(session).then(() => session.end());
   }
 
   #sendClose(session: Session, timeoutMs = CLOSE_TIMEOUT_MS): Promise<Outcome> {
@@ -416,7 +368,7 @@ export class Sessions {
   }
 
   /**
-   * Waits for the requests in flight, then closes the sessions, which releases every lock. It must wait, because a
+   * Waits for the requests in flight, then closes the session, which releases every lock. It must wait, because a
    * release is sent only after the appends under its lock have completed.
    *
    * A session whose close request times out expires on the servers. If the servers do not respond, the requests in
@@ -427,26 +379,16 @@ export class Sessions {
   async close(timeoutMs?: number): Promise<Exclude<Outcome, { type: 'response' }> | null> {
     if (this.#closed) return null;
     this.#closed = true;
-    this.#demand.close();
     const isFinished = await this.#inFlight.drain();
     for (const request of [...this.#queue, ...this.#sessionBoundQueue])
       request.fail(
         lateUseError(`${request.errorContext.action}: the client is closed; the request was not executed`),
       );
-    if (!isFinished) {
-      for (const session of [...this.#sessions]) session.end();
-      return null;
-    }
-    // A pending release may leave a session without capacity for the close request. That session expires by itself.
-    const open = this.#sessions.filter((session) => session.hasCapacity('ending'));
-    const closeRequests = open.map((session) => this.#sendClose(session, timeoutMs));
-    const outcomes = await Promise.all(closeRequests);
-    for (const session of [...this.#sessions]) session.end();
-    for (const outcome of outcomes) {
-      if (outcome.type === 'response') continue;
-      // A session that had already ended needs no closing, and its end was reported before.
-      if (outcome.type !== 'refused' || outcome.code !== CODES.sessionEnded) return outcome;
-    }
-    return null;
+    const session = this.#session;
+    const outcome = isFinished && session !== null ? await this.#sendClose(session, timeoutMs) : null;
+    session?.end();
+    if (outcome === null || outcome.type === 'response') return null;
+    // A session that had already ended needs no closing, and its end was reported before.
+    return outcome.type === 'refused' && outcome.code === CODES.sessionEnded ? null : outcome;
   }
 }

@@ -213,14 +213,6 @@ test('without follow, a consumer waits two minutes for the cluster and then fail
   });
 });
 
-test('consume ignores the options of a shared object, as earlier releases did', async (t) => {
-  await inCluster(async ({ a }) => {
-    await createLog(a, 'ab');
-    const options: object = { follow: false, timeoutMs: 5_000, timeout: 5, wait: true, waitMs: null };
-    await t.notThrowsAsync(a.consumers.consume('jobs', 'worker', () => {}, options));
-  });
-});
-
 test('an idle consumer reports each outage once', async (t) => {
   await inCluster(async ({ cluster, a, pause }) => {
     await createLog(a, '');

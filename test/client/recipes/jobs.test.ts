@@ -247,7 +247,7 @@ test('invalid options and values written by other programs are refused by name',
     const { jobs, kv } = startNode(cluster, 'pi1').client;
     await kv.put('_bramble/jobs/backup', '{}');
     const cases: [object, RegExp][] = [
-      [{ every: '1d' }, /did you mean "everyMs"/],
+      [{ every: '1d' }, /unknown option "every"/],
       [{ everyMs: 1_500 }, /everyMs is 1500/],
       [{ ...DAILY, timeZone: 'Mars/Olympus' }, /timeZone is "Mars\/Olympus"/],
       [{ ...DAILY, atMostOnce: true, attempts: 2 }, /attempts is 2/],

@@ -123,8 +123,8 @@ class Client:
         """Yields the keys that start with `prefix`, and then each change.
 
         With `since`, it yields only the changes after that revision. Pass the keys that you have as `known`, to learn
-        of their deletion even after a compaction or a restore. Otherwise the watch logs a warning when it may have
-        missed one. A revision names no cluster, so do not resume with one from another cluster.
+        of their deletion even after a compaction or a restore. Otherwise the watch then raises an Error with the
+        reason `history-trimmed`. A revision names no cluster, so do not resume with one from another cluster.
 
         latest: yield a changed key's current value, and skip those that were replaced while the caller was busy.
         Revisions of different keys may then be out of order, so do not resume with `since`.

@@ -66,7 +66,7 @@ function checkSelection(offsets: Selection, action: string): void {
   for (const offset of offsets) checkNonNegativeInteger(offset, 'an offset', action);
 }
 
-/** Work queues, available as `client.queues`. They need cluster version 5. */
+/** Work queues, available as `client.queues`. */
 export class Queues {
   readonly #client: Primitives;
   readonly #startup: Startup;

@@ -9,7 +9,7 @@ import json
 from collections.abc import Iterable
 
 from .._base._arguments import path_of, with_query
-from .._base._errors import Error, Unavailable
+from .._base._errors import Error, Unavailable, own_problem
 from .._base._results import Change, Record, record_from
 from .._http._events import EventStream
 from .._http._gateways import Request, Response, logger
@@ -78,9 +78,10 @@ class KeyWatcher:
                 if self._remember(change):
                     return change
             elif event.name == "reset":
+                if self._may_miss_deletions:
+                    raise self._gap_error()
                 self.stream.last_id = None
                 self._unconfirmed = set(self._known)
-                self._warn_of_gap()
             elif event.name == "comment" and self._is_starting:
                 self._is_starting = False
                 await self._report_outage()
@@ -105,15 +106,12 @@ class KeyWatcher:
             if current != returned:
                 return current
 
-    def _warn_of_gap(self) -> None:
-        """After the first reset the watcher knows every key that exists, so it finds all later deletions."""
-        if self._may_miss_deletions:
-            self._may_miss_deletions = False
-            logger.warning(
-                'The watch of "%s" may have missed deletions, because the servers no longer have the changes after its '
-                "revision. It continues with all current keys; pass your keys as known= to receive the deletions",
-                self._prefix,
-            )
+    def _gap_error(self) -> Error:
+        detail = (
+            f'Cannot watch "{self._prefix}": it may have missed deletions, because the servers no longer have the '
+            "changes after its revision; pass your keys as known=, or discard them and watch without since="
+        )
+        return Error({**own_problem("history-trimmed", detail, 410), "code": 8})
 
     async def _report_outage(self) -> None:
         """A gateway accepts a watch while its cluster is down, which looks like a prefix without keys."""
