@@ -2,8 +2,8 @@
  * Converts IPv6 addresses to their canonical form (RFC 5952).
  *
  * An IPv6 address has many spellings, and the operating system reports senders in the canonical one. bramble compares
- * addresses as strings, so it converts each address on input: from a flag, a program, another server, or a
- * configuration written by an older release.
+ * addresses as strings, so it converts each address on input: from a flag, a program, another server, or a stored
+ * configuration.
  */
 
 const GROUPS = 8;

@@ -2,9 +2,10 @@
  * The cluster version determines which commands servers may write to the Raft log. It is part of the replicated
  * configuration.
  *
- * It starts at the highest version that the bootstrapping server supports. Only an administrator's command raises it,
- * and only when every member supports the new version. Until then older releases can read the whole log, so an upgrade
- * can be rolled back.
+ * It starts at the highest version that the bootstrapping server supports. A leader raises it to CLUSTER_VERSION_MIN
+ * before it serves (server/replica/version-floor.ts). Beyond that, only an administrator's command raises it, and only
+ * when every member supports the new version. Until then the previous release can read the whole log, so an upgrade can
+ * be rolled back. Stored logs and snapshots may hold the formats of every version:
  *
  *   1   the initial commands
  *   2   fenced writes to keys; unresponsive waiters can be removed from a queue even if no grant ends
@@ -19,7 +20,8 @@
  * The limits that the state machine reads are also part of a version (test/state-machine/format-limits.test.ts).
  *
  * The environment variable BRAMBLE_CLUSTER_VERSION_MAX, at startup or at build time, sets the highest version that a
- * server supports. So one binary is enough to rehearse an upgrade, a rollback and a version raise.
+ * server supports. So one binary is enough to rehearse an upgrade, a rollback and a version raise. A server
+ * refuses a value below CLUSTER_VERSION_MIN.
  */
 
 export const CLUSTER_VERSION: number = 6;
@@ -27,12 +29,8 @@ export const CLUSTER_VERSION: number = 6;
 /** The lowest version at which a leader serves. */
 export const CLUSTER_VERSION_MIN = 5;
 
-/** The user-visible features of each version. */
+/** The user-visible features of each version above CLUSTER_VERSION_MIN. */
 export const VERSION_FEATURES: Readonly<Record<number, string>> = {
-  2: 'writes to keys under a fencing token',
-  3: '10,000 locks per client, reliable cancellation of waits, deduplicated membership changes',
-  4: 'idempotency keys, counters, transactions, named leases, ephemeral keys, values of 64 KiB, semaphores, log retention',
-  5: 'client ids with sequence numbers, keys with a TTL, leases that use no session, trims that free disk space at once, / and : in lock names',
   6: 'trims and deletions of logs that check their fencing token atomically, counters and writes that keep a key’s lifetime',
 };
 

@@ -43,18 +43,16 @@ export interface FailoverConditions {
   readonly loss: number;
   /** True if clients write, so that a vote may wait for a sync in progress and for one that is queued. */
   readonly isBusy: boolean;
-  /** False if a voter runs a release that campaigns at a random time, and not in the order of succession. */
-  readonly isOrdered: boolean;
 }
 
 /** The time from a leader's death until its successor serves. */
 export function failoverMs(conditions: FailoverConditions): number {
-  const { electionTimeoutMs, roundTripMs, syncMs, loss, isBusy, isOrdered } = conditions;
+  const { electionTimeoutMs, roundTripMs, syncMs, loss, isBusy } = conditions;
   // The first two successors may lack entries that the third has.
   const turnMs = FIRST_SUCCESSOR_MS + 2 * staggerMs(roundTripMs, syncMs);
   const spreadMs =
     electionTimeoutMs > ELECTION_TIMEOUT_CEILING_MS ? electionTimeoutMs : linkTimeoutMs(roundTripMs);
-  const waitMs = electionTimeoutMs + (isOrdered ? Math.min(turnMs, spreadMs) : spreadMs);
+  const waitMs = electionTimeoutMs + Math.min(turnMs, spreadMs);
   // The last heartbeat is still in flight. A pre-vote, a vote and the first entry follow, and both sides sync the vote.
   const roundMs = waitMs + 3.5 * roundTripMs + (isBusy ? 5 : 3) * syncMs;
   const retransmissions = loss < LOSS_NOTICEABLE ? 0 : loss * EXCHANGES_AT_RISK;

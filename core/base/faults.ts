@@ -23,10 +23,7 @@ export const SERVER_FAULT_KINDS = kindsWhere(
 export const FAULT_DIRECTIONS = ['in', 'out', 'both'] as const;
 type FaultDirection = (typeof FAULT_DIRECTIONS)[number];
 
-/**
- * The `peer` of a fault that acts on the datagrams that a server sends to its clients. No node can have this id. Servers
- * of earlier releases therefore refuse such a fault, and their agents and commands list it as "n1 → its clients".
- */
+/** The `peer` of a fault that acts on the datagrams that a server sends to its clients. No node can have this id. */
 export const CLIENTS = 'its clients';
 
 /** A network or disk fault that a server injects into itself. */

@@ -46,8 +46,8 @@ export function encodeConfiguration(configuration: Configuration): Uint8Array {
 export function decodeConfiguration(bytes: Uint8Array): Decoded<Configuration> {
   const decoded = decodeAs(bytes, (reader) => reader.varint());
   if (decoded.ok) return decoded;
-  // The earliest releases wrote no version. Their encoding cannot be mistaken for the current one, whose decoder would
-  // read the first letter of a node name as a length, and no name is that long.
+  // A configuration stored before 0.1.0 has no version. It cannot be mistaken for the current encoding, whose decoder
+  // would read the first letter of a node name as a length, and no name is that long.
   const unversioned = decodeAs(bytes, () => 1);
   return unversioned.ok ? unversioned : decoded;
 }

@@ -14,7 +14,7 @@ export interface DiskReport {
   readonly roomy: boolean;
   /** How long the current disk operation has been running, in milliseconds; 0 if none is. */
   readonly stalledMs: number;
-  /** The worst recent fsync latency, in milliseconds. Servers up to 0.9.0 report the 99th percentile. */
+  /** The worst recent fsync latency, in milliseconds. */
   readonly syncP99Ms: number;
 }
 

@@ -5,10 +5,7 @@
  * Heartbeats report up to which number transfers were aborted, so a delayed or duplicated request deposes no leader.
  */
 
-/**
- * A transfer to a server that an operator named has a multiple of this as its number. Every release accepts gaps in the
- * numbers. An earlier one reaches such a number by chance, and its successor then merely stays the leader if it is slow.
- */
+/** A transfer to a server that an operator named has a multiple of this as its number, so the numbers have gaps. */
 const NAMED_STEP = 64;
 
 export function isNamedTransfer(number: number): boolean {

@@ -24,6 +24,8 @@ function health(input: StatusInput): string {
   if (input.samples.some(([name, value]) => name === 'disk_read_only' && value === 1))
     return 'disk read-only: this server cannot vote or store a write';
   if (input.replica.raft.leader === null) return 'no leader';
+  const { obstacle } = input.replica.versionFloor;
+  if (obstacle !== null) return `not serving: ${obstacle}`;
   if (input.storage.space === 'full') return 'disk full: nothing can be written; make room';
   if (input.storage.space === 'low') return 'disk nearly full: appends are refused; make room';
   if (input.storage.stalledMs > STALL_LIMIT_MS)
@@ -75,7 +77,7 @@ function metrics(input: StatusInput): { name: string; value: number }[] {
     ['fragments_resent', endpoint.counters.fragmentsResent],
   ];
   if (replica.writeStallMs > STALL_LIMIT_MS) samples.push(['write_stall_ms', replica.writeStallMs]);
-  // Reported as metrics because older clients could not decode a new status field.
+  // Reported as metrics because the fields of a status are fixed, and its metrics are not.
   for (const { table, used, limit } of machine.usage)
     samples.push([`table_used.${table}`, used], [`table_limit.${table}`, limit]);
   for (const [reason, count] of Object.entries(endpoint.counters.refused))

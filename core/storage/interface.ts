@@ -139,10 +139,8 @@ export interface StorageCounters {
   snapshotBytes: number;
 }
 
-/** The inputs that determine how a log is split into segments. Both functions are cheap and never throw. */
+/** The retention limits, which determine the size of a log's segments. `keep` is cheap and never throws. */
 export interface RetentionSource {
-  /** The cluster version as of the last applied entry. */
-  version(): number;
   keep(log: string): Retention;
 }
 
@@ -180,9 +178,7 @@ export interface Storage {
   /** Bytes of deleted and trimmed records that stay on the disk until the next snapshot. */
   readonly replacedBytes: number;
 
-  /**
-   * Must be called before any entry is applied. Without a source, logs are stored in the format of cluster version 4.
-   */
+  /** Must be called before any entry is applied. */
   setRetentionSource(source: RetentionSource): void;
   /**
    * Queues changes to the record files, which are written later, in order. Never blocks. `index` is the entry that

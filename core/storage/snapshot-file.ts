@@ -35,13 +35,8 @@ import {
 import { DamageError, type Snapshot, type StateSource } from './interface.ts';
 
 export const SNAPSHOT_DIRECTORY = 'snapshots';
-/**
- * A directory that is created with a log's first additional segment. Releases before cluster version 5 would consider
- * such a log corrupt and quarantine the whole data directory. They mistake this directory for the newest snapshot, and
- * refuse to start. The inner directory gives it a nonzero size on every file system, so that reading it fails.
- */
+/** A directory that releases up to 0.15.0 created with a log's first additional segment. It is not a snapshot. */
 const DOWNGRADE_GUARD_NAME = '9999999999999999.snapshot';
-export const DOWNGRADE_GUARD = `${SNAPSHOT_DIRECTORY}/${DOWNGRADE_GUARD_NAME}/needs-cluster-version-5`;
 const MAGIC = utf8('brmblsnp');
 const VERSION = 1;
 const PREFIX_BYTES = MAGIC.length + 4 + 8 + 4 + 4;
@@ -249,7 +244,7 @@ export async function readSnapshot(
   for (const name of await fileSystem.list(SNAPSHOT_DIRECTORY)) {
     if (name === DOWNGRADE_GUARD_NAME) continue;
     if (/^[0-9]{16}\.snapshot$/.test(name)) names.push(name);
-    // Releases of cluster version 4 cached the start of trimmed logs in `.trimmed` files.
+    // A directory written by 0.2.0 caches the start of trimmed logs in `.trimmed` files.
     else if (name.endsWith(TEMPORARY_SUFFIX) || /^[0-9]{16}\.trimmed$/.test(name)) {
       leftovers.push(`${SNAPSHOT_DIRECTORY}/${name}`);
     }

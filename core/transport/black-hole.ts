@@ -8,8 +8,7 @@
  * and one check, until a size arrives.
  *
  * Invariants:
- * - Only reports lower the size, and only SEARCH_TRIES in a row. An outage delivers no report, and neither does an
- *   earlier release, which could not reassemble the smallest fragments.
+ * - Only reports lower the size, and only SEARCH_TRIES in a row. An outage delivers no report.
  * - Only a search needs a timer. Otherwise, if a check or a report is lost, later traffic causes the next check.
  */
 

@@ -6,7 +6,7 @@
  * black-hole.ts handles paths that carry less.
  *
  * A probe is a padded fragment of a message that was already delivered. The receiver acknowledges that message again
- * and drops the fragment. A lost probe therefore loses no data, and every release of bramble responds to probes.
+ * and drops the fragment. A lost probe therefore loses no data.
  *
  * Probes follow large messages, because smaller ones would not benefit, so an idle path needs no timer. Only fragments
  * use the larger size: unfragmented messages are not acknowledged, so the sender could not detect that the MTU has

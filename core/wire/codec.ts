@@ -111,8 +111,8 @@ export function absentAs<T>(absent: NoInfer<T>, codec: Codec<T>): Codec<NonNulla
 }
 
 /**
- * An optional field that a later release added at the end of a message. Earlier releases refuse extra bytes, so it is
- * written only if it is set, or as `filler` if a later field is.
+ * An optional field at the end of a message. A decoder that lacks the field refuses extra bytes, so it is written only
+ * if it is set, or as `filler` if a later field is.
  */
 export function trailing<T>(codec: Codec<T>, filler?: NoInfer<T>): Codec<T | undefined> {
   return {
@@ -161,7 +161,7 @@ export function struct<T>(fields: Fields<T>): Codec<T> {
 
 type Layout<T> = Fields<Omit<T, 'type'>> | Codec<T>;
 
-/** `extended` is a second layout that a later release added under its own tag, for the values that need it. */
+/** `extended` is a second layout with its own tag, for the values that need it. */
 type Variant<T> = readonly [
   tag: number,
   layout: Layout<T>,

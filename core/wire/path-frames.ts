@@ -1,6 +1,6 @@
 /**
  * The frames that detect a path which drops large datagrams. Both are encoded as acknowledgements of message 0, which
- * never exists, so earlier releases ignore them.
+ * never exists.
  *
  *   check  := id 0, base 1, bitmap: sentBytes u16                      the largest datagram sent since the last check
  *   report := id 0, base 2, bitmap: sentBytes u16, receivedBytes u16   the largest one received since the last report

@@ -22,7 +22,7 @@ export type PeerMessage = { readonly from: ServerId } & PeerBody;
 type PeerBody =
   /**
    * Requests the changes after number `after` of the session activity that the leader of `ofTerm` recorded. A follower
-   * sends it to subscribe and to acknowledge, and a new leader to inherit. Earlier releases drop it as malformed.
+   * sends it to subscribe and to acknowledge, and a new leader to inherit.
    */
   | {
       readonly type: 'activity-fetch';
@@ -45,7 +45,7 @@ type PeerBody =
       readonly index: number;
       readonly sessions: readonly SessionAges[];
     }
-  /** A follower's round-trip times to the responsive voters. Earlier releases drop it as malformed. */
+  /** A follower's round-trip times to the responsive voters. */
   | { readonly type: 'links'; readonly term: number; readonly links: readonly LinkTime[] }
   /** The leader's reply: the order in which the voters campaign if it dies. */
   | { readonly type: 'successors'; readonly term: number; readonly nodes: readonly string[] }
@@ -119,8 +119,8 @@ type PeerBody =
   | { readonly type: 'snapshot-result'; readonly index: number; readonly installed: boolean }
   /**
    * A follower that is low on disk space reports its free bytes after writing and applying the Raft log up to `index`.
-   * Earlier releases drop this message as malformed. `takeoverBytes` includes the part of the reserve that is lent to
-   * takeovers. Releases up to 0.11.0 drop a report with it, so it is sent only if Raft reports a full disk anyway.
+   * `takeoverBytes` includes the part of the reserve that is lent to takeovers. It is sent only if Raft reports a full
+   * disk.
    */
   | {
       readonly type: 'room';
@@ -130,7 +130,6 @@ type PeerBody =
     }
   /**
    * A follower notifies the leader that the entry at `index`, of term `entryTerm`, is committed. The follower has
-   * fetched part of a former leader's snapshot, and snapshots cover only committed entries. Earlier releases ignore
-   * this message.
+   * fetched part of a former leader's snapshot, and snapshots cover only committed entries.
    */
   | { readonly type: 'committed'; readonly index: number; readonly entryTerm: number };

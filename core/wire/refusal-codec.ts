@@ -1,15 +1,15 @@
 /**
  * Encodes a refusal: code u8, reason varint, leader text.
  *
- * If there is no leader address, the text may carry a retry delay: `+` and milliseconds. Older clients do not
- * understand this. They read the text only for the reason `not-leader`, so the delay is never sent with that reason.
+ * If there is no leader address, the text may carry a retry delay: `+` and milliseconds. With the reason `not-leader`
+ * the text is always an address.
  *
- * A client drops a response with an unknown reason. A reason in FALLBACKS is therefore sent as an older one, with `=`
- * and the real reason's index in the text.
+ * The decoder also accepts `=` and the index of a reason, which then replaces the encoded one. A client drops a response
+ * with an unknown reason, so a server may send a new reason in this form. Servers of the previous release do.
  */
 
 import type { Reader, Writer } from '../base/bytes.ts';
-import { CODES, isCode, REASONS, type Reason } from '../base/codes.ts';
+import { CODES, isCode, REASONS } from '../base/codes.ts';
 import { DECODED_NAME_BYTES_MAX } from '../base/limits.ts';
 import type { ResponseBody } from './client-messages.ts';
 import { decodeReason, encodeReason } from './result-codec.ts';
@@ -20,28 +20,7 @@ const RETRY_AFTER = /^\+(\d{1,6})$/;
 
 const REAL_REASON = /^=(\d{1,4})$/;
 
-/**
- * For each newer reason, the older one that clients of earlier releases see instead. Clients react to both in the same
- * way.
- */
-const FALLBACKS: Readonly<Partial<Record<Reason, Reason>>> = {
-  'internal-error': 'none',
-  'release-pending': 'queue-full',
-  'session-ending': 'queue-full',
-  'lease-expiring': 'queue-full',
-  'too-many-faults': 'queue-full',
-  'too-many-leases': 'too-many-sessions',
-  'lease-of-another-mode': 'lease-of-another-lock',
-};
-
 export function encodeRefusal(writer: Writer, { code, reason, leader, retryAfterMs = 0 }: Refusal): void {
-  const fallback = FALLBACKS[reason];
-  if (fallback !== undefined) {
-    writer.u8(code === CODES.internalError ? CODES.badRequest : code);
-    encodeReason(writer, fallback);
-    writer.text(`=${REASONS.indexOf(reason)}`);
-    return;
-  }
   const sendsRetryAfter = leader === '' && retryAfterMs > 0 && reason !== 'not-leader';
   writer.u8(code);
   encodeReason(writer, reason);

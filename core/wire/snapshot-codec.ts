@@ -18,7 +18,8 @@
  *   section 4: log retention     := log text, keep, newest mark, marks (each mark: before varint, timeMs varint)
  *   section 5: client ids, section 6: key expiries, as in CLIENT_ID and KEY_EXPIRY below
  *
- * A state that needs nothing from version 2 is written as version 1, so that earlier releases can read it.
+ * A state that needs nothing from version 2 is written as version 1, since equal states must have equal bytes in
+ * every release.
  *
  * The snapshot file's checksum detects torn writes and corruption. Machine.fromImage validates the decoded state.
  *

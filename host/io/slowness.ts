@@ -31,9 +31,8 @@ export function slowness({ servers }: Pick<ClusterStatus, 'servers'>): Slowness 
   const roundTripMs = worst('slowest_link_ms');
   const syncMs = worst('lasting_sync_ms');
   const electionTimeoutMs = worst('election_timeout_ms');
-  const losses = valuesOf(LOSS_METRIC);
-  const loss = Math.max(0, ...losses);
-  const common = { roundTripMs, syncMs, loss, isOrdered: losses.length === statuses.length };
+  const loss = Math.max(0, ...valuesOf(LOSS_METRIC));
+  const common = { roundTripMs, syncMs, loss };
   // The cluster may become busy or idle. Only stalls and failed elections raise the timeout above an idle one's.
   const raisedMs = electionTimeoutMs > ELECTION_TIMEOUT_CEILING_MS ? electionTimeoutMs : 0;
   const busyMs = Math.max(raisedMs, linkTimeoutMs(roundTripMs));

@@ -5,6 +5,7 @@ import { readdir, stat } from 'node:fs/promises';
 import { join } from 'node:path';
 import type { StreamReader } from '../../core/base/byte-streams.ts';
 import { hex } from '../../core/base/bytes.ts';
+import { CLUSTER_VERSION_MIN } from '../../core/base/cluster-version.ts';
 import { crc32c } from '../../core/base/crc32c.ts';
 import { DamageError } from '../../core/base/errors.ts';
 import { SPACE_CHECK_MS } from '../../core/base/limits.ts';
@@ -103,7 +104,7 @@ export async function restoreInto(
       modifiedMs,
     });
     const oldConfiguration = decodeConfiguration(payload.configuration);
-    const version = oldConfiguration.ok ? oldConfiguration.value.version : 1;
+    const version = Math.max(CLUSTER_VERSION_MIN, oldConfiguration.ok ? oldConfiguration.value.version : 0);
     const configuration = encodeConfiguration({
       clusterId: hex(nodeEntropy.bytes(16)),
       clusterName: cluster,

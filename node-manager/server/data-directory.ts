@@ -9,7 +9,11 @@
 import { readdir, rm } from 'node:fs/promises';
 import { join } from 'node:path';
 import process from 'node:process';
-import { CLUSTER_VERSION, ClusterVersionError } from '../../core/base/cluster-version.ts';
+import {
+  CLUSTER_VERSION,
+  CLUSTER_VERSION_MIN,
+  ClusterVersionError,
+} from '../../core/base/cluster-version.ts';
 import type { Logger } from '../../core/base/ports.ts';
 import { nodeClock } from '../../core/node/clock.ts';
 import { nodeEntropy } from '../../core/node/crypto.ts';
@@ -72,6 +76,10 @@ export async function openDataDirectory(
   logger: Logger,
   disk: FaultyDisk | null,
 ): Promise<Storage> {
+  if (!Number.isInteger(SUPPORTED_VERSION_MAX) || SUPPORTED_VERSION_MAX < CLUSTER_VERSION_MIN)
+    throw badConfiguration(
+      `BRAMBLE_CLUSTER_VERSION_MAX is "${process.env.BRAMBLE_CLUSTER_VERSION_MAX}", but a server needs at least cluster version ${CLUSTER_VERSION_MIN}: unset the variable, or set it to ${CLUSTER_VERSION_MIN}`,
+    );
   try {
     const storage = await openStorage({
       directory: config.dataDir,

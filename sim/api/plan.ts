@@ -3,10 +3,8 @@
  * (swarm testing: Groce et al., ISSTA 2012), which keeps it cheap and makes its few features interact often.
  */
 
-import { CLUSTER_VERSION } from '../../core/base/cluster-version.ts';
+import { CLUSTER_VERSION, CLUSTER_VERSION_MIN } from '../../core/base/cluster-version.ts';
 import type { Prng } from '../../core/base/prng.ts';
-
-const CLUSTER_VERSION_MIN = 5;
 
 /** Groups of operations, each with the fraction of seeds that enable it. */
 const FEATURES = {

@@ -15,7 +15,6 @@ export const SMALL_LIMITS: Readonly<Record<string, number>> = {
   KEYS_MAX: 24,
   LOGS_MAX: 8,
   SESSIONS_MAX: 24,
-  SESSIONS_RESERVED: 8,
   LEASES_MAX: 24,
   CLIENT_IDS_MAX: 4,
   FAULTS_MAX: 2,

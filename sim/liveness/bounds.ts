@@ -73,7 +73,6 @@ export async function failOverWithAdvisedTtl(stage: Stage): Promise<void> {
     syncMs,
     loss: 0,
     isBusy,
-    isOrdered: true,
   };
   await Promise.all([replaceLeader(stage, failoverMs(conditions)), requireKept(stage, lock)]);
 }

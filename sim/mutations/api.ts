@@ -33,9 +33,9 @@ const API_MUTATIONS: readonly Mutation[] = [
   },
   {
     title: 'retention frees no space because a log has no segments',
-    file: 'core/storage/records/layout.ts',
-    from: 'const SEGMENTS_VERSION = 5;',
-    to: 'const SEGMENTS_VERSION = Number.POSITIVE_INFINITY;',
+    file: 'core/storage/records/splitter.ts',
+    from: 'return trimmed.bytes >= this.#pieceBytes(log, trimmed) / 4;',
+    to: 'return false;',
     within: 500,
   },
   {
@@ -62,15 +62,8 @@ const API_MUTATIONS: readonly Mutation[] = [
   {
     title: 'leases exhaust the session table',
     file: 'core/server/service/writes/session-opens.ts',
-    from: "replica.version >= 5 ? 'named-lease' : 'lease';",
-    to: "'lease';",
-    also: [
-      {
-        file: 'core/server/service/writes/session-opens.ts',
-        from: 'SESSIONS_MAX - SESSIONS_RESERVED',
-        to: 'Infinity',
-      },
-    ],
+    from: "? 'named-lease' :",
+    to: "? 'lease' :",
     within: 500,
   },
   {

@@ -6,15 +6,13 @@
  * takes effect only once it is committed. These two rules make a rollback safe.
  */
 
-import { CLUSTER_VERSION } from '../../core/base/cluster-version.ts';
+import { CLUSTER_VERSION, CLUSTER_VERSION_MIN } from '../../core/base/cluster-version.ts';
 import type { Client } from '../../core/client/client.ts';
 import type { Raft } from '../../core/raft/raft.ts';
 import { decodeCommand } from '../../core/wire/command-codec.ts';
 import { requiredClusterVersion } from '../../core/wire/traits.ts';
 import type { Events } from '../world/events.ts';
 import type { ServerProcess } from '../world/server-process.ts';
-
-const CLUSTER_VERSION_MIN = 5;
 
 /** When each server is upgraded. The spare server goes first, because it may join the cluster at any time. */
 const UPGRADE_AT_MS = [100, 1_100, 2_100, 0];

@@ -35,7 +35,8 @@ function start(Process: typeof ServerProcess, owner: ServerProcess, options: Ser
     },
   });
   const { disk, starts, foundingVersion } = owner;
-  Object.assign(process, { disk, starts, foundingVersion });
+  const versionMax = Math.min(owner.versionMax, process.versionMax);
+  Object.assign(process, { disk, starts, foundingVersion, versionMax });
   process.start();
   // A process that finds its disk full exits and is restarted.
   Object.assign(process, { kill: () => owner.kill(), start: () => owner.start() });

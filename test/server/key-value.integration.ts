@@ -1,10 +1,10 @@
 // A conformance checklist for key-value stores, run against a real server over UDP.
 
 import test, { type ExecutionContext } from 'ava';
-import { KEY_CHARACTERS_MAX, VALUE_BYTES_MAX } from '#core/base/limits.ts';
+import { KEY_CHARACTERS_MAX, SESSION_SLOTS_MAX, VALUE_BYTES_MAX } from '#core/base/limits.ts';
 import { Prng } from '#core/base/prng.ts';
 import { type Client, connect, type RefusedError } from '#core/index.ts';
-import type { Operation } from '#core/state-machine/commands.ts';
+import type { RequestBody } from '#core/wire/client-messages.ts';
 import { residentBytes } from '../support/process-counters.ts';
 import { connectTo, eventually, sharedServer, startServer, type TestServer } from '../support/processes.ts';
 import { RawClient } from '../support/raw-client.ts';
@@ -24,8 +24,9 @@ async function stage(t: ExecutionContext, server = shared()): Promise<Stage> {
   return { server, client, raw: await RawClient.open(t, server.address) };
 }
 
-const put = (key: string, value: string): { type: 'operation'; operation: Operation } => ({
+const put = (key: string, value: string, slot = 0): RequestBody => ({
   type: 'operation',
+  slot,
   operation: { type: 'kv-put', key, value },
 });
 
@@ -103,7 +104,7 @@ test('4.1–4.4 invalid input: keys and values that are too long or have invalid
   ];
   for (const [key, value, reason] of wrong) {
     sequence += 1;
-    const body = await raw.ask(put(key, value), { session, sequence, answeredBelow: sequence });
+    const body = await raw.ask(put(key, value), { session, sequence });
     t.like(body, { type: 'refused', code: 4, reason }, `${key.slice(0, 20)}=${value.slice(0, 20)}`);
     const error = await t.throwsAsync(client.kv.put(key, value));
     t.is((error as RefusedError).code, 4);
@@ -178,7 +179,7 @@ test('6 pipelining: the server serves other clients while one floods it with req
   const { raw } = scene;
   const session = await raw.openSession();
   for (let count = 1; count <= scale(50_000); count++) {
-    raw.send(put('flood', `${count}`), { session, sequence: 1 + (count % 32) });
+    raw.send(put('flood', `${count}`, count % 32), { session, sequence: 1 + (count % 32) });
     if (count % 500 === 0) await stillServes(t, scene);
   }
   await stillServes(t, scene);
@@ -192,20 +193,20 @@ test('7 cache hits: repeated reads of a key return the same value, and the new v
   t.is((await client.kv.get('hot'))?.value, 'b');
 });
 
-test('8 reordered requests: each request in the window is executed once, in arrival order', async (t) => {
+test('8 reordered requests: the request of each slot is executed once, in arrival order', async (t) => {
   const { client, raw } = await stage(t);
   const session = await raw.openSession();
   const numbers = Array.from({ length: 32 }, (_, index) => 32 - index);
   const requests = numbers.map((sequence) =>
-    raw.send(put('misordered', `${sequence}`), { session, sequence }),
+    raw.send(put('misordered', `${sequence}`, sequence), { session, sequence }),
   );
   for (const number of requests) t.like(await raw.response(number), { type: 'answer', answer: { code: 0 } });
   t.is((await client.kv.get('misordered'))?.value, '1');
-  const above = await raw.ask(put('misordered', 'x'), { session, sequence: 33, answeredBelow: 1 });
+  const above = await raw.ask(put('misordered', 'x', SESSION_SLOTS_MAX), { session, sequence: 33 });
   t.like(above, { type: 'refused', code: 4, reason: 'above-window' });
 });
 
-test('9 mistimed requests: a late retry gets the cached result, one below the window gets none, and an ended session gets code 7', async (t) => {
+test('9 mistimed requests: a late retry gets the cached result, one whose slot was reused gets none, and an ended session gets code 7', async (t) => {
   const { client, raw } = await stage(t, await startServer(t));
   const session = await raw.openSession();
   const first = await raw.ask(put('mistimed', 'first'), { session, sequence: 1 });
@@ -213,17 +214,17 @@ test('9 mistimed requests: a late retry gets the cached result, one below the wi
   const again = await raw.ask(put('mistimed', 'first'), { session, sequence: 1, attempt: 9 });
   t.deepEqual(again, first);
   t.is((await client.kv.get('mistimed'))?.value, 'second');
-  await raw.ask(put('other', 'x'), { session, sequence: 2, answeredBelow: 2 });
+  await raw.ask(put('other', 'x'), { session, sequence: 2 });
   const before = await metric(client, 'dropped.below-window');
-  raw.send(put('mistimed', 'first'), { session, sequence: 1, answeredBelow: 2 });
+  raw.send(put('mistimed', 'first'), { session, sequence: 1 });
   await eventually(
     async () => (await metric(client, 'dropped.below-window')) > before,
     'it is dropped and counted',
   );
   t.is((await client.kv.get('mistimed'))?.value, 'second');
-  const close = { type: 'operation', operation: { type: 'close-session' } } as const;
-  t.like(await raw.ask(close, { session, sequence: 3, answeredBelow: 3 }), { type: 'answer' });
-  const late = await raw.ask(put('mistimed', 'late'), { session, sequence: 4, answeredBelow: 4 });
+  const close = { type: 'operation', slot: 0, operation: { type: 'close-session' } } as const;
+  t.like(await raw.ask(close, { session, sequence: 3 }), { type: 'answer' });
+  const late = await raw.ask(put('mistimed', 'late'), { session, sequence: 4 });
   t.like(late, { type: 'refused', code: 7 });
 });
 

@@ -102,10 +102,7 @@ for (const end of ['stop', 'kill'] as const)
       const electionTimeoutMs = Math.max(...cluster.servers.map(({ raft }) => raft!.electionTimeoutMs));
       const conditions = { electionTimeoutMs, roundTripMs: 48, syncMs: SYNC_MS_MAX, loss: 0, isBusy };
       leader[end]();
-      await until(
-        () => cluster.leader !== null && cluster.leader !== leader,
-        failoverMs({ ...conditions, isOrdered: true }),
-      );
+      await until(() => cluster.leader !== null && cluster.leader !== leader, failoverMs(conditions));
       t.is(cluster.term, term + 1, `cluster ${number}`);
     }),
   );

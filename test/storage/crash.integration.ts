@@ -27,15 +27,15 @@ const CHECKED = { few: 100, none: 0 } as const;
 /** How the storage is opened. */
 interface Setting {
   readonly logsCheckedMax: number;
-  /** The cluster version, and the retention of every log. */
-  readonly cluster?: { readonly version: number; readonly keep?: Retention };
+  /** The retention of every log. */
+  readonly cluster?: { readonly keep?: Retention };
   /** True if the disk always counts as low on space. */
   readonly isShort?: boolean;
 }
 
 function openIn(disk: FaultyFileSystem, { logsCheckedMax, cluster, isShort }: Setting): Promise<Storage> {
   if (isShort === true) disk.space = async () => ({ freeBytes: 100, totalBytes: 1_000_000 });
-  return openAt(disk, cluster ?? { version: 4 }, { logsCheckedMax, ...TINY });
+  return openAt(disk, cluster ?? {}, { logsCheckedMax, ...TINY });
 }
 
 interface Plan {
@@ -140,9 +140,8 @@ const WORKLOAD: readonly Step[] = [
 ];
 
 const TRIMMED: Readonly<Record<string, Omit<Setting, 'logsCheckedMax'>>> = {
-  'a file is rewritten': { cluster: { version: 5, keep: { bytes: 100 } } },
-  'a plain file is split': { cluster: { version: 5 }, isShort: true },
-  'a remainder is copied below cluster version 5': { cluster: { version: 4 }, isShort: true },
+  'a file is rewritten': { cluster: { keep: { bytes: 100 } } },
+  'a plain file is split': { isShort: true },
 };
 
 for (const [checked, logsCheckedMax] of Object.entries(CHECKED)) {

@@ -73,7 +73,7 @@ async function live(storage: Storage, prng: Prng): Promise<void> {
 
 test('readRecords: returns current records and those present when the read began, whatever happens to the logs meanwhile', async (t) => {
   for (let seed = 1; seed <= scale(1_000); seed++) {
-    const storage = await openAt(new FaultyFileSystem(), { version: seed % 4 === 0 ? 4 : 5 }, TINY);
+    const storage = await openAt(new FaultyFileSystem(), {}, TINY);
     try {
       await live(storage, new Prng(seed));
     } catch (error) {

@@ -31,7 +31,7 @@ for (const version of VERSIONS) {
     const storage = await openData(join(folder, 'data'));
     t.teardown(() => storage.close());
     const machine = snapshotMachine(storage.recovered);
-    storage.setRetentionSource({ version: () => version, keep: (log) => machine.keeps.get(log) });
+    storage.setRetentionSource({ keep: (log) => machine.keeps.get(log) });
     const { entries } = storage.recovered;
     t.is(entries.length, states.length);
     for (const [at, { index, term, data }] of entries.entries()) {

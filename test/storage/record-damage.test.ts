@@ -132,7 +132,7 @@ test('openStorage: a log whose file is replaced before the scrub reaches it is n
   const { disk, model } = await makeLog(['alpha']);
   disk.space = async () => ({ freeBytes: 100, totalBytes: 1_000_000 });
   const [logger, clock] = [new TestLogger(), new ManualClock()];
-  const storage = await openAt(disk, { version: 4 }, { clock, logger, logsCheckedMax: 0 });
+  const storage = await openAt(disk, {}, { clock, logger, logsCheckedMax: 0 });
   storage.applyFiles([model.append(1, 'beta'), model.trim(1, 2)]);
   await storage.filesWritten();
   t.is(dataFiles(disk)['1-2.data'], 0);

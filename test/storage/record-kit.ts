@@ -38,14 +38,14 @@ export async function makeLog(
 /** With this segment size of the write-ahead log, a log's segment is full at 32 bytes, index entries included. */
 export const TINY = { segmentBytes: 32 * 256 } as const;
 
-/** Opens a storage at cluster version 5, unless `cluster` says otherwise. All its logs have the retention `keep`. */
+/** Opens a storage whose logs all have the retention `keep`. */
 export async function openAt(
   disk: FaultyFileSystem,
-  cluster: { readonly version?: number; readonly keep?: Retention },
+  cluster: { readonly keep?: Retention },
   options: Partial<StorageOptions> = {},
 ): Promise<Storage> {
   const storage = await openTest(DIRECTORY, { fileSystem: disk, clock: abandonedClock, ...options });
-  storage.setRetentionSource({ version: () => cluster.version ?? 5, keep: () => cluster.keep ?? {} });
+  storage.setRetentionSource({ keep: () => cluster.keep ?? {} });
   return storage;
 }
 

@@ -1,4 +1,4 @@
-// What trims cost and free: segments, the plain file, cluster version 4, and a full disk.
+// What trims cost and free: segments, the plain file, and a full disk.
 
 import test from 'ava';
 import { RESERVE_BYTES_MIN, SPACE_CHECK_MS } from '#core/base/limits.ts';
@@ -58,21 +58,19 @@ test('a log without retention that was never trimmed is one plain file', async (
   await storage.close();
 });
 
-for (const version of [4, 5]) {
-  test(`at cluster version ${version}, retention keeps the file whole and bounded, and copies a record once`, async (t) => {
-    const { disk, book: model, storage, isExact } = await withLog({ version, keep: { bytes: 1_000_000 } });
-    for (let round = 1; round <= 5; round++) {
-      t.true(isExact());
-      t.true((await writtenBy(storage, [model.trim(1, 50 * round)])) < 510_000);
-      t.is(storedBytes(disk), 1_000_000 + 500_000, 'the snapshot still needs the first file');
-      await writtenBy(storage, appends(model, 50));
-    }
-    await save(storage, model, 2);
-    t.is(storedBytes(disk), 1_000_000);
-    await assertRecords(storage, model);
-    await storage.close();
-  });
-}
+test('retention keeps the file whole and bounded, and copies a record once', async (t) => {
+  const { disk, book: model, storage, isExact } = await withLog({ keep: { bytes: 1_000_000 } });
+  for (let round = 1; round <= 5; round++) {
+    t.true(isExact());
+    t.true((await writtenBy(storage, [model.trim(1, 50 * round)])) < 510_000);
+    t.is(storedBytes(disk), 1_000_000 + 500_000, 'the snapshot still needs the first file');
+    await writtenBy(storage, appends(model, 50));
+  }
+  await save(storage, model, 2);
+  t.is(storedBytes(disk), 1_000_000);
+  await assertRecords(storage, model);
+  await storage.close();
+});
 
 test('small trims share one rewrite when they pause, and a budget limits such rewrites', async (t) => {
   const { book: model, storage, clock, pass, isExact } = await withLog({});
@@ -92,7 +90,7 @@ test('small trims share one rewrite when they pause, and a budget limits such re
 });
 
 test('a trim that frees little is rewritten at once while a copy still fits', async (t) => {
-  const { disk, book: model, storage, pass, fill, isExact } = await withLog({ version: 4 });
+  const { disk, book: model, storage, pass, fill, isExact } = await withLog({});
   await fill();
   disk.capacityBytes += 1_200_000;
   await pass();
@@ -148,33 +146,19 @@ test('a full disk makes the file partial, with a warning, until there is room ag
   await storage.close();
 });
 
-for (const [version, before] of [
-  [5, 20],
-  [5, 100],
-  [4, 95],
-  [4, 100],
-] as const) {
-  test(`on a full disk at cluster version ${version}, a trim of ${before} % of a plain file frees that much`, async (t) => {
-    const { disk, book: model, storage, pass, fill } = await withLog({ version });
+for (const before of [20, 95, 100]) {
+  test(`on a full disk, a trim of ${before} % of a plain file frees that much`, async (t) => {
+    const { disk, book: model, storage, pass, fill } = await withLog({});
     await fill();
     storage.applyFiles([model.trim(1, before)]);
     await pass();
     await save(storage, model, 2);
     t.is(storedBytes(disk), (100 - before) * RECORD_BYTES);
-    const again = await openAt(disk.powerCut({ names: 'synced', data: 'synced' }), { version });
+    const again = await openAt(disk.powerCut({ names: 'synced', data: 'synced' }), {});
     await assertRecords(again, model);
     await Promise.all([storage.close(), again.close()]);
   });
 }
-
-test('below cluster version 5 a remainder that cannot fit is not copied, and the reserve file is untouched', async (t) => {
-  const { disk, book: model, storage, pass, fill } = await withLog({ version: 4 });
-  await fill();
-  t.is(await writtenBy(storage, [model.trim(1, 50)]), 0);
-  await pass();
-  t.is(disk.get(`${DIRECTORY}/reserve`).length, RESERVE_BYTES_MIN);
-  await storage.close();
-});
 
 test('a write that waits for space does not block the deletion that frees it', async (t) => {
   const { disk, book: model, storage, pass, fill } = await withLog({});

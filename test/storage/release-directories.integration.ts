@@ -44,19 +44,16 @@ function openOld(options: Partial<StorageOptions>, old = f2b6ee89): Promise<Stor
 /** Release 0.9.0 stores every log with retention in segments. */
 async function openSegmenting(options: Partial<StorageOptions>): Promise<Storage> {
   const storage = await openOld({ ...TINY, ...options }, c07638f2);
-  storage.setRetentionSource({ version: () => 5, keep: () => ({ bytes: 100 }) });
+  const source = { version: () => 5, keep: () => ({ bytes: 100 }) };
+  storage.setRetentionSource(source);
   return storage;
 }
 
 const segmenting: Open = (fileSystem, logsCheckedMax) => openSegmenting({ fileSystem, logsCheckedMax });
 const released: Open = (fileSystem, logsCheckedMax) => openOld({ fileSystem, logsCheckedMax });
 const atVersion4: Open = (disk, logsCheckedMax) =>
-  openAt(disk, { version: 4, keep: { bytes: 100 } }, { ...TINY, logsCheckedMax });
+  openAt(disk, { keep: { bytes: 100 } }, { ...TINY, logsCheckedMax });
 const atVersion5: Open = (disk, logsCheckedMax) => openAt(disk, {}, { ...TINY, logsCheckedMax });
-const atVersion4LowSpace: Open = (disk, logsCheckedMax) => {
-  disk.space = async () => ({ freeBytes: 100, totalBytes: 1_000_000 });
-  return atVersion4(disk, logsCheckedMax);
-};
 
 /** Replays the write-ahead log, checks the records, and takes a snapshot so that the next start needs the files. */
 async function resume(storage: Storage, durable: number): Promise<void> {
@@ -73,7 +70,6 @@ for (const [title, first, second, third] of [
   ['f2b6ee89, then the current storage, then f2b6ee89', released, atVersion4, released],
   ['f2b6ee89, then the current storage at cluster version 5', released, atVersion5, atVersion5],
   ['the current storage, then f2b6ee89', atVersion4, released, atVersion4],
-  ['the current storage on a full disk, then f2b6ee89', atVersion4LowSpace, released, atVersion4],
   ['0.9.0, then the current storage, then 0.9.0', segmenting, atVersion5, segmenting],
 ] as const) {
   test(`a directory survives a power cut at every call of its trims: ${title}`, async (t) => {

@@ -99,7 +99,7 @@ async function make(folder: string): Promise<OldData> {
   const founding = foundingEntry({ ...cluster, members: [self] });
   storage.write({ hardState: hardState(1, 0), entries: [founding] });
   const machine = new Machine();
-  storage.setRetentionSource({ version: () => CLUSTER_VERSION, keep: (log) => machine.keeps.get(log) });
+  storage.setRetentionSource({ keep: (log) => machine.keeps.get(log) });
   let script: Iterator<Command, void> | null = null;
   const commands = new RandomCommands(new Prng(7));
   const payload = (term: number): SnapshotPayload => {

@@ -74,7 +74,7 @@ export class RawClient {
 
   async openSession(): Promise<number> {
     const nonce = Buffer.from(nodeEntropy.bytes(16)).toString('hex');
-    const body = await this.ask({ type: 'open-session', nonce, profile: 'default' });
+    const body = await this.ask({ type: 'open-session', nonce, profile: 'default' }, { wantsTable: true });
     if (body.type !== 'opened') throw new Error(`not opened: ${body.type}`);
     return body.session;
   }

@@ -11,7 +11,7 @@ const encoded = (body: Refusal): Uint8Array => encodeResponse({ request: 1, atte
 
 const NO_LEADER: Refusal = { type: 'refused', code: 5, reason: 'no-leader', leader: '' };
 
-test('a refusal carries a retry delay, and keeps the layout that earlier clients read', (t) => {
+test('a refusal carries a retry delay in its text', (t) => {
   const bytes = encoded({ ...NO_LEADER, retryAfterMs: 250 });
   const decoded = decodeResponse(bytes);
   t.deepEqual(decoded.ok && decoded.value.body, { ...NO_LEADER, retryAfterMs: 250 });
@@ -23,7 +23,7 @@ test('a refusal carries a retry delay, and keeps the layout that earlier clients
   reader.end();
 });
 
-test('a refusal carries no retry delay if it names a leader or makes earlier clients look for one', (t) => {
+test('a refusal carries no retry delay if it names a leader or makes the client look for one', (t) => {
   for (const body of [
     { ...NO_LEADER, leader: '10.0.0.1:7700' },
     { ...NO_LEADER, reason: 'not-leader' } as const,
@@ -34,7 +34,7 @@ test('a refusal carries no retry delay if it names a leader or makes earlier cli
   }
 });
 
-test('a newer reason is sent as a code and reason that earlier clients know', (t) => {
+test('a reason is sent as itself, and also decoded where the previous release sends it in the text', (t) => {
   const cases = [
     [9, 'internal-error', 4, 'none'],
     [5, 'release-pending', 5, 'queue-full'],
@@ -49,6 +49,8 @@ test('a newer reason is sent as a code and reason that earlier clients know', (t
     const bytes = encoded(body);
     const decoded = decodeResponse(bytes);
     t.deepEqual(decoded.ok && decoded.value.body, body);
-    t.deepEqual([bytes[4], REASONS[bytes[5] as number]], [olderCode, olderReason]);
+    t.deepEqual([bytes[4], REASONS[bytes[5] as number]], [code, reason]);
+    const wrapped = { ...body, code: olderCode, reason: olderReason, leader: `=${REASONS.indexOf(reason)}` };
+    t.like(decodeResponse(encoded(wrapped)), { value: { body } });
   }
 });

@@ -194,10 +194,7 @@ export class DiskAdmission {
     );
   }
 
-  /**
-   * Called periodically. A follower that is low on disk space reports its free space to the leader. A leader of an
-   * earlier release ignores the report.
-   */
+  /** Called periodically. A follower that is low on disk space reports its free space to the leader. */
   tick(): void {
     const { raft, self, peers, storage } = this.#options;
     const { leader, log } = raft;

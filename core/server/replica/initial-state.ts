@@ -90,10 +90,7 @@ export async function replayBacklog(storage: Storage, clock: Clock): Promise<Rep
   const machine = snapshot === null ? new Machine() : await backlogMachine(backlog);
   let { index, term } = snapshot ?? { index: 0, term: 0 };
   let configuration = snapshotConfiguration(storage.recovered);
-  storage.setRetentionSource({
-    version: () => configuration?.version ?? 1,
-    keep: (log) => machine.keeps.get(log),
-  });
+  storage.setRetentionSource({ keep: (log) => machine.keeps.get(log) });
   // Only stop waiting on a fatal storage error. The server reports the error later, when it registers its own listener.
   let hasFailed = false;
   storage.onFatal(() => {
@@ -135,7 +132,7 @@ export function recoveredRaft(options: ServerOptions): Raft {
       snapshotConfiguration(recovered) ?? {
         clusterId,
         clusterName,
-        // The oldest version: this server must write nothing newer until its log names a newer version.
+        // The lowest version. The log's first entry names the real one.
         version: 1,
         members: [],
       },

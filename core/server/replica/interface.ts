@@ -44,7 +44,7 @@ export interface Proposer {
 
 /** Synchronous notifications from the replica. Implemented by `Service`. */
 export interface ReplicaListener {
-  /** This server is the leader, and has applied the first entry of its term at `index`. */
+  /** This server is the leader and may serve. It has applied the first entry of its term at `index`. */
   onLeading(index: number): void;
   /** This leader has learned how long each session had been idle under its predecessors. */
   onInherited(sessions: readonly SessionAges[]): void;

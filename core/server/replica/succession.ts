@@ -89,7 +89,7 @@ export class Succession {
       report !== undefined && now - report.at < REPORT_TTL_MS && ownMs(leader) < UNREACHABLE_MS;
     return quorumMs(configuration, (node) => {
       if (node === excluded) return UNREACHABLE_MS;
-      // Without a report, as from an earlier release, two servers count as no nearer to each other than to this one.
+      // Without a recent report, two servers count as no nearer to each other than to this one.
       const linkMs = isReported
         ? (report.linksMs.get(node) ?? UNREACHABLE_MS)
         : Math.max(ownMs(leader), ownMs(node));
@@ -127,7 +127,7 @@ export class Succession {
 
   #report(leader: string, now: number): void {
     const { raft, peers } = this.#options;
-    // The interval doubles, because a leader of an earlier release never replies.
+    // The interval doubles, so that reports add no load while the leader's replies are lost or late.
     this.#nextReportAt = now + REPORT_EVERY_MS * (this.#unanswered === null ? 1 : 2 ** this.#unanswered++);
     const links = raft.health
       .linked(raft.configuration, now)

@@ -1,6 +1,7 @@
 /**
- * Tracks whether this server serves clients. It serves from applying the first entry of its own term until it loses
- * leadership. At all other times it redirects clients to the leader.
+ * Tracks whether this server serves clients. It serves once it has applied the first entry of its own term, and any
+ * necessary raise of the cluster version (version-floor.ts), until it loses leadership. At all other times it redirects
+ * clients to the leader.
  */
 
 import type { Logger } from '../../base/ports.ts';
@@ -74,7 +75,7 @@ export class Serving implements ServingSource {
     return new Promise((resolve) => this.#readyCallbacks.push(resolve));
   }
 
-  /** Starts serving. `index` is the first entry of this leader's term, which has just been applied. */
+  /** Starts serving. `index` is the first entry of this leader's term. */
   begin(index: number): void {
     const { raft, leaseKeeper, logger } = this.#options;
     this.#term = raft.term;

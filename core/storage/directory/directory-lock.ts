@@ -4,10 +4,10 @@
  *   locked   an empty file, which the kernel keeps locked for the process that has the directory open (flock.ts).
  *            This works across users and containers.
  *   lock     a symbolic link that identifies that process by pid, start time and boot id. The last two detect pid
- *            reuse. Older releases know only this link, and it shows an operator which process to stop.
+ *            reuse. It also shows an operator which process to stop.
  *
- * Outside Linux, `lock` holds only the pid and the word "alive", because older releases treat any other word as a dead
- * owner. A third file holds the start time:
+ * Outside Linux, `lock` holds only the pid and the word "alive", since any other word means a dead owner. A third
+ * file holds the start time:
  *
  *   lock-0   a symbolic link with the same pid and the date at which the process started.
  *
@@ -113,8 +113,7 @@ interface LockContext {
 /** Locks the directory for this process. Throws a DirectoryInUseError if another process holds the lock. */
 export async function lockDirectory(context: LockContext): Promise<DirectoryLock> {
   const { fileSystem, directory, logger } = context;
-  // The link is checked before anything is created: an older server that holds only the link may have the directory
-  // open.
+  // The link is checked before anything is created: a server that could not get the kernel lock holds only the link.
   const owner = await readOwner(fileSystem, LOCK_NAME);
   await assertNoLiveOwner(context, owner);
   const { processId } = fileSystem;

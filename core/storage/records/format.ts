@@ -9,15 +9,15 @@
  *                                              then 12 bytes for each record: bytes of all records up to and
  *                                              including it u64 | chain u32
  *   store/<log id>-<generation>-<first>.data   a later segment, named by the ordinal of its first record; it ends
- *   store/<log id>-<generation>-<first>.index  where the next one begins (cluster version 5)
+ *   store/<log id>-<generation>-<first>.index  where the next one begins
  *   files/<name>                               a hard link to the data file of the last segment
  *
  * `chain` is the CRC-32C over all records since the log was created. `generation` changes when all of a log's files are
  * replaced, by a rewrite or a received snapshot, so that the old files stay valid until the next manifest is durable.
  *
  * Records are appended to the last segment. A trim moves the log's start, and segments below the start are deleted. A
- * log has one segment unless a full disk or release 0.9.0 has split it, and always below cluster version 5, because
- * older releases know only the first segment. reclaimer.ts decides when a log is rewritten or split.
+ * log has one segment unless a full disk has split it. Release 0.9.0 also wrote logs with retention in segments.
+ * reclaimer.ts decides when a log is rewritten or split.
  *
  * The files are written after the write-ahead log (WAL) and are synced in full only for a snapshot. The snapshot's
  * manifest gives each log's generation, start, count, bytes and chain. Recovery finds the segments by their names: a

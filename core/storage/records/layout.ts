@@ -1,13 +1,11 @@
 /**
- * Decides whether a log may be split into segments, and how large these are. Each server decides for itself: the layout is not
- * part of the replicated state.
+ * Decides how large a split log's segments are. Each server decides for itself: the layout is not part of the
+ * replicated state.
  */
 
 import type { RetentionSource } from '../interface.ts';
-import { type Log, lastSegment } from './log.ts';
+import type { Log } from './log.ts';
 
-/** Releases before this cluster version read only a log's first segment. */
-const SEGMENTS_VERSION = 5;
 /** A trim leaves at most one segment of trimmed records behind, so retention needs 1/16 more than its limit. */
 const SEGMENTS_PER_LOG = 16;
 export const LOG_SEGMENT_BYTES_MAX = 64 * 1_048_576;
@@ -19,10 +17,6 @@ export class Layout {
 
   constructor(walSegmentBytes: number) {
     this.segmentBytesMin = walSegmentBytes / 256;
-  }
-
-  maySplit(log: Log): boolean {
-    return lastSegment(log).first > 0 || (this.source?.version() ?? 0) >= SEGMENTS_VERSION;
   }
 
   /** The size at which a split log of `bytes` begins a new segment. */

@@ -14,7 +14,6 @@ import type { Clock, Logger } from '../../base/ports.ts';
 import { forEachConcurrently } from '../fs/concurrency.ts';
 import { isNoSpace } from '../fs/file-system.ts';
 import type { StorageCounters } from '../interface.ts';
-import { DOWNGRADE_GUARD } from '../snapshot-file.ts';
 import type { Space } from '../space.ts';
 import type { FileNames } from './file-names.ts';
 import {
@@ -74,7 +73,6 @@ export class LogFiles {
   readonly #pathsAtStartup: readonly string[];
   readonly #leftovers: Set<string>;
   #pathsByIdentity: Promise<ReadonlyMap<string, string>> | null = null;
-  #hasDowngradeGuard = false;
   #generation: number;
 
   constructor(parts: RecordParts, { logs, found, leftovers, generationMax }: RecoveredRecords) {
@@ -135,18 +133,14 @@ export class LogFiles {
   }
 
   /** Prepares the creation of a segment's files. Leftover files with the same names are adopted instead of removed. */
-  async claim(segment: Segment): Promise<void> {
-    if (segment.first > 0 && !this.#hasDowngradeGuard) {
-      await this.#parts.fileSystem.makeDirectory(DOWNGRADE_GUARD);
-      this.#hasDowngradeGuard = true;
-    }
+  claim(segment: Segment): void {
     if (this.#leftovers.delete(dataPath(segment))) segment.isInherited = true;
     this.#leftovers.delete(indexPath(segment));
     this.#areDirectoriesSynced = false;
   }
 
   async create(segment: Segment): Promise<void> {
-    await this.claim(segment);
+    this.claim(segment);
     await createSegment(this.#parts.handles, segment);
   }
 

@@ -43,7 +43,7 @@ export class Reclaimer {
   readonly #splitter: RecordSplitter;
   /** The logs that `step` has yet to measure or to work on. */
   readonly due = new Set<Log>();
-  /** The logs that wait for the budget, or for a change of the free space or the cluster version. */
+  /** The logs that wait for the budget, or for a change of the free space. */
   readonly waiting = new Map<Log, Measured>();
   readonly #rewrites = new Map<Log, Rewrite>();
   readonly #reportedPartial = new WeakSet<Log>();
@@ -69,7 +69,7 @@ export class Reclaimer {
     const { clock, layout, space } = this.#parts;
     const retainedBytes = diskBytes(trimmed.end, log.end);
     if (!this.#hasRoomFor(retainedBytes)) {
-      const isPressed = space.isShort || trimmed.bytes >= space.freeBytes || !layout.maySplit(log);
+      const isPressed = space.isShort || trimmed.bytes >= space.freeBytes;
       return isPressed && this.#splitter.isWorthwhile(log, trimmed) ? 'split' : 'wait';
     }
     const freedShareMin = this.#hasRoomFor(2 * retainedBytes) ? FREED_SHARE_MIN : SCARCE_FREED_SHARE_MIN;

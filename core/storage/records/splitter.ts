@@ -4,12 +4,8 @@
  * The segment is split from its end: its last records are copied into a new segment, then it is truncated, and so on
  * until it holds only trimmed records and can be deleted. This needs free space for only one piece, so it works on a
  * full disk. Later trims delete whole pieces.
- *
- * Below cluster version 5 a log cannot be split. Only a small remainder is copied, in one piece that replaces the log's
- * file and may borrow from the reserve.
  */
 
-import { FILE_CHUNK_BYTES } from '../../base/limits.ts';
 import { isNoSpace } from '../fs/file-system.ts';
 import { DamageError } from '../interface.ts';
 import {
@@ -29,8 +25,6 @@ import type { LogFiles, RecordParts } from './log-files.ts';
 
 /** No records are written while a piece is copied. On an SD card, a piece of this size takes about a second. */
 export const PIECE_BYTES_MAX = 8 * 1_048_576;
-/** The largest remainder that is copied below cluster version 5. */
-const REMAINDER_BYTES_MAX = 8 * PIECE_BYTES_MAX;
 
 /** The trimmed records at the beginning of a log's first segment. */
 export interface TrimmedPrefix {
@@ -48,13 +42,10 @@ export class RecordSplitter {
   }
 
   isWorthwhile(log: Log, trimmed: TrimmedPrefix): boolean {
-    const { layout, space } = this.#parts;
+    const { layout } = this.#parts;
     const retainedBytes = diskBytes(trimmed.end, log.end);
     if (retainedBytes === 0) return trimmed.bytes >= layout.segmentBytesMin / 4;
-    if (layout.maySplit(log)) return trimmed.bytes >= this.#pieceBytes(log, trimmed) / 4;
-    const borrowedBytes = Math.min(FILE_CHUNK_BYTES, space.reserveFileBytes);
-    const fits = retainedBytes <= Math.min(REMAINDER_BYTES_MAX, space.freeBytes + borrowedBytes);
-    return fits && trimmed.bytes >= Math.max(layout.segmentBytesMin, retainedBytes) / 4;
+    return trimmed.bytes >= this.#pieceBytes(log, trimmed) / 4;
   }
 
   #pieceBytes(log: Log, trimmed: TrimmedPrefix): number {
@@ -63,19 +54,18 @@ export class RecordSplitter {
 
   /** Splits off one piece. Returns false if the disk has no space for it. */
   async split(log: Log, source: Segment, trimmed: TrimmedPrefix): Promise<boolean> {
-    const { handles, layout, reads, space } = this.#parts;
+    const { handles, reads, space } = this.#parts;
     const at = log.segments.indexOf(source) + 1;
     const next = log.segments[at];
     const end = next === undefined ? log.written : await loadBase(handles, next);
-    const maySplit = layout.maySplit(log);
-    const from = maySplit ? await this.#pieceStart(log, trimmed, end) : trimmed.end;
+    const from = await this.#pieceStart(log, trimmed, end);
     // Verify the record at the split position, because the source is truncated according to its index entry.
     await readSegment(handles, source, { from: from.ordinal, to: end.ordinal, bytesMax: 1 });
     const bytes = diskBytes(from, end);
     if (bytes > space.freeBytes && !(await space.makeRoom(bytes - space.freeBytes))) return false;
-    const piece = maySplit ? segmentFrom(log, from) : this.#files.replacementFrom(log, from);
+    const piece = segmentFrom(log, from);
     try {
-      await this.#files.claim(piece);
+      this.#files.claim(piece);
       await copySegment(this.#parts, { source, piece, end });
     } catch (error) {
       if (!isNoSpace(error) && !(error instanceof DamageError)) throw error;
@@ -86,7 +76,6 @@ export class RecordSplitter {
       return false;
     }
     await this.#files.insert(log, at, piece);
-    if (!maySplit) return true;
     this.#files.split(source, piece);
     await reads.drain();
     await truncateSegment(this.#parts, source, from);

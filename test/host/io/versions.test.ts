@@ -3,12 +3,12 @@ import type { ClusterStatus } from '#core/index.ts';
 import { describeAvailableRaise } from '#host/io/versions.ts';
 import { assessCluster } from '#node-manager/doctor/cluster.ts';
 
-/** A cluster at version 2, led by n1. `supported` has each server's highest version, or null for an unresponsive server. */
+/** A cluster at version 5, led by n1. `supported` has each server's highest version, or null for an unresponsive server. */
 function cluster(supported: readonly (number | null)[]): ClusterStatus {
   const servers = supported.map((max, at) => {
     if (max === null) return { address: `${at}`, status: null, problem: 'no answer' };
     const metrics = [
-      { name: 'cluster_version', value: 2 },
+      { name: 'cluster_version', value: 5 },
       { name: 'cluster_version_max', value: max },
     ];
     return {
@@ -22,21 +22,21 @@ function cluster(supported: readonly (number | null)[]): ClusterStatus {
 }
 
 test('describeAvailableRaise: offers a raise only when every server responds and supports a higher version', (t) => {
-  t.is(describeAvailableRaise(cluster([2, 2, 2])), null);
-  t.is(describeAvailableRaise(cluster([3, 2, 3])), null);
-  t.is(describeAvailableRaise(cluster([3, null, 3])), null);
-  t.is(describeAvailableRaise({ ...cluster([3, 3, 3]), leader: null }), null);
+  t.is(describeAvailableRaise(cluster([5, 5, 5])), null);
+  t.is(describeAvailableRaise(cluster([6, 5, 6])), null);
+  t.is(describeAvailableRaise(cluster([6, null, 6])), null);
+  t.is(describeAvailableRaise({ ...cluster([6, 6, 6]), leader: null }), null);
   t.regex(
-    describeAvailableRaise(cluster([3, 4, 3])) ?? '',
-    /supports cluster version 3, but the cluster uses 2.*10,000 locks/,
+    describeAvailableRaise(cluster([6, 7, 6])) ?? '',
+    /supports cluster version 6, but the cluster uses 5.*fencing token/,
   );
 });
 
 test('assessCluster: warns that the cluster version can be raised, and names the command', (t) => {
   const about = (status: ClusterStatus) =>
     assessCluster(status, null, '1').filter((finding) => finding.about === 'formats');
-  const [due] = about(cluster([3, 3, 3]));
+  const [due] = about(cluster([6, 6, 6]));
   t.is(due?.state, 'warning');
   t.regex(due?.remedy ?? '', /bramble cluster-version raise/);
-  t.deepEqual(about(cluster([2, 2, 2])), []);
+  t.deepEqual(about(cluster([5, 5, 5])), []);
 });

@@ -14,7 +14,7 @@ const REQUESTS: readonly RequestBody[] = [
 for (const body of REQUESTS) {
   test(`ClientService: ${body.type}: a server returns session-unknown only after a majority has confirmed that it leads`, (t) => {
     for (const isDeposed of [true, false]) {
-      const { state, send, take } = stubbedLeader({ version: 5 });
+      const { state, send, take } = stubbedLeader();
       state.confirmations = [];
       send(body, { session: 7, sequence: body.type === 'operation' ? 1 : 0 });
       t.deepEqual(take(), [], 'it may have been paused while the session was opened');
@@ -27,14 +27,20 @@ for (const body of REQUESTS) {
 
 test('ClientService: a leader that lost its leadership during an open-session proposes it again when the client retries', (t) => {
   const open: RequestBody = { type: 'open-session', nonce: 'a'.repeat(32), profile: 'default' };
-  const { send, service, proposed } = stubbedLeader({ version: 5 });
-  send(open);
-  send(open);
+  const { send, service, proposed } = stubbedLeader();
+  send(open, { wantsTable: true });
+  send(open, { wantsTable: true });
   t.is(proposed.length, 1, 'it is in the log');
   // The next leader may have put another entry in its place.
   service.stopServing();
-  send(open);
+  send(open, { wantsTable: true });
   t.is(proposed.length, 2);
+});
+
+test('ClientService: an open-session that does not request a table is refused', (t) => {
+  const { send, proposed, take } = stubbedLeader();
+  send({ type: 'open-session', nonce: 'a'.repeat(32), profile: 'default' });
+  t.deepEqual([take(), proposed], [['malformed'], []]);
 });
 
 test('ClientService: a token alone cannot renew a lock; the session and the owner must match the grant', (t) => {
@@ -104,7 +110,7 @@ test('ClientService: the leader limits grants and waiters across all sessions, a
   t.is(proposed.length, 3, 'a holder may reenter its lock');
 });
 
-test('ClientService: an append under the wrong lock gets code 2, while the state keeps code 4 as earlier releases do', (t) => {
+test('ClientService: an append under the wrong lock gets code 2, while the state keeps code 4', (t) => {
   const { machine, apply, applyLog, open, perform, responses } = stubbedLeader();
   apply({ type: 'bootstrap', files: 1 });
   open(1);

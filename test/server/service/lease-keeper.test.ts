@@ -60,8 +60,8 @@ test('LeaseKeeper: a re-elected leader forgets that a lease was ending in its ea
  * Sessions 1 to `holders` share the lock, and as many others wait for exclusive access. `checks` counts how often the
  * keeper checks whether a waiter is unresponsive.
  */
-function crowd(holders: number, version = 2) {
-  const leader = stubbedLeader({ version });
+function crowd(holders: number) {
+  const leader = stubbedLeader();
   const { leaseKeeper } = leader;
   let checks = 0;
   const { isUnresponsive } = leaseKeeper;
@@ -122,8 +122,8 @@ test('LeaseKeeper: an expired short lease ends soon, even if the lock was also s
 });
 
 /** Session 1 shares lock b for an hour. Session 2 waits for exclusive access, and is unresponsive. */
-function writerGone(version = 2) {
-  const stage = crowd(0, version);
+function writerGone() {
+  const stage = crowd(0);
   stage.acquire(1, 'b', 'shared', 3_600_000);
   stage.acquire(2, 'b', 'exclusive');
   return stage;
@@ -181,13 +181,4 @@ test('LeaseKeeper: a non-blocking acquire revokes only expired leases', (t) => {
   clock.advance(20);
   t.like(proposed, [{ type: 'expire', grants: [{ lock: 'b', token: 1 }] }]);
   t.is(proposed.length, 1, 'no waiter needs skipping');
-});
-
-test('LeaseKeeper: the leader skips no waiter if the cluster version has no skip-waiters entry', (t) => {
-  const { clock, leaseKeeper, proposed, acquire } = writerGone(1);
-  clock.advance(3_000);
-  t.false(leaseKeeper.mayBecomeFree({ lock: 'b', session: 3, owner: 1, mode: 'shared' }));
-  acquire(3, 'b', 'shared', TTL_MS, 5_000);
-  clock.advance(3_000);
-  t.deepEqual(proposed, []);
 });

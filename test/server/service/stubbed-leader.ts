@@ -1,6 +1,7 @@
 // A leader's real state machine, lease keeper and request handlers, around a Raft log that the test applies.
 
 import { AuditLog } from '#core/base/audit.ts';
+import { CLUSTER_VERSION } from '#core/base/cluster-version.ts';
 import { SILENT_LOGGER } from '#core/base/ports.ts';
 import { Counters } from '#core/server/counters.ts';
 import { PauseAwareClock } from '#core/server/pause-aware-clock.ts';
@@ -37,7 +38,7 @@ export const REMOTE: Remote = { boot: '1'.repeat(32), keyClass: 'client', addres
 /** `stubs` adds or replaces collaborators of the handlers. Access to a missing one throws. */
 export function stubbedLeader({
   machine = new Machine(),
-  version = 2,
+  version = CLUSTER_VERSION,
   stubs = {} as Record<string, object>,
 } = {}) {
   const clock = new ManualClock();

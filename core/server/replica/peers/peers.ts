@@ -259,7 +259,7 @@ export class Peers {
         [`peer_round_trip_ms.${node}`, isOneWay ? null : roundTripMs],
         [`peer_datagram_bytes.${node}`, path?.datagramBytes],
         [`peer_datagram_lost_bytes.${node}`, path?.lostBytes],
-        // The address is part of the name, because older clients could not decode a new status field.
+        // The address is part of the name, because a metric's value is a number.
         [`peer_source.${node}.${source}`, source === undefined ? null : 1],
         [`peer_sent.${node}`, link.datagramsSent],
         [`peer_received.${node}`, link.datagramsReceived],
@@ -314,7 +314,7 @@ export class Peers {
   }
 }
 
-/** Older releases stored IPv6 addresses as the operator typed them. */
+/** A stored configuration may spell an IPv6 address as the operator typed it. */
 function withCanonicalAddresses(read: () => Configuration): () => Configuration {
   let last: Configuration | null = null;
   let canonical: Configuration | null = null;

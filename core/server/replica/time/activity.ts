@@ -203,7 +203,7 @@ export class Activity implements ActivityRecorder {
       const isBehind = this.#table.round < this.#table.heardRound;
       const isWanted = anySession !== undefined && this.#table.term === raft.term && isBehind;
       if (!isWanted) this.#unsubscribedTicks = 0;
-      // The interval doubles, because a leader of an earlier release never replies.
+      // The interval doubles, so that retries add no load while the leader's replies are lost or late.
       if (isWanted && raft.leader !== null && Number.isInteger(Math.log2(++this.#unsubscribedTicks)))
         this.#fetch(raft.leader, this.#table);
     } else if (this.#handover !== null) {

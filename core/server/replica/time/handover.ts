@@ -12,7 +12,7 @@ import type { Raft } from '../../../raft/raft.ts';
 import type { ServerId } from '../../../raft/types.ts';
 import type { ActivityChanges, ActivityTable } from './activity-table.ts';
 
-/** A voter of an earlier release never replies, so the attempt ends after this many election timeouts. */
+/** A voter's replies may keep getting lost, so the attempt ends after this many election timeouts. */
 const TIMEOUTS_MAX = 8;
 
 export class Handover {

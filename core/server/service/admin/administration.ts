@@ -42,7 +42,7 @@ export class Administration {
     this.#options = options;
   }
 
-  /** Executes a change without a sequence number, as clients send it below cluster version 3. */
+  /** Executes a change without a sequence number, as a client sends it without a session or to a pinned server. */
   change(caller: Caller, change: ClusterChange): void {
     this.#execute(change, { client: null, address: caller.remote.address }, (refused) => {
       if (refused === null) this.#options.responder.respond(caller, { type: 'changed' });

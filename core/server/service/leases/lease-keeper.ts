@@ -42,7 +42,7 @@ import { LeaseTable } from './lease-table.ts';
 const CHECKS_PER_TURN_MAX = 512;
 
 export interface LeaseKeeperOptions {
-  readonly replica: Pick<ReplicatedState, 'machine' | 'version' | 'term'>;
+  readonly replica: Pick<ReplicatedState, 'machine' | 'term'>;
   readonly memory: SessionMemory;
   readonly pauseAwareClock: PauseAwareClock;
   readonly proposer: Proposer;
@@ -233,7 +233,7 @@ export class LeaseKeeper {
   #joinableAt(lock: string, now: number): number {
     const { replica } = this.#options;
     const [grant] = replica.machine.grants(lock);
-    if (grant?.mode !== 'shared' || replica.version < 2) return Number.POSITIVE_INFINITY;
+    if (grant?.mode !== 'shared') return Number.POSITIVE_INFINITY;
     for (const waiter of replica.machine.waiters(lock)) {
       if (this.isUnresponsive(waiter, now)) continue;
       return replica.machine.couldJoin(lock, waiter) ? now : this.#unresponsiveAfter(waiter) + 1;
@@ -287,7 +287,7 @@ export class LeaseKeeper {
     // If the request is compatible with the current holders, only unresponsive waiters can block it.
     if (
       isCompatibleWith(grants, requester)
-        ? replica.version < 2 || !this.#waiterCounts.has(lock)
+        ? !this.#waiterCounts.has(lock)
         : !isCompatibleWith(
             grants.filter((grant) => !isExpired(grant)),
             requester,

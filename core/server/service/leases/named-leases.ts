@@ -68,8 +68,7 @@ export class NamedLeases {
       memory.recordLeaseRequest(session, clock.now(), caller.remote, action !== undefined);
     // Leadership is confirmed after this attempt arrived, so the response may report it as `confirmedAttempt`.
     responder.whenConfirmed(caller, () => {
-      if (replica.version < 4) responder.refuse(caller, CODES.badRequest, 'version-too-low');
-      else if (action === 'join-once' && this.#options.usedLeases.has(lease))
+      if (action === 'join-once' && this.#options.usedLeases.has(lease))
         responder.refuse(caller, CODES.notHolder, 'lease-used');
       else this.#respond(caller, body, since);
     });

@@ -16,7 +16,7 @@ import type { LeaseKeeper } from './lease-keeper.ts';
 type RenewGroup = Extract<RequestBody, { type: 'renew-group' }>;
 
 export interface RenewalsOptions {
-  readonly replica: Pick<ReplicatedState, 'machine' | 'version' | 'term'>;
+  readonly replica: Pick<ReplicatedState, 'machine' | 'term'>;
   readonly leaseKeeper: LeaseKeeper;
   readonly responder: Responder;
   readonly clock: PauseAwareTime;
@@ -45,10 +45,7 @@ export class Renewals {
 
   /** Renews all leases in a session's renewal group with one request (docs/internals/protocol.md, "Leases"). */
   serveGroup(caller: Caller, session: number, body: RenewGroup): void {
-    const { replica, responder } = this.#options;
-    // Below version 5 the next leader may be of an older release, which would need a renewal for each lock at once.
-    if (replica.version < 5) return responder.refuse(caller, CODES.badRequest, 'version-too-low');
-    responder.whenConfirmed(caller, () => this.#renewGroup(caller, session, body));
+    this.#options.responder.whenConfirmed(caller, () => this.#renewGroup(caller, session, body));
   }
 
   #renewGroup(caller: Caller, session: number, { add, remove }: RenewGroup): void {

@@ -60,7 +60,7 @@ export function listLocks(options: LockListOptions, request: LockListRequest): P
   return { type: 'locks', locks, more: page.more, ...details.fields };
 }
 
-/** Optional fields of a page. They are sent only on request, because older clients cannot decode them. */
+/** Optional fields of a page. They are sent only on request. */
 class PageDetails {
   readonly #options: LockListOptions;
   readonly #request: LockListRequest;

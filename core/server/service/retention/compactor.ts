@@ -35,8 +35,7 @@ export class Compactor {
     this.#timer = clock.after(COMPACT_EVERY_MS, () => {
       const { kv } = replica.machine;
       const isDue = kv.revision === revision && kv.changesBytes >= HISTORY_BYTES_MIN;
-      if (isDue && replica.version >= 5 && diskAdmission.isAnyLowOnSpace)
-        proposer.propose({ type: 'compact' });
+      if (isDue && diskAdmission.isAnyLowOnSpace) proposer.propose({ type: 'compact' });
       this.startServing();
     });
   }

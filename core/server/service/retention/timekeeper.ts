@@ -89,11 +89,9 @@ export class Timekeeper {
   }
 
   #write(): void {
-    const { time, replica, proposer } = this.#options;
+    const { time, proposer } = this.#options;
     const timeMs = time.now();
-    const proposed = proposer.propose(
-      replica.version >= 5 ? { type: 'expire-keys', timeMs } : time.toCommand(),
-    );
+    const proposed = proposer.propose({ type: 'expire-keys', timeMs });
     if ('index' in proposed) this.#proposedIndex = proposed.index;
     else this.#wakeAt(timeMs + RECHECK_MS);
   }

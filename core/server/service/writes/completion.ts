@@ -41,7 +41,7 @@ function completeWrite<Write extends WriteOperation>(write: Write, context: Comp
   const { version } = context.replica;
   if (write.type === 'fenced') return { ...write, operation: completeWrite(write.operation, context) };
   if (write.type === 'batch' && version >= 6) return { ...write, writes: write.writes.map(completeStep) };
-  return write.type === 'keep-log' && version >= 5 ? { ...write, keepsAges: true } : write;
+  return write.type === 'keep-log' ? { ...write, keepsAges: true } : write;
 }
 
 function completeStep(step: TransactionWrite): TransactionWrite {
@@ -53,20 +53,14 @@ function completeStep(step: TransactionWrite): TransactionWrite {
  * can retry its predecessor's write. A write of ephemeral keys is the exception: they are deleted with the grant, so
  * the cached result would report keys that no longer exist.
  */
-function digestOf({ key, operation }: Once, { crypto, replica }: CompletionContext): string {
+function digestOf({ operation }: Once, { crypto }: CompletionContext): string {
   const digest = (write: WriteOperation): string => {
     const writer = new Writer();
     OPERATION.write(writer, write);
     return hex(crypto.digest(writer.finish()).subarray(0, DIGEST_BYTES));
   };
   if (operation.type === 'fenced') return digest(operation.operation);
-  const unfencedDigest = digest('fence' in operation ? { ...operation, fence: null } : operation);
-  if (operation.type !== 'batch' || !operation.writes.some(({ type }) => type === 'kv-bind'))
-    return unfencedDigest;
-  // During an upgrade, a leader of an earlier release may have executed this same write, with a digest that excludes
-  // the token. Use that digest, so that the retry gets the cached result.
-  const isRetry = typeof key === 'string' && replica.machine.cachedResults.digestOf(key) === unfencedDigest;
-  return isRetry && replica.machine.kv.hasEphemeralKeys(operation.fence?.token ?? 0)
-    ? unfencedDigest
-    : digest(operation);
+  const hasEphemeralKeys =
+    operation.type === 'batch' && operation.writes.some(({ type }) => type === 'kv-bind');
+  return digest('fence' in operation && !hasEphemeralKeys ? { ...operation, fence: null } : operation);
 }

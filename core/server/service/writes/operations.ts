@@ -117,7 +117,7 @@ export class Operations {
         const grantAttempt = memory.grantAttempt(session, sequence, slot);
         return this.#options.responder.respond(caller, {
           type: 'answer',
-          answer: toClientResult(state.answer, slot),
+          answer: toClientResult(state.answer),
           grantAttempt,
         });
       }
@@ -274,7 +274,7 @@ export class Operations {
       if (operation?.type === 'administer')
         this.#options.administration.applied(`${session}/${sequence}`, pending, operation.change, actor);
       else {
-        const result = toClientResult(answer, pending.slot);
+        const result = toClientResult(answer);
         responder.respond(pending, { type: 'answer', answer: result, grantAttempt });
         if (operation && result.code === CODES.done) audit.record(auditedAction(operation, effects), actor);
       }
@@ -314,20 +314,9 @@ export class Operations {
 }
 
 /**
- * Maps a result of the state machine to the result that the client receives. The two can differ because all replicas
- * must store identical results during an upgrade, and older clients must be able to decode theirs.
- *
- * `slot` is undefined in a session with a request window, whose client may not know newer reasons.
+ * Maps a result of the state machine to the result that the client receives. An append without the guard lock's token
+ * gets code 2 (not the holder). The replicated state stores code 4 (bad request), which is part of its format.
  */
-export function toClientResult(result: OperationResult, slot: number | undefined): OperationResult {
-  switch (result.reason) {
-    // Clients get code 2 (not the holder), as for any append without the guard lock's token. The replicated state
-    // stores code 4 (bad request), as older releases do.
-    case 'not-guarded-by-this-lock':
-      return { ...result, code: CODES.notHolder };
-    case 'values-full':
-      return slot === undefined ? { ...result, reason: 'too-many-keys' } : result;
-    default:
-      return result;
-  }
+function toClientResult(result: OperationResult): OperationResult {
+  return result.reason === 'not-guarded-by-this-lock' ? { ...result, code: CODES.notHolder } : result;
 }

@@ -4,11 +4,10 @@
  */
 
 import { CODES } from '../../../base/codes.ts';
-import { SESSIONS_MAX, SESSIONS_RESERVED } from '../../../base/limits.ts';
 import type { Effects } from '../../../state-machine/commands.ts';
 import { isLease } from '../../../state-machine/sessions.ts';
 import type { RequestBody } from '../../../wire/client-messages.ts';
-import type { ProposalResult, Proposer, ReplicatedState } from '../../replica/interface.ts';
+import type { Proposer, ReplicatedState } from '../../replica/interface.ts';
 import type { LeaseKeeper } from '../leases/lease-keeper.ts';
 import { isFinishedLease } from '../leases/lease-sessions.ts';
 import type { Responder } from '../responses/responder.ts';
@@ -25,8 +24,6 @@ export interface SessionOpensOptions {
   readonly sessions: SessionActivity;
 }
 
-const VERSION_TOO_LOW: ProposalResult = { refused: 'version-too-low' };
-
 export class SessionOpens {
   readonly #options: SessionOpensOptions;
   /** The clients that wait for their session, by nonce. */
@@ -36,12 +33,10 @@ export class SessionOpens {
     this.#options = options;
   }
 
-  /**
-   * Opens a session. It gets a request table if the client supports one and the cluster version is at least 3, and a
-   * request window otherwise.
-   */
+  /** Opens a session, which always gets a request table. A client that does not request one could not use it. */
   open(caller: Caller, { nonce, profile }: OpenSession, wantsTable: boolean): void {
     const { replica, proposer, leaseKeeper, responder, sessions } = this.#options;
+    if (!wantsTable) return responder.refuse(caller, CODES.badRequest, 'malformed');
     const existing = replica.machine.openedBy(nonce);
     if (existing !== null && isFinishedLease(replica.machine, existing)) {
       leaseKeeper.endSession(existing);
@@ -55,21 +50,14 @@ export class SessionOpens {
       this.#callers.set(nonce, caller);
       return responder.respond(caller, { type: 'ack' });
     }
-    const leaseProfile = replica.version >= 5 ? 'named-lease' : 'lease';
-    const open = { type: 'open-session', nonce, profile: isLease(profile) ? leaseProfile : profile } as const;
-    if (
-      open.profile === 'lease' &&
-      replica.machine.counts.sessions + this.#callers.size >= SESSIONS_MAX - SESSIONS_RESERVED
-    )
-      return responder.refuse(caller, CODES.badRequest, 'too-many-leases');
     // Sessions are admitted even on a full disk, since a client needs one to delete anything. Their number is limited.
-    const withTable = wantsTable ? proposer.propose({ ...open, hasTable: true }) : VERSION_TOO_LOW;
-    const isVersionTooLow = 'refused' in withTable && withTable.refused === 'version-too-low';
-    const proposed = isVersionTooLow ? proposer.propose(open) : withTable;
-    if ('refused' in proposed) {
-      const code = proposed.refused === 'version-too-low' ? CODES.badRequest : CODES.unavailable;
-      return responder.refuse(caller, code, proposed.refused);
-    }
+    const proposed = proposer.propose({
+      type: 'open-session',
+      nonce,
+      profile: isLease(profile) ? 'named-lease' : profile,
+      hasTable: true,
+    });
+    if ('refused' in proposed) return responder.refuse(caller, CODES.unavailable, proposed.refused);
     this.#callers.set(nonce, caller);
   }
 

@@ -107,14 +107,11 @@ function LockDetail({ name }: { readonly name: string }) {
 /** Releases only the holders that the user saw: the lock may have passed to another client since. */
 async function forceRelease({ name, holders }: ListedLock): Promise<void> {
   const token = Math.max(1, ...holders.map((holder) => holder.token));
-  const release = (query = {}) => gateway(`locks/${encodeURIComponent(name)}`, query, { method: 'DELETE' });
-  const newHolder = new Error('Not released: the lock has a new holder.');
-  await release({ 'up-to-token': token }).catch(async (error: RequestError) => {
-    if (error.reason !== 'version-too-low') throw error.reason === 'token-not-current' ? newHolder : error;
-    // Below cluster version 5, the check and the release are two steps.
-    const current = await readLock(name, AbortSignal.timeout(10_000));
-    if (current?.holders.some((holder) => holder.token > token)) throw newHolder;
-    await release();
+  const path = `locks/${encodeURIComponent(name)}`;
+  await gateway(path, { 'up-to-token': token }, { method: 'DELETE' }).catch((error: RequestError) => {
+    throw error.reason === 'token-not-current'
+      ? new Error('Not released: the lock has a new holder.')
+      : error;
   });
 }
 
