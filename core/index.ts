@@ -63,6 +63,7 @@ export type {
   PutOptions,
   ReadOptions,
   RenewOptions,
+  ReplaceOptions,
   RevisionOptions,
   SenderOptions,
   SnapshotOptions,

@@ -26,7 +26,7 @@ const FORWARDED: Readonly<Record<string, RegExp>> = {
   PUT: /^\/v1\/kv\/[^/]+$/,
   DELETE: /^\/v1\/(kv|locks)\/[^/]+$/,
 };
-const REQUEST_HEADERS = ['authorization', 'content-type', 'if-match', 'if-none-match'];
+const REQUEST_HEADERS = ['authorization', 'bramble-token', 'content-type', 'if-match', 'if-none-match'];
 /**
  * Added to every relayed response, so that the browser neither caches a stored value nor runs it as a page of the
  * console's origin.

@@ -13,7 +13,7 @@ import {
   type WriteFields,
 } from '../../core/client/options/verbs.ts';
 import { isRefusal } from '../../core/client/request/outcome.ts';
-import type { PutOptions } from '../../core/index.ts';
+import type { ReplaceOptions } from '../../core/index.ts';
 import { CLIENT_COMMAND, CONNECTION_EXITS, withClient } from '../../host/connection/client.ts';
 import { readInput } from '../../host/io/input.ts';
 import { print, printPosition } from '../../host/io/report.ts';
@@ -36,7 +36,7 @@ interface FieldFlag<Value> {
   read(context: Context): Value;
 }
 
-const FIELD_FLAGS: { readonly [F in keyof Required<PutOptions>]: FieldFlag<PutOptions[F]> } = {
+const FIELD_FLAGS: { readonly [F in keyof Required<ReplaceOptions>]: FieldFlag<ReplaceOptions[F]> } = {
   ifRevision: {
     flag: {
       name: 'if-revision',
@@ -62,15 +62,25 @@ const FIELD_FLAGS: { readonly [F in keyof Required<PutOptions>]: FieldFlag<PutOp
       name: 'ttl',
       type: 'text',
       placeholder: 'TIME',
-      help: 'delete the key after this time, such as 30s or 7d, unless it is written again',
+      help: 'delete the key after this time, such as 30s or 7d, unless a later put or cas removes the TTL',
       isFlagOnly: true,
     },
     example: '--ttl 90s',
     read: readTtl,
   },
+  keepLifetime: {
+    flag: {
+      name: 'keep-lifetime',
+      type: 'switch',
+      help: 'keep the key’s TTL and the lock to which it is bound; needs cluster version 6',
+      isFlagOnly: true,
+    },
+    example: '--keep-lifetime',
+    read: ({ settings }) => settings.switch('keep-lifetime'),
+  },
 };
 
-const isFlag = (field: Field): field is keyof PutOptions => field in FIELD_FLAGS;
+const isFlag = (field: Field): field is keyof ReplaceOptions => field in FIELD_FLAGS;
 
 function readTtl({ settings, command }: Context): number | undefined {
   const text = settings.text('ttl');
@@ -99,7 +109,7 @@ interface Syntax
 
 /** A verb whose fields are all flags needs no syntax. Any other does not compile without one. */
 type Syntaxes = Partial<Record<KeyVerb, Syntax>> & {
-  [V in KeyVerb as FieldOf<V> extends keyof PutOptions ? never : V]: Required<
+  [V in KeyVerb as FieldOf<V> extends keyof ReplaceOptions ? never : V]: Required<
     Pick<Syntax, 'positionals' | 'read'>
   >;
 };
@@ -158,7 +168,10 @@ const SYNTAXES: Readonly<Syntaxes> = {
   },
   add: {
     summary: 'Atomically add N to a counter and print the new value',
-    details: ['N is 1 by default, and may be negative. A key that does not exist counts as 0.'],
+    details: [
+      'N is 1 by default, and may be negative. A key that does not exist counts as 0.',
+      'The key keeps its TTL and the lock to which it is bound, unless --ttl or --bound replaces one. Below cluster version 6 it loses both.',
+    ],
     positionals: [{ name: 'N', optional: true }],
     examples: ['bramble kv add visits', 'bramble kv add stock/screws -20'],
     read({ positionals: [, text = '1'] }) {
@@ -215,7 +228,7 @@ function commandOf(verb: KeyVerb): Command {
   };
 }
 
-function readFlags(context: Context, verb: KeyVerb): PutOptions {
+function readFlags(context: Context, verb: KeyVerb): ReplaceOptions {
   const { required }: VerbRow = VERBS[verb];
   const entries = fieldsOf(verb)
     .filter(isFlag)

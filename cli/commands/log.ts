@@ -2,12 +2,19 @@
 
 import { RefusedError } from '../../core/base/errors.ts';
 import type { Client, ConsumerInfo, KeepOptions } from '../../core/index.ts';
-import { CLIENT_COMMAND, withClient } from '../../host/connection/client.ts';
+import { CLIENT_COMMAND, CONNECTION_EXITS, withClient } from '../../host/connection/client.ts';
 import { confirm, printList } from '../../host/io/report.ts';
 import type { Command, Context, Flag } from '../../host/parsing/command.ts';
 import { CLIENT_FLAGS } from '../../host/parsing/flags.ts';
-import { wrongUsage } from '../../host/process/exit.ts';
-import { IDEMPOTENCY_KEY_FLAG, idempotencyOptions } from '../fence.ts';
+import { EXIT, wrongUsage } from '../../host/process/exit.ts';
+import {
+  FENCE_FLAGS,
+  FENCE_HELP,
+  IDEMPOTENCY_KEY_FLAG,
+  idempotencyOptions,
+  readFence,
+  withFence,
+} from '../fence.ts';
 
 export const LOG_LIST: Command = {
   ...CLIENT_COMMAND,
@@ -117,21 +124,27 @@ function readRetention({ command, settings }: Context): KeepOptions | null {
   return { ...(size === null ? {} : { bytes }), ...(days === null ? {} : { ageMs: days * DAY_MS }) };
 }
 
+/** The commands that delete records need no lock, but are refused under one that is lost. */
+const FENCED_COMMAND = { ...CLIENT_COMMAND, exits: [...CONNECTION_EXITS, EXIT.lockLost] };
+const FENCED_FLAGS = [...FENCE_FLAGS, IDEMPOTENCY_KEY_FLAG, ...CLIENT_FLAGS];
+
 export const LOG_KEEP: Command = {
-  ...CLIENT_COMMAND,
+  ...FENCED_COMMAND,
   words: ['log', 'keep'],
   summary: 'Set a log’s retention by size and age',
   details: [
     'Without flags, retention is unlimited. When a log exceeds --keep-size, the servers delete its older half. For --keep-days, the age of existing records counts from now.',
+    FENCE_HELP,
   ],
   positionals: [{ name: 'NAME' }],
-  flags: [...RETENTION_FLAGS, IDEMPOTENCY_KEY_FLAG, ...CLIENT_FLAGS],
+  flags: [...RETENTION_FLAGS, ...FENCED_FLAGS],
   examples: ['bramble log keep audit --keep-size 20M --keep-days 30'],
   async run(context) {
     const name = context.positionals[0] as string;
     const keep = readRetention(context) ?? {};
+    const fence = readFence(context);
     return withClient(context, async (client) => {
-      await client.logs.keep(name, keep, idempotencyOptions(context));
+      await withFence(context, client, fence, (options) => client.logs.keep(name, keep, options));
       await confirm(
         context,
         { log: name, keep },
@@ -179,29 +192,32 @@ export const LOG_CREATE: Command = {
 };
 
 export const LOG_DELETE: Command = {
-  ...CLIENT_COMMAND,
+  ...FENCED_COMMAND,
   words: ['log', 'delete'],
   summary: 'Delete a log and all of its records',
+  details: [FENCE_HELP],
   positionals: [{ name: 'NAME' }],
-  flags: [IDEMPOTENCY_KEY_FLAG, ...CLIENT_FLAGS],
+  flags: FENCED_FLAGS,
   examples: ['bramble log delete audit'],
   async run(context) {
     const name = context.positionals[0] as string;
+    const fence = readFence(context);
     return withClient(context, async (client) => {
-      await client.logs.delete(name, idempotencyOptions(context));
+      await withFence(context, client, fence, (options) => client.logs.delete(name, options));
       await confirm(context, { log: name, deleted: true }, `Deleted log "${name}".`);
     });
   },
 };
 
 export const LOG_TRIM: Command = {
-  ...CLIENT_COMMAND,
+  ...FENCED_COMMAND,
   words: ['log', 'trim'],
   summary: 'Delete the oldest records of a log',
   details: [
     'The remaining records keep their offsets. Reading a trimmed record is refused with code 8.',
     'Each server reclaims the space by copying the remaining records into a new file; the old one goes no later than the next snapshot. A small trim of a large log is copied later, together with further trims.',
     'On a disk without room for the copy, the server splits the log into segments instead.',
+    FENCE_HELP,
   ],
   positionals: [{ name: 'NAME' }],
   flags: [
@@ -211,8 +227,7 @@ export const LOG_TRIM: Command = {
       placeholder: 'N',
       help: 'the first offset to keep (required)',
     },
-    IDEMPOTENCY_KEY_FLAG,
-    ...CLIENT_FLAGS,
+    ...FENCED_FLAGS,
   ],
   examples: ['bramble log trim audit --before 1000'],
   async run(context) {
@@ -222,8 +237,9 @@ export const LOG_TRIM: Command = {
     if (before === null) {
       throw wrongUsage('bramble log trim: --before N is required (the first offset to keep)');
     }
+    const fence = readFence(context);
     return withClient(context, async (client) => {
-      await client.logs.trim(name, before, idempotencyOptions(context));
+      await withFence(context, client, fence, (options) => client.logs.trim(name, before, options));
       await confirm(context, { log: name, before }, `Trimmed log "${name}" before offset ${before}.`);
     });
   },

@@ -54,7 +54,9 @@ function parseWrite(line: string): Write {
     throw new Error(
       `unknown field ${JSON.stringify(unknownField)}; "${verb}" takes ${validFields.join(', ')}`,
     );
-  if ('bound' in write && typeof write.bound !== 'boolean') throw new Error('"bound" must be true or false');
+  for (const name of ['bound', 'keepLifetime'])
+    if (name in write && typeof Reflect.get(write, name) !== 'boolean')
+      throw new Error(`"${name}" must be true or false`);
   return write as Write;
 }
 
@@ -66,6 +68,7 @@ const PLACEHOLDERS: Readonly<Record<Field, string>> = {
   ifRevision: 'N',
   bound: 'true',
   ttlMs: 'N',
+  keepLifetime: 'true',
 };
 
 const VERB_HELP = VERB_NAMES.map((verb) => {
@@ -80,7 +83,7 @@ export const WRITE: Command = {
   words: ['write'],
   summary: 'Run a transaction: apply several writes atomically',
   details: [
-    'Reads one JSON object per line from stdin, in one of the following forms. "bound" makes a key ephemeral. Unknown fields are rejected.',
+    'Reads one JSON object per line from stdin, in one of the following forms. "bound" makes a key ephemeral, and "keepLifetime" keeps its TTL and its lock, as "add" does without it. Unknown fields are rejected.',
     ...VERB_HELP,
     'Prints one line per operation: the revision, the counter value or the offset. If any operation fails, none is applied.',
     FENCE_HELP,

@@ -62,7 +62,12 @@ const BOUND = inQuery(
 const TTL = inQuery(
   'ttl',
   longDuration(KeyTtlMs),
-  'The key is deleted after this time, unless it is written again.',
+  'The key is deleted after this time, unless a later PUT removes the TTL.',
+);
+const KEEP_LIFETIME = inQuery(
+  'keep-lifetime',
+  Switch,
+  'The key keeps its TTL and its owner, unless `ttl` or `bound` replaces one. Needs cluster version 6.',
 );
 const ADD = inQuery('add', decimal(Signed), 'How much to add, 1 by default. It may be negative.');
 const IGNORE_BODY = inQuery(
@@ -151,7 +156,11 @@ async function put(call: Call): Promise<Reply> {
   const key = call.required(KEY);
   const value = decodeValue(call);
   const { revision } = await writeConditionally(call, (options) =>
-    call.client.kv.put(key, value, { ...options, ...lifetimeOf(call) }),
+    call.client.kv.put(key, value, {
+      ...options,
+      ...lifetimeOf(call),
+      keepLifetime: call.get(KEEP_LIFETIME),
+    }),
   );
   return json(KeyRevision, { key, revision }, { headers: { etag: etagOf(revision) } });
 }
@@ -207,7 +216,7 @@ export const KEY_ROUTES: readonly Route[] = [
     summary: 'Set a key',
     details: 'The body becomes the value: text in UTF-8. The status is 200 even if the key is new.',
     right: 'write',
-    parameters: [...KEY_AND_CONDITIONS, BOUND, TTL, ...WRITE_PARAMETERS],
+    parameters: [...KEY_AND_CONDITIONS, BOUND, TTL, KEEP_LIFETIME, ...WRITE_PARAMETERS],
     body: {
       help: 'The value',
       bytesMax: VALUE_BODY_BYTES_MAX,
@@ -222,7 +231,8 @@ export const KEY_ROUTES: readonly Route[] = [
     method: 'POST',
     path,
     summary: 'Add to a number',
-    details: 'An absent key counts as 0. 412 if the value is not an integer. To store a value, use PUT.',
+    details:
+      'An absent key counts as 0. From cluster version 6 on, the key keeps its TTL and its owner, unless `ttl` or `bound` replaces one. 412 if the value is not an integer. To store a value, use PUT.',
     right: 'write',
     parameters: [...KEY_AND_CONDITIONS, ADD, BOUND, TTL, IGNORE_BODY, ...WRITE_PARAMETERS],
     bodyHint:

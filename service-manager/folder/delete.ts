@@ -1,7 +1,7 @@
 /** Deletes a folder's head, history and logs. */
 
 import { RefusedError } from '../../core/base/errors.ts';
-import type { Client } from '../../core/index.ts';
+import type { Client, LockHandle } from '../../core/index.ts';
 import { CommandError, EXIT } from '../../host/process/exit.ts';
 import { headKey, reportKey } from '../records/folders.ts';
 import { recordKey } from '../records/life-cycles.ts';
@@ -22,21 +22,21 @@ export async function deleteSaves(client: Client, name: string): Promise<void> {
         `Cannot delete the saves of "${name}": its holder runs with --folder. Stop it on every node first`,
         EXIT.no,
       );
-    if (!(await removeSaves(client, name)))
+    if (!(await removeSaves(client, name, lock ?? undefined)))
       throw new CommandError(`No folder is saved for "${name}"`, EXIT.no);
   } finally {
     await lock?.release({ durable: true }).catch(() => {});
   }
 }
 
-/** The caller keeps holders away. Resolves to false if nothing was saved. */
-export async function removeSaves(client: Client, name: string): Promise<boolean> {
+/** The caller keeps holders away, with `lock` if it can. Resolves to false if nothing was saved. */
+export async function removeSaves(client: Client, name: string, lock?: LockHandle): Promise<boolean> {
   const names = [0, 1].map((side) => logName(name, side));
   const logs = (await client.logs.list()).filter((log) => names.includes(log.name) && log.guard === name);
-  const key = await orNull(client.kv.delete(headKey(name)), 'no-such-key');
-  await orNull(client.kv.delete(indexKey(name)), 'no-such-key');
+  const key = await orNull(client.kv.delete(headKey(name), { lock }), 'no-such-key');
+  await orNull(client.kv.delete(indexKey(name), { lock }), 'no-such-key');
   for (const kind of ['holder', 'running', 'failures', 'rescues', 'stop', 'resumption'] as const)
-    await orNull(client.kv.delete(recordKey(name, kind)), 'no-such-key');
-  for (const log of logs) await client.logs.delete(log.name);
+    await orNull(client.kv.delete(recordKey(name, kind), { lock }), 'no-such-key');
+  for (const log of logs) await client.logs.delete(log.name, { lock });
   return key !== null || logs.length > 0;
 }

@@ -52,7 +52,7 @@ export async function renameSaves(
         `both have a save. Keep one with bramble folder export, and then remove it with bramble folder delete`,
       );
     old.signal.throwIfAborted();
-    return removeSaves(client, from);
+    return removeSaves(client, from, old);
   });
 }
 

@@ -3,9 +3,9 @@
  * to the other, so that saves continue meanwhile. Earlier chains stay where they are, as the folder's history.
  *
  * Invariants:
- * - Every append and every change of the head is fenced, so a former holder changes no save.
- * - A trim cannot be fenced. It therefore only names an offset that this holder has seen while it had the lock, below
- *   which no later head can begin.
+ * - Every append, trim and change of the head is fenced, so a former holder changes no save.
+ * - Below cluster version 6 a trim can outlive the check of its token. It therefore only names an offset that this
+ *   holder has seen while it had the lock, below which no later head can begin.
  */
 
 import { RefusedError } from '../../core/base/errors.ts';
@@ -152,7 +152,7 @@ export class SaveLogs {
   async trim(side: number, before: number): Promise<boolean> {
     return (
       this.#lock.held &&
-      this.#client.logs.trim(this.#log(side), before).then(
+      this.#client.logs.trim(this.#log(side), before, { lock: this.#lock }).then(
         () => true,
         () => false,
       )

@@ -57,6 +57,8 @@ export class Model {
   /** The highest sequence number with a cached result, by client id. */
   sequences = new Map<string, number>();
   changes: readonly KvChange[] = [];
+  /** Whether cluster version 6 is in effect, from which on an increment keeps its key's lifetime. */
+  isRaised = false;
 
   copy(): Model {
     const { keys, logs, grants, cachedResults, sequences } = this;
@@ -105,6 +107,7 @@ export class Model {
     const draft = this.copy();
     const results: number[] = [];
     for (const write of writes) {
+      const previous = 'append' in write ? undefined : draft.keys.get(keyOf(write));
       const result = 'append' in write ? draft.#append(write, atMs) : draft.#changeKey(write);
       if (typeof result === 'string') return result;
       if ('touch' in write)
@@ -113,8 +116,10 @@ export class Model {
           expiresMs: atMs + write.ttlMs,
         });
       else if (!('append' in write || 'delete' in write)) {
-        const token = write.bound === true ? (fence?.token ?? 0) : 0;
-        const expiry = write.ttlMs === undefined ? {} : { expiresMs: atMs + write.ttlMs };
+        const kept = ('add' in write ? this.isRaised : write.keepLifetime) ? previous : undefined;
+        const token = (write.bound === true ? fence : kept)?.token ?? 0;
+        const expiresMs = write.ttlMs === undefined ? kept?.expiresMs : atMs + write.ttlMs;
+        const expiry = expiresMs === undefined ? {} : { expiresMs };
         draft.keys.set(keyOf(write), { ...(draft.keys.get(keyOf(write)) as Entry), token, ...expiry });
       }
       results.push(result);
@@ -123,11 +128,15 @@ export class Model {
     return results;
   }
 
+  isStale(fence: Fence | null): boolean {
+    return fence !== null && this.grants.get(fence.token)?.lock !== fence.lock;
+  }
+
   #checkFence(writes: readonly Write[], fence: Fence | null): Reason | null {
     const guards = writes.flatMap((write) => ('append' in write && this.logs.get(write.append)?.guard) || []);
     if (fence === null) return guards.length > 0 ? 'token-required' : null;
-    const grant = this.grants.get(fence.token);
-    if (grant?.lock !== fence.lock) return 'token-not-current';
+    if (this.isStale(fence)) return 'token-not-current';
+    const grant = this.grants.get(fence.token) as Grant;
     const ephemeralKeys = writes.flatMap((write) =>
       'bound' in write && write.bound === true ? keyOf(write) : [],
     );

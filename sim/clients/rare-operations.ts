@@ -73,7 +73,7 @@ async function checkLogLifecycle({ client, clock }: ConnectedClient, name: strin
     texts[offset] = text;
   };
   await Promise.all(['one', 'two', 'three'].map(append));
-  await logs.trim(name, 1);
+  await logs.trim(name, 1, { token });
   await mustFail(`log ${name} returns a trimmed record`, () => client.read(name, { from: 0 }));
   await mustRead(client, name, { from: 1, texts: texts.slice(1) });
   await checkBackup(client, name, { start: 1, count: texts.length });
@@ -83,6 +83,7 @@ async function checkLogLifecycle({ client, clock }: ConnectedClient, name: strin
   await clock.pause(renewalInMs - 0.5);
   await locks.forceRelease(name);
   await mustFail(`log ${name} accepts a token that was force-released`, () => append('late'));
+  await mustFail(`a former holder deletes log ${name}`, () => logs.delete(name, { token }));
   const second = await client.lock(name, { ttlMs: TTL_MS, try: true });
   if (second.token <= first.token) throw new Error(`token ${second.token} comes after ${first.token}`);
   await second.release();

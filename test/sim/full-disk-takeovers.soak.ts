@@ -1,8 +1,10 @@
 // Elections and registrations continue on disks that another program keeps full, within their share of the reserve.
 
 import test, { type ExecutionContext } from 'ava';
+import { CLUSTER_VERSION } from '#core/base/cluster-version.ts';
 import type { Client, LockHandle } from '#core/index.ts';
 import { loadReleases } from '#sim/cli/releases.ts';
+import { PREVIOUS_RELEASE } from '#sim/release-list.ts';
 import type { Release, ServerProcess } from '#sim/world/server-process.ts';
 import { Cluster, simulated } from '../support/simulated.ts';
 
@@ -16,8 +18,16 @@ function fillUp(servers: readonly ServerProcess[]): void {
 
 const reserveOf = ({ disk }: ServerProcess): number => disk.node('/data/reserve', 'stat').size;
 
-function start(fullCount: number): { cluster: Cluster; full: readonly ServerProcess[] } {
-  const cluster = new Cluster(1, { latencyMs: [0.1, 0.2], syncMs: [0.5, 1], reserveBytes: RESERVE_BYTES });
+function start(
+  fullCount: number,
+  version = CLUSTER_VERSION,
+): { cluster: Cluster; full: readonly ServerProcess[] } {
+  const cluster = new Cluster(1, {
+    latencyMs: [0.1, 0.2],
+    syncMs: [0.5, 1],
+    reserveBytes: RESERVE_BYTES,
+    version,
+  });
   cluster.run((client) => client.kv.put('before', 'x'));
   const full = cluster.servers.slice(0, fullCount);
   fillUp(full);
@@ -95,7 +105,7 @@ for (const fullCount of [2, 3]) {
 
 /** n1 leads. Each server runs its entry of `releases`, where null is today's code. */
 function startMixed(releases: readonly (Release | null)[], fullNames: readonly string[]) {
-  const { cluster } = start(0);
+  const { cluster } = start(0, PREVIOUS_RELEASE.clusterVersion);
   for (const [at, server] of cluster.servers.entries()) {
     server.kill();
     server.release = releases[at] ?? null;
@@ -146,7 +156,7 @@ for (const release of await loadReleases()) {
 
   test(`elections: after takeovers on full disks, a rollback to ${release.name} accepts a deletion`, (t) =>
     simulated(() => {
-      const { cluster, full } = start(3);
+      const { cluster, full } = start(3, PREVIOUS_RELEASE.clusterVersion);
       cluster.run(async (client) => {
         for (let count = 0; count < 12; count++) {
           await (await client.elections.campaign('web', 'v'.repeat(10_000))).resign();

@@ -13,8 +13,9 @@ import pytest
 import bramble
 from bramble._data._transaction import transaction_body
 
-KINDS = [kind for kind in typing.get_args(bramble.Write) if kind is not bramble.WithOptions]
+KINDS = [kind for kind in typing.get_args(bramble.Write) if kind not in (bramble.WithOptions, bramble.KeepLifetime)]
 WRAPPED = (bramble.CompareAndSwap, bramble.Add)
+REPLACING = (bramble.Put, bramble.CompareAndSwap)
 
 
 def fields_sent(kind: Any) -> list[str]:
@@ -23,6 +24,8 @@ def fields_sent(kind: Any) -> list[str]:
     write = kind(*(samples.get(field, "text") for field in kind._fields))
     if kind in WRAPPED:
         write = bramble.WithOptions(write, revision=1, bound=True, ttl=1)
+    if kind in REPLACING:
+        write = bramble.KeepLifetime(write)
     return list(json.loads(transaction_body([write]))[0])
 
 
@@ -41,7 +44,8 @@ def test_each_write_is_exported_and_has_a_method_with_its_fields(kind: Any) -> N
     name = "".join(f"_{letter.lower()}" if letter.isupper() else letter for letter in kind.__name__)[1:]
     parameters = set(inspect.signature(getattr(bramble.Client, name)).parameters)
     options = bramble.WithOptions._fields[1:] if kind in WRAPPED else ()
-    assert parameters == {"self", *kind._fields, *options, "lock", "idempotency_key"}
+    keeping = ["keep_lifetime"] if kind in REPLACING else []
+    assert parameters == {"self", *kind._fields, *options, *keeping, "lock", "idempotency_key"}
 
 
 def test_released_writes_keep_their_fields() -> None:
@@ -89,3 +93,20 @@ def test_touch_resets_the_ttl_and_keeps_the_entry(client: bramble.Client, name: 
     assert client.touch(name, 3600, revision=revision) == revision
     assert (client.ttl(name) or 0) > 60
     assert client.entry(name) == ("v", revision)
+
+
+@pytest.mark.parametrize("suffix", ["plain", "a/../b"])
+def test_add_keeps_the_lifetime_and_the_others_do_on_request(client: bramble.Client, name: str, suffix: str) -> None:
+    key = f"{name}/{suffix}"
+    with client.lock(name) as lock:
+        client.put(key, "1", lock, bound=True, ttl=3600)
+        assert client.add(key) == 2
+        client.put(key, "3", keep_lifetime=True)
+        client.compare_and_swap(key, "3", "4", keep_lifetime=True)
+        assert client.ttl(key) is not None
+    assert client.get(key) is None
+    client.put(key, "1", ttl=3600)
+    client.compare_and_swap(key, "1", "2")
+    assert client.ttl(key) is None
+    with pytest.raises(TypeError, match="an Add always keeps"):
+        client.transaction([bramble.KeepLifetime(bramble.WithOptions(bramble.Add(key)))])

@@ -3,7 +3,7 @@
 import { CODES } from '../../base/codes.ts';
 import { RefusedError, UnreachableError, UsageError } from '../../base/errors.ts';
 import { COUNTER_MAX, LOGS_MAX, LONG_POLL_MS_DEFAULT, READ_RECORDS_DEFAULT } from '../../base/limits.ts';
-import type { LogInfo, LogOperation, Retention } from '../../state-machine/commands.ts';
+import type { LogInfo, Retention } from '../../state-machine/commands.ts';
 import { awaitNotification } from '../callbacks.ts';
 import {
   checkFunction,
@@ -19,17 +19,16 @@ import type {
   CreateLogOptions,
   KeepOptions,
   ListOptions,
-  OnceOptions,
   ReadOptions,
   TailOptions,
   WriteOptions,
 } from '../options/types.ts';
-import { type RequestContext, refusal } from '../request/outcome.ts';
+import { isRefusal, refusal } from '../request/outcome.ts';
 import type { Reader } from '../request/reader.ts';
 import type { Startup } from '../request/retry.ts';
 import type { Sessions } from '../session/sessions.ts';
 import { cancellableIterator } from './cancellable-iterator.ts';
-import { checkWriteOptions, performFenced } from './fence.ts';
+import { checkWriteOptions, performFenced, performMaintenance } from './fence.ts';
 import { makeIdempotent } from './idempotent-writes.ts';
 import { listAll } from './listing.ts';
 import { LogPages } from './log-pages.ts';
@@ -172,13 +171,6 @@ export class AppendLogs {
     });
   }
 
-  async #perform(errorContext: RequestContext, write: LogOperation, options: OnceOptions): Promise<number> {
-    const operation = makeIdempotent(write, options, errorContext.action);
-    const { code, reason, value } = await this.#sessions.perform(errorContext, operation);
-    if (code !== CODES.done) throw refusal(errorContext, code, reason);
-    return value;
-  }
-
   async create(log: string, options: CreateLogOptions = {}): Promise<{ readonly id: number }> {
     const action = `Cannot create log "${log}"`;
     checkLogName(log, action);
@@ -187,46 +179,44 @@ export class AppendLogs {
     if (guard !== null) checkLockName(guard, `${action} guarded by "${guard}"`);
     const keep = options.keep === undefined ? {} : { keep: parseRetention(options.keep, action) };
     const errorContext = { action, log, ...(guard === null ? {} : { lock: guard }) };
-    return { id: await this.#perform(errorContext, { type: 'create-log', log, guard, ...keep }, options) };
+    const operation = makeIdempotent({ type: 'create-log', log, guard, ...keep }, options, action);
+    const { code, reason, value } = await this.#sessions.perform(errorContext, operation);
+    if (code !== CODES.done) throw refusal(errorContext, code, reason);
+    return { id: value };
   }
 
-  async keep(log: string, keep: KeepOptions, options: OnceOptions = {}): Promise<void> {
+  async keep(log: string, keep: KeepOptions, options: WriteOptions = {}): Promise<void> {
     const action = `Cannot set the retention of log "${log}"`;
     checkLogName(log, action);
-    CHECK_OPTIONS.once(options, action);
-    await this.#perform(
-      { action, log },
-      { type: 'keep-log', log, keep: parseRetention(keep, action) },
-      options,
-    );
+    checkWriteOptions(options, CHECK_OPTIONS.maintenance, action);
+    const operation = { type: 'keep-log', log, keep: parseRetention(keep, action) } as const;
+    await performMaintenance(this.#sessions, { action, log }, options, operation);
   }
 
-  async delete(log: string, options: OnceOptions = {}): Promise<void> {
+  async delete(log: string, options: WriteOptions = {}): Promise<void> {
     const action = `Cannot delete log "${log}"`;
     checkLogName(log, action);
-    CHECK_OPTIONS.once(options, action);
-    await this.#perform({ action, log }, { type: 'delete-log', log }, options);
+    checkWriteOptions(options, CHECK_OPTIONS.maintenance, action);
+    await performMaintenance(this.#sessions, { action, log }, options, { type: 'delete-log', log });
   }
 
   /** Deletes the records below `before`. The other records keep their offsets. */
-  async trim(log: string, before: number, options: OnceOptions = {}): Promise<void> {
+  async trim(log: string, before: number, options: WriteOptions = {}): Promise<void> {
     const action = `Cannot trim log "${log}" below ${before}`;
     checkLogName(log, action);
     checkNonNegativeInteger(before, 'before', action);
-    CHECK_OPTIONS.once(options, action);
-    const operation = makeIdempotent({ type: 'trim-log', log, before }, options, action);
-    const result = await this.#sessions.perform({ action, log }, operation);
-    if (result.code === CODES.done) return;
-    const refusalError = refusal({ action, log }, result.code, result.reason);
-    if (result.reason !== 'bad-range') throw refusalError;
-    const end = await this.#endOffset(log);
-    throw end === null
-      ? refusalError
-      : new RefusedError(
-          `${action}: its next record will have offset ${end}; the highest allowed value is ${end}, which deletes all records`,
-          result.code,
-          result.reason,
-        );
+    checkWriteOptions(options, CHECK_OPTIONS.maintenance, action);
+    try {
+      await performMaintenance(this.#sessions, { action, log }, options, { type: 'trim-log', log, before });
+    } catch (error) {
+      const end = isRefusal(error, 'bad-range') ? await this.#endOffset(log) : null;
+      if (end === null) throw error;
+      throw new RefusedError(
+        `${action}: its next record will have offset ${end}; the highest allowed value is ${end}, which deletes all records`,
+        CODES.badRequest,
+        'bad-range',
+      );
+    }
   }
 
   /** The next offset of a log, for an error message; null if the request fails. */

@@ -5,16 +5,31 @@
 
 import { CODES } from '../../base/codes.ts';
 import { UsageError } from '../../base/errors.ts';
-import type { Fence, OperationResult, WriteOperation } from '../../state-machine/commands.ts';
+import type {
+  Fence,
+  LogMaintenance,
+  Operation,
+  OperationResult,
+  WriteOperation,
+} from '../../state-machine/commands.ts';
 import { HeldLock } from '../lock/lock.ts';
 import { checkLockName, checkNonNegativeInteger } from '../options/arguments.ts';
 import type { WriteOptions } from '../options/types.ts';
 import type { OptionsCheck } from '../options/validate-names.ts';
-import { type RequestContext, refusal } from '../request/outcome.ts';
+import { isRefusal, needsNextVersion, type RequestContext, refusal } from '../request/outcome.ts';
 import type { Sessions } from '../session/sessions.ts';
 import { makeIdempotent } from './idempotent-writes.ts';
 
-/** Every write calls this before `performFenced`. */
+/** A transaction that only checks this key tests its fencing token. It changes nothing, so a full disk allows it. */
+const TOKEN_TEST = { type: 'kv-check', key: '_bramble/token-test', revision: 0 } as const;
+
+/** The lock under which a call writes. `handle` is null if the caller passed only a token, and both if neither. */
+interface Fencing {
+  readonly handle: HeldLock | null;
+  readonly fence: Fence | null;
+}
+
+/** Every write calls this before `performFenced` or `performMaintenance`. */
 export function checkWriteOptions(options: WriteOptions, check: OptionsCheck, action: string): void {
   if (options instanceof HeldLock) throw new UsageError(`${action}: pass the lock as { lock }`);
   check(options, action);
@@ -35,9 +50,40 @@ export async function performFenced(
   subject: RequestContext,
   options: WriteOptions,
   build: (fence: Fence | null) => WriteOperation,
-  describeFailure: (result: OperationResult) => string | null = () => null,
+  describeFailure?: (result: OperationResult) => string | null,
 ): Promise<OperationResult> {
-  const { action } = subject;
+  const fencing = fencingOf(options, subject.action);
+  const operation = makeIdempotent(build(fencing.fence), options, subject.action);
+  return perform(sessions, subject, fencing, operation, describeFailure);
+}
+
+/**
+ * Trims a log, deletes it or changes its retention, unless the given fencing token is stale. Below cluster version 6 the
+ * servers cannot check that in the same entry, so a request of its own does just before. Throws as `performFenced` does.
+ */
+export async function performMaintenance(
+  sessions: Sessions,
+  subject: RequestContext,
+  options: WriteOptions,
+  operation: LogMaintenance,
+): Promise<unknown> {
+  const fencing = fencingOf(options, subject.action);
+  const { fence } = fencing;
+  const send = (request: Operation) => perform(sessions, subject, fencing, request);
+  const unfenced = makeIdempotent(operation, options, subject.action);
+  if (fence === null) return send(unfenced);
+  try {
+    return await send(makeIdempotent({ type: 'fenced', fence, operation }, options, subject.action));
+  } catch (error) {
+    if (!needsNextVersion(error)) throw error;
+  }
+  await send({ type: 'batch', fence, writes: [TOKEN_TEST] }).catch((error: unknown) => {
+    if (!isRefusal(error, 'revision-differs')) throw error;
+  });
+  return send(unfenced);
+}
+
+function fencingOf(options: WriteOptions, action: string): Fencing {
   const { lock: handle = null } = options;
   if (handle !== null && !(handle instanceof HeldLock)) {
     throw new UsageError(`${action}: lock is not a handle returned by lock()`);
@@ -57,11 +103,21 @@ export async function performFenced(
     checkLockName(fence.lock, `${action} under lock "${fence.lock}"`);
     checkNonNegativeInteger(fence.token, 'the token', action);
   }
+  return { handle, fence };
+}
+
+async function perform(
+  sessions: Sessions,
+  subject: RequestContext,
+  { handle, fence }: Fencing,
+  operation: Operation,
+  describeFailure: (result: OperationResult) => string | null = () => null,
+): Promise<OperationResult> {
+  const { action } = subject;
   handle?.assertHeld(action);
   const errorContext: RequestContext = fence === null ? subject : { ...subject, ...fence };
   // Check again just before sending, because the operation may have been queued.
   const onStart = (): void => handle?.assertHeld(action, true);
-  const operation = makeIdempotent(build(fence), options, action);
   const pendingResult = sessions.perform(errorContext, operation, { onStart });
   const result = await (handle === null ? pendingResult : handle.track(pendingResult));
   if (result.code === CODES.done) return result;

@@ -8,6 +8,7 @@ import { checkFunction, checkKey, checkNonNegativeInteger, checkSignal } from '.
 import { CHECK_OPTIONS, CHECK_VERB_OPTIONS } from '../options/schemas.ts';
 import type {
   PutOptions,
+  ReplaceOptions,
   RevisionOptions,
   SnapshotOptions,
   WatchOptions,
@@ -96,13 +97,15 @@ export class KeyValues {
   async put(
     key: string,
     value: string,
-    options: WriteOptions & PutOptions = {},
+    options: WriteOptions & ReplaceOptions = {},
   ): Promise<{ readonly revision: number }> {
     return { revision: (await this.#write('put', key, { value }, options)).result };
   }
 
   /**
-   * Atomically adds `by` to the key's integer value, and resolves to the sum. An absent key counts as 0.
+   * Atomically adds `by` to the key's integer value, and resolves to the sum. An absent key counts as 0. The key keeps
+   * its time of expiry and the lock to which it is bound, unless `ttlMs` or `bound` replaces one. Below cluster
+   * version 6 it loses both.
    *
    * @throws RefusedError code 6 if the value is not an integer
    */
@@ -137,7 +140,7 @@ export class KeyValues {
     key: string,
     expect: string | null,
     value: string,
-    options: WriteOptions & PutOptions = {},
+    options: WriteOptions & ReplaceOptions = {},
   ): Promise<{ readonly revision: number }> {
     return { revision: (await this.#write('cas', key, { expect, value }, options)).result };
   }
@@ -161,19 +164,19 @@ export class KeyValues {
     verb: KeyVerb,
     key: string,
     fields: Partial<WriteFields>,
-    options: WriteOptions & PutOptions,
+    options: WriteOptions & ReplaceOptions,
   ): Promise<{ readonly result: number; readonly revision: number }> {
     const action = `Cannot ${VERBS[verb].action} "${key}"`;
     const errorContext = { action, key };
     checkWriteOptions(options, CHECK_VERB_OPTIONS[verb], action);
-    const { ifRevision, bound, ttlMs } = options;
+    const { ifRevision, bound, ttlMs, keepLifetime } = options;
     const { steps, main } = expandWrite(
       verb,
       key,
-      { ifRevision, bound, ttlMs, ...fields },
+      { ifRevision, bound, ttlMs, keepLifetime, ...fields },
       { fenceOptions: options, action },
     );
-    const step = steps.length === 1 ? steps[0] : undefined;
+    const step = steps.length === 1 && keepLifetime !== true ? steps[0] : undefined;
     // A simple change is sent as a single operation, which is smaller than a transaction.
     const { value, results } = await (step?.type === 'kv-put' ||
     step?.type === 'kv-delete' ||

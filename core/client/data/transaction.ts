@@ -46,8 +46,9 @@ const FIELD_CHECKS: { readonly [F in Field]: FieldCheck<F> | null } = {
   },
   ifRevision: (revision, action) => checkNonNegativeInteger(revision, 'ifRevision', action),
   ttlMs: (ttlMs, action) => checkTtl(ttlMs, action, KEY_TTL_MAX_MS),
-  // The check of option names refuses a `bound` that is no boolean, and a record is checked as it is encoded.
+  // The check of option names refuses a switch that is no boolean, and a record is checked as it is encoded.
   bound: null,
+  keepLifetime: null,
   data: null,
 };
 

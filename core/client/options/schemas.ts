@@ -8,9 +8,9 @@ import type {
   ListOptions,
   LockOptions,
   OnceOptions,
-  PutOptions,
   ReadOptions,
   RenewOptions,
+  ReplaceOptions,
   SenderOptions,
   SnapshotOptions,
   StatusOptions,
@@ -31,7 +31,12 @@ const IDEMPOTENCY_OPTIONS: OptionKinds<OnceOptions> = {
   sender: 'value',
 };
 const WRITE_OPTIONS: OptionKinds<WriteOptions> = { ...IDEMPOTENCY_OPTIONS, lock: 'value', token: 'value' };
-const PUT_OPTIONS: OptionKinds<PutOptions> = { ifRevision: 'value', bound: 'switch', ttlMs: 'value' };
+const PUT_OPTIONS: OptionKinds<ReplaceOptions> = {
+  ifRevision: 'value',
+  bound: 'switch',
+  ttlMs: 'value',
+  keepLifetime: 'switch',
+};
 const RETENTION_OPTIONS: OptionKinds<KeepOptions> = { bytes: 'value', ageMs: 'value' };
 const ACQUIRE_OPTIONS = {
   shared: 'switch',
@@ -89,7 +94,7 @@ export const CHECK_OPTIONS = {
     keep: 'is one level too deep: pass { bytes, ageMs } directly',
     ...withReason(['ttl', 'ttlMs'], 'is for keys and locks; records have ageMs'),
   }),
-  once: knownOptions<OnceOptions>("{ idempotencyKey: 'order-17' }", IDEMPOTENCY_OPTIONS),
+  maintenance: knownOptions<WriteOptions>('{ lock }', WRITE_OPTIONS),
   sender: knownOptions<SenderOptions>("{ sender: 'importer' }", { sender: 'value' }),
   lock: knownOptions<LockOptions>('{ waitMs: 10_000 }', {
     ...ACQUIRE_OPTIONS,

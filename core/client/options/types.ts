@@ -4,7 +4,7 @@ import type { UnreachableError } from '../../base/errors.ts';
 import type { Fence, LockMode } from '../../state-machine/commands.ts';
 import type { LockHandle } from '../lock/lock-handle.ts';
 
-export type { PutOptions, RevisionOptions, Write } from './verbs.ts';
+export type { PutOptions, ReplaceOptions, RevisionOptions, Write } from './verbs.ts';
 
 /** The options of `client.lock`. */
 export interface LockOptions {

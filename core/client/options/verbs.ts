@@ -4,7 +4,7 @@
  */
 
 import type { Reason } from '../../base/codes.ts';
-import type { TransactionWrite } from '../../state-machine/commands.ts';
+import type { LifetimeChoice, TransactionWrite } from '../../state-machine/commands.ts';
 import { encodeRecord } from './arguments.ts';
 
 /** Makes a write conditional on the key's revision. */
@@ -17,18 +17,27 @@ export interface RevisionOptions {
 export interface PutOptions extends RevisionOptions {
   /**
    * If true, the key is ephemeral: it is deleted when the exclusive or shared lock under which it was written is
-   * released or expires. A later write without `bound` makes the key permanent.
+   * released or expires. A later `put` or `cas` without `bound` or `keepLifetime` ends that binding.
    */
   readonly bound?: boolean | undefined;
   /**
-   * The key is deleted after this time, from 1 ms to a year, unless it changes first: a later write without `ttlMs`
-   * makes it permanent. The time counts while the cluster has a leader, and a failover can extend it.
+   * The key is deleted after this time, from 1 ms to a year, unless a later `put` or `cas` without `ttlMs` or
+   * `keepLifetime` removes the TTL. The time counts while the cluster has a leader, and a failover can extend it.
    */
   readonly ttlMs?: number | undefined;
 }
 
+/** The options of `put` and `cas`, which replace a key. */
+export interface ReplaceOptions extends PutOptions {
+  /**
+   * If true, the key keeps its time of expiry and the lock to which it is bound, unless `ttlMs` or `bound` replaces
+   * one. Needs cluster version 6.
+   */
+  readonly keepLifetime?: boolean | undefined;
+}
+
 /** The fields that a write can have. Its verb determines which apply. */
-export interface WriteFields extends PutOptions {
+export interface WriteFields extends ReplaceOptions {
   /** The key's new value. */
   readonly value: string;
   /** The value that the key must have; with null, the key must be absent. */
@@ -56,11 +65,14 @@ export interface VerbRow {
   readonly result: 'revision' | 'sum' | 'offset';
   /** The refusals that are a negative result rather than an error. The verb's command exits with 1 for them. */
   readonly negative: readonly Reason[];
-  /** The step that does the work. Each option that is set adds a step of its own (data/transaction.ts). */
+  /** The step that does the work. `ifRevision`, `bound` and `ttlMs` each add another (data/transaction.ts). */
   step(name: string, fields: WriteFields, action: string): TransactionWrite;
 }
 
 const ONLY_FOR_CAS = { expect: 'applies only to cas; use cas or ifRevision' };
+
+const lifetimeChoice = ({ keepLifetime }: ReplaceOptions): LifetimeChoice =>
+  keepLifetime === true ? { keepsLifetime: true } : {};
 
 export const VERBS = {
   put: {
@@ -68,11 +80,11 @@ export const VERBS = {
     target: 'key',
     action: 'put',
     required: ['value'],
-    optional: ['ifRevision', 'bound', 'ttlMs'],
+    optional: ['ifRevision', 'bound', 'ttlMs', 'keepLifetime'],
     misplaced: ONLY_FOR_CAS,
     result: 'revision',
     negative: ['revision-differs'],
-    step: (key, { value }) => ({ type: 'kv-put', key, value }),
+    step: (key, fields) => ({ type: 'kv-put', key, value: fields.value, ...lifetimeChoice(fields) }),
   },
   delete: {
     summary: 'Delete a key',
@@ -90,11 +102,17 @@ export const VERBS = {
     target: 'key',
     action: 'change',
     required: ['expect', 'value'],
-    optional: ['ifRevision', 'bound', 'ttlMs'],
+    optional: ['ifRevision', 'bound', 'ttlMs', 'keepLifetime'],
     misplaced: {},
     result: 'revision',
     negative: ['revision-differs', 'value-differs', 'key-exists'],
-    step: (key, { expect, value }) => ({ type: 'kv-cas', key, expect, value }),
+    step: (key, fields) => ({
+      type: 'kv-cas',
+      key,
+      expect: fields.expect,
+      value: fields.value,
+      ...lifetimeChoice(fields),
+    }),
   },
   add: {
     summary: 'Atomically add to a counter; an absent key counts as 0',
@@ -102,7 +120,7 @@ export const VERBS = {
     action: 'add to',
     required: [],
     optional: ['by', 'ifRevision', 'bound', 'ttlMs'],
-    misplaced: ONLY_FOR_CAS,
+    misplaced: { ...ONLY_FOR_CAS, keepLifetime: 'is for put and cas; add keeps the lifetime without it' },
     result: 'sum',
     negative: ['revision-differs'],
     step: (key, { by = 1 }) => ({ type: 'kv-add', key, by }),

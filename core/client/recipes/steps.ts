@@ -30,8 +30,8 @@ export interface Primitives {
   readonly logs: {
     list(options?: ListOptions): Promise<ListedLog[]>;
     create(log: string): Promise<unknown>;
-    delete(log: string): Promise<void>;
-    trim(log: string, before: number): Promise<void>;
+    delete(log: string, options?: WriteOptions): Promise<void>;
+    trim(log: string, before: number, options?: WriteOptions): Promise<void>;
   };
   readonly locks: { find(name: string): Promise<LockInfo | null> };
   lock(name: string, options?: LockOptions): Promise<LockHandle>;

@@ -27,14 +27,20 @@ export interface Request {
   /** The minimum cluster version that supports the write, if it is above the lowest that serves. */
   readonly minVersion?: number;
   readonly writes: readonly Write[];
-  /** `required`: the write creates an ephemeral key. `none`: it takes neither a lock nor a fencing token. */
-  readonly fence: 'none' | 'optional' | 'required';
+  /**
+   * `required`: the write creates an ephemeral key. `none`: it takes neither a lock nor a fencing token. `once-raised`:
+   * below cluster version 6 the token's check is a request of its own, which the model's single step cannot describe.
+   */
+  readonly fence: 'none' | 'once-raised' | 'optional' | 'required';
   readonly run: (client: Client, options: WriteOptions) => Promise<readonly number[]>;
   readonly effect: (model: Model, fence: Fence | null, call: { fromMs: number; toMs: number }) => Result;
 }
 
 const fenceFor = (writes: readonly Write[]): Request['fence'] =>
   writes.some((operation) => 'bound' in operation) ? 'required' : 'optional';
+
+const versionFor = (writes: readonly Write[]): Pick<Request, 'minVersion'> =>
+  writes.some((operation) => 'keepLifetime' in operation) ? { minVersion: 6 } : {};
 
 /** A single write through its dedicated method, such as `kv.put`. */
 export function singleWrite({ workload, prng }: User, operation: Write): Request {
@@ -63,6 +69,7 @@ export function singleWrite({ workload, prng }: User, operation: Write): Request
     description: ['append' in operation ? 'append' : 'kv', operation],
     writes: [operation],
     fence: fenceFor([operation]),
+    ...versionFor([operation]),
     run: async (client, options) => [await run(client, options)],
     effect: (model, fence, { fromMs }) =>
       'append' in operation && !model.logs.has(operation.append)
@@ -93,11 +100,13 @@ export function transaction(writes: readonly Write[]): Request {
   // The servers cannot distinguish this transaction from the dedicated call, so an idempotency key treats them as the
   // same request.
   const isSingle =
-    writes.length === 1 && ['add', 'ifRevision', 'bound', 'ttlMs'].some((field) => field in first);
+    writes.length === 1 &&
+    ['add', 'ifRevision', 'bound', 'ttlMs', 'keepLifetime'].some((field) => field in first);
   return {
     description: isSingle ? ['kv', first] : ['write', writes],
     writes,
     fence: fenceFor(writes),
+    ...versionFor(writes),
     run: async (client, options) => (await client.write(writes, options)).results,
     effect: (model, fence, { fromMs }) => model.transact(writes, fence, fromMs),
   };
@@ -113,16 +122,17 @@ export function drawChange(user: User, mayBeEphemeral = true): Write {
     ...user.maybe(mayBeEphemeral && workload.issued.tokens.length > 0 ? 0.3 : 0, { bound: true }),
     ...user.maybe(workload.has('key-ttls') ? 0.3 : 0, { ttlMs: prng.pick([1, 100, 1_000, KEY_TTL_MAX_MS]) }),
   };
+  const replaceOptions = { ...extraOptions, ...user.maybe(0.2, { keepLifetime: true }) };
   switch (prng.pick(['put', 'put', 'put', 'delete', 'cas', 'add'] as const)) {
     case 'put':
-      return { put: key, value: workload.drawValue(), ...extraOptions };
+      return { put: key, value: workload.drawValue(), ...replaceOptions };
     case 'delete':
       // A deletion has no use for the TTL that was drawn.
       return extraOptions.ttlMs === undefined
         ? { delete: key, ...condition }
         : { touch: key, ttlMs: extraOptions.ttlMs, ...condition };
     case 'cas':
-      return { cas: key, expect: lastSeen?.value ?? null, value: workload.drawValue(), ...extraOptions };
+      return { cas: key, expect: lastSeen?.value ?? null, value: workload.drawValue(), ...replaceOptions };
     case 'add':
       return {
         add: prng.chance(0.7) ? 'count' : key,
@@ -180,6 +190,13 @@ function logRequest(
   };
 }
 
+/** Any current grant may trim a log, delete it or change its retention. */
+function maintenanceRequest(...[description, run, effect]: Parameters<typeof logRequest>): Request {
+  const fencedEffect: Request['effect'] = (model, fence, call) =>
+    model.isStale(fence) ? 'token-not-current' : effect(model, fence, call);
+  return { ...logRequest(description, run, fencedEffect), fence: 'once-raised' };
+}
+
 export function createLog(name: string, extraOptions: CreateLogOptions = {}): Request {
   return logRequest(
     ['logs.create', name, extraOptions],
@@ -189,7 +206,7 @@ export function createLog(name: string, extraOptions: CreateLogOptions = {}): Re
 }
 
 export function deleteLog(name: string): Request {
-  return logRequest(
+  return maintenanceRequest(
     ['logs.delete', name],
     ({ logs }, options) => logs.delete(name, options),
     (model) => model.deleteLog(name),
@@ -197,7 +214,7 @@ export function deleteLog(name: string): Request {
 }
 
 export function trimLog(name: string, before: number): Request {
-  return logRequest(
+  return maintenanceRequest(
     ['logs.trim', name, before],
     ({ logs }, options) => logs.trim(name, before, options),
     (model) => model.trimLog(name, before),
@@ -205,7 +222,7 @@ export function trimLog(name: string, before: number): Request {
 }
 
 export function keepLog(name: string, keep: KeepOptions): Request {
-  return logRequest(
+  return maintenanceRequest(
     ['logs.keep', name, keep],
     ({ logs }, options) => logs.keep(name, keep, options),
     (model, _, { toMs }) => model.keepLog(name, keep, toMs),

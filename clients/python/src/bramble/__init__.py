@@ -30,7 +30,7 @@ from ._base._errors import (
 )
 from ._base._results import Change, Entry, Fence, Holder, LockInfo, LogInfo, Record, Waiter
 from ._client import Client
-from ._data._transaction import Add, Append, CompareAndSwap, Delete, Put, Touch, WithOptions, Write
+from ._data._transaction import Add, Append, CompareAndSwap, Delete, KeepLifetime, Put, Touch, WithOptions, Write
 from ._locks._lock import AsyncLock, Lock
 from ._locks._semaphore import AsyncSemaphore, Semaphore
 from ._recipes._consumer_run import AsyncConsumerContext, ConsumerContext
@@ -75,6 +75,7 @@ __all__ = [
     "JobInfo",
     "JobResult",
     "JobRun",
+    "KeepLifetime",
     "Leader",
     "Leadership",
     "Lock",

@@ -228,7 +228,7 @@ export class Queues {
     await withTryLock(client, queue.locks.workers, queue.action, async (lock) => {
       const keys = (await client.kv.snapshot(queue.prefix)).entries.map(({ key }) => key);
       if (keys.length === 0) throw noSuchQueue(queue);
-      await client.logs.delete(queue.parkedLog).catch((error: unknown) => {
+      await client.logs.delete(queue.parkedLog, { lock }).catch((error: unknown) => {
         if (!isRefusal(error, 'no-such-log')) throw error;
       });
       // A delay may expire at any moment, which would fail a transaction.

@@ -25,7 +25,7 @@ export async function unpark(queue: Queue, type: 'retry' | 'drop', selection: Se
     const earlier = await readView(queue);
     if (earlier.position === null) throw noSuchQueue(queue);
     const end = (await parkedRange(queue))?.high ?? 0;
-    // A trim has no fence, so the view must count every retry before `end`, even if the lock was lost in between.
+    // Below cluster version 6 a trim can outlive its lock, so the view must count every retry before `end`.
     const view = await readView(queue);
     // If nothing was parked between the two reads, the counter should equal the jobs before `end`.
     const isExact = earlier.revisionOf('parked') === view.revisionOf('parked');
@@ -96,7 +96,7 @@ class Unparking {
     // Corrects the counter after a trim or a retention limit of the user's.
     if (isCounterExact) this.#change += totals.all - view.parked;
     if (needsEvents) await this.#flush();
-    if (neededFrom > 0) await queue.client.logs.trim(queue.parkedLog, neededFrom);
+    if (neededFrom > 0) await queue.client.logs.trim(queue.parkedLog, neededFrom, { lock: this.#lock });
     await this.#flush();
     return { count: totals.count, gone: totals.gone };
   }

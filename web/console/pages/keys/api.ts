@@ -52,14 +52,19 @@ function pathOf(key: string): string {
   return `kv/${encodeURIComponent(key)}`;
 }
 
+async function readSummary(key: string, signal: AbortSignal): Promise<KeySummary | null> {
+  const [summary] = (await readGateway<KeyPage>('keys', { prefix: key, limit: 1 }, signal)).keys;
+  return summary?.key === key ? summary : null;
+}
+
 /** Resolves to null if the key does not exist. Fetches the value only if it differs from `previous`. */
 export async function readKey(
   key: string,
   signal: AbortSignal,
   previous?: KeyEntry | null,
 ): Promise<KeyEntry | null> {
-  const [summary] = (await readGateway<KeyPage>('keys', { prefix: key, limit: 1 }, signal)).keys;
-  if (summary?.key !== key) return null;
+  const summary = await readSummary(key, signal);
+  if (summary === null) return null;
   if (summary.revision === previous?.revision) return { ...summary, value: previous.value };
   if (new Blob([summary.preview]).size === summary.bytes && !summary.preview.endsWith('\ufffd'))
     return { ...summary, value: summary.preview };
@@ -73,8 +78,30 @@ export async function readKey(
 const condition = (revision: number): Record<string, string> =>
   revision === 0 ? { 'if-none-match': '*' } : { 'if-match': `"${revision}"` };
 
-export const putKey = async (key: string, value: string, revision: number): Promise<Response> =>
-  gateway(pathOf(key), {}, { method: 'PUT', body: value, headers: condition(revision) });
+export const createKey = async (key: string, value: string): Promise<Response> =>
+  gateway(pathOf(key), {}, { method: 'PUT', body: value, headers: condition(0) });
+
+/** A leader of the previous release cannot decode the request. */
+const NEEDS_NEXT_VERSION: readonly unknown[] = ['version-too-low', 'malformed'];
+
+/** Keeps the key's TTL and owner. Below cluster version 6 the servers cannot do that, so the write repeats both. */
+export async function replaceValue(key: string, value: string, revision: number): Promise<Response> {
+  const put = (query: Record<string, string>, headers: Record<string, string> = {}): Promise<Response> =>
+    gateway(pathOf(key), query, {
+      method: 'PUT',
+      body: value,
+      headers: { ...condition(revision), ...headers },
+    });
+  try {
+    return await put({ 'keep-lifetime': 'true' });
+  } catch (error) {
+    if (!(error instanceof RequestError) || !NEEDS_NEXT_VERSION.includes(error.reason)) throw error;
+  }
+  const { ttlMs, owner } = (await readSummary(key, AbortSignal.timeout(10_000))) ?? {};
+  const ttl: Record<string, string> = ttlMs === undefined ? {} : { ttl: `${Math.max(1, ttlMs)}ms` };
+  if (owner === undefined) return put(ttl);
+  return put({ ...ttl, bound: 'true' }, { 'bramble-token': `${owner.lock}:${owner.token}` });
+}
 
 export const deleteKey = async (key: string, revision: number): Promise<Response> =>
   gateway(pathOf(key), {}, { method: 'DELETE', headers: condition(revision) });

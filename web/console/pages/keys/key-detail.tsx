@@ -6,7 +6,7 @@ import { go, linkTo } from '../router.ts';
 import { allows, hasStatus, type TokenScope } from '../session.ts';
 import { usePolled } from '../state.ts';
 import { Button, Confirm, Detail, Facts, Problem, Spaced } from '../widgets.tsx';
-import { deleteKey, type KeyEntry, putKey, readKey } from './api.ts';
+import { createKey, deleteKey, type KeyEntry, readKey, replaceValue } from './api.ts';
 
 const POLL_INTERVAL_MS = 1_000;
 const PRECONDITION_FAILED = 412;
@@ -63,7 +63,7 @@ export function NewKey({ prefix, onChange }: { readonly prefix: string; readonly
   const closeUrl = linkTo({ new: null });
   const create = async (value: string): Promise<void> => {
     if (key === '') throw new Error('Enter a name for the key.');
-    await putKey(key, value, 0).catch((error: unknown) => {
+    await createKey(key, value).catch((error: unknown) => {
       throw hasStatus(error, PRECONDITION_FAILED) ? new Error(`The key “${key}” already exists.`) : error;
     });
     go(linkTo({ new: null, key }));
@@ -106,7 +106,7 @@ function EditKey({ base, onEnd }: { readonly base: KeyEntry; readonly onEnd: () 
   const revision = conflict === null ? base.revision : (conflict.current?.revision ?? 0);
   const save = async (value: string): Promise<void> => {
     try {
-      await putKey(base.key, value, revision);
+      await replaceValue(base.key, value, revision);
       onEnd();
     } catch (error) {
       if (!hasStatus(error, PRECONDITION_FAILED, 404)) throw error;
@@ -126,7 +126,6 @@ function EditKey({ base, onEnd }: { readonly base: KeyEntry; readonly onEnd: () 
         onCancel={onEnd}
       />
       {conflict?.current && <Value text={conflict.current.value} />}
-      <p class="note">Saving makes the key permanent: it loses any owner or TTL.</p>
     </>
   );
 }

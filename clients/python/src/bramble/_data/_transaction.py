@@ -44,7 +44,7 @@ class CompareAndSwap(NamedTuple):
 
 
 class Add(NamedTuple):
-    """Adds to the integer in a key. An absent key counts as 0."""
+    """Adds to the integer in a key. An absent key counts as 0. The key keeps its TTL and its lock."""
 
     key: str
     number: int = 1
@@ -58,6 +58,12 @@ class WithOptions(NamedTuple):
     revision: int | None = None
     bound: bool = False
     ttl: float | None = None
+
+
+class KeepLifetime(NamedTuple):
+    """Lets a `Put` or a `CompareAndSwap` keep the key's TTL and its lock, as in `KeepLifetime(Put("state", "done"))`."""
+
+    write: Put | CompareAndSwap | WithOptions
 
 
 class Touch(NamedTuple):
@@ -75,7 +81,7 @@ class Append(NamedTuple):
     data: str | bytes
 
 
-Write = Union[Put, Delete, CompareAndSwap, Add, Touch, Append, WithOptions]
+Write = Union[Put, Delete, CompareAndSwap, Add, Touch, Append, WithOptions, KeepLifetime]
 
 
 def transaction_body(writes: Iterable[Write]) -> bytes:
@@ -96,6 +102,11 @@ def _write_json(write: Write) -> dict[str, object]:
         if not isinstance(write.write, (CompareAndSwap, Add)):
             raise TypeError(f"WithOptions takes a CompareAndSwap or an Add, not {type(write.write).__name__}")
         return {**_write_json(write.write), **_put_options(write)}
+    if isinstance(write, KeepLifetime):
+        fields = _write_json(write.write)
+        if "value" not in fields:
+            raise TypeError("KeepLifetime takes a Put or a CompareAndSwap; an Add always keeps the lifetime")
+        return {**fields, "keepLifetime": True}
     if isinstance(write, Touch):
         return {"touch": write.key, "ttlMs": milliseconds_of(write.ttl, "ttl"), **_given(ifRevision=write.revision)}
     if isinstance(write, Append):
@@ -134,18 +145,21 @@ class KeyWrites:
         bound: bool = False,
         *,
         ttl: float | None = None,
+        keep_lifetime: bool = False,
         idempotency_key: str | None = None,
     ) -> int:
         """Sets a key to UTF-8 text and returns its new revision.
 
         With `revision`, the key must have that revision; 0 means absent. A `bound` (ephemeral) key is deleted when
-        `lock` ends. A key with a `ttl` is deleted after so many seconds.
+        `lock` ends. A key with a `ttl` is deleted after so many seconds. The key loses its previous TTL and lock, unless
+        `keep_lifetime` is set, which needs cluster version 6.
         """
         if has_dot_segment(key):
-            write = Put(key, value, revision, bound, ttl)
+            put = Put(key, value, revision, bound, ttl)
+            write = KeepLifetime(put) if keep_lifetime else put
             return (await self.transaction([write], lock, idempotency_key=idempotency_key))[0]
-        target = with_query(path_of("kv", key), {"bound": bool(bound), "ttl": duration_of(ttl, "ttl")})
-        request = Request("PUT", target, condition_of(revision), body_of(value, "value"))
+        query = {"bound": bool(bound), "ttl": duration_of(ttl, "ttl"), "keep-lifetime": bool(keep_lifetime)}
+        request = Request("PUT", with_query(path_of("kv", key), query), condition_of(revision), body_of(value, "value"))
         return int(await self._write(request, "revision", lock, idempotency_key))
 
     async def add(
@@ -161,7 +175,8 @@ class KeyWrites:
     ) -> int | Any:
         """Adds to the integer in a key (0 if absent). Returns the sum, or None if the API token may not read.
 
-        `revision`, `bound` and `ttl` are as for `put`.
+        From cluster version 6 on, the key keeps its TTL and its lock, unless `ttl` or `bound` replaces one. Those two
+        and `revision` are as for `put`.
         """
         if has_dot_segment(key):
             write = WithOptions(Add(key, number), revision, bound, ttl)
@@ -195,13 +210,15 @@ class KeyWrites:
         revision: int | None = None,
         bound: bool = False,
         ttl: float | None = None,
+        keep_lifetime: bool = False,
         idempotency_key: str | None = None,
     ) -> int:
         """Sets a key whose value is `expect` (None: absent) and returns its revision, or raises ComparisonFailed.
 
-        `revision`, `bound` and `ttl` are as for `put`.
+        `revision`, `bound`, `ttl` and `keep_lifetime` are as for `put`.
         """
-        write = WithOptions(CompareAndSwap(key, expect, value), revision, bound, ttl)
+        swap = WithOptions(CompareAndSwap(key, expect, value), revision, bound, ttl)
+        write = KeepLifetime(swap) if keep_lifetime else swap
         return (await self.transaction([write], lock, idempotency_key=idempotency_key))[0]
 
     async def touch(
