@@ -34,9 +34,6 @@ export const VERSION_FEATURES: Readonly<Record<number, string>> = {
   6: 'trims and deletions of logs that check their fencing token atomically, counters and writes that keep a key’s lifetime',
 };
 
-/** Whether a valid lock name needs cluster version 5. */
-export const isVersion5LockName = (lock: string | null | undefined): boolean => /[/:]/.test(lock ?? '');
-
 /** The cluster's data has a version that this release does not support. */
 export class ClusterVersionError extends Error {
   override readonly name = 'ClusterVersionError';

@@ -10,17 +10,14 @@ import type { Code, Reason } from '../base/codes.ts';
 
 export type LockMode = 'exclusive' | 'shared';
 
-/**
- * The mode in which a client requests a lock. `slots` makes a shared lock a semaphore with at most that many holders,
- * and needs cluster version 4.
- */
+/** The mode in which a client requests a lock. `slots` makes a shared lock a semaphore with at most that many holders. */
 export interface SharingMode {
   readonly mode: LockMode;
   readonly slots?: number;
 }
 /**
- * `lease`: the session represents a named lease, which clients hold by name. Needs cluster version 4. From version 5 on
- * the leader opens it as `named-lease`, which counts against LEASES_MAX instead of SESSIONS_MAX.
+ * `lease`: the session represents a named lease, which clients hold by name. The leader opens it as `named-lease`,
+ * which counts against LEASES_MAX. Entries written below cluster version 5 have `lease`, which counts as a session.
  */
 export type SessionProfile = 'default' | 'coursework' | 'lease' | 'named-lease';
 
@@ -79,19 +76,18 @@ export type LogOperation =
       readonly type: 'create-log';
       readonly log: string;
       readonly guard: string | null;
-      /** Needs cluster version 4. */
       readonly keep?: Retention;
     }
   | LogMaintenance;
 
 /** A change that deletes records, at once or later. It needs no fencing token, even if the log has a guard. */
 export type LogMaintenance =
-  /** Changes a log's retention. Needs cluster version 4. */
+  /** Changes a log's retention. */
   | {
       readonly type: 'keep-log';
       readonly log: string;
       readonly keep: Retention;
-      /** Existing records keep their ages. The leader sets this from cluster version 5 on. */
+      /** Existing records keep their ages. The leader always sets this; entries below cluster version 5 lack it. */
       readonly keepsAges?: true;
     }
   | { readonly type: 'delete-log'; readonly log: string }
@@ -114,7 +110,7 @@ export type TransactionWrite =
   | { readonly type: 'kv-check'; readonly key: string; readonly revision: number }
   /** Makes the key ephemeral: it is deleted when the transaction's grant, exclusive or shared, ends. */
   | { readonly type: 'kv-bind'; readonly key: string }
-  /** Deletes the key after `ttlMs`, unless a later write removes its lifetime. Needs cluster version 5. */
+  /** Deletes the key after `ttlMs`, unless a later write removes its lifetime. */
   | { readonly type: 'kv-expire'; readonly key: string; readonly ttlMs: number }
   | { readonly type: 'append'; readonly log: string; readonly data: Uint8Array };
 
@@ -122,12 +118,12 @@ export type TransactionWrite =
 export type WriteOperation =
   | LogOperation
   | KeyOperation
-  /** A transaction: applies all writes in order, or none. Needs cluster version 4. */
+  /** A transaction: applies all writes in order, or none. */
   | { readonly type: 'batch'; readonly fence: Fence | null; readonly writes: readonly TransactionWrite[] }
-  /** Executes the operation only if the fencing token is current. Needs cluster version 2 for a key, and 6 for a log. */
+  /** Executes the operation only if the fencing token is current. Needs cluster version 6 for a log. */
   | { readonly type: 'fenced'; readonly fence: Fence; readonly operation: KeyOperation | LogMaintenance };
 
-/** Identifies a write of a client that numbers its writes. Needs cluster version 5. */
+/** Identifies a write of a client that numbers its writes. */
 export interface ClientSequence {
   readonly clientId: number;
   /** The number of this write, starting at 1. */
@@ -188,29 +184,27 @@ export type Operation =
       readonly sequence: number;
     }
   | { readonly type: 'release'; readonly lock: string; readonly owner: number; readonly token: number }
-  /** With `upToToken`, ends only the grants with at most that fencing token, which needs cluster version 5. */
+  /** With `upToToken`, ends only the grants with at most that fencing token. */
   | { readonly type: 'force-release'; readonly lock: string; readonly upToToken?: number }
   | WriteOperation
   /**
    * Executes the operation, unless an earlier request had the same idempotency key, in which case it returns the cached
-   * result. Needs cluster version 4.
+   * result.
    */
   | {
       readonly type: 'once';
       readonly key: string | ClientSequence;
       /**
        * In the Raft log: the leader's hash of the operation, in hexadecimal. In a client's request: the sender whose
-       * quota the key counts against, or '' for the session. Leaders of earlier releases overwrite it without reading
-       * it.
+       * quota the key counts against, or '' for the session.
        */
       readonly digest: string;
       readonly operation: WriteOperation;
     }
-  /** Issues a client id, which only this sender can use. Needs cluster version 5. */
+  /** Issues a client id, which only this sender can use. */
   | { readonly type: 'new-client-id'; readonly sender: number }
   /**
    * Does not change the machine's state. Only the first leader to apply this entry executes the change, and only once.
-   * Needs cluster version 3.
    */
   | { readonly type: 'administer'; readonly change: ClusterChange }
   | { readonly type: 'close-session' };
@@ -236,7 +230,7 @@ export type Command =
       readonly type: 'open-session';
       readonly nonce: string;
       readonly profile: SessionProfile;
-      /** The session gets a table of open requests instead of a window. Needs cluster version 3. */
+      /** The session gets a table of open requests instead of a window. Absent below cluster version 3. */
       readonly hasTable?: true;
     }
   | ({
@@ -246,7 +240,7 @@ export type Command =
       readonly unresponsive: readonly UnresponsiveWaiter[];
       /**
        * The cluster time (total time with a leader), as this leader measures it. Present only in entries whose effect
-       * depends on it, and in entries that only advance the time, whose session is 0. Needs cluster version 4.
+       * depends on it, and in entries that only advance the time, whose session is 0.
        */
       readonly timeMs?: number;
     } & RequestNumber)
@@ -266,13 +260,13 @@ export type Command =
       readonly grants: readonly { readonly lock: string; readonly token: number }[];
       readonly unresponsive: readonly UnresponsiveWaiter[];
     }
-  /** Advances the cluster time and deletes expired keys. Needs cluster version 5. */
+  /** Advances the cluster time and deletes expired keys. */
   | { readonly type: 'expire-keys'; readonly timeMs: number }
-  /** Compacts the history of key changes that watchers read. Needs cluster version 5. */
+  /** Compacts the history of key changes that watchers read. */
   | { readonly type: 'compact' }
-  /** Enforces retention: removes the records below `before` from the log with this id. Needs cluster version 4. */
+  /** Enforces retention: removes the records below `before` from the log with this id. */
   | { readonly type: 'trim'; readonly log: number; readonly before: number }
-  /** Removes unresponsive waiters that block other clients from their queues. Needs cluster version 2. */
+  /** Removes unresponsive waiters that block other clients from their queues. */
   | { readonly type: 'skip-waiters'; readonly unresponsive: readonly UnresponsiveWaiter[] };
 
 /**

@@ -157,7 +157,6 @@ export function isName(name: string): boolean {
   return NAME_PATTERN.test(name);
 }
 
-/** The leader proposes no name that the cluster version does not allow (`requiredClusterVersion`). */
 function isLockName(name: string): boolean {
   return LOCK_NAME_PATTERN.test(name);
 }

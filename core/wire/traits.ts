@@ -4,21 +4,15 @@
  *
  * Invariants:
  * - Every type has a row, and no field has a default, so an addition does not compile until each is decided.
- * - A server exits on an entry that it cannot decode, so `version` must exclude every release that cannot decode and
- *   execute the item. test/compatibility/released-decoders.test.ts checks that with their own code.
+ * - A server exits on an entry that it cannot decode, so `version` must exclude the previous release if that cannot
+ *   decode and execute the item. test/compatibility/released-decoders.test.ts checks that with its own code.
  */
 
-import { utf8Bytes } from '../base/bytes.ts';
-import { isVersion5LockName } from '../base/cluster-version.ts';
-import { OLD_KEY_PATTERN, OLD_VALUE_BYTES_MAX } from '../base/limits.ts';
 import type {
-  ClusterChange,
   Command,
   Fence,
-  KeyOperation,
   LifetimeChoice,
   Operation,
-  SessionProfile,
   TransactionWrite,
 } from '../state-machine/commands.ts';
 
@@ -35,7 +29,7 @@ export type Growth = boolean | 'while-held';
 const RECIPE_KEY = /^_bramble\/(elections|services)\//;
 
 interface Traits<Item> {
-  /** The cluster version that introduced it. Anything new needs a version that no release has yet. */
+  /** The lowest cluster version at which a leader may write it. Anything new needs a version that no release has yet. */
   readonly version: Trait<Item, number>;
   /** Whether it permanently grows the log, the record files or the tables. If so, a full disk refuses it. */
   readonly grows: Trait<Item, Growth>;
@@ -58,36 +52,36 @@ type Table<Item extends { readonly type: string }, Field extends keyof Traits<It
 /** A step has no lock of its own: only its transaction is fenced. */
 export const STEP_TRAITS: Table<TransactionWrite, 'version' | 'grows' | 'sender' | 'needsTime'> = {
   'kv-put': { version: valueStepVersion, grows: true, sender: 'writer', needsTime: false },
-  'kv-delete': { version: 4, grows: false, sender: 'writer', needsTime: false },
+  'kv-delete': { version: 5, grows: false, sender: 'writer', needsTime: false },
   'kv-cas': { version: valueStepVersion, grows: true, sender: 'writer', needsTime: false },
   'kv-add': { version: valueStepVersion, grows: true, sender: 'writer', needsTime: false },
-  'kv-check': { version: 4, grows: false, sender: 'writer', needsTime: false },
-  'kv-bind': { version: 4, grows: true, sender: 'writer', needsTime: false },
+  'kv-check': { version: 5, grows: false, sender: 'writer', needsTime: false },
+  'kv-bind': { version: 5, grows: true, sender: 'writer', needsTime: false },
   'kv-expire': { version: 5, grows: true, sender: 'writer', needsTime: true },
-  append: { version: 4, grows: true, sender: 'writer', needsTime: logHasAgeLimit },
+  append: { version: 5, grows: true, sender: 'writer', needsTime: logHasAgeLimit },
 };
 
 export const OPERATION_TRAITS: Table<Operation, keyof Traits<Operation>> = {
   acquire: {
-    version: ({ slots }) => (slots === undefined ? 1 : 4),
+    version: 5,
     grows: 'while-held',
     sender: 'writer',
     needsTime: false,
     lock: ownLock,
     frees: 'none',
   },
-  cancel: { version: 1, grows: false, sender: 'writer', needsTime: false, lock: ownLock, frees: 'lock' },
+  cancel: { version: 5, grows: false, sender: 'writer', needsTime: false, lock: ownLock, frees: 'lock' },
   'cancel-acquire': {
-    version: 3,
+    version: 5,
     grows: false,
     sender: 'writer',
     needsTime: false,
     lock: ownLock,
     frees: 'lock',
   },
-  release: { version: 1, grows: false, sender: 'writer', needsTime: false, lock: ownLock, frees: 'lock' },
+  release: { version: 5, grows: false, sender: 'writer', needsTime: false, lock: ownLock, frees: 'lock' },
   'force-release': {
-    version: ({ upToToken }) => (upToToken === undefined ? 1 : 5),
+    version: 5,
     grows: false,
     sender: 'writer',
     needsTime: false,
@@ -95,7 +89,7 @@ export const OPERATION_TRAITS: Table<Operation, keyof Traits<Operation>> = {
     frees: 'lock',
   },
   'close-session': {
-    version: 1,
+    version: 5,
     grows: false,
     sender: 'writer',
     needsTime: false,
@@ -104,7 +98,7 @@ export const OPERATION_TRAITS: Table<Operation, keyof Traits<Operation>> = {
   },
 
   append: {
-    version: 1,
+    version: 5,
     grows: true,
     sender: 'writer',
     needsTime: logHasAgeLimit,
@@ -112,7 +106,7 @@ export const OPERATION_TRAITS: Table<Operation, keyof Traits<Operation>> = {
     frees: 'none',
   },
   'create-log': {
-    version: ({ guard, keep }) => (isVersion5LockName(guard) ? 5 : keep === undefined ? 1 : 4),
+    version: 5,
     grows: true,
     sender: 'writer',
     needsTime: ({ keep }) => keep?.ageMs !== undefined,
@@ -120,43 +114,22 @@ export const OPERATION_TRAITS: Table<Operation, keyof Traits<Operation>> = {
     frees: 'none',
   },
   'keep-log': {
-    version: ({ keepsAges }) => (keepsAges === true ? 5 : 4),
+    version: 5,
     grows: false,
     sender: 'writer',
     needsTime: ({ keep }) => keep.ageMs !== undefined,
     lock: null,
     frees: 'none',
   },
-  'delete-log': { version: 1, grows: false, sender: 'writer', needsTime: false, lock: null, frees: 'none' },
-  'trim-log': { version: 1, grows: false, sender: 'writer', needsTime: false, lock: null, frees: 'none' },
+  'delete-log': { version: 5, grows: false, sender: 'writer', needsTime: false, lock: null, frees: 'none' },
+  'trim-log': { version: 5, grows: false, sender: 'writer', needsTime: false, lock: null, frees: 'none' },
 
-  'kv-put': {
-    version: keyVersion,
-    grows: true,
-    sender: 'writer',
-    needsTime: false,
-    lock: null,
-    frees: 'none',
-  },
-  'kv-delete': {
-    version: keyVersion,
-    grows: false,
-    sender: 'writer',
-    needsTime: false,
-    lock: null,
-    frees: 'none',
-  },
-  'kv-cas': {
-    version: keyVersion,
-    grows: true,
-    sender: 'writer',
-    needsTime: false,
-    lock: null,
-    frees: 'none',
-  },
+  'kv-put': { version: 5, grows: true, sender: 'writer', needsTime: false, lock: null, frees: 'none' },
+  'kv-delete': { version: 5, grows: false, sender: 'writer', needsTime: false, lock: null, frees: 'none' },
+  'kv-cas': { version: 5, grows: true, sender: 'writer', needsTime: false, lock: null, frees: 'none' },
 
   fenced: {
-    version: ({ operation }) => ('log' in operation ? 6 : Math.max(2, operationVersion(operation))),
+    version: ({ operation }) => ('log' in operation ? 6 : operationVersion(operation)),
     grows: ({ operation }) => growthOf(operation),
     sender: ({ operation }) => senderOf(operation),
     needsTime: ({ operation }, hasAgeLimit) => needsTime(operation, hasAgeLimit),
@@ -164,7 +137,7 @@ export const OPERATION_TRAITS: Table<Operation, keyof Traits<Operation>> = {
     frees: 'none',
   },
   batch: {
-    version: ({ writes }) => Math.max(4, ...writes.map((step) => read(stepRow(step).version, step))),
+    version: ({ writes }) => Math.max(5, ...writes.map((step) => read(stepRow(step).version, step))),
     grows: ({ writes }) =>
       isPublication(writes) ? 'while-held' : writes.some((step) => read(stepRow(step).grows, step)),
     sender: ({ writes }) =>
@@ -174,7 +147,7 @@ export const OPERATION_TRAITS: Table<Operation, keyof Traits<Operation>> = {
     frees: 'none',
   },
   once: {
-    version: ({ key, operation }) => Math.max(typeof key === 'string' ? 4 : 5, operationVersion(operation)),
+    version: ({ operation }) => operationVersion(operation),
     grows: ({ operation }) => growthOf(operation),
     sender: ({ operation }) => senderOf(operation),
     needsTime: true,
@@ -184,53 +157,28 @@ export const OPERATION_TRAITS: Table<Operation, keyof Traits<Operation>> = {
 
   // A client needs an id before it can delete anything, so a full disk must not refuse this operation.
   'new-client-id': { version: 5, grows: false, sender: 'writer', needsTime: true, lock: null, frees: 'none' },
-  administer: {
-    version: ({ change }) => CHANGE_VERSIONS[change.type],
-    grows: false,
-    sender: 'operator',
-    needsTime: false,
-    lock: null,
-    frees: 'none',
-  },
-};
-
-const CHANGE_VERSIONS: Readonly<Record<ClusterChange['type'], number>> = {
-  'member-add': 3,
-  'member-remove': 3,
-  'transfer-leader': 3,
-  'raise-version': 3,
-};
-
-const PROFILE_VERSIONS: Readonly<Record<SessionProfile, number>> = {
-  default: 1,
-  coursework: 1,
-  lease: 4,
-  'named-lease': 5,
+  administer: { version: 5, grows: false, sender: 'operator', needsTime: false, lock: null, frees: 'none' },
 };
 
 /** The leader itself writes every command, with the time and the waiters that it needs. */
 export const COMMAND_TRAITS: Table<Command, 'version' | 'grows'> = {
-  bootstrap: { version: 1, grows: false },
+  bootstrap: { version: 5, grows: false },
   // A client needs a session before it can delete anything.
-  'open-session': {
-    version: ({ profile, hasTable }) => Math.max(PROFILE_VERSIONS[profile], hasTable === true ? 3 : 1),
-    grows: false,
-  },
+  'open-session': { version: 5, grows: false },
   request: {
-    version: ({ operation, slot, timeMs }) =>
-      Math.max(operationVersion(operation), slot === undefined ? 1 : 3, timeMs === undefined ? 1 : 4),
+    version: ({ operation }) => operationVersion(operation),
     grows: ({ operation }) => growthOf(operation),
   },
-  'end-session': { version: 1, grows: false },
-  expire: { version: 1, grows: false },
-  'skip-waiters': { version: 2, grows: false },
-  trim: { version: 4, grows: false },
+  'end-session': { version: 5, grows: false },
+  expire: { version: 5, grows: false },
+  'skip-waiters': { version: 5, grows: false },
+  trim: { version: 5, grows: false },
   'expire-keys': { version: 5, grows: false },
   compact: { version: 5, grows: false },
 };
 
 function valueStepVersion({ keepsLifetime }: LifetimeChoice): number {
-  return keepsLifetime === true ? 6 : 4;
+  return keepsLifetime === true ? 6 : 5;
 }
 
 function ownLock({ lock }: { readonly lock: string }): string {
@@ -249,19 +197,6 @@ function logHasAgeLimit({ log }: { readonly log: string }, hasAgeLimit: HasAgeLi
 function isPublication([put, bind, ...rest]: readonly TransactionWrite[]): boolean {
   if (put?.type !== 'kv-put' || bind?.type !== 'kv-bind' || rest.length > 0) return false;
   return put.key === bind.key && RECIPE_KEY.test(put.key);
-}
-
-/** Version 4 allowed more characters in keys, and larger values. */
-function keyVersion(operation: KeyOperation): number {
-  const isOld =
-    OLD_KEY_PATTERN.test(operation.key) &&
-    !('value' in operation && exceedsOldLimit(operation.value)) &&
-    !('expect' in operation && exceedsOldLimit(operation.expect ?? ''));
-  return isOld ? 1 : 4;
-}
-
-function exceedsOldLimit(value: string): boolean {
-  return 3 * value.length > OLD_VALUE_BYTES_MAX && utf8Bytes(value) > OLD_VALUE_BYTES_MAX;
 }
 
 // --- reading them ----------------------------------------------------------------------------------------------------
@@ -288,10 +223,7 @@ function readTime<Item>(
 }
 
 function operationVersion(operation: Operation): number {
-  return Math.max(
-    read(operationRow(operation).version, operation),
-    isVersion5LockName(lockOf(operation)) ? 5 : 1,
-  );
+  return read(operationRow(operation).version, operation);
 }
 
 /** The lowest cluster version that supports this command. */

@@ -7,7 +7,6 @@
 
 import { utf8 } from '../../core/base/bytes.ts';
 import { BrambleError } from '../../core/base/errors.ts';
-import { OLD_VALUE_BYTES_MAX } from '../../core/base/limits.ts';
 import { parseValue } from '../../core/client/recipes/layout.ts';
 import { briefly, pause } from '../life-cycle/pause.ts';
 import type { Participant, Site } from '../life-cycle/resource.ts';
@@ -39,9 +38,12 @@ export interface SetUpOptions {
   readonly isLasting: boolean;
 }
 
+/** Every `status` reads the records of all nodes, so a larger one omits the digests of single files. */
+const DETAILED_BYTES_MAX = 2_048;
+
 function encode(record: SetUpRecord): string {
   const whole = JSON.stringify(record);
-  if (utf8(whole).length <= OLD_VALUE_BYTES_MAX || !record.installation) return whole;
+  if (utf8(whole).length <= DETAILED_BYTES_MAX || !record.installation) return whole;
   return JSON.stringify({ ...record, installation: { ...record.installation, files: undefined } });
 }
 

@@ -51,4 +51,26 @@ export const DIFFERENCES: readonly Difference[] = [
     reason: 'These tests run programs from before 0.15.0.',
     edits: [skip('bramble.py of release f2b6ee89')],
   },
+  {
+    kind: 'unsupported',
+    reason: 'These tests start a server below cluster version 5.',
+    edits: [
+      skip('idempotencyKey: below cluster version 4'),
+      skip('leases: below cluster version 4'),
+      skip('below cluster version 5, up-to-token'),
+    ],
+  },
+  {
+    kind: 'internals',
+    reason: 'These tests open a session with a request window, which no library of 0.15.0 requests.',
+    edits: [
+      [
+        'await raw.openSession()',
+        "(await raw.ask({ type: 'open-session', nonce: crypto.randomUUID().replaceAll('-', ''), profile: 'default' }, { wantsTable: true })).session",
+      ],
+      ["operation: { type: 'kv-put', key, value },", "slot: 0, operation: { type: 'kv-put', key, value },"],
+      skip('8 reordered requests'),
+      skip('9 mistimed requests'),
+    ],
+  },
 ];

@@ -13,7 +13,7 @@ import type { Command, Operation } from '#core/state-machine/commands.ts';
 import * as validation from '#core/state-machine/validate.ts';
 import * as codec from '#core/wire/command-codec.ts';
 import { requiredClusterVersion } from '#core/wire/traits.ts';
-import { RELEASES, type ReleaseCommit } from '#sim/release-list.ts';
+import { PREVIOUS_RELEASE, type ReleaseCommit } from '#sim/release-list.ts';
 import {
   COMMAND_TYPES,
   command,
@@ -64,7 +64,7 @@ function problemOf(release: Reader, sample: Command): string | null {
   return isValid && release.validateOperation(decoded.value.operation) !== null ? 'refuses' : null;
 }
 
-for (const { commit, clusterVersion: version } of RELEASES)
+for (const { commit, clusterVersion: version } of [PREVIOUS_RELEASE])
   test(`release ${commit} decodes and accepts every command that cluster version ${version} allows`, async (t) => {
     const release = await load(commit);
     const allowed = SAMPLES.filter((sample) => requiredClusterVersion(sample) <= version);

@@ -3,7 +3,7 @@
 import { hex } from '#core/base/bytes.ts';
 import { CODE_TABLE, REASONS } from '#core/base/codes.ts';
 import { FAULT_DIRECTIONS, SERVER_FAULT_KINDS, type ServerFault } from '#core/base/faults.ts';
-import { COUNTER_MAX, OLD_VALUE_BYTES_MAX } from '#core/base/limits.ts';
+import { COUNTER_MAX } from '#core/base/limits.ts';
 import type { Prng } from '#core/base/prng.ts';
 import type {
   ClusterChange,
@@ -56,7 +56,7 @@ function text(prng: Prng, charactersMax = 64): string {
 const name = (prng: Prng): string =>
   prng.chance(0.3) ? text(prng) : prng.pick(['a', 'job-7', 'file_0.x', 'a/b', 'a:b', 'a b', 'a'.repeat(64)]);
 const value = (prng: Prng): string =>
-  prng.chance(0.1) ? 'v'.repeat(OLD_VALUE_BYTES_MAX + prng.between(0, 2)) : text(prng, 500);
+  prng.chance(0.1) ? 'v'.repeat(2_048 + prng.between(0, 2)) : text(prng, 500);
 
 const mode = (prng: Prng): LockMode => prng.pick(keysOf<LockMode>({ exclusive: 0, shared: 0 }));
 const optional = <T>(prng: Prng, value: T): T | undefined => (prng.chance(0.5) ? value : undefined);

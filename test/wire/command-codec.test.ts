@@ -80,12 +80,12 @@ test('decodeCommand: any bytes give a command that encodes to the same bytes, or
   t.true(decodedCount > 0);
 });
 
-test('requiredClusterVersion: only the commands that were added later need more than the first cluster version', (t) => {
+test('requiredClusterVersion: a fenced write needs the next cluster version only for a log', (t) => {
   const fence = { lock: 'a', token: 1 };
   const operation = { type: 'fenced', fence, operation: { type: 'kv-delete', key: 'k' } } as const;
   const request = { type: 'request', session: 1, sequence: 1, answeredBelow: 1, unresponsive: [] } as const;
-  t.is(requiredClusterVersion({ ...request, operation: operation.operation }), 1);
-  t.is(requiredClusterVersion({ ...request, operation }), 2);
-  t.is(requiredClusterVersion({ type: 'expire', term: 1, grants: [], unresponsive }), 1);
-  t.is(requiredClusterVersion({ type: 'skip-waiters', unresponsive }), 2);
+  t.is(requiredClusterVersion({ ...request, operation: operation.operation }), 5);
+  t.is(requiredClusterVersion({ ...request, operation }), 5);
+  const ofLog = { ...operation, operation: { type: 'delete-log', log: 'l' } } as const;
+  t.is(requiredClusterVersion({ ...request, operation: ofLog }), 6);
 });
