@@ -35,7 +35,7 @@ export interface RunOptions {
   readonly observer?: Observer;
   /** The scenarios that the run must have. The seed draws the rest. */
   readonly scenarios?: readonly string[];
-  /** The earlier releases, oldest first, for the scenarios that run them. */
+  /** The releases that run beside today's code, in the scenarios that need them. */
   readonly releases?: readonly Release[];
 }
 

@@ -127,7 +127,7 @@ export const REASON_TABLE: Readonly<Record<Reason, ReasonRow>> = {
     'Use a key of role client.',
   ),
   malformed: row(
-    'An argument is invalid, or the server runs an older release that does not know the request.',
+    'An argument is invalid, or the server runs the previous release, which does not know the request.',
     'Correct the call, or upgrade all servers and run `bramble cluster-version raise`.',
   ),
   'bad-name': row(

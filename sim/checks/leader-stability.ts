@@ -39,7 +39,7 @@ export class LeaderStability {
     watchBadDisk(raft, { node, ...disk, fail: this.#fail });
   }
 
-  /** The checks that also hold for earlier releases. */
+  /** The checks that also hold for the previous release. */
   watchMessages(node: string, raft: Raft): void {
     const step = raft.step.bind(raft);
     const ready = raft.ready.bind(raft);

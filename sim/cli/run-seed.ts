@@ -47,7 +47,7 @@ export function inMacrotask<T>(run: () => T): Promise<T> {
 
 type Options<T> = Omit<T, 'seed' | 'settle'>;
 
-/** Only a run that names this scenario has earlier releases, so that other runs need no git history. */
+/** Only a run that names this scenario has the previous release, so that other runs need no git history. */
 async function releasesFor({ scenarios }: Options<RunOptions>): Promise<Pick<RunOptions, 'releases'>> {
   return scenarios?.includes('mixed-releases') ? { releases: await loadReleases() } : {};
 }
@@ -84,7 +84,7 @@ let smallLimitsModule: ReturnType<typeof loadApi> | null = null;
 
 export async function runApiSeed(seed: number, options: Options<RunOptions> = {}): Promise<Run> {
   const { releases } = await releasesFor(options);
-  // Earlier releases have only their real limits.
+  // The previous release has only its real limits.
   const isSmall = releases === undefined && hasSmallLimits(seed);
   if (isSmall) smallLimitsModule ??= withSmallLimits(loadApi);
   const { simulateApi } = await (isSmall ? smallLimitsModule! : loadApi());

@@ -141,7 +141,7 @@ export class Simulation {
 
   #mixReleases(): MixedReleases {
     const { releases = [] } = this.#options;
-    if (releases.length === 0) throw new Error('the scenario mixed-releases needs the earlier releases');
+    if (releases.length === 0) throw new Error('the scenario mixed-releases needs the previous release');
     const onFault = (kind: string, details: string): void => {
       this.#runner.countFault(kind);
       this.#runner.log?.(`fault ${kind} ${details}`);
@@ -161,7 +161,7 @@ export class Simulation {
       this.#nemesis?.sent(server, message);
     });
     dropActivityDuringBacklog(endpoint, this.cluster.network);
-    // Some checks read the state machine, which differs in earlier releases. The others cover every release.
+    // Some checks read the state machine, which differs in the previous release. The others cover both.
     const insideOf = (each: ServerProcess) => (each.runningRelease === null && each.server?.inside) || null;
     this.#guarantees.watchResponses(server.node, endpoint, {
       inside: () => insideOf(server),

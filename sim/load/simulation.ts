@@ -37,7 +37,7 @@ export const LOAD_SCRIPT_NAMES = Object.keys(SCRIPTS) as ScriptName[];
 
 const choosesReleases = (scenario: string): boolean => /^(mixed-releases$|servers=|clients=)/.test(scenario);
 
-/** Only the scenarios that name earlier releases have them, so that other runs need no git history. */
+/** Only the scenarios that name the previous release have it, so that other runs need no git history. */
 export const needsReleases = (scenarios: readonly string[]): boolean =>
   scenarios.some((name) => name === 'earlier-rate' || choosesReleases(name));
 

@@ -157,7 +157,7 @@ export async function matchPreviousRelease(stage: LoadStage): Promise<void> {
     const crowd = new Crowd(on, LOCK_CYCLES);
     await crowd.connect(64);
     await crowd.grow(64, 0);
-    // A sudden change would topple the earlier release, and any rate would match it.
+    // A sudden change would topple the previous release, and any rate would match it.
     for (let steps = 20; steps >= 0; steps--, await on.pause(50)) on.slowServers(1.5 / 1.1 ** steps);
     return crowd.measure(4_000);
   };

@@ -13,7 +13,7 @@ import type { Release, ServerProcess } from '../world/server-process.ts';
 export interface Cast {
   readonly servers: Release | null;
   readonly clients: Release | null;
-  /** If true, the followers and some of the clients run any of the earlier releases. */
+  /** If true, the followers and some of the clients run the previous release. */
   readonly isMixed: boolean;
   readonly releases: readonly Release[];
 }

@@ -1,6 +1,6 @@
 /**
- * Scenario: servers of earlier releases run beside today's, and are upgraded and rolled back while the other faults
- * strike. In the end all are upgraded, so that their states can be compared.
+ * Scenario: servers of the previous release run beside today's, and are upgraded and rolled back while the other
+ * faults strike. In the end all are upgraded, so that their states can be compared.
  */
 
 import type { Prng } from '../../core/base/prng.ts';

@@ -46,7 +46,7 @@ export function chooseScenarios(seed: number, named: readonly string[]): Scenari
   const unknown = named.find((name) => !SCENARIO_NAMES.some((known) => known === name));
   if (unknown !== undefined)
     throw new Error(`there is no scenario "${unknown}"; the scenarios are ${SCENARIO_NAMES.join(', ')}`);
-  // Earlier releases can serve the recipes' workload, since that scenario changes only the servers.
+  // The previous release can serve the recipes' workload, since that scenario changes only the servers.
   const hasBoth = named.includes('recipes') && named.includes('mixed-releases');
   const extras = EXTRAS.filter((name) => named.includes(name) && !(hasBoth && name === 'recipes'));
   if (extras.length > 1) throw new Error(`the scenarios ${extras.join(' and ')} exclude each other`);

@@ -1,6 +1,6 @@
 /**
- * Scenario: a rolling upgrade to a new cluster version. One server is temporarily rolled back, and an administrator
- * tries to raise the version too early.
+ * Scenario: a rolling upgrade from the lowest cluster version that serves to the newest. One server is temporarily
+ * rolled back, and an administrator tries to raise the version too early.
  *
  * Until every member supports the new version, no server may write anything that the old binary cannot read. The raise
  * takes effect only once it is committed. These two rules make a rollback safe.
@@ -30,6 +30,7 @@ const START_AFTER_MS = 1_000;
 const RAISE_AT_MS = [500, 1_500];
 const RAISE_RETRY_AT_MS = ROLLBACK_AT_MS + REPLACE_AFTER_MS + 50;
 const RAISE_RETRY_MS = 450;
+const EARLY_WRITES_MAX = 20;
 /** A leader's view of another server's version may be half a second old, and the leader's clock may be slow. */
 const VERSION_STALENESS_MS = 600;
 
@@ -87,7 +88,17 @@ export class Upgrade {
 
   #requestRaise(): void {
     if (this.#isRaised) return;
-    this.#options.administer((client) => client.members.raiseVersion());
+    this.#options.administer(async (client) => {
+      let isPending = true;
+      const raise = client.members
+        .raiseVersion()
+        .catch(() => {})
+        .finally(() => (isPending = false));
+      // Meanwhile, try a write that needs the new version. Its condition fails, so it changes nothing.
+      for (let tries = 0; isPending && tries < EARLY_WRITES_MAX; tries++)
+        await client.kv.cas('upgrade', 'absent', '', { keepLifetime: true }).catch(() => {});
+      await raise;
+    });
   }
 
   watch(node: string, raft: Raft): void {

@@ -1,4 +1,4 @@
-/** The parts of a release that make up a simulated client. An earlier release's parts have today's types. */
+/** The parts of a release that make up a simulated client. The previous release's parts have today's types. */
 
 import { Client } from '../../core/client/client.ts';
 import { createEndpoint } from '../../core/transport/endpoint.ts';

@@ -82,7 +82,7 @@ export interface ServerProcessOptions {
   readonly rate: number;
 }
 
-/** An earlier release's server and client library (earlier-release.ts). */
+/** The previous release's server and client library (earlier-release.ts). */
 export interface Release {
   readonly name: string;
   readonly library: ClientLibrary;

@@ -1,12 +1,12 @@
-// A rolling upgrade from a program limited to cluster version 1 to the current one: upgrade each server, roll back,
-// upgrade again, and finalize by raising the cluster version.
+// A rolling upgrade from a program limited to the lowest cluster version to the current one: upgrade each server, roll
+// back, upgrade again, and finalize by raising the cluster version.
 
 import type { ExecutionContext } from 'ava';
-import { CLUSTER_VERSION } from '#core/base/cluster-version.ts';
+import { CLUSTER_VERSION, CLUSTER_VERSION_MIN } from '#core/base/cluster-version.ts';
 import { Cluster, startWorkload } from '../support/cluster.ts';
 import { bramble, eventually, type RunOptions } from '../support/processes.ts';
 
-const OLD: RunOptions = { environment: { BRAMBLE_CLUSTER_VERSION_MAX: '1' } };
+const OLD: RunOptions = { environment: { BRAMBLE_CLUSTER_VERSION_MAX: String(CLUSTER_VERSION_MIN) } };
 const NEW: RunOptions = {};
 
 export async function upgrade(t: ExecutionContext): Promise<void> {
@@ -39,22 +39,24 @@ export async function upgrade(t: ExecutionContext): Promise<void> {
   // A busy server may respond late.
   const shows = (pattern: RegExp) =>
     eventually(async () => pattern.test((await run('cluster-version')).stdout), `it shows ${pattern}`);
-  await shows(new RegExp(`^cluster version 1\\n(n\\d: supports up to ${CLUSTER_VERSION}\\n){3}$`));
-  const fenced = ['kv', 'put', 'fenced', 'x', '--lock', 'painter'];
-  const early = await run(...fenced);
+  await shows(
+    new RegExp(`^cluster version ${CLUSTER_VERSION_MIN}\\n(n\\d: supports up to ${CLUSTER_VERSION}\\n){3}$`),
+  );
+  const newWrite = ['kv', 'put', 'key', 'x', '--keep-lifetime'];
+  const early = await run(...newWrite);
   t.is(early.code, 4);
   t.regex(early.stderr, /`bramble cluster-version raise`.*\[version-too-low\]/);
   // The raise is refused while a busy server is late with its heartbeat.
   const raise = async () => (await run('cluster-version', 'raise')).code === 0;
   await eventually(raise, 'the cluster version rises');
   await shows(new RegExp(`^cluster version ${CLUSTER_VERSION}\\n`));
-  t.is((await run(...fenced)).code, 0);
+  t.is((await run(...newWrite)).code, 0);
   await restart(NEW, ['n2']);
   t.is(await cluster.stop(cluster.member('n3')), 0);
   cluster.run = OLD;
   const ended = await cluster.begin(cluster.member('n3')).ended;
   t.is(ended.code, 78);
-  const tooNew = `the cluster is at version ${CLUSTER_VERSION}, this program supports only 1`;
+  const tooNew = `the cluster is at version ${CLUSTER_VERSION}, this program supports only ${CLUSTER_VERSION_MIN}`;
   t.true(ended.stderr.includes(tooNew), ended.stderr);
   cluster.run = NEW;
   await cluster.launch(cluster.member('n3'));
