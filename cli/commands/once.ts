@@ -29,7 +29,7 @@ export const ONCE: Command = {
   details: [
     'Start this command on every node. One node runs CMD, and the others wait. If CMD fails or its node dies, a waiting node runs it again, up to --attempts times in the period. A node that skips exits with 0; with --json it prints the reason. A run that receives a termination signal through bramble has failed, even if CMD exits with 0, unless you pass --finishes-work.',
     'A node waits for another run for the length of one period, and at least a minute. If that run has not ended by then, it says so. For a cluster that is unreachable at the start, it waits until its period is over, unless --timeout is set.',
-    'The period is fixed at the start, from this node’s clock. Days begin at midnight in --time-zone, weeks (7d) on Monday, and calendar months (1mo to 12mo) on their first day. A call up to a second early counts for the next period. A clock outside the years 2026 to 2099 is refused.',
+    'The period is fixed at the start, from this node’s clock. Days begin at local midnight, weeks (7d) on Monday, and calendar months (1mo to 12mo) on their first day. If your timer fires by UTC, pass --time-zone UTC. A call up to a second early counts for the next period. A clock outside the years 2026 to 2099 is refused.',
     'CMD receives BRAMBLE_PERIOD, BRAMBLE_ATTEMPT, BRAMBLE_LOCK and BRAMBLE_TOKEN. If the job’s lock is lost, bramble terminates CMD and all its descendants.',
   ],
   positionals: [{ name: 'NAME' }],
@@ -46,8 +46,7 @@ export const ONCE: Command = {
       name: 'time-zone',
       type: 'text',
       placeholder: 'ZONE',
-      help: 'the time zone of periods over 1h, such as Europe/Berlin',
-      default: 'UTC',
+      help: 'the time zone of periods over 1h, such as Europe/Berlin (default: the job’s recorded zone unless that is UTC, or else this machine’s)',
     },
     {
       name: 'attempts',
@@ -90,7 +89,7 @@ export const ONCE: Command = {
     const ttlMs = readTtl(context);
     const options = {
       ...period,
-      timeZone: settings.text('time-zone') as string,
+      timeZone: settings.text('time-zone') ?? undefined,
       attempts: readAttempts(context),
       overdueAfterMs: readDurationMs(context, 'overdue-after'),
       node: settings.text('node') ?? settings.text('client-name') ?? undefined,

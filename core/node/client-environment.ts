@@ -1,8 +1,9 @@
-/** Provides a client's defaults from its environment: the BRAMBLE_* variables, the host name and the wall clock. */
+/** Provides a client's defaults from its environment: the BRAMBLE_* variables, the host name, the wall clock and the time zone. */
 
 import { hostname } from 'node:os';
 import process from 'node:process';
 import { UsageError } from '../base/errors.ts';
+import { machineTimeZone } from './time-zone.ts';
 
 const DEFAULT_SERVERS = '127.0.0.1:7700';
 
@@ -18,6 +19,7 @@ export const nodeHost = {
     return hostname();
   },
   now: (): number => Date.now(),
+  timeZone: (): string | null => machineTimeZone(),
 };
 
 /**

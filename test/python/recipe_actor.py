@@ -48,7 +48,7 @@ if recipe == "once":
         lambda job: work(job.period),
         every=seconds.get("every"),
         every_months=settings.get("everyMonths"),
-        time_zone=settings.get("timeZone", "UTC"),
+        time_zone=settings.get("timeZone"),
         time_limit=time_limit,
         ttl=ttl,
     )

@@ -1,10 +1,12 @@
 /** The options of a periodic job, with their validation and defaults. */
 
 import { UsageError } from '../../base/errors.ts';
+import { isKnownZone } from '../../base/time-zones.ts';
 import { checkFunction, checkSignal, checkValue, checkWait, formatValue } from '../options/arguments.ts';
 import type { LockOptions } from '../options/types.ts';
 import { knownOptions } from '../options/validate-names.ts';
-import { checkWallClock, periodAt, type Schedule } from './periods.ts';
+import { defaultZone } from './job-zone.ts';
+import { checkWallClock, type Schedule } from './periods.ts';
 import { checkTimeLimit } from './time-limit.ts';
 
 const PERIOD_MS_MAX = 366 * 86_400_000;
@@ -15,6 +17,8 @@ export interface Host {
   readonly name: string;
   /** The wall-clock time in milliseconds since 1970. */
   now(): number;
+  /** The IANA name of its time zone, or null if that has none. Without this method, the zone is UTC. */
+  timeZone?(): string | null;
 }
 
 /** The options of `jobs.once`. Those of `client.lock` apply to the wait for another node's run. */
@@ -24,8 +28,8 @@ export interface JobOptions extends Pick<LockOptions, 'ttlMs' | 'waitMs' | 'sign
   /** Instead of `everyMs`: the number of calendar months in a period, 1 to 12. With 3, the periods are quarters. */
   readonly everyMonths?: number | undefined;
   /**
-   * The IANA time zone of periods that exceed an hour; 'UTC' by default. Set it if daylight saving time moves the job's
-   * local start time across a UTC period boundary, which would skip one run a year.
+   * The IANA time zone of periods that exceed an hour. The default is the job's recorded zone unless that is UTC, and
+   * otherwise this machine's. Pass 'UTC' if your timer fires by UTC.
    */
   readonly timeZone?: string | undefined;
   /** The maximum number of runs in one period, across all nodes; 3 by default. */
@@ -56,6 +60,8 @@ export interface JobOptions extends Pick<LockOptions, 'ttlMs' | 'waitMs' | 'sign
 }
 
 export interface JobPlan extends Schedule {
+  /** False if the caller has named no zone. `timeZone` is then provisional until the job's record is read. */
+  readonly hasOwnZone: boolean;
   /** The wall-clock time of the call. */
   readonly calledAt: number;
   readonly attempts: number;
@@ -90,7 +96,7 @@ export function planJob(options: JobOptions, host: Host, action: string): JobPla
   checkFunction(options.onOutage, 'onOutage', action);
   checkTimeLimit(options.timeLimitMs, action);
   if (options.waitMs !== undefined) checkWait(options.waitMs, action);
-  const { everyMonths, timeZone = 'UTC', atMostOnce, node = host.name } = options;
+  const { everyMonths, atMostOnce, node = host.name } = options;
   const everyMs = everyMonths === undefined ? (options.everyMs as number) : everyMonths * MONTH_MS;
   const { attempts = atMostOnce ? 1 : 3, overdueAfterMs = everyMs * 1.5 } = options;
   const invalidOptionError = (label: string, value: unknown, expected: string): UsageError =>
@@ -109,11 +115,22 @@ export function planJob(options: JobOptions, host: Host, action: string): JobPla
   checkValue(node, `${action} on this node`);
   const nowMs = host.now();
   checkWallClock(nowMs, action);
-  const plan = { calledAt: nowMs, everyMs, everyMonths, timeZone, attempts, overdueAfterMs, node };
-  try {
-    periodAt(nowMs, plan);
-    return plan;
-  } catch {
+  const hasOwnZone = options.timeZone !== undefined;
+  const { timeZone = zoneOn(host, everyMs, undefined) ?? 'UTC' } = options;
+  if (!isKnownZone(timeZone))
     throw invalidOptionError('timeZone', timeZone, 'an IANA time zone such as "Europe/Berlin"');
-  }
+  return { calledAt: nowMs, everyMs, everyMonths, timeZone, hasOwnZone, attempts, overdueAfterMs, node };
+}
+
+function zoneOn(host: Host, everyMs: number, recorded: string | undefined): string | null {
+  return defaultZone(everyMs, recorded, () => (host.timeZone ? host.timeZone() : 'UTC'));
+}
+
+/** The time zone of a call, once it has read the zone that the job has `recorded`. */
+export function zoneOf(plan: JobPlan, recorded: string | undefined, host: Host, action: string): string {
+  const zone = plan.hasOwnZone ? plan.timeZone : zoneOn(host, plan.everyMs, recorded);
+  if (zone !== null) return zone;
+  throw new UsageError(
+    `${action}: this machine's time zone has no IANA name; give the job a time zone, such as "Europe/Berlin"`,
+  );
 }

@@ -80,7 +80,7 @@ export function parseJobRecord(entry: KvEntry): JobRecord | null {
   return record.periods.every((period) => hasShape(period, PERIOD_SHAPE)) ? record : null;
 }
 
-/** The stored periods. Those that 0.9.0 stored for another schedule get the best estimate of their time. */
+/** The stored periods. Those of another schedule that lack `at` get the best estimate of their time. */
 export function historyFor(record: JobRecord | null, schedule: Schedule): AttemptedPeriod[] {
   if (record === null) return [];
   const { periods, lastRun } = record;

@@ -16,7 +16,7 @@ import type { LockHandle } from '../lock/lock-handle.ts';
 import { isRefusal } from '../request/outcome.ts';
 import type { Startup } from '../request/retry.ts';
 import { firstWithin, fullTableWarning, writeState } from './full-tables.ts';
-import { type Host, type JobOptions, type JobPlan, planJob } from './job-options.ts';
+import { type Host, type JobOptions, type JobPlan, planJob, zoneOf } from './job-options.ts';
 import {
   finishedRecord,
   historyFor,
@@ -27,8 +27,10 @@ import {
   recordForms,
   runningKey,
 } from './job-record.ts';
+import { claimRun, timeToStore } from './job-zone.ts';
 import { JOBS_PREFIX, lockName, unexpectedValueError } from './layout.ts';
 import {
+  type AttemptedPeriod,
   ClockError,
   decideRun,
   formatPeriod,
@@ -109,6 +111,16 @@ const settingsOf = ({ everyMs, everyMonths, timeZone, overdueAfterMs }: JobPlan)
 const periodWaitMs = (plan: JobPlan, at: number, leastMs: number): number =>
   Math.max(periodEndsAt(at, plan) - plan.calledAt, leastMs);
 
+/** The stored periods as they count for this call. `hasClaimed`: they differ from the record, which must follow. */
+function historyOf(
+  record: JobRecord | null,
+  call: JobCall,
+): { history: AttemptedPeriod[]; hasClaimed: boolean } {
+  const history = historyFor(record, call);
+  const claimed = call.hasOwnZone ? null : claimRun(history, call.at, call);
+  return { history: claimed ?? history, hasClaimed: claimed !== null };
+}
+
 const jobLock = (name: string, action: string): string => lockName(name, action, { suffix: '.once' });
 
 function failureExitCode(error: unknown): number {
@@ -169,26 +181,31 @@ export class Jobs {
         onOutage,
         waitMs: startWaitMs,
       });
-      const at = Math.floor(intendedTime(historyFor(stored.record, plan), plan.calledAt, plan));
+      const zoned = { ...plan, timeZone: zoneOf(plan, stored.record?.timeZone, this.#host, action) };
+      const at = Math.floor(intendedTime(historyFor(stored.record, zoned), plan.calledAt, zoned));
       const warn = fullTableWarning(
         this.#startup.logger,
         `job "${name}" continues without its ephemeral key`,
       );
-      const call = { ...plan, name, key, action, options, at, period: periodAt(at, plan), warn };
+      const call = { ...zoned, name, key, action, options, at, period: periodAt(at, zoned), warn };
       // Check before locking, so that a call for a finished period does not queue.
       const initialCheck = await this.#check(call, stored);
       if (initialCheck.type === 'skipped') return initialCheck;
       if (at > plan.calledAt) await sleep(clock, left(at - plan.calledAt));
       // A run may fail after its period has ended. The limit keeps calls from piling up behind a hung job.
-      const standbyMs = left(periodWaitMs(plan, at, Math.max(plan.everyMs, STANDBY_MS_MIN)));
+      const standbyMs = left(periodWaitMs(call, at, Math.max(plan.everyMs, STANDBY_MS_MIN)));
       lock = await this.#acquire(call, Math.min(waitMs, standbyMs), signal);
       if (lock === null && standbyMs < waitMs) return await this.#periodOver(call);
       if (lock === null) return { type: 'skipped', period: formatPeriod(call.period), reason: 'busy' };
       for (;;) {
-        const due = await this.#check(call, await this.#read(key, action));
+        const latest = await this.#read(key, action);
+        // A node in another zone may have made the job's first run meanwhile.
+        const timeZone = zoneOf(plan, latest.record?.timeZone, this.#host, action);
+        const current = { ...call, timeZone, period: periodAt(at, { ...call, timeZone }) };
+        const due = await this.#check(current, latest);
         if (due.type === 'skipped') return due;
-        const started = await this.#start(call, due, lock);
-        if (started !== null) return await this.#run(call, started, lock, job);
+        const started = await this.#start(current, due, lock);
+        if (started !== null) return await this.#run(current, started, lock, job);
       }
     } finally {
       unlink();
@@ -237,10 +254,14 @@ export class Jobs {
   async #skip(call: JobCall, { record, revision }: Stored, reason: Skipped['reason']): Promise<Skipped> {
     const skipped = { type: 'skipped', period: formatPeriod(call.period), reason } as const;
     if (record === null || reason === 'superseded') return skipped;
-    const isSame = isSameSchedule(record, call);
+    // A default zone is recorded only by a run, so that the record shows whether some caller still uses UTC.
+    const settings = { ...settingsOf(call), timeZone: call.hasOwnZone ? call.timeZone : record.timeZone };
+    const isSame = isSameSchedule(record, settings);
+    const { history, hasClaimed } = historyOf(record, call);
+    const hasChanged = !isSame || hasClaimed || record.overdueAfterMs !== call.overdueAfterMs;
     // A running job needs the record's revision to store its result.
-    if ((!isSame || record.overdueAfterMs !== call.overdueAfterMs) && record.lastRun.status !== 'running') {
-      const value = JSON.stringify({ ...record, ...settingsOf(call), periods: historyFor(record, call) });
+    if (hasChanged && record.lastRun.status !== 'running') {
+      const value = JSON.stringify({ ...record, ...settings, periods: history });
       // If this write fails, the next call repeats it.
       await this.#client.kv.put(call.key, value, { ifRevision: revision }).catch(() => {});
     }
@@ -252,7 +273,7 @@ export class Jobs {
   async #check(call: JobCall, stored: Stored): Promise<DuePeriod | Skipped> {
     const { action, period } = call;
     const { record } = stored;
-    const decision = decideRun(historyFor(record, call), period, call);
+    const decision = decideRun(historyOf(record, call).history, period, call);
     if (decision.type === 'run') return { type: 'due', attempt: decision.attempt, ...stored };
     if (decision.type === 'skip') return this.#skip(call, stored, decision.reason);
     throw new ClockError(
@@ -266,7 +287,9 @@ export class Jobs {
     due: DuePeriod,
     lock: LockHandle,
   ): Promise<{ record: JobRecord; revision: number } | null> {
-    const { key, action, period, at, node, warn } = call;
+    const { key, action, period, node, warn } = call;
+    const { history } = historyOf(due.record, call);
+    const at = call.hasOwnZone ? call.at : timeToStore(history, call.at, call, due.record?.timeZone);
     const { attempt } = due;
     const startedAt = Math.round(this.#host.now());
     const run = { period: formatPeriod(period), attempt, node, token: lock.token, startedAt };
@@ -275,11 +298,7 @@ export class Jobs {
       firstRunAt: due.record?.firstRunAt ?? startedAt,
       lastSuccessAt: due.record?.lastSuccessAt ?? null,
       lastRun: { ...run, finishedAt: null, status: 'running', exitCode: null },
-      periods: withPeriod(
-        historyFor(due.record, call),
-        { ...period, attempts: attempt, succeeded: false, at },
-        call,
-      ),
+      periods: withPeriod(history, { ...period, attempts: attempt, succeeded: false, at }, call),
     };
     const put = { put: key, value: JSON.stringify(record), ifRevision: due.revision };
     const marker = { put: runningKey(key), value: String(lock.token), bound: true };

@@ -6,8 +6,9 @@
  */
 
 import { BrambleError } from '../../base/errors.ts';
+import { localTime } from '../../base/time-zones.ts';
 
-const HOUR_MS = 3_600_000;
+export const HOUR_MS = 3_600_000;
 const WEEK_MS = 7 * 24 * HOUR_MS;
 const FIRST_MONDAY_MS = Date.UTC(1970, 0, 5);
 /** A machine without a real-time clock starts in 1970, or at the build date of its system image. */
@@ -44,7 +45,7 @@ export interface AttemptedPeriod extends Period {
   readonly succeeded: boolean;
   /**
    * The time that selected the period, in milliseconds since 1970. It assigns the run to a period of any other schedule.
-   * Release 0.9.0 did not store it.
+   * Absent in data written before 0.10.0, or on a full table.
    */
   readonly at?: number;
 }
@@ -55,15 +56,6 @@ export function formatPeriod({ start }: Period): string {
 
 export function isSameSchedule(a: Schedule, b: Schedule): boolean {
   return a.everyMs === b.everyMs && a.everyMonths === b.everyMonths && a.timeZone === b.timeZone;
-}
-
-/** @throws RangeError if the time zone is unknown */
-function localTime(timeMs: number, timeZone: string): number {
-  // Intl loads its data at the first use, which is slow on a Raspberry Pi.
-  if (timeZone === 'UTC') return timeMs;
-  const format = new Intl.DateTimeFormat('en-US', { timeZone, timeZoneName: 'longOffset' });
-  const [, sign, hours = 0, minutes = 0] = /GMT([+-])(\d+):(\d+)/.exec(format.format(timeMs)) ?? [];
-  return timeMs + (sign === '-' ? -1 : 1) * (Number(hours) * 60 + Number(minutes)) * 60_000;
 }
 
 /** Periods of up to an hour use UTC. In local time, the hour that repeats in autumn would count as already run. */

@@ -84,7 +84,7 @@ def _exit_code_of(error: BaseException) -> int:
     return 128 - code if code < 0 else code or 1  # A shell reports signal N as 128 + N.
 
 
-def _schedule_of(every: float | None, every_months: int | None, time_zone: str) -> Schedule:
+def _schedule_of(every: float | None, every_months: int | None, time_zone: str | None) -> Schedule:
     if every is None and every_months is not None:
         if not 1 <= (months := int(operator.index(every_months))) <= 12:
             raise ValueError(f"every_months must be 1 to 12, not {every_months}")
@@ -98,7 +98,10 @@ def _schedule_of(every: float | None, every_months: int | None, time_zone: str) 
 
 
 class _JobCall:
-    """One call of `once`, with the job's record as it last read or wrote it."""
+    """One call of `once`, with the job's record as it last read or wrote it.
+
+    A `schedule` without a time zone gets the default zone, which depends on the record.
+    """
 
     def __init__(self, steps: RecipeSteps, name: str, schedule: Schedule, attempts: int, overdue_ms: int) -> None:
         self._steps = steps
@@ -107,10 +110,12 @@ class _JobCall:
         self._action = f'Cannot run job "{name}"'
         self._warn = RoomWarning(f'job "{name}" continues without its ephemeral key')
         self._attempts = attempts
-        self._schedule = schedule
+        self._has_own_zone = schedule.time_zone is not None
+        self._has_claimed = False
+        self._schedule = schedule if self._has_own_zone else schedule.in_default_zone(None)
         self._overdue_ms = overdue_ms
         self._record: dict[str, Any] = {}
-        self._history = History({}, schedule)
+        self._history = History({}, self._schedule)
         self._revision = 0
         self._began, self._called_at = now(), _wall_clock_ms()
         if self._called_at not in _PLAUSIBLE_MS:
@@ -129,7 +134,7 @@ class _JobCall:
     def _settings(self) -> dict[str, Any]:
         every_ms, every_months, time_zone = self._schedule
         months = {} if every_months is None else {"everyMonths": every_months}
-        return {"everyMs": every_ms, **months, "timeZone": time_zone, "overdueAfterMs": self._overdue_ms}
+        return {"everyMs": every_ms, **months, "timeZone": time_zone or "UTC", "overdueAfterMs": self._overdue_ms}
 
     async def acquire(self, lock: Lock | AsyncLock, stop: StopSignal | None) -> JobResult | None:
         """Fixes the period and acquires the lock. Returns a result if the call is skipped instead."""
@@ -158,15 +163,21 @@ class _JobCall:
         record = {} if text is None else parse_job_record(text)
         if record is None:
             raise foreign_value_error(self._key, self._action)
+        if not self._has_own_zone:
+            self._schedule = self._schedule.in_default_zone(record.get("timeZone"))
         self._record, self._history = record, History(record, self._schedule)
 
     async def _adopt_settings(self) -> None:
         """Stores changed settings although nothing runs. The old ones would make the job overdue at the wrong time."""
-        record, is_same = self._record, self._schedule.is_stored_in(self._record)
+        record = self._record
+        # A default zone is recorded only by a run, so that the record shows whether some caller still uses UTC.
+        time_zone = self._schedule.time_zone if self._has_own_zone else record["timeZone"]
+        is_same = self._schedule._replace(time_zone=time_zone).is_stored_in(record)
+        has_changed = not is_same or self._has_claimed or record["overdueAfterMs"] != self._overdue_ms
         # A running job needs the record's revision to store its result.
-        if (not is_same or record["overdueAfterMs"] != self._overdue_ms) and record["lastRun"]["status"] != "running":
+        if has_changed and record["lastRun"]["status"] != "running":
             record.pop("everyMonths", None)
-            record.update(self._settings(), periods=self._history.stored)
+            record.update(self._settings(), timeZone=time_zone, periods=self._history.stored)
             with contextlib.suppress(Error):  # The next call repeats the write.
                 await self._steps.put(self._key, to_json(record), revision=self._revision)
         if not is_same:
@@ -176,6 +187,7 @@ class _JobCall:
     async def skipped(self) -> JobResult | None:
         """Returns None if the period is still to be run, as of the last read."""
         period = self._period
+        self._has_claimed = not self._has_own_zone and self._history.claim_run(self._at)
         if reason := self._history.skip_reason(period, self._attempts):
             if reason != "superseded":
                 await self._adopt_settings()
@@ -192,12 +204,13 @@ class _JobCall:
         started_at = _wall_clock_ms()
         context = JobContext(lock, self._period.label, self._history.attempts_in(self._period) + 1)
         run = {"period": context.period, "attempt": context.attempt, "node": node, "token": lock.token}
+        at = self._at if self._has_own_zone else self._history.time_to_store(self._at, self._record.get("timeZone"))
         self._record = {
             **self._settings(),
             "firstRunAt": self._record.get("firstRunAt", started_at),
             "lastSuccessAt": self._record.get("lastSuccessAt"),
             "lastRun": {**run, "startedAt": started_at, "finishedAt": None, "status": "running", "exitCode": None},
-            "periods": self._history.with_attempt(self._at, context.attempt),
+            "periods": self._history.with_attempt(at, context.attempt),
         }
         put = Put(self._key, to_json(self._record), self._revision)
         marker = Put(running_key(self._key), str(lock.token), bound=True)
@@ -265,7 +278,7 @@ class Jobs(RecipeSteps):
         *,
         every: float | None = None,
         every_months: int | None = None,
-        time_zone: str = "UTC",
+        time_zone: str | None = None,
         attempts: int = 3,
         overdue_after: float | None = None,
         node: str | None = None,
@@ -286,7 +299,8 @@ class Jobs(RecipeSteps):
 
         every: the length of a period: whole seconds, up to 366 days. Days begin at midnight, and weeks on Monday.
         every_months: instead of `every`, the number of calendar months in a period, 1 to 12.
-        time_zone: the IANA time zone of periods that exceed an hour. Any but UTC needs Python 3.9.
+        time_zone: the IANA time zone of periods that exceed an hour. The default is the job's recorded zone unless that
+        is UTC, and otherwise this machine's. Pass "UTC" if your timer fires by UTC. Any other name needs Python 3.9.
         attempts: how often the job may start in one period, on all nodes together. 1 means at most once.
         overdue_after: how long after its last success the job is overdue; 1.5 periods by default.
         node: this machine's name in listings; the host name by default.

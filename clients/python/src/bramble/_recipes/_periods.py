@@ -7,6 +7,8 @@ from __future__ import annotations
 
 import calendar
 import datetime
+import os
+import re
 import time
 from collections.abc import Mapping
 from typing import Any, NamedTuple
@@ -22,6 +24,8 @@ _EARLY_MAX_MS = 1000
 _LEAST_WAIT_MIN_MS = 5000
 _LEAST_WAIT_MAX_MS = 30_000
 _STANDBY_MIN_MS = 60_000
+# Two calls of a timer that fires once in each period may be this much less than a period apart.
+_TIMER_SLACK_MS = 300_000
 
 
 class Period(NamedTuple):
@@ -39,10 +43,17 @@ class Schedule(NamedTuple):
     #: With `every_months`, 30 days for each month.
     every_ms: int
     every_months: int | None
-    time_zone: str
+    #: None for this machine's zone if that has no known name, as on Windows.
+    time_zone: str | None
 
     def is_stored_in(self, record: Mapping[str, Any]) -> bool:
         return self == (record["everyMs"], record.get("everyMonths"), record["timeZone"])
+
+    def in_default_zone(self, recorded: str | None) -> Schedule:
+        """For a caller that names no zone: the job's `recorded` one unless that is UTC, or else this machine's."""
+        if recorded is not None and recorded != "UTC" and _known_offset_ms(recorded) is not None:
+            return self._replace(time_zone=recorded)
+        return self._replace(time_zone=_machine_zone() if self.every_ms > _HOUR_MS else "UTC")
 
     def period_at(self, time_ms: int) -> Period:
         local_ms = time_ms + self._offset_ms(time_ms)
@@ -83,7 +94,7 @@ class History:
         self._schedule = schedule
         self.stored: list[dict[str, Any]] = [dict(each) for each in record.get("periods", ())]
         for each in self.stored:
-            # Release 0.9.0 did not store `at`. For another schedule, this is the best estimate.
+            # `at` is absent in data written before 0.10.0, or on a full table. This is the best estimate.
             if not schedule.is_stored_in(record) or each["end"] - each["start"] != schedule.every_ms:
                 started_at = record["lastRun"]["startedAt"]
                 each.setdefault("at", started_at if each is self.stored[-1] else min(each["start"], started_at))
@@ -105,6 +116,38 @@ class History:
         if current := self._within(period):
             return time_ms if current[-1].get("at", 0) >= ends_at - 2 * early_max_ms else ends_at
         return time_ms if any(each.end == period.start for each in self._periods) else ends_at
+
+    def claim_run(self, at: int) -> bool:
+        """West of UTC, April's run at midnight UTC took place on the local 31 March, so April would run again.
+
+        Lets such a run count for the period of `at`, and returns whether there is one.
+        """
+        period = self._schedule.period_at(at)
+        for index, each in enumerate(self.stored):
+            if (each["start"], each["end"]) == period and self._follows_soon(each, at):
+                each["at"], self._periods[index] = at, period
+                return True
+        return False
+
+    def time_to_store(self, at: int, recorded_zone: str | None) -> int:
+        """East of UTC, April's run at local midnight is on 31 March in UTC, so a caller that uses UTC would repeat it.
+
+        While there is such a caller, the run is stored with the time at which that caller's period begins.
+        """
+        schedule, times = self._schedule, [each["at"] for each in self.stored if "at" in each]
+        if recorded_zone == "UTC" and any(self._follows_soon(each, at) for each in self.stored):
+            times.append(schedule._replace(time_zone="UTC").period_at(at).end)
+        # A further attempt keeps the time that the first one has chosen.
+        return int(max(each for each in (at, *times) if schedule.period_at(each) == schedule.period_at(at)))
+
+    def _follows_soon(self, run: Mapping[str, Any], at: int) -> bool:
+        """Whether a call at `at` follows `run` within the same UTC period, too early to be a timer's next call."""
+        schedule, utc = self._schedule, self._schedule._replace(time_zone="UTC")
+        if "at" not in run or run["at"] > at or utc.period_at(run["at"]) != utc.period_at(at):
+            return False
+        start, end = schedule.period_at(run["at"])
+        elapsed_ms: int = at + schedule._offset_ms(at) - run["at"] - schedule._offset_ms(run["at"])
+        return start < schedule.period_at(at).start and elapsed_ms < end - start - _TIMER_SLACK_MS
 
     def attempts_in(self, period: Period) -> int:
         return max((int(each["attempts"]) for each in self._within(period)), default=0)
@@ -136,7 +179,27 @@ def _month_start_ms(months_since_1970: int) -> int:
     return calendar.timegm((1970 + years, month + 1, 1, 0, 0, 0)) * 1000
 
 
-def _utc_offset_ms(time_ms: int, time_zone: str) -> int:
+def _machine_zone() -> str | None:
+    """The IANA name of this machine's time zone, if Python knows it."""
+    name = os.environ.get("TZ", "/etc/localtime").lstrip(":")
+    if name.startswith("/"):
+        name = re.sub(r".*/zoneinfo[^/]*/(posix/)?", "", os.path.realpath(name))
+    if re.fullmatch(r"(Etc/)?(UTC|GMT)?0?", name):
+        name = "UTC"
+    # In a container, the file of one zone may be mounted over that of another.
+    return name if _known_offset_ms(name) == _utc_offset_ms(round(time.time() * 1000), None) else None
+
+
+def _known_offset_ms(time_zone: str) -> int | None:
+    try:
+        return _utc_offset_ms(round(time.time() * 1000), time_zone)
+    except (ImportError, ValueError):
+        return None
+
+
+def _utc_offset_ms(time_ms: int, time_zone: str | None) -> int:
+    if time_zone is None:
+        return time.localtime(time_ms // 1000).tm_gmtoff * 1000
     if time_zone == "UTC":
         return 0
     import zoneinfo  # Python 3.8, on which the single file runs, lacks it.

@@ -1,0 +1,69 @@
+/**
+ * The time zone of a periodic job whose caller names none, and the change to it from UTC.
+ *
+ * Each stored run counts for the local period that contains its time `at`. That suffices for a job that cron calls once
+ * in each period. A job that is called more often has run at the start of each UTC period, and other callers may still
+ * use UTC. Such a call is recognized because it comes less than a whole period after a run of the same UTC period.
+ * `claimRun` and `timeToStore` then choose an `at` for which both zones agree that the period is done.
+ */
+
+import { isKnownZone, localTime } from '../../base/time-zones.ts';
+import { type AttemptedPeriod, HOUR_MS, periodAt, type Schedule } from './periods.ts';
+
+/** Two calls of a timer that fires once in each period may be this much less than a period apart. */
+const TIMER_SLACK_MS = 300_000;
+
+/** Null if the machine's zone is needed, but has no name. */
+export function defaultZone(
+  everyMs: number,
+  recorded: string | undefined,
+  machineZone: () => string | null,
+): string | null {
+  if (recorded !== undefined && recorded !== 'UTC' && isKnownZone(recorded)) return recorded;
+  // Such periods are the same in all zones.
+  return everyMs <= HOUR_MS ? 'UTC' : machineZone();
+}
+
+/** Whether a call at `at` follows `run` within the same UTC period, and is too early to be a timer's next call. */
+function followsSoon(run: AttemptedPeriod, at: number, schedule: Schedule): boolean {
+  if (run.at === undefined || run.at > at) return false;
+  const utc = { ...schedule, timeZone: 'UTC' };
+  if (periodAt(run.at, utc).start !== periodAt(at, utc).start) return false;
+  const { start, end } = periodAt(run.at, schedule);
+  const elapsedMs = localTime(at, schedule.timeZone) - localTime(run.at, schedule.timeZone);
+  return start < periodAt(at, schedule).start && elapsedMs < end - start - TIMER_SLACK_MS;
+}
+
+/**
+ * West of UTC, April's run at midnight UTC took place on the local 31 March, so April would run again. Returns the
+ * history in which that run counts for the period of `at`, or null if there is no such run.
+ */
+export function claimRun(
+  history: readonly AttemptedPeriod[],
+  at: number,
+  schedule: Schedule,
+): AttemptedPeriod[] | null {
+  const { start, end } = periodAt(at, schedule);
+  const index = history.findIndex(
+    (run) => run.start === start && run.end === end && followsSoon(run, at, schedule),
+  );
+  return index < 0 ? null : history.with(index, { ...(history[index] as AttemptedPeriod), at });
+}
+
+/**
+ * East of UTC, April's run at local midnight takes place on 31 March in UTC, so a caller that uses UTC would repeat it
+ * an hour later. While there is such a caller, the run is stored with the time at which that caller's period begins.
+ */
+export function timeToStore(
+  history: readonly AttemptedPeriod[],
+  at: number,
+  schedule: Schedule,
+  recordedZone: string | undefined,
+): number {
+  const { start } = periodAt(at, schedule);
+  const times = history.flatMap((run) => run.at ?? []);
+  if (recordedZone === 'UTC' && history.some((run) => followsSoon(run, at, schedule)))
+    times.push(periodAt(at, { ...schedule, timeZone: 'UTC' }).end);
+  // A further attempt keeps the time that the first one has chosen.
+  return Math.max(at, ...times.filter((time) => periodAt(time, schedule).start === start));
+}

@@ -1,0 +1,80 @@
+// The command and Python take a job's time zone from the machine, also beside the command of the previous release.
+
+import { writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import test from 'ava';
+import { machineTimeZone } from '#core/node/time-zone.ts';
+import { startGateway } from '../support/gateways.ts';
+import { bramble, startServer } from '../support/processes.ts';
+import { pythonFolder, startPython } from '../support/python.ts';
+import { previousRelease } from '../support/releases.ts';
+
+const CLOCK = `const now = Date.now, shift = Date.parse(process.env.WALL_CLOCK) - now();
+Date.now = () => now() + shift;`;
+
+test('machineTimeZone: returns the system’s name of a zone, and null for a rule', (t) => {
+  const settings = [
+    '',
+    'UTC0',
+    'Etc/UTC',
+    ':Asia/Kolkata',
+    'CET-1CEST,M3.5.0,M10.5.0/3',
+    'GMT+3',
+    '/nonexistent',
+  ];
+  t.deepEqual(settings.map(machineTimeZone), ['UTC', 'UTC', 'UTC', 'Asia/Kolkata', null, null, null]);
+  t.is(machineTimeZone('/usr/share/zoneinfo/Europe/Berlin'), 'Europe/Berlin');
+});
+
+test('each month runs once, east and west of UTC, whether the command, Python or the previous release calls', async (t) => {
+  const old = await previousRelease();
+  const server = await startServer(t, { environment: { BRAMBLE_CLUSTER_VERSION_MAX: '5' } });
+  const gateway = await startGateway(t, [server.address]);
+  const folder = await pythonFolder(t, gateway);
+  writeFileSync(join(folder, 'clock.cjs'), CLOCK);
+  const command = async (job: string, TZ: string, time: string, entry?: string): Promise<string> => {
+    const clock = { TZ, WALL_CLOCK: time, NODE_OPTIONS: `--require ${join(folder, 'clock.cjs')}` };
+    const args = ['once', job, '--every', '1mo', '--', 'printenv', 'BRAMBLE_PERIOD'];
+    const { code, stdout, stderr } = await bramble(t, args, {
+      entry,
+      environment: { ...server.environment, ...clock },
+    });
+    t.is(code, 0, stderr);
+    return stdout.toString().slice(0, 7);
+  };
+  /** Each call is a value of TZ and a time. Resolves to the month that each has run, or ''. */
+  const python = async (job: string, ...calls: (readonly [string, string])[]): Promise<string[]> => {
+    const program = `
+months = []
+for os.environ["TZ"], seconds in ${JSON.stringify(calls.map(([zone, time]) => [zone, Date.parse(time) / 1_000]))}:
+    time.tzset()
+    time.time = lambda: seconds
+    result = client.once("${job}", id, every_months=1)
+    months.append(result.period[:7] if result.ran else "")
+print(json.dumps(months))`;
+    const { stdout, stderr } = await startPython(t, folder, program, { urls: [gateway.url] }).ended;
+    t.is(stderr, '');
+    return JSON.parse(stdout.toString());
+  };
+
+  const london = 'Europe/London';
+  t.is(await command('east', london, '2031-03-01T00:00:02Z', old.entry), '2031-03');
+  t.is(await command('east', london, '2031-04-01T00:00:02+01:00'), '2031-04');
+  t.deepEqual(await python('east', ['UTC', '2031-04-20T00:00Z'], ['UTC', '2031-05-01T00:00:02+01:00']), [
+    '',
+    '2031-05',
+  ]);
+  t.is(await command('east', london, '2031-05-01T00:00:03+01:00', old.entry), '');
+  // A job that is also called in the middle of a month.
+  t.is(await command('often', london, '2031-03-15T00:00Z', old.entry), '2031-03');
+  t.deepEqual(await python('often', [london, '2031-04-01T00:00:02+01:00']), ['2031-04']);
+  t.is(await command('often', london, '2031-04-01T00:00:02Z', old.entry), '');
+
+  const rule = 'EST5EDT,M3.2.0,M11.1.0';
+  t.is(await command('west', 'America/New_York', '2031-04-01T00:00:02Z', old.entry), '2031-04');
+  const times = ['2031-04-10T12:00-04:00', '2031-04-30T23:00-04:00', '2031-05-01T00:00:02-04:00'];
+  t.deepEqual(await python('west', ...times.map((time) => [rule, time] as const)), ['', '', '2031-05']);
+  t.deepEqual(await python('west', ['America/New_York', '2031-06-01T00:00:02-04:00']), ['2031-06']);
+  const listed = await server.run(['once', 'list', 'west', '--json']);
+  t.like(JSON.parse(listed.stdout.toString()), { timeZone: 'America/New_York' });
+});
