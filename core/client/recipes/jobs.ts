@@ -13,6 +13,7 @@ import { LOCK_NAME_PATTERN } from '../../base/limits.ts';
 import { sleep } from '../../base/ports.ts';
 import { rejectGenerator } from '../callbacks.ts';
 import type { LockHandle } from '../lock/lock-handle.ts';
+import { checkNoOptions } from '../options/validate-names.ts';
 import { isRefusal } from '../request/outcome.ts';
 import type { Startup } from '../request/retry.ts';
 import { firstWithin, fullTableWarning, writeState } from './full-tables.ts';
@@ -356,6 +357,7 @@ export class Jobs {
 
   /** Lists the jobs with their last runs, sorted by name. `overdue` is by this machine's clock. */
   async list(): Promise<JobInfo[]> {
+    checkNoOptions(arguments[0], 'Cannot list the jobs');
     const { entries } = await this.#client.kv.snapshot(JOBS_PREFIX);
     const jobs = listJobs(entries, this.#host.now());
     // A run that started on a full table has no ephemeral key, so its lock shows whether it is lost.
@@ -376,6 +378,7 @@ export class Jobs {
    */
   async delete(name: string): Promise<void> {
     const action = `Cannot delete job "${name}"`;
+    checkNoOptions(arguments[1], action);
     await withTryLock(this.#client, jobLock(name, action), action, (lock) =>
       this.#client.kv.delete(JOBS_PREFIX + name, { lock }),
     );
