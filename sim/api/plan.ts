@@ -5,6 +5,7 @@
 
 import { CLUSTER_VERSION, CLUSTER_VERSION_MIN } from '../../core/base/cluster-version.ts';
 import type { Prng } from '../../core/base/prng.ts';
+import { PREVIOUS_RELEASE } from '../release-list.ts';
 
 /** Groups of operations, each with the fraction of seeds that enable it. */
 const FEATURES = {
@@ -123,6 +124,8 @@ export function forEarlierServers(plan: Plan): Plan {
   return withConcurrentAppends({
     ...plan,
     features,
+    version: PREVIOUS_RELEASE.clusterVersion,
+    raisesVersion: false,
     upgrade: 'done',
     restores: 0,
     restartsAfterTrims: false,

@@ -122,6 +122,8 @@ export class User {
     if (call.refusals.includes(reason)) return { type: 'refused', reason };
     if (error instanceof UsageError) return null;
     switch (reason) {
+      // The previous release cannot decode a request of the next version.
+      case 'malformed':
       case 'version-too-low':
         return failedIf(call.version < call.minVersion);
       case 'disk-full':

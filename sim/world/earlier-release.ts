@@ -34,7 +34,8 @@ function start(Process: typeof ServerProcess, owner: ServerProcess, options: Ser
       onFailure: (_, error) => world.onFailure(owner, error),
     },
   });
-  const { disk, starts, foundingVersion } = owner;
+  const { disk, starts } = owner;
+  const foundingVersion = Math.min(owner.foundingVersion, process.versionMax);
   const versionMax = Math.min(owner.versionMax, process.versionMax);
   Object.assign(process, { disk, starts, foundingVersion, versionMax });
   process.start();

@@ -13,7 +13,8 @@ import { collect } from '../support/collect.ts';
 import { openData, stateOf, unpackOldData } from '../support/old-data.ts';
 import { bramble, connectTo, eventually, startServer, temporaryFolder } from '../support/processes.ts';
 
-const VERSIONS = [1, 2, 3, 4, 5];
+/** Each is a cluster version. A second fixture of a version also names the release that wrote it. */
+const FIXTURES = ['1', '2', '3', '4', '5', '5-0.15.0'];
 
 async function boundKeysOf(backup: string): Promise<Set<string>> {
   const file = await BackupReader.open(backup);
@@ -22,10 +23,11 @@ async function boundKeysOf(backup: string): Promise<Set<string>> {
   return new Set(image.ok ? image.value.ephemeralKeys.map(({ key }) => key) : []);
 }
 
-for (const version of VERSIONS) {
-  const fixture = new URL(`../fixtures/cluster-version-${version}.json.gz`, import.meta.url);
+for (const name of FIXTURES) {
+  const version = Number.parseInt(name, 10);
+  const fixture = new URL(`../fixtures/cluster-version-${name}.json.gz`, import.meta.url);
 
-  test(`openStorage: a log of cluster version ${version} gives the same state after each entry as it did then`, async (t) => {
+  test(`openStorage: a log of cluster version ${name} gives the same state after each entry as it did then`, async (t) => {
     const folder = temporaryFolder(t);
     const { states } = unpackOldData(fixture, folder);
     const storage = await openData(join(folder, 'data'));
@@ -44,7 +46,7 @@ for (const version of VERSIONS) {
     for (const { id, count, chain } of logs) t.like(storage.fileState(id), { count, chain });
   });
 
-  test(`bramble server, restore: accept the data and the backup of cluster version ${version}, with equal content`, async (t) => {
+  test(`bramble server, restore: accept the data and the backup of cluster version ${name}, with equal content`, async (t) => {
     const folder = temporaryFolder(t);
     unpackOldData(fixture, folder);
     const restored = join(folder, 'restored');

@@ -13,7 +13,7 @@ import { Prng } from '#core/base/prng.ts';
 import { nodeClock } from '#core/node/clock.ts';
 import { nodeEntropy } from '#core/node/crypto.ts';
 import { foundingEntry } from '#core/server/replica/initial-state.ts';
-import type { Command, Operation } from '#core/state-machine/commands.ts';
+import type { Command, Operation, TransactionWrite } from '#core/state-machine/commands.ts';
 import { Machine } from '#core/state-machine/machine.ts';
 import { openStorage } from '#core/storage/disk-storage.ts';
 import { realFileSystem } from '#core/storage/fs/real-file-system.ts';
@@ -22,13 +22,13 @@ import { encodeCommand } from '#core/wire/command-codec.ts';
 import { encodeSnapshotPayload, type SnapshotPayload } from '#core/wire/peer-codec.ts';
 import { encodeMachine } from '#core/wire/snapshot-codec.ts';
 import { writeBackup } from '#node-manager/backup/backup-file.ts';
-import { nonce } from '../state-machine/kit.ts';
+import { acquire, nonce } from '../state-machine/kit.ts';
 import { RandomCommands } from '../state-machine/random-commands.ts';
 
 const SNAPSHOT_AT = 100;
 const ENTRIES = 450;
 /** Room for the scripted commands before the snapshot and before the end. */
-const SCRIPTED_ENTRIES = 15;
+const SCRIPTED_ENTRIES = 40;
 
 export interface OldData {
   /** Base64 by path: those of the server under `data/`, and `backup`. */
@@ -84,6 +84,41 @@ function* scripted(machine: Machine, round: number): Generator<Command, void> {
     digest: '0'.repeat(32),
     operation: { type: 'batch', fence: null, writes },
   });
+  yield { type: 'trim', log: machine.log(log)?.id ?? 0, before: (machine.log(log)?.count ?? 0) - 3 };
+  yield* lifetimes(machine, round, request);
+}
+
+/** Each kind of write to a key that has an owner and a TTL, then the end of both, under a lock that guards a log. */
+function* lifetimes(
+  machine: Machine,
+  round: number,
+  request: (operation: Operation) => Command,
+): Generator<Command, void> {
+  const lock = `jobs/${round}:a`;
+  yield request(acquire(lock));
+  const fence = { lock, token: machine.holderOf(lock)?.token ?? 0 };
+  const transaction = (...writes: TransactionWrite[]) => request({ type: 'batch', fence, writes });
+  for (const key of ['added', 'put', 'swapped', 'expired', 'released'])
+    yield transaction(
+      { type: 'kv-put', key, value: '1' },
+      { type: 'kv-bind', key },
+      { type: 'kv-expire', key, ttlMs: key === 'released' ? 1e9 : 1 },
+    );
+  yield request({ type: 'batch', fence: null, writes: [{ type: 'kv-add', key: 'added', by: 1 }] });
+  yield request({ type: 'fenced', fence, operation: { type: 'kv-put', key: 'put', value: '2' } });
+  const log = 'guarded';
+  yield request({ type: 'create-log', log, guard: lock });
+  yield transaction(
+    { type: 'kv-cas', key: 'swapped', expect: '1', value: '2' },
+    { type: 'append', log, data: Uint8Array.of(1) },
+  );
+  yield { type: 'expire-keys', timeMs: machine.timeMs + 1 };
+  yield request({ type: 'force-release', lock, upToToken: fence.token });
+  yield request({ type: 'trim-log', log, before: 1 });
+  yield request({ type: 'delete-log', log });
+  yield request({ type: 'create-log', log: `plain-${round}`, guard: null });
+  yield request({ type: 'append', log: `plain-${round}`, data: Uint8Array.of(2), fence: null });
+  yield { type: 'compact' };
 }
 
 async function make(folder: string): Promise<OldData> {
