@@ -13,7 +13,6 @@ import { ROOT } from './places.ts';
 
 export const DEBIAN_NAMES: Readonly<Record<Architecture, string>> = { arm64: 'arm64', x64: 'amd64' };
 
-/** The Ansible collection must have these files too, because it supplies them to releases whose package lacks them. */
 const BACKUP = '../ansible/roles/bramble/files';
 
 /** Maps files, relative to deploy/, to their paths on the node. */

@@ -5,6 +5,7 @@ import { execFileSync } from 'node:child_process';
 import { globSync } from 'node:fs';
 import { join } from 'node:path';
 import test from 'ava';
+import { PREVIOUS_RELEASE } from '#sim/release-list.ts';
 import { packageFor } from '../support/build.ts';
 import { Bed, type TestNode } from '../support/nodes/bed.ts';
 import { buildRelease } from '../support/nodes/release-package.ts';
@@ -31,7 +32,7 @@ test.before(async (t) => {
   t.timeout(TIMEOUT_MS);
   const packages = {
     new: await packageFor(temporaryFolder(suite)),
-    old: globSync(join(await buildRelease('ba92ad20'), 'dist/*.deb'))[0]!,
+    old: globSync(join(await buildRelease(PREVIOUS_RELEASE.commit), 'dist/*.deb'))[0]!,
   };
   bed = await Bed.open(suite);
   [pi1, pi2] = [bed.node(1), bed.node(2)];
@@ -50,33 +51,31 @@ test.after.always(async () => {
   for (const undo of undos.reverse()) await undo();
 });
 
-test.serial(
-  'an upgrade from 0.10.0 enables no backups, and doctor names the command that does',
-  async (t) => {
-    await run(`${ROLL_BACK} && bramble init && bramble kv put greeting hello && ${INSTALL}`);
-    t.is(await run(TIMER_STATE), 'disabled\ninactive\n');
-    t.regex(await run('bramble status'), /this node has no backup/);
-    const [command] = /(?<=→ sudo )[\w -]+/.exec(await doctor())!;
-    t.regex(
-      await run(command),
-      /Stored and verified \/var\/backups\/bramble\/bramble-pi1-\d{8}T\d{6}Z\.backup/,
-    );
-    t.is(await run(TIMER_STATE), 'enabled\nactive\n');
-    t.regex(await doctor(), /^ok/);
-    await run('touch --date "5 hours ago" /var/backups/bramble/*');
-    t.regex(await run('bramble status'), /newest backup is 5h old/);
-    t.true(JSON.parse(await run('bramble status --json')).backup.ageMs >= 5 * 3_600_000);
-  },
-);
+test.serial('an upgrade enables no backups, and doctor names the command that does', async (t) => {
+  await run(`${ROLL_BACK} && bramble init && bramble kv put greeting hello && bramble auto-backup disable`);
+  await run(`systemctl stop bramble-backup && rm -f /var/backups/bramble/* && ${INSTALL}`);
+  t.is(await run(TIMER_STATE), 'disabled\ninactive\n');
+  t.regex(await run('bramble status'), /this node has no backup/);
+  const [command] = /(?<=→ sudo )[\w -]+/.exec(await doctor())!;
+  t.regex(
+    await run(command),
+    /Stored and verified \/var\/backups\/bramble\/bramble-pi1-\d{8}T\d{6}Z\.backup/,
+  );
+  t.is(await run(TIMER_STATE), 'enabled\nactive\n');
+  t.regex(await doctor(), /^ok/);
+  await run('touch --date "5 hours ago" /var/backups/bramble/*');
+  t.regex(await run('bramble status'), /newest backup is 5h old/);
+  t.true(JSON.parse(await run('bramble status --json')).backup.ageMs >= 5 * 3_600_000);
+});
 
-test.serial('an upgrade from 0.10.0 keeps the user of a unit that has left its sandbox', async (t) => {
+test.serial('the package keeps root for a drop-in of 0.10.0 that has left its sandbox', async (t) => {
   const dropIns = { a: 'DynamicUser=no', b: 'DynamicUser=no\nUser=pi', c: 'Nice=1' };
-  await run(ROLL_BACK);
   for (const [name, lines] of Object.entries(dropIns)) {
     const folder = `/etc/systemd/system/bramble-failover@${name}.service.d`;
     await run(`mkdir ${folder}; echo '[Service]\n${lines}' >${folder}/override.conf`);
   }
-  t.regex(await run(INSTALL), /@a\.service\.d\/00-root\.conf/);
+  t.notRegex(await run(INSTALL), /00-root/);
+  t.regex(await run('/var/lib/dpkg/info/bramble.postinst configure 0.10.0'), /@a\.service\.d\/00-root\.conf/);
   const units = Object.keys(dropIns).map((name) => `bramble-failover@${name}`);
   const users = await run(`systemctl show --value --property=User ${units.join(' ')}`);
   t.deepEqual(users.trim().split(/\n+/), ['root', 'pi', 'bramble-service']);
@@ -114,7 +113,7 @@ test.serial('auto-backup enable: copies to another machine, and applies the othe
   t.regex(await run(enable), /Copied it to pi@/);
 });
 
-test.serial('a rollback to 0.10.0 stops neither a unit nor the backups, also after a boot', async (t) => {
+test.serial('a rollback stops neither a unit nor the backups, also after a boot', async (t) => {
   await run(ROLL_BACK);
   await bed.restartAs([pi1], 'container');
   await run('systemctl start bramble bramble-agent bramble-gateway');
@@ -154,10 +153,8 @@ test.serial('a purge keeps the backups, and says so', async (t) => {
   t.regex(said, /kept the backups in \/var\/backups\/bramble\n.*kept the backups in \/mnt\/my disk\n/);
   t.regex(await run('ls "/mnt/my disk"'), /^(bramble-pi1-\w+\.backup\n){2}$/);
   t.is(await run('find /etc /var/lib -name "*bramble*"'), '');
-  t.regex(
-    await run(`${INSTALL} && bramble init`),
-    /Warning: \/var\/backups\/bramble has backups of an earlier/,
-  );
+  await run(`${INSTALL} && bramble init`);
+  t.regex(await run('bramble doctor; true'), /backups of other clusters in \/var\/backups\/bramble/);
   await run('dpkg --purge bramble');
 });
 
