@@ -133,6 +133,7 @@ export const AGENT: Command = {
   examples: [
     'bramble agent --node n1 --server 10.0.0.11:7700 --listen 10.0.0.11:7710 --key-file observer.key --token-file agent.token',
   ],
+  checkSettings: async (context) => (await import('../agent-config.ts')).readAgentConfig(context),
   async run(context) {
     const { runAgent } = await import('../run-agent.ts');
     limitHeapGrowth();

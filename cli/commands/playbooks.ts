@@ -146,4 +146,33 @@ const PREPARE_MOVE: Command = {
   },
 };
 
-export const PLAYBOOK_COMMANDS = [UNIT_FACTS, PLAN_UNITS, APPLY_UNITS, RELEASE_UNITS, PREPARE_MOVE];
+const CHECK_UPGRADE: Command = {
+  ...CLIENT_COMMAND,
+  words: ['check-upgrade'],
+  hidden: true,
+  summary: 'Print what keeps this program from taking the node over as JSON',
+  details: [
+    'upgrade.yml runs this command from the new package, before it installs that. RELEASE is the oldest that a unit may still run.',
+  ],
+  positionals: [{ name: 'RELEASE' }],
+  flags: [
+    { name: 'stopped', type: 'switch', help: 'skip the rules that need a running cluster', isFlagOnly: true },
+    ...CLIENT_COMMAND.flags,
+  ],
+  examples: ['bramble check-upgrade 0.15.0'],
+  async run(context) {
+    await requireRoot(context);
+    const { checkUpgrade } = await import('../../node-manager/upgrade/check.ts');
+    await context.output.json(await checkUpgrade(context, context.positionals[0] as string));
+    return EXIT.fine;
+  },
+};
+
+export const PLAYBOOK_COMMANDS = [
+  CHECK_UPGRADE,
+  UNIT_FACTS,
+  PLAN_UNITS,
+  APPLY_UNITS,
+  RELEASE_UNITS,
+  PREPARE_MOVE,
+];

@@ -22,6 +22,7 @@ export const SERVER: Command = {
     'bramble server --node n1 --listen 10.0.0.11:7700 --data /var/lib/bramble --key-file cluster.key',
     'bramble server --insecure --listen 127.0.0.1:0 --data /tmp/n1',
   ],
+  checkSettings: async ({ settings, folder }) => readServerConfig(settings, folder),
   async run(context) {
     const config = readServerConfig(context.settings, context.folder);
     const { runServer } = await import('../../node-manager/server/server-command.ts');

@@ -68,6 +68,8 @@ export interface Command {
    * lacks an encryption key. A command that can work without a cluster must decide for itself.
    */
   usesSavedSettings?(settings: Settings, lacksKey: boolean): boolean;
+  /** Throws if `run` would refuse these settings, and starts nothing. The check before an upgrade calls it for each unit. */
+  checkSettings?(context: Context): Promise<unknown>;
   run(context: Context): Promise<number>;
 }
 

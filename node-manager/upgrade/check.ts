@@ -1,0 +1,129 @@
+/**
+ * The check before an upgrade, which the new program runs on a node that still has the old one. It changes nothing.
+ *
+ * Each rule returns one sentence for each problem, with what to do. A removed flag or configuration key needs no rule,
+ * because `findRefusedSettings` reads the settings as a start would.
+ */
+
+import { readlink, stat } from 'node:fs/promises';
+import { basename } from 'node:path';
+import { CLUSTER_VERSION_MIN } from '../../core/base/cluster-version.ts';
+import {
+  findCommand,
+  moveFlagsAfterCommand,
+  parseArguments,
+  unknownCommand,
+} from '../../host/parsing/arguments.ts';
+import type { Context } from '../../host/parsing/command.ts';
+import { shellWord } from '../../host/parsing/paths.ts';
+import { readSettings } from '../../host/parsing/read-settings.ts';
+import { CommandError, EXIT } from '../../host/process/exit.ts';
+import { tryTool } from '../../host/process/system-tool.ts';
+import { environmentOf, type InstalledUnit, readInstalledUnits } from './installed-units.ts';
+
+const VERSION_TIMEOUT_MS = 60_000;
+
+/** The words that each name of the program implies. */
+const PROGRAMS: ReadonlyMap<string, readonly string[]> = new Map([
+  ['bramble', []],
+  ['brambled', ['server']],
+  ['bramble-agent', ['agent']],
+]);
+
+interface VariableRule {
+  readonly name: string;
+  isRefused(value: string): boolean;
+  readonly reason: string;
+}
+
+const isOn = (value: string): boolean => /^(1|true)$/i.test(value);
+
+/** The program ignores an unknown variable, so one that was removed would lose its effect unnoticed. */
+const VARIABLES: readonly VariableRule[] = [
+  {
+    name: 'BRAMBLE_LEGACY_REQUESTS',
+    isRefused: isOn,
+    reason: 'which was removed. Change the programs that need it as the changelog says',
+  },
+  { name: 'BRAMBLE_SEND_TOKEN', isRefused: isOn, reason: 'which was removed. No agent needs it any more' },
+  {
+    name: 'BRAMBLE_CLUSTER_VERSION_MAX',
+    isRefused: (value) => !(Number(value) >= CLUSTER_VERSION_MIN),
+    reason: `which must be at least ${CLUSTER_VERSION_MIN}. The cluster version cannot be raised while a server runs with it`,
+  },
+];
+
+const restartOf = ({ id }: InstalledUnit): string => `sudo systemctl restart ${shellWord(id)}`;
+
+export function findRefusedVariables(unit: InstalledUnit): string[] {
+  return unit.variables.flatMap(({ name, value, path, isManaged }) => {
+    const rule = VARIABLES.find((each) => each.name === name);
+    if (rule === undefined || isManaged || !rule.isRefused(value)) return [];
+    return `${unit.id} has ${name}=${value}, ${rule.reason}. Delete it from ${path}, and run: sudo systemctl daemon-reload && ${restartOf(unit)}`;
+  });
+}
+
+/** Throws what the command line would throw at its start, or a bramble command that it runs as CMD. */
+async function readAsAtStart(context: Context, [program = '', ...rest]: readonly string[]): Promise<void> {
+  const implied = PROGRAMS.get(basename(program));
+  if (implied === undefined) return;
+  const { commands, environment, folder } = context;
+  const argv = [...implied, ...rest];
+  const words = findCommand(commands, argv) === null ? moveFlagsAfterCommand(commands, argv) : argv;
+  const command = findCommand(commands, words);
+  if (command === null) throw unknownCommand(commands, words);
+  const { flags, positionals, child } = parseArguments(command, words.slice(command.words.length));
+  const settings = readSettings({ command, commands, flags, environment, folder });
+  await command.checkSettings?.({ ...context, command, settings, positionals, child });
+  await readAsAtStart(context, child ?? []);
+}
+
+export async function findRefusedSettings(context: Context, unit: InstalledUnit): Promise<string[]> {
+  try {
+    await readAsAtStart(
+      { ...context, environment: environmentOf(unit.variables), folder: unit.folder },
+      unit.words,
+    );
+    return [];
+  } catch (error) {
+    if (!(error instanceof CommandError)) throw error;
+    return [
+      `The new program would not start ${unit.id}. ${error.message.replace(/(?<![.?])$/, '.')} ` +
+        `Correct or delete that setting; systemctl cat ${shellWord(unit.id)} lists the unit’s files.`,
+    ];
+  }
+}
+
+/** The release of a running bramble process, whose file an installation may have replaced since. */
+async function releaseOf(pid: number): Promise<string | null> {
+  const program = `/proc/${pid}/exe`;
+  const [path, file] = await Promise.all([readlink(program), stat(program)]).catch(() => ['', null] as const);
+  // Root must not run a program that the unit's user could have written.
+  if (!/\/bramble( \(deleted\))?$/.test(path) || file?.uid !== 0 || (file.mode & 0o022) !== 0) return null;
+  const { stdout, problem } = await tryTool(program, ['version'], VERSION_TIMEOUT_MS);
+  const release = /\d+\.\d+\.\d+/.exec(stdout)?.[0];
+  if (release === undefined)
+    throw new CommandError(`Cannot read the release of ${program}: ${problem}`, EXIT.no);
+  return release;
+}
+
+export async function findOldProcess(unit: InstalledUnit, oldest: string): Promise<string[]> {
+  const release = await releaseOf(unit.pid);
+  if (release === null || release.localeCompare(oldest, 'en', { numeric: true }) >= 0) return [];
+  return [
+    `${unit.id} still runs release ${release}, which cannot work beside the new one. Once the node has ${oldest}, run: ` +
+      `${restartOf(unit)}. To upgrade a stopped cluster, stop this unit too.`,
+  ];
+}
+
+/** `oldest` is the oldest release that may run during the upgrade. */
+export async function checkUpgrade(context: Context, oldest: string): Promise<string[]> {
+  const problems: string[] = [];
+  for (const unit of await readInstalledUnits())
+    problems.push(
+      ...(await findOldProcess(unit, oldest)),
+      ...(await findRefusedSettings(context, unit)),
+      ...findRefusedVariables(unit),
+    );
+  return problems;
+}

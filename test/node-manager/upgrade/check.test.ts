@@ -1,0 +1,98 @@
+// The rules of the check before an upgrade, on unit files in a temporary folder. The playbooks' tests have real units.
+
+import { writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import test, { type ExecutionContext } from 'ava';
+import type { Context } from '#host/parsing/command.ts';
+import { findRefusedSettings, findRefusedVariables } from '#node-manager/upgrade/check.ts';
+import { parseInstalledUnits } from '#node-manager/upgrade/installed-units.ts';
+import { ALL_COMMANDS } from '../../../bin/commands.ts';
+import { ROOT } from '../../../deploy/build/places.ts';
+import { temporaryFolder } from '../../support/processes.ts';
+
+interface Files {
+  readonly dropIn?: string;
+  readonly variables?: string;
+  /** The content of config.json in the unit's working directory. */
+  readonly config?: object;
+  /** Overrides lines of `systemctl show`. */
+  readonly shown?: string;
+}
+
+/** Checks the packaged unit `id` with these files. */
+async function check(t: ExecutionContext, id: string, files: Files): Promise<string> {
+  const folder = temporaryFolder(t);
+  const put = (name: string, text = ''): string => {
+    writeFileSync(join(folder, name), text);
+    return join(folder, name);
+  };
+  put('config.json', JSON.stringify(files.config ?? {}));
+  const units = parseInstalledUnits(`Id=${id}
+ActiveState=active
+ExecStart={ path=/usr/bin/bramble ; argv[]=/usr/bin/bramble }
+FragmentPath=${join(ROOT, 'deploy/systemd', id.replace(/@.*\./, '@.'))}
+DropInPaths=${put('own.conf', files.dropIn)}
+EnvironmentFiles=${join(folder, 'missing.env')} (ignore_errors=yes)
+EnvironmentFiles=${put('own.env', files.variables)} (ignore_errors=no)
+WorkingDirectory=${folder}
+${files.shown ?? ''}`);
+  const context = { commands: ALL_COMMANDS } as Context;
+  const problems = units.map(async (unit) => [
+    ...(await findRefusedSettings(context, unit)),
+    ...findRefusedVariables(unit),
+  ]);
+  return (await Promise.all(problems)).flat().join('\n');
+}
+
+const runs = (line: string): string => `[Service]\nExecStart=\nExecStart=${line}\n`;
+const WORKER = 'bramble-work@sum.service';
+const JOB = 'WORK_LOG=jobs\nWORK_COMMAND=sum --certain\n';
+const GATEWAY = runs('/usr/bin/bramble gateway --config config.json');
+
+test('the settings of the packaged units pass', async (t) => {
+  t.is(await check(t, WORKER, { variables: `${JOB}WORK_FLAGS=--results "my log"` }), '');
+  t.is(await check(t, 'bramble-vip@10.0.0.9.service', {}), '');
+  t.is(await check(t, 'bramble-failover@app.service', { variables: 'FAILOVER_COMMAND=sleep 1d' }), '');
+  t.is(await check(t, 'bramble-gateway.service', { dropIn: GATEWAY, config: { insecure: true } }), '');
+});
+
+test('an unknown key, an unknown flag or an invalid value is refused, wherever it is set', async (t) => {
+  const cases: [string, Files, RegExp][] = [
+    ['bramble-gateway.service', { dropIn: GATEWAY, config: { gone: true } }, /unknown key "gone"/],
+    ['bramble-agent.service', { dropIn: runs('-/usr/bin/bramble-agent \\\n --gone') }, /--gone/],
+    ['bramble-agent.service', { dropIn: runs('bramble agent --insecure --node A') }, /--node is "A"/],
+    [WORKER, { variables: `${JOB}WORK_FLAGS=--gone` }, /--gone/],
+    [WORKER, { variables: JOB, dropIn: '[Service]\nEnvironment=A=1 "WORK_TTL=a b"' }, /--ttl must be/],
+    [WORKER, { variables: 'WORK_LOG=jobs\nWORK_COMMAND=bramble kv get a --gone' }, /--gone/],
+  ];
+  for (const [id, files, expected] of cases) {
+    const problem = await check(t, id, files);
+    t.regex(problem, expected);
+    t.true(problem.startsWith(`The new program would not start ${id}.`));
+  }
+});
+
+test('a unit counts only if it runs bramble, and may start', async (t) => {
+  const refused = (shown: string) => check(t, WORKER, { variables: `${JOB}WORK_FLAGS=--gone`, shown });
+  t.is(await refused('ActiveState=inactive'), '');
+  t.is(await refused('ExecStart={ path=/bin/sh ; argv[]=/bin/sh }'), '');
+  t.not(await refused('ActiveState=failed\nUnitFileState=enabled'), '');
+  t.not(await refused('ActiveState=inactive\nTriggeredBy=sum.timer'), '');
+});
+
+test('a removed variable is refused only while it is switched on, and the playbooks will not remove it', async (t) => {
+  const on = '[Service]\nEnvironment=BRAMBLE_LEGACY_REQUESTS=true\n';
+  const problems = (dropIn: string, more = '') => check(t, WORKER, { dropIn, variables: JOB + more });
+  t.regex(await problems(on), /BRAMBLE_LEGACY_REQUESTS=true, which was removed.*Delete it from \S+own\.conf/);
+  t.regex(await problems('', 'BRAMBLE_SEND_TOKEN=1'), /Delete it from \S+own\.env/);
+  t.is(await problems(on, 'BRAMBLE_LEGACY_REQUESTS=0'), '');
+  t.is(await problems(`# Managed by bramble's Ansible roles.\n${on}`), '');
+});
+
+test('a server may be held at the lowest cluster version, but not below it', async (t) => {
+  const dropIn = runs('bramble server --insecure');
+  const heldAt = (version: number) =>
+    check(t, 'bramble.service', { dropIn, variables: `BRAMBLE_CLUSTER_VERSION_MAX=${version}` });
+  t.regex(await heldAt(4), /must be at least 5/);
+  t.is(await heldAt(5), '');
+});
