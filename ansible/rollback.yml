@@ -24,20 +24,10 @@
       vars:
         bramble_all: "{{ groups['bramble'] | map('extract', hostvars, 'bramble_found') }}"
 
-    - name: Check that every upgraded node has its previous package
-      ansible.builtin.assert:
-        that: bramble_found.build != bramble_from or bramble_found.previous != ''
-        fail_msg: "{{ inventory_hostname }} has {{ bramble_found.version }} and no previous package to return to."
-        quiet: true
-
-    - name: Guard the services
+    - name: Check that the nodes can return to their previous packages
       ansible.builtin.include_role:
         name: bramble
-        tasks_from: guard
-      vars:
-        bramble_target: "{{ bramble_found.current if bramble_found.next != '' else bramble_found.previous }}"
-        bramble_target_file: "{{ 'current' if bramble_found.next != '' else 'previous' }}.deb"
-      when: bramble_found.build == bramble_from or bramble_found.next != ''
+        tasks_from: rollback-check
 
 - name: Roll back one node at a time
   hosts: bramble

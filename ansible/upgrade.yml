@@ -1,5 +1,6 @@
 ---
 # Performs a rolling upgrade. Stops at the first node that does not become ready, and reports why. rollback.yml undoes it.
+# A cluster of a release before the previous one must be stopped as a whole first, and cannot be rolled back.
 #
 #   ansible-playbook upgrade.yml [-e bramble_packages=FOLDER_OR_URL]
 
@@ -16,19 +17,22 @@
       vars:
         bramble_needs_package: true
 
-    - name: Check that the cluster is healthy
-      ansible.builtin.include_role:
-        name: bramble
-        tasks_from: ready
-      run_once: true
-
     - name: Guard the services
       ansible.builtin.include_role:
         name: bramble
         tasks_from: guard
-      vars:
-        bramble_target: "{{ bramble_package_version }}"
       when: bramble_found.build != bramble_build
+
+- name: Prepare the cluster, or upgrade a stopped one
+  hosts: bramble
+  become: true
+  any_errors_fatal: true
+  gather_facts: false
+  tasks:
+    - name: Prepare the cluster, or upgrade a stopped one
+      ansible.builtin.include_role:
+        name: bramble
+        tasks_from: upgrade-begin
 
 - name: Upgrade one node at a time
   hosts: bramble
@@ -41,3 +45,14 @@
       ansible.builtin.include_role:
         name: bramble
         tasks_from: upgrade
+
+- name: Show the next step
+  hosts: bramble
+  become: true
+  gather_facts: false
+  tasks:
+    - name: Show the next step
+      ansible.builtin.include_role:
+        name: bramble
+        tasks_from: upgrade-end
+      when: not ansible_check_mode

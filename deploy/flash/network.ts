@@ -28,8 +28,7 @@ export function readSshHost(inventoryName: string, variables: Variables): string
 /** Returns null if the node uses DHCP. */
 export function readAddress(sshHost: string, variables: Variables, warn: Warn): StaticAddress | null {
   const prefix = readPrefix(variables);
-  // The older name wins, so that it still overrides the value in a copy of the example inventory.
-  const gateway = readIPv4(variables, 'bramble_gateway') ?? readIPv4(variables, 'bramble_router');
+  const gateway = readIPv4(variables, 'bramble_router');
   const nameServers = readValidList(variables, 'bramble_name_servers', isIPv4, 'IPv4 addresses');
   const clusterIp = readIPv4(variables, 'bramble_address');
   const isLoopback = /^127\.|^localhost$/.test(sshHost);
@@ -101,12 +100,10 @@ export function checkAddress(address: StaticAddress, timeServers: readonly strin
   if (gateway === null) {
     warn('bramble_router is not set, so the node cannot reach the internet to install packages');
   } else if (gateway === ip) {
-    throw new Error(
-      `bramble_router (or bramble_gateway) is ${gateway}, the node's own address; it must be the router's`,
-    );
+    throw new Error(`bramble_router is ${gateway}, the node's own address; it must be the router's`);
   } else if (!inSubnet(gateway, ip, prefix) || !isAssignable(gateway, prefix)) {
     throw new Error(
-      `bramble_router (or bramble_gateway) is ${gateway}, which is not a host in ${network}: set it to your router's address, or check bramble_network_prefix`,
+      `bramble_router is ${gateway}, which is not a host in ${network}: set it to your router's address, or check bramble_network_prefix`,
     );
   }
   if (nameServers.length === 0) warn('bramble_name_servers is not set, so the node cannot resolve names');

@@ -22,7 +22,7 @@ export const IDENTITY_VARIABLES = ['ansible_host', 'ansible_ssh_host', 'bramble_
 export const VARIABLES = [
   ...IDENTITY_VARIABLES,
   ...['ansible_user', 'ansible_ssh_user', 'bramble_authorized_keys'],
-  ...['bramble_network_prefix', 'bramble_router', 'bramble_gateway'],
+  ...['bramble_network_prefix', 'bramble_router'],
   ...['bramble_name_servers', 'bramble_time_servers'],
   ...['bramble_wifi_name', 'bramble_wifi_country', 'bramble_wifi_password'],
 ];

@@ -1,26 +1,28 @@
-// A node that Ansible manages keeps its backups with any combination of playbooks and package, and can return to one.
-// 0.10.0 is the last release whose playbooks installed the backup timer themselves.
+// A node that Ansible manages keeps its backups through an upgrade and a rollback, and can return to one.
 
 import { execFileSync } from 'node:child_process';
 import { join } from 'node:path';
 import test from 'ava';
-import { extractRelease } from '#sim/cli/releases.ts';
-import { RELEASES } from '#sim/release-list.ts';
+import { PREVIOUS_RELEASE } from '#sim/release-list.ts';
 import { packageFor } from '../support/build.ts';
 import { Bed } from '../support/nodes/bed.ts';
 import { Deployment, PLAYBOOKS } from '../support/nodes/deployment.ts';
 import { buildRelease } from '../support/nodes/release-package.ts';
-import { offerPackages } from '../support/nodes/repository.ts';
 import { eventually } from '../support/processes.ts';
 
 const FOLDER = '/mnt/my backups';
 
 test.serial(
-  'backups continue after upgrade.yml, site.yml and rollback.yml, and with an older bramble_version',
+  'backups continue after upgrade.yml, site.yml and rollback.yml, and with the previous bramble_version',
   async (t) => {
     t.timeout(30 * 60_000);
-    const checkout = await buildRelease('ba92ad20');
-    const older = ['-e', `bramble_packages=${join(checkout, 'dist')}`, '-e', 'bramble_version=0.10.0'];
+    const checkout = await buildRelease(PREVIOUS_RELEASE.commit);
+    const older = [
+      '-e',
+      `bramble_packages=${join(checkout, 'dist')}`,
+      '-e',
+      `bramble_version=${PREVIOUS_RELEASE.version}`,
+    ];
     const bed = await Bed.open(t);
     const node = bed.node(1);
     const deployment = new Deployment(t, bed);
@@ -34,9 +36,9 @@ test.serial(
     deployment.describe([node], { prometheus: false, variables });
     const run = (line: string): Promise<string> => bed.on(node, line);
     await run('mkdir "/srv/my metrics"');
-    const backsUpWith = async (units: '/etc' | '/usr/lib'): Promise<void> => {
+    const backsUp = async (): Promise<void> => {
       const timer = await run('systemctl show bramble-backup.timer');
-      for (const line of ['ActiveState=active', 'UnitFileState=enabled', `FragmentPath=${units}/`])
+      for (const line of ['ActiveState=active', 'UnitFileState=enabled', 'FragmentPath=/usr/lib/'])
         t.true(timer.includes(`\n${line}`), line);
       t.deepEqual(timer.match(/OnCalendar=\S+ \S+/g), ['OnCalendar=*-*-* 05:17:00']);
       t.is(await run('find /etc/systemd -name "bramble*" -xtype l'), '');
@@ -49,55 +51,21 @@ test.serial(
     await deployment.succeed('site.yml', ...older);
     deployment.usePlaybooks(PLAYBOOKS);
     await deployment.succeed('upgrade.yml');
-    await backsUpWith('/etc');
+    await backsUp();
     await deployment.succeed('site.yml');
-    await backsUpWith('/usr/lib');
+    await backsUp();
     await deployment.succeed('rollback.yml');
-    await backsUpWith('/etc');
+    await backsUp();
     t.deepEqual((await deployment.succeed('site.yml', ...older)).changed, { pi1: 0 });
 
     await deployment.succeed('site.yml', ...older, '-e', 'bramble_backup=false');
     t.is(await run('find /etc -name "bramble-backup*" -o -path "/etc/bramble/backup*"'), '');
     await deployment.succeed('site.yml', ...older);
-    await backsUpWith('/etc');
+    await backsUp();
     await deployment.succeed('upgrade.yml');
-    await backsUpWith('/usr/lib');
+    await backsUp();
   },
 );
-
-for (const { version, commit } of RELEASES.filter(({ clusterVersion }) => clusterVersion >= 5)) {
-  test.serial(`the playbooks of ${version} install, upgrade and remove today’s package`, async (t) => {
-    t.timeout(30 * 60_000);
-    // 0.9.0 needs the oldest Ansible and Debian, and has no virtual addresses.
-    const isEarlier = version === '0.9.0';
-    const bed = await Bed.open(t, isEarlier ? 'oldest' : undefined);
-    const node = bed.node(1);
-    const deployment = new Deployment(t, bed);
-    await Promise.all([bed.start(node), deployment.package('99.0.0')]);
-    deployment.usePlaybooks(join(extractRelease(commit), 'ansible'), { isEarlier });
-    const vip = bed.node(43).address;
-    if (!isEarlier) await offerPackages(bed, node, ['iputils-arping']);
-    const variables = { bramble_version: '99.0.0', ...(!isEarlier && { bramble_vips: [{ address: vip }] }) };
-    deployment.describe([node], { prometheus: false, variables });
-    // The playbooks of 0.9.0 write no client settings on a node.
-    const settings = `export BRAMBLE_SERVERS=${node.address} BRAMBLE_KEY_FILE=/etc/bramble/client.key; `;
-    const run = (line: string): Promise<string> => bed.on(node, (isEarlier ? settings : '') + line);
-
-    await deployment.succeed('site.yml');
-    await run('bramble kv put greeting hello && systemctl start bramble-backup');
-    t.regex(await run('ls /var/backups/bramble'), /^bramble-pi1-\w+\.backup$/m);
-    if (!isEarlier) t.true((await run('ip address')).includes(` ${vip}/32 `));
-    t.deepEqual((await deployment.succeed('site.yml')).changed, { pi1: 0 });
-
-    await packageFor(deployment.packages, { version: '99.0.1' });
-    await deployment.succeed('upgrade.yml', '-e', 'bramble_version=99.0.1');
-    t.regex(await run('bramble status --json'), /"version":"99\.0\.1"/);
-    t.is(await run('bramble kv get greeting'), 'hello\n');
-    t.is(await run('systemctl --failed --plain --no-legend list-units "bramble*"'), '');
-    await deployment.succeed('reset.yml', '-e', 'reset_confirmed=yes');
-    t.is(await run('find /etc /usr/bin /var/lib -name "bramble*"'), '');
-  });
-}
 
 test.serial(
   'restore.yml names a member that has left the inventory, and the agent reports its return',

@@ -26,9 +26,6 @@ async function occupyApt(argument: string, node = original): Promise<void> {
   await bed.on(node, `systemd-run -p Type=notify -p NotifyAccess=all python3 -c '${BUSY_APT}' '${argument}'`);
 }
 
-const gatewayEnvironment = () =>
-  bed.on(original, 'cat /proc/$(systemctl show -p MainPID --value bramble-gateway)/environ');
-
 async function members(): Promise<string[]> {
   const { stdout } = await deployment.start(['status', '--json', '--timeout', '1m']).ended;
   return JSON.parse(stdout.toString()).members.map(({ id }: { id: string }) => id);
@@ -81,12 +78,7 @@ test.serial(
     printf '[Service]\\nExecStart=\\nExecStart=sh -c "sleep 60; exec ${server}"\\n' | install -D -m 644 /dev/stdin ${dropIn}`,
     );
     await occupyApt('--install');
-    const { output } = await deployment.succeed(
-      'upgrade.yml',
-      '-e',
-      'bramble_patience=10 bramble_gateway_legacy_requests=yes',
-    );
-    t.regex(await gatewayEnvironment(), /BRAMBLE_LEGACY_REQUESTS=true/);
+    const { output } = await deployment.succeed('upgrade.yml', '-e', 'bramble_patience=10');
     t.regex(output, /RETRYING.*Run dpkg once it is free/);
     t.regex(await bed.on(original, 'systemctl show bramble'), /^ExecStart=.*sleep 60.* pid=[1-9]/m);
     await bed.on(original, `rm ${dropIn}; systemctl daemon-reload`);
@@ -111,7 +103,6 @@ test.serial(
     t.deepEqual(await members(), ['pi1']);
     await deployment.succeed('site.yml');
     t.deepEqual(await members(), ['pi1', 'pi2']);
-    t.notRegex(await gatewayEnvironment(), /LEGACY/, 'site.yml clears a setting that the inventory lacks');
   },
 );
 

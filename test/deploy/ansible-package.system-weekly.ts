@@ -19,7 +19,6 @@ const FILES: Readonly<Record<string, string>> = {
   [`good/${deb(version)}`]: 'new',
   'good/SHA256SUMS': `${sum('other')}  bramble-linux-x64\n${sum('new')}  ${deb(version)}\n`,
   [`bare/${deb('1.0.0')}`]: 'bare',
-  [`used/${deb('0.1.0')}`]: 'old',
   [`used/${deb(version)}`]: 'new',
   'used/SHA256SUMS': `${sum('new')}  ${deb(version)}\n`,
   [`damaged/${deb('2.0.0')}`]: 'truncated',
@@ -45,8 +44,6 @@ const CASES: Readonly<Record<string, Case>> = {
   'folder-damaged': { from: 'damaged', version: '2.0.0', expected: /does not have the checksum/ },
   'folder-empty': { from: 'none', expected: /does not exist.*npm run build/ },
   'other-version': { from: 'good', version: '0.8.0', expected: /does not exist.*remove bramble_version/ },
-  'legacy-pin': { from: 'good', version: '0.1.0', expected: 'new' },
-  'legacy-package': { from: 'used', version: '0.1.0', expected: 'old' },
   url: { from: 'URL/good/ ', expected: 'new' },
   'url-again': { from: 'URL/good', expected: 'new' },
   'url-rebuilt': { from: 'URL/rebuilt', version: '3.0.0', expected: 'rebuilt' },
@@ -95,5 +92,4 @@ test('package.yml: takes a verified package from a folder or URL, also in check 
   }
   t.is(requested.filter((path) => path === `/good/${deb(version)}`).length, 1);
   t.false(requested.some((path) => path.includes('offline')));
-  t.regex(played.stdout.toString(), /bramble_version is 0\.1\.0.* legacy-pin gets/);
 });

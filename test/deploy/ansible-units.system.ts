@@ -2,7 +2,7 @@
 
 import { execFileSync } from 'node:child_process';
 import { globSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs';
-import { join } from 'node:path';
+import { dirname, join } from 'node:path';
 import test from 'ava';
 import { ROOT } from '../../deploy/build/places.ts';
 import { temporaryFolder } from '../support/processes.ts';
@@ -12,7 +12,7 @@ const UNIT = 'bramble-failover@app.service';
 
 /** Evaluates a Python expression once for each list of `args`. */
 function evaluate<Result>(expression: string, cases: readonly unknown[][]): Result[] {
-  const script = `import json, sys, guard, inventory, node, play, released, schedule, scripted_node
+  const script = `import json, sys, guard, inventory, node, play, schedule, scripted_node
 print(json.dumps([${expression} for args in json.load(sys.stdin)]))`;
   const env = { PYTHONPATH: `${MODULES}:${import.meta.dirname}` };
   return JSON.parse(
@@ -393,46 +393,6 @@ test('report: warns of a service or a worker that runs nowhere', (t) => {
   for (const text of [vacant, failing, worker]) t.regex(text!, /Warning: app runs nowhere/);
 });
 
-test('released: writes an address for 0.12.0 as its own playbooks did', (t) => {
-  const stub = 'setattr(released, "read_text", lambda _: "$VIP_COMMAND")';
-  const entry = { address: '10.0.0.9', last_resort: true, command: 'sleep 1d', ttl: null };
-  t.deepEqual(evaluate(`${stub} or released.format_address(inventory.Entry("vip", args[0]))`, [[entry]]), [
-    "# Written by Ansible from bramble_vips.\nVIP_COMMAND='sleep 1d'\nBRAMBLE_LAST_RESORT=True\n",
-  ]);
-});
-
-test('released: names what an earlier release lacks for a unit', (t) => {
-  const cases = [
-    ['vip', 'bramble vip a --folder /a -- app', '0.11.0', '--folder'],
-    ['failover', 'bramble elect a --container a', '0.9.0', '--container'],
-    ['failover', 'bramble elect a -- app --folder /a', '0.9.0', null],
-    ['vip', 'bramble vip a --folder /a -- app', '1.0.0', null],
-    ['vip', '', '0.9.0', 'bramble-vip@'],
-    ['work', '', '0.11.0', 'bramble-work@'],
-  ];
-  t.deepEqual(
-    evaluate('released.missing_feature(args[0], released.find_needs(args[1], ""), args[2])', cases),
-    cases.map((each) => each[3]),
-  );
-});
-
-test('released: release 0.12.0 cannot run a worker with --tag', (t) => {
-  const stubs = 'setattr(released, "installed_version", lambda: "0.13.0")';
-  const cases = [
-    ['WORK_FLAGS=--tag --results a', '0.12.0', '--tag'],
-    ['WORK_LOG=a\nWORK_FLAGS="--results b --tag"', '0.12.0', '--tag'],
-    ['WORK_FLAGS=--tag --results a', '0.13.0', null],
-    ['WORK_FLAGS=\nWORK_COMMAND=sha256sum --tag', '0.12.0', null],
-  ];
-  t.deepEqual(
-    evaluate(
-      `${stubs} or released.missing_feature("work", released.find_needs("", args[0]), args[1])`,
-      cases,
-    ),
-    cases.map((each) => each[2]),
-  );
-});
-
 test('guard: a service must be as well after a restart as before it', (t) => {
   const well = { kind: 'election', level: 'ok', state: 'ok', on: ['a'], standbys: ['b'], problems: [] };
   const degraded = { ...well, level: 'warning', state: 'degraded', problems: ['c is down'] };
@@ -453,48 +413,25 @@ test('guard: a service must be as well after a restart as before it', (t) => {
   );
 });
 
-test('released: removes only what the inventory has written', (t) => {
-  const files = [
-    ['vip', ''],
-    ['failover', ''],
-    ['work', ''],
-    ['failover', ' from bramble_services.'],
-    ['work', ' from bramble_workers.'],
-  ];
-  const count = 'int(released.is_declared(args[0], "# Written by Ansible" + args[1]))';
-  t.deepEqual(evaluate(count, files), [1, 0, 0, 1, 1]);
-  const dropIns = [
-    ['stop_signal', ''],
-    ['stop_signal', 'a --folder /a'],
-    ['folder', 'a --folder /a'],
-  ];
-  t.deepEqual(evaluate('released.is_declared_drop_in("# The entry has: " + args[0], args[1])', dropIns), [
-    true,
-    false,
-    true,
-  ]);
-});
-
 test('node: retries for the rows if status fails', (t) => {
-  const stubs =
-    'setattr(node, "read_units", iter(args[1:]).__next__) or setattr(released, "installed_version", lambda: args[0])';
-  const cases = ['0.12.0', '0.10.0'].map((version) => [
-    version,
-    ...[null, 'row'].map((row) => [{ process: 'active', row }]),
-  ]);
-  t.deepEqual(evaluate(`${stubs} or node.read_baseline()[0]["row"]`, cases), ['row', null]);
+  const reads = [null, 'row'].map((row) => [{ process: 'active', row }]);
+  const stub = 'setattr(node, "read_units", iter(args).__next__)';
+  t.deepEqual(evaluate(`${stub} or node.read_baseline()[0]["row"]`, [reads]), ['row']);
 });
 
-test('node: reads the units without the program if that is broken', (t) => {
-  const program = 'setattr(node, "call", lambda *_, stdin: released.call("/bin/sh", "-c", args[0]))';
-  const files = 'setattr(released, "read_units", lambda _: "files")';
-  const cases = [['exit 1'], ['exit 2'], ['echo garbage'], ['echo []']];
-  t.deepEqual(evaluate(`${program} or ${files} or node.read_units()`, cases), [
-    'files',
-    'files',
-    'files',
-    [],
-  ]);
+test('guard: finds the units whose saves fail without the program, which may be broken', (t) => {
+  const root = temporaryFolder(t);
+  for (const file of ['failover/app/unsaved', 'vip/10.0.0.9/state']) {
+    mkdirSync(dirname(join(root, `run/bramble-${file}`)), { recursive: true });
+    writeFileSync(join(root, `run/bramble-${file}`), '');
+  }
+  const stubs =
+    'setattr(node, "call", None) or setattr(node, "Path", lambda path: play.snapshot.Path(args[0] + path))';
+  const [problems] = evaluate<string[]>(`${stubs} or guard.check({"all": True})["problems"]`, [[root]]);
+  t.deepEqual(
+    problems?.map((each) => each.split(' cannot save')[0]),
+    [UNIT],
+  );
 });
 
 test('the script for a node has each module, after those that it imports', (t) => {
@@ -506,22 +443,4 @@ test('the script for a node has each module, after those that it imports', (t) =
       readFileSync(join(MODULES, `${name}.py`), 'utf8'),
       new RegExp(`^(from|import) (${sent.slice(at).join('|')})\\b`, 'm'),
     );
-});
-
-test('guard: a rollback refuses during a stop or a rescue, on any node', (t) => {
-  const cases = [
-    STOPPED,
-    { state: 'stopped', row: null },
-    { state: 'rescuing' },
-    { row: { state: 'rescued' } },
-    {},
-  ];
-  const problems = evaluate<string[]>(
-    'guard.describe_by_hand(args)',
-    cases.map((more) => [{ ...STANDBY, name: 'app', lock: 'app', ...more }]),
-  );
-  t.deepEqual(
-    problems.map((each) => /failover (\w+) app/.exec(each.join())?.[1]),
-    ['start', 'start', 'rescue', 'rescue', undefined],
-  );
 });

@@ -34,9 +34,13 @@ test.before(async (t) => {
   const bed = await Bed.open(teardown);
   const nodes = [bed.node(1), bed.node(2), bed.node(3), bed.node(4)] as const;
   const deployment = new Deployment(teardown, bed);
-  // The broken version exits at once, like a binary for another architecture.
+  // The broken version passes the check before an upgrade, and then exits at once.
   const broken = join(deployment.folder, 'broken');
-  writeFileSync(broken, '#!/bin/sh\necho "this version is broken" >&2\nexit 1\n', { mode: 0o755 });
+  writeFileSync(
+    broken,
+    '#!/bin/sh\n[ "$1" = version ] && exit\necho "this version is broken" >&2\nexit 1\n',
+    { mode: 0o755 },
+  );
   await deployment.package(FIRST);
   await deployment.package(BROKEN, { program: broken });
   await Promise.all(nodes.slice(0, 3).map((node) => bed.start(node)));

@@ -1,15 +1,12 @@
 // Mistakes in an inventory, on three nodes with an installed web server. Most steps run only the role's tasks for
 // services, because a whole site.yml takes a minute longer.
 
-import { execFileSync } from 'node:child_process';
-import { globSync, writeFileSync } from 'node:fs';
+import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import test, { type ExecutionContext } from 'ava';
 import { stringify } from 'yaml';
-import { PREVIOUS_RELEASE } from '#sim/release-list.ts';
 import { deployedCluster } from '../support/nodes/deployed-cluster.ts';
 import { type Played, problems } from '../support/nodes/deployment.ts';
-import { buildRelease } from '../support/nodes/release-package.ts';
 import { eventually, shared } from '../support/processes.ts';
 
 const INSTALL = `set -e; mkdir /srv/notes /etc/notes; echo precious >/srv/notes/index.html; echo blue >/etc/notes/colour
@@ -21,7 +18,6 @@ const APP = { name: 'app', command: 'sleep 1d', environment: { ID: 1234567890123
 const UNCHANGED = { pi1: 0, pi2: 0, pi3: 0 };
 
 const setUp = shared(test, async (scope) => {
-  const [released] = globSync(join(await buildRelease(PREVIOUS_RELEASE.commit), 'dist/*.deb'));
   const cluster = await deployedCluster(scope);
   await Promise.all(cluster.nodes.map((node) => cluster.bed.on(node, INSTALL)));
   const shortPlay = join(cluster.deployment.folder, 'services.yml');
@@ -32,7 +28,7 @@ const setUp = shared(test, async (scope) => {
     shortPlay,
     stringify([{ hosts: 'bramble', become: true, any_errors_fatal: true, gather_facts: false, tasks }]),
   );
-  return { ...cluster, shortPlay, released };
+  return { ...cluster, shortPlay };
 });
 
 function play(variables: object, playbook = setUp().shortPlay, ...flags: string[]): Promise<Played> {
@@ -180,24 +176,3 @@ step('the next play repairs a service that runs nowhere', async (t) => {
   ends(t, await declare({ ...NOTES, folder: '/srv/notes' }), 'passed', /election {2}notes {2}ok/);
   await isServed();
 });
-
-step(
-  `a rollback to ${PREVIOUS_RELEASE.version} keeps the service running, and its entry unchanged`,
-  async (t) => {
-    const { bed, nodes, deployment, released } = setUp();
-    for (const { address } of nodes)
-      execFileSync('scp', ['-q', ...bed.sshOptions, released!, `pi@${address}:previous.deb`]);
-    await onAll('cp ~pi/previous.deb /var/cache/bramble');
-    const [program] = await onAll('cksum /usr/bin/bramble');
-    await deployment.succeed('rollback.yml');
-    t.false((await onAll('cksum /usr/bin/bramble')).includes(program!));
-    await isServed();
-    const { changed } = ends(
-      t,
-      await declare({ ...NOTES, folder: '/srv/notes' }),
-      'passed',
-      /election {2}notes {2}ok/,
-    );
-    t.deepEqual(changed, UNCHANGED);
-  },
-);

@@ -90,12 +90,6 @@ test.serial('a refused entry disables nothing and creates nothing', async (t) =>
   );
 });
 
-test.serial('a release that lacks folders is refused', async (t) => {
-  const problemsOf = async (version: string) => (await guard('check', [], { all: true, version })).problems;
-  t.regex((await problemsOf('0.11.0')).join(), /notes\.service, because it lacks --folder/);
-  t.deepEqual(await problemsOf('0.12.0'), []);
-});
-
 test.serial('the saves follow a new name', async (t) => {
   t.deepEqual((await guard('remove', [DIARY])).changed, [unitOf('notes')]);
   await apply(DIARY);

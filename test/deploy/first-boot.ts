@@ -83,7 +83,7 @@ async function buildPackages(): Promise<void> {
 async function flash(): Promise<void> {
   const variables = {
     bramble_authorized_keys: [`${bed.sshKey}.pub`],
-    bramble_gateway: monitor.address,
+    bramble_router: monitor.address,
     bramble_name_servers: [monitor.address],
     bramble_time_servers: [monitor.address],
     raspberrypi_model_file: '/boot/model',

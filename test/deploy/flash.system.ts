@@ -16,7 +16,7 @@ const INVENTORY = `
 bramble:
   vars:
     bramble_authorized_keys: ['${KEY}']
-    bramble_gateway: 192.168.1.1
+    bramble_router: 192.168.1.1
     bramble_time_servers: [192.168.1.1]
   hosts:
     pi1:
@@ -149,10 +149,10 @@ test('flash --show: reads the settings as Ansible does, from YAML with variable 
     writeFileSync(path, text);
     return path;
   };
-  const vars = `ansible_user: admin\nbramble_gateway: 10.0.0.1\nbramble_authorized_keys: ['${KEY}']\n`;
+  const vars = `ansible_user: admin\nbramble_router: 10.0.0.1\nbramble_authorized_keys: ['${KEY}']\n`;
   file('vars/group_vars/all.yml', `${vars}net: 10.0.0\n`);
   file('vars/host_vars/pi1.yml', 'ansible_host: "{{ net }}.21"\n');
-  const ini = `[bramble]\npi[1:3] ansible_host=10.0.0.21\n[all:vars]\nansible_user=admin\nbramble_gateway=10.0.0.1\nbramble_authorized_keys=['${KEY}']\n`;
+  const ini = `[bramble]\npi[1:3] ansible_host=10.0.0.21\n[all:vars]\nansible_user=admin\nbramble_router=10.0.0.1\nbramble_authorized_keys=['${KEY}']\n`;
   const inventories = [
     file('vars/inventory.yml', 'bramble: { hosts: { pi1: { ansible_host: 10.0.0.11 } } }\n'),
     file('ini/hosts.ini', ini),

@@ -4,6 +4,7 @@
 import { globSync, writeFileSync } from 'node:fs';
 import { basename, join } from 'node:path';
 import test, { type ExecutionContext } from 'ava';
+import { PREVIOUS_RELEASE } from '#sim/release-list.ts';
 import {
   boot,
   host,
@@ -110,7 +111,7 @@ async function injectFault(home: Home): Promise<void> {
 }
 
 /** pi1 is switched off until the others have moved. */
-async function move(home: Home, { isUpgraded }: { isUpgraded: boolean }): Promise<void> {
+async function move(home: Home): Promise<void> {
   const { t, bed, laptop } = home;
   const vip = bed.node(43).address;
   await onAll(home, `systemctl enable --now bramble-vip@${vip}`);
@@ -119,8 +120,7 @@ async function move(home: Home, { isUpgraded }: { isUpgraded: boolean }): Promis
   const advice = `sudo bramble init --listen ${host(home, 'pi2').address}`;
   for (const command of ['doctor', 'init'])
     t.true((await laptop.run(`ssh -t pi2 sudo bramble ${command}`)).stdout.includes(advice), command);
-  // The upgrade has left the old server running.
-  if (!isUpgraded) await until(home, 'pi2', `journalctl -u bramble | grep -qF '${advice}'`);
+  await until(home, 'pi2', `journalctl -u bramble | grep -qF '${advice}'`);
   t.regex((await laptop.run('bramble status --timeout 1s')).stderr, /new addresses.*bramble join/);
 
   const [example] = manualSteps('operations/new-addresses.md', '--listen');
@@ -187,7 +187,7 @@ async function refuseClone(home: Home): Promise<void> {
   await bed.cutPower(clone);
 }
 
-/** Every unit of 0.10.0 must start on the files that this release has written. */
+/** Every unit of the previous release must start on the files that this release has written. */
 async function rollBack(home: Home): Promise<void> {
   const restart = `systemctl restart ${UNITS} && bramble follow-members && bramble lock door -- true`;
   for (const deb of [home.releasedPackage, home.package]) {
@@ -242,33 +242,29 @@ async function restore(home: Home): Promise<void> {
 }
 
 for (const isUpgraded of [false, true]) {
-  const title = isUpgraded ? 'a cluster that 0.10.0 set up' : 'a new cluster';
+  const title = isUpgraded ? 'a cluster that the previous release set up' : 'a new cluster';
   test.serial(
     `${title} keeps its data through a fault, a new router, Ansible and the loss of all nodes`,
     async (t) => {
       t.timeout(TIMEOUT_MS);
       const scope = new Scope();
       t.teardown(scope.close);
-      const releasedPackage = globSync(join(await buildRelease('ba92ad20'), 'dist/*.deb'))[0]!;
+      const releasedPackage = globSync(join(await buildRelease(PREVIOUS_RELEASE.commit), 'dist/*.deb'))[0]!;
       const home: Home = { ...(await openHome(scope)), t, releasedPackage, steps: [] };
-      const { laptop } = home;
       await install(home, isUpgraded ? releasedPackage : home.package);
       await form(home);
       await joinLaptop(home);
       await finishStep(home, 'form the cluster');
       if (isUpgraded) {
         await install(home, home.package);
-        for (const name of NAMES) await laptop.type(`ssh -t ${name} sudo bramble auto-backup enable`);
         await finishStep(home, 'upgrade');
       } else await checkClientName(home);
       await injectFault(home);
       await finishStep(home, 'inject a fault');
-      await move(home, { isUpgraded });
+      await move(home);
       await finishStep(home, 'move to another subnet');
-      if (!isUpgraded) {
-        await refuseClone(home);
-        await rollBack(home);
-      }
+      // A new cluster begins at a version that the previous release cannot read.
+      await (isUpgraded ? rollBack(home) : refuseClone(home));
       await copyBackups(home);
       await finishStep(home, 'copy backups elsewhere');
       await addMonitoring(home);

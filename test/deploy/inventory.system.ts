@@ -48,13 +48,13 @@ all:
   precedence: {
     'hosts.yml': `
 all:
-  vars: { bramble_gateway: all, bramble_name: all }
+  vars: { bramble_router: all, bramble_name: all }
   children:
-    bramble: { hosts: { pi1: { bramble_address: host, bramble_wifi_name: host } }, vars: { bramble_gateway: group } }
+    bramble: { hosts: { pi1: { bramble_address: host, bramble_wifi_name: host } }, vars: { bramble_router: group } }
     a: { hosts: { pi1: }, vars: { ansible_group_priority: 5, bramble_name: priority } }
     z: { hosts: { pi1: }, vars: { bramble_name: z } }
 `,
-    'group_vars/all.yml': 'bramble_gateway: all-file\nbramble_time_servers: all-file\n',
+    'group_vars/all.yml': 'bramble_router: all-file\nbramble_time_servers: all-file\n',
     'group_vars/bramble/10.yml': 'bramble_time_servers: first\nbramble_address: group-file\n',
     'group_vars/bramble/20': 'bramble_time_servers: second\n',
     'group_vars/bramble/30.yml.bak': 'bramble_time_servers: backup\n',

@@ -16,7 +16,7 @@ all:
   vars:
     ansible_user: pi
     bramble_authorized_keys: ['${KEY}']
-    bramble_gateway: 192.168.1.1
+    bramble_router: 192.168.1.1
   children:
     bramble:
       vars:
@@ -41,13 +41,6 @@ test('readNode: a host has its own variables and those of its groups', (t) => {
     authorizedKeys: [KEY],
     timeServers: ['192.168.1.1'],
   });
-});
-
-test('readNode: bramble_router and bramble_gateway both name the router, and the latter wins', (t) => {
-  const renamed = INVENTORY.replace('bramble_gateway', 'bramble_router');
-  t.deepEqual(readNode(renamed, 'pi1'), readNode(INVENTORY, 'pi1'));
-  const both = INVENTORY.replace('bramble_gateway', 'bramble_router: 192.168.1.2\n    bramble_gateway');
-  t.is(readNode(both, 'pi1').address?.gateway, '192.168.1.1');
 });
 
 test('readNode: a name in place of an address means DHCP; the host wins over its groups', (t) => {
@@ -90,7 +83,7 @@ test('readNode: groups have Ansible’s precedence, wherever they are defined', 
   const keys = `bramble_authorized_keys: ['${KEY}']`;
   const named = `
 all:
-  vars: { ansible_user: pi, bramble_gateway: 10.0.0.1, ${keys} }
+  vars: { ansible_user: pi, bramble_router: 10.0.0.1, ${keys} }
   children:
     bramble: { hosts: { pi1: { ansible_host: 10.0.0.11 } } }
     raspberrypi: { children: { bramble: }, vars: { ansible_user: admin } }
@@ -174,7 +167,7 @@ test('readNode: an error names the variable and its expected form', (t) => {
   for (const user of ['video', 'operator', 'backup'])
     fails(INVENTORY.replace('user: pi', `user: ${user}`), /the name of a system user or group/);
   fails(INVENTORY.replace('user: pi', 'user: "{{ me }}"'), /only Ansible evaluates/);
-  fails(INVENTORY.replace('gateway: 192.168.1.1', 'gateway: router'), /an IPv4 address/);
+  fails(INVENTORY.replace('router: 192.168.1.1', 'router: router'), /an IPv4 address/);
 });
 
 /** Reads the only host of an inventory, which has these lines as its variables. */
@@ -200,7 +193,7 @@ test('readNode: accepts each spelling of a list, a prefix and an unset variable'
     t.is(readHost('10.0.0.7', `bramble_network_prefix: ${prefix}`).address?.prefix, 22, prefix);
   }
   for (const unset of ['', '""', '" "', '~']) {
-    const names = ['gateway', 'address', 'name', 'name_servers', 'time_servers', 'network_prefix'];
+    const names = ['router', 'address', 'name', 'name_servers', 'time_servers', 'network_prefix'];
     t.deepEqual(
       readHost('10.0.0.7', ...names.map((name) => `bramble_${name}: ${unset}`)),
       readHost('10.0.0.7'),
@@ -241,7 +234,7 @@ test('checkAddress: refuses an unusable address or router, and warns about serve
   t.is(check({}), '');
   t.is(check({ ip: '10.0.1.0', prefix: 16 }), '');
   for (const gateway of ['192.168.1.1', '10.0.0.7', '10.0.0.0', '10.0.0.255']) {
-    t.throws(() => check({ gateway }), { message: /^bramble_router \(or bramble_gateway\) is/ }, gateway);
+    t.throws(() => check({ gateway }), { message: /^bramble_router is/ }, gateway);
   }
   for (const ip of ['10.0.0.0', '10.0.0.255', '224.0.0.7']) {
     t.throws(() => check({ ip }), { message: /cannot have the address/ }, ip);

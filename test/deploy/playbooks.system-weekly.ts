@@ -33,7 +33,7 @@ function tasksOf(file: string, role = 'bramble'): readonly Task[] {
 
 const FOUND = {
   architecture: 'arm64',
-  version: '0.1.0',
+  version: '1.0.0',
   build: 'b',
   previous: '',
   since: '',
@@ -240,7 +240,7 @@ test('upgrade.yml: an upgrade sorts last even if the controller’s clock was se
 
 test('base: advances a clock that is far behind, unless it is synchronized', async (t) => {
   t.timeout(5 * 60_000);
-  const { 'ansible.builtin.command': _, ...task } = tasksOf('main.yml', 'base')[1] as Task &
+  const { 'ansible.builtin.command': _, ...task } = tasksOf('main.yml', 'base')[2] as Task &
     Record<string, object>;
   const vars = { base_survey: { stdout_lines: '{{ nodes[inventory_hostname].lines }}' } };
   const behind = (seconds: number): string => `epoch ${Math.round(Date.now() / 1_000) - seconds}`;
@@ -286,7 +286,7 @@ test('monitoring: refuses the port of another program, and does not record it as
   const server = createServer((_, response) => response.end('a git server')).listen(0, '127.0.0.1');
   t.teardown(() => server.close());
   await once(server, 'listening');
-  // An earlier release has already made that mistake.
+  // The host's record already has that mistake.
   const marks = temporaryFolder(t);
   writeFileSync(join(marks, 'grafana'), 'owner');
   const vars = {
@@ -313,7 +313,7 @@ test('faults.yml: runs only if the cluster can lose a node', async (t) => {
   t.is((await play(t, { nodes: { pi1: FOUND, pi2: FOUND, pi3: FOUND }, tasks: first }))('pi1'), '');
 });
 
-test('survey.py: distinguishes the monitoring of site.yml, of release a7961ef and of the owner', (t) => {
+test('survey.py: distinguishes the monitoring of site.yml, an inherited one and the owner’s', (t) => {
   const folder = temporaryFolder(t);
   const source = readFileSync(join(ROLES, 'monitoring/files/survey.py'), 'utf8');
   const input = source.replace(/\/(?=etc|var)/g, `${folder}/`);

@@ -3,14 +3,11 @@
 // before.
 
 import { execFileSync } from 'node:child_process';
-import { globSync } from 'node:fs';
-import { join } from 'node:path';
 import test from 'ava';
 import { packageFor } from '../support/build.ts';
 import { Bed, type TestNode } from '../support/nodes/bed.ts';
 import { subnetOf } from '../support/nodes/home.ts';
 import { manualSteps } from '../support/nodes/laptop.ts';
-import { buildRelease } from '../support/nodes/release-package.ts';
 import { eventually, Scope, temporaryFolder } from '../support/processes.ts';
 
 const TIMEOUT_MS = 20 * 60_000;
@@ -179,11 +176,3 @@ test.serial(
     await shows(pi2, 'bramble doctor | grep -c "^warning  members"', /^0$/m);
   },
 );
-
-test.serial('every unit of 0.11.0 starts on the files that this release has written', async (t) => {
-  await install(pi2, globSync(join(await buildRelease('3d35284f'), 'dist/*.deb'))[0]!);
-  await run(pi2, 'systemctl restart bramble bramble-agent bramble-gateway bramble-members.service');
-  await run(pi2, 'systemctl start bramble-backup');
-  t.is(await run(pi2, 'systemctl --failed --plain --no-legend list-units "bramble*"'), '');
-  t.regex(await run(pi1, 'bramble status'), /^pi2 .* yes$/m);
-});

@@ -8,7 +8,6 @@ from typing import Any
 import inventory
 import node
 import play
-import released
 import schedule
 import snapshot
 import turn
@@ -61,7 +60,6 @@ def run_turn(scene: dict[str, Any]) -> dict[str, Any]:
     node.apply = lambda *_: steps.append("apply") or ([], [])
     node.release_adopted = lambda _: []
     node.with_journal = lambda _, problem: problem
-    released.has_rows = lambda: True
     snapshot.take = lambda *_: None
     snapshot.restore = lambda _: steps.append("restore") or []
     node.run = lambda *command: steps.append(" ".join(command[-2:]))

@@ -84,7 +84,7 @@ for (const end of ['oldest', 'newest'] as const) {
   test.serial(`the ${end} Helm accepts and renders the chart`, async (t) => {
     const helm = await condaProgram(`kubernetes-helm=${HELM[end]}`, 'helm');
     await run(t, helm, ['lint', '--strict', CHART]);
-    // Any other kind would need a right that the users of 0.9.0 may not have.
+    // Any other kind would need a right that an owner who upgrades may not have.
     const kinds = (await run(t, helm, ['template', 'home', CHART])).match(/(?<=^kind: ).*/gm);
     t.deepEqual([...new Set(kinds)].sort(), ['PodDisruptionBudget', 'Secret', 'Service', 'StatefulSet']);
     t.regex(await run(t, helm, ['template', 'home', CHART, '--api-versions=batch/v1/Job']), /^kind: Job$/m);

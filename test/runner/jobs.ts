@@ -39,7 +39,6 @@ export const WAITING = [
 export const IDLE_NODES = [
   'test/deploy/dns-filter.system-weekly.ts',
   'test/deploy/folder-databases.system-soak.ts',
-  'test/deploy/folder-releases.system-soak.ts',
   'test/deploy/recipes.system-soak.ts',
   'test/deploy/unit-guard.system-soak.ts',
   'test/deploy/unit-states.system-soak.ts',

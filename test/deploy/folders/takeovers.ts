@@ -50,7 +50,7 @@ const random = new Prng(seed);
 let broker: string;
 let rounds = 0;
 
-/** The blocks for the first node and for the others in the recipe of release 0.12.0, which runs Mosquitto as a command. */
+/** The blocks for the first node and for the others in a former recipe, which owners still use. It runs Mosquitto as a command. */
 function recipe(): string[] {
   const page = execFileSync('git', ['show', 'b2578a75:docs/recipes/stateful-service.md'], { cwd: ROOT });
   return [...String(page).matchAll(/^```sh\n(.*?)^```/gms)].map(([, code]) =>

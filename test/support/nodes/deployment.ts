@@ -3,10 +3,10 @@
 
 import { execFileSync, spawnSync } from 'node:child_process';
 import { mkdirSync, readdirSync, writeFileSync } from 'node:fs';
-import { dirname, join } from 'node:path';
+import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { stringify } from 'yaml';
-import { ANSIBLE_ENVIRONMENT, ansibleFolder, refuseDeprecations, useAnsible } from '../ansible.ts';
+import { ANSIBLE_ENVIRONMENT, refuseDeprecations, useAnsible } from '../ansible.ts';
 import { packageFor } from '../build.ts';
 import {
   type Running,
@@ -48,7 +48,6 @@ export class Deployment {
   #nodes: readonly Described[] = [];
   /** Ansible's working directory. */
   #playbooks = PLAYBOOKS;
-  #isEarlier = false;
 
   constructor(t: Teardown, bed: Login) {
     this.#t = t;
@@ -116,10 +115,9 @@ export class Deployment {
     writeFileSync(this.inventory, stringify(inventory, { version: '1.1' }));
   }
 
-  /** From now on, runs the playbooks in `folder`. Those of earlier releases need Node and the oldest Ansible. */
-  usePlaybooks(folder: string, { isEarlier = false } = {}): void {
+  /** From now on, runs the playbooks in `folder`. */
+  usePlaybooks(folder: string): void {
     this.#playbooks = folder;
-    this.#isEarlier = isEarlier;
   }
 
   /**
@@ -139,12 +137,9 @@ export class Deployment {
   /** Runs a playbook to its end. */
   async play(playbook: string, ...args: readonly string[]): Promise<Played> {
     const command = ['-i', this.inventory, playbook, ...args];
-    const tools = this.#isEarlier
-      ? `${await ansibleFolder('oldest')}:${dirname(process.execPath)}`
-      : this.#stubs;
     const environment = {
       ...ANSIBLE_ENVIRONMENT,
-      PATH: `${tools}:${process.env.PATH}`,
+      PATH: `${this.#stubs}:${process.env.PATH}`,
       ANSIBLE_LOCAL_TEMP: join(this.folder, 'ansible'),
       ANSIBLE_SSH_CONTROL_PATH_DIR: this.#connections,
       // The nodes share a machine that may be busy, so sudo can be slow to start.
@@ -153,7 +148,7 @@ export class Deployment {
     const options = { folder: this.#playbooks, environment };
     const { code, stdout, stderr } = await startProgram(this.#t, 'ansible-playbook', command, options).ended;
     const output = `${stdout}${stderr}`;
-    if (!this.#isEarlier) refuseDeprecations(output);
+    refuseDeprecations(output);
     const recap = output.matchAll(/^(?!localhost )(\S+)\s+: ok=\d+\s+changed=(\d+)/gm);
     const changed = Object.fromEntries([...recap].map(([, node, count]) => [node as string, Number(count)]));
     return { code, output, changed };

@@ -44,9 +44,6 @@ argument_specs:
       bramble_router:
         description: The IPv4 address of the network's router.
         type: str
-      bramble_gateway:
-        description: Another name for bramble_router, which it overrides. It is unrelated to the HTTP gateway.
-        type: str
       bramble_name_servers:
         description: The IPv4 addresses of the DNS servers.
         type: raw

@@ -1,4 +1,10 @@
 ---
+- name: Migrate the journal's settings
+  ansible.builtin.include_tasks: migrate.yml
+  vars:
+    base_migration: journal
+    base_migration_notify: Restart journald
+
 - name: Inspect the time service and the journal
   ansible.builtin.shell:
     cmd: |
@@ -7,7 +13,7 @@
         installed $name && echo "time other"
       done
       if installed chrony; then
-        # Release 0.1.0 wrote the whole of chrony.conf.
+        # The role keeps managing a chrony.conf that has its header.
         if grep -qs -e 'Jump to the right time as often' -e '^# Written by Ansible, role base' /etc/chrony/chrony.conf; then
           echo "time chrony-managed"
         elif grep -Eqs '^ *sourcedir +/etc/chrony/sources.d' /etc/chrony/chrony.conf; then echo "time chrony"
@@ -17,11 +23,9 @@
       installed systemd-timesyncd && echo "time timesyncd"
       test "$(timedatectl show --property=NTPSynchronized --value 2>/dev/null)" = yes && echo "clock synchronized"
       systemd-analyze cat-config systemd/journald.conf 2>/dev/null \
-        | awk '/^# \// { own = /\/bramble\.conf$/ } /Ansible managed/ && file ~ /\/size\.conf$/ { own = 1 } /^# \// { file = $2 }
-               /^ *SystemMaxUse=./ && !own { print "journal limited" }'
+        | awk '/^# \// { own = /\/bramble\.conf$/ } /^ *SystemMaxUse=./ && !own { print "journal limited" }'
       # By default, the journal takes a tenth of its file system.
       test "$(df --output=size --block-size=1M /var/log | tail -n 1)" -lt 2000 && echo "journal small"
-      grep -qs 'Ansible managed' /etc/systemd/journald.conf.d/size.conf && echo "legacy journal"
       echo "epoch $(date +%s)"
   register: base_survey
   changed_when: false
@@ -48,13 +52,6 @@
       section: "[Journal]"
       lines: "{{ base_journal_settings }}"
       notify: Restart journald
-
-- name: Remove the journal limit of release 0.1.0
-  ansible.builtin.file:
-    path: /etc/systemd/journald.conf.d/size.conf
-    state: absent
-  notify: Restart journald
-  when: "'legacy journal' in base_survey.stdout_lines"
 
 - name: Make the changes durable
   ansible.builtin.include_tasks: sync.yml

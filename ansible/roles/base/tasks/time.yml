@@ -36,7 +36,7 @@
       notify: Restart the time service
   when: base_time_service == 'chrony'
 
-- name: Update the chrony.conf that release 0.1.0 wrote
+- name: Update a chrony.conf that the role has written
   ansible.builtin.template:
     src: chrony.conf.j2
     dest: /etc/chrony/chrony.conf

@@ -9,7 +9,6 @@ bramble_agent_port: 7710
 bramble_gateway_listen: 127.0.0.1:7780
 bramble_gateway_certificate: ""
 bramble_gateway_certificate_key: ""
-bramble_gateway_legacy_requests: false
 bramble_fault_injection: false
 bramble_keys: "{{ inventory_dir }}/keys"
 bramble_version: "{{ bramble_own_version }}"

@@ -36,9 +36,6 @@ argument_specs:
       bramble_gateway_certificate_key:
         description: The private key of that certificate, a PEM file on the controller.
         type: str
-      bramble_gateway_legacy_requests:
-        type: bool
-        description: Whether the gateways run with --legacy-requests, for programs of release 0.2.0. site.yml and upgrade.yml apply it.
       bramble_fault_injection:
         description: >-
           Let the servers inject disk faults, and network faults that the kernel lacks. Kill, pause, and the network faults of tc and nft
@@ -151,8 +148,8 @@ argument_specs:
           environment: { type: dict, description: Further variables for the unit. }
       bramble_force_restart:
         description: >-
-          Only warn if a playbook stops a service whose saves fail or that no node could then start, installs a release that cannot
-          run a unit, or leaves a service less healthy than it was. A change that fails is then not undone.
+          Only warn if a playbook stops a service whose saves fail or that no node could then start, installs a program that refuses
+          a unit's settings, or leaves a service less healthy than it was. A change that fails is then not undone.
         type: bool
       bramble_backup:
         description: Back up the cluster on this node with a systemd timer.

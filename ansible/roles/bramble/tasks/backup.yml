@@ -50,24 +50,11 @@
         mode: "0600"
       no_log: true
 
-- name: Warn that the inventory ends the copies of an adopted node
-  ansible.builtin.debug:
-    msg: >-
-      WARNING: {{ inventory_hostname }} no longer copies its backups to {{ bramble_found.backup.copy_to }}.
-      To continue, set bramble_backup_copy_to and run the playbook again.
-  when: bramble_found.adoptable | default(false) and bramble_found.backup.copy_to | default('') != '' and bramble_backup_target == ''
-
 # On FAT and exFAT, this creates the folder but cannot set its owner. The backup below reports a folder that does not work.
 - name: Create the backup folder
   ansible.builtin.shell:
     cmd: install -d -m 0700 -o bramble -g bramble {{ bramble_backup_folder | quote }} || test -d {{ bramble_backup_folder | quote }}
     creates: "{{ bramble_backup_folder }}"
-
-- name: Check whether the package has the backup's script and units
-  ansible.builtin.stat:
-    path: /usr/lib/systemd/system/bramble-backup.timer
-    get_checksum: false
-  register: bramble_backup_packaged
 
 - name: Create the folders of the drop-ins
   ansible.builtin.file:
@@ -112,36 +99,16 @@
           'copy_to': bramble_backup_target, 'copy_port': bramble_backup_copy_port | int, 'ssh_key': '/etc/bramble/backup-ssh.key',
           'max_age_seconds': bramble_backup_max_age_hours | float * 3600, 'state': bramble_backup_state} }}
 
-# The package leaves the same copies when it is replaced by such a release, and removes them at the next upgrade.
-- name: Supply the script and the units to a release up to 0.10.0
-  ansible.builtin.copy:
-    content: >-
-      {{ ('' if item is search('[.]py$') else bramble_backup_stand_in) ~ lookup('ansible.builtin.file', item | basename, rstrip=false)
-         | replace('/usr/share/bramble/', '/etc/bramble/') }}
-    dest: "{{ item }}"
-    owner: root
-    group: root
-    mode: "0644"
-  loop: [/etc/bramble/backup.py, /etc/systemd/system/bramble-backup.service, /etc/systemd/system/bramble-backup.timer]
+- name: Migrate the backup's units
+  ansible.builtin.include_role:
+    name: base
+    tasks_from: migrate
   vars:
-    bramble_backup_stand_in: "# Stands in for a unit that the installed release of bramble lacks.\n"
-  register: bramble_backup_supplied
-  when: not bramble_backup_packaged.stat.exists
-
-- name: Remove the script and the units of earlier playbooks, which hide those of the package
-  ansible.builtin.shell:
-    cmd: |
-      for unit in /etc/systemd/system/bramble-backup.service /etc/systemd/system/bramble-backup.timer; do
-        if grep -qs "^# Managed by bramble's" $unit; then rm $unit; fi
-      done
-      systemctl --quiet reenable bramble-backup.timer && rm /etc/bramble/backup.py
-    removes: /etc/bramble/backup.py
-  register: bramble_backup_replaced
-  when: bramble_backup_packaged.stat.exists
+    base_migration: backup
 
 - name: Record whether the backups have changed
   ansible.builtin.set_fact:
-    bramble_backup_changed: "{{ bramble_backup_files.changed or bramble_backup_supplied.changed or bramble_backup_replaced.changed }}"
+    bramble_backup_changed: "{{ bramble_backup_files.changed or base_migrated.changed }}"
 
 - name: Start the backup timer
   ansible.builtin.systemd:
@@ -165,12 +132,12 @@
   failed_when: false
   throttle: 1
 
-# Exit code 2 means that only the copy has failed. The script of 0.11.0 says so only in its message.
+# Exit code 2 means that only the copy has failed.
 - name: Warn about a failed backup
   ansible.builtin.debug:
     msg: >-
       WARNING: the backup on {{ inventory_hostname }} failed. {{ bramble_first_backup.stdout }}
       {{ 'Check that ' ~ bramble_keys_path ~ '/backup-ssh.key.pub is in authorized_keys at the destination.'
-         if bramble_first_backup.rc == 2 or 'Cannot copy' in bramble_first_backup.stdout else '' }}
+         if bramble_first_backup.rc == 2 else '' }}
       Run the playbook again to retry.
   when: bramble_first_backup.rc != 0

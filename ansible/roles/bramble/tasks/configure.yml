@@ -67,25 +67,35 @@
       keyFile: /etc/bramble/observer.key
       tokenFile: /etc/bramble/agent.token
     # A server reads `peers` or `join` only while its data directory is empty, so a member keeps the value that it started with.
+    # But the `peers` found a cluster whenever all of them are empty, so once the cluster has any other node, they must join instead.
     # A new node joins an existing cluster; without one, all nodes form it together. A server that still waits for that gets the
     # current list, because it may be waiting for a node that has left the inventory.
     bramble_bootstrap: >-
       {{ {'join': bramble_found.config.join} if bramble_found.begun and 'join' in bramble_found.config
+         else {'join': bramble_servers.split(',') | reject('eq', bramble_at) | list} if bramble_has_grown
          else {'peers': bramble_found.config.peers} if bramble_found.begun and 'peers' in bramble_found.config
          else {'join': bramble_members | map(attribute='address')} if bramble_members | length > 0
          else {'peers': bramble_ids | zip(bramble_servers | split(',')) | map('join', '=')} }}
+    bramble_has_grown: >-
+      {{ bramble_found.begun and 'peers' in bramble_found.config and bramble_ids | length > 1
+         and bramble_ids | difference(bramble_found.config.peers | map('regex_replace', '=.*', '')) | length > 0 }}
 
-- name: Read the name that bramble init or join has saved for this node's clients
+# They include the name that `bramble init` or `bramble join` has saved for this node's clients.
+- name: Read the owner's variables for the units
   ansible.builtin.command:
-    cmd: grep -ahs ^BRAMBLE_CLIENT_NAME= /etc/bramble/client.env
-  register: bramble_client_name
+    argv: [grep, -ahsP, '^\s*(#|(?!BRAMBLE_CONFIG=)\w+=)[^\x00]*$', /etc/bramble/client.env]
+  register: bramble_client_variables
   changed_when: false
   failed_when: false
   check_mode: false
 
 - name: Point the units of the recipes at the client configuration
   ansible.builtin.copy:
-    content: "{{ (['BRAMBLE_CONFIG=/etc/bramble/client.json'] + bramble_client_name.stdout_lines) | join('\n') }}\n"
+    content: |
+      BRAMBLE_CONFIG=/etc/bramble/client.json
+      {% for line in bramble_client_variables.stdout_lines %}
+      {{ line }}
+      {% endfor %}
     dest: /etc/bramble/client.env
     owner: root
     group: root

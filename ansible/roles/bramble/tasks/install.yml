@@ -10,6 +10,15 @@
     group: root
     mode: "0755"
 
+- name: Record the highest cluster version that the outgoing program supports, for rollback.yml
+  ansible.builtin.copy:
+    content: "{{ bramble_versions.supported[bramble_id] | default('', true) }}\n"
+    dest: "{{ bramble_cache }}/previous.supports"
+    owner: root
+    group: root
+    mode: "0644"
+  when: bramble_found.version != ''
+
 - name: Copy the package
   ansible.builtin.copy:
     src: "{{ bramble_package }}"

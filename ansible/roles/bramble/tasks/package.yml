@@ -62,10 +62,3 @@
     bramble_listed: >-
       {{ query('ansible.builtin.file', *([bramble_packages_path ~ '/SHA256SUMS'] | select('file'))) | join | lower
          | regex_findall('([0-9a-f]{64}) [ *](?:[.]/)?' ~ bramble_package | basename | lower | regex_escape) }}
-
-- name: Explain the version 0.1.0
-  ansible.builtin.debug:
-    msg: >-
-      bramble_version is 0.1.0, which every build before 0.9.0 had. {{ inventory_hostname }} gets {{ bramble_package }}.
-      Remove the variable, or set it to {{ bramble_own_version }}.
-  when: bramble_installs and bramble_wanted_version == '0.1.0'

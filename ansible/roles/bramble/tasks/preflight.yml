@@ -127,6 +127,12 @@
         otherwise: bramble_backup_copy_to is "{{ bramble_backup_target }}"; it must be USER@HOST:FOLDER. The port belongs in bramble_backup_copy_port.
       - ok: "{{ bramble_backup_target is match('$|[A-Za-z0-9_][^@: ]*@[^@:/ ]+:[^\"]*$') }}"
         otherwise: bramble_backup_copy_to is "{{ bramble_backup_target }}"; it must be USER@HOST:FOLDER, such as backup@nas.local:bramble.
+      - ok: >-
+          {{ not bramble_found.adoptable | default(false) or not bramble_found.backup.copy_to | default('')
+             or bramble_backup_target != '' or not bramble_backup | bool }}
+        otherwise: >-
+          The node copies its backups to {{ bramble_found.backup.copy_to | default('') }}, which site.yml would end. Set
+          bramble_backup_copy_to to that destination, or first run on the node: sudo bramble auto-backup enable --no-copy
     bramble_has_identity: "{{ bramble_found.begun and not bramble_replaces_data | default(false) }}"
     bramble_unit_names: "{{ (bramble_declaration.failover + bramble_declaration.work) | map(attribute='name') | map('string') | list }}"
     bramble_movers: "{{ bramble_surveyed | map('extract', hostvars) | selectattr('bramble_moved') | map(attribute='inventory_hostname') }}"
@@ -140,6 +146,9 @@
     # The other keys derive from the cluster key, and the tokens are recreated.
     bramble_fetch: >-
       ansible {{ inventory_hostname }} --become -m fetch -a 'src=/etc/bramble/cluster.key dest={{ bramble_keys_path }}/ flat=true'
+
+- name: Check the releases, and what an upgrade would break
+  ansible.builtin.include_tasks: upgrade-check.yml
 
 - name: Check the ports and firewalls
   ansible.builtin.include_tasks: network.yml

@@ -14,13 +14,12 @@
     cmd: systemctl stop bramble bramble-agent && systemctl start --no-block bramble bramble-agent
   changed_when: true
 
-# An older version may have no gateway.
 - name: Restart the gateway # noqa: command-instead-of-module
   ansible.builtin.shell:
     cmd: |
       systemctl --quiet is-active bramble-gateway || exit 0
       systemctl stop bramble-gateway
-      systemctl start --no-block bramble-gateway || true
+      systemctl start --no-block bramble-gateway
   changed_when: true
 
 - name: Wait until the node is ready and the cluster is healthy

@@ -96,11 +96,9 @@
     - name: Configure bramble
       ansible.builtin.include_tasks: configure.yml
 
-    # Releases up to 0.11.0 do not report the backup's members, and do not look for them.
     - name: Record the former members that are not in the inventory
-      when: bramble_former is mapping
       vars:
-        bramble_former: "{{ (hostvars[bramble_seed].bramble_restored.stdout | from_json).former | default(false) }}"
+        bramble_former: "{{ (hostvars[bramble_seed].bramble_restored.stdout | from_json).former }}"
         # A node that has joined since the backup is known only by its agent's address.
         bramble_absent: >-
           {% set all = bramble_former.members | list %}{%

@@ -40,6 +40,7 @@
         build=$(sha256sum current.deb 2>/dev/null)
       fi
       previous=$(dpkg-deb --field previous.deb Version 2>/dev/null)
+      previous_supports=$(grep -ax '[0-9]*' previous.supports 2>/dev/null)
       # next.deb exists only during an installation, or after an interrupted one.
       next=$(sha256sum next.deb 2>/dev/null)
       since=$(cat since 2>/dev/null)
@@ -66,6 +67,7 @@
       printf '{"architecture":"%s","version":"%s","build":"%s","previous":"%s","since":"%s","key":"%s","running":%s,' \
         "$(dpkg --print-architecture)" "$version" "${build%% *}" "$previous" "$since" "${key%% *}" "$running"
       printf '"begun":%s,"current":"%s","next":"%s","second":"%s",' "$begun" "$current" "${next%% *}" "${second%% *}"
+      printf '"previous_supports":%s,' "${previous_supports:-null}"
       printf '"addresses":"%s","active":"%s","missing":"%s",' "$(hostname -I)" "$active" "$missing"
       printf '"firewall":"%s","schedule":%s,"root":%s,' "$firewall" "$schedule" "$root"
       printf '"adoptable":%s,"unit_settings":%s,"backup":%s,' "$adoptable" "$unit_settings" "$backup_config"

@@ -9,8 +9,12 @@
       {{ bramble_found.version }}.
   block:
     # The package's installation reloads systemd.
-    - name: Choose how the gateway reads requests
-      ansible.builtin.include_tasks: gateway-requests.yml
+    - name: Migrate the gateway's settings
+      ansible.builtin.include_role:
+        name: base
+        tasks_from: migrate
+      vars:
+        base_migration: gateway
 
     - name: Install the new version
       ansible.builtin.include_tasks: install.yml

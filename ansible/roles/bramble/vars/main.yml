@@ -22,14 +22,19 @@ bramble_packages_path: >-
 bramble_architectures: [arm64, amd64]
 bramble_installs: >-
   {{ (bramble_found.version == '' or bramble_needs_package | default(false)) and bramble_found.architecture in bramble_architectures }}
-bramble_wanted_version: "{{ bramble_version | string | trim | regex_replace('^v', '') }}"
-# Every build before 0.9.0 was 0.1.0, so an inventory with that version got the checkout's build. It still does, unless the
-# folder has such a package.
-bramble_package_version: >-
-  {{ bramble_own_version if bramble_wanted_version == '0.1.0'
-     and (bramble_packages_path ~ '/bramble_0.1.0_' ~ bramble_found.architecture ~ '.deb') is not file else bramble_wanted_version }}
+bramble_package_version: "{{ bramble_version | string | trim | regex_replace('^v', '') }}"
 bramble_package: "{{ bramble_packages_path }}/bramble_{{ bramble_package_version }}_{{ bramble_found.architecture }}.deb"
 bramble_cache: /var/cache/bramble
+
+# The previous release. These playbooks manage no older one, and a rolling upgrade begins at it.
+bramble_oldest_version: 0.15.0
+# The lowest cluster version at which the program serves.
+bramble_cluster_version_min: 5
+# The variables that no role reads any more, each with what to do if an inventory switches it on.
+bramble_removed_variables:
+  bramble_gateway_legacy_requests: >-
+    The gateway no longer has --legacy-requests. Change the programs that need it as the changelog says, and delete the variable.
+  bramble_gateway: Rename it to bramble_router.
 
 bramble_nodes: "{{ groups[bramble_group] | default([]) }}"
 bramble_ids: >-
@@ -71,6 +76,7 @@ bramble_gateway_at: >-
   {{ bramble_gateway_listen | default('127.0.0.1', true) | string | trim | regex_replace('^([0-9]+)$', '127.0.0.1:\1')
      | regex_replace('^([^:]+)$', '\1:7780') }}
 bramble_gateway_port: "{{ bramble_gateway_at.rsplit(':', 1)[1] }}"
+bramble_gateway_has_tls: "{{ bramble_gateway_certificate | default('', true) != '' }}"
 
 bramble_backup_target: "{{ bramble_backup_copy_to | default('', true) | trim }}"
 bramble_backup_state: /var/lib/bramble-backup

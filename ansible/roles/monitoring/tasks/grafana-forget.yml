@@ -13,8 +13,9 @@
   notify: Restart Grafana
   when: monitoring_state.has_grafana_service
 
-- name: Remove an earlier release's environment variables
-  ansible.builtin.lineinfile:
-    path: /etc/default/grafana-server
-    regexp: ^BRAMBLE_(PROMETHEUS_URL|DASHBOARDS)=
-    state: absent
+- name: Migrate Grafana's variables
+  ansible.builtin.include_role:
+    name: base
+    tasks_from: migrate
+  vars:
+    base_migration: grafana_variables

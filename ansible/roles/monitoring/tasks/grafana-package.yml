@@ -2,6 +2,14 @@
 # Debian has no Grafana package. Unless the host already uses Grafana's repository, it is added only for the duration of the
 # installation, because apt refuses to work when two files name one repository with different keys.
 
+- name: Migrate apt's source
+  ansible.builtin.include_role:
+    name: base
+    tasks_from: migrate
+  vars:
+    base_migration: grafana_source {{ monitoring_grafana_packages | quote }}
+  when: monitoring_found.grafana == 'installed'
+
 - name: Inspect Grafana's version and apt's sources
   ansible.builtin.shell: # noqa: risky-shell-pipe
     cmd: |
@@ -11,27 +19,13 @@
       then echo upgrade
       fi
       cd /etc/apt
-      # Earlier releases left grafana.list behind, and wrote no pin.
-      if test -n "$version" && ! test -e preferences.d/bramble-grafana && test "$(cat sources.list.d/grafana.list 2>/dev/null)" \
-        = {{ ('deb [signed-by=/etc/apt/keyrings/grafana.asc] ' ~ monitoring_grafana_packages ~ ' stable main') | quote }}; then
-        echo legacy
-        legacy=/grafana.list
-      fi
       grep -Els {{ ('^[^#]*' ~ monitoring_grafana_packages | regex_replace('^https?:|/+$', '') | replace('.', '[.]')) | quote }} \
-        sources.list sources.list.d/*.list sources.list.d/*.sources | grep -v -e /bramble-grafana.list -e "${legacy:-^$}" | grep -q . \
+        sources.list sources.list.d/*.list sources.list.d/*.sources | grep -v -e /bramble-grafana.list | grep -q . \
         && echo configured
       true
   register: monitoring_grafana_survey
   changed_when: false
   check_mode: false
-
-- name: Remove an earlier release's apt source # noqa: deprecated-command-syntax
-  ansible.builtin.shell:
-    cmd: |
-      rm /etc/apt/sources.list.d/grafana.list
-      grep -qrs keyrings/grafana.asc /etc/apt/sources.list /etc/apt/sources.list.d || rm -f /etc/apt/keyrings/grafana.asc
-  changed_when: true
-  when: "'legacy' in monitoring_grafana_survey.stdout_lines and monitoring_grafana_is_ours"
 
 - name: Pin Grafana's version
   ansible.builtin.include_role:

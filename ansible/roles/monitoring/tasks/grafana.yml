@@ -65,7 +65,7 @@
         mode: "0644"
         directory_mode: "0755"
 
-    - name: Look for the datasource of an earlier release
+    - name: Look for a datasource to migrate
       ansible.builtin.command:
         argv: [python3, "-", "{{ monitoring_found.grafana }}"]
         stdin: "{{ lookup('ansible.builtin.file', 'datasource.py') }}"
@@ -78,11 +78,12 @@
       vars:
         monitoring_migration: "{{ monitoring_old_datasource.stdout }}"
 
-    - name: Remove an earlier release's environment variables
-      ansible.builtin.lineinfile:
-        path: /etc/default/grafana-server
-        regexp: ^BRAMBLE_(PROMETHEUS_URL|DASHBOARDS)=
-        state: absent
+    - name: Migrate Grafana's variables
+      ansible.builtin.include_role:
+        name: base
+        tasks_from: migrate
+      vars:
+        base_migration: grafana_variables
 
     - name: Start Grafana
       ansible.builtin.systemd:

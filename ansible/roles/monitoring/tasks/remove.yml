@@ -1,5 +1,13 @@
 ---
-# Removes what site.yml installed. What was there before stays, and so does what release 0.1.0 may have found there.
+# Removes what site.yml installed. What was there before stays, and so does what is inherited (see look.yml).
+
+- name: Migrate apt's source
+  ansible.builtin.include_role:
+    name: base
+    tasks_from: migrate
+  vars:
+    base_migration: grafana_source {{ monitoring_grafana_packages | quote }}
+  when: "'grafana' in monitoring_installed"
 
 - name: Purge the packages that site.yml installed
   ansible.builtin.include_role:
@@ -26,11 +34,6 @@
       {% endif %}
       {% if 'grafana' in monitoring_installed %}
       cd /etc/apt
-      # Earlier releases left grafana.list behind, and wrote no pin.
-      if ! test -e preferences.d/bramble-grafana && grep -qs 'signed-by=/etc/apt/keyrings/grafana.asc' sources.list.d/grafana.list; then
-        rm -f sources.list.d/grafana.list
-        grep -qrs keyrings/grafana.asc sources.list sources.list.d || rm -f keyrings/grafana.asc
-      fi
       rm -rf /etc/grafana /var/lib/grafana /var/log/grafana /etc/default/bramble-grafana preferences.d/bramble-grafana \
         /etc/systemd/system/grafana-server.service.d/bramble.conf /etc/systemd/system/multi-user.target.wants/grafana-server.service
       rmdir /etc/systemd/system/grafana-server.service.d 2>/dev/null
@@ -70,7 +73,7 @@
     loop_var: monitoring_profile
   when: monitoring_state.has_ufw
 
-- name: Explain how to delete what release 0.1.0 may have installed
+- name: Explain how to delete what is inherited
   ansible.builtin.debug:
     msg: >-
       {{ inventory_hostname }} keeps {{ monitoring_inherited | map('extract', monitoring_names) | join(', ') }} with all data, because

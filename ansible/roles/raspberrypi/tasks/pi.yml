@@ -1,6 +1,13 @@
 ---
 # Each setting applies only where neither the owner nor the operating system has made a choice.
 
+- name: Migrate the swap setting
+  ansible.builtin.include_role:
+    name: base
+    tasks_from: migrate
+  vars:
+    base_migration: swap
+
 - name: Inspect the kernel command line, the watchdog, swap and the data disk
   ansible.builtin.shell:
     cmd: |
@@ -9,15 +16,10 @@
         test -e "$file" && echo "cmdline $file" && break
       done
       grep -Eqs '(^| )psi=' "$file" && echo "psi set"
-      sets() { key=$1; shift; grep -Els "^ *$key *=" "$@" | grep -v -e /00-bramble -e "${except:-^$}" | grep -q .; }
+      sets() { key=$1; shift; grep -Els "^ *$key *=" "$@" | grep -v -e /00-bramble | grep -q .; }
       sets RuntimeWatchdogSec /etc/systemd/system.conf /etc/systemd/system.conf.d/*.conf /usr/lib/systemd/system.conf.d/*.conf \
         && echo "watchdog set"
       test -e /etc/watchdog.conf && echo "watchdog set"
-      # Earlier releases wrote zram.conf, which overrides the owner's drop-ins because it sorts last.
-      if test "$(cat /etc/rpi/swap.conf.d/zram.conf 2>/dev/null)" = "$(printf '[Main]\nMechanism=zram')"; then
-        except=/zram.conf
-        echo "swap legacy"
-      fi
       sets Mechanism /etc/rpi/swap.conf /etc/rpi/swap.conf.d/*.conf && echo "swap set"
       test -d /etc/rpi && echo "swap configurable"
       test -e /etc/dphys-swapfile && systemctl --quiet is-enabled dphys-swapfile && echo "swap file"
@@ -62,12 +64,6 @@
           section: "[Manager]"
           lines: "{{ [] if 'watchdog set' in raspberrypi_has else ['RuntimeWatchdogSec=15s'] }}"
           notify: Re-execute systemd
-
-    - name: Remove an earlier release's swap setting
-      ansible.builtin.file:
-        path: /etc/rpi/swap.conf.d/zram.conf
-        state: absent
-      when: "'swap legacy' in raspberrypi_has"
 
     # Trixie reads this file. Bookworm uses dphys-swapfile, which stays as the owner has it.
     - name: Swap to compressed memory instead of the SD card

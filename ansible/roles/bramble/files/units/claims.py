@@ -34,7 +34,7 @@ def is_adopted_again(former: Unit, entries: Iterable[Entry]) -> bool:
 def find_duplicates(entries: list[Entry], undeclared: list[Unit], added: list[str]) -> tuple[list[str], list[str]]:
     """Returns the problems and the warnings.
 
-    Only a unit's second adoption by a new service is a problem, because every release fails at that. In an existing
+    Only a unit's second adoption by a new service is a problem, because that always fails. In an existing
     service, the owner's drop-in may override the entry.
     """
     services = [(entry.id, f"{entry.name} of {LISTS[entry.template]}", of_entry(entry)) for entry in entries]

@@ -5,9 +5,8 @@ from __future__ import annotations
 import time
 
 import node
-import released
 from inventory import find_leaving, read_entries
-from model import Json, Refusal, Row, Unit, can_take_over, describe_row, is_rescued, is_running, is_served, is_stopped, nodes_of, run
+from model import Json, Refusal, Row, Unit, can_take_over, describe_row, is_running, is_served, nodes_of, run
 
 # A service that fails at its start looks well for a moment.
 GOOD_POLLS = 3
@@ -39,51 +38,28 @@ def is_due(unit: Unit) -> bool:
     return unit["process"] != "stopped" and unit["isOutdated"]
 
 
+def warn_of_unsaved(name: str) -> str:
+    return f"{name} cannot save its folder, so stopping it may return the service to its last save. bramble status shows the cause."
+
+
 def describe_unsaved(units: list[Unit]) -> list[str]:
-    return [
-        f"{unit['id']} cannot save its folder, so stopping it may return the service to its last save. bramble status shows the cause."
-        for unit in units
-        if unit["isUnsaved"]
-    ]
-
-
-def describe_by_hand(units: list[Unit]) -> list[str]:
-    """An earlier release would start a stopped service, and stop a rescued one."""
-    problems = []
-    for unit in filter(is_in_use, units):
-        name = unit["name"]
-        if is_stopped(unit):
-            problems.append(f"Cannot roll back while {name} is stopped. First run: bramble failover start {name}")
-        if is_rescued(unit) or node.has_rescue(unit):
-            remedy = f"Bring back a majority, or run on its node: sudo bramble failover rescue {name} --end"
-            problems.append(f"Cannot roll back during the rescue of {name}. {remedy}")
-    return problems
+    return [warn_of_unsaved(unit["id"]) for unit in units if unit["isUnsaved"]]
 
 
 def check(request: Json) -> Json:
-    """Finds what forbids a change. It stops `all` units, or those that `declaration` changes, and may install `version`."""
-    stopped = units = node.read_units(with_rows=False)
-    if not request["all"]:
-        declaration = request["declaration"]
-        try:
-            plans = node.plan(declaration["host"], list(read_entries(declaration).values()))
-        except Refusal as refusal:
-            # Unlike the refusal itself, this does not hold up a restore.
-            return {"problems": [str(refusal)]}
-        changed = [name for name, plan in plans.items() if plan["needsRestart"]]
-        leaving = find_leaving(units, declaration)
-        stopped = [unit for unit in units if unit["id"] in changed or unit in leaving or unit["isOutdated"]]
-    problems = describe_unsaved(stopped)
-    version, package = request.get("version", ""), request.get("package", "")
-    if request.get("is_rollback") or (version and released.release_of(version) < released.release_of(released.installed_version())):
-        problems += describe_by_hand(node.read_units())
-    for unit in units if version else []:
-        feature = released.missing_feature(unit["template"], unit["needs"], version, package)
-        if feature and is_in_use(unit):
-            problems.append(f"Release {version} cannot run {unit['id']}, because it lacks {feature}. Disable that unit first.")
-    for guard in node.list_guards() if version and released.lacks_unit_and_tag(version, package) else []:
-        problems.append(f"Release {version} lacks --unit. First run the disable command that is in {guard}.")
-    return {"problems": problems}
+    """Finds what forbids a change that stops `all` units, or else those that `declaration` changes."""
+    if request["all"]:
+        return {"problems": [warn_of_unsaved(name) for name in node.list_unsaved()]}
+    declaration = request["declaration"]
+    try:
+        units = node.read_units(with_rows=False)
+        plans = node.plan(declaration["host"], list(read_entries(declaration).values()))
+    except Refusal as refusal:
+        # Unlike the refusal itself, this does not hold up a restore.
+        return {"problems": [str(refusal)]}
+    changed = [name for name, plan in plans.items() if plan["needsRestart"]]
+    leaving = find_leaving(units, declaration)
+    return {"problems": describe_unsaved([unit for unit in units if unit["id"] in changed or unit in leaving or unit["isOutdated"]])}
 
 
 def record(_: Json) -> Json:
@@ -116,8 +92,7 @@ def regression(before: Row | None, after: Row | None, member: str, has_new_setti
 
 def await_services(request: Json, before: dict[str, Row], units: list[Unit], reconfigured: list[str]) -> list[str]:
     """Waits until each unit's service is as well as `before`. Returns the problems that remain."""
-    member, version, has_rows = request["node"], released.installed_version(), released.has_rows()
-    names = [unit["id"] for unit in units if released.missing_feature(unit["template"], unit["needs"], version) is None]
+    member, names = request["node"], [unit["id"] for unit in units]
     deadline = time.monotonic() + int(request["patience"])
     good_polls = 0
     runs: dict[str, str] = {}
@@ -139,9 +114,9 @@ def await_services(request: Json, before: dict[str, Row], units: list[Unit], rec
                 problems[name] = "it has exited"
             elif is_starting:
                 problems[name] = "it is still starting"
-            elif has_rows and (problem := regression(row, unit["row"], member, is_new)):
+            elif problem := regression(row, unit["row"], member, is_new):
                 problems[name] = problem
-            elif has_rows and is_new and member in nodes_of(row) and unit["state"] != "waiting" and not can_take_over(unit, member):
+            elif is_new and member in nodes_of(row) and unit["state"] != "waiting" and not can_take_over(unit, member):
                 problems[name] = f"this node can no longer take over, and {describe_row(unit['row'])}"
         good_polls = 0 if problems else good_polls + 1
         if problems and (time.monotonic() > deadline or any(watched[name]["process"] == "refused" for name in problems)):

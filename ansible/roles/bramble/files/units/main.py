@@ -1,4 +1,4 @@
-"""Runs one action on a node's addresses, services and workers, whichever release the node has.
+"""Runs one action on a node's addresses, services and workers.
 
 templates/units.py.j2 sends this folder's modules to the node, and calls `main`.
 """

@@ -13,8 +13,6 @@ Json = dict[str, Any]
 Template = Literal["vip", "failover", "work"]
 
 LISTS: dict[Template, str] = {"vip": "bramble_vips", "failover": "bramble_services", "work": "bramble_workers"}
-# A release exits with this code if it lacks a command.
-WRONG_USAGE = 2
 
 
 class Refusal(Exception):

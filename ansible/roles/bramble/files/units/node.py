@@ -1,4 +1,4 @@
-"""Reads and changes this node's units through the installed program, or through released.py if that lacks the command."""
+"""Reads and changes this node's units through the installed program."""
 
 from __future__ import annotations
 
@@ -9,9 +9,8 @@ from contextlib import suppress
 from pathlib import Path
 from typing import Any
 
-import released
 from inventory import Entry, declare
-from model import WRONG_USAGE, Plan, Refusal, Unit, call, is_running, run, sync_settings
+from model import LISTS, Plan, Refusal, Unit, call, is_running, run, sync_settings, unit_id
 
 BASELINE_SECONDS = 20
 # The command limits its own wait to a minute, unless the cluster stops responding.
@@ -19,10 +18,8 @@ PREPARATION_SECONDS = 75
 
 
 def call_program(*arguments: str, request: object = None) -> tuple[Any, list[str]]:
-    """The command's result, which is None if this release lacks it, and its messages."""
+    """The command's result and its messages."""
     result = call("bramble", *arguments, stdin=json.dumps(request))
-    if result.returncode == WRONG_USAGE:
-        return None, []
     if result.returncode != 0:
         raise Refusal(result.stderr.strip())
     return json.loads(result.stdout), result.stderr.splitlines()
@@ -30,11 +27,13 @@ def call_program(*arguments: str, request: object = None) -> tuple[Any, list[str
 
 def read_units(with_rows: bool = True) -> list[Unit]:
     """The units that are loaded or enabled, and those that have settings."""
-    units = None
-    # A rollback must also work if the installed program is broken.
-    with suppress(Refusal, OSError, ValueError):
-        units, _ = call_program("unit-facts", *(["--rows"] if with_rows else []))
-    return released.read_units(with_rows) if units is None else units
+    units: list[Unit] = call_program("unit-facts", *(["--rows"] if with_rows else []))[0]
+    return units
+
+
+def list_unsaved() -> list[str]:
+    """The units whose saves fail. This does not use the program, because a rollback must also work if that is broken."""
+    return [unit_id(each, path.parent.name) for each in LISTS for path in sorted(Path(f"/run/bramble-{each}").glob("*/unsaved"))]
 
 
 def read_baseline() -> list[Unit]:
@@ -43,21 +42,19 @@ def read_baseline() -> list[Unit]:
     while True:
         units = read_units()
         lacks_rows = any(map(is_running, units)) and not any(unit["row"] for unit in units)
-        if not lacks_rows or not released.has_rows() or time.monotonic() > deadline:
+        if not lacks_rows or time.monotonic() > deadline:
             return units
         time.sleep(1)
 
 
 def plan(host: str, entries: list[Entry]) -> dict[str, Plan]:
     plans, _ = call_program("plan-units", request=declare(host, entries))
-    return {each["unit"]: each for each in (released.plan(host, entries) if plans is None else plans)}
+    return {each["unit"]: each for each in plans}
 
 
 def apply(host: str, entries: list[Entry]) -> tuple[list[str], list[str]]:
     """Writes the settings, and starts nothing. Returns the changed units, and the program's messages."""
     outcomes, messages = call_program("apply-units", request=declare(host, entries))
-    if outcomes is None:
-        return [entry.id for entry in entries if released.apply_address(entry)], []
     return [outcome["unit"] for outcome in outcomes if outcome["isChanged"]], messages
 
 
@@ -82,10 +79,6 @@ def delete_file(path: str) -> None:
         with suppress(OSError):
             Path(path).parent.rmdir()
     sync_settings()
-
-
-def has_rescue(unit: Unit) -> bool:
-    return Path(f"/var/lib/bramble-rescue/{unit['lock']}/rescue.json").exists()
 
 
 def list_guards(unit: str = "*.service") -> list[str]:

@@ -6,7 +6,6 @@ import time
 from pathlib import PurePath
 
 import node
-import released
 import snapshot
 from claims import find_duplicates, is_adopted_again, warn_of_rename
 from guard import SlowStarts, describe_unsaved, is_due
@@ -169,11 +168,10 @@ def report(request: Json) -> Json:
     entries = read_entries(request["declaration"])
     deadline = time.monotonic() + (0 if request["is_check"] else min(REPORT_SECONDS, int(request["patience"])))
     starts = SlowStarts()
-    while released.has_rows():
+    while True:
         units = [unit for unit in node.read_units() if unit["id"] in entries]
         if not request["is_check"] and any(starts.is_starting(unit) for unit in units):
             deadline = time.monotonic() + REPORT_SECONDS
         if time.monotonic() > deadline or all(map(is_settled, units)):
             return {"outcomes": {unit["id"]: describe_outcome(entries[unit["id"]], unit["row"]) for unit in units}}
         time.sleep(1)
-    return {"outcomes": {}}

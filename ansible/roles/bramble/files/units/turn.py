@@ -10,7 +10,6 @@ import time
 from collections.abc import Iterator
 
 import node
-import released
 import snapshot
 from guard import GOOD_POLLS, SlowStarts, describe_unsaved
 from inventory import read_entries
@@ -33,7 +32,7 @@ class NodeTurn:
         self.patience = int(request["patience"])
         self.entry = read_entries(request["declaration"])[self.turn["unit"]]
         self.is_worker = self.entry.template == "work"
-        self.needs_proof = self.turn["must_run"] and not self.is_worker and released.has_rows()
+        self.needs_proof = self.turn["must_run"] and not self.is_worker
         self.is_proven = False
         self.changed: list[str] = []
         self.notes: list[str] = []
@@ -111,7 +110,7 @@ class NodeTurn:
                 return f"the service does not {failure} with the new settings, and {describe_row(row)}"
 
     def hand_over(self, before: Unit) -> str | None:
-        """Leaves the service to the changed nodes. `bramble move` cannot do that for a preferred node or an earlier release."""
+        """Leaves the service to the changed nodes. `bramble move` cannot do that for a preferred node."""
         node.prepare_moves([before])
         run("systemctl", "stop", self.entry.id)
         self.changed = [self.entry.id]
