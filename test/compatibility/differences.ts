@@ -49,7 +49,21 @@ export const DIFFERENCES: readonly Difference[] = [
   {
     kind: 'unsupported',
     reason: 'These tests run programs from before 0.15.0.',
-    edits: [skip('bramble.py of release f2b6ee89')],
+    edits: [
+      skip('bramble.py of release f2b6ee89'),
+      skip('a program for the client of f2b6ee89'),
+      skip('Python accepts every maximum through a gateway of 0.11.0'),
+      skip('with a server of 0.11.0'),
+      skip(`release \${commit} and this one`),
+      skip('a server of 0.'),
+      skip('listings from a server of'),
+      skip('a wrong probe is tried once'),
+      ['...RELEASES.map((each) => each.commit), null', 'null'],
+      [/^.*(?:\['elect', 'old'|old: \/earlier release\/).*$/gm, ''],
+      [/server\.start\(\['elect', 'large', '--folder', two, '--', 'sleep'/g, 'return;\n$&'],
+      // In the other tests, today's program takes the part of the earlier one.
+      [/await release\('\w+'\)/g, '{ entry: undefined }'],
+    ],
   },
   {
     kind: 'unsupported',

@@ -13,7 +13,7 @@ import type { Command, Operation } from '#core/state-machine/commands.ts';
 import * as validation from '#core/state-machine/validate.ts';
 import * as codec from '#core/wire/command-codec.ts';
 import { requiredClusterVersion } from '#core/wire/traits.ts';
-import { PREVIOUS_RELEASE, type ReleaseCommit } from '#sim/release-list.ts';
+import { PREVIOUS_RELEASE } from '#sim/release-list.ts';
 import {
   COMMAND_TYPES,
   command,
@@ -22,7 +22,7 @@ import {
   STEP_TYPES,
   step,
 } from '../support/arbitrary.ts';
-import { releaseFolder } from '../support/releases.ts';
+import { previousReleaseFolder } from '../support/releases.ts';
 import { scale } from '../support/scale.ts';
 
 /** A request whose envelope needs only version 1, so that its operation alone decides. */
@@ -47,9 +47,9 @@ const describe = (sample: Command): string =>
 
 type Reader = typeof codec & typeof validation;
 
-async function load(commit: ReleaseCommit): Promise<Reader> {
+async function load(): Promise<Reader> {
   const files = ['wire/command-codec.ts', 'state-machine/validate.ts'];
-  const urls = files.map((file) => pathToFileURL(join(releaseFolder(commit), 'core', file)).href);
+  const urls = files.map((file) => pathToFileURL(join(previousReleaseFolder(), 'core', file)).href);
   return Object.assign({}, ...(await Promise.all(urls.map((url) => import(url)))));
 }
 
@@ -64,19 +64,20 @@ function problemOf(release: Reader, sample: Command): string | null {
   return isValid && release.validateOperation(decoded.value.operation) !== null ? 'refuses' : null;
 }
 
-for (const { commit, clusterVersion: version } of [PREVIOUS_RELEASE])
-  test(`release ${commit} decodes and accepts every command that cluster version ${version} allows`, async (t) => {
-    const release = await load(commit);
-    const allowed = SAMPLES.filter((sample) => requiredClusterVersion(sample) <= version);
-    t.true(allowed.length > SAMPLES.length / 10);
-    for (const sample of allowed) {
-      const problem = problemOf(release, sample);
-      if (problem !== null)
-        t.fail(
-          `Its version in core/wire/traits.ts must be above ${version}, because the release ${problem} ${describe(sample)}`,
-        );
-    }
-  });
+const version = PREVIOUS_RELEASE.clusterVersion;
+
+test(`the previous release decodes and accepts every command that cluster version ${version} allows`, async (t) => {
+  const release = await load();
+  const allowed = SAMPLES.filter((sample) => requiredClusterVersion(sample) <= version);
+  t.true(allowed.length > SAMPLES.length / 10);
+  for (const sample of allowed) {
+    const problem = problemOf(release, sample);
+    if (problem !== null)
+      t.fail(
+        `Its version in core/wire/traits.ts must be above ${version}, because the release ${problem} ${describe(sample)}`,
+      );
+  }
+});
 
 test('every command needs a cluster version that exists, and survives a round trip', (t) => {
   for (const sample of SAMPLES) {

@@ -29,6 +29,9 @@ export const CRASH_STATES: readonly CrashState[] = [
   { names: 'synced', data: 'all' },
 ];
 
+/** An inode with its paths. Its content is a link's target, or a file's bytes in base64. */
+export type StoredInode = readonly [type: Inode['type'], content: string, ...paths: string[]];
+
 export class FaultyFileSystem extends MountedDisk {
   /** Bytes that fit, in whole blocks. */
   capacityBytes = Infinity;
@@ -72,6 +75,24 @@ export class FaultyFileSystem extends MountedDisk {
     }
     after.#durableNames = new Map(after.disk.names);
     return after;
+  }
+
+  static from(inodes: readonly StoredInode[]): FaultyFileSystem {
+    const files = new FaultyFileSystem();
+    for (const [type, content, ...paths] of inodes) {
+      const inode = files.disk.newInode(type, type === 'file' ? '' : content);
+      if (type === 'file') files.#store(inode, Buffer.from(content, 'base64'));
+      for (const path of paths) files.disk.name(path, inode);
+    }
+    return files.reboot();
+  }
+
+  inodes(): StoredInode[] {
+    return [...Map.groupBy(this.disk.names, ([, inode]) => inode)].map(([{ type, bytes, target }, named]) => [
+      type,
+      type === 'file' ? Buffer.from(bytes).toString('base64') : target,
+      ...named.map(([path]) => path),
+    ]);
   }
 
   /** The same disk as a new process sees it after the previous one has exited. */
