@@ -10,7 +10,7 @@ import { notice, print } from '../host/io/report.ts';
 import type { Context } from '../host/parsing/command.ts';
 import { CommandError, EXIT } from '../host/process/exit.ts';
 import { runTool, tryTool } from '../host/process/system-tool.ts';
-import { findRescueFiles, type RescueFiles } from '../node-manager/backup/rescue-files.ts';
+import { findRescueFiles, hasSaveOnServer, type RescueFiles } from '../node-manager/backup/rescue-files.ts';
 import { NO_MAJORITY_MS } from '../service-manager/life-cycle/timeouts.ts';
 import {
   findOtherRescue,
@@ -63,6 +63,11 @@ async function rescue(context: Context, client: Client, service: Description): P
     );
   notice(context, 'Checking that no majority responds, and that no other node runs the service.');
   await requireAlone(client, service);
+  if (folder === null && (await hasSaveOnServer(lock)))
+    throw refusal(
+      service,
+      `it has a save, but this node lacks --folder, and would run it with old files. Use another node, or first run: sudo bramble ${service.template} set ${name} --folder DIR`,
+    );
   const files = folder && (await findRescueFiles(context, lock, folder, await findUnitOwners(lock)));
   try {
     for (const warning of files?.warnings ?? []) context.output.message(`Warning: ${warning}.`);

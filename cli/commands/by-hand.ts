@@ -37,8 +37,8 @@ async function withService(
   ).catch(showingOwnRescues(context));
 }
 
-function warnOf({ output }: Context, outcome: Outcome | null): void {
-  if (outcome?.warning) output.message(escapeControls(`Warning: on ${outcome.node}, ${outcome.warning}`));
+function warnOf({ output }: Context, outcome: Outcome): void {
+  if (outcome.warning) output.message(escapeControls(`Warning: on ${outcome.node}, ${outcome.warning}`));
 }
 
 const STOP: Command = {
@@ -51,7 +51,7 @@ const STOP: Command = {
   ],
   positionals: [{ name: 'NAME' }],
   exits: [EXIT.no, ...CONNECTION_EXITS],
-  exitNotes: ['1 no node holds the service, or a client of its lock would ignore the stop.'],
+  exitNotes: ['1 the service has not stopped; the message says why.'],
   examples: ['bramble failover stop mosquitto'],
   run: (context) =>
     withService(context, async (service, name, label) => {
@@ -88,9 +88,7 @@ const START: Command = {
     withService(context, async (service, name, label) => {
       const outcome = await service.start();
       warnOf(context, outcome);
-      const text =
-        outcome === null ? 'is not stopped, but disabled on every node' : `runs on ${outcome.node}`;
-      await print(context, { name, node: outcome?.node ?? null }, escapeControls(`${label} ${text}.`));
+      await print(context, { name, node: outcome.node }, escapeControls(`${label} runs on ${outcome.node}.`));
     }),
 };
 

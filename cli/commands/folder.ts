@@ -180,8 +180,11 @@ export const FOLDER_RESTORE: Command = {
     { name: 'allow-empty', type: 'switch', help: 'accept a version without files', isFlagOnly: true },
     ...CLIENT_FLAGS,
   ],
-  exits: [EXIT.no, ...CONNECTION_EXITS, EXIT.lockLost],
-  exitNotes: ['1 the version cannot be used, or the holder runs without --folder.'],
+  exits: [EXIT.no, ...CONNECTION_EXITS, EXIT.notStarted, EXIT.lockLost],
+  exitNotes: [
+    '1 the version cannot be used, or the holder runs without --folder.',
+    '6 the files are restored, but the service has not started with them. Do not repeat the restore.',
+  ],
   examples: [
     'sudo bramble folder restore 192.168.1.83 previous-2',
     'sudo bramble folder restore mosquitto "20 minutes ago"',

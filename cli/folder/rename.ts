@@ -15,8 +15,8 @@ export function renameFolder(context: Context, from: string, to: string): Promis
   return withClient(context, async (client) => {
     await renameSaves(client, from, to, undefined, (text) => context.output.message(text));
     const isSaved = (await readHead(client, to)).head !== null;
-    if (folder === null && !isSaved) throw new CommandError(`No folder is saved for "${from}"`, EXIT.no);
     const hasMoved = folder !== null && (await renameMarkers(folder, from, to));
+    if (!isSaved && !hasMoved) throw new CommandError(`No folder is saved for "${from}"`, EXIT.no);
     const saves = isSaved ? `The saves are now those of "${to}".` : `No folder is saved for "${from}".`;
     const files = hasMoved ? `${folder.path} now follows "${to}".` : 'No folder of this node was changed.';
     await confirm(context, { name: to, folder: hasMoved ? folder.path : null }, `${saves} ${files}`);

@@ -9,6 +9,7 @@ import type { Client } from '../../core/index.ts';
 import { withClient } from '../../host/connection/client.ts';
 import { confirm, notice } from '../../host/io/report.ts';
 import type { Context } from '../../host/parsing/command.ts';
+import { CommandError, EXIT } from '../../host/process/exit.ts';
 import { whileStopped } from '../../service-manager/control/maintenance.ts';
 import { findFailedStart } from '../../service-manager/control/next-start.ts';
 import { contentIdOf, equalsSave } from '../../service-manager/folder/compare.ts';
@@ -43,10 +44,25 @@ import {
 } from './versions.ts';
 
 export function restoreVersion(context: Context, name: string, version: string): Promise<number> {
-  const fail = failing(`Cannot restore "${labelOf(context, name)}" from ${version}`);
-  return withClient(context, (client) => restore(context, client, name, version).catch(fail), {
-    endless: true,
-  });
+  const label = labelOf(context, name);
+  const use = async (client: Client): Promise<void> => {
+    await restore(context, client, name, version).catch(failing(`Cannot restore "${label}" from ${version}`));
+    await requireStart(context, client, name, label);
+  };
+  return withClient(context, use, { endless: true });
+}
+
+/** Every failure has the one exit code that says that the files are restored, because a script must not repeat that. */
+async function requireStart(context: Context, client: Client, name: string, label: string): Promise<void> {
+  const failure = await findFailedStart(client, name, (text) => notice(context, text)).then(
+    (problem) => problem && `"${label}" has not started with this version: ${problem}`,
+    (error: unknown) => `it is unknown whether "${label}" has started: ${describeError(error)}`,
+  );
+  if (failure !== null)
+    throw new CommandError(
+      escapeControls(`The files are restored, but ${failure}; see bramble status`),
+      EXIT.notStarted,
+    );
 }
 
 async function restore(context: Context, client: Client, name: string, version: string): Promise<void> {
@@ -104,12 +120,6 @@ async function restore(context: Context, client: Client, name: string, version: 
     { name, version: snapshot.name ?? version, files: totals.files, replaced },
     lines.join('\n'),
   );
-  // The files are restored in any case, which is what the exit code says.
-  const warning = await findFailedStart(client, name, options.report).then(
-    (problem) => problem && `"${label}" has not started with this version: ${problem}`,
-    (error: unknown) => `it is unknown whether "${label}" has started: ${describeError(error)}`,
-  );
-  if (warning !== null) output.message(escapeControls(`Warning: ${warning}. See bramble status.`));
 }
 
 /**

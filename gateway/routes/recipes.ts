@@ -147,7 +147,12 @@ const Services = z
     consumers: z.array(z.object({ ...lag, lock: text, state: text }).meta({ id: 'ConsumerLock' })),
     folders: z.array(
       z
-        .object({ ...folder, problem: text.nullable(), isLost: z.boolean().optional() })
+        .object({
+          ...folder,
+          problem: text.nullable(),
+          isLost: z.boolean().optional(),
+          isUnused: z.literal(true).optional(),
+        })
         .meta({ id: 'Folder' }),
     ),
     lifeCycles: z.array(LifeCycle),

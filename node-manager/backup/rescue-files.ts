@@ -54,6 +54,16 @@ export async function findRescueFiles(
   );
 }
 
+/** Whether this node's server has a save of the service. A directory that cannot be read must not prevent a rescue. */
+export async function hasSaveOnServer(name: string, data = DATA_FOLDER): Promise<boolean> {
+  if (!existsSync(join(data, IDENTITY_NAME))) return false;
+  const umask = process.umask(0o077);
+  const save = await findSaveOnServer(data, name).catch(() => null);
+  process.umask(umask);
+  await save?.close();
+  return save !== null;
+}
+
 export async function findRescueFilesIn(
   folder: LocalFolder,
   name: string,

@@ -2,15 +2,15 @@
 
 import type { Client } from '../../core/index.ts';
 import { formatDuration } from '../../host/parsing/durations.ts';
-import { companionLock } from '../life-cycle/claim.ts';
-import { REPORT_MS } from '../life-cycle/timeouts.ts';
+import { readClaims } from '../life-cycle/claim.ts';
+import { READY_POLL_MS, REPORT_MS } from '../life-cycle/timeouts.ts';
 import { parseFailures, recordKey } from '../records/life-cycles.ts';
 import { HolderView, hasStarted, isLaunched, type View } from './holder-view.ts';
 
 /** The command's own work is done, so a script must not hang on a start that never ends. */
 const WAIT_MS_MAX = 120_000;
 
-/** Resolves to why the service has not started. Null if it has, or if no node tries. */
+/** Resolves to why the service has not started. Null if it has, or if no node is a candidate. */
 export async function findFailedStart(
   client: Client,
   name: string,
@@ -35,9 +35,12 @@ export async function findFailedStart(
     if (problem === null && hasStarted(view) && isReported) report('The service has started.');
     if (problem !== null || hasStarted(view)) return true;
     if (isLaunched(view)) launched = view;
-    if (view.holder === undefined && view.waiters.length === 0)
+    if (view.holder === undefined && view.waiters.length === 0) {
+      if ((await readClaims(client, name, 'standbys')).length === 0) return true;
       // A node that was backing off joins the queue a moment later.
-      return view.forMs > REPORT_MS || (await client.locks.find(companionLock(name, 'standbys'))) === null;
+      if (view.forMs > READY_POLL_MS + REPORT_MS) problem = 'no node is ready to start it';
+      return problem !== null;
+    }
     if (view.forMs > REPORT_MS && !isReported) {
       isReported = true;
       report('Waiting for the service to start.');

@@ -65,7 +65,7 @@ export class StopStart {
       }
       const tokens = new Set<number | undefined>();
       let wasHeld = true;
-      const { holder, record, problem } = await this.#until(lock, async (view) => {
+      const view = await this.#until(lock, async (view) => {
         // A holder that fails meanwhile records every failure again, so only a vacant lock is the time for this.
         if (wasHeld && view.holder === undefined) await this.#endBackoff();
         wasHeld = view.holder !== undefined;
@@ -76,12 +76,17 @@ export class StopStart {
         // If the holder has died, the next one reacts.
         return isLaunched(view) && view.forMs > REACTION_MS + view.holder.ttlMs;
       });
+      const { holder, record, problem } = view;
       const stop = await readStop(client, name);
       if (stop === null)
         throw this.#error(
           holder === undefined
             ? NOT_HELD
             : `the journal of its unit on ${placeOf(holder, this.#options.nodes)} says why`,
+        );
+      if (holder !== undefined && isLaunched(view))
+        throw this.#error(
+          `the stop is recorded, but the service may still run on ${placeOf(holder, this.#options.nodes)}. The journal of its unit there says why`,
         );
       return {
         ...stop,
@@ -90,8 +95,8 @@ export class StopStart {
     });
   }
 
-  /** Resolves once the service has started, or to null if it is disabled on every node. */
-  async start(): Promise<Outcome | null> {
+  /** Resolves once the service has started. */
+  async start(): Promise<Outcome> {
     const client = this.#client;
     const { name, to, nodes, setUps = [], report } = this.#options;
     const isDisabled = setUps.length > 0 && setUps.every(({ unit }) => unit === 'disabled');
@@ -106,7 +111,7 @@ export class StopStart {
       if (to === null) throw this.#error(await this.#explainAbsence(stop));
       await this.#resumeOn(to, stop);
     });
-    if (isDisabled) return null;
+    if (isDisabled) throw this.#error('it is not stopped, but disabled on every node');
     const failure = await findFailedStart(client, name, report);
     if (failure !== null) throw this.#error(`it is no longer stopped, but ${failure}; see bramble status`);
     const { holder, problem } = await new HolderView(client, name).until(() => true);

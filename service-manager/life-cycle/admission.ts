@@ -7,6 +7,7 @@
  */
 
 import type { FolderResource } from './folder-resource.ts';
+import type { MissingFolder } from './missing-folder.ts';
 import type { MoveRequests } from './move-request.ts';
 import { briefly } from './pause.ts';
 import type { Rescue } from './rescue.ts';
@@ -28,6 +29,7 @@ export interface Sources {
   readonly rescueClaims: RescueClaims | null;
   readonly moves: MoveRequests;
   readonly folder: FolderResource | null;
+  readonly missingFolder: MissingFolder | null;
 }
 
 /** What the owner has decided for this node, as far as it knows. */
@@ -47,6 +49,7 @@ export class Admission {
     stop: 'none',
     isMovingElsewhere: false,
     lastHolder: 'none',
+    lacksFolder: false,
     isComplete: false,
     isUnfit: false,
     owesSave: false,
@@ -64,7 +67,7 @@ export class Admission {
     const ownerDecisions = Promise.all([this.#readStop(), this.#readRescueClaim()]);
     // A move is only a wish, so an outage holds the start up briefly at most. A late response still counts.
     const move = briefly(this.#site, this.#readMove());
-    await Promise.all([ownerDecisions, move, this.#readLastHolder(ownerDecisions)]);
+    await Promise.all([ownerDecisions, move, this.#readLastHolder(ownerDecisions), this.#readSave()]);
     return this.#learn({ isComplete: true, isUnfit, owesSave: this.#sources.folder?.owesSave === true });
   }
 
@@ -97,6 +100,11 @@ export class Admission {
 
   async #readMove(): Promise<void> {
     this.#learn({ isMovingElsewhere: await this.#sources.moves.isForAnother(this.#term.lock, this.#signal) });
+  }
+
+  async #readSave(): Promise<void> {
+    const { missingFolder } = this.#sources;
+    if (missingFolder !== null) this.#learn({ lacksFolder: await missingFolder.readAsHolder(this.#signal) });
   }
 
   async #readLastHolder(ownerDecisions: Promise<unknown>): Promise<void> {

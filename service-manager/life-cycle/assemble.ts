@@ -7,6 +7,7 @@ import { Claim } from './claim.ts';
 import { Failures } from './failures.ts';
 import { FolderResource, type FolderResourceOptions } from './folder-resource.ts';
 import { MAINTENANCE } from './maintenance-claim.ts';
+import { MissingFolder } from './missing-folder.ts';
 import { Monitor } from './monitor.ts';
 import { MoveRequests } from './move-request.ts';
 import { Preference, type PreferenceOptions, type PreferredNode } from './preference.ts';
@@ -62,6 +63,7 @@ export function assemble(site: Site, role: Role, parts: Parts): Candidate {
     (parts.program ?? address) && new Stops(site, { store: parts.folder?.store ?? null, preparation, unit });
   const folder =
     parts.folder && new FolderResource(site, { ...parts.folder, report, unit, probe, stops, rescue });
+  const missingFolder = folder === null ? new MissingFolder(site) : null;
   const program =
     parts.program && new ProgramResource(site, parts.program, { graceMs, stopTimeoutMs, folder, unit });
   const failures =
@@ -92,7 +94,7 @@ export function assemble(site: Site, role: Role, parts: Parts): Candidate {
     ...role,
     site,
     health,
-    sources: { stops, rescue, rescueClaims, moves, folder },
+    sources: { stops, rescue, rescueClaims, moves, folder, missingFolder },
     traits: { hasProgram: program !== null, outlastsLoss: address !== null },
     resources: present<Resource>(
       ...role.beforeFolder,
@@ -111,6 +113,7 @@ export function assemble(site: Site, role: Role, parts: Parts): Candidate {
       preparation,
       moves,
       rescueClaims,
+      missingFolder,
       ...role.observers,
     ),
     claims: present(

@@ -64,6 +64,8 @@ export const IMPEDIMENTS = {
     overruledBy: ['rescue'],
     afterWait: 'give-up',
   },
+  /** The service has a save, but this node lacks --folder. A stop here has left it the files that last ran. */
+  'no-folder': { state: 'not-ready', takesVacantLock: 'never', overruledBy: ['stop'], afterWait: 'give-up' },
   /** Nothing is saved, and the owner has not declared this node's files the first. */
   'no-first-files': {
     state: 'waiting',
@@ -156,6 +158,8 @@ export interface GrantFacts {
   /** Whether `bramble move`, `failover start` or a failed holder has named another node, which is in the queue. */
   readonly isMovingElsewhere: boolean;
   readonly lastHolder: LastHolder;
+  /** Whether the service has a save, although this node has no folder. */
+  readonly lacksFolder: boolean;
   /** Whether all facts have arrived. After a boot or an outage, the claim of a rescue gets a few seconds for that. */
   readonly isComplete: boolean;
   /** Whether the lock is from a `try-save`. */
@@ -178,6 +182,7 @@ export type StartDecision =
         | 'stopped-elsewhere'
         | 'moving-elsewhere'
         | 'last-holder'
+        | 'no-folder'
         | 'unfit';
     };
 
@@ -192,6 +197,7 @@ export function decideStart(facts: GrantFacts): StartDecision {
   if (facts.lastHolder === 'expected' && choice === undefined)
     return { type: 'pass-on', reason: 'last-holder' };
   if (!facts.isComplete) return { type: 'undecided', reason: 'reading' };
+  if (facts.lacksFolder && choice !== 'stop') return { type: 'pass-on', reason: 'no-folder' };
   if (facts.isUnfit) {
     // During a stop, the files are the owner's, and only `failover start` saves them.
     const maySave = facts.owesSave && choice !== 'stop';

@@ -1,13 +1,16 @@
 /** The keys that describe a saved folder, which are a stored format (docs/internals/recipes.md). */
 
 import { ELECTIONS_PREFIX, INTERNAL_PREFIX, parseValue } from '../../core/client/recipes/layout.ts';
-import type { KvEntry } from '../../core/index.ts';
+import type { Client, KvEntry } from '../../core/index.ts';
 
 export const FOLDERS_PREFIX = `${INTERNAL_PREFIX}folders/`;
 export const REPORT_SUFFIX = '@folder';
 export const PROBLEM_CHARACTERS_MAX = 300;
 
 export const headKey = (lock: string): string => FOLDERS_PREFIX + lock;
+
+export const hasSave = async (client: Client, lock: string): Promise<boolean> =>
+  (await client.kv.get(headKey(lock))) !== null;
 
 /**
  * The ephemeral key in which a holder reports whether its saves succeed. It is among the elections' keys, because a

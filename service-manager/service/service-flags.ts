@@ -9,6 +9,7 @@ import { runsJob } from '../container/container-flags.ts';
 import { type FolderOptions, readFolder } from '../folder/folder-flags.ts';
 import { type Check, readCheck } from '../health/check-flags.ts';
 import { type ProbeSettings, readProbe } from '../health/probe-flags.ts';
+import { describeDaemonStart } from '../job/daemon-starts.ts';
 import type { PreferredNode } from '../life-cycle/preference.ts';
 import { STOP_TIMEOUT_MS_MAX } from '../life-cycle/program-resource.ts';
 import { readGrace, readTtl } from '../supervisor/hold-flags.ts';
@@ -92,7 +93,13 @@ export function readStopOptions(context: Context): StopOptions {
   return { stopSignal, stopTimeoutMs, holderWaitMs: settings.number('holder-wait') as number };
 }
 
+export function refuseDaemonStart({ command, child }: Context): void {
+  const problem = describeDaemonStart(child ?? []);
+  if (problem !== null) throw wrongUsage(`${commandName(command)}: ${problem}`);
+}
+
 export function readServiceOptions(context: Context): ServiceOptions {
+  refuseDaemonStart(context);
   const ttlMs = readTtl(context);
   return {
     ttlMs,

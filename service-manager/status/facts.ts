@@ -97,6 +97,8 @@ export interface FolderFacts {
   readonly problem: string | null;
   /** As in SaveReport. */
   readonly isLost?: boolean | undefined;
+  /** True if the problem is that the holder runs without --folder. */
+  readonly isUnused?: true | undefined;
 }
 
 export interface CandidateFacts extends CandidateState {

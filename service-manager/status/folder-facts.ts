@@ -73,6 +73,7 @@ export async function readFolders(client: Client, elections?: readonly KvEntry[]
       problem:
         typeof reported === 'string' ? reported.slice(0, PROBLEM_CHARACTERS_MAX).toWellFormed() : unreported,
       ...(typeof isLost === 'boolean' && { isLost }),
+      ...(silent.has(name) && { isUnused: true }),
     };
   });
 }

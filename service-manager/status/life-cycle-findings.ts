@@ -21,6 +21,7 @@ import {
   remedyForFailingService,
   remedyForHeldBackNode,
   remedyForLostFolder,
+  remedyForMissingFolder,
   remedyForNewerFiles,
   remedyForReadOnlyDisk,
   remedyForUnsavedHang,
@@ -145,6 +146,7 @@ export function candidateFindings(contest: Contest): Finding[] {
 export function saveFindings({ name, folder, on }: Contest): Finding[] {
   if (folder === undefined || folder.problem === null) return [];
   const unsaved: Finding = { code: 'not-saved', problem: `changes are not saved: ${folder.problem}` };
+  if (folder.isUnused) return [unsaved, { code: 'no-folder', remedy: remedyForMissingFolder(name) }];
   return folder.isLost
     ? [unsaved, { code: 'lost-folder', remedy: remedyForLostFolder(name, on[0]) }]
     : [unsaved];

@@ -14,7 +14,14 @@ export const FAILED_STARTS_MIN = 3;
 export const FAILED_STARTS_OF_NODE_MIN = 2;
 
 /** The findings that decide no state, and only contribute a text or a remedy. */
-type Remark = 'note' | 'dead-holder' | 'address-advice' | 'lost-folder' | 'check-of-service' | 'needs-rescue';
+type Remark =
+  | 'note'
+  | 'dead-holder'
+  | 'address-advice'
+  | 'lost-folder'
+  | 'no-folder'
+  | 'check-of-service'
+  | 'needs-rescue';
 
 export type Code = (typeof SERVICES | typeof RECIPES)[number]['code'] | Remark;
 
@@ -42,7 +49,7 @@ export interface Line extends Pick<ServiceRow, 'level' | 'state'> {
 
 /** The remedies of holder-findings.ts. */
 const OF_HOLDER = ['conflict', 'pinned', 'address-advice', 'dead-holder'] as const;
-const OF_FILES_OR_HOLDER = ['lost-folder', ...OF_HOLDER, 'newer-files'] as const;
+const OF_FILES_OR_HOLDER = ['lost-folder', 'no-folder', ...OF_HOLDER, 'newer-files'] as const;
 
 const DEGRADED = {
   level: 'warning',

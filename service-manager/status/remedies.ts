@@ -256,7 +256,10 @@ const showCommand = ({ kind, name }: { readonly kind: string; readonly name: str
   `sudo bramble ${kind === 'address' ? 'vip' : 'failover'} show ${word(name, 'NAME')}`;
 
 export const remedyForMissingPart = (service: Parameters<typeof showCommand>[0], model: string): string =>
-  `set the service up alike on every node, because a node takes over even without that part. To print the commands, run on ${word(model, 'a node that has it')}:\n  ${showCommand(service)}`;
+  `set the service up alike on every node, because a node takes over even without the unit, the container or the command. To print the commands, run on ${word(model, 'a node that has it')}:\n  ${showCommand(service)}`;
+
+export const remedyForMissingFolder = (name: string): string =>
+  `give every node the service’s --folder, or, if its saved files are no longer needed, run: bramble folder delete ${serviceWord(name)}`;
 
 export const remedyForDifferences = (service: Parameters<typeof showCommand>[0]): string =>
   `unless you intend this, make the nodes alike, or the service may behave differently after a failover. To see a node’s settings, run there:\n  ${showCommand(service)}`;

@@ -4,7 +4,7 @@ import type { Part } from '../records/parts.ts';
 import type { Contest } from './contest.ts';
 import { missingParts } from './placed-set-ups.ts';
 import type { Finding } from './ranking.ts';
-import { remedyForMissingPart } from './remedies.ts';
+import { remedyForMissingFolder, remedyForMissingPart } from './remedies.ts';
 
 /** `model` is the node with the most parts. */
 export function findGaps({ setUps }: Contest): { place: string; parts: Part[]; model: string }[] {
@@ -22,10 +22,11 @@ export function setUpFindings(contest: Contest): Finding[] {
     if (contest.facts.isRollout) return { code: 'note', problem };
     // An address's command may be a mere helper, without which the service still works.
     const isDown = contest.on.includes(place) && (parts.includes('unit') || parts.includes('container'));
+    const lacksOnlySave = parts.join() === 'folder' && (contest.folder?.savedMsAgo ?? null) !== null;
     return {
       code: isDown ? 'holder-incomplete' : 'incomplete',
       problem,
-      remedy: remedyForMissingPart(contest, model),
+      remedy: lacksOnlySave ? remedyForMissingFolder(contest.name) : remedyForMissingPart(contest, model),
     };
   });
 }

@@ -192,7 +192,8 @@ async function inspectEntry(
       throw new Error('the entry has neither a command nor a container nor a unit');
     requireProgram(own.child[0], 'command');
   }
-  const options = { ...readServiceOptions(own), adopts };
+  // A worker's command is one job, so the rules for a service's command do not apply.
+  const options = { ...readServiceOptions(template === 'work' ? { ...own, child: null } : own), adopts };
   if (template === 'work' || keepsDropIn) return null;
   const instance = { template, name };
   if (unit !== null) {

@@ -32,7 +32,7 @@ export async function disableUnit(context: Context, id: UnitId): Promise<number>
     if (!(await announce(context, planChange(guarded, null, facts)))) return EXIT.fine;
     const result = { name: id.name, unit: null, folder: null, hasUnsavedFiles: false };
     await print(context, result, (await releaseUnits(context, lock)).join('\n'));
-    return EXIT.fine;
+    return requireReleased(lock);
   }
   const present = requireDescription(context, id);
   const { name, folder } = present;
@@ -67,7 +67,17 @@ export async function disableUnit(context: Context, id: UnitId): Promise<number>
     { name, unit, folder: folder?.path ?? null, hasUnsavedFiles: hasNewestFiles },
     lines.join('\n'),
   );
-  return EXIT.fine;
+  return requireReleased(lock);
+}
+
+/** The adopted unit may still run, and its owner cannot start it. */
+function requireReleased(lock: string): number {
+  const guard = listGuards().find((each) => each.lock === lock);
+  if (guard === undefined) return EXIT.fine;
+  throw new CommandError(
+    `Cannot remove the guard of ${guard.id}. Correct that, and run this command again`,
+    EXIT.no,
+  );
 }
 
 async function isAhead({ path, patterns }: Place): Promise<boolean> {

@@ -7,8 +7,9 @@ import { runTool } from '../../host/process/system-tool.ts';
 import { type Forecast, readForecast, readSave } from '../folder/forecast.ts';
 import type { Place } from '../folder/local-folder.ts';
 import type { PreferredNode } from '../life-cycle/preference.ts';
+import { hasSave } from '../records/folders.ts';
 import { preferredNode } from '../service/prefer-flags.ts';
-import { type Description, type UnitId, unitName } from './description.ts';
+import { type Description, lockOfUnit, type UnitId, unitName } from './description.ts';
 import { isEnabled, isFromInventory, readOverride, settingsFile } from './installed.ts';
 import type { Target } from './rules.ts';
 import type { SettingName } from './settings.ts';
@@ -34,6 +35,8 @@ export interface Facts {
   readonly override: { readonly path: string; readonly description: Description } | null;
   readonly preference: { readonly node: PreferredNode; readonly members: AgentView['nodes'] } | null;
   readonly folder: Forecast | null;
+  /** Whether the cluster is known to have a save of the service. It is read only for a unit without a folder. */
+  readonly hasSave: boolean;
   /** Whether the folder has yet to be created, although the adopted unit or the container runs on this node. */
   readonly runsWithoutFolder: boolean;
   /** The warnings from the inspection of the unit, the container and the folder. */
@@ -48,6 +51,11 @@ export async function readFacts(id: UnitId, origin: Facts['origin'], target?: Ta
   const state = await readProperty(id, 'ActiveState');
   const { prefer, 'client-name': clientName = null } = target?.wanted.settings ?? {};
   const text = target?.file ?? '';
+  const override = readOverride(id, text);
+  const hasNoFolder =
+    target !== undefined &&
+    id.template !== 'work' &&
+    (override?.description ?? target.wanted).folder === null;
   return {
     id,
     origin,
@@ -58,11 +66,14 @@ export async function readFacts(id: UnitId, origin: Facts['origin'], target?: Ta
     isDeclared: isFromInventory(id),
     hasOtherChange: false,
     file: { path: thisNode.path(settingsFile(id)), text },
-    override: readOverride(id, text),
+    override,
     preference: prefer
       ? { node: preferredNode(prefer.trim(), clientName, 0), members: await readMembers() }
       : null,
     folder: null,
+    hasSave:
+      hasNoFolder &&
+      (await withNodeClient((client) => hasSave(client, lockOfUnit(id)), TIMEOUT_MS).catch(() => false)),
     runsWithoutFolder: false,
     findings: [],
   };

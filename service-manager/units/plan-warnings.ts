@@ -12,6 +12,7 @@ import { STATE_FOLDER } from '../folder/exclusions.ts';
 import { predictLastingCopy } from '../folder/lasting-copy.ts';
 import { type PreferredNode, shortName } from '../life-cycle/preference.ts';
 import { aliasOf } from '../records/names.ts';
+import { remedyForMissingFolder } from '../status/remedies.ts';
 import { type Description, formatFlags, unitName, valuesOf } from './description.ts';
 import { fieldOf, INVENTORY_LISTS } from './entry.ts';
 import type { Facts } from './plan-facts.ts';
@@ -41,6 +42,7 @@ export function warnOfChange(change: Change): string[] {
   return [
     ...droppedSettings(change),
     ...replacedJob(change),
+    ...missingFolder(change),
     ...doubtfulFolder(change),
     ...unsavedExclusions(change),
     ...endangeredFiles(change),
@@ -104,6 +106,14 @@ function replacedJob({ present, wanted }: Change): string[] {
     if (!from || !to || from === to) return [];
     return [`${unitName(wanted)} gets the ${job} ${to} instead, so ${from} no longer runs on this node.`];
   });
+}
+
+function missingFolder({ wanted, facts: { hasSave, override } }: Change): string[] {
+  if (!hasSave || (override?.description ?? wanted).folder !== null) return [];
+  const { name } = wanted;
+  return [
+    `this node will not start ${name} without --folder, because the service has a save; ${remedyForMissingFolder(name)}`,
+  ];
 }
 
 /** bramble cannot tell where a service writes, and saves a mistyped folder without an error. */

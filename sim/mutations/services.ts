@@ -14,6 +14,13 @@ export const SERVICES: readonly Mutation[] = [
     to: 'return true;',
   },
   {
+    ...episode('missing-folder'),
+    title: 'a node without the folder starts the service if it gets the lock before it has seen the save',
+    file: `${FOLDER}/start-decision.ts`,
+    from: "if (facts.lacksFolder && choice !== 'stop')",
+    to: 'if (false)',
+  },
+  {
     ...episode('dead-board'),
     title: 'a standby waits for a holder that it has seen die',
     file: `${FOLDER}/witness.ts`,

@@ -152,6 +152,30 @@ export const EPISODES = {
       await requireSuccessor(stage, holder, 'has an unready standby', 0);
     },
   },
+  'missing-folder': {
+    mayLose: false,
+    async play(stage, holder) {
+      const [bare, other] = stage.othersOf(holder) as [ServiceNode, ServiceNode];
+      for (const node of [bare, other]) await node.stopUnit();
+      bare.lacksFolder = true;
+      // A node that is cut off learns of the save only once it has the lock.
+      const heal = stage.cutOff(stage.prng.chance(0.5) ? [bare] : []);
+      bare.boot();
+      await holder.stopUnit();
+      await stage.pause(stage.prng.between(0, 2 * TTL_MS));
+      heal();
+      await stage.requireStatus(
+        `${bare.name} lacks the folder`,
+        ({ problems }) =>
+          problems.some((text) => text.startsWith(`${bare.name} is not ready: it runs without --folder`)),
+        2 * READY_POLL_MS + TTL_MS,
+      );
+      other.boot();
+      await requireSuccessor(stage, holder, 'has a standby without the folder', TTL_MS);
+      await bare.stopUnit();
+      bare.lacksFolder = false;
+    },
+  },
   'failing-service': {
     mayLose: false,
     async play(stage, holder) {

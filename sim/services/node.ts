@@ -71,6 +71,8 @@ export class ServiceNode implements Host {
   /** When the service last responded to its probe. */
   respondedAtMs = 0;
   isProgramMissing = false;
+  /** Whether the unit lacks --folder. It takes effect at the next start of its process. */
+  lacksFolder = false;
   failsAtStart = false;
   failsCheck = false;
   isDisabled = false;
@@ -147,6 +149,7 @@ export class ServiceNode implements Host {
   }
 
   onStart(): void {
+    if (this.lacksFolder) this.#stage.runner.fail(`the service starts on ${this.name} without its folder`);
     this.starts++;
     this.#requireAlone();
   }
@@ -331,11 +334,7 @@ export class ServiceNode implements Host {
       graceMs: GRACE_MS,
       preferredNode:
         name === null ? null : { name, isThisNode: name === this.name, afterMs: PREFER_AFTER_MS },
-      folder: {
-        store,
-        intervalMs: SAVE_INTERVAL_MS,
-        holderWaitMs: HOLDER_WAIT_MS,
-      },
+      folder: this.lacksFolder ? null : { store, intervalMs: SAVE_INTERVAL_MS, holderWaitMs: HOLDER_WAIT_MS },
       settingsId: '',
       unit: this,
       rescueOrder: this.isRescuing

@@ -214,6 +214,7 @@ step('elect in a terminal leaves its guard, which disable removes', async (t) =>
     'systemctl stop app.socket app; pkill stubborn; bramble elect trial --unit app >trial.log 2>&1 & echo $! >pid',
   );
   await shows(node, 'systemctl is-active app', '^active');
+  t.regex(await bed.on(node, 'bramble failover disable trial 2>&1; echo $?'), /keeps its guard.*\n1\n$/s);
   await bed.on(node, 'kill $(cat pid); tail --pid=$(cat pid) -f /dev/null; systemctl start app');
   t.deepEqual(census.nodesOf('stubborn'), []);
   await bed.on(node, 'bramble failover disable trial && systemctl start app');

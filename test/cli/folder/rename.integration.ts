@@ -15,6 +15,8 @@ test('saves and folders follow a new name, unless the old one has a holder or th
   const [one, two] = [await firstFolder(t, server, 'old'), temporaryFolder(t)];
   for (const folder of [one, two]) await elect(server, 'old', folder, [], 'echo old >>note').ended;
 
+  t.like(await server.run(['folder', 'rename', 'typo', 'new', '--folder', one]), { code: 1 });
+
   const holder = await connect({ servers: [server.address], insecure: true });
   await holder.lock('old', { ttlMs: 60_000 });
   await t.throwsAsync(

@@ -32,6 +32,19 @@ test.serial('CMD still runs, after a warning that --quiet omits', async (t) => {
   t.like(quiet, { code: 0, stderr: '' });
 });
 
+test.serial('a service’s command must not be a start request, but that of a job may', async (t) => {
+  const docker = join(temporaryFolder(t), 'docker');
+  writeFileSync(docker, '#!/bin/sh\necho started\n', { mode: 0o755 });
+  const run = (line: string) => server().run([...line.split(' '), '--', docker, 'run', 'app']);
+  for (const line of ['elect a --quiet', 'vip 192.0.2.83', 'vip enable 192.0.2.83']) {
+    const { code, stdout, stderr } = await run(line);
+    t.deepEqual([code, `${stdout}`], [2, ''], line);
+    t.regex(stderr, /could run on two nodes.* --container NAME/, line);
+  }
+  for (const line of ['lock job', 'once job --every 1d'])
+    t.is(`${(await run(line)).stdout}`, 'started\n', line);
+});
+
 test.serial(
   'lock and once warn in a unit and on a terminal, but not under cron, which would mail it',
   async (t) => {

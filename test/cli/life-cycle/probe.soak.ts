@@ -67,23 +67,6 @@ test.serial(
 );
 
 test.serial(
-  'folder restore warns if the service does not start with the files, and still exits with 0',
-  async (t) => {
-    const server = shared();
-    const [folder, broken] = [await firstFolder(t, server, 'c'), temporaryFolder(t)];
-    const flags = probing('pi1', `grep -q first ${folder}/note`);
-    await elect(server, 'c', folder, flags, 'grep first note || exit 3; exec sleep 600').line(/^first$/);
-    writeFileSync(join(broken, 'note'), 'broken\n');
-    const { code, stderr } = await server.run(['folder', 'restore', 'c', broken, '--folder', folder]);
-    t.regex(
-      stderr,
-      /^Warning: "c" has not started with this version: it has failed on pi1, with exit code 3/m,
-    );
-    t.is(code, 0);
-  },
-);
-
-test.serial(
   'a holder that is killed while the save of its unresponsive service fails releases the lock',
   async (t) => {
     const server = shared();

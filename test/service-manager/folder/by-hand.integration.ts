@@ -3,7 +3,7 @@
 import * as fs from 'node:fs';
 import { join } from 'node:path';
 import test, { type ExecutionContext } from 'ava';
-import { findRescueFilesIn } from '#node-manager/backup/rescue-files.ts';
+import { findRescueFilesIn, hasSaveOnServer } from '#node-manager/backup/rescue-files.ts';
 import type { Held } from '#service-manager/folder/decision.ts';
 import {
   isEdited,
@@ -44,6 +44,14 @@ async function rescue(service: Service, path: string, { data = server().dataDir,
   await files.install().finally(files.close);
   return files;
 }
+
+test.serial('a rescue without a folder learns from its server whether the service has a save', async (t) => {
+  const service = await newService(t);
+  const hasSave = (data = server().dataDir) => hasSaveOnServer(service.name, data);
+  t.false(await hasSave());
+  await (await service.first({ a: 'saved' })).stop();
+  t.deepEqual([await hasSave(), await hasSave(NOWHERE)], [true, false]);
+});
 
 for (const hasUnsaved of [true, false])
   test.serial(

@@ -7,6 +7,8 @@ import type { ProgramResource } from '#service-manager/life-cycle/program-resour
 import type { Site, Term } from '#service-manager/life-cycle/resource.ts';
 import type { StateReport } from '#service-manager/life-cycle/state-report.ts';
 import { readStop } from '#service-manager/life-cycle/stops.ts';
+import { recordKey, stateKey } from '#service-manager/records/life-cycles.ts';
+import type { SetUp } from '#service-manager/records/set-ups.ts';
 import { inCluster } from '../../support/simulated.ts';
 
 test.serial('a stop is refused if a client of the lock does not confirm it', (t) =>
@@ -16,6 +18,32 @@ test.serial('a stop is refused if a client of the lock does not confirm it', (t)
     await t.throwsAsync(command.stop(0), { message: /would ignore the stop/ });
     t.is(await readStop(client, 'a'), null);
   }),
+);
+
+test.serial(
+  'a stop fails while its holder still runs the service, and a start if it is disabled everywhere',
+  (t) =>
+    inCluster(async ({ a: client }) => {
+      const lock = await client.lock('a');
+      await client.kv.put(
+        recordKey('a', 'stop'),
+        JSON.stringify({ node: 'pi1', path: null, token: lock.token, stoppedAt: 0 }),
+      );
+      await client.kv.put(stateKey('a', lock.token), JSON.stringify({ node: 'pi1', state: 'holding' }));
+      const setUps = [{ node: 'pi1', unit: 'disabled' }] as SetUp[];
+      const command = new StopStart(client, {
+        name: 'a',
+        label: 'a',
+        to: null,
+        nodes: [],
+        setUps,
+        report() {},
+      });
+      await t.throwsAsync(command.stop(0), { message: /the service may still run/ });
+      await lock.release();
+      await t.throwsAsync(command.start(), { message: /disabled on every node/ });
+      t.is(await readStop(client, 'a'), null);
+    }),
 );
 
 test('a service is overdue once its runs by hand add up to an hour', async (t) => {

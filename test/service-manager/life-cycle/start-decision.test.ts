@@ -28,6 +28,7 @@ const GRANT_VALUES = {
   stop: ['none', 'here', 'elsewhere'],
   isMovingElsewhere: BOTH,
   lastHolder: ['none', 'lost', 'expected', 'overdue'],
+  lacksFolder: BOTH,
   isComplete: BOTH,
   isUnfit: BOTH,
   owesSave: BOTH,
@@ -41,6 +42,8 @@ const GRANT_ROWS: readonly [Partial<GrantFacts>, string][] = [
   [{ isMovingElsewhere: true }, 'pass-on moving-elsewhere'],
   [{ lastHolder: 'expected', stop: 'none', isRescuingHere: false }, 'pass-on last-holder'],
   [{ isComplete: false }, 'undecided reading'],
+  [{ lacksFolder: true, isRescuingHere: true }, 'pass-on no-folder'],
+  [{ lacksFolder: true, stop: 'none' }, 'pass-on no-folder'],
   [{ isUnfit: true, owesSave: false }, 'pass-on unfit'],
   [{ isUnfit: true, stop: 'here', isRescuingHere: false }, 'pass-on unfit'],
   [{ isUnfit: true }, 'save-only unfit'],
@@ -96,6 +99,7 @@ function expectedRequest(facts: RequestFacts): [string, Kind?] {
   const first = (...kinds: Kind[]) => kinds.find((kind) => impediments.some((each) => each.kind === kind));
   const otherChoice = choice === 'rescue' ? undefined : first('stopped-elsewhere', 'rescued-elsewhere');
   if (otherChoice) return [isWaitOver ? 'give-up' : 'stay-out', otherChoice];
+  if (first('no-folder') && choice !== 'stop') return [isWaitOver ? 'give-up' : 'stay-out', 'no-folder'];
   const broken = first('disk', 'disconnected');
   if (choice !== undefined) return broken ? ['stay-out', broken] : ['queue'];
   const unfit = owesSave ? 'try-save' : 'stay-out';

@@ -55,6 +55,13 @@ test('a node without the unit or the folder is no standby, and a holder without 
   t.like(rowsOf({ setUps }), [{ level: 'warning', state: 'incomplete', standbys: ['n3'], problems }]);
   t.like(rowsOf({ setUps }, { locks: queue(party(2)) }), [{ level: 'failure', state: 'incomplete' }]);
   t.like(rowsOf({ setUps: setUpsWith({}, { parts: ['unit'] }) }), [{ state: 'incomplete' }]);
+  const remedyWith = (savedMsAgo: number | null): string =>
+    rowsOf({
+      setUps: setUpsWith({}, { parts: ['unit'] }),
+      folders: [{ name: 'web', savedMsAgo, problem: null }],
+    })[0]?.remedy ?? '';
+  t.regex(remedyWith(0), /--folder, or, .*folder delete web$/);
+  t.regex(remedyWith(null), /failover show web$/);
   t.like(rowsOf({ setUps }, { isRollout: true }), [{ state: 'ok', standbys: ['n2', 'n3'], problems }]);
   t.deepEqual(
     [2, 3].map((to) => compareForMove(setUps, [party(1), party(to)], nodesWith()).lacksPart),

@@ -31,6 +31,7 @@ const FACTS: Facts = {
   override: null,
   preference: null,
   folder: null,
+  hasSave: false,
   runsWithoutFolder: false,
   findings: [],
 };
@@ -113,6 +114,17 @@ test('a missing folder of a running service gets a warning, except on a new stan
     t.regex(warnings({ folder, isFirst }), /created empty, although app already runs\. Check the spelling/);
   t.is(warnings({ folder, isFirst: true, runsWithoutFolder: false }), '');
   t.is(warnings({ folder: forecast({ isEmpty: true }) }), '');
+});
+
+test('a unit without a folder gets both remedies if its service has a save', (t) => {
+  const unit = { unit: 'app' };
+  for (const origin of ['inventory', 'enable', 'set'] as const)
+    t.regex(
+      warningsOf(null, unit, { origin, hasSave: true }),
+      /will not start notes.* --folder, or, .*folder delete notes$/,
+    );
+  t.is(warningsOf(null, unit), '');
+  t.is(warningsOf(null, { ...unit, ...RIGHT }, { hasSave: true }), '');
 });
 
 test('a replaced unit or container gets one warning', (t) => {
