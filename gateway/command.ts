@@ -120,7 +120,8 @@ const TOKEN: Command = {
   family: 'local',
   summary: 'Create a named API token for the gateway, and print it',
   details: [
-    'Adds the token to the tokens file, which is created if necessary. An existing token with the same name is replaced, which revokes it. Running gateways pick up the change within a second.',
+    'Adds the token to the tokens file, which is created if necessary. Running gateways pick up the change within a second.',
+    'An existing token with the same name is replaced, which revokes it. The new one keeps its rights, prefixes and limits, except for those that you give. The command prints its rights and prefixes on stderr.',
   ],
   positionals: [{ name: 'NAME' }],
   flags: [
@@ -129,15 +130,15 @@ const TOKEN: Command = {
       name: 'may',
       type: 'list',
       placeholder: 'RIGHT,…',
-      help: 'the token’s rights: any of read, write and administer',
-      default: 'read,write',
+      help: 'the token’s rights: any of read, write and administer (initially read,write)',
     },
     {
       name: 'prefixes',
       type: 'list',
       placeholder: 'TEXT,…',
-      help: 'only keys, logs and locks whose names begin with one of these (default: all)',
+      help: 'only keys, logs and locks whose names begin with one of these (initially all)',
     },
+    { name: 'all-names', type: 'switch', help: 'remove the prefixes of an existing token', isFlagOnly: true },
     JSON_FLAG,
   ],
   examples: [

@@ -24,7 +24,7 @@ export const FAILOVER_ENABLE: Command = {
   family: 'local',
   summary: 'Run CMD on one node at a time, as a systemd unit',
   details: [
-    'Run it as root on every node that can run CMD. It needs the Debian package. It saves CMD in /etc/bramble/failover/NAME.env, keeps that file’s other lines, and enables and starts bramble-failover@NAME, which runs bramble elect NAME. A repeated command replaces the flags and CMD, and restarts the unit if they changed. The check, the probe, the preference, --ttl and --grace stay unless you give them. To change or remove only some settings, use bramble failover set. With --json, it prints {"name","unit","file","messages"}.',
+    'Run it as root on every node that can run CMD. It needs the Debian package. It saves CMD in /etc/bramble/failover/NAME.env, keeps that file’s other lines, and enables and starts bramble-failover@NAME, which runs bramble elect NAME. A repeated command keeps the settings that it omits, and restarts the unit if one changes. To remove a setting, use bramble failover set --unset. With --json, it prints {"name","unit","file","messages"}.',
     UNIT_HELP,
     UNIT_CONTAINER_HELP,
     UNIT_FOLDER_HELP,
@@ -48,12 +48,8 @@ export const FAILOVER_ENABLE: Command = {
       throw wrongUsage(
         'bramble failover enable: the command to run is missing; pass -- CMD or --container or --unit',
       );
-    for (const validate of [readCheck, readProbe, readPreferredNode, readTtl]) validate(context);
-    const options = { folder: readFolder(context), ...readStopOptions(context) };
-    return (await import('../../service-manager/units/enable-failover.ts')).enableFailover(
-      context,
-      name,
-      options,
-    );
+    for (const validate of [readCheck, readProbe, readPreferredNode, readTtl, readFolder, readStopOptions])
+      validate(context);
+    return (await import('../../service-manager/units/enable-failover.ts')).enableFailover(context, name);
   },
 };

@@ -60,7 +60,7 @@ export const VIP_ENABLE: Command = {
   summary: 'Keep a virtual IP address across reboots, as a systemd unit',
   details: [
     'Run it as root on every node that can serve the address. It needs the Debian package, and installs iputils-arping if that is missing. The flags and CMD are those of bramble vip.',
-    'It saves them in /etc/bramble/vip/ADDRESS.env, enables and starts bramble-vip@ADDRESS, and prints the unit’s first messages. A repeated command replaces the saved flags and CMD, and restarts the unit if they changed. Without flags and CMD, it keeps them. To change only some, use bramble vip set. With --json, it prints {"address","unit","file","messages"}.',
+    'It saves them in /etc/bramble/vip/ADDRESS.env, enables and starts bramble-vip@ADDRESS, and prints the unit’s first messages. A repeated command keeps the settings that it omits, and restarts the unit if one changes. To remove a setting, use bramble vip set --unset. With --json, it prints {"address","unit","file","messages"}.',
     UNIT_HELP,
     UNIT_CONTAINER_HELP,
     UNIT_FOLDER_HELP,

@@ -24,6 +24,7 @@ import {
   warnOfUnknownNames,
 } from './limits-file.ts';
 import {
+  DEFAULT_RIGHTS,
   type Principal,
   parseEntries,
   parseTokens,
@@ -47,15 +48,29 @@ export async function createToken(context: Context): Promise<number> {
   if (name === '' || escapeControls(name) !== name) {
     throw wrongUsage('bramble gateway token: NAME must not be empty or have control characters');
   }
-  const may = settings.list('may') as readonly Right[];
-  const invalidRight = may.find((right) => !RIGHTS.includes(right));
+  const may = settings.list('may') as readonly Right[] | null;
+  const invalidRight = may?.find((right) => !RIGHTS.includes(right));
   if (invalidRight !== undefined) {
     throw wrongUsage(`bramble gateway token: --may has "${invalidRight}"; it takes ${RIGHTS.join(', ')}`);
   }
   const prefixes = settings.list('prefixes');
+  const reachesAll = settings.switch('all-names');
+  if (reachesAll && prefixes !== null)
+    throw wrongUsage('bramble gateway token: --prefixes and --all-names are mutually exclusive');
   const token = randomBytes(24).toString('base64url');
-  const entry: TokenEntry = { token, may, ...(prefixes === null ? {} : { prefixes }) };
-  await edit(context, name, entry);
+  const renew = (previous: TokenEntry | undefined): TokenEntry & { readonly may: readonly Right[] } => {
+    const scope = reachesAll ? undefined : (prefixes ?? previous?.prefixes);
+    return { token, may: may ?? previous?.may ?? DEFAULT_RIGHTS, ...(scope && { prefixes: scope }) };
+  };
+  const replaced = await edit(context, name, renew);
+  const entry = renew(replaced);
+  if (replaced !== undefined) {
+    const names = entry.prefixes ? `the prefixes ${entry.prefixes.join(',')}` : 'all names';
+    const rights = entry.may.join(',') || 'none';
+    output.message(
+      escapeControls(`Replaced token "${name}". The new one has the rights ${rights} for ${names}.`),
+    );
+  }
   warnOfOverlaps(context, name, readPrincipals(pathOf(context)));
   if (settings.switch('json')) await output.json({ name, ...entry });
   else await output.line(token);
@@ -188,23 +203,33 @@ export async function listTokens(context: Context): Promise<number> {
 export async function revokeToken(context: Context): Promise<number> {
   const { settings, positionals, output } = context;
   const name = positionals[0] as string;
-  await edit(context, name);
+  await edit(context, name, (previous) => {
+    if (previous !== undefined) return undefined;
+    throw new CommandError(`Cannot revoke "${name}": ${pathOf(context)} has no such token`, EXIT.no);
+  });
   if (settings.switch('json')) await output.json({ name, revoked: true });
   else await output.line(`revoked ${escapeControls(name)}`);
   return EXIT.fine;
 }
 
-/** Sets the token `name`, or without `entry` revokes it. All other entries stay as they were written. */
-function edit(context: Context, name: string, entry?: TokenEntry): Promise<void> {
+/**
+ * Sets the token `name` to the result of `change`, where undefined revokes it, and resolves to its previous entry. All
+ * other entries stay as they were written.
+ */
+async function edit(
+  context: Context,
+  name: string,
+  change: (previous: TokenEntry | undefined) => TokenEntry | undefined,
+): Promise<TokenEntry | undefined> {
   const path = pathOf(context);
-  return editFile(path, { subject: 'tokens', mode: 0o600 }, (oldBytes) => {
-    const entries = parseEntries(oldBytes, path, context.output.message);
-    if (entry === undefined && !entries.has(name))
-      throw new CommandError(`Cannot revoke "${name}": ${path} has no such token`, EXIT.no);
-    const bytes = withJsonField(oldBytes, name, entry);
+  let previous: TokenEntry | undefined;
+  await editFile(path, { subject: 'tokens', mode: 0o600 }, (oldBytes) => {
+    previous = parseEntries(oldBytes, path, context.output.message).get(name);
+    const bytes = withJsonField(oldBytes, name, change(previous));
     parseTokens(bytes, path);
     return bytes;
   });
+  return previous;
 }
 
 /**

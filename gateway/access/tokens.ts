@@ -18,6 +18,8 @@ import { ReloadedFile } from './reloaded-file.ts';
 export const RIGHTS = ['read', 'write', 'administer'] as const;
 export type Right = (typeof RIGHTS)[number];
 
+export const DEFAULT_RIGHTS: readonly Right[] = ['read', 'write'];
+
 export interface Principal {
   readonly name: string;
   /** Whether the client presented a known API token. False for the anonymous principal. */
@@ -95,7 +97,7 @@ export function parseTokens(
 ): ReadonlyMap<string, Principal> {
   const principals = new Map<string, Principal>();
   for (const [name, entry] of parseEntries(bytes, path, warn)) {
-    const { token, may = ['read', 'write'], prefixes = null } = entry;
+    const { token, may = DEFAULT_RIGHTS, prefixes = null } = entry;
     const id = digest(token);
     const duplicate = principals.get(id);
     if (duplicate !== undefined) {

@@ -35,7 +35,7 @@ export const fieldOf = (setting: string): string => setting.replaceAll('-', '_')
 
 /** If the owner has set one of these by hand, it stays although the entry omits it. */
 const KEPT_FIELDS = [
-  ...SETTING_NAMES.filter((name) => TRAITS[name].keptBy.includes('entry')).map(fieldOf),
+  ...SETTING_NAMES.filter((name) => TRAITS[name].isKeptByEntry).map(fieldOf),
   'environment',
 ];
 

@@ -1,7 +1,4 @@
-/**
- * Turns a command or an inventory's entry into what the node should have. Each has its own rule for a setting that it
- * omits, on which scripts and inventories depend. No IO.
- */
+/** Turns a command or an inventory's entry into what the node should have. No IO. */
 
 import { isDeepStrictEqual } from 'node:util';
 import { replaceAssignments } from '../../host/installation/environment-file.ts';
@@ -54,24 +51,6 @@ function editFile(
   return replaceAssignments(file, names, formatVariables(variables)).text;
 }
 
-function replacing({ present, file: former }: Installed, given: Values, dropped: readonly Setting[]): Target {
-  const file = editFile(present, former, given, dropped);
-  const saved = parseDescription(present, file);
-  return { wanted: withValues(saved, { ...saved.settings, ...given }), file, keepsDropIn: false };
-}
-
-/** `vip enable` drops whatever it omits, unless it omits everything. */
-export function afterVipEnable(installed: Installed, given: Values): Target {
-  if (Object.keys(given).length > 0) return replacing(installed, given, SETTINGS.vip);
-  return { wanted: installed.present, file: installed.file, keepsDropIn: true };
-}
-
-/** `failover enable` keeps the settings that owners also type into the file. */
-export function afterFailoverEnable(installed: Installed, given: Values): Target {
-  const dropped = SETTINGS.failover.filter((name) => !TRAITS[name].keptBy.includes('failover enable'));
-  return replacing(installed, given, dropped);
-}
-
 /** An entry replaces the whole file, but keeps some settings that the owner has made by hand. */
 export function afterEntry({ present, file }: Installed, entry: InventoryEntry): Target {
   const declared = fromEntry(entry, present, file);
@@ -85,7 +64,7 @@ export function afterEntry({ present, file }: Installed, entry: InventoryEntry):
   return { wanted, file: formatDeclared(wanted, entry), keepsDropIn: isDeepStrictEqual(before, after) };
 }
 
-/** `set` keeps whatever it omits, except that a command, a unit and a container replace each other. */
+/** `enable` and `set` keep whatever they omit, except that a command, a unit and a container replace each other. */
 export function afterSet({ present, file }: Installed, given: Values, unset: readonly SettingName[]): Target {
   const { template, settings } = present;
   const before = valuesOf(present);

@@ -1,4 +1,4 @@
-/** `bramble failover set` and `bramble vip set`: change or unset some of a unit's settings, and keep the rest. */
+/** Changes or unsets the settings that an `enable` or `set` command names, and keeps the rest. */
 
 import { splitCommandLine } from '../../host/installation/environment-file.ts';
 import { commandName, findCommand } from '../../host/parsing/arguments.ts';
@@ -7,7 +7,7 @@ import { readSettings } from '../../host/parsing/read-settings.ts';
 import { wrongUsage } from '../../host/process/exit.ts';
 import { runsJob } from '../container/container-flags.ts';
 import { readServiceOptions } from '../service/service-flags.ts';
-import { changeUnit } from './change.ts';
+import { type Change, changeUnit } from './change.ts';
 import { valuesOf } from './description.ts';
 import type { Instance } from './drop-in.ts';
 import { readGiven } from './given.ts';
@@ -18,11 +18,13 @@ import { isIdle, namesOf, type SettingName, selectValues, settingsOf, type Value
 import { requireDescription } from './show.ts';
 import { TEMPLATE_TIMES } from './times.ts';
 
-/** `readOptions` validates the settings as the unit's own command would. */
+/** Validates the settings as the unit's own command would. */
+type OptionsReader = (context: Context) => UnitOptions | Promise<UnitOptions>;
+
 export async function setUnit(
   context: Context,
   instance: Instance,
-  readOptions: (context: Context) => UnitOptions | Promise<UnitOptions> = readServiceOptions,
+  readOptions: OptionsReader = readServiceOptions,
 ): Promise<number> {
   const { template, name } = instance;
   const invalid = (problem: string): Error => wrongUsage(`${commandName(context.command)}: ${problem}`);
@@ -45,7 +47,19 @@ export async function setUnit(
       `give a setting or --unset. For the present ones, run: sudo bramble ${template} show ${name}`,
     );
   if (context.child?.[0] !== undefined) requireProgram(context.child[0], commandName(context.command));
+  return changeNamed(context, { instance, origin: 'set' }, unset, readOptions);
+}
 
+/** The caller has checked `context.child`. */
+export async function changeNamed(
+  context: Context,
+  change: Pick<Change, 'instance' | 'origin' | 'installTools'>,
+  unset: readonly SettingName[] = [],
+  readOptions: OptionsReader = readServiceOptions,
+): Promise<number> {
+  const { instance, origin } = change;
+  const { template, name } = instance;
+  const given = readGiven(context);
   const installed = readInstalled(instance);
   const target = afterSet(installed, given, unset);
   const values = { ...(template === 'failover' && TEMPLATE_TIMES), ...valuesOf(target.wanted) };
@@ -54,9 +68,18 @@ export async function setUnit(
     ...given,
   });
   if (template === 'failover' && !runsJob(whole) && !hasOwnersCommandLine(instance))
-    throw invalid(`${name} would have nothing to run; pass -- CMD or --container or --unit`);
+    throw wrongUsage(
+      `${commandName(context.command)}: ${name} would have nothing to run; pass -- CMD or --container or --unit`,
+    );
+  const kept = namesOf(valuesOf(installed.present)).filter(
+    (setting) => setting in valuesOf(target.wanted) && !(setting in given),
+  );
+  if (origin === 'enable' && kept.length > 0)
+    context.output.message(
+      `Keeping the saved ${kept.join(', ')}. To remove a setting, run: sudo bramble ${template} set ${name} --unset SETTING`,
+    );
   const options = await readOptions({ ...whole, positionals: [name] });
-  return changeUnit(whole, { instance, origin: 'set', installed, target, named, options });
+  return changeUnit(whole, { ...change, installed, target, named: [...namesOf(given), ...unset], options });
 }
 
 /** The context of a command line that has all these settings, and the switches of the real one. */

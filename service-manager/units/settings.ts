@@ -15,8 +15,8 @@ interface Traits {
   readonly isSwitch?: true;
   /** It has no effect without one of these. */
   readonly requires?: readonly string[];
-  /** Where it stays although it is omitted. An entry keeps only what the owner has set by hand. */
-  readonly keptBy: readonly ('failover enable' | 'entry')[];
+  /** If the owner has set it by hand, it stays although an inventory's entry omits it. */
+  readonly isKeptByEntry?: true;
   readonly mayHavePassword?: true;
 }
 
@@ -26,34 +26,34 @@ const SERVICES = ['vip', 'failover'] as const;
 
 /** The files have this order. */
 const TABLE = {
-  unit: { templates: SERVICES, keptBy: ['entry'], isArgument: true },
-  container: { templates: SERVICES, keptBy: ['entry'], isArgument: true },
-  folder: { templates: SERVICES, keptBy: ['entry'], isArgument: true },
-  exclude: { templates: SERVICES, keptBy: ['entry'], isArgument: true, requires: ['folder'] },
-  'save-interval': { templates: SERVICES, keptBy: ['entry'], isArgument: true, requires: ['folder'] },
-  log: { templates: ['work'], keptBy: [] },
-  flags: { templates: ['work'], keptBy: [], mayHavePassword: true },
-  check: { templates: SERVICES, keptBy: ['failover enable'], mayHavePassword: true },
-  'check-interval': { templates: SERVICES, keptBy: ['failover enable'], requires: ['check'] },
-  'check-timeout': { templates: SERVICES, keptBy: ['failover enable'], requires: ['check'] },
-  'check-failures': { templates: SERVICES, keptBy: ['failover enable'], requires: ['check'] },
-  probe: { templates: SERVICES, keptBy: ['failover enable'], mayHavePassword: true },
-  'probe-interval': { templates: SERVICES, keptBy: ['failover enable'], requires: ['probe'] },
-  'probe-timeout': { templates: SERVICES, keptBy: ['failover enable'], requires: ['probe'] },
-  'probe-failures': { templates: SERVICES, keptBy: ['failover enable'], requires: ['probe'] },
-  'probe-start-timeout': { templates: SERVICES, keptBy: ['failover enable'], requires: ['probe'] },
-  prefer: { templates: SERVICES, keptBy: ['failover enable'] },
-  'prefer-after': { templates: SERVICES, keptBy: ['failover enable'], requires: ['prefer'] },
-  ttl: { templates: TEMPLATES, keptBy: ['failover enable'] },
-  grace: { templates: TEMPLATES, keptBy: ['failover enable'], requires: JOBS },
-  'stop-signal': { templates: SERVICES, keptBy: ['entry'], shapesDropIn: true, requires: JOBS },
-  'stop-timeout': { templates: SERVICES, keptBy: ['entry'], shapesDropIn: true, requires: JOBS },
-  'holder-wait': { templates: SERVICES, keptBy: ['entry'], requires: ['folder'] },
-  'history-size': { templates: SERVICES, keptBy: ['entry'], requires: ['folder'] },
-  command: { templates: TEMPLATES, keptBy: [], mayHavePassword: true },
-  'last-resort': { templates: ['vip'], keptBy: [], isSwitch: true, requires: ['check'] },
-  interface: { templates: ['vip'], keptBy: [] },
-  'client-name': { templates: ['vip'], keptBy: [] },
+  unit: { templates: SERVICES, isKeptByEntry: true, isArgument: true },
+  container: { templates: SERVICES, isKeptByEntry: true, isArgument: true },
+  folder: { templates: SERVICES, isKeptByEntry: true, isArgument: true },
+  exclude: { templates: SERVICES, isKeptByEntry: true, isArgument: true, requires: ['folder'] },
+  'save-interval': { templates: SERVICES, isKeptByEntry: true, isArgument: true, requires: ['folder'] },
+  log: { templates: ['work'] },
+  flags: { templates: ['work'], mayHavePassword: true },
+  check: { templates: SERVICES, mayHavePassword: true },
+  'check-interval': { templates: SERVICES, requires: ['check'] },
+  'check-timeout': { templates: SERVICES, requires: ['check'] },
+  'check-failures': { templates: SERVICES, requires: ['check'] },
+  probe: { templates: SERVICES, mayHavePassword: true },
+  'probe-interval': { templates: SERVICES, requires: ['probe'] },
+  'probe-timeout': { templates: SERVICES, requires: ['probe'] },
+  'probe-failures': { templates: SERVICES, requires: ['probe'] },
+  'probe-start-timeout': { templates: SERVICES, requires: ['probe'] },
+  prefer: { templates: SERVICES },
+  'prefer-after': { templates: SERVICES, requires: ['prefer'] },
+  ttl: { templates: TEMPLATES },
+  grace: { templates: TEMPLATES, requires: JOBS },
+  'stop-signal': { templates: SERVICES, isKeptByEntry: true, shapesDropIn: true, requires: JOBS },
+  'stop-timeout': { templates: SERVICES, isKeptByEntry: true, shapesDropIn: true, requires: JOBS },
+  'holder-wait': { templates: SERVICES, isKeptByEntry: true, requires: ['folder'] },
+  'history-size': { templates: SERVICES, isKeptByEntry: true, requires: ['folder'] },
+  command: { templates: TEMPLATES, mayHavePassword: true },
+  'last-resort': { templates: ['vip'], isSwitch: true, requires: ['check'] },
+  interface: { templates: ['vip'] },
+  'client-name': { templates: ['vip'] },
 } as const satisfies Record<string, Traits>;
 
 export type SettingName = keyof typeof TABLE;

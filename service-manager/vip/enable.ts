@@ -11,8 +11,7 @@ import { changeUnit } from '../units/change.ts';
 import { readGiven } from '../units/given.ts';
 import { requireProgram } from '../units/inspection.ts';
 import { readInstalled } from '../units/installed.ts';
-import { afterVipEnable } from '../units/rules.ts';
-import { setUnit } from '../units/set.ts';
+import { changeNamed, setUnit } from '../units/set.ts';
 import { namesOf } from '../units/settings.ts';
 import { checkRequirements, listLinks, requireInterface } from './network.ts';
 import { readVipOptions, type VipOptions } from './vip-flags.ts';
@@ -26,27 +25,23 @@ export async function enableVip(context: Context, options: VipOptions): Promise<
     throw badConfiguration(
       `Cannot enable ${address}: run sudo bramble init or sudo bramble join on this node first`,
     );
-  await requireSubnet(options);
   const instance = { template: 'vip', name: address } as const;
+  const change = { instance, origin: 'enable', installTools: () => installArping(context) } as const;
+  if (namesOf(readGiven(context)).length > 0) return changeNamed(context, change, [], readCheckedOptions);
+  // This changes no file, so it also starts an address that an inventory declares.
+  await requireSubnet(options);
   const installed = readInstalled(instance);
-  const given = readGiven(context);
-  return changeUnit(context, {
-    instance,
-    origin: 'enable',
-    installed,
-    target: afterVipEnable(installed, given),
-    named: namesOf(given),
-    options,
-    installTools: () => installArping(context),
-  });
+  const target = { wanted: installed.present, file: installed.file, keepsDropIn: true };
+  return changeUnit(context, { ...change, installed, target, named: [], options });
 }
 
-export function setVip(context: Context, address: string): Promise<number> {
-  return setUnit(context, { template: 'vip', name: address }, async (whole) => {
-    const options = readVipOptions(whole);
-    await requireSubnet(options);
-    return options;
-  });
+export const setVip = (context: Context, address: string): Promise<number> =>
+  setUnit(context, { template: 'vip', name: address }, readCheckedOptions);
+
+async function readCheckedOptions(context: Context): Promise<VipOptions> {
+  const options = readVipOptions(context);
+  await requireSubnet(options);
+  return options;
 }
 
 async function requireSubnet({ address, device }: VipOptions): Promise<void> {

@@ -46,7 +46,7 @@ const adviceIn = (output: string): string => /^Warning: .*: (sudo bramble .*)/m.
 const SET = 'bramble failover set mosquitto';
 const SHOW = 'bramble failover show mosquitto';
 
-test.serial('enable warns of dropped settings first, and its command restores them', async (t) => {
+test.serial('a repeated enable keeps the settings that it omits', async (t) => {
   const enable = `bramble vip enable ${setUp().address}`;
   t.regex(
     await on(1, `${enable} --unit mosquitto --check true --folder /srv/right --folder /srv/wrong --first`),
@@ -54,8 +54,8 @@ test.serial('enable warns of dropped settings first, and its command restores th
   );
   await succeeds(1, 'bramble status | grep "folder saved"');
   const output = await on(1, `${enable} --prefer pi1`);
-  t.regex(output, /^Warning: this command drops --unit, --folder, --check .* mosquitto no longer runs/);
-  t.notRegex(await on(1, adviceIn(output)), /Warning/);
+  t.regex(output, /^Keeping the saved .*folder/m);
+  t.notRegex(output, /Warning/);
   await serves(1, 'wrong', 'wrong pi1');
   t.regex(await on(1, SHOW), /--check true --prefer pi1 --unit mosquitto --folder \/srv\/wrong$/m);
 });

@@ -163,7 +163,7 @@ step('doctor and move name a differing file and setting, without an alert or the
 });
 
 step('a standby without its unit is a problem, and a disabled address is none', async (t) => {
-  await run('pi2', `bramble vip enable ${address()} --ttl 30s`);
+  await run('pi2', `bramble vip set ${address()} --unset unit,folder,probe --ttl 30s`);
   await rowShows(address(), /^incomplete on pi1, 1 .*pi2 lacks the --unit and the --folder/);
   await panelShows('Problems', /^address: incomplete at mosquitto/m);
   for (const name of ['pi2', 'pi3', 'pi1']) await run(name, `bramble vip disable ${address()}`);

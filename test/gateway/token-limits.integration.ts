@@ -262,7 +262,7 @@ test.serial('gateway token warns when one token’s prefix contains another’s'
   t.is(await create('team1', 'team1'), '');
   t.regex(await create('team10', 'team10/'), warning);
   t.regex(await create('team1', 'team1'), warning);
-  t.is(await create('team1', 'team1/'), '');
+  t.notRegex(await create('team1', 'team1/'), /Warning/);
 });
 
 test.serial(

@@ -88,6 +88,29 @@ test('a token that may only write reads no values, and an allowed origin sees ev
   t.deepEqual([foreign.status, foreign.headers.get('access-control-allow-origin')], [403, null]);
 });
 
+test('a renewed token keeps the rights and prefixes that its command does not name', async (t) => {
+  const folder = temporaryFolder(t);
+  const old = { token: 'the-leaked-secret-0123', may: ['read'], prefixes: ['home/'] };
+  writeFileSync(join(folder, 'tokens.json'), JSON.stringify({ display: old }));
+  const run = (...args: string[]) => bramble(t, ['gateway', 'token', ...args], { folder });
+  const steps = [
+    [[], { may: ['read'], prefixes: ['home/'] }, /the rights read for the prefixes home\/\./],
+    [['--prefixes', 'shed/'], { may: ['read'], prefixes: ['shed/'] }, /read for the prefixes shed\//],
+    [['--may', 'write'], { may: ['write'], prefixes: ['shed/'] }, /write for the prefixes shed\//],
+    [['--all-names'], { may: ['write'] }, /write for all names/],
+  ] as const;
+  for (const [flags, scope, message] of steps) {
+    const { stdout, stderr } = await run('display', ...flags);
+    const { display } = JSON.parse(readFileSync(join(folder, 'tokens.json'), 'utf8'));
+    t.deepEqual(display, { token: stdout.toString().trim(), ...scope });
+    t.not(display.token, old.token);
+    t.regex(stderr, message);
+  }
+  t.is((await run('display', '--all-names', '--prefixes', 'a')).code, 2);
+  const { token: _, ...fresh } = JSON.parse((await run('new', '--json')).stdout.toString());
+  t.deepEqual(fresh, { name: 'new', may: ['read', 'write'] });
+});
+
 test('a repeated name and Latin-1 get a warning with their line, and an edit loses neither', async (t) => {
   const folder = temporaryFolder(t);
   const path = join(folder, 'tokens.json');

@@ -81,19 +81,22 @@ async function checkStep(id: UnitId, step: Step): Promise<void> {
   const result = await perform(current, id, step);
   const after = readFiles();
   assert.equal(result.code, dryRun.code, result.messages.join());
-  resetFiles(before);
-  const { code, json, messages } = await perform(released, id, step);
-  assert.equal(result.code, code, [...result.messages, ...messages].join());
-  assert.partialDeepStrictEqual(result.json, json);
-  assert.deepEqual(after, readFiles());
-  resetFiles(after);
+  // The previous release's enable drops settings that it omits, so it is comparable only for a new unit.
+  if (step.type !== 'enable' || Object.keys(former).length === 0) {
+    resetFiles(before);
+    const { code, json, messages } = await perform(released, id, step);
+    assert.equal(result.code, code, [...result.messages, ...messages].join());
+    assert.partialDeepStrictEqual(result.json, json);
+    assert.deepEqual(after, readFiles());
+    resetFiles(after);
+  }
   count(result.code === 0 ? step.type : 'refused');
   if (result.code !== 0) return assert.deepEqual(after, before);
 
   const plan = dryRun.json as Plan;
   assert.deepEqual(result.messages.slice(0, dryRun.messages.length), dryRun.messages);
   checkOutcome(plan, former, before, after);
-  if (step.type === 'set') checkSet(step, plan);
+  if (step.type === 'set' || step.type === 'enable') checkKeeps(step, plan);
   assert.partialDeepStrictEqual((await perform(current, id, step, true)).json, { action: 'none' });
   assert.equal((await perform(current, id, step)).code, 0);
   assert.deepEqual(readFiles(), after);
@@ -117,7 +120,7 @@ function checkOutcome(plan: Plan, former: Settings, before: Files, after: Files)
   count(plan.action);
 }
 
-function checkSet({ values, unset }: Step, plan: Plan): void {
+function checkKeeps({ values, unset }: Step, plan: Plan): void {
   const settings = readSettings(plan);
   assert.partialDeepStrictEqual(settings, values);
   // A short TTL gets a grace period that fits.
