@@ -29,8 +29,8 @@ export interface AgentConfig {
   readonly grafana: string | null;
   /** The agent token. Without one, the agent refuses all mutating requests. */
   readonly token: string | null;
-  /** Whether the agent sends the token in clear text to agents of earlier releases. */
-  readonly sendToken: boolean;
+  /** Whether the console offers its sign-in outside a secure context. */
+  readonly allowsHttpSignIn: boolean;
   /** Additional host names that the agent accepts in the `Host` header. */
   readonly hostNames: readonly string[];
   /** Non-fatal configuration problems, logged at startup. */
@@ -95,7 +95,7 @@ export function readAgentConfig({ settings, folder }: Context): AgentConfig {
     prometheus: readWebAddress({ settings }, 'prometheus'),
     grafana: readWebAddress({ settings }, 'grafana')?.url ?? null,
     token,
-    sendToken: settings.switch('send-token'),
+    allowsHttpSignIn: settings.switch('allow-http-sign-in'),
     hostNames: settings.list('host-names') ?? [],
     warnings: warning === null ? [] : [warning],
     directory: fromFolder(folder, settings.text('data') as string),

@@ -19,7 +19,6 @@ import { GatewayProxy } from './console/gateway-proxy.ts';
 import { Inventory } from './console/inventory.ts';
 import type { NodeFaults } from './faults/node-faults.ts';
 import { Authenticator } from './http/authenticator.ts';
-import type { Secret } from './http/proof.ts';
 import { takeLabCommand } from './lab-variable.ts';
 import { MetricsExport } from './metrics/export.ts';
 import type { FaultValues } from './metrics/fault-values.ts';
@@ -33,8 +32,6 @@ export interface AgentParts {
   readonly config: AgentConfig;
   readonly server: LocalServer;
   readonly others: OtherAgents;
-  /** Credentials for requests to other agents, or null if the agent has no token. */
-  readonly secret: Secret | null;
   readonly nodeFaults: NodeFaults;
   readonly faultValues: FaultValues;
   readonly recorder: Recorder;
@@ -44,7 +41,7 @@ export interface AgentParts {
 }
 
 export function agentRoutes(parts: AgentParts): ReturnType<typeof routes> {
-  const { config, server, others, secret, nodeFaults, recorder, watch } = parts;
+  const { config, server, others, nodeFaults, recorder, watch } = parts;
   const { prometheus, grafana } = config;
   const inventory = new Inventory({ clock: nodeClock, watch, server, others, prometheus, grafana });
   const collect = serviceCollector(parts, inventory);
@@ -53,7 +50,7 @@ export function agentRoutes(parts: AgentParts): ReturnType<typeof routes> {
     nodeFaults,
     holderPauses: new HolderPauses({
       clock: nodeClock,
-      secret,
+      secret: config.token,
       localScenario: () => watch.scenario,
       others: () =>
         others.latestReports.flatMap(({ report: { node, scenario } }) =>
@@ -72,6 +69,7 @@ export function agentRoutes(parts: AgentParts): ReturnType<typeof routes> {
       addresses: [config.listen, config.server, ...config.agents],
       extraNames: config.hostNames,
     }),
+    allowsHttpSignIn: config.allowsHttpSignIn,
     inventory,
     verdicts: async () => (await collect()).verdicts,
     gateway: new GatewayProxy(config.consoleGateway),

@@ -9,7 +9,7 @@ import { CONFIG_FLAG } from '../host/parsing/flags.ts';
 import { fromFolder } from '../host/parsing/paths.ts';
 import { badConfiguration } from '../host/process/exit.ts';
 import { AgentsClient } from './faults/agents-client.ts';
-import { readToken, SEND_TOKEN_FLAG } from './token.ts';
+import { readToken } from './token.ts';
 
 export const AGENTS_FLAGS: readonly Flag[] = [
   {
@@ -26,7 +26,6 @@ export const AGENTS_FLAGS: readonly Flag[] = [
     help: 'the agent token; without it, access is read-only. Root on a node gets the node’s',
     variable: 'BRAMBLE_AGENT_TOKEN_FILE',
   },
-  SEND_TOKEN_FLAG,
   CONFIG_FLAG,
 ];
 
@@ -82,7 +81,5 @@ export function chooseAgents(
 /** `mayUseNode` is false if the command is about a cluster other than this node's. */
 export function openAgents(context: Pick<Context, 'settings' | 'folder'>, mayUseNode = true): AgentsClient {
   const { agents, tokenFile } = chooseAgents(context, mayUseNode && isRootOnNode() ? readNodeAgents() : null);
-  const token = tokenFile === null ? null : readToken(tokenFile);
-  const allowClearText = context.settings.switch('send-token');
-  return new AgentsClient(agents, token === null ? null : { token, allowClearText });
+  return new AgentsClient(agents, tokenFile === null ? null : readToken(tokenFile));
 }

@@ -11,7 +11,7 @@
  * - `GET /api/recording` returns a Recording of the cluster, or with `?here=1` of the local server.
  * - `POST /api/paused-holder` with `{ "lock": NAME }` makes the lab pause a holder of that lock until its lease has
  *   expired. The lock must be `pausable`.
- * - console/api.ts and console/gateway-proxy.ts describe the routes behind the console's other pages.
+ * - console-api.ts and console/gateway-proxy.ts describe the routes behind the console's other pages.
  *
  * Times are relative (elapsed or remaining milliseconds), because the clocks of a browser and a node differ.
  */
@@ -73,7 +73,7 @@ export interface RequestedLink extends Pick<FaultView, 'node' | 'peer' | 'direct
 export interface FaultView extends FaultRequest {
   readonly id: string;
   readonly node: string;
-  /** With `clients`, this is "its clients", which is also meaningful to agents of earlier releases. */
+  /** With `clients`, this is "its clients". */
   readonly peer: string | null;
   readonly direction: 'in' | 'out' | 'both';
   /** The backend that injects the fault. */
@@ -90,7 +90,7 @@ export interface FaultView extends FaultRequest {
   readonly partOf?: string;
   /** In that first part: the ids of the others. */
   readonly parts?: readonly string[];
-  /** In each part, unless an agent of an earlier release injects it or has received the request. */
+  /** In each part of such a fault. */
   readonly requested?: RequestedLink;
   /** Only in a fault that is shown as requested: what is wrong with each part that may have no effect. */
   readonly failedParts?: readonly string[];
@@ -154,8 +154,8 @@ export interface LockView {
     readonly paused?: true;
   }[];
   readonly waiters: number;
-  /** The head of the wait queue, in order. Absent if the server runs an earlier release. */
-  readonly queue?: readonly WaiterView[];
+  /** The head of the wait queue, in order. */
+  readonly queue: readonly WaiterView[];
   /** True if the lab can pause a holder of this lock. */
   readonly pausable?: true;
 }
@@ -317,11 +317,11 @@ export interface NodeReport {
   /** The number of expired leases, and of writes refused for a stale fencing token, since the server started. */
   readonly leaseExpiries: number;
   readonly lateAppendsRefused: number;
-  /** Recent lock incidents, oldest first. Absent for servers of earlier releases, which only count them. */
-  readonly incidents?: readonly IncidentView[];
+  /** Recent lock incidents, oldest first. */
+  readonly incidents: readonly IncidentView[];
   /** The commit rate in entries per second if this server is the leader. Null until it has been measured. */
   readonly committedPerSecond?: number | null;
-  /** Absent if the server has never responded, or the agent runs an earlier release. */
+  /** Absent if the server has never responded. */
   readonly vitals?: NodeVitals;
   /** The names of the enabled units of workers. */
   readonly workers?: readonly string[] | undefined;
@@ -384,7 +384,7 @@ export interface MemberView {
   readonly reachable: boolean;
 }
 
-/** The servers' Raft traces of the last few minutes. Omits servers whose agents are unresponsive or too old. */
+/** The servers' Raft traces of the last few minutes. Omits servers whose agents are unresponsive. */
 export interface Recording {
   readonly servers: readonly ServerRecording[];
 }
@@ -397,7 +397,7 @@ export interface ServerRecording {
   /** The recording is complete between these times, except during `silences`. */
   readonly fromMs: number;
   readonly untilMs: number;
-  /** Empty if the server runs an earlier release, which has no tracing. */
+  /** Empty if the server has not responded in that time. */
   readonly states: readonly RecordedState[];
   readonly series: readonly RecordedSeries[];
   /** Periods in which the server was unresponsive, each from its last response to its next one. */

@@ -6,6 +6,7 @@
  * - `GET /api/nodes` returns a NodesView.
  * - `GET /api/history` returns `{ "samples": TrendSample[] }`, one per second for 15 minutes, oldest first.
  * - `GET /api/locks` returns a LockPage. `?contains=` filters by lock or client name, and `?skip=` pages.
+ * - `GET /api/sign-in` returns a SignInView.
  */
 
 import type { LockFacts, NodeFacts } from '../service-manager/status/facts.ts';
@@ -22,6 +23,13 @@ export interface ServicesView {
   readonly verdicts?: readonly Verdict[];
 }
 
+export interface SignInView {
+  /** Whether the console may send an API token outside a secure context. */
+  readonly allowsHttp: boolean;
+  /** The `host:port` at which the agent received this request, and to which an SSH tunnel can therefore lead. */
+  readonly address: string;
+}
+
 export interface AlertView {
   readonly name: string;
   readonly severity: string;
@@ -29,7 +37,7 @@ export interface AlertView {
 }
 
 export interface NodesView {
-  /** By node id. A node is absent if its agent is unresponsive or runs an earlier release. */
+  /** By node id. A node is absent if its agent is unresponsive. */
   readonly vitals: Readonly<Record<string, NodeVitals>>;
   /** The size of all logs' records, which every server stores. Null if unknown. */
   readonly recordBytes: number | null;
@@ -57,7 +65,7 @@ export interface LockAge {
 }
 
 export interface ListedLock extends LockView {
-  /** `age` is null if the server runs an earlier release. */
+  /** `age` is null until the agent has seen its server follow a leader. */
   readonly holders: readonly (LockView['holders'][number] & { readonly age: LockAge | null })[];
   readonly queue: readonly (WaiterView & { readonly age: LockAge })[];
 }

@@ -61,14 +61,13 @@ export async function runAgent(context: Context): Promise<number> {
     addresses: () => peerAddresses(server.status),
   });
   await guardedInjector.clearLeftovers();
-  const secret = config.token === null ? null : { token: config.token, allowClearText: config.sendToken };
   const nodeFaults = new NodeFaults({
     node: config.node,
     server,
     otherAgents,
     guardedInjector,
     clock: nodeClock,
-    secret,
+    secret: config.token,
     findKernelTarget: async (fault) => server.status && kernelTarget(server.status, config.interface, fault),
     findLeader: () => watch.poll().then(() => watch.view().leader),
   });
@@ -94,7 +93,6 @@ export async function runAgent(context: Context): Promise<number> {
     config,
     server,
     others: otherAgents,
-    secret,
     nodeFaults,
     faultValues,
     recorder,

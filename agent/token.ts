@@ -7,17 +7,10 @@ import { createHmac } from 'node:crypto';
 import { statSync } from 'node:fs';
 import { openToOthers } from '../core/node/keys-file.ts';
 import { readUserText } from '../core/node/user-file.ts';
-import type { Flag } from '../host/parsing/command.ts';
 import { badConfiguration } from '../host/process/exit.ts';
 import type { Hmac } from './http/proof.ts';
 
 export const hmac: Hmac = (key, text) => createHmac('sha256', key).update(text).digest('hex');
-
-export const SEND_TOKEN_FLAG: Flag = {
-  name: 'send-token',
-  type: 'switch',
-  help: 'send the agent token in clear text, which agents of release 0.1.0 require',
-};
 
 /** A shorter token could be guessed by brute force within the rate limit. */
 const TOKEN_CHARACTERS_MIN = 16;

@@ -390,8 +390,7 @@ function addressExpressions({ series }: Promql) {
   const vipNodes = (state: string): string =>
     `(${byCandidate(series('bramble_vip_state', `state="${state}"`))} == 1)`;
   const vipLastResort = `(${held} == 1 and ${byCandidate(series('bramble_vip_unhealthy'))} == 1)`;
-  /** The agents of release 0.10.0 and earlier report no state, so their nodes get the benefit of the doubt. */
-  const standbys = `(${vipNodes('standby')} or (${held} == 0 unless ${byCandidate(series('bramble_vip_state'))}) + 1)`;
+  const standbys = vipNodes('standby');
   return {
     vipHolders,
     vipNodes,

@@ -19,26 +19,14 @@ function withLink(faults: string): string {
 }
 
 /** The state of each fault as it was requested. `select` picks the active ones from a metric's series. */
-export function faultStates({ series, highest }: Promql, select: (selector: string) => string): string {
+export function faultStates({ series }: Promql, select: (selector: string) => string): string {
   const labels = 'kind, peer, direction, hand';
-  const states = (peer: string): string => {
-    const requested = series('bramble_fault_requested_state', peer);
-    // Agents of earlier releases export only their own parts.
-    const parts = `${select(series('bramble_fault_active', peer))} unless on (cluster, node, kind) ${highest(requested)}`;
-    return `${byTarget(labels, select(requested))} or max by (cluster, node, ${labels}) (${parts})`;
-  };
+  const states = (peer: string): string =>
+    byTarget(labels, select(series('bramble_fault_requested_state', peer)));
   return `${withLink(states('peer!="none"'))} or label_join(${states('peer="none"')}, "link", "", "node")`;
 }
 
-/** The amount of each fault as it was requested, or for an agent of an earlier release the amount of its own parts. */
-export function injected(
-  { series, highest, byNode }: Promql,
-  amount: 'delay_seconds' | 'loss_ratio',
-): string {
-  const requested = highest(series(`bramble_fault_requested_${amount}`));
-  const parts = byNode(
-    'max',
-    `${highest(series(`bramble_fault_${amount}`))} unless on (cluster, node) ${requested}`,
-  );
-  return `${withLink(byTarget('peer, direction', requested))} or label_join(${parts}, "link", "", "node")`;
+/** The amount of each fault as it was requested. */
+export function injected({ series, highest }: Promql, amount: 'delay_seconds' | 'loss_ratio'): string {
+  return withLink(byTarget('peer, direction', highest(series(`bramble_fault_requested_${amount}`))));
 }

@@ -7,14 +7,13 @@ import type { Clock } from 'bramble';
 import type { ScenarioView } from '../api.ts';
 import { callRemoteAgent, type RemoteAgent } from '../faults/remote-agent.ts';
 import { badRequest, conflict, notFound } from '../http/problem.ts';
-import type { Secret } from '../http/proof.ts';
 
 /** The lab reports every second. A request that it has not collected by this time is dropped. */
 const PENDING_TIMEOUT_MS = 5_000;
 
 export interface HolderPausesOptions {
   readonly clock: Clock;
-  readonly secret: Secret | null;
+  readonly secret: string | null;
   /** The state that the lab or a scenario has reported to this agent. */
   readonly localScenario: () => ScenarioView | null;
   /** The other agents, each with the scenario state reported to it. */
@@ -34,8 +33,9 @@ export class HolderPauses {
 
   async request(body: unknown): Promise<{ readonly lock: string }> {
     const { clock, secret, localScenario, others: otherAgents } = this.#options;
-    const { lock } = (body ?? {}) as { readonly lock?: unknown };
-    if (typeof lock !== 'string') throw badRequest('The body must be { "lock": NAME }');
+    const { lock, ...others } = (body ?? {}) as { readonly lock?: unknown };
+    if (typeof lock !== 'string' || Object.keys(others).length > 0)
+      throw badRequest('The body must be { "lock": NAME }');
     if (canPause(localScenario(), lock)) {
       if (this.#isPending) throw conflict('busy', 'Another holder is about to be paused');
       this.#pending = { lock, at: clock.now() };

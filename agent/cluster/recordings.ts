@@ -89,7 +89,7 @@ export class Recordings {
     return { servers: (await Promise.all([local(), ...requests])).filter((server) => server !== null) };
   }
 
-  /** Returns null if the agent is unresponsive or runs an earlier release. */
+  /** Returns null if the agent is unresponsive, or its response is invalid. */
   async #fetchRecording(node: string, url: string): Promise<ServerRecording | null> {
     const { clock } = this.#options;
     try {

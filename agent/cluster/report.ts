@@ -25,8 +25,7 @@ export interface ReportInput {
   readonly heardMsAgo: number | null;
   readonly recentMetrics: MetricsWindow;
   readonly locks: readonly LockView[] | null;
-  /** Null if the server runs an earlier release. */
-  readonly incidents: readonly IncidentView[] | null;
+  readonly incidents: readonly IncidentView[];
   readonly faults: readonly FaultView[];
   readonly scenario: ScenarioView | null;
 }
@@ -54,7 +53,7 @@ export function nodeReport(input: ReportInput): NodeReport {
     scenario: input.scenario,
     leaseExpiries: metrics.get('grant.expired') ?? 0,
     lateAppendsRefused: metrics.get('append.refused') ?? 0,
-    ...(input.incidents === null ? {} : { incidents: input.incidents }),
+    incidents: input.incidents,
     committedPerSecond: committedPerSecond(input),
     ...(status?.clusterId
       ? { origin: { clusterId: status.clusterId, tokensIssued: metrics.get('tokens_issued') ?? 0 } }

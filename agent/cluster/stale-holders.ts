@@ -5,8 +5,7 @@ import type { EventDetails } from './timeline.ts';
 
 /** Returns the events on one server between two of its reports. */
 export function staleHolderEvents(before: NodeReport, after: NodeReport): EventDetails[] {
-  if (after.incidents === undefined) return counterEvents(before, after);
-  const lastSeenNumber = before.incidents?.at(-1)?.number ?? 0;
+  const lastSeenNumber = before.incidents.at(-1)?.number ?? 0;
   // A restarted server numbers its incidents from 1 again.
   const hasRestarted = (after.incidents.at(-1)?.number ?? 0) < lastSeenNumber;
   const newIncidents = after.incidents.filter(({ number }) => hasRestarted || number > lastSeenNumber);
@@ -41,18 +40,4 @@ function describeExpiry(staleHolder: StaleHolderView): string {
 function describeFencedWrite(staleHolder: StaleHolderView): string {
   const { lock, token, client = 'a client', times: count } = staleHolder;
   return `a stale write by ${client} was refused: it had token ${token} of lock "${lock}", and ${describeCurrentHolder(staleHolder)}${times(count)}`;
-}
-
-/** Fallback for servers of earlier releases, which report only counters. */
-function counterEvents(before: NodeReport, after: NodeReport): EventDetails[] {
-  const node = after.node.id;
-  // A restarted server counts from 0 again. The difference is then negative, and the agent reports nothing.
-  const expiredCount = after.leaseExpiries - before.leaseExpiries;
-  const refusedCount = after.lateAppendsRefused - before.lateAppendsRefused;
-  const expiryText = `a lease expired, and its lock went to the next waiter${times(expiredCount)}`;
-  const refusalText = `a write with a stale fencing token was refused${times(refusedCount)}`;
-  return [
-    ...(expiredCount > 0 ? [{ kind: 'lease-expired', node, text: expiryText } as const] : []),
-    ...(refusedCount > 0 ? [{ kind: 'append-refused', node, text: refusalText } as const] : []),
-  ];
 }

@@ -45,7 +45,7 @@ export class WaiterAges {
   }
 
   /** Observes one lock, and returns its queue with ages. */
-  observe({ name, holders, waiters, queue = [] }: LockView, nowMs: number): ListedLock['queue'] {
+  observe({ name, holders, waiters, queue }: LockView, nowMs: number): ListedLock['queue'] {
     const previous = this.#queues.get(name) ?? {
       waits: [],
       token: 0,

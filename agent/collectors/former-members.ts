@@ -53,15 +53,10 @@ export function asFormerMember(
   own: NodeReport,
   former: FormerCluster,
 ): OtherServer | null {
-  const { node, origin, members } = report;
+  const { node, origin } = report;
   const found = otherServer(report, own);
   if (found?.relation === 'outdated') return found;
-  // The agents of 0.11.0 and earlier do not report their cluster's id.
-  const isOld =
-    origin === undefined
-      ? [former.members, members].every((list) => list.some(({ id }) => id === node.id))
-      : origin.clusterId === former.clusterId;
-  return isOld && node.role !== 'unknown'
+  return origin?.clusterId === former.clusterId && node.role !== 'unknown'
     ? { node: node.id, address: node.address, relation: 'outdated' }
     : null;
 }

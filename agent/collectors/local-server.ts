@@ -3,7 +3,7 @@
  * These requests cause no disk writes. An unresponsive server is reported as a state, not as an error.
  */
 
-import { type Client, connect, type LockIncident, RefusedError, type ServerStatus } from 'bramble';
+import { type Client, connect, type LockIncident, type ServerStatus } from 'bramble';
 import { nodeClock } from '../../core/node/clock.ts';
 import type { IncidentView, LockView } from '../api.ts';
 import { lockViews } from './lock-views.ts';
@@ -35,8 +35,7 @@ export class LocalServer {
   isResponsive = false;
   /** Null unless the server is the leader. */
   locks: readonly LockView[] | null = null;
-  /** Null if the server runs an earlier release. */
-  incidents: readonly IncidentView[] | null = [];
+  incidents: readonly IncidentView[] = [];
   /** The server's incident count at the time of the last fetch. */
   #incidentCountAtFetch = 0;
   /** How often the agent has paused or killed the server. Each time outdates the polls in flight. */
@@ -136,14 +135,14 @@ export class LocalServer {
     if (incidentCount < this.#incidentCountAtFetch) this.incidents = [];
     if (incidentCount === this.#incidentCountAtFetch) return;
     try {
-      const previous = this.incidents ?? [];
+      const previous = this.incidents;
       const fetched = await this.client.locks.incidents(previous.at(-1)?.number ?? 0);
       // Skip old incidents, such as those from before the agent started.
       const recent = fetched.filter(({ msAgo }) => msAgo < INCIDENT_AGE_MS_MAX);
       this.incidents = [...previous, ...recent.map(incidentView)].slice(-INCIDENTS_MAX);
-    } catch (error) {
-      if (!(error instanceof RefusedError)) return;
-      this.incidents = null;
+    } catch {
+      // The next poll retries.
+      return;
     }
     this.#incidentCountAtFetch = incidentCount;
   }

@@ -12,7 +12,7 @@ export function lockViews(locks: readonly LockInfo[]): LockView[] {
   let remaining = TOTAL_WAITERS_MAX;
   return locks.map((lock) => {
     const view = lockView(lock, Math.min(remaining, WAITERS_MAX));
-    remaining -= view.queue?.length ?? 0;
+    remaining -= view.queue.length;
     return view;
   });
 }

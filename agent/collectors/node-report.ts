@@ -50,10 +50,8 @@ const report = z.object({
             client: z.optional(text),
           }),
         ),
-        queue: z.optional(
-          list(
-            z.object({ session: number, mode: text, address: z.optional(text), client: z.optional(text) }),
-          ),
+        queue: list(
+          z.object({ session: number, mode: text, address: z.optional(text), client: z.optional(text) }),
         ),
       }),
     ),
@@ -75,7 +73,7 @@ const report = z.object({
   ),
   leaseExpiries: number,
   lateAppendsRefused: number,
-  incidents: z.optional(
+  incidents: z._default(
     list(
       z.object({
         number,
@@ -87,6 +85,7 @@ const report = z.object({
         currentClient: z.optional(text),
       }),
     ),
+    [],
   ),
   committedPerSecond: z.nullish(number),
   units: z.optional(

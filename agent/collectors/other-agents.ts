@@ -64,7 +64,7 @@ export class OtherAgents {
     return [...this.#responsive].flatMap((url) => this.#reports.get(url)?.report.node.id ?? []);
   }
 
-  /** Whether every other agent has promised to notify this one of a change. Earlier releases never do. */
+  /** Whether every other agent has promised to notify this one of a change. */
   get willNotify(): boolean {
     const hasPromised = (url: string) => this.#reports.get(url)?.report.notifies?.includes(this.#ownNode);
     return this.#urls.every((url) => url === this.ownUrl || (this.#responsive.has(url) && hasPromised(url)));

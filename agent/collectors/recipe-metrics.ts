@@ -24,20 +24,17 @@ export interface RecipeMetrics {
     readonly lastSuccessAt: number | null;
     readonly overdue: boolean;
   }[];
-  /** Absent if the gateway runs an earlier release. */
-  readonly folders?: readonly {
+  readonly folders: readonly {
     readonly name: string;
     readonly savedMsAgo: number | null;
     readonly isUnsaved: boolean;
   }[];
-  /** Absent if the gateway runs an earlier release. */
-  readonly queues?: readonly ({ readonly log: string; readonly name: string } & Readonly<
+  readonly queues: readonly ({ readonly log: string; readonly name: string } & Readonly<
     Record<'waiting' | 'running' | 'parked' | 'workers', number>
   >)[];
-  /** Absent if the gateway runs an earlier release. */
-  readonly services?: PublicFacts;
+  readonly services: PublicFacts;
   /** How many of each kind the gateway omitted because of its limit. */
-  readonly omitted: { readonly consumers: number; readonly jobs: number; readonly queues?: number };
+  readonly omitted: { readonly consumers: number; readonly jobs: number; readonly queues: number };
 }
 
 export class RecipeCollector {

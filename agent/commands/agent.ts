@@ -9,8 +9,6 @@ import { fromFolder } from '../../host/parsing/paths.ts';
 import { EXIT } from '../../host/process/exit.ts';
 import { limitHeapGrowth } from '../../host/process/heap-growth.ts';
 
-import { SEND_TOKEN_FLAG } from '../token.ts';
-
 const DATA_FLAG: Flag = {
   name: 'data',
   type: 'text',
@@ -70,6 +68,11 @@ export const AGENT: Command = {
       help: 'the gateway for the console’s data pages, or none to forward no data (default: --gateway)',
     },
     {
+      name: 'allow-http-sign-in',
+      type: 'switch',
+      help: 'let the console send API tokens over plain HTTP, on a network that you trust; by default it signs in only over HTTPS or on localhost',
+    },
+    {
       name: 'prometheus',
       type: 'text',
       placeholder: 'URL',
@@ -99,7 +102,6 @@ export const AGENT: Command = {
       help: 'the agent token, which authorizes faults; it must be the same on all agents',
       variable: 'BRAMBLE_AGENT_TOKEN_FILE',
     },
-    SEND_TOKEN_FLAG,
     {
       name: 'host-names',
       type: 'list',

@@ -9,15 +9,8 @@ import { AGENTS_FLAGS, openAgents } from '../agents-flags.ts';
 import type { ClusterView, FaultRequest, FaultView } from '../api.ts';
 import type { Agent, AgentsClient } from '../faults/agents-client.ts';
 import { requestedFaults } from '../faults/as-requested.ts';
-import {
-  describeClients,
-  describeFault,
-  describeIdle,
-  describeSubstitution,
-  earlierReleaseMessage,
-} from '../faults/describe.ts';
+import { describeClients, describeFault, describeIdle, describeSubstitution } from '../faults/describe.ts';
 import { ownerOf } from '../faults/plan/parts.ts';
-import { readFault } from '../faults/plan/request.ts';
 import { mergeSplits } from '../sides.ts';
 
 const EXITS = [EXIT.no, EXIT.unknown, EXIT.refused, EXIT.unreachable];
@@ -168,19 +161,12 @@ async function add(agents: AgentsClient, request: FaultRequest): Promise<FaultVi
   return agents.request(`${url}/api/faults`, 'POST', request);
 }
 
-/** By default this prefers the leader's agent, because the first one may run an earlier release, which would refuse. */
+/** The default target is the leader, whose agent the first one may not know. */
 async function addForClients(agents: AgentsClient, request: FaultRequest): Promise<FaultView> {
-  // Any node id will do as the default, since only the verdict matters here.
-  const problem = readFault(request, 'leader');
-  if (typeof problem === 'string') throw new CommandError(`${problem} [bad-request]`, EXIT.usage);
   const findLeader = async (): Promise<string | null> =>
     (await agents.request<ClusterView>(`${(await agents.agentFor(null)).url}/api/status`)).leader;
-  const { url, node } = await agents.agentFor(request.node ?? (await findLeader()));
-  return agents.request<FaultView>(`${url}/api/faults`, 'POST', request).catch((error: unknown) => {
-    // The request is valid, so an agent that calls it invalid does not know the field.
-    if (!(error instanceof CommandError && error.exit === EXIT.usage)) throw error;
-    throw new CommandError(`${earlierReleaseMessage('agent', node)} [earlier-agent]`, EXIT.refused);
-  });
+  const { url } = await agents.agentFor(request.node ?? (await findLeader()));
+  return agents.request(`${url}/api/faults`, 'POST', request);
 }
 
 export const FAULT_ADD: Command = {

@@ -12,6 +12,7 @@
 import { once } from 'node:events';
 import type { IncomingMessage, ServerResponse } from 'node:http';
 import { pipeline } from 'node:stream/promises';
+import { mayBeCondition } from '../../http/condition-headers.ts';
 import { FORWARDED_BY_AGENT } from '../../http/forwarded.ts';
 import { requestGateway } from '../collectors/gateway.ts';
 import { ApiProblem, notFound } from '../http/problem.ts';
@@ -26,7 +27,9 @@ const FORWARDED: Readonly<Record<string, RegExp>> = {
   PUT: /^\/v1\/kv\/[^/]+$/,
   DELETE: /^\/v1\/(kv|locks)\/[^/]+$/,
 };
-const REQUEST_HEADERS = ['authorization', 'bramble-token', 'content-type', 'if-match', 'if-none-match'];
+/** These are forwarded, and so is every condition: the gateway honours or refuses whatever changes a request's meaning. */
+const REQUEST_HEADER =
+  /^(authorization|last-event-id|(x-)?idempotency-key|content-(type|encoding|range|digest|md5))$/;
 /**
  * Added to every relayed response, so that the browser neither caches a stored value nor runs it as a page of the
  * console's origin.
@@ -73,7 +76,9 @@ export class GatewayProxy {
     if (refusal !== null) return { stream: (response) => void relay(refusal, response) };
     if (this.#inFlight >= IN_FLIGHT_MAX)
       throw new ApiProblem(429, 'too-many-requests', `The agent already forwards ${IN_FLIGHT_MAX} requests`);
-    const kept = Object.entries(headers).filter(([name]) => REQUEST_HEADERS.includes(name));
+    const kept = Object.entries(headers).filter(
+      ([name]) => REQUEST_HEADER.test(name) || mayBeCondition(name),
+    );
     const options = {
       method,
       path,
@@ -111,9 +116,11 @@ async function verify(gateway: string, authorization: string): Promise<IncomingM
   if (reply.statusCode === 401 || reply.statusCode === 403) return reply;
   reply.on('error', () => {}).resume();
   if (reply.statusCode === 200) return null;
-  const cause =
-    reply.statusCode === 404 ? 'runs an earlier release; upgrade it' : `returned HTTP ${reply.statusCode}`;
-  throw new ApiProblem(502, 'gateway-unusable', `The gateway at ${gateway} ${cause}`);
+  throw new ApiProblem(
+    502,
+    'gateway-unusable',
+    `The gateway at ${gateway} returned HTTP ${reply.statusCode}`,
+  );
 }
 
 /**

@@ -4,7 +4,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { CommandError, EXIT } from '../../host/process/exit.ts';
 import type { ApiError, ClusterView, NodeReport } from '../api.ts';
 import { byAddress, MISDIRECTED } from '../http/by-address.ts';
-import { fetchAuthenticated, LegacyAgentError, type Secret } from '../http/proof.ts';
+import { fetchAuthenticated } from '../http/proof.ts';
 import { hmac } from '../token.ts';
 
 export interface Agent {
@@ -44,10 +44,10 @@ export class AgentError extends CommandError {
 
 export class AgentsClient {
   readonly #addresses: readonly string[];
-  readonly #secret: Secret | null;
+  readonly #secret: string | null;
 
   /** If `secret` is null, the client is read-only. */
-  constructor(addresses: readonly string[], secret: Secret | null) {
+  constructor(addresses: readonly string[], secret: string | null) {
     this.#addresses = addresses;
     this.#secret = secret;
   }
@@ -123,7 +123,6 @@ export class AgentsClient {
   /** Resolves to the response body. If the agent refuses, throws an AgentError with its message. */
   async request<T>(url: string, method = 'GET', body?: unknown): Promise<T> {
     const response = await this.#fetch(url, method, body).catch((error: Error) => {
-      if (error instanceof LegacyAgentError) throw new CommandError(legacyAgentMessage(url), EXIT.refused);
       const exit = method === 'GET' ? EXIT.unreachable : EXIT.unknown;
       throw new CommandError(`The agent at ${url} did not respond: ${error.message}`, exit);
     });
@@ -148,8 +147,4 @@ export class AgentsClient {
       ? fetch(url, change)
       : fetchAuthenticated(new URL(url), change, this.#secret, hmac);
   }
-}
-
-function legacyAgentMessage(url: string): string {
-  return `The agent at ${new URL(url).host} runs an earlier release, which accepts the token only in clear text: upgrade it, or pass --send-token`;
 }

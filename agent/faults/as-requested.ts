@@ -23,7 +23,6 @@ export function asRequested(part: FaultView): FaultView {
   return { ...fault, id: requestIdOf(part), node, peer, direction, hand: 'tc' };
 }
 
-/** A fault stays in parts if an agent of an earlier release has received its request. */
 export function requestedFaults(listed: ListedFaults): FaultView[] {
   const groups = new Map<string, FaultView[]>();
   for (const fault of listed.faults) {
@@ -65,7 +64,6 @@ function failuresOf(parts: readonly FaultView[], { faults, nodes = [] }: ListedF
     const { agent = null, health } = nodes.find(({ id }) => id === node) ?? {};
     // The view keeps the last report of such an agent, but a kernel fault ends when its agent dies.
     if (health === 'agent not responding') return `the agent of ${node} is not responding`;
-    // Parts are found by their link, because agents up to release 0.9.0 choose their own ids.
     const part = faults.find(
       (fault) =>
         fault.kind === kind && fault.node === node && fault.peer === peer && fault.direction !== 'in',

@@ -25,10 +25,6 @@ export function describeClients({ clients, hand, node }: FaultView): string | nu
     : `Services and gateways count as clients, also those on ${node} itself. The agents are unaffected.`;
 }
 
-export function earlierReleaseMessage(program: 'agent' | 'server', node: string): string {
-  return `The ${program} of ${node} runs an earlier release, which cannot inject faults for clients; upgrade it`;
-}
-
 /** Returns a suffix that explains why a fault currently lacks its full effect, or '' if it has it. */
 export function describeIdle({ idle, affects, failedParts }: FaultView): string {
   if (failedParts !== undefined) return ` · incomplete: ${failedParts.join('; ')}`;

@@ -28,11 +28,8 @@ export interface NetworkTarget extends PeerAddresses {
   readonly type: 'network';
   /** This server's own UDP port. */
   readonly port: number;
-  /**
-   * This server's `host:port`, which tells its table and qdiscs from those of another cluster on the machine. Absent in
-   * the state files of releases up to 0.9.0.
-   */
-  readonly owner?: string;
+  /** This server's `host:port`, which tells its table and qdiscs from those of another cluster on the machine. */
+  readonly owner: string;
   /**
    * The network device of the route to each peer, by node. Peers without a route are omitted. A fault for clients acts
    * on all these devices, and has the device with the server's address under the key CLIENTS.

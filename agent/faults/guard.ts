@@ -277,19 +277,8 @@ interface State {
 function parseState(text: string): State | null {
   try {
     const { boot, faults } = JSON.parse(text) as State;
-    return { boot, faults: faults.map(withDevices) };
+    return { boot, faults: [...faults] };
   } catch {
     return null;
   }
-}
-
-/** Earlier releases stored one device for all peers. Such a fault may still be active during an upgrade. */
-function withDevices(fault: GuardedFault): GuardedFault {
-  const target = fault.target as GuardedFault['target'] & { readonly device?: string };
-  if (target.type === 'process' || target.device === undefined) return fault;
-  const { device, peers } = target;
-  return {
-    ...fault,
-    target: { ...target, devices: Object.fromEntries(Object.keys(peers).map((node) => [node, device])) },
-  };
 }

@@ -13,9 +13,7 @@ import type { LocalServer } from '../collectors/local-server.ts';
 import type { OtherAgents } from '../collectors/other-agents.ts';
 import { StatusMetrics } from '../collectors/status-metrics.ts';
 import { ApiProblem, badRequest, conflict as conflictProblem, notFound } from '../http/problem.ts';
-import type { Secret } from '../http/proof.ts';
 import { cutsOf } from '../sides.ts';
-import { earlierReleaseMessage } from './describe.ts';
 import type { GuardedFault, NetworkTarget } from './guard-protocol.ts';
 import type { GuardedInjector } from './guarded-injector.ts';
 import { isLocalAddress } from './local-address.ts';
@@ -41,14 +39,12 @@ export interface NodeFaultsOptions {
   readonly findKernelTarget: (fault: Pick<Fault, 'clients'>) => Promise<NetworkTarget | null>;
   readonly findLeader: () => Promise<string | null>;
   /** Credentials for requests to other agents. If null, no fault can be changed on any node. */
-  readonly secret: Secret | null;
+  readonly secret: string | null;
 }
 
 export class NodeFaults {
   readonly #options: NodeFaultsOptions;
   readonly #serverFaults: ServerFaults;
-  /** The other parts of each fault that spans several agents. Agents up to release 0.9.0 choose their own ids. */
-  readonly #parts = new Map<string, { readonly ids: readonly string[]; readonly endsAt: number }>();
 
   constructor(options: NodeFaultsOptions) {
     this.#options = options;
@@ -76,7 +72,7 @@ export class NodeFaults {
     if (typeof fault === 'string') throw badRequest(fault);
     const request = body as FaultRequest;
     if (fault.clients && !request.node) return this.add({ ...request, node: await this.#leader() });
-    if (fault.node !== node) return this.#forwardAdd(fault, request);
+    if (fault.node !== node) return this.#forward(fault.node, { method: 'POST', path: '', body });
     const active = await this.list();
     const conflictMessage = conflict(fault, active);
     if (conflictMessage !== null) throw conflictProblem('cannot-be-combined', conflictMessage);
@@ -96,16 +92,6 @@ export class NodeFaults {
     const leader = await this.#options.findLeader();
     if (leader !== null) return leader;
     throw conflictProblem('no-leader', 'The cluster has no leader at present; choose a server with "node"');
-  }
-
-  async #forwardAdd({ node, clients }: Fault, request: FaultRequest): Promise<FaultView> {
-    // Earlier agents refuse the field `clients` even if it is false, so it is sent only if it is true.
-    const body = { ...request, clients };
-    return this.#forward(node, { method: 'POST', path: '', body }).catch((error: ApiProblem) => {
-      // The request is valid, so an agent that calls it invalid does not know the field.
-      if (!clients || error.status !== 400) throw error;
-      throw conflictProblem('earlier-agent', earlierReleaseMessage('agent', node));
-    });
   }
 
   /** Cuts all links between two sides concurrently. If one cut fails, the others are rolled back. */
@@ -190,18 +176,8 @@ export class NodeFaults {
       await settle(started.map((part) => this.#clearOne(part.id)));
       throw errors[0];
     }
-    const [{ requested: _, ...first }, ...others] = started as [FaultView, ...FaultView[]];
-    this.#rememberParts(first.id, { ids: others.map((part) => part.id), ttlMs: fault.ttlSeconds * 1_000 });
+    const { requested: _, ...first } = started[0] as FaultView;
     return { ...first, ...link };
-  }
-
-  #rememberParts(
-    id: string,
-    { ids, ttlMs }: { readonly ids: readonly string[]; readonly ttlMs: number },
-  ): void {
-    const now = this.#options.clock.now();
-    for (const [key, { endsAt }] of this.#parts) if (endsAt <= now) this.#parts.delete(key);
-    if (ids.length > 0) this.#parts.set(id, { ids, endsAt: now + ttlMs });
   }
 
   #guard(id: string, fault: Fault, injection: Pick<GuardedFault, 'hand' | 'target'>): Promise<FaultView> {
@@ -254,20 +230,15 @@ export class NodeFaults {
 
   /** Clears one fault on any node, with all its parts. The agents' reports show them even if the first one is gone. */
   async clear(id: string): Promise<void> {
-    const { node, otherAgents, clock } = this.#options;
+    const { node, otherAgents } = this.#options;
     await otherAgents.pollResponsive(RESPONSIVE_WITHIN_MS);
     const remoteFaults = otherAgents.latestReports.flatMap(({ report, msAgo }) =>
       report.faults.filter(({ expiresInMs }) => msAgo < Math.max(RESPONSIVE_WITHIN_MS, expiresInMs)),
     );
-    const known = [...(await this.list()), ...remoteFaults].flatMap((fault) => {
+    const parts = [...(await this.list()), ...remoteFaults].flatMap((fault) => {
       if (fault.id === id) return fault.parts ?? [];
       return fault.split?.id === id || fault.partOf === id ? [fault.id] : [];
     });
-    const remembered = this.#parts.get(id);
-    const parts = [
-      ...known,
-      ...(remembered !== undefined && remembered.endsAt > clock.now() ? remembered.ids : []),
-    ];
     const { values, errors } = await settle([...new Set([id, ...parts])].map((part) => this.#clearOne(part)));
     // A part that is not found has ended. If the first part's agent cannot reach the others, this agent has tried them.
     const failure = errors.find(
@@ -279,7 +250,6 @@ export class NodeFaults {
       const message = `Cannot clear all of ${id}: the agent of ${node} does not know the agents that have ${left.join(', ')}; clear those by their ids`;
       throw conflictProblem('parts-remain', message);
     }
-    this.#parts.delete(id);
     if (values.length === 0) throw notFound(`There is no fault ${id}`);
   }
 

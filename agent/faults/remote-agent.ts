@@ -2,7 +2,7 @@
 
 import type { FaultView } from '../api.ts';
 import { ApiProblem, conflict, unauthorized } from '../http/problem.ts';
-import { fetchAuthenticated, LegacyAgentError, type Secret } from '../http/proof.ts';
+import { fetchAuthenticated } from '../http/proof.ts';
 import { hmac } from '../token.ts';
 
 /**
@@ -28,7 +28,7 @@ export interface RemoteAgent {
 export async function callRemoteAgent(
   { node, url }: RemoteAgent,
   { method, path, body }: RemoteRequest,
-  secret: Secret | null,
+  secret: string | null,
 ): Promise<FaultView> {
   if (secret === null) throw unauthorized('no-token', 'This agent was started without --token-file');
   const signal = AbortSignal.timeout(RESPONSE_TIMEOUT_MS);
@@ -37,7 +37,6 @@ export async function callRemoteAgent(
     .then((health) => health.arrayBuffer())
     .then(() => fetchAuthenticated(new URL(`${url}${path}`), change, secret, hmac));
   const response = await pending.catch((error: Error) => {
-    if (error instanceof LegacyAgentError) throw conflict('earlier-agent', legacyAgentMessage({ node, url }));
     throw conflict('agent-silent', `The agent of ${node} (${url}) is not responding: ${error.message}`);
   });
   const payload = (await response.json().catch(() => ({}))) as Partial<FaultView> & {
@@ -46,8 +45,4 @@ export async function callRemoteAgent(
   if (response.ok) return payload as FaultView;
   const { code = 'failed', message = `${url} returned HTTP ${response.status}` } = payload.error ?? {};
   throw new ApiProblem(response.status, code, message);
-}
-
-function legacyAgentMessage({ node, url }: RemoteAgent): string {
-  return `The agent of ${node} (${url}) runs an earlier release, which accepts the token only in clear text: upgrade it, or start this agent with --send-token`;
 }

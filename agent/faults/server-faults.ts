@@ -13,7 +13,6 @@ import type { FaultView } from '../api.ts';
 import type { LocalServer } from '../collectors/local-server.ts';
 import { StatusMetrics } from '../collectors/status-metrics.ts';
 import { badRequest, conflict } from '../http/problem.ts';
-import { earlierReleaseMessage } from './describe.ts';
 import type { ProcessTarget } from './guard-protocol.ts';
 import { isLocalAddress } from './local-address.ts';
 import { asServerFault, type Fault } from './plan/request.ts';
@@ -157,12 +156,10 @@ export class ServerFaults {
 const isNoResponse = (error: unknown): boolean =>
   error instanceof UnreachableError || error instanceof UnknownOutcomeError;
 
-function refusal({ kind, node, clients }: Fault, error: unknown): Error {
+function refusal({ kind, node }: Fault, error: unknown): Error {
   const action = `Cannot inject ${kind} into ${node}`;
   if (isNoResponse(error)) return conflict('server-silent', `${action}: its server is not responding`);
   if (!(error instanceof RefusedError)) return error as Error;
-  if (clients && error.reason === 'no-such-member')
-    return conflict('earlier-server', earlierReleaseMessage('server', node));
   // The client's message names the action, but not the node.
   const message = error.message.replace(/^Cannot inject [\w-]+/, action);
   return error.reason === 'faults-not-allowed'

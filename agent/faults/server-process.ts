@@ -19,13 +19,10 @@ export function serverProcess(metrics: StatusMetrics): ProcessTarget | string {
   // Only Linux has PID namespaces.
   if (namespace === null) return { type: 'process', pid };
   const startTicks = metrics.get('process_start_ticks');
-  if (startTicks === null) {
-    return 'its server runs an earlier release, which does not identify its process; restart it with this release';
-  }
   if (metrics.get('pid_namespace') !== namespace) {
     return 'its server runs in another container; the agent and the server must share one PID namespace';
   }
-  if (startOfProcess(pid) !== startTicks) return `process ${pid} is not its server`;
+  if (startTicks === null || startOfProcess(pid) !== startTicks) return `process ${pid} is not its server`;
   return { type: 'process', pid, startTicks };
 }
 

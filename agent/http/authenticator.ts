@@ -60,15 +60,6 @@ export class Authenticator {
     );
   }
 
-  /** Whether a request carries the correct bearer token, even if its route needs none. */
-  async hasValidToken(request: Request): Promise<boolean> {
-    if (!/^Bearer /i.test(request.headers.authorization ?? '')) return false;
-    return this.authenticate(request).then(
-      () => true,
-      () => false,
-    );
-  }
-
   async #verifyProof(
     { method, target, bytes }: Request,
     { token, nonce, proof }: { readonly token: string; readonly nonce: string; readonly proof: string },

@@ -13,13 +13,6 @@
 /** Returns the HMAC in hex. */
 export type Hmac = (key: string, text: string) => string;
 
-/** A client's credentials. */
-export interface Secret {
-  readonly token: string;
-  /** Whether the token may be sent in clear text to agents of earlier releases, which do not support proofs. */
-  readonly allowClearText: boolean;
-}
-
 export interface MutatingRequest {
   readonly method: string;
   readonly body?: string;
@@ -31,35 +24,21 @@ export function signedHead(nonce: string, method: string, target: string): strin
   return `bramble-agent-1\n${nonce}\n${method}\n${target}\n`;
 }
 
-/** The agent runs an earlier release that needs the token in clear text, which the client may not send. */
-export class LegacyAgentError extends Error {
-  override readonly name = 'EarlierAgentError';
-}
-
 /** Sends an authenticated request. Resolves to the response, whatever its status. */
 export async function fetchAuthenticated(
   url: URL,
   change: MutatingRequest,
-  secret: Secret,
+  token: string,
   hmac: Hmac,
 ): Promise<Response> {
   const { method, signal, body = '' } = change;
   const challenge = await fetch(url, { method, signal });
   if (challenge.status !== 401) return challenge;
   const nonce = /\bBramble nonce="([^"]+)"/.exec(challenge.headers.get('www-authenticate') ?? '')?.[1];
-  if (nonce === undefined) {
-    const payload = (await challenge
-      .clone()
-      .json()
-      .catch(() => null)) as { readonly error?: { readonly code?: string } } | null;
-    // An agent that was started without a token accepts no proof either.
-    if (payload?.error?.code !== 'token-required') return challenge;
-    if (!secret.allowClearText) throw new LegacyAgentError('it accepts the token only in clear text');
-  }
-  const proof = (value: string): string =>
-    hmac(secret.token, `${signedHead(value, method, url.pathname + url.search)}${body}`);
-  const authorization =
-    nonce === undefined ? `Bearer ${secret.token}` : `Bramble nonce="${nonce}", proof="${proof(nonce)}"`;
+  // An agent that was started without a token accepts no proof.
+  if (nonce === undefined) return challenge;
+  const proof = hmac(token, `${signedHead(nonce, method, url.pathname + url.search)}${body}`);
+  const authorization = `Bramble nonce="${nonce}", proof="${proof}"`;
   const headers = { authorization, ...(body === '' ? {} : { 'content-type': 'application/json' }) };
   return fetch(url, { method, signal, headers, ...(body === '' ? {} : { body }) });
 }

@@ -33,6 +33,8 @@ export interface Request {
   readonly headers: IncomingMessage['headers'];
   /** The sender's address, without its port. */
   readonly remoteAddress: string;
+  /** The `host:port` at which this agent received the request. */
+  readonly localAddress: string;
   /** The body; throws an ApiProblem if it is too large. */
   bytes(): Promise<Uint8Array>;
   /** The body as JSON; throws an ApiProblem if it is not JSON. */
@@ -110,6 +112,7 @@ export class AgentServer extends HttpServer {
         query: url.searchParams,
         headers: request.headers,
         remoteAddress: request.socket.remoteAddress ?? '',
+        localAddress: localAddressOf(request.socket),
         bytes,
         json: async () => parseJson(await bytes()),
       });
@@ -126,6 +129,11 @@ export class AgentServer extends HttpServer {
       return json(500, { error: { code: 'internal', message } });
     }
   }
+}
+
+function localAddressOf({ localAddress = '', localPort }: Socket): string {
+  const host = localAddress.replace(/^::ffff:(?=.*\.)/, '');
+  return `${host.includes(':') ? `[${host}]` : host}:${localPort}`;
 }
 
 async function readLimited(request: IncomingMessage): Promise<Buffer> {

@@ -134,10 +134,7 @@ function putAddress(sample: Sample, { name: address, state, hasAddress, conflict
     sample.put('bramble_vip_state', each === current ? 1 : 0, { address, state: each });
 }
 
-function putRecipes(
-  sample: Sample,
-  { consumers, jobs, folders = [], queues = [], omitted }: RecipeMetrics,
-): void {
+function putRecipes(sample: Sample, { consumers, jobs, folders, queues, omitted }: RecipeMetrics): void {
   for (const { name, savedMsAgo, isUnsaved } of folders) {
     sample.put('bramble_folder_save_age_seconds', savedMsAgo && savedMsAgo / 1_000, { name });
     sample.put('bramble_folder_unsaved', isUnsaved ? 1 : 0, { name });

@@ -1,17 +1,19 @@
 /** The agent's HTTP routes. agent/api.ts defines the request and response types. */
 
+import { mayBeCondition } from '../../http/condition-headers.ts';
 import type { Verdict } from '../../service-manager/status/verdicts.ts';
 import type { HolderPauses } from '../cluster/holder-pauses.ts';
 import type { Recordings } from '../cluster/recordings.ts';
 import type { Watch } from '../cluster/watch.ts';
 import { GATEWAY_PATH, type GatewayProxy } from '../console/gateway-proxy.ts';
 import type { Inventory } from '../console/inventory.ts';
+import type { SignInView } from '../console-api.ts';
 import type { NodeFaults } from '../faults/node-faults.ts';
 import { readPartsQuery } from '../faults/plan/parts.ts';
 import type { Authenticator } from '../http/authenticator.ts';
 import { MISDIRECTED } from '../http/by-address.ts';
 import { sendProbe } from '../http/probe.ts';
-import { ApiProblem, notFound } from '../http/problem.ts';
+import { ApiProblem, badRequest, notFound } from '../http/problem.ts';
 import { readScenario } from '../http/read-scenario.ts';
 import { type HttpResponse, json, type Request, type Route, type Stream } from '../http/server.ts';
 import { EVENTS_TYPE, type Events } from './events.ts';
@@ -28,6 +30,7 @@ export interface RoutesOptions {
   readonly authenticator: Authenticator;
   /** Whether a `Host` header refers to this agent. */
   readonly isOwnName: (host: string) => boolean;
+  readonly allowsHttpSignIn: boolean;
   readonly metrics: () => Promise<{ readonly contentType: string; readonly text: string }>;
   readonly console: () => Promise<HttpResponse>;
   /** `encodings` is the request's `accept-encoding` header. */
@@ -58,6 +61,9 @@ export const AGENT_ROUTES: Readonly<Record<string, Readonly<Record<string, strin
   '/api/services': { GET: 'The units of all nodes, and the locks of virtual addresses and failover units.' },
   '/api/history': { GET: 'Throughput, latency and leader changes of the last 15 minutes.' },
   '/api/locks': { GET: 'All locks with their holders and waiters.' },
+  '/api/sign-in': {
+    GET: 'Whether the console may sign in over plain HTTP, and the address for an SSH tunnel.',
+  },
   '/api/events': { GET: 'The cluster as server-sent events. Resume with `Last-Event-ID` or `?after=`.' },
   '/api/recording': { GET: 'The Raft traces for the election replay; with `?here=1`, of this node only.' },
   '/api/probe': { GET: 'Sends an empty datagram to the caller’s UDP port `?port=`, to test its firewall.' },
@@ -73,16 +79,14 @@ export const AGENT_ROUTES: Readonly<Record<string, Readonly<Record<string, strin
 /** These paths reveal no client names or data, so monitoring tools may use any host name. */
 const ANY_HOST_PATHS = ['/metrics', '/healthz', '/readyz'];
 /** These paths of the API do not read the other agents' reports. */
-const LOCAL_PATHS = ['/api/node', '/api/probe'];
+const LOCAL_PATHS = ['/api/node', '/api/probe', '/api/sign-in'];
 const SINGLE_FAULT_PATH = /^\/api\/faults\/([^/]+)$/;
 
 export function routes(options: RoutesOptions): Route {
   return async (request) => {
     const { method, path, host } = request;
     const isHostAccepted = host === null || ANY_HOST_PATHS.includes(path) || options.isOwnName(host);
-    // A malicious page cannot know the token, so a request that carries it may use any host name. The CLI of
-    // release a7961ef sends the token with every request.
-    if (!isHostAccepted && !(await options.authenticator.hasValidToken(request))) throw misdirected(host);
+    if (!isHostAccepted) throw misdirected(host);
     if (request.target.startsWith(`${GATEWAY_PATH}/`)) return options.gateway.forward(request);
     const route = AGENT_ROUTES[SINGLE_FAULT_PATH.test(path) ? '/api/faults/{id}' : path];
     if (route === undefined) throw notFound(`There is no ${path}`);
@@ -111,11 +115,12 @@ async function handleRead(
     events,
     inventory,
     verdicts,
+    allowsHttpSignIn,
     metrics,
     console: page,
     playground,
   }: RoutesOptions,
-  { method, path, query, headers, remoteAddress }: Request,
+  { method, path, query, headers, remoteAddress, localAddress }: Request,
 ): Promise<HttpResponse | Stream> {
   if (CONSOLE_PATHS.includes(path)) return page();
   switch (path) {
@@ -137,6 +142,8 @@ async function handleRead(
       return json(200, watch.report());
     case '/api/probe':
       return sendProbe(remoteAddress, query);
+    case '/api/sign-in':
+      return json(200, { allowsHttp: allowsHttpSignIn, address: localAddress } satisfies SignInView);
     case '/api/nodes':
       return json(200, await inventory.nodes());
     case '/api/services':
@@ -149,9 +156,9 @@ async function handleRead(
     case '/api/locks':
       return json(200, await inventory.locks(query));
     case '/api/faults':
-      return json(200, { faults: query.get('here') === '1' ? await nodeFaults.list() : watch.view().faults });
+      return json(200, { faults: isHere(query) ? await nodeFaults.list() : watch.view().faults });
     case '/api/recording':
-      return { ...json(200, null), body: await recordings.json({ here: query.get('here') === '1' }) };
+      return { ...json(200, null), body: await recordings.json({ here: isHere(query) }) };
     case '/api/events': {
       // A HEAD request gets no stream, because its client would never read or close it.
       if (method === 'HEAD') return { status: 200, headers: { 'content-type': EVENTS_TYPE }, body: '' };
@@ -184,12 +191,36 @@ function readiness(watch: Watch): HttpResponse {
   return json(problem === null ? 200 : 503, { ready: problem === null, problem });
 }
 
+function isHere(query: URLSearchParams): boolean {
+  const values = query.getAll('here').join();
+  if (query.has('here') && values !== '0' && values !== '1') throw badRequest('here must be 0 or 1');
+  return values === '1';
+}
+
+/** The query parameters of the mutating routes. */
+const PARAMETERS: Readonly<Record<string, readonly string[]>> = {
+  'POST /api/faults': ['parts', 'requested'],
+  'DELETE /api/faults': ['here'],
+};
+
+/** Throws if a part of the request would be ignored. `DELETE /api/faults?node=n1` would clear every node's faults. */
+async function refuseIgnoredParts({ method, path, query, headers, bytes }: Request): Promise<void> {
+  const refusal = (part: string) => badRequest(`${method} ${path} takes no ${part}`);
+  const parameter = [...query.keys()].find((name) => !PARAMETERS[`${method} ${path}`]?.includes(name));
+  if (parameter !== undefined) throw refusal(`parameter ${JSON.stringify(parameter)}`);
+  const header = Object.keys(headers).find(mayBeCondition);
+  if (header !== undefined) throw refusal(`header ${header}`);
+  if (method === 'DELETE' && !/^(\{\}|null|)$/.test(new TextDecoder().decode(await bytes()).trim()))
+    throw refusal('body');
+}
+
 async function handleMutation(
   { watch, nodeFaults, holderPauses, authenticator }: RoutesOptions,
   request: Request,
 ): Promise<HttpResponse> {
   const { method, path, query } = request;
   await authenticator.authenticate(request);
+  await refuseIgnoredParts(request);
   if (path === '/api/scenario') {
     watch.setScenario(readScenario(await request.json()));
     const pause = holderPauses.take();
@@ -202,7 +233,7 @@ async function handleMutation(
     return json(201, fault);
   }
   const id = SINGLE_FAULT_PATH.exec(path)?.[1] ?? null;
-  if (id === null) await nodeFaults.clearAll({ here: query.get('here') === '1' });
+  if (id === null) await nodeFaults.clearAll({ here: isHere(query) });
   else await nodeFaults.clear(id);
   await watch.faultsChanged();
   return json(200, { faults: watch.view().faults });

@@ -4,6 +4,7 @@
  */
 
 import { createHash } from 'node:crypto';
+import { mayBeCondition } from '../../http/condition-headers.ts';
 import type { Request } from '../http/messages.ts';
 import { badRequest, problem } from '../http/problem.ts';
 import { quoteInput } from '../http/validation.ts';
@@ -34,8 +35,6 @@ const SINGLE_VALUED =
   /^(host|authorization|idempotency-key|last-event-id|bramble-(token|client-id|sequence))$/;
 /** Content codings that leave the body as it is. Some clients name the charset there. */
 const NO_CODING = /^(identity|none|utf-?8|binary|)$/i;
-/** The names under which a client may have meant to send a condition. RFC 9110 has writes ignore If-Modified-Since. */
-const CONDITION_LIKE = /^(x-)?(bramble-|fenc(e|ing)-token$|if-(?!modified-since$))/;
 
 export function checkHeaders(
   route: RouteSpec,
@@ -57,8 +56,7 @@ export function checkHeaders(
     );
   }
   for (const name of Object.keys(headers)) {
-    const dashedName = name.replaceAll('_', '-');
-    if (!SEMANTIC_HEADERS.has(dashedName) && !CONDITION_LIKE.test(dashedName)) continue;
+    if (!SEMANTIC_HEADERS.has(name.replaceAll('_', '-')) && !mayBeCondition(name)) continue;
     if (isHonoured(route, name, headers)) continue;
     const supported = route.parameters.filter((item) => item.in === 'header').map((item) => item.name);
     const hint = supported.length === 0 ? '' : `; it takes ${supported.join(', ')}`;

@@ -49,7 +49,7 @@ export function agentsOf({ agents }: LabDescription, token: string): Agents {
   return new Agents(
     new AgentsClient(
       agents.map(({ url }) => new URL(url).host),
-      { token, allowClearText: false },
+      token,
     ),
   );
 }

@@ -11,13 +11,21 @@ import { eventually, startServer, temporaryFolder } from '../support/processes.t
 import { serve } from './serve.ts';
 
 const API_TOKEN = 'a-token-that-may-only-read';
+const WRITER = 'a-token-that-may-write';
 
 test('the agent forwards only the console’s requests, and only with a token that the gateway knows', async (t) => {
   const server = await startServer(t);
   const file = join(temporaryFolder(t), 'tokens.json');
-  writeFileSync(file, JSON.stringify({ app: { token: API_TOKEN, may: ['read'], prefixes: ['app'] } }), {
-    mode: 0o600,
-  });
+  writeFileSync(
+    file,
+    JSON.stringify({
+      app: { token: API_TOKEN, may: ['read'], prefixes: ['app'] },
+      writer: { token: WRITER },
+    }),
+    {
+      mode: 0o600,
+    },
+  );
   const gateway = await startGateway(t, [server.address], {
     flags: ['--insecure', '--optional-tokens', file],
   });
@@ -35,6 +43,21 @@ test('the agent forwards only the console’s requests, and only with a token th
   for (const authorization of ['', `Bearer ${TOKEN}`, `Basic ${btoa(`user:${API_TOKEN}`)}`])
     t.is((await send('kv/app', authorization)).status, 401, 'although the gateway is open');
   t.is((await send('kv/other')).status, 403);
+  const put = (headers: object) =>
+    fetch(`${agent.url}/gateway/v1/kv/app`, {
+      method: 'PUT',
+      body: 'mine',
+      headers: { authorization: `Bearer ${WRITER}`, ...headers },
+    });
+  t.deepEqual(
+    [
+      (await put({ 'bramble-token': 'app:999' })).status,
+      (await put({ 'x-bramble-token': 'app:999' })).status,
+      (await put({})).status,
+    ],
+    [409, 400, 200],
+    'the gateway gets each condition',
+  );
   t.is((await send('kv/app', undefined, 'DELETE')).status, 403);
   t.is((await send('recipe-metrics')).status, 404);
   t.is((await gateway.ask('/recipe-metrics', { headers: { 'x-forwarded-for': '192.0.2.1' } })).status, 403);

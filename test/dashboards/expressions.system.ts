@@ -87,7 +87,7 @@ for (const step of [5, 20, 900]) {
       [`up{${labels},job="bramble"}`]: '1+0x200',
       [`bramble_server_up{${labels}}`]: '1+0x19 0+0x7 1+0x170',
       [`bramble_server_role{${labels},role="follower"}`]: '1+0x200',
-      [`bramble_fault_active{${labels},${fault}}`]: '_x20 1+0x7 0+0x1 stale',
+      [`bramble_fault_requested_state{${labels},target="n1",${fault}}`]: '_x20 1+0x7 0+0x1 stale',
       [`ALERTS{alertname="A",${labels},alertstate="firing"}`]: '_x20 1+0x7 stale',
     };
     const link = `{${labels},${fault},arrow="→",link="n1 → n2"}`;
@@ -107,8 +107,8 @@ for (const step of [5, 20, 900]) {
     const whileInForce = '_x20 1+0x7 stale';
     const counter = '0+0x19 10+10x7 80+0x170';
     const series = {
-      [`bramble_fault_delay_seconds{${link}}`]: whileInForce,
-      [`bramble_fault_loss_ratio{${link}}`]: whileInForce,
+      [`bramble_fault_requested_delay_seconds{${link},target="n1",direction="out"}`]: whileInForce,
+      [`bramble_fault_requested_loss_ratio{${link},target="n1",direction="out"}`]: whileInForce,
       [`bramble_fault_packets_total{${link},kind="loss"}`]: counter,
       [`bramble_peer_round_trip_seconds{${link}}`]: gauge,
       [`bramble_peer_datagrams_lost_total{${link}}`]: counter,
@@ -312,19 +312,17 @@ test('faultsNow: lists a fault only while it is active', async (t) => {
   await check(t, {
     series: {
       'up{cluster="c",node="n1",job="bramble"}': '1x9',
-      'bramble_fault_active{cluster="c",node="n1",kind="pause",peer="none"}': '_x2 0 1 0 0',
+      'bramble_fault_requested_state{cluster="c",node="n1",target="n1",kind="pause",peer="none"}':
+        '_x2 0 1 0 0',
     },
     expression: `sum(${expr.faultsNow})`,
     expected: { '12s': { '{}': 0 }, '17s': { '{}': 1 }, '22s': { '{}': 0 } },
   });
 });
 
-test('faults: the parts of a fault give one row and one line, beside the parts on agents of earlier releases', async (t) => {
+test('faults: the parts of a fault give one row and one line', async (t) => {
   const link = 'peer="all",direction="both"';
-  const series: Record<string, string> = {
-    'bramble_fault_active{cluster="c",node="old",kind="delay",peer="n1",direction="out",hand="tc"}': '1x9',
-    'bramble_fault_delay_seconds{cluster="c",node="old",peer="n1"}': '2x9',
-  };
+  const series: Record<string, string> = {};
   for (const [node, peer] of Object.entries({ n1: 'n3', n2: 'n3', n3: 'all' })) {
     const at = `cluster="c",node="${node}"`;
     series[`bramble_fault_active{${at},kind="delay",peer="${peer}",direction="out",hand="tc"}`] = '1x9';
@@ -333,28 +331,31 @@ test('faults: the parts of a fault give one row and one line, beside the parts o
       node === 'n1' ? '1x4 2x4' : '1x9';
     series[`bramble_fault_requested_delay_seconds{${at},target="n3",${link}}`] = '1x9';
   }
-  const [whole, part] = ['{node="n3",link="n3 ↔ all"}', '{node="old",link="old → n1"}'];
-  const rows = { '12s': { [whole]: 1, [part]: 1 }, '42s': { [whole]: 2, [part]: 1 } };
+  const whole = '{node="n3",link="n3 ↔ all"}';
+  const rows = { '12s': { [whole]: 1 }, '42s': { [whole]: 2 } };
   for (const expression of [expr.faultRows, expr.faultsNow])
     await check(t, { series, expression: `sum by (node, link) (${expression})`, expected: rows });
   await check(t, {
     series,
     expression: `sum by (node, link) (${expr.injectedDelay})`,
-    expected: { '12s': { [whole]: 1, '{node="old",link="old"}': 2 } },
+    expected: { '12s': { [whole]: 1 } },
   });
 });
 
 test('fault: one that was added and cleared between two scrapes shows once', async (t) => {
   await check(t, {
-    series: { 'bramble_fault_active{cluster="c",node="n1",kind="pause",peer="none"}': '_x4 0 0 stale' },
+    series: {
+      'bramble_fault_requested_state{cluster="c",node="n1",target="n1",kind="pause",peer="none"}':
+        '_x4 0 0 stale',
+    },
     expression: `sum(${expr.fault})`,
     expected: { '17s': {}, '22s': { '{}': 1 }, '27s': {}, '32s': {} },
   });
 });
 
-const vip = (node: string, state: string | null): Record<string, string> => ({
+const vip = (node: string, state: string): Record<string, string> => ({
   [`bramble_vip_held{cluster="c",address="a",node="${node}"}`]: `${Number(state === 'holder')}x9`,
-  ...(state && { [`bramble_vip_state{cluster="c",address="a",node="${node}",state="${state}"}`]: '1x9' }),
+  [`bramble_vip_state{cluster="c",address="a",node="${node}",state="${state}"}`]: '1x9',
 });
 const HEALTHY = fiveServers(/none/);
 const N2_N3 = '{cluster="c",node="n2",peer="n3"}';
@@ -436,7 +437,7 @@ const PROBLEMS: Readonly<Record<string, readonly [Record<string, string>, ...str
     '1|Address has no standby|a',
     '1|Unit has failed|a on n2',
   ],
-  'a standby with an earlier agent': [{ ...vip('n1', 'holder'), ...vip('n2', null) }, '0|No problem|c'],
+  'a standby': [{ ...vip('n1', 'holder'), ...vip('n2', 'standby') }, '0|No problem|c'],
   'an unheld address': [vip('n1', 'unhealthy'), '2|Address has no holder|a', '1|Health check fails|a on n1'],
   'a last resort': [
     { ...vip('n1', 'holder'), 'bramble_vip_unhealthy{cluster="c",address="a",node="n1"}': '1x9' },

@@ -80,7 +80,7 @@ export const STATES: readonly State[] = [
   state('one-way-cut', {
     trouble: { unheard: 'n1', leader: 'n2' },
     symptoms: { n1: 'cut off' },
-    fault: 'kind="partition",node="n1",peer="all",direction="out",hand="transport"',
+    fault: 'kind="partition",node="n1",target="n1",peer="all",direction="out",hand="transport"',
   }),
   state('disk-full', {
     trouble: { isDiskFull: true },
@@ -226,11 +226,11 @@ function putCluster(into: Series, counters: Counters, one: State, ago: number, s
   const symptoms: State['symptoms'] = isTrouble ? one.symptoms : isPaused ? { n1: 'down' } : {};
   for (const node of [...all, WHOLE_CLUSTER])
     into.set(`${RECORDED_SYMPTOM}{node="${node}"}`, SYMPTOMS[symptoms[node] ?? 'ok'][0]);
-  const pause = 'kind="pause",node="n1",peer="none",direction="both",hand="process"';
-  if (isPaused) into.set(`bramble_fault_active{${pause}}`, 1);
+  const pause = 'kind="pause",node="n1",target="n1",peer="none",direction="both",hand="process"';
+  if (isPaused) into.set(`bramble_fault_requested_state{${pause}}`, 1);
   if (!isTrouble) return;
   for (const [name, value] of Object.entries(one.series ?? {})) into.set(name, value);
-  if (one.fault !== null) into.set(`bramble_fault_active{${one.fault}}`, 1);
+  if (one.fault !== null) into.set(`bramble_fault_requested_state{${one.fault}}`, 1);
   for (const [node, name] of Object.entries(one.alerts)) {
     into.set(`ALERTS{alertname="${name}",alertstate="firing"${node === '' ? '' : `,node="${node}"`}}`, 1);
   }

@@ -24,12 +24,12 @@ export function findBrowser(names: readonly string[]): string {
   throw new Error(`none of ${names.join(', ')} is on the PATH: apt-get install ${names[0]}`);
 }
 
-export async function openBrowser(t: Teardown): Promise<Browser> {
+export async function openBrowser(t: Teardown, flags: readonly string[] = []): Promise<Browser> {
   // Chromium's sandbox refuses to work for root.
   const asRoot = process.getuid?.() === 0;
   const browser = await chromium.launch({
     executablePath: findBrowser(CHROMIUM),
-    args: ['--disable-gpu', ...(asRoot ? ['--no-sandbox'] : [])],
+    args: ['--disable-gpu', ...flags, ...(asRoot ? ['--no-sandbox'] : [])],
   });
   t.teardown(() => browser.close());
   return browser;

@@ -122,8 +122,7 @@ async function sendRequest(
   const init = { method, signal, ...(body && { body: JSON.stringify(body) }) };
   let response: Response;
   try {
-    const secret = { token, allowClearText: false };
-    response = await fetchAuthenticated(new URL(path, location.href), init, secret, hmacOfPage);
+    response = await fetchAuthenticated(new URL(path, location.href), init, token, hmacOfPage);
   } catch {
     return {
       type: 'refused',

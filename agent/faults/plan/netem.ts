@@ -217,7 +217,7 @@ export const classOf = (band: number): string => `${ROOT_HANDLE}${band.toString(
  * The number that marks a server's handles and filters, so that the kernel's listing shows their owner. Two servers on
  * one address share it if their ports differ by a multiple of TAG_COUNT, so `parseTree` also compares the port.
  */
-export function tagOf({ owner = '', port }: Pick<NetworkTarget, 'owner' | 'port'>): number {
+export function tagOf({ owner, port }: Pick<NetworkTarget, 'owner' | 'port'>): number {
   let hash = 0;
   for (const character of owner.replace(/:\d+$/, ''))
     hash = ((hash + character.charCodeAt(0)) * 131) % TAG_COUNT;

@@ -13,7 +13,7 @@ import { endpointsOf, type PeerEndpoint, peersOf } from './route.ts';
 
 /** The name of the table of a fault's server. */
 export function tableOf({ target: { owner } }: NetworkFault): string {
-  return owner === undefined ? 'bramble_faults' : `bramble_faults_${owner.replace(/\W/g, '_')}`;
+  return `bramble_faults_${owner.replace(/\W/g, '_')}`;
 }
 
 interface SetRow {

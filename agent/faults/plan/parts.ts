@@ -1,10 +1,11 @@
 /**
  * Fault ids, and faults whose parts are on several nodes. The agent that receives such a request chooses all ids, and
  * sends them with each part. The first part then knows the others, and they know the first. Each also knows what was
- * requested. All this is in the query, which earlier agents ignore. They would refuse a new field in the body. No IO.
+ * requested. All this is in the query. No IO.
  */
 
 import type { FaultView, RequestedLink } from '../../api.ts';
+import { badRequest } from '../../http/problem.ts';
 import { NODE_ID_PATTERN } from '../../sides.ts';
 
 const ID_PATTERN = /^[a-z0-9-]{1,32}-[a-z0-9]{5}$/;
@@ -15,7 +16,7 @@ export const ownerOf = (id: string): string => id.slice(0, Math.max(0, id.lastIn
 /** The parts of one fault. */
 export interface Parts {
   readonly ids: readonly string[];
-  /** Absent if an agent of an earlier release has received the request. */
+  /** Absent for a fault that only one node injects. */
   readonly link?: Omit<RequestedLink, 'senders'>;
 }
 
@@ -29,7 +30,8 @@ export function readPartsQuery(query: URLSearchParams): Parts | undefined {
   if (ids === undefined) return undefined;
   const [node = '', direction, peer = ''] = query.get('requested')?.split(',') ?? [];
   const areNodes = NODE_ID_PATTERN.test(node) && (peer === '' || NODE_ID_PATTERN.test(peer));
-  if (!areNodes || (direction !== 'in' && direction !== 'both')) return { ids };
+  if (!areNodes || (direction !== 'in' && direction !== 'both'))
+    throw badRequest('parts needs requested=NODE,DIRECTION,PEER');
   return { ids, link: { node, peer: peer || null, direction } };
 }
 

@@ -25,9 +25,6 @@ export interface Tree {
   readonly isShared: boolean;
 }
 
-/** Up to release 0.9.0, a filter's preference was its band plus this number, whichever server it belonged to. */
-const UNTAGGED_PREFERENCE = 100;
-
 const numberIn = (text: string, pattern: RegExp): number => Number(pattern.exec(text)?.[1] ?? 0);
 const preferenceOf = (filter: string): number => numberIn(filter, / pref (\d+) /);
 
@@ -53,9 +50,7 @@ export function parseTree(
     const tagged = filters.filter((filter) => isTagged(filter) && leadsHere.test(filter));
     // There are fewer tags than ports, so the source port in the filters decides between servers with one tag.
     const isTagOwn = tagged.length === 0 || tagged.some((filter) => ownPort.test(filter));
-    const isOwn = (filter: string): boolean =>
-      (isTagOwn && isTagged(filter)) ||
-      (preferenceOf(filter) === UNTAGGED_PREFERENCE + number && ownPort.test(filter));
+    const isOwn = (filter: string): boolean => isTagOwn && isTagged(filter);
     const ownFilters = filters.filter(isOwn);
     const isOthers = filters.some((filter) => leadsHere.test(filter) && !isOwn(filter));
     const qdisc = qdiscs.find((text) => text.includes(` parent ${classOf(number)} `)) ?? '';

@@ -7,7 +7,7 @@ import { Recordings } from '../../../agent/cluster/recordings.ts';
 import { recordedElection } from '../../support/recorded-election.ts';
 import { serve } from '../serve.ts';
 
-test('Recordings: skips older agents and bad responses, converts clocks, and queries each agent once for many readers', async (t) => {
+test('Recordings: skips bad responses, converts clocks, and queries each agent once for many readers', async (t) => {
   const [own, other, , , last] = recordedElection().servers;
   const answers: Record<string, unknown> = {
     n2: { servers: [other] },

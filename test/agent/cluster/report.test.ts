@@ -26,7 +26,7 @@ test('nodeReport: the loss of a link that works again leaves out the datagrams l
       heardMsAgo: 0,
       recentMetrics: recent,
       locks: null,
-      incidents: null,
+      incidents: [],
       faults: [],
       scenario: null,
     });
@@ -58,7 +58,7 @@ test('nodeReport: an unresponsive server has no role, no leader and no working l
       heardMsAgo: 0,
       recentMetrics: recent,
       locks: null,
-      incidents: null,
+      incidents: [],
       faults: [],
       scenario: null,
     });

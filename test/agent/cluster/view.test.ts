@@ -31,6 +31,7 @@ function report(id: string, change: Partial<NodeReport> = {}, node: Partial<Node
     term: 5,
     locks: id === 'n1' ? [] : null,
     faults: [],
+    incidents: [],
     scenario: null,
     members: IDS.map((member) => ({
       id: member,
@@ -88,7 +89,7 @@ test('clusterView: the leader of the newest term wins over a deposed leader that
   const now = report('n2', { term: 6, leader: 'n2' }, { role: 'leader', term: 6 });
   t.like(clusterView(old, heard(now)), { leader: 'n2', term: 6 });
   t.is(clusterView(now, heard(old)).leader, 'n2');
-  const lock = { name: 'a', mode: 'exclusive', holders: [], waiters: 0 } as const;
+  const lock = { name: 'a', mode: 'exclusive', holders: [], waiters: 0, queue: [] } as const;
   const stale = report('n1', { term: 5, locks: [lock] });
   t.deepEqual(clusterView(stale, heard(now)).locks, []);
 });
@@ -166,7 +167,7 @@ function describeChanges(before: readonly NodeReport[], after: readonly NodeRepo
   return eventsBetween(lookOf(before), lookOf(after)).map(({ kind, text }) => `${kind}: ${text}`);
 }
 
-test('eventsBetween: reports a lost and a new leader, an unresponsive node, an expired lease and a late append', (t) => {
+test('eventsBetween: reports a lost and a new leader, and an unresponsive node', (t) => {
   const calm = [report('n1'), report('n2'), report('n3')];
   t.deepEqual(describeChanges(calm, calm), []);
   const leaderless = IDS.map((id) => report(id, { leader: null }));
@@ -177,12 +178,6 @@ test('eventsBetween: reports a lost and a new leader, an unresponsive node, an e
   const silent = [report('n1'), report('n2'), report('n3', {}, { heardMsAgo: 3_000 })];
   t.deepEqual(describeChanges(calm, silent), ['node-lost: n3 is down']);
   t.deepEqual(describeChanges(silent, calm), ['node-back: n3 is up']);
-  const busy = [report('n1', { leaseExpiries: 1, lateAppendsRefused: 2 }), report('n2'), report('n3')];
-  t.deepEqual(describeChanges(calm, busy), [
-    'lease-expired: a lease expired, and its lock went to the next waiter',
-    'append-refused: a write with a stale fencing token was refused (2 times)',
-  ]);
-  t.deepEqual(describeChanges(busy, calm), [], 'a server that started again counts from 0');
 });
 
 test('eventsBetween: names the late client if the server knows it, and reports each client once', (t) => {
@@ -333,6 +328,7 @@ test('clusterView, eventsBetween: mark a holder that the lab has paused, and rep
     mode: 'exclusive' as const,
     holders: [holder],
     waiters: 0,
+    queue: [],
   }));
   const scenario: ScenarioView = {
     name: 'lab',

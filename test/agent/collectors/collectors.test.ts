@@ -3,7 +3,7 @@
 import { mkdirSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import test from 'ava';
-import { type Client, RefusedError, type ServerStatus } from 'bramble';
+import type { Client, ServerStatus } from 'bramble';
 import { LocalServer } from '../../../agent/collectors/local-server.ts';
 import { lockViews } from '../../../agent/collectors/lock-views.ts';
 import { NO_PI, Pi } from '../../../agent/collectors/pi.ts';
@@ -144,7 +144,7 @@ test('LocalServer: a poll that overlaps a pause does not show the server as resp
   t.true(server.isResponsive);
 });
 
-test('LocalServer: fetches incidents when the server’s count grows, and copes with an older server that has none', async (t) => {
+test('LocalServer: fetches incidents when the server’s count grows, and retries after a failure', async (t) => {
   const counted = { expired: 0 };
   const asked: (number | undefined)[] = [];
   let answer = (): unknown => [];
@@ -174,13 +174,14 @@ test('LocalServer: fetches incidents when the server’s count grows, and copes 
   t.deepEqual(server.incidents, [{ ...incident, number: 4, currentToken: 8, currentClient: 'bob' }] as never);
   t.deepEqual(asked, [0]);
   answer = () => {
-    throw new RefusedError('unknown request', 4, 'malformed');
+    throw new Error('no response');
   };
   counted.expired = 3;
   await server.poll();
-  t.is(server.incidents, null);
+  await server.poll();
+  t.is(server.incidents.length, 1);
   t.true(server.isResponsive);
-  t.deepEqual(asked, [0, 4]);
+  t.deepEqual(asked, [0, 4, 4]);
 });
 
 test('lockViews: lists each queue in order with client names, and limits the total number of waiters listed', (t) => {

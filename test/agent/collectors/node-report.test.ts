@@ -25,9 +25,10 @@ const REPORT: NodeReport = {
   term: 3,
   members: [{ id, address, role, voter, commitIndex, reachable: true }],
   links: [{ peer: 'n1', roundTripMs: 1, sentPerSecond: 4, lossInward: null, hears: true }],
-  locks: [{ name: 'a', mode: 'shared', holders: [HOLDER], waiters: 0 }],
+  locks: [{ name: 'a', mode: 'shared', holders: [HOLDER], waiters: 0, queue: [] }],
   faults: [faultView()],
   scenario,
+  incidents: [],
   leaseExpiries: 0,
   lateAppendsRefused: 0,
 };

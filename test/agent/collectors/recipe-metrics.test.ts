@@ -1,7 +1,15 @@
 import test from 'ava';
 import { RecipeCollector, type RecipeMetrics } from '../../../agent/collectors/recipe-metrics.ts';
 
-const METRICS: RecipeMetrics = { consumers: [], jobs: [], omitted: { consumers: 0, jobs: 0 } };
+const NO_FACTS = {} as RecipeMetrics['services'];
+const METRICS: RecipeMetrics = {
+  consumers: [],
+  jobs: [],
+  folders: [],
+  queues: [],
+  services: NO_FACTS,
+  omitted: { consumers: 0, jobs: 0, queues: 0 },
+};
 
 test('RecipeCollector: keeps the series through a short outage, and drops them in a long one', async (t) => {
   let nowMs = 0;

@@ -20,8 +20,6 @@ function shown(faults: readonly FaultView[], ofN1: Partial<NodeView> = {}): stri
   );
 }
 
-const withoutRequest = ({ requested: _, ...part }: FaultView): FaultView => part;
-
 test('requestedFaults: joins the parts of a tc fault, and leaves other faults as they are', (t) => {
   const other = faultView();
   t.deepEqual(shown([n1, other, n2, n3]), [WHOLE, 'n1-a: n1 cut off from n2']);
@@ -39,13 +37,6 @@ test('requestedFaults: names a part that is missing, has no effect, or whose age
   t.deepEqual(shown([n2, n3], { agent: null }), [WHOLE], 'nothing is known about a node without an agent');
 });
 
-test('requestedFaults: the parts on agents of earlier releases do not count as missing', (t) => {
-  t.deepEqual(shown([withoutRequest(n1), n2, withoutRequest(n3)]), [WHOLE]);
-  const { partOf: _, ...withOwnId } = withoutRequest({ ...n1, id: 'n1-z' });
-  t.deepEqual(shown([n2, n3, withOwnId]), [WHOLE, 'n1-z: n1 → n3 delayed by 40 ms']);
-  t.is(shown([n1, n2, n3].map(withoutRequest)).length, 3, 'an earlier agent has received the request');
-});
-
 test('requestedFaults: a two-sided partition is one fault, which is incomplete without one of its cuts', (t) => {
   const cuts = cutsOf({ id: 'split-a', sides: [['n1', 'n2'], ['n3']] }, 20).map((cut) =>
     faultView({ ...cut, id: `${cut.node}-a` }),
@@ -56,12 +47,14 @@ test('requestedFaults: a two-sided partition is one fault, which is incomplete w
   ]);
 });
 
-test('readPartsQuery: each part learns what was requested, and ignores a description that is invalid', (t) => {
+test('readPartsQuery: each part learns what was requested, and refuses a description that is invalid', (t) => {
   const ids = ['n1-aaaaa', 'n2-bbbbb'];
   const link = { node: 'n3', peer: null, direction: 'in' } as const;
   const parts = readPartsQuery(new URLSearchParams(partsQuery({ ids, link })));
   t.deepEqual(partAt('n2', parts!)?.requested, { ...link, senders: ['n1', 'n2'] });
-  t.deepEqual(readPartsQuery(new URLSearchParams(`parts=${ids}&requested=<b>,in,`)), { ids });
+  t.throws(() => readPartsQuery(new URLSearchParams(`parts=${ids}&requested=<b>,in,`)), {
+    message: /needs requested/,
+  });
 });
 
 test('eventsBetween: a fault starts with its first part and ends with its last, in one event each', (t) => {

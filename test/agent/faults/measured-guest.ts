@@ -13,6 +13,7 @@ import { networkFault } from './plan-kit.ts';
 const network = await KernelNetwork.start({ teardown: () => {} }, { nodes: [1, 2], agents: [] });
 const target = {
   type: 'network',
+  owner: '10.0.0.1:7700',
   port: 7_700,
   peers: { n2: network.servers[1]! },
   devices: { n2: 'eth0' },

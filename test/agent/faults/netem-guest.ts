@@ -33,7 +33,13 @@ function server(port: number, hosts = HOSTS) {
     n2: formatAddress({ host: hosts.n2, port: PEER_PORT }),
     n3: formatAddress({ host: hosts.n3, port: PEER_PORT }),
   };
-  const target = { type: 'network', port, peers, devices: { n2: 'lo', n3: 'lo' } } as const;
+  const target = {
+    type: 'network',
+    port,
+    owner: `127.0.0.1:${port}`,
+    peers,
+    devices: { n2: 'lo', n3: 'lo' },
+  } as const;
   let faults: NetworkFault[] = [];
   return {
     /** Replaces the faults, which act towards n2 by default. Resolves to the effect of the first. */

@@ -5,7 +5,7 @@ import { CLIENTS } from '#core/base/faults.ts';
 import { SHAPED_DATAGRAMS_MAX } from '#core/base/limits.ts';
 import type { NetworkFault } from '../../../agent/faults/guard-protocol.ts';
 import * as netem from '../../../agent/faults/plan/netem.ts';
-import { devicesTo, networkFault, PEERS } from './plan-kit.ts';
+import { devicesTo, networkFault, OWNER, PEERS } from './plan-kit.ts';
 
 const leaves = (faults: readonly NetworkFault[]) => netem.planLeaves(faults, 'eth0').leaves;
 const commands = (fault: NetworkFault): string[] =>
@@ -47,7 +47,7 @@ for (const [kind, faults, expected] of netems) {
 
 test('leaves: a peer that joined during a fault gets its own band', (t) => {
   const peers = { ...PEERS, n4: '10.0.0.4:7700' };
-  const target = { type: 'network', port: 7_700, peers, devices: devicesTo(peers) } as const;
+  const target = { type: 'network', port: 7_700, owner: OWNER, peers, devices: devicesTo(peers) } as const;
   const faults = [
     networkFault({ kind: 'delay', delayMs: 40 }),
     networkFault({ kind: 'loss', percent: 5, peer: 'n4', target }),

@@ -35,6 +35,7 @@ test('nftScript: works over IPv6, and gives an expired cut a timeout of one seco
   const target = {
     type: 'network',
     port: 7_700,
+    owner: '[fd00::1]:7700',
     peers: { n2: '[fd00::2]:7700' },
     devices: { n2: 'eth0' },
   } as const;
@@ -76,9 +77,9 @@ test('parseTable: counts the datagrams of each element, which do not change the 
   t.not(parseTable(listing(5).replace('7701', '7702')).content, content);
 });
 
-test('tableOf: each server has its own table, and a fault of release 0.9.0 is in that release’s table', (t) => {
+test('tableOf: each server has its own table', (t) => {
   const fault = networkFault({ kind: 'partition' });
-  t.is(tableOf(fault), 'bramble_faults');
+  t.is(tableOf(fault), 'bramble_faults__7700');
   t.is(
     tableOf({ ...fault, target: { ...fault.target, owner: '[fd00::1]:7700' } }),
     'bramble_faults__fd00__1__7700',

@@ -13,7 +13,7 @@ import { NodeFaults } from '../../../agent/faults/node-faults.ts';
 import { mergeSplits } from '../../../agent/sides.ts';
 import { ManualClock } from '../../support/manual-clock.ts';
 import { serve } from '../serve.ts';
-import { devicesTo, PEERS } from './plan-kit.ts';
+import { devicesTo, OWNER, PEERS } from './plan-kit.ts';
 
 const TOKEN = 'sixteen-letters-';
 
@@ -29,8 +29,6 @@ interface BenchOptions {
   readonly n2Refuses?: boolean;
   /** The error code of that refusal. */
   readonly refusalCode?: string;
-  /** The other agents refuse the field `clients`, like those of earlier releases. */
-  readonly areOthersEarlier?: boolean;
   readonly leader?: string;
   readonly isStuck?: boolean;
   readonly kernelLacksNft?: boolean;
@@ -53,19 +51,15 @@ async function bench(t: ExecutionContext, options: BenchOptions = {}): Promise<B
         return void response.end();
       }
       asked.push(`${request.method} ${request.url} ${body}`.trim());
-      if (options.areOthersEarlier && body.includes('"clients"')) {
-        response.statusCode = 400;
-        return void response.end(
-          JSON.stringify({ error: { code: 'bad-request', message: 'no such field' } }),
-        );
-      }
       const refusal = { error: { code: options.refusalCode ?? 'not-possible', message: 'n2 says no' } };
       response.statusCode = options.n2Refuses ? 409 : 201;
-      const id = `${body === '' ? '' : JSON.parse(body).node}-other`;
+      const node = body === '' ? '' : JSON.parse(body).node;
+      const parts = new URL(request.url as string, url).searchParams.get('parts')?.split(',');
+      const id = parts?.find((part) => part.startsWith(node)) ?? `${node}-other`;
       response.end(JSON.stringify(options.n2Refuses ? refusal : { id }));
     });
   });
-  const url = `http://${agent}`;
+  const url: string = `http://${agent}`;
   const active: FaultView[] = [];
   const guarded: Pick<GuardedInjector, 'add' | 'end' | 'list'> = {
     add: async ({ target: _, ...fault }: Omit<GuardedFault, 'endsAt'>, ttlMs) => {
@@ -101,10 +95,12 @@ async function bench(t: ExecutionContext, options: BenchOptions = {}): Promise<B
     } as unknown as OtherAgents,
     guardedInjector: guarded as GuardedInjector,
     clock,
-    secret: { token: TOKEN, allowClearText: false },
+    secret: TOKEN,
     findLeader: async () => options.leader ?? null,
     findKernelTarget: async () =>
-      options.lacksKernel ? null : { type: 'network', port: 7_700, peers: PEERS, devices: devicesTo(PEERS) },
+      options.lacksKernel
+        ? null
+        : { type: 'network', port: 7_700, owner: OWNER, peers: PEERS, devices: devicesTo(PEERS) },
   });
   return { nodeFaults, clock, asked, active };
 }
@@ -122,18 +118,19 @@ test('NodeFaults: each end of a link carries out half of a two-way delay, and bo
   ]);
   await nodeFaults.clear(fault.id);
   t.is(active.length, 0);
-  t.true(asked.includes('DELETE /api/faults/n2-other'), 'an earlier agent has chosen its own id');
+  t.true(asked.includes(`DELETE /api/faults/${fault.parts}`));
 });
 
 test('NodeFaults: all other agents carry out a delay of incoming datagrams, and one id ends it everywhere', async (t) => {
   const { nodeFaults, asked, active } = await bench(t);
   const fault = await nodeFaults.add({ kind: 'delay', direction: 'in', delayMs: 40 });
-  t.like(fault, { id: 'n2-other', node: 'n1', peer: null, direction: 'in' });
+  t.like(fault, { node: 'n1', peer: null, direction: 'in' });
+  t.regex(fault.id, /^n2-/);
   t.deepEqual(active, [], 'there is no local fault');
   t.is(asked.length, 2);
   await nodeFaults.add({ kind: 'loss', peer: 'n2', percent: 5 });
   await nodeFaults.clear(fault.id);
-  t.deepEqual(asked.slice(3).sort(), ['DELETE /api/faults/n2-other', 'DELETE /api/faults/n3-other']);
+  t.deepEqual(asked.slice(3), [`DELETE /api/faults/${fault.id}`], 'the first part’s agent clears the others');
 });
 
 test('NodeFaults: an agent that did not add a fault clears all its parts, even if the first one is gone', async (t) => {
@@ -422,17 +419,6 @@ test('NodeFaults: a fault for clients conflicts with another for clients, but no
   await nodeFaults.add(LOST_RESPONSES);
   await t.throwsAsync(nodeFaults.add(LOST_RESPONSES), { code: 'cannot-be-combined' });
   t.is(active.length, 2);
-});
-
-test('NodeFaults: names the earlier agent or server that cannot inject a fault for clients', async (t) => {
-  const { nodeFaults } = await bench(t, { areOthersEarlier: true, leader: 'n2' });
-  await t.throwsAsync(nodeFaults.add(LOST_RESPONSES), { code: 'earlier-agent', message: /agent of n2/ });
-  await t.notThrowsAsync(nodeFaults.add({ ...LOST_RESPONSES, node: 'n2', clients: false }));
-
-  const add = () => Promise.reject(new RefusedError('Cannot inject loss', 4, 'no-such-member'));
-  const server = { isResponsive: false, status: { members: [] }, client: { faults: { add } } };
-  const inLab = await bench(t, { server, leader: 'n1', lacksKernel: true });
-  await t.throwsAsync(inLab.nodeFaults.add(LOST_RESPONSES), { code: 'earlier-server' });
 });
 
 const NOT_SIDES: readonly (readonly [string, object, RegExp])[] = [

@@ -2,6 +2,8 @@
 
 import type { NetworkFault } from '../../../agent/faults/guard-protocol.ts';
 
+/** Without a host, the tags in the expected tc commands depend only on the port. */
+export const OWNER = ':7700';
 export const PEERS = { n2: '10.0.0.2:7700', n3: '10.0.0.3:7701' };
 
 /** Routes all peers through one device. */
@@ -16,7 +18,7 @@ export function networkFault(fault: Partial<NetworkFault> & Pick<NetworkFault, '
     direction: 'out',
     hand: 'tc',
     endsAt: 60_000,
-    target: { type: 'network', port: 7_700, peers: PEERS, devices: devicesTo(PEERS) },
+    target: { type: 'network', port: 7_700, owner: OWNER, peers: PEERS, devices: devicesTo(PEERS) },
     ...fault,
   };
 }

@@ -29,7 +29,7 @@ onLinux('serverProcess: identifies the server by process id, start time and name
 const refusals: readonly (readonly [string, Readonly<Record<string, number | null>>, RegExp])[] = [
   ['in another container', { pid_namespace: 1 }, /runs in another container/],
   ['whose process id a later process has taken', { process_start_ticks: 1 }, /is not its server/],
-  ['that does not report its start time', { process_start_ticks: null }, /an earlier release/],
+  ['that does not report its start time', { process_start_ticks: null }, /is not its server/],
   ['that is the first process in its container', { pid: 1 }, /start the container with an init/],
 ];
 

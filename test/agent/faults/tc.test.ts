@@ -121,7 +121,7 @@ test('TcInjector: puts each peer’s fault on the device that leads there, and n
 });
 
 test('TcInjector: two clusters share a device, even with one tag, and the last one removes the root', async (t) => {
-  t.is(tagOf({ port: 9_489 }), tagOf(DELAY.target));
+  t.is(tagOf({ ...DELAY.target, port: 9_489 }), tagOf(DELAY.target));
   for (const port of [7_800, 9_489]) {
     const tc = new FakeTc();
     const [second, its] = [tc.nextInjector(), delayWith({ port })];
@@ -133,19 +133,6 @@ test('TcInjector: two clusters share a device, even with one tag, and the last o
     await tc.injector.reconcile([], [DELAY]);
     t.deepEqual(tc.lines.eth0, []);
   }
-});
-
-test('TcInjector: removes what release 0.9.0 left for this server’s port, and nothing of another port', async (t) => {
-  const tc = new FakeTc();
-  tc.lines.eth0 = [
-    ROOT,
-    'qdisc netem b04: parent b7a:4 limit 10000 delay 40ms',
-    'filter parent b7a: protocol ip pref 104 u32 *flowid b7a:4 not_in_hw\n  match 1e141e15/ffffffff at 20',
-  ];
-  await tc.nextInjector().reconcile([], [delayWith({ port: 7_701 })]);
-  t.is(tc.lines.eth0.length, 3);
-  await tc.injector.reconcile([], [DELAY]);
-  t.deepEqual(tc.lines.eth0, []);
 });
 
 test('TcInjector: names the limit if there are more links than bands', async (t) => {

@@ -104,7 +104,7 @@ test('agent: refuses a wrong method before it asks for a token, and lists the al
   t.regex(await sendRaw(agent, 'GET http://x/healthz HTTP/1.1\r\nhost: n1\r\n\r\n'), /^HTTP\/1.1 200/);
 });
 
-test('agent: refuses a foreign host name, except for metrics, health and requests with the token', async (t) => {
+test('agent: refuses a foreign host name, except for metrics and health', async (t) => {
   const agent = await startAgent(t, { ...NO_SERVER }, { flags: ['--host-names', 'console.example'] });
   const ask = (path: string, host: string): Promise<string> =>
     sendRaw(agent, `GET ${path} HTTP/1.1\r\nhost: ${host}\r\n\r\n`);
@@ -116,14 +116,27 @@ test('agent: refuses a foreign host name, except for metrics, health and request
     /^HTTP\/1.1 421/,
   );
   for (const path of ['/metrics', '/healthz']) t.regex(await ask(path, 'agents'), /^HTTP\/1.1 200/, path);
-  const earlier = `GET /api/node HTTP/1.1\r\nhost: pi1.example\r\nauthorization: Bearer ${TOKEN}\r\n\r\n`;
-  t.regex(
-    await sendRaw(agent, earlier),
-    /^HTTP\/1.1 200/,
-    'a command of release a7961ef sends the token under any name',
-  );
   for (const host of ['10.0.0.1:7710', 'console.example'])
     t.regex(await ask('/', host), /^HTTP\/1.1 200/, host);
+});
+
+test('agent: refuses a change with a parameter, a condition or a body that it would ignore', async (t) => {
+  const agent = await startAgent(t, NO_SERVER);
+  const statusOf = async (method: string, path: string, headers = {}, body: string | null = null) =>
+    (
+      await fetch(`${agent.url}/api/${path}`, {
+        method,
+        body,
+        headers: { authorization: `Bearer ${TOKEN}`, ...headers },
+      })
+    ).status;
+  t.is(await statusOf('DELETE', 'faults?node=n1'), 400);
+  t.is(await statusOf('DELETE', 'faults?here=true'), 400);
+  t.is(await statusOf('DELETE', 'faults', {}, '{"id":"n1-abcde"}'), 400);
+  t.is(await statusOf('DELETE', 'faults', { 'if-match': '"1"' }), 400);
+  t.is(await statusOf('POST', 'faults?ttlSeconds=5', {}, '{"kind":"pause"}'), 400);
+  t.is(await statusOf('POST', 'paused-holder', {}, '{"lock":"a","token":7}'), 400);
+  for (const body of [null, '{}', 'null']) t.is(await statusOf('DELETE', 'faults?here=1', {}, body), 200);
 });
 
 test('agent: cuts off a client that sends requests without waiting for responses', async (t) => {

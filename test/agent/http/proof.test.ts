@@ -1,7 +1,7 @@
-// How a client authenticates without sending the token, and what it does if the agent does not support proofs.
+// How a client authenticates without sending the token.
 
 import test, { type ExecutionContext } from 'ava';
-import { fetchAuthenticated, LegacyAgentError } from '../../../agent/http/proof.ts';
+import { fetchAuthenticated } from '../../../agent/http/proof.ts';
 import { hmac } from '../../../agent/token.ts';
 import { hmacOfPage } from '../../../web/console/hmac.ts';
 import { serve } from '../serve.ts';
@@ -9,7 +9,7 @@ import { serve } from '../serve.ts';
 const TOKEN = 'sixteen-letters-';
 
 /** Returns the Authorization headers that reach an agent whose WWW-Authenticate header is `ways`. */
-async function sentTo(t: ExecutionContext, ways: string, allowClearText: boolean): Promise<string[]> {
+async function sentTo(t: ExecutionContext, ways: string): Promise<string[]> {
   const sent: string[] = [];
   const server = await serve(t, (request, response) => {
     const { authorization = 'nothing' } = request.headers;
@@ -19,24 +19,18 @@ async function sentTo(t: ExecutionContext, ways: string, allowClearText: boolean
   });
   const url = new URL(`http://${server}/api/faults?here=1`);
   const change = { method: 'DELETE', signal: AbortSignal.timeout(60_000) };
-  await fetchAuthenticated(url, change, { token: TOKEN, allowClearText }, hmac).catch((error: unknown) => {
-    if (!(error instanceof LegacyAgentError)) throw error;
-    sent.push('refused');
-  });
+  await fetchAuthenticated(url, change, TOKEN, hmac);
   return sent;
 }
 
 test('fetchAuthenticated: shows a proof, and never the token, to an agent that takes one', async (t) => {
   const proof = hmac(TOKEN, 'bramble-agent-1\nonce\nDELETE\n/api/faults?here=1\n');
-  for (const allowClearText of [false, true]) {
-    const sent = await sentTo(t, 'Bearer, Bramble nonce="once"', allowClearText);
-    t.deepEqual(sent, ['nothing', `Bramble nonce="once", proof="${proof}"`]);
-  }
+  const sent = await sentTo(t, 'Bearer, Bramble nonce="once"');
+  t.deepEqual(sent, ['nothing', `Bramble nonce="once", proof="${proof}"`]);
 });
 
-test('fetchAuthenticated: an agent of an earlier release gets the token only if that is allowed', async (t) => {
-  t.deepEqual(await sentTo(t, 'Bearer', false), ['nothing', 'refused']);
-  t.deepEqual(await sentTo(t, 'Bearer', true), ['nothing', `Bearer ${TOKEN}`]);
+test('fetchAuthenticated: a server that offers no nonce never gets the token', async (t) => {
+  t.deepEqual(await sentTo(t, 'Bearer'), ['nothing']);
 });
 
 test('hmacOfPage: is the HMAC that agents compute', (t) => {

@@ -45,7 +45,7 @@ async function agent(t: ExecutionContext, injectMs: number) {
   return {
     asked,
     standing,
-    agents: new Agents(new AgentsClient([address], { token: 'token', allowClearText: false })),
+    agents: new Agents(new AgentsClient([address], 'token')),
   };
 }
 

@@ -31,8 +31,9 @@ function crowded(servers: number): ClusterView {
           { session: 1e9, token: 2 ** 52, remainingMs: 3e6, address: `[${'2001:'.repeat(8)}]:54182` },
         ],
         waiters: 9_999,
+        queue: [],
       },
-      { name: MARKUP, mode: 'shared', holders: [], waiters: 0 },
+      { name: MARKUP, mode: 'shared', holders: [], waiters: 0, queue: [] },
     ],
     faults: ids
       .slice(1)

@@ -7,6 +7,7 @@ const held = (name: string): LockView => ({
   name,
   mode: 'exclusive',
   waiters: 0,
+  queue: [],
   holders: [{ session: 1, token: 1, remainingMs: 2_000 }],
 });
 

@@ -1,8 +1,9 @@
 // Requests to the agent, and through it to the gateway with the user's API token.
 //
 // Invariant: the API token is stored for this tab only, and leaves it only in the Authorization header of a request to
-// the page's own origin.
+// the page's own origin. Outside a secure context it is sent only if the agent allows that.
 
+import type { SignInView } from '../../../agent/console-api.ts';
 import { Cell } from './state.ts';
 
 const STORAGE_KEY = 'bramble-api-token';
@@ -59,8 +60,19 @@ type Query = Readonly<Record<string, string | number>>;
 const withQuery = (path: string, query: Query): string =>
   `${path}?${new URLSearchParams(Object.entries(query).map(([name, value]) => [name, String(value)]))}`;
 
+let maySendToken = isSecureContext;
+
+/** Resolves to null if this page may send an API token, and otherwise to the address for an SSH tunnel. */
+export async function findRequiredTunnel(signal: AbortSignal): Promise<string | null> {
+  if (isSecureContext) return null;
+  const { allowsHttp, address } = await readAgent<SignInView>('sign-in', {}, signal);
+  maySendToken = allowsHttp;
+  return allowsHttp ? null : address;
+}
+
 export function gateway(path: string, query: Query, init: RequestInit): Promise<Response> {
-  const authorization = apiToken.value ? { authorization: `Bearer ${apiToken.value}` } : undefined;
+  const authorization =
+    maySendToken && apiToken.value ? { authorization: `Bearer ${apiToken.value}` } : undefined;
   return request(withQuery(`/gateway/v1/${path}`, query), {
     ...init,
     headers: { ...init.headers, ...authorization },

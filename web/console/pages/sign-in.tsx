@@ -1,7 +1,14 @@
 // Signing in with an API token of the gateway, and the display of its rights.
 
 import { useState } from 'preact/hooks';
-import { apiToken, hasStatus, readGateway, setApiToken, type TokenScope } from './session.ts';
+import {
+  apiToken,
+  findRequiredTunnel,
+  hasStatus,
+  readGateway,
+  setApiToken,
+  type TokenScope,
+} from './session.ts';
 import { useCell, usePolled } from './state.ts';
 import { Button, Card, Problem } from './widgets.tsx';
 
@@ -10,26 +17,33 @@ const VERIFY_INTERVAL_MS = 3_000;
 
 export type Session =
   | { readonly type: 'checking' }
+  | { readonly type: 'unreachable'; readonly problem: string }
   | { readonly type: 'no-gateway' }
+  | { readonly type: 'needs-tunnel'; readonly address: string }
   | { readonly type: 'signed-out'; readonly problem: string | null }
   | { readonly type: 'signed-in'; readonly scope: TokenScope };
 
 export function useSession(): Session {
   const token = useCell(apiToken) ?? '';
   const { value, error } = usePolled<Session>(token, VERIFY_INTERVAL_MS, async (signal, previous) => {
+    const address = await findRequiredTunnel(signal);
     // Without a valid token, nothing changes until the user enters another.
-    if (previous?.type === 'signed-out' && token === '') return previous;
-    if (/[^!-~]/.test(token))
+    const isUnchanged =
+      address === null ? previous?.type === 'signed-out' && token === '' : previous?.type === 'needs-tunnel';
+    if (previous && isUnchanged) return previous;
+    if (address === null && /[^!-~]/.test(token))
       return { type: 'signed-out', problem: 'An API token has only visible ASCII characters.' };
     try {
       return { type: 'signed-in', scope: await readGateway<TokenScope>('token', {}, signal) };
     } catch (failure) {
       if (hasStatus(failure, 501)) return { type: 'no-gateway' };
       if (!hasStatus(failure, 401, 403)) throw failure;
+      if (address !== null) return { type: 'needs-tunnel', address };
       return { type: 'signed-out', problem: token === '' ? null : failure.message };
     }
   });
-  return value ?? (error === null ? { type: 'checking' } : { type: 'signed-out', problem: error });
+  if (value !== undefined || error === null) return value ?? { type: 'checking' };
+  return { type: isSecureContext ? 'signed-out' : 'unreachable', problem: error };
 }
 
 export function Account({ scope: { name, may, prefixes } }: { readonly scope: TokenScope }) {
@@ -41,6 +55,29 @@ export function Account({ scope: { name, may, prefixes } }: { readonly scope: To
       </p>
       <Button onClick={() => setApiToken('')}>Sign out</Button>
     </div>
+  );
+}
+
+/** The local end of the tunnel. Unlike the page's own port, it never needs root. */
+const TUNNEL_PORT = 7710;
+
+function TunnelAdvice({ address, subject }: { readonly address: string; readonly subject: string }) {
+  const host = location.hostname.replace(/^\[|\]$/g, '');
+  const url = `http://localhost:${TUNNEL_PORT}${location.pathname}${location.search}`;
+  return (
+    <Card title="Sign in through an SSH tunnel">
+      <p class="prose">
+        {subject} are private, and this connection would send your API token unencrypted. Run this on your
+        computer:
+      </p>
+      <p class="prose">
+        <code>{`ssh -L ${TUNNEL_PORT}:${address} ${host}`}</code>
+      </p>
+      <p class="prose">
+        Then sign in at <a href={url}>{url}</a>. An HTTPS proxy works too. On a network that you trust, start
+        the agent with <code>BRAMBLE_ALLOW_HTTP_SIGN_IN=1</code> instead.
+      </p>
+    </Card>
   );
 }
 
@@ -57,6 +94,8 @@ export function SignIn({ session, subject }: { readonly session: Session; readon
       </Card>
     );
   }
+  if (session.type === 'needs-tunnel') return <TunnelAdvice address={session.address} subject={subject} />;
+  if (session.type === 'unreachable') return <Problem text={session.problem} />;
   if (session.type !== 'signed-out') return <p class="empty">Loading …</p>;
   const submit = (event: Event): void => {
     event.preventDefault();
@@ -68,12 +107,6 @@ export function SignIn({ session, subject }: { readonly session: Session; readon
         {subject} are private. Enter an API token of the gateway;{' '}
         <code>bramble gateway token NAME --tokens FILE</code> creates one. Only this tab keeps it.
       </p>
-      {!isSecureContext && (
-        <p class="prose caution">
-          This connection is not encrypted. On a network that you do not trust, use an SSH tunnel or an HTTPS
-          proxy.
-        </p>
-      )}
       <form class="toolbar sign-in" onSubmit={submit}>
         <input
           type="password"

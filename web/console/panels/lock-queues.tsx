@@ -44,7 +44,7 @@ function describePause({ remainingMs }: Holder, elapsedMs: number): string {
 }
 
 /** Holders first, then waiters in queue order. */
-function queueEntries({ holders, queue = [], waiters }: LockView, { view, elapsedMs }: Frame) {
+function queueEntries({ holders, queue, waiters }: LockView, { view, elapsedMs }: Frame) {
   const named = queue.slice(0, NAMED_WAITERS_MAX);
   const unnamedCount = waiters - named.length;
   const more = named.length > 0 ? `and ${formatCount(unnamedCount)} more` : pluralize(unnamedCount, 'waiter');

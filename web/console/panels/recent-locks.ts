@@ -20,7 +20,13 @@ export class RecentLocks {
       scenario?.pausable ?? locks.filter(({ pausable }) => pausable).map(({ name }) => name);
     if (reportedNames.length > 0 || scenario === null) this.#pausable = reportedNames;
     return this.#pausable.map((name) => ({
-      ...(locks.find((lock) => lock.name === name) ?? { name, mode: 'exclusive', holders: [], waiters: 0 }),
+      ...(locks.find((lock) => lock.name === name) ?? {
+        name,
+        mode: 'exclusive',
+        holders: [],
+        waiters: 0,
+        queue: [],
+      }),
       ...(reportedNames.includes(name) ? { pausable: true } : {}),
     }));
   }
@@ -38,7 +44,7 @@ export class RecentLocks {
     const heldNames = new Set(locks.map(({ name }) => name));
     const releasedLocks = [...this.#heldAt.keys()]
       .filter((name) => !heldNames.has(name))
-      .map((name): LockView => ({ name, mode: 'exclusive', holders: [], waiters: 0 }));
+      .map((name): LockView => ({ name, mode: 'exclusive', holders: [], waiters: 0, queue: [] }));
     return [...locks, ...releasedLocks]
       .sort((left, right) => (left.name < right.name ? -1 : 1))
       .slice(0, locksMax);

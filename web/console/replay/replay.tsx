@@ -17,7 +17,7 @@ const FRAME_MS_MAX = 250;
 const REAL_TIME = 'real';
 
 function replayNotice({ unrecorded, elections }: Playback): string {
-  const missingTraces = `No trace from ${unrecorded.join(', ')}: the server or its agent is down, or runs an older release.`;
+  const missingTraces = `No trace from ${unrecorded.join(', ')}: the server or its agent is down.`;
   const noElection = 'No election occurred in this period. To see one, go back and pause the leader.';
   return [
     ...(elections.length === 0 ? [noElection] : []),
@@ -81,9 +81,7 @@ export class Replay {
     const playback = recording === null ? previousPlayback : buildPlayback(recording, this.#members());
     const unreachable = 'The agent is not responding.';
     if (playback === null)
-      return showNotice(
-        recording === null ? unreachable : 'No server has a trace: all are down, or run an older release.',
-      );
+      return showNotice(recording === null ? unreachable : 'No server has a trace: all are down.');
     showNotice(
       recording === null ? `${unreachable} Showing the previous recording.` : replayNotice(playback),
     );
