@@ -9,7 +9,14 @@ import { MetricsWindow } from '../../../agent/collectors/status-metrics.ts';
 import { faultView, nodeView } from '../../support/cluster-view.ts';
 import { ManualClock } from '../../support/manual-clock.ts';
 
-const UNRESPONSIVE = { isResponsive: false, status: null, heardMsAgo: null, locks: null, address: 'n1:7700' };
+const UNRESPONSIVE = {
+  isResponsive: false,
+  status: null,
+  heardMsAgo: null,
+  locks: null,
+  incidents: [],
+  address: 'n1:7700',
+};
 
 test('Watch: a fault’s remaining time runs down even while an unresponsive server delays the next poll', async (t) => {
   const clock = new ManualClock(0);

@@ -53,7 +53,6 @@ test('the restored node reports a former member only while that runs with the ol
   for (const [what, answer, isReported] of [
     ['the old data', old, true],
     ['an old cluster that did not have this address', report('n1', ['n1', 'n3'], 'old', 7), true],
-    ['a release that reports no cluster id', { ...old, origin: undefined }, true],
     ['a stopped server', report('n1', ['n1', 'n2'], 'old', 7, false), false],
     ['an empty disk', report('n1', [], '', 0), false],
     ['a new, separate cluster', report('n1', ['n1'], 'third', 7), false],

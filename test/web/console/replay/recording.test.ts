@@ -84,7 +84,7 @@ test('buildPlayback: a reply follows its request even if the clock skew exceeds 
   t.true(shown.flights.every(({ at, until }) => until > at && until - at < 1));
 });
 
-test('buildPlayback: a server of an earlier release has no state, but its messages and its victory are known', (t) => {
+test('buildPlayback: a server without a trace has no state, but its messages and its victory are known', (t) => {
   const shown = playback({ servers: recordedElection().servers.filter(({ node }) => node !== 'n1') });
   t.deepEqual(shown.unrecorded, ['n1']);
   t.is(diagramStateAt(shown, ASKED_MS).servers.get('n1')?.state, 'unknown');
