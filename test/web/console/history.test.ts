@@ -114,7 +114,7 @@ test('applyView: the old log of restarted servers does not count as new commits'
     clusterView({ committedPerSecond, nodes: [nodeView('n1', { commitIndex, heardMsAgo: 0 })] });
   for (const [isKnown, rates] of [
     [true, [40, 0, 0, 42]],
-    // An agent of an earlier release reports no rate.
+    // Without the leader’s agent, the view has no rate.
     [false, [null, null, null, 42]],
   ] as const) {
     let history: History = NO_HISTORY;
