@@ -21,7 +21,7 @@ jobs:
       - uses: actions/checkout@v7
         with:
           persist-credentials: false
-          # The tests read the earlier releases from the history.
+          # The tests read the previous release from the history.
           fetch-depth: 0
       - uses: actions/setup-node@v7
         with:

@@ -29,7 +29,7 @@ jobs:
     steps:
       - uses: actions/checkout@v7
         with:
-          # The compatibility tests take the earlier releases from the history.
+          # The compatibility tests take the previous release from the history.
           fetch-depth: 0
           persist-credentials: false
       - uses: ./.github/actions/debian
