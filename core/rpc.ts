@@ -15,7 +15,7 @@
 import type { Code } from './base/codes.ts';
 import { UsageError } from './base/errors.ts';
 import { type Logger, SILENT_LOGGER } from './base/ports.ts';
-import { knownOptions } from './client/options/validate-names.ts';
+import { checkNoOptions, knownOptions } from './client/options/validate-names.ts';
 import { RpcCalls, type RpcProfile } from './client/rpc.ts';
 import { checkClientName } from './client/session/name-announcer.ts';
 import { openClientEndpoint } from './node/client-endpoint.ts';
@@ -121,12 +121,13 @@ export class RpcConnection {
  *
  * @throws UnreachableError if no server responds
  */
-export function RPC_init(
+export async function RPC_init(
   rpc: RpcConnection,
   srcPort: number,
   dstPort: number,
   dstAddress: string | readonly string[],
 ): Promise<Code> {
+  checkNoOptions(arguments[4], 'Cannot connect');
   return rpc.calls.init(srcPort, dstPort, dstAddress);
 }
 
@@ -134,21 +135,24 @@ export function RPC_init(
  * Waits for the lock, and resolves to 0 when this client holds it. The lock is reentrant: each acquire needs its own
  * release.
  */
-export function RPC_lock_acquire(rpc: RpcConnection): Promise<Code> {
+export async function RPC_lock_acquire(rpc: RpcConnection): Promise<Code> {
+  checkNoOptions(arguments[1], 'Cannot acquire the lock');
   return rpc.calls.acquire();
 }
 
 /** Appends one record: 0, 1 (no such file), 2 (this client is not, or no longer, the lock's holder), 4 (malformed). */
-export function RPC_append_file(
+export async function RPC_append_file(
   rpc: RpcConnection,
   fileName: string,
   data: string | Uint8Array,
 ): Promise<Code> {
+  checkNoOptions(arguments[3], 'Cannot append');
   return rpc.calls.append(fileName, data);
 }
 
 /** Releases the lock: 0, or 2 if this client does not hold the lock, or no longer does. */
-export function RPC_lock_release(rpc: RpcConnection): Promise<Code> {
+export async function RPC_lock_release(rpc: RpcConnection): Promise<Code> {
+  checkNoOptions(arguments[1], 'Cannot release the lock');
   return rpc.calls.release();
 }
 

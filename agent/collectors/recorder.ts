@@ -3,7 +3,7 @@
  * and loses them when it is killed.
  */
 
-import type { Client, Clock, ServerStatus } from 'bramble';
+import type { Client, Clock } from 'bramble';
 import type { FaultView, ServerRecording } from '../api.ts';
 import { clockShift } from './clock-shift.ts';
 import { TraceRing } from './trace-ring.ts';
@@ -18,7 +18,6 @@ export interface RecorderOptions {
   readonly clock: Pick<Clock, 'now'>;
   readonly server: {
     readonly client: Pick<Client, 'raftNotes'>;
-    readonly status: Pick<ServerStatus, 'uptimeMs'> | null;
   };
 }
 

@@ -10,7 +10,7 @@
 
 import { UsageError } from '../base/errors.ts';
 import { checkLockName } from '../client/options/arguments.ts';
-import { knownOptions } from '../client/options/validate-names.ts';
+import { checkNoOptions, knownOptions } from '../client/options/validate-names.ts';
 import { type Client, type ConnectOptions, connect } from '../index.ts';
 import { ServerProcess } from './server-process.ts';
 
@@ -51,8 +51,6 @@ const checkOptions = knownOptions<TestServerOptions>('{ gateway: true }', { gate
 export async function startServer(options: TestServerOptions = {}): Promise<TestServer> {
   const action = 'Cannot start the test server';
   checkOptions(options, action);
-  const unknown = Object.keys(options).find((name) => name !== 'gateway');
-  if (unknown !== undefined) throw new UsageError(`${action}: unknown option "${unknown}"`);
   const child = new ServerProcess(options.gateway ? ['--gateway'] : []);
   const { servers, gateway } = await child.ready(action);
   const clients: Client[] = [];
@@ -80,9 +78,14 @@ export async function startServer(options: TestServerOptions = {}): Promise<Test
     async revokeLock(lock) {
       const revoke = `Cannot revoke lock "${lock}"`;
       checkLockName(lock, revoke);
+      checkNoOptions(arguments[1], revoke);
       await child.request(revoke, { type: 'revoke-lock', lock });
     },
-    disconnect: () => child.request('Cannot start the outage', { type: 'disconnect' }),
+    async disconnect() {
+      const disconnect = 'Cannot start the outage';
+      checkNoOptions(arguments[0], disconnect);
+      await child.request(disconnect, { type: 'disconnect' });
+    },
     reconnect,
     stop,
     [Symbol.asyncDispose]: stop,

@@ -43,7 +43,8 @@ export async function startIsolableServer(
   const { address } = socket;
   const ownSocket = await openUdpSocket(FREE_PORT);
   const administrator = new Client({
-    ...PORTS,
+    clock: PORTS.clock,
+    entropy: PORTS.entropy,
     endpoint: createEndpoint({ ...PORTS, socket: ownSocket, keys: null, role: 'client' }),
     servers: [address],
   });

@@ -12,6 +12,7 @@ import {
 } from '../../base/faults.ts';
 import type { RequestBody } from '../../wire/client-messages.ts';
 import { checkNonNegativeInteger } from '../options/arguments.ts';
+import { checkNoOptions } from '../options/validate-names.ts';
 import type { Channel } from '../request/channel.ts';
 import { failure, readFailure } from '../request/outcome.ts';
 
@@ -38,6 +39,7 @@ export class ServerFaults {
    */
   async add(id: string, ttlMs: number, fault: ServerFault): Promise<readonly StandingFault[]> {
     const action = `Cannot inject ${fault?.kind}`;
+    checkNoOptions(arguments[3], action);
     const { kind, direction, peer } = fault ?? {};
     const isKnown = SERVER_FAULT_KINDS.includes(kind) && FAULT_DIRECTIONS.includes(direction);
     if (!isKnown || (peer !== null && typeof peer !== 'string')) {
@@ -50,12 +52,14 @@ export class ServerFaults {
 
   /** Clears the fault with this id, or all faults if `id` is ''. Resolves to the remaining active faults. */
   async clear(id = ''): Promise<readonly StandingFault[]> {
+    checkNoOptions(arguments[1], 'Cannot end a fault');
     checkId(id, 'Cannot end a fault');
     return this.#request({ type: 'fault-clear', id }, 'Cannot end a fault');
   }
 
   /** Lists the active faults. */
-  list(): Promise<readonly StandingFault[]> {
+  async list(): Promise<readonly StandingFault[]> {
+    checkNoOptions(arguments[0], 'Cannot list the faults');
     return this.#request({ type: 'fault-list' }, 'Cannot list the faults');
   }
 

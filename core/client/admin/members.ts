@@ -13,6 +13,7 @@ import { sleep } from '../../base/ports.ts';
 import type { ClusterChange } from '../../state-machine/commands.ts';
 import { isNumeric } from '../../transport/address.ts';
 import type { Address } from '../../transport/interface.ts';
+import { checkNoOptions } from '../options/validate-names.ts';
 import type { Channel } from '../request/channel.ts';
 import { type CallOutcome, preservingIndefinite } from '../request/indefinite-errors.ts';
 import { failure, isRefusal, type RequestContext, refusal } from '../request/outcome.ts';
@@ -53,6 +54,7 @@ export class Members {
    */
   async add(node: string, address = ''): Promise<void> {
     const action = `Cannot add ${node}`;
+    checkNoOptions(arguments[2], action);
     checkNode(node, action);
     if (address !== '' && !isNumeric(address)) {
       throw new UsageError(`${action}: its address is ${address}, not an IP address and a port`);
@@ -68,6 +70,7 @@ export class Members {
    */
   async remove(node: string): Promise<void> {
     const action = `Cannot remove ${node}`;
+    checkNoOptions(arguments[1], action);
     checkNode(node, action);
     return this.#change({ type: 'member-remove', node }, { action });
   }
@@ -80,6 +83,7 @@ export class Members {
    */
   async transferLeader(node = ''): Promise<void> {
     const action = `Cannot transfer leadership${node === '' ? '' : ` to ${node}`}`;
+    checkNoOptions(arguments[1], action);
     if (node !== '') checkNode(node, action);
     else if (!(await this.#isSequenced({ action })))
       return preservingIndefinite((callOutcome) => this.#transferFromLeader({ action }, callOutcome));
@@ -125,8 +129,10 @@ export class Members {
    *
    * @throws RefusedError code 5 with reason version-not-supported if a member does not support a higher version
    */
-  raiseVersion(): Promise<void> {
-    return this.#change({ type: 'raise-version' }, { action: 'Cannot raise the cluster version' });
+  async raiseVersion(): Promise<void> {
+    const action = 'Cannot raise the cluster version';
+    checkNoOptions(arguments[0], action);
+    return this.#change({ type: 'raise-version' }, { action });
   }
 
   #change(body: ClusterChange, errorContext: RequestContext): Promise<void> {

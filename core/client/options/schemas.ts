@@ -95,6 +95,7 @@ export const CHECK_OPTIONS = {
     ...withReason(['ttl', 'ttlMs'], 'is for keys and locks; records have ageMs'),
   }),
   maintenance: knownOptions<WriteOptions>('{ lock }', WRITE_OPTIONS),
+  once: knownOptions<OnceOptions>("{ idempotencyKey: 'order-17' }", IDEMPOTENCY_OPTIONS),
   sender: knownOptions<SenderOptions>("{ sender: 'importer' }", { sender: 'value' }),
   lock: knownOptions<LockOptions>('{ waitMs: 10_000 }', {
     ...ACQUIRE_OPTIONS,

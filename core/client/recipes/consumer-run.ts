@@ -12,6 +12,7 @@ import { awaitGapCallback, rejectGenerator } from '../callbacks.ts';
 import type { LogRecord } from '../data/log-record.ts';
 import type { LockHandle } from '../lock/lock-handle.ts';
 import type { LockOptions, Write } from '../options/types.ts';
+import { checkNoOptions } from '../options/validate-names.ts';
 import { isRefusal } from '../request/outcome.ts';
 import { RETRY_DELAY_MS } from '../request/retry.ts';
 import { THOROUGH_BYTES } from './consumer-history.ts';
@@ -167,16 +168,23 @@ export class ConsumerRun {
     let lastCommit: Promise<unknown> | null = null;
     let mayCommit = true;
     let isHandling = true;
-    const commit = async (signal: AbortSignal, writes: readonly Write[] = []): Promise<void> => {
+    const store = async (writes: readonly Write[], surplus: unknown): Promise<void> => {
+      if (!Array.isArray(writes)) throw new UsageError(`${action}: writes is not an array`);
+      checkNoOptions(surplus, action);
+      await this.#store(positionAfter(record, this.#position), writes);
+    };
+    const commit = async (
+      signal: AbortSignal,
+      writes: readonly Write[] = [],
+      surplus?: unknown,
+    ): Promise<void> => {
       if (signal.reason instanceof TimeLimitError) throw signal.reason;
       if (!mayCommit || !isHandling)
         throw new UsageError(
           `${action}: record ${record.offset} is already committed, or its handler has ended`,
         );
       mayCommit = false;
-      lastCommit = Array.isArray(writes)
-        ? this.#store(positionAfter(record, this.#position), writes)
-        : Promise.reject(new UsageError(`${action}: writes is not an array`));
+      lastCommit = store(writes, surplus);
       await lastCommit.catch((error: unknown) => {
         mayCommit = true;
         throw error;
@@ -185,7 +193,11 @@ export class ConsumerRun {
     try {
       await runWithLimit({ clock: client.clock, lock, action, timeLimitMs: options.timeLimitMs }, (signal) =>
         rejectGenerator(
-          handler(record, { lock, signal, commit: (writes) => commit(signal, writes) }),
+          handler(record, {
+            lock,
+            signal,
+            commit: (writes, surplus?: unknown) => commit(signal, writes, surplus),
+          }),
           'the handler',
           action,
         ),

@@ -15,7 +15,7 @@ import {
   checkWait,
   formatValue,
 } from '../options/arguments.ts';
-import { knownOptions } from '../options/validate-names.ts';
+import { checkNoOptions, knownOptions } from '../options/validate-names.ts';
 import { isRefusal } from '../request/outcome.ts';
 import { RETRY_DELAY_MS, type Startup } from '../request/retry.ts';
 import { BRIEF_BYTES } from './consumer-history.ts';
@@ -165,6 +165,7 @@ export class Consumers {
 
   /** Lists the consumers of one log or of all, with their lag. */
   async list(log?: string): Promise<ConsumerInfo[]> {
+    checkNoOptions(arguments[1], 'Cannot list the consumers');
     if (log !== undefined) checkLogName(log, `Cannot list the consumers of "${log}"`);
     const { entries } = await this.#client.kv.snapshot(
       log === undefined ? CONSUMERS_PREFIX : `${CONSUMERS_PREFIX}${log}@`,
@@ -209,6 +210,7 @@ export class Consumers {
    */
   async seek(log: string, name: string, to: number | 'start' | 'end'): Promise<void> {
     const action = `Cannot seek consumer "${name}" of "${log}" to ${formatValue(to)}`;
+    checkNoOptions(arguments[3], action);
     const { key, lock: consumerLock } = lockAndKey(log, name, action);
     if (to !== 'start' && to !== 'end') checkNonNegativeInteger(to, 'the offset', action);
     const client = this.#client;
@@ -239,6 +241,7 @@ export class Consumers {
    */
   async delete(log: string, name: string): Promise<void> {
     const action = `Cannot delete consumer "${name}" of "${log}"`;
+    checkNoOptions(arguments[2], action);
     const { key, lock: consumerLock } = lockAndKey(log, name, action);
     await withTryLock(this.#client, consumerLock, action, (lock) => this.#client.kv.delete(key, { lock }));
   }

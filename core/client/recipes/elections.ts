@@ -10,7 +10,7 @@ import type { LockHandle } from '../lock/lock-handle.ts';
 import { findLock } from '../lock/lock-list.ts';
 import { checkFunction, checkValue } from '../options/arguments.ts';
 import type { LockOptions } from '../options/types.ts';
-import { knownOptions } from '../options/validate-names.ts';
+import { checkNoOptions, knownOptions } from '../options/validate-names.ts';
 import { isRefusal } from '../request/outcome.ts';
 import type { Reader } from '../request/reader.ts';
 import type { Startup } from '../request/retry.ts';
@@ -123,8 +123,11 @@ export class Elections {
       lock,
       token: lock.token,
       signal: lock.signal,
-      proclaim: (next) => this.proclaim(lock, next),
-      resign: () => lock.release(),
+      proclaim: (next, surplus?: unknown) => this.#proclaim(lock, next, surplus),
+      async resign(surplus?: unknown) {
+        checkNoOptions(surplus, `Cannot resign from election "${name}"`);
+        return lock.release();
+      },
       [Symbol.asyncDispose]: () => lock[Symbol.asyncDispose](),
     };
   }
@@ -135,8 +138,13 @@ export class Elections {
    *
    * @throws LockLostError if the lock is no longer held
    */
-  async proclaim(lock: LockHandle, value: string): Promise<void> {
+  proclaim(lock: LockHandle, value: string): Promise<void> {
+    return this.#proclaim(lock, value, arguments[2]);
+  }
+
+  async #proclaim(lock: LockHandle, value: string, surplus: unknown): Promise<void> {
     const action = `Cannot proclaim in election "${lock.name}"`;
+    checkNoOptions(surplus, action);
     checkValue(value, action);
     const json = JSON.stringify({ value, token: lock.token });
     const put = { put: ELECTIONS_PREFIX + lock.name, value: json, bound: true };
@@ -160,6 +168,7 @@ export class Elections {
    * across a failover.
    */
   async leader(name: string): Promise<Leader | null> {
+    checkNoOptions(arguments[1], `Cannot read election "${name}"`);
     const key = ELECTIONS_PREFIX + lockName(name, `Cannot read election "${name}"`);
     for (let previous: Leader | null = null; ; await sleep(this.#client.clock, POLL_MS)) {
       const entry = await this.#client.kv.get(key);
@@ -209,6 +218,7 @@ export class Elections {
 
   /** Lists the leaders that have published a value, sorted by election. */
   async list(): Promise<Leader[]> {
+    checkNoOptions(arguments[0], 'Cannot list the elections');
     const { entries } = await this.#client.kv.snapshot(ELECTIONS_PREFIX);
     return entries.flatMap((entry) => parseLeader(entry) ?? []);
   }

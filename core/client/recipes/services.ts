@@ -7,7 +7,7 @@ import { cancellableIterator } from '../data/cancellable-iterator.ts';
 import type { LockHandle } from '../lock/lock-handle.ts';
 import { checkFunction, checkValue } from '../options/arguments.ts';
 import type { LockOptions } from '../options/types.ts';
-import { knownOptions } from '../options/validate-names.ts';
+import { checkNoOptions, knownOptions } from '../options/validate-names.ts';
 import type { Reader } from '../request/reader.ts';
 import { RETRY_DELAY_MS, type Startup } from '../request/retry.ts';
 import { fullTableWarning, isTableFull, publishLater } from './full-tables.ts';
@@ -156,6 +156,7 @@ export class Services {
 
   /** Lists the instances of one service or of all, sorted by service and then oldest first. */
   async list(name?: string): Promise<ServiceInstance[]> {
+    checkNoOptions(arguments[1], 'Cannot list the services');
     if (name !== undefined) serviceLock(name, `Cannot list service "${name}"`);
     const { entries } = await this.#client.kv.snapshot(
       name === undefined ? SERVICES_PREFIX : `${SERVICES_PREFIX}${name}@`,

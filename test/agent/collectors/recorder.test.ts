@@ -1,7 +1,6 @@
-// The agent's recording of its server survives restarts, has a bounded size, and copes with an older server.
+// The agent's recording of its server survives restarts, and has a bounded size.
 
 import test from 'ava';
-import { RefusedError } from 'bramble';
 import { TRACE_EVENTS_MAX, TraceBuffer } from '#core/server/replica/trace-buffer.ts';
 import { Recorder } from '../../../agent/collectors/recorder.ts';
 import { RECORDING_WINDOW_MS } from '../../../agent/collectors/trace-ring.ts';
@@ -9,16 +8,15 @@ import { faultView } from '../../support/cluster-view.ts';
 import { heartbeat } from '../../support/recorded-election.ts';
 
 function bench(serverAheadMs = 0) {
-  const world = { nowMs: 0, asked: 0, error: null as Error | null, status: { uptimeMs: 5 } };
+  const world = { nowMs: 0, error: null as Error | null };
   const start = (term: number) =>
     new TraceBuffer({ role: 'follower', term, leader: 'n2', votedFor: null }, world.nowMs + serverAheadMs);
   let notebook = start(1);
   const raftNotes = async (since = 0) => {
-    world.asked += 1;
     if (world.error !== null) throw world.error;
     return notebook.page(since, world.nowMs + serverAheadMs);
   };
-  const server = { client: { raftNotes }, status: world.status };
+  const server = { client: { raftNotes } };
   return {
     world,
     recorder: new Recorder({ node: 'n1', clock: { now: () => world.nowMs }, server }),
@@ -80,16 +78,4 @@ test('Recorder: after it has missed trace events, its recording begins after the
   await recorder.fetch();
   beat(TRACE_EVENTS_MAX + 10);
   t.false((await recorder.read()).series[0]?.notes.includes(-50 * (TRACE_EVENTS_MAX + 10)));
-});
-
-test('Recorder: queries a server of an earlier release once, and again only after that server restarts', async (t) => {
-  const { world, recorder } = bench();
-  world.error = new RefusedError('unknown request', 4, 'malformed');
-  await recorder.fetch();
-  world.status.uptimeMs = 5_000;
-  t.like(await recorder.read(), { states: [], silences: [] });
-  t.is(world.asked, 1);
-  world.error = null;
-  world.status.uptimeMs = 100;
-  t.is((await recorder.read()).states.length, 1);
 });

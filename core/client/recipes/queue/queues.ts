@@ -10,7 +10,7 @@ import {
   checkSignal,
   checkWait,
 } from '../../options/arguments.ts';
-import { knownOptions } from '../../options/validate-names.ts';
+import { checkNoOptions, knownOptions } from '../../options/validate-names.ts';
 import { isRefusal } from '../../request/outcome.ts';
 import type { Startup } from '../../request/retry.ts';
 import { positionAt } from '../consumer-position.ts';
@@ -110,7 +110,9 @@ export class Queues {
 
   /** The single steps of a worker. Programs use `work` instead. */
   steps(log: string, name: string): QueueSteps {
-    return new QueueSteps(queueOf(this.#client, log, name, 'work on'), this.#dispatchers, this.#memories);
+    const queue = queueOf(this.#client, log, name, 'work on');
+    checkNoOptions(arguments[2], queue.action);
+    return new QueueSteps(queue, this.#dispatchers, this.#memories);
   }
 
   /**
@@ -185,6 +187,7 @@ export class Queues {
    */
   async *parked(log: string, name: string): AsyncGenerator<ParkedJob, void, undefined> {
     const queue = queueOf(this.#client, log, name, 'list the parked jobs of');
+    checkNoOptions(arguments[2], queue.action);
     if ((await this.#client.kv.get(`${queue.prefix}position`)) === null) throw noSuchQueue(queue);
     for await (const { job } of parkedJobs(queue, (await parkedRange(queue))?.high ?? 0))
       yield withoutGeneration(job);
@@ -202,6 +205,7 @@ export class Queues {
     offsets: readonly number[] | 'all',
   ): Promise<{ readonly count: number; readonly gone: number }> {
     const queue = queueOf(this.#client, log, name, 'retry jobs of');
+    checkNoOptions(arguments[3], queue.action);
     checkSelection(offsets, queue.action);
     return unpark(queue, 'retry', offsets);
   }
@@ -213,6 +217,7 @@ export class Queues {
     offsets: readonly number[] | 'all',
   ): Promise<{ readonly count: number }> {
     const queue = queueOf(this.#client, log, name, 'drop jobs of');
+    checkNoOptions(arguments[3], queue.action);
     checkSelection(offsets, queue.action);
     return { count: (await unpark(queue, 'drop', offsets)).count };
   }
@@ -225,6 +230,7 @@ export class Queues {
   async delete(log: string, name: string): Promise<void> {
     const client = this.#client;
     const queue = queueOf(client, log, name, 'delete');
+    checkNoOptions(arguments[2], queue.action);
     await withTryLock(client, queue.locks.workers, queue.action, async (lock) => {
       const keys = (await client.kv.snapshot(queue.prefix)).entries.map(({ key }) => key);
       if (keys.length === 0) throw noSuchQueue(queue);

@@ -15,8 +15,9 @@ import {
   checkWait,
   formatValue,
 } from '../../options/arguments.ts';
+import { CHECK_OPTIONS } from '../../options/schemas.ts';
 import type { OnceOptions, Write } from '../../options/types.ts';
-import { knownOptions } from '../../options/validate-names.ts';
+import { checkNoOptions, knownOptions } from '../../options/validate-names.ts';
 import { isRefusal } from '../../request/outcome.ts';
 import { parseCursor, positionAt, withHistory } from '../consumer-position.ts';
 import { explainFullTable } from '../steps.ts';
@@ -294,6 +295,7 @@ export class QueueSteps {
    */
   async complete(claim: string, writes: readonly Write[] = [], options: OnceOptions = {}): Promise<void> {
     const parsed = this.#parse(claim);
+    CHECK_OPTIONS.once(options, this.#queue.action);
     if (!Array.isArray(writes)) throw new UsageError(`${this.#queue.action}: writes is not an array`);
     const { clock } = this.#queue.client;
     const finishedAtMs = clock.now();
@@ -346,6 +348,7 @@ export class QueueSteps {
 
   /** Returns a job to the queue, as at a graceful stop. The attempt does not count. */
   async giveBack(claim: string): Promise<void> {
+    checkNoOptions(arguments[1], this.#queue.action);
     const parsed = this.#parse(claim);
     const job = await this.#read(parsed);
     await this.#end(parsed, givenBack(job));
@@ -353,6 +356,7 @@ export class QueueSteps {
 
   /** Like `giveBack`, for a job that never started. It also works after the loss of the lock, until a turn counts that. */
   async unclaim(claim: string): Promise<void> {
+    checkNoOptions(arguments[1], this.#queue.action);
     const parsed = this.#parse(claim);
     const value = JSON.stringify(givenBack(await this.#read(parsed)));
     await this.#queue.client
@@ -365,6 +369,7 @@ export class QueueSteps {
    * before releasing `lock`.
    */
   async leave(token: number): Promise<void> {
+    checkNoOptions(arguments[1], this.#queue.action);
     const queue = this.#queue;
     this.#memory.forget(token);
     for (let view = await readView(queue); view.workers.has(token); view = await readView(queue)) {

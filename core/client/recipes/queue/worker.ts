@@ -6,6 +6,7 @@ import { awaitNotification, rejectGenerator, runCallback } from '../../callbacks
 import type { LogRecord } from '../../data/log-record.ts';
 import type { LockHandle } from '../../lock/lock-handle.ts';
 import type { LockOptions, Write } from '../../options/types.ts';
+import { checkNoOptions } from '../../options/validate-names.ts';
 import { afterDoubt } from '../../request/indefinite-errors.ts';
 import { isRefusal } from '../../request/outcome.ts';
 import { RETRY_DELAY_MS } from '../../request/retry.ts';
@@ -265,14 +266,22 @@ export class Worker {
     let lastCommit = null as Promise<unknown> | null;
     let state = 'open' as 'open' | 'committing' | 'committed';
     let isHandling = true;
-    const commit = async (signal: AbortSignal, writes: readonly Write[] = []): Promise<void> => {
+    const commit = async (
+      signal: AbortSignal,
+      writes: readonly Write[] = [],
+      surplus?: unknown,
+    ): Promise<void> => {
       if (signal.reason instanceof TimeLimitError) throw signal.reason;
       if (state !== 'open' || !isHandling)
         throw new UsageError(
           `${action}: job ${record.offset} is already committed, or its handler has ended`,
         );
       state = 'committing';
-      lastCommit = this.#end(lock, () => steps.complete(job.claim, writes), { isCommit: true }).then(
+      const complete = (): Promise<void> => {
+        checkNoOptions(surplus, action);
+        return steps.complete(job.claim, writes);
+      };
+      lastCommit = this.#end(lock, complete, { isCommit: true }).then(
         () => (state = 'committed'),
         (error: unknown) => {
           state = 'open';
@@ -291,7 +300,7 @@ export class Worker {
             attempt,
             lock,
             signal,
-            commit: (writes?: readonly Write[]) => commit(signal, writes),
+            commit: (writes?: readonly Write[], surplus?: unknown) => commit(signal, writes, surplus),
           };
           return rejectGenerator(handler(record, context), 'the handler', action);
         },
