@@ -92,6 +92,12 @@
   become: true
   gather_facts: false
   tasks:
+    # This comes last, so that a failed backup holds nothing else up. A failed copy is only a warning; tasks/backup.yml says why.
+    - name: Fail if the node could not take a backup
+      ansible.builtin.fail:
+        msg: "The cluster is set up, but the backup on {{ inventory_hostname }} failed. {{ bramble_first_backup.stdout }}"
+      when: bramble_first_backup.rc | default(0) == 1 and not bramble_recovers | default(false)
+
     - name: Show the next steps unless a host has failed
       ansible.builtin.include_role:
         name: bramble

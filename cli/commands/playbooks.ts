@@ -82,7 +82,11 @@ const PLAN_UNITS: Command = {
     // The changed values may be passwords, and Ansible may log this output.
     const plans = (await applyDeclaration(context, declaration)).map(async ({ changes, ...plan }) => ({
       ...plan,
-      obstacle: plan.template === 'vip' ? await findObstacle(declaration, plan.name) : null,
+      obstacle: plan.lacksFolder
+        ? 'The service has a save, but the entry has no "folder".'
+        : plan.template === 'vip'
+          ? await findObstacle(declaration, plan.name)
+          : null,
     }));
     await context.output.json(await Promise.all(plans));
     return EXIT.fine;
@@ -163,7 +167,11 @@ const CHECK_UPGRADE: Command = {
   async run(context) {
     await requireRoot(context);
     const { checkUpgrade } = await import('../../node-manager/upgrade/check.ts');
-    await context.output.json(await checkUpgrade(context, context.positionals[0] as string));
+    const options = {
+      oldest: context.positionals[0] as string,
+      isStopped: context.settings.switch('stopped'),
+    };
+    await context.output.json(await checkUpgrade(context, options));
     return EXIT.fine;
   },
 };

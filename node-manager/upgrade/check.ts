@@ -2,12 +2,13 @@
  * The check before an upgrade, which the new program runs on a node that still has the old one. It changes nothing.
  *
  * Each rule returns one sentence for each problem, with what to do. A removed flag or configuration key needs no rule,
- * because `findRefusedSettings` reads the settings as a start would.
+ * because `readUnitSettings` reads the settings as a start would.
  */
 
 import { readlink, stat } from 'node:fs/promises';
 import { basename } from 'node:path';
 import { CLUSTER_VERSION_MIN } from '../../core/base/cluster-version.ts';
+import { withClient } from '../../host/connection/client.ts';
 import {
   findCommand,
   moveFlagsAfterCommand,
@@ -19,6 +20,9 @@ import { shellWord } from '../../host/parsing/paths.ts';
 import { readSettings } from '../../host/parsing/read-settings.ts';
 import { CommandError, EXIT } from '../../host/process/exit.ts';
 import { tryTool } from '../../host/process/system-tool.ts';
+import { readServiceOptions } from '../../service-manager/service/service-flags.ts';
+import { parseDescription, type Template, type UnitId } from '../../service-manager/units/description.ts';
+import { findUnstartableService } from '../../service-manager/units/obstacles.ts';
 import { environmentOf, type InstalledUnit, readInstalledUnits } from './installed-units.ts';
 
 const VERSION_TIMEOUT_MS = 60_000;
@@ -29,6 +33,14 @@ const PROGRAMS: ReadonlyMap<string, readonly string[]> = new Map([
   ['brambled', ['server']],
   ['bramble-agent', ['agent']],
 ]);
+
+const SERVICE_COMMANDS: ReadonlyMap<string, Template> = new Map([
+  ['elect', 'failover'],
+  ['vip', 'vip'],
+]);
+
+const templateOf = ({ command }: Context): Template | undefined =>
+  SERVICE_COMMANDS.get(command.words.join(' '));
 
 interface VariableRule {
   readonly name: string;
@@ -63,10 +75,13 @@ export function findRefusedVariables(unit: InstalledUnit): string[] {
   });
 }
 
-/** Throws what the command line would throw at its start, or a bramble command that it runs as CMD. */
-async function readAsAtStart(context: Context, [program = '', ...rest]: readonly string[]): Promise<void> {
+/** The contexts of a command line and of the bramble commands that it runs as CMD. Throws what their start would throw. */
+async function readAsAtStart(
+  context: Context,
+  [program = '', ...rest]: readonly string[],
+): Promise<Context[]> {
   const implied = PROGRAMS.get(basename(program));
-  if (implied === undefined) return;
+  if (implied === undefined) return [];
   const { commands, environment, folder } = context;
   const argv = [...implied, ...rest];
   const words = findCommand(commands, argv) === null ? moveFlagsAfterCommand(commands, argv) : argv;
@@ -74,24 +89,41 @@ async function readAsAtStart(context: Context, [program = '', ...rest]: readonly
   if (command === null) throw unknownCommand(commands, words);
   const { flags, positionals, child } = parseArguments(command, words.slice(command.words.length));
   const settings = readSettings({ command, commands, flags, environment, folder });
-  await command.checkSettings?.({ ...context, command, settings, positionals, child });
-  await readAsAtStart(context, child ?? []);
+  const own = { ...context, command, settings, positionals, child };
+  await command.checkSettings?.(own);
+  if (templateOf(own) !== undefined) readServiceOptions(own);
+  return [own, ...(await readAsAtStart(context, child ?? []))];
 }
 
-export async function findRefusedSettings(context: Context, unit: InstalledUnit): Promise<string[]> {
+/** Says why the new program would not start the unit. Otherwise returns the services that it runs without a folder. */
+export async function readUnitSettings(
+  context: Context,
+  unit: InstalledUnit,
+): Promise<{ problems: string[]; folderless: UnitId[] }> {
   try {
-    await readAsAtStart(
-      { ...context, environment: environmentOf(unit.variables), folder: unit.folder },
-      unit.words,
-    );
-    return [];
+    const surroundings = { ...context, environment: environmentOf(unit.variables), folder: unit.folder };
+    const folderless = (await readAsAtStart(surroundings, unit.words)).flatMap((each) => {
+      const template = templateOf(each);
+      if (template === undefined || each.settings.text('folder') !== null) return [];
+      return { template, name: each.positionals[0] as string };
+    });
+    return { problems: [], folderless };
   } catch (error) {
     if (!(error instanceof CommandError)) throw error;
-    return [
-      `The new program would not start ${unit.id}. ${error.message.replace(/(?<![.?])$/, '.')} ` +
-        `Correct or delete that setting; systemctl cat ${shellWord(unit.id)} lists the unit’s files.`,
-    ];
+    const cause = error.message.replace(/(?<![.?])$/, '.');
+    const remedy = `Change that setting; systemctl cat ${shellWord(unit.id)} lists the unit’s files.`;
+    return { problems: [`The new program would not start ${unit.id}. ${cause} ${remedy}`], folderless: [] };
   }
+}
+
+async function findUnstartableServices(context: Context, services: readonly UnitId[]): Promise<string[]> {
+  const problems: (string | null)[] = [];
+  if (services.length > 0)
+    await withClient(context, async (client) => {
+      for (const service of services)
+        problems.push(await findUnstartableService(client, parseDescription(service, '')));
+    });
+  return problems.filter((problem) => problem !== null);
 }
 
 /** The release of a running bramble process, whose file an installation may have replaced since. */
@@ -107,7 +139,7 @@ async function releaseOf(pid: number): Promise<string | null> {
   return release;
 }
 
-export async function findOldProcess(unit: InstalledUnit, oldest: string): Promise<string[]> {
+async function findOldProcess(unit: InstalledUnit, oldest: string): Promise<string[]> {
   const release = await releaseOf(unit.pid);
   if (release === null || release.localeCompare(oldest, 'en', { numeric: true }) >= 0) return [];
   return [
@@ -116,14 +148,27 @@ export async function findOldProcess(unit: InstalledUnit, oldest: string): Promi
   ];
 }
 
-/** `oldest` is the oldest release that may run during the upgrade. */
-export async function checkUpgrade(context: Context, oldest: string): Promise<string[]> {
+export interface UpgradeOptions {
+  /** The oldest release that may run during the upgrade. */
+  readonly oldest: string;
+  /** Whether all servers are stopped. */
+  readonly isStopped: boolean;
+}
+
+export async function checkUpgrade(
+  context: Context,
+  { oldest, isStopped }: UpgradeOptions,
+): Promise<string[]> {
   const problems: string[] = [];
-  for (const unit of await readInstalledUnits())
+  const folderless: UnitId[] = [];
+  for (const unit of await readInstalledUnits()) {
+    const settings = await readUnitSettings(context, unit);
     problems.push(
       ...(await findOldProcess(unit, oldest)),
-      ...(await findRefusedSettings(context, unit)),
+      ...settings.problems,
       ...findRefusedVariables(unit),
     );
-  return problems;
+    folderless.push(...settings.folderless);
+  }
+  return isStopped ? problems : [...problems, ...(await findUnstartableServices(context, folderless))];
 }

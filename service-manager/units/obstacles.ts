@@ -1,22 +1,13 @@
 /** Why a unit that is set up on this node would not run its service after a restart, for the check before an upgrade. */
 
 import type { Client } from '../../core/index.ts';
-import { splitCommandLine } from '../../host/installation/environment-file.ts';
-import { describeDaemonStart } from '../job/daemon-starts.ts';
 import { hasSave, reportKey } from '../records/folders.ts';
 import { partiesOf, placeSetUps } from '../status/placed-set-ups.ts';
 import { lockFacts } from '../status/read.ts';
 import { remedyForMissingFolder } from '../status/remedies.ts';
 import { readSetUps } from '../status/set-up-facts.ts';
 import { readNodes } from '../status/summary.ts';
-import { type Description, lockOfUnit, unitName } from './description.ts';
-
-/** A worker's command is one job, which may well run in a container. */
-export function findRefusedCommand(unit: Description): string | null {
-  if (unit.template === 'work') return null;
-  const problem = describeDaemonStart(splitCommandLine(unit.settings.command ?? ''));
-  return problem && `${unitName(unit)} would refuse its command: ${problem}.`;
-}
+import { type Description, lockOfUnit } from './description.ts';
 
 /** Null unless the service has a save, and no node has its folder. Rejects if the cluster does not respond. */
 export async function findUnstartableService(client: Client, unit: Description): Promise<string | null> {

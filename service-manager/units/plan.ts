@@ -32,6 +32,8 @@ export interface Plan extends UnitId {
   readonly changes: readonly SettingChange[];
   /** Null without a folder. */
   readonly files: Winner | null;
+  /** Present if the node would not start the service, because that has a save and the unit has no folder. */
+  readonly lacksFolder?: true;
   /** The plan as sentences; empty if nothing changes. Those for an inventory omit values that may have passwords. */
   readonly lines: readonly string[];
   readonly warnings: readonly string[];
@@ -71,7 +73,17 @@ export function planChange(present: Description | null, wanted: Description | nu
       ? describeFiles({ present, wanted, facts }, files)
       : null,
   ].filter((line): line is string => line !== null && !warnings.includes(line));
-  return { unit, template, name, action, changes, files, lines, warnings };
+  return {
+    unit,
+    template,
+    name,
+    action,
+    changes,
+    files,
+    lines,
+    warnings,
+    ...(facts.hasSave && { lacksFolder: true }),
+  };
 }
 
 function chooseAction(

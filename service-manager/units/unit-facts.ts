@@ -1,7 +1,6 @@
 /** What the playbooks must know about this node's addresses, services and workers, as data. It changes nothing. */
 
 import { readFile } from 'node:fs/promises';
-import { splitCommandLine } from '../../host/installation/environment-file.ts';
 import { thisNode } from '../../host/installation/node-config.ts';
 import { runTool } from '../../host/process/system-tool.ts';
 import { countStarts, holderOf } from '../status/contest.ts';
@@ -58,7 +57,7 @@ export interface UnitFacts extends UnitId, ServiceFacts {
   /** The unit, the container or the command that it runs. */
   readonly job: string | null;
   readonly folder: string | null;
-  /** What it uses that an earlier release may lack: `command`, and flags such as `--folder`. */
+  /** Which of `--unit`, `--container` and `--folder` it has. */
   readonly needs: readonly string[];
   readonly isLastResort: boolean;
   /** Whether an inventory has written its settings, and the files that go when its entry does. */
@@ -97,11 +96,8 @@ export function serviceFactsOf(unit: Description, cluster: Facts | null): Servic
   };
 }
 
-export const needsOf = (unit: Description): string[] => [
-  ...RESOURCES.filter((field) => unit[field] !== null).map((field) => `--${field}`),
-  ...splitCommandLine(unit.settings.flags ?? '').flatMap((word) => /^--[a-z-]+/.exec(word)?.[0] ?? []),
-  ...(unit.settings.command === undefined ? [] : ['command']),
-];
+export const needsOf = (unit: Description): string[] =>
+  RESOURCES.filter((field) => unit[field] !== null).map((field) => `--${field}`);
 
 /** False if the drop-in has a unit, a container or a folder that the owner has set by hand. */
 export const isDeclaredDropIn = (unit: Description, declared: readonly string[]): boolean =>

@@ -2,7 +2,16 @@
 
 import { execFileSync, spawnSync } from 'node:child_process';
 import { once } from 'node:events';
-import { cpSync, mkdirSync, readdirSync, readFileSync, rmSync, statSync, writeFileSync } from 'node:fs';
+import {
+  cpSync,
+  existsSync,
+  mkdirSync,
+  readdirSync,
+  readFileSync,
+  rmSync,
+  statSync,
+  writeFileSync,
+} from 'node:fs';
 import { type AddressInfo, createServer } from 'node:net';
 import { dirname, join } from 'node:path';
 import { DatabaseSync } from 'node:sqlite';
@@ -262,4 +271,30 @@ test("the collection installs from a git URL, has bramble's version, and leaves 
   const check =
     'ANSIBLE_COLLECTIONS_PATH=collections ansible-playbook -i node, --list-tasks bramble.cluster.site';
   t.regex(run(check), /monitoring : Set up Grafana/);
+});
+
+test('migrate.sh removes what earlier playbooks wrote, once, and keeps the owner’s files of those names', (t) => {
+  const source = readFileSync(scriptOf('base', 'migrate.sh'), 'utf8');
+  const managed = "# Managed by bramble's Ansible roles.\n";
+  const aptSource = 'deb [signed-by=/etc/apt/keyrings/grafana.asc] URL stable main\n';
+  const files = {
+    journal: ['systemd/journald.conf.d/size.conf', '# Ansible managed\n'],
+    swap: ['rpi/swap.conf.d/zram.conf', '[Main]\nMechanism=zram\n'],
+    gateway: ['systemd/system/bramble-gateway.service.d/requests.conf', managed],
+    backup: ['systemd/system/bramble-backup.timer', managed],
+    'grafana_source URL': ['apt/sources.list.d/grafana.list', aptSource],
+    grafana_variables: ['default/grafana-server', 'BRAMBLE_DASHBOARDS=/a\n'],
+  } as const;
+  for (const [part, [path, old]] of Object.entries(files))
+    for (const text of [old, '# mine\n']) {
+      const root = temporaryFolder(t);
+      put(root, `etc/${path}`, text);
+      put(root, 'etc/bramble/backup.py', '');
+      const input = `systemctl() { :; }; alias dpkg-query=true\n${source.replace(/(?<= |\w=)(?<!by=)\/etc\//g, `${root}/etc/`)}`;
+      const run = (): string => execFileSync('sh', ['-s', ...part.split(' ')], { input, encoding: 'utf8' });
+      t.is(run().includes(path), text === old, part);
+      t.is(run(), '', part);
+      const file = join(root, 'etc', path);
+      t.is(existsSync(file) ? readFileSync(file, 'utf8') : '', text === old ? '' : text, part);
+    }
 });

@@ -95,6 +95,19 @@ test.serial('upgrade.yml: names every obstacle at once, and changes nothing', as
     echo 'FAILOVER_COMMAND=docker run wiki' >failover/wiki.env
     systemctl enable bramble-work@sum bramble-failover@wiki`,
   );
+  // The save outlasts the unit's folder.
+  await on(
+    0,
+    'install -d -o pi /srv/diary; echo a >/srv/diary/a; bramble failover enable diary --folder /srv/diary --first -- sleep 2d',
+  );
+  await eventually(
+    async () => (await on(0, 'bramble kv get _bramble/folders/diary; true')) !== '',
+    'the diary is saved',
+  );
+  await on(
+    0,
+    'rm -r /etc/systemd/system/bramble-failover@diary.service.d; systemctl daemon-reload; systemctl restart bramble-failover@diary',
+  );
   describe(3, { bramble_gateway_legacy_requests: true });
   const refused = await deployment.play('upgrade.yml');
   const output = refused.output.replace(/\s+/g, ' ');
@@ -105,6 +118,7 @@ test.serial('upgrade.yml: names every obstacle at once, and changes nothing', as
   t.regex(output, /would not start bramble-gateway\.service.*unknown key "legacyRequests"/);
   t.regex(output, /would not start bramble-work@sum\.service.*--certain/);
   t.regex(output, /bramble-failover@wiki.*--container/);
+  t.regex(output, /No node could start diary.*--folder.*folder delete/);
   t.deepEqual(refused.changed, UNCHANGED);
   t.deepEqual(await running(), released);
   t.is(await clusterVersion(), 4);
@@ -114,6 +128,7 @@ test.serial('upgrade.yml: names every obstacle at once, and changes nothing', as
     0,
     `cp /root/requests.conf ${LEGACY}; rm ${VERSION_4}; systemctl daemon-reload; systemctl restart bramble`,
   );
+  await on(0, 'bramble failover disable diary');
   await on(1, 'cp /root/gateway.json /etc/bramble/');
   await on(
     2,

@@ -90,6 +90,14 @@ test.serial('a refused entry disables nothing and creates nothing', async (t) =>
   );
 });
 
+test.serial('the plan refuses to take the folder from a running service that has a save', async (t) => {
+  const entries = [{ name: NOTES.name, command: NOTES.command }];
+  const { problems } = await guard('schedule', entries, {
+    surveys: [(await guard('survey', entries)).survey],
+  });
+  t.regex(problems.join(), /no node could then start it.*has a save, but the entry has no "folder"/);
+});
+
 test.serial('the saves follow a new name', async (t) => {
   t.deepEqual((await guard('remove', [DIARY])).changed, [unitOf('notes')]);
   await apply(DIARY);

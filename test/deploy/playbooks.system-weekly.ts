@@ -108,6 +108,7 @@ test.serial(
       waiting: { ...FOUND, begun: false, config: { node: 'pi4', cluster: 'other' } },
       elsewhere: { ...FOUND, config: { node: 'elsewhere', cluster: 'other' } },
       stranger: { ...FOUND, key: 'f'.repeat(64) },
+      copying: { ...FOUND, adoptable: true, backup: { copy_to: 'me@nas:a' } },
       twin: { ...FOUND, address: ADDRESS },
       narrow: { ...FOUND, architecture: 'armhf', version: '', build: '' },
       itself: { ...FOUND, address: '127.0.0.1' },
@@ -117,6 +118,7 @@ test.serial(
     const tasks = [{ 'ansible.builtin.include_role': { name: 'bramble', tasks_from: 'preflight' } }];
     const report = await play(t, { nodes, tasks });
     for (const node of ['fresh', 'waiting']) t.notRegex(report(node), /FAILED/, node);
+    t.regex(report('copying'), /copies its backups to me@nas:a.*bramble_backup_copy_to.*--no-copy/);
     t.regex(report('twin'), /192\.168\.1\.11 is also the address of well/);
     t.regex(report('itself'), /cannot reach itself at 127\.0\.0\.1.*Set bramble_address/);
     t.regex(report('forwarded'), /does not have that address.*It has 192\.168\.1\.12\./);
@@ -160,6 +162,10 @@ test('configure.yml: a server that still waits for its cluster gets the current 
   t.notRegex(report('pi1'), /advertise/);
   t.regex(report('pi2'), /gone=/, 'a member keeps its initial peer list');
   t.regex(report('pi2'), /"advertise": "192.168.1.12:7700"/, 'it has moved since');
+  const grown = { pi1: { ...FOUND, config: { peers: peers.slice(0, 1) } }, pi2: { ...FOUND, begun: false } };
+  const founder = (await play(t, { nodes: grown, tasks: [debug] }))('pi1');
+  t.regex(founder, /"join": \[ "192.168.1.12:7700" \]/, 'the founder of a cluster that grows joins it');
+  t.notRegex(founder, /peers/);
 });
 
 test.serial('preflight.yml: refuses to change the addresses of a majority at once', async (t) => {

@@ -4,7 +4,7 @@ import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import test, { type ExecutionContext } from 'ava';
 import type { Context } from '#host/parsing/command.ts';
-import { findRefusedSettings, findRefusedVariables } from '#node-manager/upgrade/check.ts';
+import { findRefusedVariables, readUnitSettings } from '#node-manager/upgrade/check.ts';
 import { parseInstalledUnits } from '#node-manager/upgrade/installed-units.ts';
 import { ALL_COMMANDS } from '../../../bin/commands.ts';
 import { ROOT } from '../../../deploy/build/places.ts';
@@ -38,7 +38,7 @@ WorkingDirectory=${folder}
 ${files.shown ?? ''}`);
   const context = { commands: ALL_COMMANDS } as Context;
   const problems = units.map(async (unit) => [
-    ...(await findRefusedSettings(context, unit)),
+    ...(await readUnitSettings(context, unit)).problems,
     ...findRefusedVariables(unit),
   ]);
   return (await Promise.all(problems)).flat().join('\n');
@@ -46,7 +46,7 @@ ${files.shown ?? ''}`);
 
 const runs = (line: string): string => `[Service]\nExecStart=\nExecStart=${line}\n`;
 const WORKER = 'bramble-work@sum.service';
-const JOB = 'WORK_LOG=jobs\nWORK_COMMAND=sum --certain\n';
+const JOB = 'WORK_LOG=jobs\nWORK_COMMAND=docker run sum --certain\n';
 const GATEWAY = runs('/usr/bin/bramble gateway --config config.json');
 
 test('the settings of the packaged units pass', async (t) => {
@@ -61,6 +61,9 @@ test('an unknown key, an unknown flag or an invalid value is refused, wherever i
     ['bramble-gateway.service', { dropIn: GATEWAY, config: { gone: true } }, /unknown key "gone"/],
     ['bramble-agent.service', { dropIn: runs('-/usr/bin/bramble-agent \\\n --gone') }, /--gone/],
     ['bramble-agent.service', { dropIn: runs('bramble agent --insecure --node A') }, /--node is "A"/],
+    ['bramble.service', { dropIn: runs('brambled --insecure --listen a:b') }, /--listen is "a:b"/],
+    ['bramble-failover@a.service', { variables: 'FAILOVER_COMMAND=docker run a' }, /--container/],
+    ['bramble-vip@10.0.0.9.service', { variables: 'VIP_COMMAND=systemctl start a' }, /--unit/],
     [WORKER, { variables: `${JOB}WORK_FLAGS=--gone` }, /--gone/],
     [WORKER, { variables: JOB, dropIn: '[Service]\nEnvironment=A=1 "WORK_TTL=a b"' }, /--ttl must be/],
     [WORKER, { variables: 'WORK_LOG=jobs\nWORK_COMMAND=bramble kv get a --gone' }, /--gone/],

@@ -3,8 +3,6 @@
 import test from 'ava';
 import { splitCommandLine } from '#host/installation/environment-file.ts';
 import { describeDaemonStart } from '#service-manager/job/daemon-starts.ts';
-import { parseDescription, type Template, withValues } from '#service-manager/units/description.ts';
-import { findRefusedCommand } from '#service-manager/units/obstacles.ts';
 
 const problemOf = (line: string): string => describeDaemonStart(splitCommandLine(line)) ?? '';
 
@@ -55,12 +53,4 @@ test('a command that only contains such words, or uses the client otherwise, is 
     `sh -c 'docker run --rm migrate; exec app'`,
   ])
     t.is(problemOf(line), '', line);
-});
-
-test('the check before an upgrade finds such a service or address, but no worker', (t) => {
-  const find = (template: Template, command: string) =>
-    findRefusedCommand(withValues(parseDescription({ template, name: 'a' }, ''), { command }));
-  t.regex(find('failover', 'docker run a') ?? '', /^bramble-failover@a\.service would refuse .*--container/);
-  t.regex(find('vip', 'systemctl start a') ?? '', /^bramble-vip@a\.service would refuse .*--unit/);
-  t.deepEqual([find('work', 'docker run a'), find('failover', 'sleep 1')], [null, null]);
 });

@@ -9,11 +9,8 @@ const service = (flags: string) =>
   parseDescription({ template: 'failover', name: 'a' }, '', [`ExecStart=bramble elect a ${flags}`]);
 
 test('needsOf: lists bramble’s flags, but not those of the command', (t) => {
-  const worker = (file: string) => parseDescription({ template: 'work', name: 'a' }, file);
   t.deepEqual(needsOf(service('--unit a --folder /a')), ['--unit', '--folder']);
-  t.deepEqual(needsOf(service('-- app --folder /a')), ['command']);
-  t.deepEqual(needsOf(worker('WORK_FLAGS="--results=b --tag"')), ['--results', '--tag']);
-  t.deepEqual(needsOf(worker('WORK_COMMAND=sha256sum --tag')), ['command']);
+  t.deepEqual(needsOf(service('-- app --folder /a')), []);
 });
 
 test('isDeclaredDropIn: a drop-in with a hand-made folder outlasts its entry', (t) => {

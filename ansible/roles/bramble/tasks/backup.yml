@@ -117,7 +117,8 @@
     enabled: true
     daemon_reload: "{{ bramble_backup_changed }}"
 
-# A failure does not stop the play: the destination cannot accept the SSH key before the first run has created it.
+# A failure does not stop the play, and a failed copy does not fail site.yml: the destination cannot accept the SSH key
+# before the first run has created it.
 - name: Take a backup to test new settings, or to retry a failed one # noqa: command-instead-of-module
   ansible.builtin.shell:
     cmd: |
