@@ -100,6 +100,7 @@ const GATEWAY: Command = {
     'bramble gateway --insecure',
     'bramble gateway --listen 0.0.0.0:7780 --servers 10.0.0.11,10.0.0.12 --key-file gateway.key --tokens tokens.json',
   ],
+  checkSettings: async (context) => (await import('./config.ts')).readGatewayConfig(context),
   async run(context) {
     const { runGateway } = await import('./run-gateway.ts');
     return runGateway(context);
