@@ -64,6 +64,7 @@ export type {
   ReadOptions,
   RenewOptions,
   ReplaceOptions,
+  RetentionChange,
   RevisionOptions,
   SenderOptions,
   SnapshotOptions,

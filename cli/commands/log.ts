@@ -116,7 +116,7 @@ function readRetention({ command, settings }: Context): KeepOptions | null {
   const [, digits = '0', unit = ''] = /^(\d{1,15})([KMG]?)$/.exec(size ?? '') ?? [];
   const bytes = Number(digits) * (SIZE_UNITS[unit] as number);
   const usageError = (problem: string) =>
-    wrongUsage(`bramble ${command.words.join(' ')}: ${problem}; for no limit, omit the flag`);
+    wrongUsage(`bramble ${command.words.join(' ')}: ${problem}; bramble log keep --clear removes limits`);
   if (size !== null && bytes === 0)
     throw usageError(`--keep-size must be a size above 0, such as 500K, 20M or 1G, not "${size}"`);
   if (days === 0) throw usageError('--keep-days must be at least 1');
@@ -133,22 +133,37 @@ export const LOG_KEEP: Command = {
   words: ['log', 'keep'],
   summary: 'Set a log’s retention by size and age',
   details: [
-    'Without flags, retention is unlimited. When a log exceeds --keep-size, the servers delete its older half. For --keep-days, the age of existing records counts from now.',
+    'Sets the given limits, and keeps the other. When a log exceeds --keep-size, the servers delete its older half. For --keep-days, the age of existing records counts from now.',
     FENCE_HELP,
   ],
   positionals: [{ name: 'NAME' }],
-  flags: [...RETENTION_FLAGS, ...FENCED_FLAGS],
-  examples: ['bramble log keep audit --keep-size 20M --keep-days 30'],
+  flags: [
+    ...RETENTION_FLAGS,
+    { name: 'clear', type: 'switch', help: 'remove the limits that you do not give', isFlagOnly: true },
+    ...FENCED_FLAGS,
+  ],
+  examples: ['bramble log keep audit --keep-size 20M --keep-days 30', 'bramble log keep audit --clear'],
   async run(context) {
     const name = context.positionals[0] as string;
-    const keep = readRetention(context) ?? {};
+    const given = readRetention(context);
+    const clears = context.settings.switch('clear');
+    if (given === null && !clears)
+      throw wrongUsage(
+        'bramble log keep: give --keep-size, --keep-days or --clear; bramble log list shows the limits',
+      );
     const fence = readFence(context);
     return withClient(context, async (client) => {
-      await withFence(context, client, fence, (options) => client.logs.keep(name, keep, options));
+      const present = clears ? {} : (await client.logs.list()).find((log) => log.name === name)?.keep;
+      const keep = { ...present, ...given };
+      await withFence(context, client, fence, (options) =>
+        client.logs.keep(name, { bytes: null, ageMs: null, ...keep }, options),
+      );
       await confirm(
         context,
         { log: name, keep },
-        `${Object.keys(keep).length === 0 ? 'Removed' : 'Set'} the retention limits of log "${name}".`,
+        given === null
+          ? `Removed the retention limits of log "${name}".`
+          : `Set the retention limits of log "${name}" to ${formatRetention(keep)}.`,
       );
     });
   },

@@ -1,11 +1,11 @@
 /** Logs over HTTP: lists, creates, trims and deletes them, and appends a body as one record. */
 
-import { CODES, type KeepOptions, type OnceOptions, RefusedError } from 'bramble';
+import { CODES, type OnceOptions, RefusedError, type RetentionChange } from 'bramble';
 import * as z from 'zod';
 import { RECORD_BYTES_MAX } from '../../core/base/limits.ts';
 import { checkRight, isInScope } from '../access/access.ts';
 import type { Reply } from '../http/messages.ts';
-import { badRequest, refused } from '../http/problem.ts';
+import { refused } from '../http/problem.ts';
 import {
   Appended,
   Bytes,
@@ -46,7 +46,11 @@ const KEEP_AGE = inQuery(
   longDuration(RetentionLimit),
   'Retention: records are deleted after this time, such as `24h`. Time without a leader does not count.',
 );
-const KEEP_ALL = inQuery('keep-all', Switch, 'Removes the retention limits of an existing log.');
+const KEEP_ALL = inQuery(
+  'keep-all',
+  Switch,
+  'Removes the retention limits of an existing log, except those that this request gives.',
+);
 const IF_ABSENT = inHeader('If-None-Match', z.enum(['*'], '*'), '`*`: 412 if the log exists.');
 const BEFORE = inQuery('before', decimal(NonNegativeInteger), 'Delete only the records below this offset.');
 
@@ -69,11 +73,10 @@ async function list(call: Call): Promise<Reply> {
 }
 
 /** Returns undefined if the request does not specify retention. */
-function retentionOptions(call: Call): KeepOptions | undefined {
-  const keep = { bytes: call.get(KEEP_BYTES), ageMs: call.get(KEEP_AGE) };
-  const isLimited = keep.bytes !== undefined || keep.ageMs !== undefined;
-  if (isLimited && call.get(KEEP_ALL)) throw badRequest('Give keep-all or retention limits, not both');
-  return isLimited || call.get(KEEP_ALL) ? keep : undefined;
+function retentionChange(call: Call): RetentionChange | undefined {
+  const omitted = call.get(KEEP_ALL) ? null : undefined;
+  const [bytes = omitted, ageMs = omitted] = [call.get(KEEP_BYTES), call.get(KEEP_AGE)];
+  return bytes === undefined && ageMs === undefined ? undefined : { bytes, ageMs };
 }
 
 const hasReason = (error: unknown, reason: string): error is RefusedError =>
@@ -85,12 +88,13 @@ const hasReason = (error: unknown, reason: string): error is RefusedError =>
  */
 async function compareWithExisting(
   call: Call,
-  keep: KeepOptions | undefined,
+  keep: RetentionChange | undefined,
 ): Promise<'other' | 'same' | 'retention'> {
   const existing = (await call.client.logs.list()).find(({ name }) => name === call.required(LOG));
   if (existing === undefined || existing.guard !== (call.get(GUARD) ?? null)) return 'other';
-  const isSame =
-    keep === undefined || (existing.keep?.bytes === keep.bytes && existing.keep?.ageMs === keep.ageMs);
+  const isSame = (['bytes', 'ageMs'] as const).every(
+    (limit) => keep?.[limit] === undefined || keep[limit] === (existing.keep?.[limit] ?? null),
+  );
   return isSame ? 'same' : 'retention';
 }
 
@@ -103,8 +107,10 @@ async function create(call: Call): Promise<Reply> {
   const { logs } = call.client;
   const log = call.required(LOG);
   const guard = call.get(GUARD);
-  const keep = retentionOptions(call);
+  const keep = retentionChange(call);
   const idempotency = idempotencyOptions(call);
+  const limits = { bytes: call.get(KEEP_BYTES), ageMs: call.get(KEEP_AGE) };
+  const initial = (limits.bytes ?? limits.ageMs) === undefined ? undefined : limits;
   const reply = (status: number): Reply => json(CreatedLog, { log, guard: guard ?? null }, { status });
   const changeRetention = async (options?: OnceOptions): Promise<void> => {
     await logs.keep(log, keep ?? {}, options);
@@ -123,7 +129,7 @@ async function create(call: Call): Promise<Reply> {
     }
   }
   try {
-    await logs.create(log, { guard, keep: call.get(KEEP_ALL) ? undefined : keep, ...idempotency });
+    await logs.create(log, { guard, keep: initial, ...idempotency });
     return reply(201);
   } catch (error) {
     if (mayChangeRetention && hasReason(error, 'key-of-another-request')) {
@@ -179,7 +185,7 @@ export const LOG_ROUTES: readonly Route[] = [
     path: '/v1/logs/{log}',
     summary: 'Create a log, or set its retention',
     details:
-      '409 if the log exists with another guard. Changing the retention of an existing log needs the right `administer`.',
+      '409 if the log exists with another guard. Changing the retention of an existing log needs the right `administer`; a limit that the request omits stays.',
     right: 'write',
     parameters: [LOG, GUARD, KEEP_BYTES, KEEP_AGE, KEEP_ALL, IF_ABSENT, ...IDEMPOTENCY_PARAMETERS],
     bodyHint: 'use POST to append a record',

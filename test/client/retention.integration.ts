@@ -40,6 +40,10 @@ test('log create --keep-size, log keep: set and change a log’s retention', asy
   };
   t.is(await keeps(), '20M, 30 days');
   t.is(await run(['log', 'keep', 'readings', '--keep-days', '1']), 0);
+  t.is(await keeps(), '20M, 1 day');
+  t.is(await run(['log', 'keep', 'readings']), 2);
+  t.is(await keeps(), '20M, 1 day');
+  t.is(await run(['log', 'keep', 'readings', '--clear', '--keep-days', '1']), 0);
   t.is(await keeps(), '1 day');
   const { stdout } = await server.run(['log', 'list', '--json']);
   t.true(
@@ -47,9 +51,9 @@ test('log create --keep-size, log keep: set and change a log’s retention', asy
       '"log":"readings","guard":null,"start":0,"count":0,"bytes":0,"keep":{"ageMs":86400000}',
     ),
   );
-  t.is(await run(['log', 'keep', 'readings']), 0);
+  t.is(await run(['log', 'keep', 'readings', '--clear']), 0);
   t.is(await keeps(), 'all');
-  t.is(await run(['log', 'keep', 'none']), 4);
+  t.is(await run(['log', 'keep', 'none', '--clear']), 4);
   const wrong = await server.run(['log', 'keep', 'readings', '--keep-size', '20 MB']);
   t.is(wrong.code, 2);
   t.regex(wrong.stderr, /such as 500K, 20M or 1G, not "20 MB"/);

@@ -86,7 +86,13 @@ test('a token that may not trim a log cannot change its retention', async (t) =>
   t.is(await put(writer, '?keep-age=1h&keep-bytes=1'), 403);
   t.deepEqual(await keeps(), { ageMs: 3_600_000 });
   t.is(await put(owner, '?keep-bytes=1000'), 200);
+  t.deepEqual(await keeps(), { bytes: 1_000, ageMs: 3_600_000 }, 'the other limit stays');
+  t.is(await put(writer, '?keep-age=1h'), 200, 'a program may repeat its creation');
+  t.is(await put(writer, '?keep-all&keep-age=1h'), 403);
+  t.is(await put(owner, '?keep-all&keep-bytes=1000'), 200);
   t.deepEqual(await keeps(), { bytes: 1_000 });
+  t.is(await put(owner, '?keep-all'), 200);
+  t.is(await keeps(), undefined);
 });
 
 test('a gateway does not start without tokens, --open or --insecure', async (t) => {

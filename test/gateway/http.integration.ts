@@ -261,7 +261,7 @@ test('a retry of a creation or of a change of retention does not undo a later ch
   }
   await put('keep-bytes=5000');
   for (const [query, status] of steps) t.is(await put(query, { 'idempotency-key': query }), status, query);
-  t.regex(await text('/logs'), /"log":"retained"[^}]*"keep":\{"bytes":5000\}/);
+  t.regex(await text('/logs'), /"log":"retained"[^}]*"keep":\{"bytes":5000,"ageMs":2592000000\}/);
   t.is(await put('keep-bytes=1', { 'idempotency-key': 'keep-bytes=100' }), 422);
 });
 

@@ -12,8 +12,11 @@ import { pytest, succeeds, tools } from './package-tools.ts';
 
 test('pytest passes against a server and a gateway of the previous release', async (t) => {
   const { entry } = await previousRelease();
+  // That gateway replaces both retention limits, which two tests would notice.
   const files = ['api', 'locks', 'recipes', 'streams'].map((name) => `tests/test_${name}.py`);
-  await pytest(t, [...files, '-k', 'not https'], { BRAMBLE_TEST_MAIN: entry });
+  await pytest(t, [...files, '-k', 'not https and not one_retention_limit and not logs_are_created'], {
+    BRAMBLE_TEST_MAIN: entry,
+  });
 });
 
 const FIXTURE_TEST = `from bramble import TestServer

@@ -66,7 +66,7 @@ def test_logs_are_created_read_trimmed_and_deleted(client: bramble.Client, name:
     client.trim_log(name, 2)
     client.set_retention(name, keep_bytes=5_000_000)
     [info] = [info for info in client.logs() if info.name == name]
-    assert (info.start, info.end, info.keep_bytes, info.keep_age) == (2, 3, 5_000_000, None)
+    assert (info.start, info.end, info.keep_bytes, info.keep_age) == (2, 3, 5_000_000, 3600)
     with pytest.raises(bramble.Error):
         client.trim_log(name, None)  # type: ignore[arg-type]
     client.delete_log(name)
@@ -162,6 +162,12 @@ def test_retention_can_be_removed(client: bramble.Client, name: str) -> None:
     client.create_log(name, guard=name, keep_age=60)
     client.set_retention(name)
     assert [(info.guard, info.keep_age) for info in client.logs() if info.name == name] == [(name, None)]
+
+
+def test_one_retention_limit_can_be_removed(client: bramble.Client, name: str) -> None:
+    client.create_log(name, keep_age=60, keep_bytes=1000)
+    client.set_retention(name, keep_bytes=2000, clear=True)
+    assert [(info.keep_bytes, info.keep_age) for info in client.logs() if info.name == name] == [(2000, None)]
 
 
 def test_writes_use_no_idempotency_keys(relay: Relay, name: str) -> None:

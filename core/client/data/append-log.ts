@@ -20,6 +20,7 @@ import type {
   KeepOptions,
   ListOptions,
   ReadOptions,
+  RetentionChange,
   TailOptions,
   WriteOptions,
 } from '../options/types.ts';
@@ -185,11 +186,18 @@ export class AppendLogs {
     return { id: value };
   }
 
-  async keep(log: string, keep: KeepOptions, options: WriteOptions = {}): Promise<void> {
+  async keep(log: string, change: RetentionChange, options: WriteOptions = {}): Promise<void> {
     const action = `Cannot set the retention of log "${log}"`;
     checkLogName(log, action);
     checkWriteOptions(options, CHECK_OPTIONS.maintenance, action);
-    const operation = { type: 'keep-log', log, keep: parseRetention(keep, action) } as const;
+    CHECK_OPTIONS.keep(change, action);
+    const { bytes, ageMs } = change;
+    const given = parseRetention({ bytes: bytes ?? undefined, ageMs: ageMs ?? undefined }, action);
+    // The operation replaces both limits, so it must repeat the one that stays.
+    const staysOne = (bytes === undefined) !== (ageMs === undefined);
+    const present = staysOne ? (await this.list()).find(({ name }) => name === log)?.keep : undefined;
+    const kept = bytes === undefined ? { bytes: present?.bytes } : { ageMs: present?.ageMs };
+    const operation = { type: 'keep-log', log, keep: parseRetention({ ...kept, ...given }, action) } as const;
     await performMaintenance(this.#sessions, { action, log }, options, operation);
   }
 

@@ -240,6 +240,14 @@ export interface KeepOptions {
   readonly ageMs?: number | undefined;
 }
 
+/** A change of a log's retention. An omitted limit stays, and null removes it. */
+export interface RetentionChange {
+  /** As in {@link KeepOptions}. */
+  readonly bytes?: number | null | undefined;
+  /** As in {@link KeepOptions}. */
+  readonly ageMs?: number | null | undefined;
+}
+
 /** The options of `logs.create`. */
 export interface CreateLogOptions extends OnceOptions {
   /** The retention policy. By default the log retains everything. */

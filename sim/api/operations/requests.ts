@@ -224,7 +224,7 @@ export function trimLog(name: string, before: number): Request {
 export function keepLog(name: string, keep: KeepOptions): Request {
   return maintenanceRequest(
     ['logs.keep', name, keep],
-    ({ logs }, options) => logs.keep(name, keep, options),
+    ({ logs }, options) => logs.keep(name, { bytes: null, ageMs: null, ...keep }, options),
     (model, _, { toMs }) => model.keepLog(name, keep, toMs),
   );
 }

@@ -14,11 +14,31 @@ test('logs.keep with the same age limit keeps the ages of the records', async (t
     await a.append('l', 'old');
     for (let round = 0; round < 4; round++) {
       await pause(2_000);
-      await a.logs.keep('l', round % 2 === 0 ? { ageMs: 5_000 } : { ageMs: 5_000, bytes: 1_000 });
+      await a.logs.keep('l', round % 2 === 0 ? { bytes: null } : { ageMs: 5_000, bytes: 1_000 });
     }
     return startOf(a);
   });
   t.is(found, 1);
+});
+
+test('logs.keep keeps the limit that it omits, and removes one that is null', async (t) => {
+  const changes = [{ bytes: 2_000 }, { ageMs: 9_000 }, { bytes: null }, { bytes: 1, ageMs: null }, {}];
+  const found = await inCluster(async ({ a }) => {
+    await a.logs.create('l', { keep: { bytes: 1_000, ageMs: 5_000 } });
+    const results = [];
+    for (const change of changes) {
+      await a.logs.keep('l', change);
+      results.push((await a.logs.list()).find(({ name }) => name === 'l')?.keep);
+    }
+    return results;
+  });
+  t.deepEqual(found, [
+    { bytes: 2_000, ageMs: 5_000 },
+    { bytes: 2_000, ageMs: 9_000 },
+    { ageMs: 9_000 },
+    { bytes: 1 },
+    undefined,
+  ]);
 });
 
 test('no trim under the old limit follows a raise that is in flight', async (t) => {

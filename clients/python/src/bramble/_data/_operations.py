@@ -108,21 +108,28 @@ class Operations(KeyWrites):
     ) -> None:
         """Creates a log unless it exists. Only the holder of the lock `guard` may append.
 
-        `keep_bytes` and `keep_age` (seconds) set the retention, also of an existing log.
+        `keep_bytes` and `keep_age` (seconds) set the retention, also of an existing log, whose other limit stays.
         """
         query = {"guard": guard, "keep-bytes": keep_bytes, "keep-age": duration_of(keep_age, "keep_age")}
         await self._write(Request("PUT", with_query(path_of("logs", log), query)), "log")
 
-    async def set_retention(self, log: str, *, keep_bytes: int | None = None, keep_age: float | None = None) -> None:
-        """Replaces the retention limits of an existing log. Without limits, the log keeps all records."""
+    async def set_retention(
+        self, log: str, *, keep_bytes: int | None = None, keep_age: float | None = None, clear: bool = False
+    ) -> None:
+        """Sets the given retention limits of an existing log, and keeps the other one unless you pass `clear`.
+
+        Without any limit, the log keeps all records.
+        """
         guards = {info.name: info.guard for info in await self.logs()}
         if log not in guards:
             raise NotFound(own_problem("no-such-log", f'Cannot set the retention of log "{log}": no such log', 404))
-        if keep_bytes is not None or keep_age is not None:
-            await self.create_log(log, guards[log], keep_bytes=keep_bytes, keep_age=keep_age)
-            return
-        target = with_query(path_of("logs", log), {"guard": guards[log], "keep-all": True})
-        await self._write(Request("PUT", target), "log")
+        query = {
+            "guard": guards[log],
+            "keep-bytes": keep_bytes,
+            "keep-age": duration_of(keep_age, "keep_age"),
+            "keep-all": bool(clear) or (keep_bytes is None and keep_age is None),
+        }
+        await self._write(Request("PUT", with_query(path_of("logs", log), query)), "log")
 
     async def append(
         self, log: str, data: str | bytes, lock: BaseLock | Fence | None = None, *, idempotency_key: str | None = None
