@@ -9,7 +9,7 @@ import { readCheck } from '../../service-manager/health/check-flags.ts';
 import { readProbe } from '../../service-manager/health/probe-flags.ts';
 import { UNIT_HELP } from '../../service-manager/job/unit-flag.ts';
 import { readPreferredNode } from '../../service-manager/service/prefer-flags.ts';
-import { readStopOptions } from '../../service-manager/service/service-flags.ts';
+import { readStopOptions, refuseDaemonStart } from '../../service-manager/service/service-flags.ts';
 import { readTtl, TTL_FLAG } from '../../service-manager/supervisor/hold-flags.ts';
 import { settingsOf } from '../../service-manager/units/settings.ts';
 import { VIP_FLAGS } from '../../service-manager/vip/vip-flags.ts';
@@ -48,7 +48,15 @@ export const FAILOVER_ENABLE: Command = {
       throw wrongUsage(
         'bramble failover enable: the command to run is missing; pass -- CMD or --container or --unit',
       );
-    for (const validate of [readCheck, readProbe, readPreferredNode, readTtl, readFolder, readStopOptions])
+    for (const validate of [
+      refuseDaemonStart,
+      readCheck,
+      readProbe,
+      readPreferredNode,
+      readTtl,
+      readFolder,
+      readStopOptions,
+    ])
       validate(context);
     return (await import('../../service-manager/units/enable-failover.ts')).enableFailover(context, name);
   },

@@ -107,6 +107,19 @@ test('a gateway does not start without tokens, --open or --insecure', async (t) 
   t.is(both.code, 78);
 });
 
+test('a removed flag or key fails as unknown', async (t) => {
+  const folder = temporaryFolder(t);
+  writeFileSync(join(folder, 'gateway.json'), '{"legacyRequests":true}');
+  const lines = [
+    'gateway --legacy-requests',
+    'gateway --config gateway.json',
+    'write --legacy-requests',
+    'agent --send-token',
+  ];
+  for (const line of lines)
+    t.regex((await bramble(t, line.split(' '), { folder })).stderr, /unknown (flag|key)/, line);
+});
+
 test('a gateway serves HTTPS with its owner’s certificate', async (t) => {
   const server = await startServer(t);
   const folder = temporaryFolder(t);
