@@ -50,7 +50,7 @@ export function readFailure({
 }: BackupSettings): { step: BackupStep; message: string } | null {
   const timeOf = (name: string) => statSync(join(state, name), { throwIfNoEntry: false })?.mtimeMs ?? 0;
   const steps: BackupStep[] = copyTo ? ['local', 'remote'] : ['local'];
-  // The script of an earlier release leaves the file after a success.
+  // A power cut can leave the file after a success.
   const step = steps.find((each) => timeOf(`${each}.failed`) > timeOf(each));
   if (step === undefined) return null;
   try {

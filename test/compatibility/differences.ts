@@ -87,4 +87,9 @@ export const DIFFERENCES: readonly Difference[] = [
       skip('9 mistimed requests'),
     ],
   },
+  {
+    kind: 'corrected',
+    reason: 'With --results, an attempt fails while a background process has its stdout.',
+    edits: [skip('late output is part of a result')],
+  },
 ];

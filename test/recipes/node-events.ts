@@ -135,7 +135,9 @@ export const CHANGED_SETTINGS: Column = {
       // In Auckland, those runs were on 11 March.
       await cell.expectRun(null, { timeZone: 'Pacific/Auckland', nowMs: NOON + DAY_MS / 2 });
       await cell.expectRun('2026-03-12T00', { timeZone: 'Pacific/Auckland', nowMs: NOON + DAY_MS });
-      await cell.expectRun('2026-03-12T00', { nowMs: NOON + 2 * DAY_MS });
+      // A call without a zone keeps the recorded one.
+      await cell.expectRun('2026-03-13T00', { nowMs: NOON + 2 * DAY_MS });
+      await cell.expectRun('2026-03-13T00', { timeZone: 'UTC', nowMs: NOON + 3 * DAY_MS });
     },
     async consume(cell) {
       await cell.site.client.consumers.seek(cell.name, 'c', 'start');

@@ -93,7 +93,7 @@ export interface Site {
 /** One server, or with `entry` three of that release. */
 export async function openSite(t: ExecutionContext, entry?: string): Promise<Site> {
   const cluster = await Cluster.start(t, entry === undefined ? 1 : 3, { run: { entry } });
-  const { environment } = cluster;
+  const environment = { ...cluster.environment, TZ: 'UTC' };
   const run: Site['run'] = async (args, options) => {
     const ended = await bramble(t, args, { environment, ...options });
     t.is(ended.code, 0, ended.stderr);

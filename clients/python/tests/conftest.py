@@ -5,6 +5,7 @@ from __future__ import annotations
 import contextlib
 import os
 import socket
+import time
 from collections.abc import Iterator
 
 import pytest
@@ -12,11 +13,17 @@ from support import FakeGateway, Relay, Service, free_port, start_gateway
 
 import bramble
 
+# Periodic jobs use the machine's time zone.
+os.environ["TZ"] = "UTC"
+if hasattr(time, "tzset"):
+    time.tzset()
+
 
 @pytest.fixture(scope="session")
 def server(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Service]:
     listen = f"127.0.0.1:{free_port(socket.SOCK_DGRAM)}"
-    with Service("server", "--listen", listen, "--data", str(tmp_path_factory.mktemp("server") / "data")) as service:
+    data = tmp_path_factory.mktemp("server") / "data"
+    with Service("server", "--listen", listen, "--data", str(data), "--new-cluster") as service:
         yield service
 
 
