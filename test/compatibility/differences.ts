@@ -92,4 +92,18 @@ export const DIFFERENCES: readonly Difference[] = [
     reason: 'With --results, an attempt fails while a background process has its stdout.',
     edits: [skip('late output is part of a result')],
   },
+  {
+    kind: 'corrected',
+    reason: 'A resumed watch that may have missed deletions used to warn and continue, and now fails.',
+    edits: [
+      skip('the command and the library warn of a gap'),
+      [/^.*t\.regex\(output, \/bare warned.*\n.*may have missed.*$/gm, ''],
+      ['[(5, None, 1), (5, [], 0),', '[(5, [], 0),'],
+    ],
+  },
+  {
+    kind: 'corrected',
+    reason: 'With --initial, kv watch retries a failed command, and says so.',
+    edits: [['the change of "run\\/a"$/', 'the change of "run\\/a"; retrying/']],
+  },
 ];

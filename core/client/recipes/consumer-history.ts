@@ -52,7 +52,7 @@ export function extendHistory(history: History, record: LogRecord): History {
   return [...kept, [end, withRecord((marks.at(-1) as Mark)[1], record)]];
 }
 
-/** Returns no marks unless `value` is a history that ends at `offset`. Earlier releases stored none. */
+/** Returns no marks unless `value` is a history that ends at `offset`. Absent in data written before 0.11.0. */
 export function parseHistory(value: unknown, offset: number): History {
   const isMark = (mark: unknown): boolean =>
     Array.isArray(mark) && mark.length === 2 && mark.every((item) => Number.isSafeInteger(item) && item >= 0);

@@ -18,7 +18,7 @@ const CHECKSUMMED_TAIL_BYTES = 256;
 export interface Position {
   /** The next record to consume. */
   readonly cursor: string;
-  /** The checksum of the last consumed record. Releases up to 0.10.0 verify the position with it alone. */
+  /** The checksum of the last consumed record. It verifies a position that has no `history`. */
   readonly checksum: number | null;
   /** Verifies the position in another cluster, where the log has another identity. */
   readonly history: History;
@@ -90,7 +90,7 @@ export async function locatePosition(
   const start = await positionAt(client, log, 'start');
   const storedCursor = parseCursor(stored.cursor);
   const startCursor = parseCursor(start.cursor);
-  // The identity is empty in a position that was stored beside a server of 0.1.0.
+  // The identity is empty in data written with a server of 0.1.0.
   const isSameLog = storedCursor.identity === startCursor.identity || storedCursor.identity === '';
   if (!isSameLog && storedCursor.cluster === startCursor.cluster)
     return { state: 'log-replaced', position: start };

@@ -54,9 +54,8 @@ export interface QueuePosition extends Position {
   /** How many retries of parked jobs have been claimed, and where the log of parked jobs has the next. */
   readonly retried: number;
   readonly retryAt: number;
-  /** The first job of its generation. No worker has run the earlier records. Release 0.12.0 does not set it. */
+  /** The first job of its generation. No worker has run the earlier records. Absent in data written by 0.12.0. */
   readonly first?: JobId;
-  /** Releases up to 0.13.0 copy it unchanged. */
   readonly streak?: FailureStreak;
 }
 
@@ -82,7 +81,7 @@ export interface JobId {
   readonly offset: number;
 }
 
-/** The key of a job that is reserved or started, and has not ended. Release 0.12.0 ignores the optional fields. */
+/** The key of a job that is reserved or started, and has not ended. */
 export interface JobValue {
   /** The attempts that count, including a running one. */
   readonly attempts: number;

@@ -140,8 +140,7 @@ export class ClaimPlan<C extends Claimant> {
     for (const { claimant, reserved } of this.claims) {
       const [first] = this.#admission.reservations.get(slotId(claimant.token, claimant.slot)) ?? [];
       if (first && !this.#changed.has(first)) this.writes.push(cancelReservation(this.#queue, first));
-      // Workers of release 0.12.0 take the oldest key first. In this order they begin at the far end, and rarely conflict.
-      this.writes.push(...reserved.map(({ write }) => write).reverse());
+      this.writes.push(...reserved.map(({ write }) => write));
     }
   }
 
