@@ -36,7 +36,7 @@ test.serial('a service’s command must not be a start request, but that of a jo
   const docker = join(temporaryFolder(t), 'docker');
   writeFileSync(docker, '#!/bin/sh\necho started\n', { mode: 0o755 });
   const run = (line: string) => server().run([...line.split(' '), '--', docker, 'run', 'app']);
-  for (const line of ['elect a --quiet', 'vip 192.0.2.83', 'vip enable 192.0.2.83']) {
+  for (const line of ['elect a --quiet', 'vip 192.0.2.83', 'failover enable a', 'vip enable 192.0.2.83']) {
     const { code, stdout, stderr } = await run(line);
     t.deepEqual([code, `${stdout}`], [2, ''], line);
     t.regex(stderr, /could run on two nodes.* --container NAME/, line);
