@@ -60,7 +60,9 @@ export const FOLDER_INIT: Command = {
     const path = fromFolder(context.folder, context.positionals[1] as string);
     const name = await findLock(context, { reach: 'node', folder: path, isNew: true });
     const { declareFirst } = await import('../../service-manager/folder/open-folder.ts');
-    await declareFirst(context, name, { path, patterns: [] }, context.settings.switch('allow-empty'));
+    await declareFirst(context, name, { path, patterns: [] }, context.settings.switch('allow-empty'), {
+      knowsPatterns: false,
+    });
     await confirm(
       context,
       { name, folder: path },

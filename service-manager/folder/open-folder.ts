@@ -59,7 +59,7 @@ export async function reviewFolder(place: Place): Promise<Record<'notes' | 'warn
   }));
   if (excess === null) return { notes, warnings };
   const problem = `${excess}, so it would never be saved. Move files out of it, or leave them on this node with --exclude.`;
-  // The saves begin once the folder has shrunk.
+  // A standby's files lose to the save, and a holder's saves resume once its folder has shrunk.
   return { notes, warnings: [...warnings, `${place.path} is too large: ${problem}`] };
 }
 
@@ -69,7 +69,7 @@ export async function declareFirst(
   name: string,
   place: Place,
   allowsEmpty: boolean,
-  { isDryRun = false } = {},
+  { isDryRun = false, knowsPatterns = true } = {},
 ): Promise<void> {
   const folder = openFolder(context, place);
   try {
@@ -82,6 +82,10 @@ export async function declareFirst(
       const command = `bramble folder init ${shellWord(name)} ${shellWord(place.path)} --allow-empty`;
       throw new Error(`it is empty. If the service has no files on any node yet, run: ${command}`);
     }
+    if (error instanceof LimitError && knowsPatterns)
+      throw new Error(
+        `${error.message}, so it would never be saved. Move files out of it, or leave them on this node with --exclude`,
+      );
     if (isDryRun) return;
     // `folder init` does not know the service's patterns, which may bring the folder within the limits.
     if (error instanceof LimitError)

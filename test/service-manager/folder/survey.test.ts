@@ -3,6 +3,8 @@
 import { symlinkSync, truncateSync } from 'node:fs';
 import { join } from 'node:path';
 import test, { type ExecutionContext } from 'ava';
+import type { Context } from '#host/parsing/command.ts';
+import { declareFirst } from '#service-manager/folder/open-folder.ts';
 import { surveyFolder } from '#service-manager/folder/survey.ts';
 import { writeFiles } from '../../cli/folder/support.ts';
 import { temporaryFolder } from '../../support/processes.ts';
@@ -12,6 +14,21 @@ function folderWith(t: ExecutionContext, names: readonly string[]): string {
   writeFiles(path, Object.fromEntries(names.map((name) => [name, 'x'])));
   return path;
 }
+
+test('first files that could never be saved are refused, unless patterns may still exclude some', async (t) => {
+  const path = folderWith(t, ['a.db', 'huge']);
+  truncateSync(join(path, 'huge'), 200 * 2 ** 20);
+  const messages: string[] = [];
+  const output = { message: (text: string) => messages.push(text) };
+  const context = { settings: { text: () => null }, output } as unknown as Context;
+  await t.throwsAsync(declareFirst(context, 'a', { path, patterns: [] }, false, { isDryRun: true }), {
+    message: /more than 128 MiB, so it would never be saved/,
+  });
+  await declareFirst(context, 'a', { path, patterns: ['huge'] }, false);
+  t.deepEqual(messages, []);
+  await declareFirst(context, 'a', { path, patterns: [] }, false, { knowsPatterns: false });
+  t.regex(messages.join(), /cannot be saved without --exclude/);
+});
 
 test('it names the size, the effect of each pattern, and the links that lead outside', async (t) => {
   const path = folderWith(t, ['a.db', 'a.db-wal', 'h.db', 'h.db-shm', 'sub/b', '.bramble/previous-1/a']);

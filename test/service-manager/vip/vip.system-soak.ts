@@ -1,4 +1,4 @@
-// `bramble vip` on a switch with three members: its options, proxy ARP, and neighbours of release 0.10.0. Each test
+// `bramble vip` on a switch with three members: its options, and proxy ARP. Each test
 // samples its address continuously. test/deploy/dns-filter.system-weekly.ts covers the units and the recipes.
 
 import { spawnSync } from 'node:child_process';
