@@ -141,7 +141,7 @@ const WORKLOAD: readonly Step[] = [
 
 const TRIMMED: Readonly<Record<string, Omit<Setting, 'logsCheckedMax'>>> = {
   'a file is rewritten': { cluster: { keep: { bytes: 100 } } },
-  'a plain file is split': { isShort: true },
+  'a plain file is split': { cluster: {}, isShort: true },
 };
 
 for (const [checked, logsCheckedMax] of Object.entries(CHECKED)) {
