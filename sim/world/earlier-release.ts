@@ -1,5 +1,5 @@
 /**
- * Runs a server of an earlier release on today's simulated network and disk. Each release brings its own simulated
+ * Runs a server of the previous release on today's simulated network and disk. The release brings its own simulated
  * process, which knows how to start its server. The caller loads it, since that needs git (sim/cli/releases.ts).
  */
 
