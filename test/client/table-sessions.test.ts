@@ -5,6 +5,7 @@ import test from 'ava';
 import { RefusedError, UnknownOutcomeError } from '#core/base/errors.ts';
 import { KEEP_ALIVE_MS, REQUESTS_IN_FLIGHT_MAX, SESSION_TIMEOUT_MS } from '#core/base/limits.ts';
 import type { Operation } from '#core/state-machine/commands.ts';
+import { encodeResponse } from '#core/wire/client-codec.ts';
 import type { RequestBody } from '#core/wire/client-messages.ts';
 import {
   A,
@@ -168,4 +169,17 @@ test('Sessions: a session without a table is closed, and the call names the rais
   t.deepEqual(servers.of('operation').map(operationOf), [{ type: 'close-session' }]);
   hasTable = true;
   await t.notThrowsAsync(settled(clock, client.kv.put('k', 'v')));
+});
+
+test('Sessions: a call that starts just as the session opens does not open a second one', async (t) => {
+  const { clock, servers, client } = scene({ [A]: willing({ 'open-session': () => {} }) });
+  const calls = [client.kv.put('k', 'v')];
+  const [{ request }] = servers.of('open-session') as [Sent];
+  servers.deliver(encodeResponse({ ...request, body: { type: 'opened', session: 1, hasTable: true } }), A);
+  for (let microtasks = 0; microtasks < 5; microtasks++) {
+    await Promise.resolve();
+    calls.push(client.kv.put('k', 'v'));
+  }
+  await settled(clock, Promise.all(calls));
+  t.is(servers.of('open-session').length, 1);
 });

@@ -95,6 +95,7 @@ export class Sessions {
   readonly #channel: Channel;
   readonly #options: SessionsOptions;
   #session: Session | null = null;
+  #isOpening = false;
   readonly #opener: SessionOpener;
   readonly #inFlight: InFlightRequests;
   /** The queued requests in arrival order: those that any session may take, and those restricted to one session. */
@@ -298,8 +299,6 @@ export class Sessions {
       return isResponsive ? 'too many of its requests are unanswered' : 'no server responded';
     }
     const { refusal } = exchange;
-    if (refusal === null && isResponsive)
-      return 'the client submitted more requests than the cluster can process in that time';
     const cause = refusal === null ? 'no server responded' : describeReason(refusal, errorContext);
     return `${cause} (last tried: ${this.#channel.tracker.current})`;
   }
@@ -334,9 +333,11 @@ export class Sessions {
   }
 
   async #open(): Promise<void> {
-    if (this.#opener.exchange !== null) return;
+    if (this.#isOpening) return;
+    this.#isOpening = true;
     const since = this.#channel.clock.now();
     const opened = await this.#opener.open();
+    this.#isOpening = false;
     if ('session' in opened) this.#session = opened.session;
     else {
       const { failed } = opened;
