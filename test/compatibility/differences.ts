@@ -106,4 +106,50 @@ export const DIFFERENCES: readonly Difference[] = [
     reason: 'With --initial, kv watch retries a failed command, and says so.',
     edits: [['the change of "run\\/a"$/', 'the change of "run\\/a"; retrying/']],
   },
+  {
+    kind: 'removed',
+    reason: 'These names and fallbacks served only programs and gateways from before 0.15.0.',
+    edits: [
+      ["['--legacy-requests']", '[]'],
+      [", '--legacy-requests'", ''],
+      skip('the prepare script leaves an importable'),
+      [
+        /def test_(?=each_module_can_be_imported|an_old_gateway_gets|a_write_in_doubt_passes_over_an_old)/g,
+        'def skip_',
+      ],
+    ],
+  },
+  {
+    kind: 'corrected',
+    reason:
+      'The gateway no longer searches bodies for fencing tokens. It refuses a body that it would ignore.',
+    edits: [
+      [/ {4}`(\{"fencing_?[Tt]oken".*|lock=deploy&token=\$\{token\})`,\n/g, ''],
+      skip('an increment gets 409 with a stale token in its body'),
+      skip('a body that means nothing to a route'),
+      skip('an increment counts a webhook'),
+      skip('a lease and a deletion check a plain token'),
+    ],
+  },
+  {
+    kind: 'corrected',
+    reason: 'A renewed API token keeps its rights and prefixes, and the command prints them.',
+    edits: [
+      ["t.is(await create('team1', 'team1/'), '')", "t.notRegex(await create('team1', 'team1/'), /Warning/)"],
+    ],
+  },
+  {
+    kind: 'corrected',
+    reason: 'A change of retention keeps the limit that it omits, unless it says to clear it.',
+    edits: [
+      [
+        "['log', 'keep', 'readings', '--keep-days', '1']",
+        "['log', 'keep', 'readings', '--keep-days', '1', '--clear']",
+      ],
+      [/\['log', 'keep', '(readings|none)'\]/g, "['log', 'keep', '$1', '--clear']"],
+      ["put(owner, '?keep-bytes=1000')", "put(owner, '?keep-bytes=1000&keep-all')"],
+      ["put('keep-bytes=5000')", "put('keep-bytes=5000&keep-all')"],
+      ['(2, 3, 5_000_000, None)', '(2, 3, 5_000_000, 3600)'],
+    ],
+  },
 ];

@@ -61,7 +61,7 @@ class WithOptions(NamedTuple):
 
 
 class KeepLifetime(NamedTuple):
-    """Lets a `Put` or a `CompareAndSwap` keep the key's TTL and its lock, as in `KeepLifetime(Put("state", "done"))`."""
+    """Lets a `Put` or a `CompareAndSwap` keep the key's TTL and lock, as in `KeepLifetime(Put("state", "done"))`."""
 
     write: Put | CompareAndSwap | WithOptions
 
@@ -151,7 +151,7 @@ class KeyWrites:
         """Sets a key to UTF-8 text and returns its new revision.
 
         With `revision`, the key must have that revision; 0 means absent. A `bound` (ephemeral) key is deleted when
-        `lock` ends. A key with a `ttl` is deleted after so many seconds. The key loses its previous TTL and lock, unless
+        `lock` ends. A key with a `ttl` is deleted after so many seconds. The key loses its former TTL and lock, unless
         `keep_lifetime` is set, which needs cluster version 6.
         """
         if has_dot_segment(key):
