@@ -22,16 +22,7 @@ import {
 } from '../http/schemas.ts';
 import type { Call } from '../routing/call.ts';
 import { json, type Route } from '../routing/route.ts';
-import {
-  IDEMPOTENCY_PARAMETERS,
-  idempotencyOptions,
-  inHeader,
-  inPath,
-  inQuery,
-  STALE,
-  WRITE_PARAMETERS,
-  writeOptionsOf,
-} from './parameters.ts';
+import { inHeader, inPath, inQuery, STALE, WRITE_PARAMETERS, writeOptionsOf } from './parameters.ts';
 import { sizeRefusal } from './transactions.ts';
 
 export const LOG = inPath('log', Name, 'The name of the log.', { scopeKind: 'name' });
@@ -108,12 +99,12 @@ async function create(call: Call): Promise<Reply> {
   const log = call.required(LOG);
   const guard = call.get(GUARD);
   const keep = retentionChange(call);
-  const idempotency = idempotencyOptions(call);
+  const { token, ...idempotency } = writeOptionsOf(call);
   const limits = { bytes: call.get(KEEP_BYTES), ageMs: call.get(KEEP_AGE) };
   const initial = (limits.bytes ?? limits.ageMs) === undefined ? undefined : limits;
   const reply = (status: number): Reply => json(CreatedLog, { log, guard: guard ?? null }, { status });
   const changeRetention = async (options?: OnceOptions): Promise<void> => {
-    await logs.keep(log, keep ?? {}, options);
+    await logs.keep(log, keep ?? {}, { ...options, token });
     call.audited = { type: 'keep-log', log };
   };
   const mayChangeRetention =
@@ -128,6 +119,8 @@ async function create(call: Call): Promise<Reply> {
       isRetry = true;
     }
   }
+  // A creation deletes nothing, so the servers take no fencing token with it.
+  await call.checkFence();
   try {
     await logs.create(log, { guard, keep: initial, ...idempotency });
     return reply(201);
@@ -152,8 +145,8 @@ async function create(call: Call): Promise<Reply> {
 async function remove(call: Call): Promise<Reply> {
   const log = call.required(LOG);
   const before = call.get(BEFORE);
-  if (before === undefined) await call.client.logs.delete(log, idempotencyOptions(call));
-  else await call.client.logs.trim(log, before, idempotencyOptions(call));
+  if (before === undefined) await call.client.logs.delete(log, writeOptionsOf(call));
+  else await call.client.logs.trim(log, before, writeOptionsOf(call));
   call.audited = before === undefined ? { type: 'delete-log', log } : { type: 'trim-log', log, before };
   return json(DeletedLog, { log, before });
 }
@@ -187,7 +180,7 @@ export const LOG_ROUTES: readonly Route[] = [
     details:
       '409 if the log exists with another guard. Changing the retention of an existing log needs the right `administer`; a limit that the request omits stays.',
     right: 'write',
-    parameters: [LOG, GUARD, KEEP_BYTES, KEEP_AGE, KEEP_ALL, IF_ABSENT, ...IDEMPOTENCY_PARAMETERS],
+    parameters: [LOG, GUARD, KEEP_BYTES, KEEP_AGE, KEEP_ALL, IF_ABSENT, ...WRITE_PARAMETERS],
     bodyHint: 'use POST to append a record',
     responses: {
       200: { help: 'The log existed', schema: CreatedLog },
@@ -223,9 +216,10 @@ export const LOG_ROUTES: readonly Route[] = [
     method: 'DELETE',
     path: '/v1/logs/{log}',
     summary: 'Delete a log, or trim it',
-    details: 'With `before`, the records below that offset are deleted, and the others keep their offsets.',
+    details:
+      'With `before`, the records below that offset are deleted, and the others keep their offsets. A guarded log needs no `Bramble-Token` for this, and any lock’s current token is accepted.',
     right: 'administer',
-    parameters: [LOG, BEFORE, ...IDEMPOTENCY_PARAMETERS],
+    parameters: [LOG, BEFORE, ...WRITE_PARAMETERS],
     responses: { 200: { help: 'What was deleted', schema: DeletedLog } },
     run: remove,
   },

@@ -94,6 +94,20 @@ const API_MUTATIONS: readonly Mutation[] = [
     to: 'floor = highestIssued(image) + 2 ** 32; const ephemeralKeys = new Set(',
     within: 300,
   },
+  {
+    title: 'a former holder trims or deletes a log',
+    file: 'core/state-machine/writes.ts',
+    from: "'log' in operation && this.#isGranted(fence)",
+    to: "'log' in operation",
+    within: 1_000,
+  },
+  {
+    title: 'an increment makes a key permanent',
+    file: 'core/server/service/writes/completion.ts',
+    from: '{ ...step, keepsLifetime: true }',
+    to: 'step',
+    within: 1_000,
+  },
 ];
 
 export const API: readonly Mutation[] = API_MUTATIONS.map((mutation) => ({ ...mutation, isApi: true }));

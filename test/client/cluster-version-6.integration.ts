@@ -74,6 +74,19 @@ for (const { title, version, release } of CLUSTERS)
       await t.throwsAsync(b.logs.trim('books', 9, { lock }), { message: /highest allowed value is 1/ });
     }, version));
 
+for (const { title, version, release } of CLUSTERS)
+  test(`${title}, a fenced trim succeeds although its first attempt is lost`, (t) =>
+    inCluster(async (scene) => {
+      const { cluster, a, pause } = scene;
+      await restart(scene, release);
+      const lock = await a.lock('books', { ttlMs: 60_000 });
+      await a.logs.create('books');
+      await a.append('books', 'old');
+      const heal = cluster.isolate('client-1');
+      await Promise.all([a.logs.trim('books', 1, { lock }), pause(500).then(heal)]);
+      t.deepEqual((await a.read('books')).records, []);
+    }, version));
+
 for (const version of [5, 6])
   test(`at version ${version}, a holder trims a log on full disks`, (t) =>
     inCluster(

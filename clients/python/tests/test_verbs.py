@@ -110,3 +110,23 @@ def test_add_keeps_the_lifetime_and_the_others_do_on_request(client: bramble.Cli
     assert client.ttl(key) is None
     with pytest.raises(TypeError, match="an Add always keeps"):
         client.transaction([bramble.KeepLifetime(bramble.WithOptions(bramble.Add(key)))])
+
+
+def test_a_former_holder_cannot_trim_delete_or_limit_a_log(client: bramble.Client, name: str) -> None:
+    client.create_log(name, guard=name)
+    with client.lock(name) as former:
+        stale = former.fence
+    with client.lock(name) as lock:
+        client.append(name, "one", lock)
+        client.append(name, "two", lock)
+        with pytest.raises(bramble.LockLost):
+            client.trim_log(name, 1, stale)
+        with pytest.raises(bramble.LockLost):
+            client.delete_log(name, stale)
+        with pytest.raises(bramble.LockLost):
+            client.set_retention(name, keep_bytes=1, lock=stale)
+        assert len(client.read(name)) == 2
+        client.set_retention(name, keep_bytes=1000, lock=lock)
+        client.trim_log(name, 1, lock)
+        assert len(client.read(name)) == 1
+        client.delete_log(name, lock)

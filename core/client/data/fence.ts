@@ -4,7 +4,7 @@
  */
 
 import { CODES } from '../../base/codes.ts';
-import { UsageError } from '../../base/errors.ts';
+import { UnknownOutcomeError, UsageError } from '../../base/errors.ts';
 import type {
   Fence,
   LogMaintenance,
@@ -16,6 +16,7 @@ import { HeldLock } from '../lock/lock.ts';
 import { checkLockName, checkNonNegativeInteger } from '../options/arguments.ts';
 import type { WriteOptions } from '../options/types.ts';
 import type { OptionsCheck } from '../options/validate-names.ts';
+import { preservingIndefinite } from '../request/indefinite-errors.ts';
 import { isRefusal, needsNextVersion, type RequestContext, refusal } from '../request/outcome.ts';
 import type { Sessions } from '../session/sessions.ts';
 import { makeIdempotent } from './idempotent-writes.ts';
@@ -72,15 +73,20 @@ export async function performMaintenance(
   const send = (request: Operation) => perform(sessions, subject, fencing, request);
   const unfenced = makeIdempotent(operation, options, subject.action);
   if (fence === null) return send(unfenced);
-  try {
-    return await send(makeIdempotent({ type: 'fenced', fence, operation }, options, subject.action));
-  } catch (error) {
-    if (!needsNextVersion(error)) throw error;
-  }
-  await send({ type: 'batch', fence, writes: [TOKEN_TEST] }).catch((error: unknown) => {
-    if (!isRefusal(error, 'revision-differs')) throw error;
+  return preservingIndefinite(async (callOutcome) => {
+    try {
+      return await send(makeIdempotent({ type: 'fenced', fence, operation }, options, subject.action));
+    } catch (error) {
+      // After a lost datagram or a failover the refusal is only the cause, but it still shows the cluster's version.
+      const isIndefinite = error instanceof UnknownOutcomeError;
+      if (!needsNextVersion(isIndefinite ? error.cause : error)) throw error;
+      callOutcome.isIndefinite = isIndefinite;
+    }
+    await send({ type: 'batch', fence, writes: [TOKEN_TEST] }).catch((error: unknown) => {
+      if (!isRefusal(error, 'revision-differs')) throw error;
+    });
+    return send(unfenced);
   });
-  return send(unfenced);
 }
 
 function fencingOf(options: WriteOptions, action: string): Fencing {

@@ -205,9 +205,11 @@ export function failure(
         return refusal(errorContext, outcome.code, outcome.reason);
       }
       const description = describeReason(outcome.reason, errorContext);
-      return new UnknownOutcomeError(
+      const error = new UnknownOutcomeError(
         `${errorContext.action}: ${description}, but an earlier attempt may have taken effect`,
       );
+      error.cause = refusal(errorContext, outcome.code, outcome.reason);
+      return error;
     }
     case 'timed-out': {
       const within = Number.isFinite(timeoutMs) ? ` within ${timeoutMs} ms` : '';

@@ -114,7 +114,13 @@ class Operations(KeyWrites):
         await self._write(Request("PUT", with_query(path_of("logs", log), query)), "log")
 
     async def set_retention(
-        self, log: str, *, keep_bytes: int | None = None, keep_age: float | None = None, clear: bool = False
+        self,
+        log: str,
+        *,
+        keep_bytes: int | None = None,
+        keep_age: float | None = None,
+        clear: bool = False,
+        lock: BaseLock | Fence | None = None,
     ) -> None:
         """Sets the given retention limits of an existing log, and keeps the other one unless you pass `clear`.
 
@@ -129,7 +135,7 @@ class Operations(KeyWrites):
             "keep-age": duration_of(keep_age, "keep_age"),
             "keep-all": bool(clear) or (keep_bytes is None and keep_age is None),
         }
-        await self._write(Request("PUT", with_query(path_of("logs", log), query)), "log")
+        await self._write(Request("PUT", with_query(path_of("logs", log), query)), "log", lock)
 
     async def append(
         self, log: str, data: str | bytes, lock: BaseLock | Fence | None = None, *, idempotency_key: str | None = None
@@ -155,14 +161,14 @@ class Operations(KeyWrites):
         """All logs that the API token may see."""
         return [log_info_from(one) for one in await self._list("/v1/logs", stale=stale)]
 
-    async def trim_log(self, log: str, before: int) -> None:
+    async def trim_log(self, log: str, before: int, lock: BaseLock | Fence | None = None) -> None:
         """Deletes the records below the offset `before`. The others keep their offsets."""
         # Without the parameter, this request would delete the log.
-        await self._write(Request("DELETE", with_query(path_of("logs", log), {"before": str(before)})), "log")
+        await self._write(Request("DELETE", with_query(path_of("logs", log), {"before": str(before)})), "log", lock)
 
-    async def delete_log(self, log: str) -> None:
+    async def delete_log(self, log: str, lock: BaseLock | Fence | None = None) -> None:
         """Deletes a log and its records."""
-        await self._write(Request("DELETE", path_of("logs", log)), "log")
+        await self._write(Request("DELETE", path_of("logs", log)), "log", lock)
 
     # Locks
 
