@@ -11,7 +11,8 @@ import { previousReleaseFolder } from '../support/releases.ts';
 const { createEndpoint: create } = (await import(
   pathToFileURL(join(previousReleaseFolder(), 'core/transport/endpoint.ts')).href
 )) as { createEndpoint: typeof createEndpoint };
-const RELEASE = { create };
+const PREVIOUS = { create, isLocal: () => true };
+const UNFRAGMENTED = { create, isLocal: () => false };
 const SEEDS = [1, 2, 3];
 const RECORDS = 24;
 /** Allows for the few probes. */
@@ -32,8 +33,8 @@ function totalMs(options: Omit<Parameters<typeof ethernet>[0], 'seed'>): number 
 }
 
 for (const [title, path] of Object.entries(PATHS)) {
-  test(`on ${title}, large records are no slower than with the previous release`, (t) => {
-    const earlierMs = totalMs({ ...path, client: RELEASE, server: RELEASE });
+  test(`on ${title}, large records are no slower than without IP fragments`, (t) => {
+    const earlierMs = totalMs({ ...path, client: UNFRAGMENTED, server: UNFRAGMENTED });
     const currentMs = totalMs(path);
     t.log(`${currentMs} ms against ${earlierMs} ms`);
     t.true(currentMs <= TOLERANCE * earlierMs, `${currentMs} ms against ${earlierMs} ms`);
@@ -41,16 +42,15 @@ for (const [title, path] of Object.entries(PATHS)) {
 }
 
 test('an endpoint of the previous release receives large datagrams, and sends as fast as to its own release', (t) => {
-  const { send, server } = ethernet({ seed: 1, server: RELEASE });
+  const { send, server } = ethernet({ seed: 1, server: PREVIOUS });
   send(10);
   t.true(send(20).datagrams <= 20 * 4);
   t.is(server.received.filter(({ message }) => !message.includes(0)).length, 30);
-  const earlierMs = totalMs({ client: RELEASE, server: RELEASE });
-  t.true(totalMs({ server: RELEASE }) <= TOLERANCE * earlierMs);
-  t.true(totalMs({ client: RELEASE }) <= TOLERANCE * earlierMs);
+  const earlierMs = totalMs({ client: PREVIOUS, server: PREVIOUS });
+  t.true(totalMs({ server: PREVIOUS }) <= TOLERANCE * earlierMs);
+  t.true(totalMs({ client: PREVIOUS }) <= TOLERANCE * earlierMs);
 });
 
-const PREVIOUS = { create, isLocal: () => true };
 /** After these records, a sender uses its largest datagrams. */
 const HEALTHY_RECORDS = 100;
 
