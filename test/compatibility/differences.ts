@@ -152,4 +152,14 @@ export const DIFFERENCES: readonly Difference[] = [
       ['(2, 3, 5_000_000, None)', '(2, 3, 5_000_000, 3600)'],
     ],
   },
+  {
+    kind: 'newly-accepted',
+    reason: 'The deletion of a log checks a fencing token, instead of refusing the header.',
+    edits: [
+      [
+        "[400, /Bramble-Token/, 'DELETE', '/logs/kept'",
+        "[409, /no longer the holder/, 'DELETE', '/logs/kept'",
+      ],
+    ],
+  },
 ];

@@ -44,7 +44,7 @@ test('a request that the gateway cannot honour is refused by name and changes no
     [400, /"certain" is unknown/, 'GET', '/ttl/kept?certain'],
     [400, /Method-Override/, 'POST', '/kv/kept', { 'x-http-method-override': 'DELETE' }],
     [400, /If-Match/, 'POST', '/logs/kept', { 'if-match': '"7"' }, '1'],
-    [400, /Bramble-Token/, 'DELETE', '/logs/kept', { 'bramble-token': 'a:1' }],
+    [409, /no longer the holder/, 'DELETE', '/logs/kept', { 'bramble-token': 'a:1' }],
     [400, /Range/, 'DELETE', '/logs/kept', { range: 'bytes=0-1' }],
     [400, /Idempotency-Key/, 'DELETE', '/locks/kept', { 'idempotency-key': 'k' }],
     [400, /one entity tag/, 'PUT', '/kv/kept', { 'if-match': '*', 'idempotency-key': 'k' }, '1'],
