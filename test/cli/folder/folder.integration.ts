@@ -204,7 +204,7 @@ test.serial(
   async (t) => {
     const before = await startServer(t);
     await elect(before, 'silent', await firstFolder(t, before, 'silent'), [], 'true').ended;
-    const holder = before.start(['elect', 'silent', '--ttl', '1h', '--', 'sleep', '600']);
+    const holder = before.start(['lock', 'silent', '--ttl', '1h', '--', 'sleep', '600']);
     await shows(before, 'silent', /runs without --folder/);
     await before.kill();
     holder.kill('SIGKILL');
