@@ -47,6 +47,20 @@ const skip = (title: string): Edit => [
 
 export const DIFFERENCES: readonly Difference[] = [
   {
+    kind: 'corrected',
+    reason: 'folder restore exits with 6 if the service then does not start.',
+    edits: [
+      ['^Warning: "c" has not started', '^The files are restored, but "c" has not started'],
+      [/(?<=with exit code 3\/m,\s+\);\s+t\.is\(code, )0/g, '6'],
+    ],
+  },
+  {
+    kind: 'corrected',
+    reason:
+      'A candidate without --folder does not take a lock whose service has a save. A plain lock still does.',
+    edits: [["['elect', 'silent', '--ttl', '1h'", "['lock', 'silent', '--ttl', '1h'"]],
+  },
+  {
     kind: 'unsupported',
     reason: 'These tests run programs from before 0.15.0.',
     edits: [
