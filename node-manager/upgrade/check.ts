@@ -111,7 +111,7 @@ export async function readUnitSettings(
   } catch (error) {
     if (!(error instanceof CommandError)) throw error;
     const cause = error.message.replace(/(?<![.?])$/, '.');
-    const remedy = `Change that setting; systemctl cat ${shellWord(unit.id)} lists the unit’s files.`;
+    const remedy = `Change or delete that setting; systemctl cat ${shellWord(unit.id)} lists the unit’s files.`;
     return { problems: [`The new program would not start ${unit.id}. ${cause} ${remedy}`], folderless: [] };
   }
 }

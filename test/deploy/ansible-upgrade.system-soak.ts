@@ -69,7 +69,7 @@ test.serial('site.yml: the first node of a cluster that grows joins the others f
   describe(1, { bramble_gateway_legacy_requests: true });
   deployment.usePlaybooks(join(checkout, 'ansible'));
   await deployment.succeed('site.yml', ...previous);
-  await on(0, `bramble kv put greeting hello; cp ${LEGACY} /root/; echo MINE=1 | tee -a /etc/bramble/*.env`);
+  await on(0, `bramble kv put greeting hello; cp ${LEGACY} /srv/; echo MINE=1 | tee -a /etc/bramble/*.env`);
 
   deployment.usePlaybooks(PLAYBOOKS);
   describe(3, { bramble_services: [{ ...NOTES, owner: 'pi' }] });
@@ -86,7 +86,7 @@ test.serial('upgrade.yml: names every obstacle at once, and changes nothing', as
   const { deployment } = setUp();
   await on(
     1,
-    `cp /etc/bramble/gateway.json /root/; sed -i '1a "legacyRequests": true,' /etc/bramble/gateway.json`,
+    `cp /etc/bramble/gateway.json /srv/; sed -i '1a "legacyRequests": true,' /etc/bramble/gateway.json`,
   );
   await on(
     2,
@@ -111,8 +111,7 @@ test.serial('upgrade.yml: names every obstacle at once, and changes nothing', as
   describe(3, { bramble_gateway_legacy_requests: true });
   const refused = await deployment.play('upgrade.yml');
   const output = refused.output.replace(/\s+/g, ' ');
-  t.log(problems(refused));
-  t.not(refused.code, 0);
+  t.not(refused.code, 0, problems(refused));
   t.regex(output, /The variable bramble_gateway_legacy_requests was removed/);
   t.regex(output, /bramble\.service has BRAMBLE_CLUSTER_VERSION_MAX=4.* Delete it from \S+version\.conf/);
   t.regex(output, /would not start bramble-gateway\.service.*unknown key "legacyRequests"/);
@@ -126,10 +125,10 @@ test.serial('upgrade.yml: names every obstacle at once, and changes nothing', as
 
   await on(
     0,
-    `cp /root/requests.conf ${LEGACY}; rm ${VERSION_4}; systemctl daemon-reload; systemctl restart bramble`,
+    `cp /srv/requests.conf ${LEGACY}; rm ${VERSION_4}; systemctl daemon-reload; systemctl restart bramble`,
   );
   await on(0, 'bramble failover disable diary');
-  await on(1, 'cp /root/gateway.json /etc/bramble/');
+  await on(1, 'cp /srv/gateway.json /etc/bramble/');
   await on(
     2,
     'systemctl disable bramble-work@sum bramble-failover@wiki; rm /etc/bramble/*/sum.env /etc/bramble/*/wiki.env',
