@@ -82,7 +82,7 @@ export const RECIPES: readonly Mutation[] = [
     ...SEEDS,
     title: 'a job does not check its period again after waiting for the lock',
     file: `${FOLDER}/jobs.ts`,
-    from: 'const due = await this.#check(call, await this.#read(key, action));',
-    to: 'const due = { ...initialCheck, ...(await this.#read(key, action)) };',
+    from: 'const due = await this.#check(current, latest);',
+    to: 'const due = { ...initialCheck, ...latest };',
   },
 ];

@@ -101,7 +101,7 @@ test('Python and TypeScript compute the same periods, also while daylight saving
     t.is(periodAt(endsAt, schedule).start, periodAt(at, schedule).end);
   }
   const program = `
-from bramble._periods import Schedule
+from bramble._recipes._periods import Schedule
 for at, case in ${JSON.stringify(cases)}:
     schedule = Schedule(case["everyMs"], case.get("everyMonths"), case["timeZone"])
     print(schedule.period_at(at).label, schedule.ends_at(at))`;
