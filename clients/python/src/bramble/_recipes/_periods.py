@@ -124,7 +124,7 @@ class History:
         """
         period = self._schedule.period_at(at)
         for index, each in enumerate(self.stored):
-            if (each["start"], each["end"]) == period and self._follows_soon(each, at):
+            if Period(each["start"], each["end"]) == period and self._follows_soon(each, at):
                 each["at"], self._periods[index] = at, period
                 return True
         return False
