@@ -8,8 +8,8 @@
 
 import { outlastOutage } from '../../core/client/request/retry.ts';
 import { hasSave } from '../records/folders.ts';
+import { remedyForMissingFolder } from '../records/missing-folder.ts';
 import { serviceOfLock } from '../records/names.ts';
-import { remedyForMissingFolder } from '../status/remedies.ts';
 import { tolerate } from './errors.ts';
 import { unlessSlow } from './pause.ts';
 import type { Participant, Site } from './resource.ts';

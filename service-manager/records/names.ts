@@ -33,6 +33,9 @@ export function serviceOfLock(lock: string): ServiceId {
 export const aliasOf = (program: unknown): string | undefined =>
   typeof program === 'string' && ALIAS.test(program) ? program.replace(/\.service$/, '') : undefined;
 
+/** The name in a command that an owner may paste into a root shell. It may come from an agent, which is not authenticated. */
+export const serviceWord = (name: string): string => (/^\w[\w.:@/-]{0,127}$/.test(name) ? name : 'NAME');
+
 /** For people to read, such as `mosquitto (192.168.1.83)`. Two services may have the same alias. */
 export const titleOf = ({ name, alias }: Pick<NamedService, 'name' | 'alias'>): string =>
   alias === undefined || alias === name ? name : `${alias} (${name})`;

@@ -1,6 +1,7 @@
 /** The rules about what the candidates of an address or an election have recorded in the cluster. No IO. */
 
 import { describePowerCut } from '../records/kept-files.ts';
+import { remedyForMissingFolder } from '../records/missing-folder.ts';
 import { lockOf } from '../records/names.ts';
 import { type Contest, countStarts, isDormant, nameOf, templateOf } from './contest.ts';
 import type { CandidateFacts, NewerFilesFacts, Party, SetbackFacts } from './facts.ts';
@@ -21,7 +22,6 @@ import {
   remedyForFailingService,
   remedyForHeldBackNode,
   remedyForLostFolder,
-  remedyForMissingFolder,
   remedyForNewerFiles,
   remedyForReadOnlyDisk,
   remedyForUnsavedHang,

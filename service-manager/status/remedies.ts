@@ -5,6 +5,7 @@
 
 import type { ClusterStatus } from '../../core/client/admin/status.ts';
 import { remedyForPowerCut } from '../records/kept-files.ts';
+import { serviceWord } from '../records/names.ts';
 import type { Advice, NewerFilesFacts, Unit } from './facts.ts';
 
 /** Servers probe each other several times in this time. */
@@ -40,8 +41,6 @@ export const adviseOnConflict = (address: string, mac: string): Advice => ({
   remedy: `find that MAC address in the router’s list of devices, and remove the address from that machine. If it runs bramble, run there:\n  sudo systemctl disable --now bramble-vip@${word(address, 'ADDRESS')}`,
 });
 
-/** A lock's name may be longer than a `word`. */
-const serviceWord = (name: string): string => (/^\w[\w.:@/-]{0,127}$/.test(name) ? name : 'NAME');
 const rescueCommand = (name: string): string => `sudo bramble failover rescue ${serviceWord(name)}`;
 export const startCommand = (name: string): string => `bramble failover start ${serviceWord(name)}`;
 
@@ -257,9 +256,6 @@ const showCommand = ({ kind, name }: { readonly kind: string; readonly name: str
 
 export const remedyForMissingPart = (service: Parameters<typeof showCommand>[0], model: string): string =>
   `set the service up alike on every node, because a node takes over even without the unit, the container or the command. To print the commands, run on ${word(model, 'a node that has it')}:\n  ${showCommand(service)}`;
-
-export const remedyForMissingFolder = (name: string): string =>
-  `give every node the service’s --folder, or, if its saved files are no longer needed, run: bramble folder delete ${serviceWord(name)}`;
 
 export const remedyForDifferences = (service: Parameters<typeof showCommand>[0]): string =>
   `unless you intend this, make the nodes alike, or the service may behave differently after a failover. To see a node’s settings, run there:\n  ${showCommand(service)}`;

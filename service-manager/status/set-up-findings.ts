@@ -1,10 +1,11 @@
 /** The rule about the nodes that lack a part of a service which another node has. No IO. */
 
+import { remedyForMissingFolder } from '../records/missing-folder.ts';
 import type { Part } from '../records/parts.ts';
 import type { Contest } from './contest.ts';
 import { missingParts } from './placed-set-ups.ts';
 import type { Finding } from './ranking.ts';
-import { remedyForMissingFolder, remedyForMissingPart } from './remedies.ts';
+import { remedyForMissingPart } from './remedies.ts';
 
 /** `model` is the node with the most parts. */
 export function findGaps({ setUps }: Contest): { place: string; parts: Part[]; model: string }[] {

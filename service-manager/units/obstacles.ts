@@ -2,9 +2,9 @@
 
 import type { Client } from '../../core/index.ts';
 import { hasSave, reportKey } from '../records/folders.ts';
+import { remedyForMissingFolder } from '../records/missing-folder.ts';
 import { partiesOf, placeSetUps } from '../status/placed-set-ups.ts';
 import { lockFacts } from '../status/read.ts';
-import { remedyForMissingFolder } from '../status/remedies.ts';
 import { readSetUps } from '../status/set-up-facts.ts';
 import { readNodes } from '../status/summary.ts';
 import { type Description, lockOfUnit } from './description.ts';
