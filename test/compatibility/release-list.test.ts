@@ -6,7 +6,7 @@ import { readText } from '../../docs/tools/files.ts';
 import { releasesTable } from '../../docs/tools/reference/releases.ts';
 
 test('the list of releases has every earlier release of the changelog', (t) => {
-  const [newest, ...earlier] = readText('CHANGELOG.md').match(/(?<=^## )\S+/gm) ?? [];
+  const [newest, ...earlier] = readText('CHANGELOG.md').match(/(?<=^## )\d\S+/gm) ?? [];
   const listed = RELEASES.map(({ version }): string => version).filter((version) => version !== newest);
   t.deepEqual(listed, earlier.reverse(), 'Add the release to sim/release-list.ts');
 });
