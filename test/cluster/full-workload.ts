@@ -63,10 +63,8 @@ export class Worker {
       await this.#useLogs();
       await this.#useLocks();
       await this.#useKeys();
-      if (this.#version() >= 4) {
-        await this.#useKeyedWrites();
-        await this.#useLeases();
-      }
+      await this.#useKeyedWrites();
+      await this.#useLeases();
       if (this.#version() >= 5) await this.#useClientId();
       await this.#client.kv.put(`${this.#name}/rounds`, `${this.#rounds + 1}`);
       this.#rounds++;
@@ -128,7 +126,7 @@ export class Worker {
   async #useKeys(): Promise<void> {
     const { kv } = this.#client;
     const key = `${this.#name}/changing`;
-    const value = 'v'.repeat(this.#version() >= 4 ? 60_000 : 2_000);
+    const value = 'v'.repeat(60_000);
     const { revision } = await kv.put(key, 'first');
     await kv.cas(key, 'first', value);
     await assert.rejects(kv.cas(key, 'first', 'x'), { reason: 'value-differs' });

@@ -1,16 +1,39 @@
-// One short pass from the latest release. release-upgrade.soak.ts adds snapshots, backups and the command line.
+// A cluster of the previous release with a service, a queue and a lock's holder is upgraded and rolled back, one node at
+// a time. release-upgrade.soak.ts adds snapshots, backups and the command line.
 
 import test from 'ava';
+import { CLUSTER_VERSION_MIN } from '#core/base/cluster-version.ts';
 import { CURRENT, previousRelease } from '../support/releases.ts';
 import { Upgrade } from './release-upgrade.ts';
 
-test('a cluster of the previous release is upgraded, rolled back once and raised to the new cluster version, and no request fails', async (t) => {
-  const old = await previousRelease();
-  const upgrade = await Upgrade.start(t, old);
-  await upgrade.replace('n1', CURRENT, 'kill');
-  await upgrade.lead('n1');
-  await upgrade.replace('n1', old, 'kill');
-  for (const id of ['n1', 'n2', 'n3']) await upgrade.replace(id, CURRENT, 'stop');
-  if (old.version < CURRENT.version) await upgrade.raise();
-  await upgrade.finish();
-});
+const old = await previousRelease();
+
+for (const version of [old.version, CLUSTER_VERSION_MIN - 1])
+  test(`starting at cluster version ${version}, an upgrade and a rollback lose no lock and no write`, async (t) => {
+    t.timeout(600_000);
+    const upgrade = await Upgrade.start(t, old, version);
+    const units = await upgrade.startUnits();
+    const hasQueues = version >= CLUSTER_VERSION_MIN;
+    if (hasQueues) await units.startWorkers(old);
+    await upgrade.replace('n1', CURRENT, 'stop');
+    // Today's server raises a lower version by itself as soon as it leads.
+    const serving = Math.max(version, CLUSTER_VERSION_MIN);
+    await upgrade.lead('n1', serving);
+    await upgrade.expectVersion(serving);
+    if (!hasQueues) await units.startWorkers(old);
+    await units.restart('n1', CURRENT);
+    for (const id of ['n2', 'n3']) {
+      await upgrade.replace(id, CURRENT, 'stop');
+      await units.restart(id, CURRENT);
+    }
+    for (const [id, how] of [
+      ['n1', 'kill'],
+      ['n2', 'stop'],
+      ['n3', 'stop'],
+    ] as const) {
+      await upgrade.replace(id, old, how);
+      await units.restart(id, old);
+    }
+    await units.finish(old);
+    await upgrade.finish();
+  });

@@ -1,8 +1,9 @@
-// A rolling upgrade from the real program of an earlier release, while clients of both programs run the full workload.
+// A rolling upgrade from the real program of the previous release, while clients of both programs run the full workload.
 
 import { cpSync } from 'node:fs';
 import { basename, join } from 'node:path';
 import type { ExecutionContext } from 'ava';
+import { CLUSTER_VERSION_MIN } from '#core/base/cluster-version.ts';
 import { RECORD_BYTES_MAX } from '#core/base/limits.ts';
 import type { Client } from '#core/index.ts';
 import { Cluster, type Member } from '../support/cluster.ts';
@@ -16,6 +17,7 @@ import {
 } from '../support/processes.ts';
 import { CURRENT, type Program } from '../support/releases.ts';
 import { type Acknowledged, verify, Worker } from './full-workload.ts';
+import { Units } from './release-units.ts';
 
 export interface Backup {
   readonly file: string;
@@ -30,34 +32,48 @@ export class Upgrade {
   readonly #workers: Worker[] = [];
   #version: number;
 
-  private constructor(t: ExecutionContext, old: Program, cluster: Cluster, client: Client) {
+  private constructor(t: ExecutionContext, old: Program, cluster: Cluster, client: Client, version: number) {
     this.#t = t;
     this.#old = old;
     this.cluster = cluster;
     this.#client = client;
-    this.#version = old.version;
+    this.#version = version;
   }
 
-  /** Bootstraps a cluster with the earlier release, and starts a worker with each library. */
-  static async start(t: ExecutionContext, old: Program): Promise<Upgrade> {
-    const cluster = await Cluster.start(t, 3, { run: { entry: old.entry }, flags: ['--files', '2'] });
-    const upgrade = new Upgrade(t, old, cluster, await cluster.connect(WAIT_TIMEOUT_MS));
+  /** Bootstraps a cluster with the previous release at cluster version `version`, and starts the workload. */
+  static async start(t: ExecutionContext, old: Program, version = old.version): Promise<Upgrade> {
+    const run = { entry: old.entry, environment: { BRAMBLE_CLUSTER_VERSION_MAX: `${version}` } };
+    const cluster = await Cluster.start(t, 3, { run, flags: ['--files', '2'] });
+    const upgrade = new Upgrade(t, old, cluster, await connect(t, old, cluster.addresses), version);
     await cluster.leader(upgrade.#client);
-    for (const program of [old, CURRENT]) {
-      const client = await upgrade.#connect(program, cluster.addresses);
-      const worker = new Worker(client, program.name, () => Math.min(program.version, upgrade.#version));
-      upgrade.#workers.push(worker);
-      t.teardown(() => void worker.stop());
-    }
-    await upgrade.work();
+    // Its servers then support a higher version, as after an earlier upgrade that nobody has followed with a raise.
+    cluster.run = { entry: old.entry };
+    if (version < old.version)
+      for (const member of cluster.members) await cluster.restart(upgrade.#client, member);
+    await upgrade.#startWorker(old);
+    await upgrade.expectVersion(version);
     return upgrade;
   }
 
-  async #connect(program: Program, servers: readonly string[]): Promise<Client> {
-    const client = await program.connect({ servers, insecure: true, timeoutMs: WAIT_TIMEOUT_MS });
-    // The servers may be gone by then, and nothing needs the session to be closed.
-    this.#t.teardown(() => void client.close().catch(() => {}));
-    return client;
+  async #startWorker(program: Program): Promise<void> {
+    const client = await connect(this.#t, program, this.cluster.addresses);
+    const worker = new Worker(client, program.name, () => Math.min(program.version, this.#version));
+    this.#workers.push(worker);
+    this.#t.teardown(() => void worker.stop());
+  }
+
+  /** Today's library joins the workload at the first version that it supports. */
+  async expectVersion(version: number): Promise<void> {
+    const has = async ({ id }: Member) => (await this.#number(id, 'cluster_version')) === version;
+    for (const member of this.cluster.members)
+      await eventually(() => has(member), `${member.id} is at version ${version}`);
+    this.#version = version;
+    if (this.#workers.length === 1 && version >= CLUSTER_VERSION_MIN) await this.#startWorker(CURRENT);
+    await this.work();
+  }
+
+  startUnits(): Promise<Units> {
+    return Units.start(this.#t, this.cluster, this.#client, this.#old);
   }
 
   get #acknowledged(): Acknowledged[] {
@@ -111,7 +127,8 @@ export class Upgrade {
     await this.work();
     const client = this.#client;
     const running = this.cluster.members.filter((member) => member.running !== null);
-    const direct = await this.#connect(
+    const direct = await connect(
+      this.#t,
       CURRENT,
       running.map(({ address }) => address),
     );
@@ -129,10 +146,12 @@ export class Upgrade {
     await client.logs.delete('bulk');
   }
 
-  async lead(id: string): Promise<void> {
+  /** Also waits for the cluster version `version`, since a leader may lose its term before it has raised it. */
+  async lead(id: string, version = this.#version): Promise<void> {
     await eventually(async () => {
       await this.#client.members.transferLeader(id).catch(() => {});
-      return (await this.cluster.leader(this.#client)).id === id;
+      const leads = (await this.cluster.leader(this.#client)).id === id;
+      return leads && (await this.#number(id, 'cluster_version')) === version;
     }, `${id} leads`);
     await this.work();
   }
@@ -164,7 +183,6 @@ export class Upgrade {
       await this.#output(writer, 'lock', 'job', '--ttl', '60s', '--', 'true');
       t.regex(await this.#output(reader, 'status'), /^n3 .* yes$/m);
       t.regex(await this.#output(reader, 'log', 'list'), /file_0/);
-      if (Math.min(this.#old.version, this.#version) < 4) continue;
       const [lease = ''] = (await this.#output(writer, 'lease', 'acquire', 'leased', '--ttl', '5m')).split(
         ' ',
       );
@@ -181,28 +199,23 @@ export class Upgrade {
   /** A lock, a lease and an idempotency key from before the raise are still valid after it. */
   async raise(): Promise<void> {
     const t = this.#t;
-    const client = await this.#connect(this.#old, this.cluster.addresses);
+    const client = await connect(this.#t, this.#old, this.cluster.addresses);
     const lock = await client.lock('across', { ttlMs: 300_000 });
-    const hasLeases = this.#version >= 4;
     const add = () => client.kv.add('across', 1, { idempotencyKey: 'across' });
-    const leased = hasLeases ? await client.leases.acquire('leased-across', { ttlMs: 300_000 }) : null;
-    if (hasLeases) await add();
+    const leased = await client.leases.acquire('leased-across', { ttlMs: 300_000 });
+    await add();
     // The raise is refused while a busy server is late with its heartbeat.
     await eventually(
       async () => (await this.#run(CURRENT, 'cluster-version', 'raise')).code === 0,
       'the raise',
     );
-    const isRaised = async () => (await this.#number('n1', 'cluster_version')) === CURRENT.version;
-    await eventually(isRaised, 'n1 has the new version');
-    this.#version = CURRENT.version;
+    await this.expectVersion(CURRENT.version);
     await client.kv.put('held', 'x', { lock });
     await lock.release();
-    if (leased !== null) {
-      t.is((await add()).value, 1);
-      for (const { leases } of [client, this.#client])
-        t.is((await leases.renew(leased.lease)).token, leased.token);
-      await client.leases.release(leased.lease);
-    }
+    t.is((await add()).value, 1);
+    for (const { leases } of [client, this.#client])
+      t.is((await leases.renew(leased.lease)).token, leased.token);
+    await client.leases.release(leased.lease);
     await this.work();
   }
 
@@ -212,9 +225,8 @@ export class Upgrade {
     this.#t.is(await cluster.stop(member), 0);
     cluster.run = { entry: this.#old.entry };
     const { code, stderr } = await cluster.begin(member).ended;
-    // Once a log has segments, the old program fails on DOWNGRADE_GUARD before it reads the cluster version.
     this.#t.not(code, 0);
-    this.#t.regex(stderr, /install the newer program again|EISDIR/);
+    this.#t.regex(stderr, /install the newer program again/);
     cluster.run = {};
     await cluster.launch(member);
     await this.#caughtUp(member);
@@ -226,7 +238,7 @@ export class Upgrade {
     return backup;
   }
 
-  /** Kills a server of the earlier release, and backs up a copy of its directory with the current program. */
+  /** Kills a server of the previous release, and backs up a copy of its directory with the current program. */
   async backUpDirectory(id: string): Promise<Backup> {
     const folder = temporaryFolder(this.#t);
     const backup = { file: join(folder, 'backup'), acknowledged: this.#acknowledged };
@@ -244,7 +256,7 @@ export class Upgrade {
     const listen = `127.0.0.1:${await freePort()}`;
     await this.#output(program, 'restore', file, '--data', dataDir, '--listen', listen);
     const server = await startServer(this.#t, { dataDir, listen, entry: program.entry });
-    const client = await this.#connect(CURRENT, [listen]);
+    const client = await connect(this.#t, CURRENT, [listen]);
     await verifySettled(client, acknowledged);
     await client.close();
     await server.kill();
@@ -261,12 +273,19 @@ export class Upgrade {
     await eventually(isTrimmed, 'retention has trimmed its logs');
     for (const member of this.cluster.members) {
       await this.#caughtUp(member);
-      await verifySettled(await this.#connect(CURRENT, [member.address]), acknowledged);
+      await verifySettled(await connect(this.#t, CURRENT, [member.address]), acknowledged);
       this.#t.true((await this.#number(member.id, 'internal-errors')) <= 0);
     }
     await this.cluster.verifyFiles([`${this.#old.name}-plain`, 'current-plain', 'current-guarded']);
     this.#t.log(acknowledged.map(({ name, rounds }) => `${name}: ${rounds} rounds`).join(', '));
   }
+}
+
+async function connect(t: ExecutionContext, program: Program, servers: readonly string[]): Promise<Client> {
+  const client = await program.connect({ servers, insecure: true, timeoutMs: WAIT_TIMEOUT_MS });
+  // The servers may be gone by then, and nothing needs the session to be closed.
+  t.teardown(() => void client.close().catch(() => {}));
+  return client;
 }
 
 /** Retention may still trim a log between the listing and the read. */
