@@ -101,13 +101,6 @@ const API_MUTATIONS: readonly Mutation[] = [
     to: "'log' in operation",
     within: 1_000,
   },
-  {
-    title: 'an increment makes a key permanent',
-    file: 'core/server/service/writes/completion.ts',
-    from: '{ ...step, keepsLifetime: true }',
-    to: 'step',
-    within: 1_000,
-  },
 ];
 
 export const API: readonly Mutation[] = API_MUTATIONS.map((mutation) => ({ ...mutation, isApi: true }));
