@@ -174,8 +174,17 @@ test('doctor, the agent and the console repeat each row, and the agent learns no
 
 /** What the agents of one cluster export. */
 function seriesOf(facts: Situation, cluster: string) {
-  const folders = facts.recipes.folders?.map((folder) => ({ ...folder, isUnsaved: folder.problem !== null }));
-  const recipes = { jobs: facts.recipes.jobs, consumers: [], folders, omitted: { consumers: 0, jobs: 0 } };
+  const folders = (facts.recipes.folders ?? []).map((folder) => ({
+    ...folder,
+    isUnsaved: folder.problem !== null,
+  }));
+  const recipes = {
+    jobs: facts.recipes.jobs,
+    consumers: [],
+    folders,
+    queues: [],
+    omitted: { consumers: 0, jobs: 0, queues: 0 },
+  };
   return ['n1', 'n2', 'n3'].flatMap((node, at) => {
     const input = {
       isResponsive: true,
