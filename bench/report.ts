@@ -88,35 +88,9 @@ export function updateReadme(readme: string, results: Results): string | null {
   return summary === null ? null : replaceSection(readme, SUMMARY_START, summary);
 }
 
-/** The format of earlier releases, whose clients shared one connection. */
-interface EarlierResults {
-  readonly rows: readonly {
-    readonly title: string;
-    readonly systems: readonly {
-      readonly system: string;
-      readonly figures: Readonly<Record<string, { median: number; least: number; most: number }>>;
-    }[];
-  }[];
-}
-
-function formatEarlierResults({ rows }: EarlierResults): string {
-  const lines = rows.flatMap(({ title, systems }) => [
-    title,
-    ...systems.map(({ system, figures }) => {
-      const parts = Object.entries(figures).map(
-        ([metric, each]) =>
-          `${metric} ${formatSpread({ median: each.median, min: each.least, max: each.most })}`,
-      );
-      return `  ${system}: ${parts.join(', ')}`;
-    }),
-  ]);
-  return `${lines.join('\n')}\n\nThese results come from an earlier method, so the manual was not changed.\n`;
-}
-
 /** Updates the page and the README from a results file. Returns the text for stdout. */
 export function writeReport(file: string): string {
-  const results = JSON.parse(readFileSync(file, 'utf8')) as Results | EarlierResults;
-  if (!('ciphers' in results)) return formatEarlierResults(results);
+  const results = JSON.parse(readFileSync(file, 'utf8')) as Results;
   writeFileSync(PAGE_FILE, updatePage(readFileSync(PAGE_FILE, 'utf8'), results));
   const readme = updateReadme(readFileSync(README_FILE, 'utf8'), results);
   if (readme === null)

@@ -1,7 +1,6 @@
 /**
- * The public entry `bramble/wrapper`. Turns this process into the wrapper if the command line is `lock NAME -- CMD`.
- * CMD cannot start until both the wrapper and its watcher have, so the program calls this before it loads anything
- * else.
+ * Turns this process into the wrapper if the command line is `lock NAME -- CMD`. CMD cannot start until both the wrapper
+ * and its watcher have, so the program calls this before it loads anything else.
  */
 
 import process from 'node:process';

@@ -1,4 +1,4 @@
-// Rewrites what esbuild and tsc emit, for pack.ts and the build of the whole npm package.
+// Rewrites what esbuild and tsc emit for pack.ts.
 
 /**
  * Makes a CommonJS bundle load Node's own modules without `require` where it can. An application that is bundled as an

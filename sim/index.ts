@@ -1,4 +1,4 @@
-/** The package entry `bramble/sim`: tools to generate a workload, record its history and check it. */
+/** The tools with which the lab generates a workload, records its history and checks it. */
 
 export * from '../checker/index.ts';
 export { Prng } from '../core/base/prng.ts';

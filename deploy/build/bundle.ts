@@ -36,7 +36,7 @@ export function setEnvironment(environment: Readonly<Record<string, string>>): s
 }
 
 /** The npm package runs on the host's Node. */
-export const FOR_NODE_20 = { target: 'node20', inject: [`${ROOT}/deploy/build/node20.ts`] };
+const FOR_NODE_20 = { target: 'node20', inject: [`${ROOT}/deploy/build/node20.ts`] };
 
 export function bundleOptions(isFile: boolean) {
   return {

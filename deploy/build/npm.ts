@@ -3,14 +3,10 @@
 // the output.
 
 import { execFileSync } from 'node:child_process';
-import { mkdirSync, readFileSync, renameSync, rmSync, writeFileSync } from 'node:fs';
+import { mkdirSync, renameSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import process from 'node:process';
-import { build } from 'esbuild';
-import { withoutBuiltinRequires } from '../../core/pack-rewrites.ts';
-import { FOR_NODE_20 } from './bundle.ts';
 import { programCopyrightText } from './copyright.ts';
-import { writeEntryTypes } from './entry-types.ts';
 import { identityOfCheckout } from './identity.ts';
 import { splitProgram } from './launcher.ts';
 import { ROOT } from './places.ts';
@@ -25,19 +21,5 @@ writeFileSync(join(staging, 'COPYRIGHT'), programCopyrightText());
 const { main, assets } = await splitProgram(identityOfCheckout(), {}, true);
 for (const [name, content] of Object.entries({ ...assets, 'main.js': main }))
   writeFileSync(join(staging, name), content);
-const entries = join(staging, 'entries.js');
-await build({
-  entryPoints: [join(ROOT, 'bin', 'entries', 'sources.ts')],
-  outfile: entries,
-  bundle: true,
-  platform: 'node',
-  format: 'cjs',
-  ...FOR_NODE_20,
-  keepNames: true,
-  define: { 'import.meta.url': 'undefined' },
-  logLevel: 'warning',
-});
-writeFileSync(entries, withoutBuiltinRequires(readFileSync(entries, 'utf8')));
-writeEntryTypes(join(staging, 'types'));
 rmSync(destination, { recursive: true, force: true });
 renameSync(staging, destination);

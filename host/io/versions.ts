@@ -28,7 +28,7 @@ export function describeAvailableRaise(status: ClusterStatus): string | null {
   const features = Object.entries(VERSION_FEATURES).filter(
     ([introducedIn]) => Number(introducedIn) > version && Number(introducedIn) <= highest,
   );
-  const summary =
-    features.length === 0 ? `version ${highest}` : features.map(([, description]) => description).join('; ');
-  return `every server supports cluster version ${highest}, but the cluster uses ${version}; raising it enables: ${summary}`;
+  const due = `every server supports cluster version ${highest}, but the cluster uses ${version}`;
+  if (features.length === 0) return due;
+  return `${due}; raising it enables: ${features.map(([, description]) => description).join('; ')}`;
 }

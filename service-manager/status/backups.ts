@@ -37,7 +37,7 @@ export interface ClusterBackups {
   readonly failures: readonly { readonly node: string; readonly step: 'local' | 'remote' }[];
 }
 
-/** `facts` is undefined if the member's agent does not respond or is too old. */
+/** `facts` is undefined if the member's agent does not respond. */
 export type MemberBackups = readonly { readonly node: string; readonly facts: BackupFacts | undefined }[];
 
 const newestOf = (all: readonly Made[]): Made | null => all.toSorted((a, b) => a.ageMs - b.ageMs)[0] ?? null;

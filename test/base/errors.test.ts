@@ -23,7 +23,7 @@ const CLASSES = {
 const classesOf = (error: Error): string[] =>
   Object.entries(CLASSES).flatMap(([name, type]) => (error instanceof type ? [name] : []));
 
-test("BrambleError: each error is an instance of its category's class, and of the class that earlier releases threw", (t) => {
+test("BrambleError: each error is an instance of its category's class, and a refusal also of RefusedError", (t) => {
   t.deepEqual(classesOf(new UsageError('x')), ['UsageError']);
   t.deepEqual(classesOf(new UnreachableError('x')), ['UnavailableError', 'UnreachableError']);
   t.deepEqual(classesOf(new RefusedError('x', 5, 'disk-full')), ['UnavailableError', 'RefusedError']);

@@ -1,7 +1,6 @@
 // The benchmark page and the README report what a run measured, with units and spread, and name what it did not.
 
-import { readFileSync, writeFileSync } from 'node:fs';
-import { join } from 'node:path';
+import { readFileSync } from 'node:fs';
 import test from 'ava';
 import {
   describeConditions,
@@ -10,12 +9,10 @@ import {
   RESULTS_FILE,
   updatePage,
   updateReadme,
-  writeReport,
 } from '../../bench/report.ts';
 import { type Metric, type Results, type Row, type Sample, spread } from '../../bench/results.ts';
 import { figure, largeRows } from '../../bench/summary.ts';
 import { comparisonTable } from '../../bench/table.ts';
-import { temporaryFolder } from '../support/processes.ts';
 
 function row(id: string, systems: Record<string, Sample[]>, rest: Partial<Row> = {}): Row {
   const series = Object.entries(systems).map(([system, samples]) => ({ system, samples }));
@@ -149,13 +146,6 @@ test('the benchmark page and the README match the stored results', (t) => {
   t.is(updatePage(page, stored), page);
   const readme = readFileSync(README_FILE, 'utf8');
   t.is(updateReadme(readme, stored), readme);
-});
-
-test('writeReport: prints the results of an earlier release', (t) => {
-  const file = join(temporaryFolder(t), 'results.json');
-  const systems = [{ system: 'etcd (Go)', figures: { perSecond: { median: 200, least: 100, most: 300 } } }];
-  writeFileSync(file, JSON.stringify({ rows: [{ id: 'lock-1', title: 'one client', systems }] }));
-  t.regex(writeReport(file), /^one client\n {2}etcd \(Go\): perSecond 200 \(100–300\)\n\n.*not changed/);
 });
 
 test('spread: the median of an even number of values lies between the two middle ones', (t) => {

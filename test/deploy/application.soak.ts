@@ -28,15 +28,11 @@ test.serial('publint and arethetypeswrong find no problem', async (t) => {
 test.serial('every entry has types, whose classes are those of the library', async (t) => {
   const { write, run } = installed();
   const text = `import type { Client } from 'bramble';
-    import { type Command, EXIT } from 'bramble/cli';
-    import { FAULT_KINDS } from 'bramble/faults';
-    import { RecordedClient } from 'bramble/sim';
+    import { RpcConnection } from 'bramble/rpc';
     import { startServer } from 'bramble/testing';
-    import { startWrapper } from 'bramble/wrapper';
-    export const record = (client: Client): ConstructorParameters<typeof RecordedClient>[0] => client;
     export const open = async (): Promise<Client> => (await startServer()).connect();
     // @ts-expect-error
-    export const wrong: [Command, string, string, string] = [1, EXIT, FAULT_KINDS, startWrapper];`;
+    export const wrong: string = RpcConnection;`;
   const files = ['typed.mts', 'typed.cts'];
   for (const file of files) write(file, text);
   const typeRoots = [join(ROOT, 'node_modules/@types')];
@@ -52,10 +48,9 @@ test.serial('a bundle runs by itself in both formats, and has each class once', 
   write(
     'main.mjs',
     `import { LockLostError } from 'bramble';
-    import { FAULT_KINDS } from 'bramble/faults';
     import { LockLostError as RpcError } from 'bramble/rpc';
     import required from './required.cjs';
-    if (required.LockLostError !== LockLostError || RpcError !== LockLostError || !FAULT_KINDS) process.exit(3);
+    if (required.LockLostError !== LockLostError || RpcError !== LockLostError) process.exit(3);
     ${ENCRYPTED_PROGRAM}`,
   );
   const args = [server.address, server.environment.BRAMBLE_KEY_FILE!];

@@ -52,8 +52,6 @@ const PROGRAMS: Readonly<Record<string, string>> = {
   'use.mjs': `import * as library from 'bramble'; import { RpcConnection } from 'bramble/rpc';
     import { createRequire } from 'node:module';
     if (createRequire(import.meta.url)('bramble').BrambleError !== library.BrambleError) process.exit(3);
-    for (const entry of ['cli', 'wrapper', 'faults', 'sim'])
-      if (Object.values(await import('bramble/' + entry)).includes(undefined)) process.exit(4);
     ${USE}`,
   'use.cjs': `const library = require('bramble'); const { RpcConnection } = require('bramble/rpc');
     (async () => { ${USE} })();`,

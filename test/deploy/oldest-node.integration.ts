@@ -8,13 +8,7 @@ import { ROOT } from '../../deploy/build/places.ts';
 import { npmTools, OLDEST_NODE } from '../support/npm-tools.ts';
 import { startProgram, temporaryFolder } from '../support/processes.ts';
 
-const ENTRIES = [
-  'bin/start.ts',
-  'bin/entries/sources.ts',
-  'core/index.ts',
-  'core/rpc.ts',
-  'core/testing/index.ts',
-];
+const ENTRIES = ['bin/start.ts', 'core/index.ts', 'core/rpc.ts', 'core/testing/index.ts'];
 
 /** Node 20 has the well-formed strings of ES2024, and deploy/build/node20.ts supplies the other two. */
 const LIBRARIES = ['es2023', 'es2024.string', 'es2024.promise', 'es2024.collection', 'esnext.disposable'];

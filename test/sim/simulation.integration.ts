@@ -76,7 +76,7 @@ test.serial(
 );
 
 test.serial(
-  'simulate: earlier releases run beside this one, through upgrades, rollbacks and idleness',
+  'simulate: the previous release runs beside this one, through upgrades, rollbacks and idleness',
   async (t) => {
     const faults: string[] = [];
     for (const seed of [1, 2, 3]) {
@@ -88,10 +88,13 @@ test.serial(
   },
 );
 
-test.serial('simulate: the recipes keep their guarantees on the servers of earlier releases', async (t) => {
-  for (const seed of [1, 2])
-    t.is((await runSeed(seed, { scenarios: ['recipes', 'mixed-releases'] })).failure, null, `seed ${seed}`);
-});
+test.serial(
+  'simulate: the recipes keep their guarantees on the servers of the previous release',
+  async (t) => {
+    for (const seed of [1, 2])
+      t.is((await runSeed(seed, { scenarios: ['recipes', 'mixed-releases'] })).failure, null, `seed ${seed}`);
+  },
+);
 
 test('simulate: an unknown scenario is refused with the known names', async (t) => {
   await t.throwsAsync(runSeed(1, { scenarios: ['idel'] }), { message: /no scenario "idel".* idle,/ });

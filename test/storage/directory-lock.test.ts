@@ -168,14 +168,14 @@ test('openStorage: on a Mac, a process that reuses the id of a dead owner does n
   t.is(taken?.processId, 77);
   starts.set(77, 'alive Thu Dec 24 17:55:00 2026');
   const storage = await openTest(directory, { fileSystem });
-  // Release a7961ef expects exactly this word for a living process.
+  // Any other word would mean a dead process.
   t.is(await readlink(`${directory}/lock`), `${process.pid} alive`);
   await t.throwsAsync(openTest(directory, { fileSystem }), {
     message: new RegExp(`process ${process.pid} has`),
   });
   await storage.close();
   t.false((await readdir(directory)).some((name) => name.startsWith('lock')));
-  // An older program's link gives only the process id.
+  // Without `lock-0`, the link gives only the process id.
   await symlink('77 alive', `${directory}/lock`);
   const unknown = await t.throwsAsync(openTest(directory, { fileSystem }), {
     instanceOf: DirectoryInUseError,

@@ -128,10 +128,3 @@ for (const [folder, order] of Object.entries(ORDERS))
       );
     t.deepEqual(upward, []);
   });
-
-test('cli/index.ts: only the entry of the package imports it', (t) => {
-  const importers = repositoryPaths().filter(
-    (path) => path.endsWith('.ts') && importedPaths(readSource(path)).includes('cli/index.ts'),
-  );
-  t.deepEqual(importers, ['bin/entries/sources.ts']);
-});

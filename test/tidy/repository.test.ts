@@ -49,17 +49,6 @@ for (const [entry, module] of Object.entries({ index: 'index', rpc: 'rpc', testi
   });
 }
 
-for (const entry of ['cli', 'wrapper', 'faults', 'sim']) {
-  test(`bramble/${entry}: every listed name exists in the sources`, async (t) => {
-    const names = Object.entries(await import(`bramble/${entry}`));
-    t.true(names.length > 0);
-    t.deepEqual(
-      names.filter(([, value]) => value === undefined),
-      [],
-    );
-  });
-}
-
 test('CONTRIBUTING.md: every dependency of root and agent has its reason', (t) => {
   const dependencies = ['package.json', 'agent/package.json'].flatMap((path) =>
     dependenciesOf(manifest(path)),

@@ -2,7 +2,7 @@
 
 import { utf8Text } from '../../base/bytes.ts';
 
-/** `identity` identifies the log's incarnation; '' if the servers are too old to report it. */
+/** `identity` identifies the log's incarnation; '' stands for the current one. */
 export function cursorAt(offset: number, identity: string): string {
   return `${offset}@${identity}`;
 }

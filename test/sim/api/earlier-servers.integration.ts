@@ -1,4 +1,4 @@
-// Today's client gathers concurrent appends on the servers of earlier releases, and the model explains every result.
+// Today's client gathers concurrent appends on the servers of the previous release, and the model explains every result.
 
 import test from 'ava';
 import { runApiSeed } from '#sim/cli/run-seed.ts';

@@ -61,7 +61,7 @@
   ansible.builtin.include_tasks: grafana.yml
   when: "'grafana' in monitoring_wanted"
 
-# These go in the environment, because an older agent would reject unknown configuration keys.
+# These go in a file of their own, because the role bramble writes the agent's configuration.
 - name: Give the console the URLs of Prometheus and Grafana
   ansible.builtin.copy:
     # The last expression keeps the content a string. From ansible-core 2.19 on, a template without output is null.

@@ -158,7 +158,6 @@ try {
       const file = `/etc/bramble/${settingsFile(id)}`;
       if (random.chance(0.25) && existsSync(file)) appendFileSync(file, `${random.pick(HAND_EDITS)}\n`);
       const present = readSettings(id);
-      // Release 0.13.0 has no probe, so most series go without one, and can be compared with it.
       const step = drawStep(random, id, present, at > STEPS / 2, seed % 7 === 1);
       await checkStep(id, step).catch((cause: unknown) => {
         throw new Error(`Seed ${seed}, ${unitName(id)}: ${JSON.stringify({ present, step })}`, { cause });

@@ -1,4 +1,0 @@
-// require('bramble/cli')
-'use strict';
-
-module.exports = require('./load.cjs').cli;

@@ -1,4 +1,0 @@
-// require('bramble/faults')
-'use strict';
-
-module.exports = require('./load.cjs').faults;

@@ -1,4 +1,0 @@
-// require('bramble/sim')
-'use strict';
-
-module.exports = require('./load.cjs').sim;

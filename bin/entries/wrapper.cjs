@@ -1,4 +1,0 @@
-// require('bramble/wrapper')
-'use strict';
-
-module.exports = require('./load.cjs').wrapper;
