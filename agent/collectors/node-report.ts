@@ -73,19 +73,16 @@ const report = z.object({
   ),
   leaseExpiries: number,
   lateAppendsRefused: number,
-  incidents: z._default(
-    list(
-      z.object({
-        number,
-        type: text,
-        lock: text,
-        token: number,
-        client: z.optional(text),
-        currentToken: z.nullable(number),
-        currentClient: z.optional(text),
-      }),
-    ),
-    [],
+  incidents: list(
+    z.object({
+      number,
+      type: text,
+      lock: text,
+      token: number,
+      client: z.optional(text),
+      currentToken: z.nullable(number),
+      currentClient: z.optional(text),
+    }),
   ),
   committedPerSecond: z.nullish(number),
   units: z.optional(

@@ -18,7 +18,7 @@ const Scenario = object({
   text,
   operations: object({ ok: count, refused: count, unknown: count }),
   violations: count,
-  recoveredAfterMs: z._default(z.nullable(count), null),
+  recoveredAfterMs: z.nullable(count),
   standstill: z.optional(object({ ms: count, faults: texts, what: text })),
   stalledForMs: z.optional(count),
   pausable: z.optional(texts),

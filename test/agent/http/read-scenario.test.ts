@@ -4,12 +4,18 @@ import test from 'ava';
 import { readScenario } from '../../../agent/http/read-scenario.ts';
 
 const operations = { ok: 1, refused: 0, unknown: 0 };
-const MINIMAL = { name: 'lab', state: 'running', text: '', operations, violations: 0 } as const;
+const MINIMAL = {
+  name: 'lab',
+  state: 'running',
+  text: '',
+  operations,
+  violations: 0,
+  recoveredAfterMs: null,
+} as const;
 
-test('readScenario: accepts the report of another release, with fewer or with additional fields', (t) => {
-  const expected = { ...MINIMAL, recoveredAfterMs: null };
-  t.deepEqual(readScenario(MINIMAL), expected);
-  t.deepEqual(readScenario({ ...MINIMAL, addedLater: 1 }), expected);
+test('readScenario: accepts a report without the optional fields, or with additional ones', (t) => {
+  t.deepEqual(readScenario(MINIMAL), MINIMAL);
+  t.deepEqual(readScenario({ ...MINIMAL, addedLater: 1 }), MINIMAL);
 });
 
 test('readScenario: an error names the field and the expected value', (t) => {
