@@ -1,12 +1,24 @@
-/** Converts times with the IANA time zone database. A local time is in milliseconds since 1970, read as if it were UTC. */
+/**
+ * Converts times to a time zone, which is an IANA name or the result of `zoneOfRule`. A local time is in milliseconds
+ * since 1970, read as if it were UTC.
+ */
+
+import { ruleOffsetMs } from './zone-rules.ts';
+
+const RULE_PREFIX = 'TZ=';
 
 /** A formatter is expensive to create, and one call of a job converts all the times in its history. */
 let last: { readonly timeZone: string; readonly format: Intl.DateTimeFormat } | undefined;
 
+export const zoneOfRule = (rule: string): string => RULE_PREFIX + rule;
+
+export const isRuleZone = (timeZone: string): boolean => timeZone.startsWith(RULE_PREFIX);
+
+/** Whether this is an IANA name that Intl knows. */
 export function isKnownZone(timeZone: string): boolean {
   try {
     localTime(0, timeZone);
-    return true;
+    return !isRuleZone(timeZone);
   } catch {
     return false;
   }
@@ -16,6 +28,7 @@ export function isKnownZone(timeZone: string): boolean {
 export function localTime(timeMs: number, timeZone: string): number {
   // Intl loads its data at the first use, which is slow on a Raspberry Pi.
   if (timeZone === 'UTC') return timeMs;
+  if (isRuleZone(timeZone)) return timeMs + ruleOffsetMs(timeMs, timeZone.slice(RULE_PREFIX.length));
   if (last?.timeZone !== timeZone)
     last = { timeZone, format: new Intl.DateTimeFormat('en-US', { timeZone, timeZoneName: 'longOffset' }) };
   const { format } = last;

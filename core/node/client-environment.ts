@@ -19,7 +19,7 @@ export const nodeHost = {
     return hostname();
   },
   now: (): number => Date.now(),
-  timeZone: (): string | null => machineTimeZone(),
+  timeZone: (): string => machineTimeZone(),
 };
 
 /**

@@ -1,29 +1,29 @@
 // The command and Python take a job's time zone from the machine, also beside the command of the previous release.
 
-import { writeFileSync } from 'node:fs';
+import { cpSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import test from 'ava';
 import { machineTimeZone } from '#core/node/time-zone.ts';
 import { startGateway } from '../support/gateways.ts';
-import { bramble, startServer } from '../support/processes.ts';
+import { bramble, startServer, temporaryFolder } from '../support/processes.ts';
 import { pythonFolder, startPython } from '../support/python.ts';
 import { previousRelease } from '../support/releases.ts';
 
 const CLOCK = `const now = Date.now, shift = Date.parse(process.env.WALL_CLOCK) - now();
 Date.now = () => now() + shift;`;
 
-test('machineTimeZone: returns the system’s name of a zone, and null for a rule', (t) => {
-  const settings = [
-    '',
-    'UTC0',
-    'Etc/UTC',
-    ':Asia/Kolkata',
-    'CET-1CEST,M3.5.0,M10.5.0/3',
-    'GMT+3',
-    '/nonexistent',
-  ];
-  t.deepEqual(settings.map(machineTimeZone), ['UTC', 'UTC', 'UTC', 'Asia/Kolkata', null, null, null]);
-  t.is(machineTimeZone('/usr/share/zoneinfo/Europe/Berlin'), 'Europe/Berlin');
+test('machineTimeZone: returns the system’s name of a zone, or else its rule, or else UTC', (t) => {
+  for (const setting of ['', 'UTC0', 'Etc/UTC', '/nonexistent', 'Nonsense', '/usr/share/zoneinfo/UTC'])
+    t.is(machineTimeZone(setting), 'UTC', setting);
+  for (const setting of [':Asia/Kolkata', 'posix/Asia/Kolkata', '/usr/share/zoneinfo/Asia/Kolkata'])
+    t.is(machineTimeZone(setting), 'Asia/Kolkata', setting);
+  for (const rule of ['CET-1CEST,M3.5.0,M10.5.0/3', 'GMT+3']) t.is(machineTimeZone(rule), `TZ=${rule}`);
+  // A copy, and a file that is mounted over that of UTC.
+  for (const name of ['localtime', 'zoneinfo/Etc/UTC']) {
+    const path = join(temporaryFolder(t), name);
+    cpSync('/usr/share/zoneinfo/Asia/Tokyo', path, { dereference: true });
+    t.is(machineTimeZone(path), 'TZ=JST-9', name);
+  }
 });
 
 test('each month runs once, east and west of UTC, whether the command, Python or the previous release calls', async (t) => {
@@ -69,6 +69,13 @@ print(json.dumps(months))`;
   t.is(await command('often', london, '2031-03-15T00:00Z', old.entry), '2031-03');
   t.deepEqual(await python('often', [london, '2031-04-01T00:00:02+01:00']), ['2031-04']);
   t.is(await command('often', london, '2031-04-01T00:00:02Z', old.entry), '');
+
+  // A zone without a name is recorded as UTC, which every caller can read.
+  const londonRule = 'GMT0BST,M3.5.0/1,M10.5.0';
+  t.is(await command('rule', londonRule, '2031-03-01T00:00:02Z'), '2031-03');
+  t.is(await command('rule', londonRule, '2031-04-01T00:00:02+01:00'), '2031-04');
+  t.is(await command('rule', londonRule, '2031-04-01T00:00:03+01:00', old.entry), '');
+  t.deepEqual(await python('rule', [londonRule, '2031-04-01T00:00:04+01:00']), ['']);
 
   const rule = 'EST5EDT,M3.2.0,M11.1.0';
   t.is(await command('west', 'America/New_York', '2031-04-01T00:00:02Z', old.entry), '2031-04');

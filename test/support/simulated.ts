@@ -141,12 +141,7 @@ export function inCluster<T>(
 }
 
 /** Starts a client whose wall clock now shows `time`. `pause` and `cutOff` return the function that ends the fault. */
-export function startNode(
-  cluster: Cluster,
-  name: string,
-  time = '2027-01-10T03:00:00Z',
-  zone: string | null = 'UTC',
-) {
+export function startNode(cluster: Cluster, name: string, time = '2027-01-10T03:00:00Z', zone = 'UTC') {
   const { events } = cluster;
   const offsetMs = Date.parse(time) - events.now;
   const { client, life } = cluster.connect({

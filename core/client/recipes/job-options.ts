@@ -17,8 +17,8 @@ export interface Host {
   readonly name: string;
   /** The wall-clock time in milliseconds since 1970. */
   now(): number;
-  /** The IANA name of its time zone, or null if that has none. Without this method, the zone is UTC. */
-  timeZone?(): string | null;
+  /** The IANA name of its time zone, or else `TZ=` and a POSIX rule. Without this method, the zone is UTC. */
+  timeZone?(): string;
 }
 
 /** The options of `jobs.once`. Those of `client.lock` apply to the wait for another node's run. */
@@ -116,21 +116,17 @@ export function planJob(options: JobOptions, host: Host, action: string): JobPla
   const nowMs = host.now();
   checkWallClock(nowMs, action);
   const hasOwnZone = options.timeZone !== undefined;
-  const { timeZone = zoneOn(host, everyMs, undefined) ?? 'UTC' } = options;
-  if (!isKnownZone(timeZone))
+  const { timeZone = zoneOn(host, everyMs, undefined) } = options;
+  if (hasOwnZone && !isKnownZone(timeZone))
     throw invalidOptionError('timeZone', timeZone, 'an IANA time zone such as "Europe/Berlin"');
   return { calledAt: nowMs, everyMs, everyMonths, timeZone, hasOwnZone, attempts, overdueAfterMs, node };
 }
 
-function zoneOn(host: Host, everyMs: number, recorded: string | undefined): string | null {
-  return defaultZone(everyMs, recorded, () => (host.timeZone ? host.timeZone() : 'UTC'));
+function zoneOn(host: Host, everyMs: number, recorded: string | undefined): string {
+  return defaultZone(everyMs, recorded, () => host.timeZone?.() ?? 'UTC');
 }
 
 /** The time zone of a call, once it has read the zone that the job has `recorded`. */
-export function zoneOf(plan: JobPlan, recorded: string | undefined, host: Host, action: string): string {
-  const zone = plan.hasOwnZone ? plan.timeZone : zoneOn(host, plan.everyMs, recorded);
-  if (zone !== null) return zone;
-  throw new UsageError(
-    `${action}: this machine's time zone has no IANA name; give the job a time zone, such as "Europe/Berlin"`,
-  );
+export function zoneOf(plan: JobPlan, recorded: string | undefined, host: Host): string {
+  return plan.hasOwnZone ? plan.timeZone : zoneOn(host, plan.everyMs, recorded);
 }

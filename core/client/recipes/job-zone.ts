@@ -7,22 +7,24 @@
  * `claimRun` and `timeToStore` then choose an `at` for which both zones agree that the period is done.
  */
 
-import { isKnownZone, localTime } from '../../base/time-zones.ts';
+import { isKnownZone, isRuleZone, localTime } from '../../base/time-zones.ts';
 import { type AttemptedPeriod, HOUR_MS, periodAt, type Schedule } from './periods.ts';
 
 /** Two calls of a timer that fires once in each period may be this much less than a period apart. */
 const TIMER_SLACK_MS = 300_000;
 
-/** Null if the machine's zone is needed, but has no name. */
 export function defaultZone(
   everyMs: number,
   recorded: string | undefined,
-  machineZone: () => string | null,
-): string | null {
+  machineZone: () => string,
+): string {
   if (recorded !== undefined && recorded !== 'UTC' && isKnownZone(recorded)) return recorded;
   // Such periods are the same in all zones.
   return everyMs <= HOUR_MS ? 'UTC' : machineZone();
 }
+
+/** Other callers could not read a zone without a name. UTC makes each of them use its own machine's zone. */
+export const zoneToStore = (timeZone: string): string => (isRuleZone(timeZone) ? 'UTC' : timeZone);
 
 /** Whether a call at `at` follows `run` within the same UTC period, and is too early to be a timer's next call. */
 function followsSoon(run: AttemptedPeriod, at: number, schedule: Schedule): boolean {

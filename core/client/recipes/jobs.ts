@@ -28,7 +28,7 @@ import {
   recordForms,
   runningKey,
 } from './job-record.ts';
-import { claimRun, timeToStore } from './job-zone.ts';
+import { claimRun, timeToStore, zoneToStore } from './job-zone.ts';
 import { JOBS_PREFIX, lockName, unexpectedValueError } from './layout.ts';
 import {
   type AttemptedPeriod,
@@ -104,7 +104,7 @@ interface DuePeriod extends Stored {
 const settingsOf = ({ everyMs, everyMonths, timeZone, overdueAfterMs }: JobPlan) => ({
   everyMs,
   everyMonths,
-  timeZone,
+  timeZone: zoneToStore(timeZone),
   overdueAfterMs,
 });
 
@@ -182,7 +182,7 @@ export class Jobs {
         onOutage,
         waitMs: startWaitMs,
       });
-      const zoned = { ...plan, timeZone: zoneOf(plan, stored.record?.timeZone, this.#host, action) };
+      const zoned = { ...plan, timeZone: zoneOf(plan, stored.record?.timeZone, this.#host) };
       const at = Math.floor(intendedTime(historyFor(stored.record, zoned), plan.calledAt, zoned));
       const warn = fullTableWarning(
         this.#startup.logger,
@@ -201,7 +201,7 @@ export class Jobs {
       for (;;) {
         const latest = await this.#read(key, action);
         // A node in another zone may have made the job's first run meanwhile.
-        const timeZone = zoneOf(plan, latest.record?.timeZone, this.#host, action);
+        const timeZone = zoneOf(plan, latest.record?.timeZone, this.#host);
         const current = { ...call, timeZone, period: periodAt(at, { ...call, timeZone }) };
         const due = await this.#check(current, latest);
         if (due.type === 'skipped') return due;

@@ -72,6 +72,9 @@ test('a standby without --folder leaves the queue once another node has made the
   await holder.line(/^has first$/);
   await eventually(() => hasWaiters(0), 'it leaves the queue');
   t.is(bare.stdout, '');
+  // Once the test has deleted its folder, the holder would retry its final save for a whole TTL.
+  holder.kill('SIGTERM');
+  await holder.ended;
 });
 
 test('a holder without --folder keeps running when a save appears, and status names both remedies', async (t) => {

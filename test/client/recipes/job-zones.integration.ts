@@ -11,6 +11,7 @@ const HOUR_MS = 3_600_000;
 const DAY_MS = 24 * HOUR_MS;
 const DAILY = { everyMs: DAY_MS };
 const MONTHLY = { everyMonths: 1 };
+const RULE = 'TZ=JST-9';
 /** With the UTC offset of each in January. */
 const ZONES = { 'Europe/Berlin': 1, 'Pacific/Auckland': 13, 'America/New_York': -5, 'Pacific/Honolulu': -10 };
 
@@ -113,17 +114,18 @@ test('in New York, the first call after an upgrade runs although summer time has
 test('a call uses its own zone, or else the recorded one unless that is UTC, or else the machine’s', async (t) => {
   await inCluster(async ({ cluster, a }) => {
     let day = 10;
-    const zoneAfter = async (machine: string | null, options: JobOptions = DAILY, job = 'job') => {
+    const zoneAfter = async (machine: string, options: JobOptions = DAILY, job = 'job') => {
       const { client } = startNode(cluster, 'pi', `2027-01-${(day += 2)}T12:00Z`, machine);
       await client.jobs.once(job, options, () => {});
       return (await a.jobs.list()).find(({ name }) => name === job)?.timeZone;
     };
-    await t.throwsAsync(zoneAfter(null), { name: 'UsageError', message: /no IANA name/ });
+    t.is(await zoneAfter(RULE), 'UTC');
+    await t.throwsAsync(zoneAfter('UTC', { ...DAILY, timeZone: RULE }), { message: /not an IANA time zone/ });
     t.is(await zoneAfter('Asia/Tokyo', { ...DAILY, timeZone: 'UTC' }), 'UTC');
     t.is(await zoneAfter('Asia/Tokyo'), 'Asia/Tokyo');
-    for (const machine of ['UTC', 'America/Lima', null]) t.is(await zoneAfter(machine), 'Asia/Tokyo');
+    for (const machine of ['UTC', 'America/Lima', RULE]) t.is(await zoneAfter(machine), 'Asia/Tokyo');
     t.is(await zoneAfter('Asia/Tokyo', { ...DAILY, timeZone: 'America/Lima' }), 'America/Lima');
-    t.is(await zoneAfter(null, { everyMs: HOUR_MS }, 'hourly'), 'UTC');
+    t.is(await zoneAfter('Asia/Tokyo', { everyMs: HOUR_MS }, 'hourly'), 'UTC');
   });
 });
 
