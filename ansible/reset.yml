@@ -25,6 +25,7 @@
             {{ host }}: bramble with its data, keys and /var/backups/bramble{{ reset_monitoring[host] }}
           {% endfor %}
           To keep the data, stop here, run bramble backup FILE, and copy the file to another machine.
+          Also copy any backups of earlier clusters, which sudo bramble doctor lists, because they may be the last.
           Type yes to continue
       register: reset_answer
       run_once: true

@@ -26,7 +26,7 @@ import { commitDraft, removeFile } from '../../core/node/durable-files.ts';
 import { writeAll } from '../../core/storage/fs/descriptors.ts';
 import type { SnapshotBytes } from '../../core/wire/peer-codec.ts';
 import { CommandError, EXIT, wrongUsage } from '../../host/process/exit.ts';
-import { BACKUP_MAGIC as MAGIC, readOrigin } from './backup-origin.ts';
+import { BACKUP_MAGIC as MAGIC, readOrigin, supersedes } from './backup-origin.ts';
 
 const CHUNK_BYTES = 1_048_576;
 const BLOCK_OVERHEAD_BYTES = 8;
@@ -58,17 +58,14 @@ async function checkReplaceable(file: string, path: string): Promise<void> {
 }
 
 /**
- * If `path` is a backup of another cluster than `draft`, renames it to `path.CLUSTER_ID` and returns that name. The
- * cluster may be lost, and this file its last backup. Only a later backup of that cluster replaces the renamed file.
+ * Unless `draft` supersedes the backup at `path`, renames that to `path.CLUSTER_ID` and returns that name. Its cluster
+ * may be lost, and this file its last backup. Only a later backup of that cluster replaces the renamed file.
  */
-async function moveOtherClusterAside(path: string, draft: string): Promise<string | null> {
+async function moveAside(path: string, draft: string): Promise<string | null> {
   const origin = existsSync(path) ? await readOrigin(path) : null;
-  if (origin === null || origin.clusterId === (await readOrigin(draft))?.clusterId) return null;
+  if (origin === null || supersedes(await readOrigin(draft), origin)) return null;
   for (let aside = `${path}.${origin.clusterId}`; ; aside += '.1') {
-    if (existsSync(aside)) {
-      const earlier = await readOrigin(aside);
-      if (earlier?.clusterId !== origin.clusterId || earlier.index > origin.index) continue;
-    }
+    if (existsSync(aside) && !supersedes(origin, await readOrigin(aside))) continue;
     commitDraft(path, aside);
     return aside;
   }
@@ -76,7 +73,7 @@ async function moveOtherClusterAside(path: string, draft: string): Promise<strin
 
 /**
  * Writes a backup to `path`. `writeBlocks` gets two functions: `block` writes one block, and `restart` discards all blocks
- * written so far. Resolves to the new name of another cluster's backup that was at `path`, or null.
+ * written so far. Resolves to the new name of a backup that was moved aside from `path`, or null.
  */
 export async function writeBackup(
   path: string,
@@ -138,7 +135,7 @@ export async function writeBackup(
     await block(new Uint8Array());
     await flush();
     await file.sync();
-    const aside = ownsTemporaryName(file) ? await moveOtherClusterAside(path, temporary) : null;
+    const aside = ownsTemporaryName(file) ? await moveAside(path, temporary) : null;
     if (!ownsTemporaryName(file)) {
       const problem = 'another backup to this file has started';
       throw new CommandError(`Cannot write ${path}: ${problem}; run one at a time`, EXIT.refused);

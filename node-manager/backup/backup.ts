@@ -15,6 +15,7 @@ import { CommandError, EXIT, wrongUsage } from '../../host/process/exit.ts';
 import { limitHeapGrowth } from '../../host/process/heap-growth.ts';
 import { openStoppedServer } from './backup-directory.ts';
 import { writeBackup } from './backup-file.ts';
+import { readOrigin } from './backup-origin.ts';
 
 /** The limit on attempts. A leader change, or a deleted or trimmed log, can abort an attempt. */
 const ATTEMPTS_MAX = 10;
@@ -64,7 +65,7 @@ export async function backUp(context: Context): Promise<number> {
         await restart();
       });
     });
-    reportAside(output, path, aside);
+    await reportAside(output, path, aside);
     const { index, logs, records } = summary;
     if (context.settings.switch('json')) await output.json({ file: path, index, logs, records });
     else if (!context.settings.switch('quiet'))
@@ -88,7 +89,7 @@ async function backUpStopped({ folder, settings, output }: Context, path: string
         records += 1;
       }
     });
-    reportAside(output, path, aside);
+    await reportAside(output, path, aside);
   } finally {
     await server.close();
   }
@@ -103,8 +104,12 @@ async function backUpStopped({ folder, settings, output }: Context, path: string
   return EXIT.fine;
 }
 
-function reportAside(output: Output, path: string, aside: string | null): void {
-  if (aside !== null) output.message(`${path} was a backup of another cluster, so it is kept as ${aside}`);
+async function reportAside(output: Output, path: string, aside: string | null): Promise<void> {
+  if (aside === null) return;
+  const [current, kept] = await Promise.all([readOrigin(path), readOrigin(aside)]);
+  const source =
+    current?.clusterId === kept?.clusterId ? 'a state that this backup may lack' : 'another cluster';
+  output.message(`${path} was a backup of ${source}, so it is kept as ${aside}`);
 }
 
 /** Returns a function that counts bytes and updates the terminal's progress line at each MiB. */

@@ -22,8 +22,18 @@ test('a backup replaces one of its own cluster, and moves one of another cluster
   t.deepEqual(readdirSync(folder), ['copy']);
   t.is(await writeBackupOf(path, 'b', 1), `${path}.${A}`);
   t.is(await writeBackupOf(path, 'b', 2), null);
-  t.deepEqual(await readOrigin(`${path}.${A}`), { clusterId: A, index: 2 ** 40 });
-  t.deepEqual(await readOrigin(path), { clusterId: B, index: 2 });
+  t.deepEqual(await readOrigin(`${path}.${A}`), { clusterId: A, index: 2 ** 40, term: 200 });
+  t.deepEqual(await readOrigin(path), { clusterId: B, index: 2, term: 200 });
+});
+
+test('the backup of a server that is behind does not replace a later one of its cluster', async (t) => {
+  const path = join(temporaryFolder(t), 'copy');
+  await writeBackupOf(path, 'a', 9, 2);
+  t.is(await writeBackupOf(path, 'a', 9, 2), null);
+  t.is(await writeBackupOf(path, 'a', 8, 2), `${path}.${A}`);
+  t.is(await writeBackupOf(path, 'a', 12, 1), `${path}.${A}.1`);
+  t.is(await writeBackupOf(path, 'a', 13, 3), null);
+  t.like(await readOrigin(`${path}.${A}`), { index: 9, term: 2 });
 });
 
 test('a backup that was moved aside is replaced only by a later one of its cluster', async (t) => {
