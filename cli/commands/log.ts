@@ -133,7 +133,7 @@ export const LOG_KEEP: Command = {
   words: ['log', 'keep'],
   summary: 'Set a log’s retention by size and age',
   details: [
-    'Sets the given limits, and keeps the other. When a log exceeds --keep-size, the servers delete its older half. For --keep-days, the age of existing records counts from now.',
+    'Sets the given limits, and keeps the other. When a log exceeds --keep-size, the servers delete its older half. If the log had no age limit, the age of its existing records counts from now.',
     FENCE_HELP,
   ],
   positionals: [{ name: 'NAME' }],
@@ -153,11 +153,11 @@ export const LOG_KEEP: Command = {
       );
     const fence = readFence(context);
     return withClient(context, async (client) => {
+      // Read first, so that no request can fail after the change. The result only completes the confirmation.
       const present = clears ? {} : (await client.logs.list()).find((log) => log.name === name)?.keep;
+      const change = { ...(clears ? { bytes: null, ageMs: null } : {}), ...given };
+      await withFence(context, client, fence, (options) => client.logs.keep(name, change, options));
       const keep = { ...present, ...given };
-      await withFence(context, client, fence, (options) =>
-        client.logs.keep(name, { bytes: null, ageMs: null, ...keep }, options),
-      );
       await confirm(
         context,
         { log: name, keep },

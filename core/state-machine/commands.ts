@@ -89,6 +89,8 @@ export type LogMaintenance =
       readonly keep: Retention;
       /** Existing records keep their ages. The leader always sets this; entries below cluster version 5 lack it. */
       readonly keepsAges?: true;
+      /** The limit that keeps its present value. Needs cluster version 6, and implies `keepsAges`. */
+      readonly stays?: keyof Retention;
     }
   | { readonly type: 'delete-log'; readonly log: string }
   | { readonly type: 'trim-log'; readonly log: string; readonly before: number };

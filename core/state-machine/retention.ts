@@ -18,6 +18,16 @@ function isMarkDue(marks: readonly AgeMark[], timeMs: number, ageMs: number): bo
   return timeMs - (marks.at(-1)?.timeMs ?? Number.NEGATIVE_INFINITY) >= ageMs / LOG_MARKS_PER_AGE;
 }
 
+/** The limits of a log after a change. */
+export function changedRetention(
+  present: Retention,
+  { keep, stays }: { readonly keep: Retention; readonly stays?: keyof Retention },
+): Retention {
+  const { bytes } = stays === 'bytes' ? present : keep;
+  const { ageMs } = stays === 'ageMs' ? present : keep;
+  return { ...(bytes === undefined ? {} : { bytes }), ...(ageMs === undefined ? {} : { ageMs }) };
+}
+
 export class RetentionTable {
   readonly #byLog = new Map<string, RetentionImage>();
 

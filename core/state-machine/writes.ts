@@ -7,6 +7,7 @@ import type { KeyExpiries } from './key-expiries.ts';
 import type { Kv } from './kv.ts';
 import type { Locks } from './locks.ts';
 import type { Logs } from './logs.ts';
+import { changedRetention } from './retention.ts';
 import { Transaction } from './transaction.ts';
 
 type Append = Extract<WriteOperation, { type: 'append' }>;
@@ -31,8 +32,10 @@ export class Writes {
         return this.#append(operation, draft);
       case 'create-log':
         return this.#logs.create(operation.log, operation.guard, draft, operation.keep);
-      case 'keep-log':
-        return this.#logs.setRetention(operation.log, operation.keep, operation.keepsAges);
+      case 'keep-log': {
+        const keep = changedRetention(this.#logs.retention.get(operation.log), operation);
+        return this.#logs.setRetention(operation.log, keep, operation.keepsAges);
+      }
       case 'delete-log':
         return this.#logs.delete(operation.log, draft);
       case 'trim-log':

@@ -161,11 +161,11 @@ export function struct<T>(fields: Fields<T>): Codec<T> {
 
 type Layout<T> = Fields<Omit<T, 'type'>> | Codec<T>;
 
-/** `extended` is a second layout with its own tag, for the values that need it. */
+/** `extended` are further layouts with their own tags, for the values that need them. The first that matches applies. */
 type Variant<T> = readonly [
   tag: number,
   layout: Layout<T>,
-  extended?: { readonly tag: number; when(value: T): boolean; readonly layout: Layout<T> },
+  ...extended: { readonly tag: number; when(value: T): boolean; readonly layout: Layout<T> }[],
 ];
 
 export type Variants<T extends { readonly type: string }> = {
@@ -180,21 +180,25 @@ export interface Union<T> extends Codec<T> {
 
 /** A tag u8 that identifies the value's type, and then that type's layout. */
 export function union<T extends { readonly type: string }>(what: string, variants: Variants<T>): Union<T> {
-  const byType = new Map(Object.entries(variants) as [string, Variant<T>][]);
   const byTag: { readonly type: string; readonly codec: Codec<T> }[] = [];
   const add = (type: string, tag: number, layout: object): void => {
     assert(byTag[tag] === undefined, () => `${what} tag ${tag} is used twice`);
     const codec = 'read' in layout ? layout : struct({ type: implied(type), ...layout });
     byTag[tag] = { type, codec: codec as Codec<T> };
   };
-  for (const [type, [tag, layout, extended]] of byType) {
-    add(type, tag, layout);
-    if (extended !== undefined) add(type, extended.tag, extended.layout);
-  }
+  const byType = new Map(
+    (Object.entries(variants) as [string, Variant<T>][]).map(([type, [plainTag, layout, ...extended]]) => {
+      add(type, plainTag, layout);
+      for (const { tag, layout } of extended) add(type, tag, layout);
+      return [type, { plainTag, extended }];
+    }),
+  );
   return {
     write(writer, value) {
-      const { 0: plainTag, 2: extended } = byType.get(value.type)!;
-      const tag = extended?.when(value) ? extended.tag : plainTag;
+      const { plainTag, extended } = byType.get(value.type)!;
+      let at = 0;
+      while (at < extended.length && !extended[at]!.when(value)) at++;
+      const tag = extended[at]?.tag ?? plainTag;
       byTag[tag]!.codec.write(writer.u8(tag), value);
     },
     read: (reader, tag = reader.u8()) =>

@@ -116,8 +116,17 @@ const FENCEABLE: Variants<KeyOperation | LogMaintenance> = {
     KEEP_LOG,
     {
       tag: 26,
-      when: ({ keepsAges }) => keepsAges === true,
+      when: ({ keepsAges, stays }) => keepsAges === true && stays === undefined,
       layout: { ...KEEP_LOG, keepsAges: implied(true) },
+    },
+    {
+      tag: 32,
+      when: ({ stays }) => stays !== undefined,
+      layout: {
+        ...KEEP_LOG,
+        keepsAges: implied(true),
+        stays: oneOf<keyof Retention>('retention limit', ['bytes', 'ageMs']),
+      },
     },
   ],
 };

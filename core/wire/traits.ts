@@ -114,10 +114,11 @@ export const OPERATION_TRAITS: Table<Operation, keyof Traits<Operation>> = {
     frees: 'none',
   },
   'keep-log': {
-    version: 5,
+    version: ({ stays }) => (stays === undefined ? 5 : 6),
     grows: false,
     sender: 'writer',
-    needsTime: ({ keep }) => keep.ageMs !== undefined,
+    needsTime: ({ log, keep, stays }, hasAgeLimit) =>
+      stays === 'ageMs' ? hasAgeLimit(log) : keep.ageMs !== undefined,
     lock: null,
     frees: 'none',
   },

@@ -73,7 +73,7 @@ const ADD = inQuery('add', decimal(Signed), 'How much to add, 1 by default. It m
 const IGNORE_BODY = inQuery(
   'ignore-body',
   Switch,
-  'Accept any body, such as a webhook’s payload, and ignore it. Without this, a body is refused.',
+  'Accept any body of up to 256 KiB, such as a webhook’s payload, and ignore it. Without this, a body is refused.',
 );
 
 const TEXT: Form = { name: 'text', type: 'text/plain', help: 'the value alone' };

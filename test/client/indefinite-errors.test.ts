@@ -60,7 +60,7 @@ const WRITES: Record<string, (client: Client, options: WriteOptions) => Promise<
   'kv.add': (client, options) => client.kv.add('k', 1, options),
   'kv.delete': (client, options) => client.kv.delete('k', options),
   'logs.create': (client, options) => client.logs.create('orders', options),
-  'logs.keep': (client, options) => client.logs.keep('orders', {}, options),
+  'logs.keep': (client, options) => client.logs.keep('orders', { bytes: null }, options),
   'logs.trim': (client, options) => client.logs.trim('orders', 1, options),
   'logs.delete': (client, options) => client.logs.delete('orders', options),
 };

@@ -163,6 +163,7 @@ export const DIFFERENCES: readonly Difference[] = [
       [/\['log', 'keep', '(readings|none)'\]/g, "['log', 'keep', '$1', '--clear']"],
       ["put(owner, '?keep-bytes=1000')", "put(owner, '?keep-bytes=1000&keep-all')"],
       ['"bytes":5000\\}', '"bytes":5000,"ageMs":2592000000\\}'],
+      ['client.set_retention(name)', 'client.set_retention(name, clear=True)'],
       ['(2, 3, 5_000_000, None)', '(2, 3, 5_000_000, 3600)'],
     ],
   },

@@ -194,7 +194,7 @@ test.serial('session churn does not exhaust the reserve', (t) =>
     limit(cluster, cluster.servers, 0);
     for (let count = 0; count < 80; count++) {
       run(cluster, async (client) => {
-        await client.logs.keep('bulk', {});
+        await client.logs.keep('bulk', { bytes: null, ageMs: null });
         await client.close();
         await cluster.pause(200);
       });

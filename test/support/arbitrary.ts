@@ -185,7 +185,9 @@ function operationFields(prng: Prng, type: Operation['type']): EveryField<Operat
     case 'create-log':
       return { type, log: target, guard: maybe(prng, () => name(prng)), keep: optional(prng, keep(prng)) };
     case 'keep-log':
-      return { type, log: target, keep: keep(prng), keepsAges: optional(prng, true) };
+      return prng.chance(0.3)
+        ? { type, log: target, keep: keep(prng), keepsAges: true, stays: prng.pick(['bytes', 'ageMs']) }
+        : { type, log: target, keep: keep(prng), keepsAges: optional(prng, true) };
     case 'new-client-id':
       return { type, sender: counter(prng) };
     case 'delete-log':

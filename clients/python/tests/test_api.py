@@ -160,7 +160,10 @@ def test_keys_with_a_ttl_expire(client: bramble.Client, name: str) -> None:
 
 def test_retention_can_be_removed(client: bramble.Client, name: str) -> None:
     client.create_log(name, guard=name, keep_age=60)
-    client.set_retention(name)
+    with pytest.raises(ValueError, match="clear=True"):
+        client.set_retention(name, keep_bytes=None)
+    assert [info.keep_age for info in client.logs() if info.name == name] == [60]
+    client.set_retention(name, clear=True)
     assert [(info.guard, info.keep_age) for info in client.logs() if info.name == name] == [(name, None)]
 
 

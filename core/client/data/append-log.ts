@@ -192,13 +192,25 @@ export class AppendLogs {
     checkWriteOptions(options, CHECK_OPTIONS.maintenance, action);
     CHECK_OPTIONS.keep(change, action);
     const { bytes, ageMs } = change;
-    const given = parseRetention({ bytes: bytes ?? undefined, ageMs: ageMs ?? undefined }, action);
-    // The operation replaces both limits, so it must repeat the one that stays.
-    const staysOne = (bytes === undefined) !== (ageMs === undefined);
-    const present = staysOne ? (await this.list()).find(({ name }) => name === log)?.keep : undefined;
-    const kept = bytes === undefined ? { bytes: present?.bytes } : { ageMs: present?.ageMs };
-    const operation = { type: 'keep-log', log, keep: parseRetention({ ...kept, ...given }, action) } as const;
-    await performMaintenance(this.#sessions, { action, log }, options, operation);
+    if (bytes === undefined && ageMs === undefined)
+      throw new UsageError(
+        `${action}: no limit is given; to retain everything, pass { bytes: null, ageMs: null }`,
+        'bad-keep',
+      );
+    const keep = parseRetention({ bytes: bytes ?? undefined, ageMs: ageMs ?? undefined }, action);
+    const operation = { type: 'keep-log', log, keep } as const;
+    if (bytes !== undefined && ageMs !== undefined) {
+      await performMaintenance(this.#sessions, { action, log }, options, operation);
+      return;
+    }
+    const stays = bytes === undefined ? 'bytes' : 'ageMs';
+    // Below cluster version 6 the servers replace both limits, so the request repeats the one that stays.
+    const withBothLimits = async () => {
+      const present = (await this.list()).find(({ name }) => name === log)?.keep;
+      return { ...operation, keep: parseRetention({ ...keep, [stays]: present?.[stays] }, action) };
+    };
+    const withOneLimit = { ...operation, keepsAges: true, stays } as const;
+    await performMaintenance(this.#sessions, { action, log }, options, withOneLimit, withBothLimits);
   }
 
   async delete(log: string, options: WriteOptions = {}): Promise<void> {

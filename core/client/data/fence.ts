@@ -60,31 +60,37 @@ export async function performFenced(
 
 /**
  * Trims a log, deletes it or changes its retention, unless the given fencing token is stale. Below cluster version 6 the
- * servers cannot check that in the same entry, so a request of its own does just before. Throws as `performFenced` does.
+ * servers cannot check that in the same entry, so a request of its own does just before. If the operation itself needs
+ * version 6, `fallback` builds the one to send below it. Throws as `performFenced` does.
  */
 export async function performMaintenance(
   sessions: Sessions,
   subject: RequestContext,
   options: WriteOptions,
   operation: LogMaintenance,
+  fallback?: () => Promise<LogMaintenance>,
 ): Promise<unknown> {
   const fencing = fencingOf(options, subject.action);
   const { fence } = fencing;
-  const send = (request: Operation) => perform(sessions, subject, fencing, request);
-  const unfenced = makeIdempotent(operation, options, subject.action);
-  if (fence === null) return send(unfenced);
+  const send = (request: WriteOperation) =>
+    perform(sessions, subject, fencing, makeIdempotent(request, options, subject.action));
+  if (fence === null && fallback === undefined) return send(operation);
   return preservingIndefinite(async (callOutcome) => {
     try {
-      return await send(makeIdempotent({ type: 'fenced', fence, operation }, options, subject.action));
+      return await send(fence === null ? operation : { type: 'fenced', fence, operation });
     } catch (error) {
       // After a lost datagram or a failover the refusal is only the cause, but it still shows the cluster's version.
       const isIndefinite = error instanceof UnknownOutcomeError;
       if (!needsNextVersion(isIndefinite ? error.cause : error)) throw error;
       callOutcome.isIndefinite = isIndefinite;
     }
-    await send({ type: 'batch', fence, writes: [TOKEN_TEST] }).catch((error: unknown) => {
-      if (!isRefusal(error, 'revision-differs')) throw error;
-    });
+    const unfenced = (await fallback?.()) ?? operation;
+    if (fence !== null) {
+      const tokenTest = { type: 'batch', fence, writes: [TOKEN_TEST] } as const;
+      await perform(sessions, subject, fencing, tokenTest).catch((error: unknown) => {
+        if (!isRefusal(error, 'revision-differs')) throw error;
+      });
+    }
     return send(unfenced);
   });
 }

@@ -240,7 +240,7 @@ export interface KeepOptions {
   readonly ageMs?: number | undefined;
 }
 
-/** A change of a log's retention. An omitted limit stays, and null removes it. */
+/** A change of a log's retention, with at least one limit. An omitted limit stays, and null removes it. */
 export interface RetentionChange {
   /** As in {@link KeepOptions}. */
   readonly bytes?: number | null | undefined;

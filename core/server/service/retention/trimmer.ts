@@ -15,6 +15,7 @@ import { LOG_MARKS_PER_AGE, TIME_ENTRY_INTERVAL_MS } from '../../../base/limits.
 import type { Timer } from '../../../base/ports.ts';
 import { RECHECK_MS, TRIM_EVERY_MS } from '../../../base/timeouts.ts';
 import type { Command, Effects, LogInfo, Retention } from '../../../state-machine/commands.ts';
+import { changedRetention } from '../../../state-machine/retention.ts';
 import type { Storage } from '../../../storage/interface.ts';
 import type { PauseAwareTime } from '../../pause-aware-clock.ts';
 import type { Proposer, ReplicatedState } from '../../replica/interface.ts';
@@ -90,10 +91,11 @@ export class Trimmer {
     while ('operation' in operation) operation = operation.operation;
     if (operation.type !== 'keep-log') return;
     const { replica } = this.#options;
-    const { log, keep } = operation;
+    const { log } = operation;
+    const present = replica.machine.keeps.get(log);
     // A client that repeatedly sets the current limits must not block trimming.
     const isChanging = (this.#retentionChanges.get(log) ?? 0) > replica.appliedIndex;
-    if (isChanging || !isSameRetention(keep, replica.machine.keeps.get(log)))
+    if (isChanging || !isSameRetention(changedRetention(present, operation), present))
       this.#retentionChanges.set(log, index);
   }
 

@@ -124,8 +124,10 @@ class Operations(KeyWrites):
     ) -> None:
         """Sets the given retention limits of an existing log, and keeps the other one unless you pass `clear`.
 
-        Without any limit, the log keeps all records.
+        With `clear` alone, the log keeps all records.
         """
+        if keep_bytes is None and keep_age is None and not clear:
+            raise ValueError("Pass keep_bytes or keep_age, or clear=True to remove both limits")
         guards = {info.name: info.guard for info in await self.logs()}
         if log not in guards:
             raise NotFound(own_problem("no-such-log", f'Cannot set the retention of log "{log}": no such log', 404))
@@ -133,7 +135,7 @@ class Operations(KeyWrites):
             "guard": guards[log],
             "keep-bytes": keep_bytes,
             "keep-age": duration_of(keep_age, "keep_age"),
-            "keep-all": bool(clear) or (keep_bytes is None and keep_age is None),
+            "keep-all": bool(clear),
         }
         await self._write(Request("PUT", with_query(path_of("logs", log), query)), "log", lock)
 
