@@ -167,6 +167,21 @@ test('kv.watch with latest: reports the compacted deletion of a key that it yiel
   await watching.return();
 });
 
+for (const latest of [false, true])
+  test(`kv.watch: with initial and latest: ${latest}, first deletes the given keys that are gone`, async (t) => {
+    const store = new Store();
+    store.put('kept', 'old');
+    const { clock, client } = store.scene();
+    const watching = client.kv.watch('', { initial: true, latest, keys: ['gone', 'kept'] });
+    const next = async () => (await settled(clock, watching.next())).value;
+    t.deepEqual(await next(), { key: 'gone', value: null, revision: 0 });
+    t.like(await next(), { key: 'kept', value: 'old' });
+    store.put('kept', 'new');
+    store.forget();
+    t.like(await next(), { key: 'kept', value: 'new' });
+    await watching.return();
+  });
+
 test('kv.watch: reports the gap before any change of a different cluster', async (t) => {
   const store = new Store();
   store.put('a', 'old');

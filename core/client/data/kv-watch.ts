@@ -60,8 +60,12 @@ export class KeyWatch {
     if (options.since === undefined) {
       const list = () => this.#list();
       const first = await (onOutage ? startup.run(list, { signal: this.#signal, onOutage }) : list());
+      const givenKeys = [...this.#keyRevisions.keys()];
+      this.#keyRevisions.clear();
       for (const { key, revision } of first.entries) this.#keyRevisions.set(key, revision);
       this.#since = first.revision;
+      const goneKeys = givenKeys.filter((key) => !this.#keyRevisions.has(key));
+      yield* this.#untilAborted(goneKeys.map((key) => ({ key, value: null, revision: 0 })));
       if (initial) yield* this.#untilAborted([...first.entries].sort((a, b) => a.revision - b.revision));
     }
     // The caller's revision may be ahead of this cluster's. A long poll would reveal that late, or never.

@@ -147,11 +147,12 @@ export interface SnapshotOptions {
 
 /** The options of `kv.watch`. */
 export interface WatchOptions {
-  /** If true, first yields the existing entries, in revision order. */
+  /** If true, a watch without `since` first yields the existing entries, in revision order. */
   readonly initial?: boolean | undefined;
   /**
    * If true, yields a changed key's current value, and skips the values that were replaced while the caller was busy.
-   * Each change costs a read. Revisions of different keys may be out of order, so resume with `initial`, not `since`.
+   * Each change costs a read. Revisions of different keys may be out of order, so resume with `initial` and `keys`,
+   * not `since`.
    */
   readonly latest?: boolean | undefined;
   /**
@@ -160,8 +161,9 @@ export interface WatchOptions {
    */
   readonly since?: number | undefined;
   /**
-   * With `since`: the keys that the caller has cached, such as a map's `keys()`. After compaction or a restore, the
-   * watch yields the deletions of these keys and the latest change of each other key.
+   * The keys that the caller has cached, such as a map's `keys()`. After compaction or a restore, the watch yields the
+   * deletions of these keys and the latest change of each other key. Without `since`, it begins with the deletions of
+   * those that no longer exist, at revision 0.
    */
   readonly keys?: Iterable<string> | undefined;
   /** Aborts the iteration, which rejects with the signal's reason. */
