@@ -187,7 +187,7 @@ function operationFields(prng: Prng, type: Operation['type']): EveryField<Operat
     case 'keep-log':
       return prng.chance(0.3)
         ? { type, log: target, keep: keep(prng), keepsAges: true, stays: prng.pick(['bytes', 'ageMs']) }
-        : { type, log: target, keep: keep(prng), keepsAges: optional(prng, true) };
+        : { type, log: target, keep: keep(prng), keepsAges: optional(prng, true), stays: undefined };
     case 'new-client-id':
       return { type, sender: counter(prng) };
     case 'delete-log':
