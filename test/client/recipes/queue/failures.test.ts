@@ -103,7 +103,7 @@ for (const command of ['retry', 'drop'] as const)
         t.like(await b.queues.retry('jobs', 'render', 'all'), { count: 2 });
         return read(...request);
       };
-      t.like(await a.queues[command]('jobs', 'render', 'all'), { count: 0 });
+      t.is(await reasonOf(a.queues[command]('jobs', 'render', 'all')), 'token-not-current');
       await drain(a);
       t.deepEqual([await results(a), await counts(a)], [['a', 'b'], '0 0 0 ok']);
     });
