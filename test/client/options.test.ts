@@ -92,6 +92,18 @@ test('options: an unknown option is refused even if it is null, false or inherit
   );
 });
 
+test('options: a null lock or token is refused, but an undefined one means no condition', async (t) => {
+  const { clock, client, servers } = oneServer();
+  for (const name of ['lock', 'token']) {
+    const expected = { instanceOf: UsageError, message: new RegExp(`${name} is null`) };
+    await t.throwsAsync(client.kv.put('k', 'v', { [name]: null }), expected);
+    await t.throwsAsync(client.append('l', 'x', { [name]: null }), expected);
+    await t.throwsAsync(client.logs.trim('l', 1, { [name]: null }), expected);
+  }
+  t.is(servers.sent.length, 0);
+  await t.notThrowsAsync(settled(clock, client.kv.put('k', 'v', { lock: undefined, token: undefined })));
+});
+
 test('options: a refused release keeps the lock, and a truthy switch is not read as false', async (t) => {
   const { clock, client } = oneServer();
   const lock = await settled(clock, client.lock('a'));

@@ -96,6 +96,9 @@ export async function performMaintenance(
 }
 
 function fencingOf(options: WriteOptions, action: string): Fencing {
+  // A lease that is still waiting has a null token, which must not give an unconditional write.
+  for (const name of ['lock', 'token'] as const)
+    if (options[name] === null) throw new UsageError(`${action}: ${name} is null, so no lock is held`);
   const { lock: handle = null } = options;
   if (handle !== null && !(handle instanceof HeldLock)) {
     throw new UsageError(`${action}: lock is not a handle returned by lock()`);
