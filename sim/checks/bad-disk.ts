@@ -18,7 +18,7 @@ import { decodeCommand } from '../../core/wire/command-codec.ts';
 const DETECTION_MS = 800;
 /** A leader retries a failed leadership transfer after five seconds. */
 const TRANSFER_RETRY_MS = 5_000 + DETECTION_MS;
-/** The leader learns within this time that a link between two followers works again. */
+/** The leader learns within this time that a link between two followers works, after a start or a cut. */
 const LINK_REPORT_MS = 2_000;
 /** A longer gap between two `ready` calls means that the process was paused. */
 const SAMPLE_GAP_MS_MAX = ELECTION_TIMEOUT_CEILING_MS / 2;
@@ -62,7 +62,8 @@ export function watchBadDisk(
   /** Each doubles the stall that the leader tolerates. */
   let immediateTransfers = 0;
   let transferredAt = Number.NEGATIVE_INFINITY;
-  let cutAt = Number.NEGATIVE_INFINITY;
+  /** The last moment at which the links between the others were cut, or not measured yet. */
+  let cutAt: number | null = null;
   let isIsolated = false;
   const { onQuorumLoss } = raft;
   raft.onQuorumLoss = () => {
@@ -115,7 +116,7 @@ export function watchBadDisk(
     wasCampaigning = isCampaigning;
     if (!isStillLeader || !isFull()) fullSince = now;
     const isStalled = now - writePendingSince > STALL_LIMIT_MS * 2 ** immediateTransfers;
-    if (areOthersCut()) cutAt = now;
+    if (cutAt === null || areOthersCut()) cutAt = now;
     const isDue = isStillLeader && (isStalled || fullSince < now) && now - cutAt > LINK_REPORT_MS;
     if (!isDue || !hasSuccessor(raft, now)) transferDueSince = now;
     if (now - transferDueSince > DETECTION_MS && now - transferredAt > TRANSFER_RETRY_MS)

@@ -26,9 +26,11 @@ test.serial('status shows a stop beside the newer files that a rebooted node rep
 });
 
 test.serial('a service that serves only between two polls makes `ok` true', async (t) => {
-  t.like(await runServicesSeed(20_270_105_266), { failure: null, faults: { 'dead-waiters': 1 } });
+  const result = await runServicesSeed(20_270_105_266, { scenarios: ['mixed-faults', 'dead-waiters'] });
+  t.like(result, { failure: null, faults: { 'dead-waiters': 1 } });
 });
 
 test.serial('a rescuing node keeps the service although the returning nodes back off first', async (t) => {
-  t.like(await runServicesSeed(20_270_106_185), { failure: null, faults: { 'late-claim': 1 } });
+  const result = await runServicesSeed(20_270_106_185, { scenarios: ['mixed-faults', 'late-claim'] });
+  t.like(result, { failure: null, faults: { 'late-claim': 1 } });
 });
