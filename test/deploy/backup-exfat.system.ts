@@ -12,7 +12,7 @@ import { bramble, ENTRY, startProgram, startServer, temporaryFolder } from '../s
 const ON_STICK = `mount.exfat-fuse "$DEVICE" stick >/dev/null 2>&1
 mkdir stick/bramble
 ! ln -s target stick/link 2>/dev/null || exit 9
-echo old >stick/bramble/c-n1-20200101T000000Z.backup
+cp old.backup stick/bramble/c-n1-20200101T000000Z.backup
 python3 -I "$SCRIPT" backup.json
 ls -A stick/bramble
 cp stick/bramble/*.backup copy.backup
@@ -26,6 +26,7 @@ test('backup.py stores and verifies a backup on exFAT, and applies the retention
     mode: 0o755,
   });
   const server = await startServer(t, { dataDir: at('data'), secure: true });
+  t.like(await server.run(['backup', at('old.backup')]), { code: 0 });
   t.like(await server.run(['kv', 'put', 'greeting', 'hello']), { code: 0 });
   const folders = { data: at('data'), state: at('state'), folder: at('stick/bramble') };
   const config = { prefix: 'c-n1', servers: server.address, key_file: at('data.key'), keep: 1, ...folders };
