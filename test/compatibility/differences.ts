@@ -61,6 +61,11 @@ export const DIFFERENCES: readonly Difference[] = [
     edits: [["['elect', 'silent', '--ttl', '1h'", "['lock', 'silent', '--ttl', '1h'"]],
   },
   {
+    kind: 'internals',
+    reason: 'These tests run the command of 0.15.0 on today’s library, to which it always passes `certain`.',
+    edits: [skip('kv ttl: prints the remaining time'), skip('kv touch: needs --ttl')],
+  },
+  {
     kind: 'unsupported',
     reason: 'These tests run programs from before 0.15.0.',
     edits: [

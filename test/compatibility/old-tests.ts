@@ -34,6 +34,8 @@ const AVA = join(ROOT, 'node_modules', '.bin', 'ava');
 const ENTRY_POINTS = [
   'agent/main.js',
   'bin/main.js',
+  // Some tests run the release's commands on today's library, and `instanceof` needs one copy of each error class.
+  'core/base/errors.ts',
   'core/index.ts',
   'core/rpc.ts',
   'core/testing/index.ts',

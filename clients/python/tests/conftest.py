@@ -23,7 +23,7 @@ if hasattr(time, "tzset"):
 def server(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Service]:
     listen = f"127.0.0.1:{free_port(socket.SOCK_DGRAM)}"
     data = tmp_path_factory.mktemp("server") / "data"
-    with Service("server", "--listen", listen, "--data", str(data), "--new-cluster") as service:
+    with Service("server", "--listen", listen, "--data", str(data)) as service:
         yield service
 
 

@@ -48,7 +48,7 @@ class Service:
             stdin=subprocess.PIPE,
             stdout=subprocess.PIPE,
             stderr=subprocess.DEVNULL,
-            env={**os.environ, "BRAMBLE_PARENT_PIPE": "1"},
+            env={**os.environ, "BRAMBLE_PARENT_PIPE": "1", "BRAMBLE_NEW_CLUSTER": "1"},
         )
         assert self.process.stdout is not None
         self.address: str = json.loads(self.process.stdout.readline())["address"]
