@@ -22,6 +22,12 @@ const UNREACHED: Readonly<Partial<Record<Reason, string>>> = {
     'it needs a leader change right after a release; deferred-releases.integration.ts has one',
 };
 
+/**
+ * The library sends a change of the cluster without a sequence number only to a pinned server, or if it gets no session.
+ * Otherwise the change is an `administer` operation. membership.test.ts has the plain requests.
+ */
+const UNSEQUENCED = ['member-add', 'transfer-leader', 'raise-version'];
+
 /** The rarest reasons, each with the plans that can reach it. Once only these are missing, other seeds are skipped. */
 const RARE: Readonly<Record<string, (plan: Plan) => boolean>> = {
   'reason change-under-way': ({ features }) => features.includes('members'),
@@ -29,9 +35,11 @@ const RARE: Readonly<Record<string, (plan: Plan) => boolean>> = {
   'reason values-full': ({ features, sizes }) => features.includes('many-keys') && sizes.includes('limit'),
 };
 
-const OPERATIONS: Readonly<Record<Operation['type'], true>> = {
+/** Whether the generator can reach the operation. */
+const OPERATIONS: Readonly<Record<Operation['type'], boolean>> = {
   acquire: true,
-  cancel: true,
+  // Only the coursework client sends it, after a call that has stopped waiting. The library sends `cancel-acquire`.
+  cancel: false,
   'cancel-acquire': true,
   release: true,
   'force-release': true,
@@ -53,8 +61,10 @@ const OPERATIONS: Readonly<Record<Operation['type'], true>> = {
 
 test('api simulation: seeds reach every request, every operation and every reason for a refusal', async (t) => {
   const wanted = [
-    ...Object.keys(RESPONSE_TYPES).map((type) => `request ${type}`),
-    ...Object.keys(OPERATIONS).map((type) => `operation ${type}`),
+    ...Object.keys(RESPONSE_TYPES)
+      .filter((type) => !UNSEQUENCED.includes(type))
+      .map((type) => `request ${type}`),
+    ...Object.entries(OPERATIONS).flatMap(([type, isReachable]) => (isReachable ? `operation ${type}` : [])),
     ...REASONS.filter((reason) => !(reason in UNREACHED)).map((reason) => `reason ${reason}`),
   ];
   const reach = new Coverage();
