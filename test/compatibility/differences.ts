@@ -168,9 +168,18 @@ export const DIFFERENCES: readonly Difference[] = [
       [/\['log', 'keep', '(readings|none)'\]/g, "['log', 'keep', '$1', '--clear']"],
       ["put(owner, '?keep-bytes=1000')", "put(owner, '?keep-bytes=1000&keep-all')"],
       ['"bytes":5000\\}', '"bytes":5000,"ageMs":2592000000\\}'],
-      ['client.set_retention(name)', 'client.set_retention(name, clear=True)'],
+      // The test also runs with the release's own package, which lacks `clear`.
+      [
+        'client.set_retention(name)',
+        'from inspect import signature; client.set_retention(name, **{"clear": True} if "clear" in signature(client.set_retention).parameters else {})',
+      ],
       ['(2, 3, 5_000_000, None)', '(2, 3, 5_000_000, 3600)'],
     ],
+  },
+  {
+    kind: 'newly-accepted',
+    reason: 'These tests list every option of a write, and put and cas can now keep the lifetime of a key.',
+    edits: [[/def test_(?=the_writes_are_those_of_the_openapi|each_write_is_exported)/g, 'def skip_']],
   },
   {
     kind: 'newly-accepted',
