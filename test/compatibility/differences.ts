@@ -114,6 +114,14 @@ export const DIFFERENCES: readonly Difference[] = [
   {
     kind: 'corrected',
     reason: 'A resumed watch that may have missed deletions used to warn and continue, and now fails.',
+    examples: [
+      {
+        states: ['healthy'],
+        command: /^bramble kv watch app\/ --since 17/,
+        exit: 'none',
+        change: /^exit: none -> 4$|^output: .* -> nothing$/,
+      },
+    ],
     edits: [
       skip('the command and the library warn of a gap'),
       [/^.*t\.regex\(output, \/bare warned.*\n.*may have missed.*$/gm, ''],
