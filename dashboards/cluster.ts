@@ -1,18 +1,15 @@
-// The "Cluster" dashboard: availability, failure tolerance and latency. Its first section fits a screen of 1366 by 768.
+// The "Cluster" dashboard: availability, failure tolerance and latency.
 
 import { CLUSTER_SCOPE, expressions, withMissingNodes } from './expressions.ts';
-import { ALERT, FAULT, NO_RULES, ROLES, TEMPERATURE_THRESHOLDS, YES_IS_BAD } from './labels.ts';
+import { FIRST_SCREEN } from './first-screen.ts';
+import { SEVERITIES, TEMPERATURE_THRESHOLDS, YES_IS_BAD } from './labels.ts';
 import { CLUSTER_VARIABLES, dashboard } from './layout.ts';
 import { LINK_LIMITS } from './link-faults.ts';
-import { list, matrix, stat, stateTimeline, timeSeries } from './panels.ts';
-import { problems } from './problems.ts';
+import { matrix, stat, stateTimeline, timeSeries } from './panels.ts';
 import { SLOW_SYNC_SECONDS } from './stalls.ts';
-import { SYMPTOM_LABELS } from './symptoms.ts';
 
 const expr = expressions(CLUSTER_SCOPE);
 const perNode = (expression: string): string => withMissingNodes(CLUSTER_SCOPE, expression);
-const SEVERITY_THRESHOLDS = ['green', [1, 'orange'], [2, 'red']] as const;
-const SEVERITIES = { 0: ['ok', 'green'], 1: ['warning', 'orange'], 2: ['failure', 'red'] } as const;
 const LOSS_THRESHOLDS = ['green', [LINK_LIMITS.loss, 'orange'], [0.2, 'red']] as const;
 const ROUND_TRIP_THRESHOLDS = ['green', [LINK_LIMITS.roundTripSeconds, 'orange'], [0.2, 'red']] as const;
 const ROUND_TRIP_GRAPH = { unit: 's', width: 12, min: 0, softMax: 0.01, thresholds: ROUND_TRIP_THRESHOLDS };
@@ -28,161 +25,7 @@ export const cluster = dashboard({
   description: 'Availability, failure tolerance and latency of a bramble cluster.',
   variables: CLUSTER_VARIABLES,
   sections: [
-    {
-      title: 'Now',
-      panels: [
-        stat({
-          title: 'Health',
-          description: 'The state of the worst row in "Problems" below. Anything but "ok" is bad.',
-          unit: 'none',
-          width: 3,
-          queries: [{ expression: `max by (cluster) (${problems(CLUSTER_SCOPE)})`, legend: 'health' }],
-          thresholds: SEVERITY_THRESHOLDS,
-          valueLabels: SEVERITIES,
-          noData: ['no data', 'red'],
-        }),
-        stat({
-          title: 'Leader',
-          description:
-            'The current Raft leader. "none" for more than two seconds is bad: the cluster cannot grant locks or accept writes.',
-          unit: 'none',
-          width: 3,
-          show: 'name',
-          queries: [{ expression: expr.leader, legend: '{{node}}' }],
-          noData: ['no data', 'red'],
-          thresholds: ['red', [1, 'green']],
-        }),
-        stat({
-          title: 'Fault tolerance',
-          description:
-            'How many more servers can fail before the cluster loses quorum, allowing for cut links, and for read-only and stalled disks. 0: the next failure stops it. "no quorum": it has stopped.',
-          unit: 'none',
-          width: 3,
-          queries: [{ expression: expr.tolerance, legend: 'may fail' }],
-          thresholds: ['red', [0, 'orange'], [1, 'green']],
-          valueLabels: { [-1]: ['no quorum', 'red'] },
-          noData: ['no data', 'red'],
-        }),
-        stat({
-          title: 'Nodes down',
-          description:
-            'Nodes whose server or agent is down, or whose server is unreachable for the others. Any value above 0 is bad; "Problems" below shows which.',
-          unit: 'none',
-          width: 3,
-          queries: [{ expression: expr.nodesDown, legend: 'down' }],
-          noData: ['no data', 'red'],
-          thresholds: ['green', [1, 'red']],
-        }),
-        stat({
-          title: 'Disks',
-          description:
-            'The worst disk state of any server. "read-only" and "stalled" are bad: that server cannot vote. "full" is bad: it rejects appends. "slow" is bad: its syncs take over 100 ms. "Problems" below names the node.',
-          unit: 'none',
-          width: 3,
-          queries: [{ expression: expr.disks, legend: 'disks' }],
-          thresholds: ['green', [1, 'orange'], [2, 'red']],
-          valueLabels: {
-            0: ['ok', 'green'],
-            1: ['slow', 'orange'],
-            2: ['full', 'red'],
-            3: ['read-only', 'red'],
-            4: ['stalled', 'red'],
-          },
-          noData: ['no data', 'red'],
-        }),
-        stat({
-          title: 'Commit rate',
-          description: 'Raft entries committed per second. A drop to 0 is bad unless the clients are idle.',
-          unit: 'ops',
-          width: 3,
-          queries: [{ expression: expr.commitRate, legend: 'entries' }],
-          noData: ['no data', 'red'],
-          thresholds: ['blue'],
-        }),
-        stat({
-          title: 'Latency (p99)',
-          description:
-            'The 99th percentile of request latency, excluding lock waits. Above 100 ms, look at disks and links; above 1 s, something is failing.',
-          unit: 's',
-          width: 3,
-          queries: [{ expression: expr.requestP99Now, legend: 'p99' }],
-          thresholds: ['green', [0.1, 'orange'], [1, 'red']],
-          valueLabels: {
-            [-1]: ['no leader', 'red'],
-            [-2]: ['idle', 'transparent'],
-            [-3]: ['stalled', 'red'],
-          },
-          noData: ['no data', 'red'],
-        }),
-        stat({
-          title: 'Alerts now',
-          description:
-            'Alerts that are currently firing. Any value above 0 is bad; "Alerts" below lists them. "no rules": Prometheus has not loaded the rules that belong to this dashboard.',
-          unit: 'none',
-          width: 3,
-          queries: [{ expression: expr.alertsNow, legend: 'alerts' }],
-          thresholds: ['orange', [0, 'green'], [1, 'red']],
-          valueLabels: NO_RULES,
-          noData: ['no data', 'red'],
-        }),
-        list({
-          title: 'Problems',
-          description:
-            'What is wrong now, and where. Every row but "No problem" is bad. A node is named if all its links are bad. A single link is named by its direction, from the sender to the receiver.',
-          unit: 'none',
-          width: 10,
-          columns: { problem: 'Problem', where: 'Where' },
-          queries: [{ expression: problems(CLUSTER_SCOPE), legend: '' }],
-          thresholds: SEVERITY_THRESHOLDS,
-          valueLabels: SEVERITIES,
-        }),
-        stateTimeline({
-          title: 'Problem history',
-          description:
-            'The worst problem of each node over time, also after it has ended. Anything but green is bad. A bad link shows at both its ends. "whole cluster" has the problems of no single node, such as stalled writes or a service that failed.',
-          unit: 'none',
-          width: 14,
-          height: 7,
-          axisWidth: 100,
-          hasLegend: true,
-          queries: [{ expression: expr.symptoms, legend: '{{node}}' }],
-          valueLabels: { [-1]: ['not recorded', 'transparent'], ...SYMPTOM_LABELS },
-        }),
-        list({
-          title: 'Injected faults',
-          description:
-            'Faults that were injected on purpose, and may explain the problems above. Outside a test, any is bad: remove them with "bramble fault clear".',
-          unit: 'none',
-          width: 10,
-          height: 5,
-          columns: { kind: 'Fault', link: 'Where', hand: 'Injected by' },
-          queries: [{ expression: expr.faultsNow, legend: '' }],
-          thresholds: ['green', [1, 'orange']],
-          valueLabels: FAULT,
-        }),
-        stateTimeline({
-          title: 'Roles',
-          description:
-            'Each server’s Raft role over time. Exactly one row should be green. Red (down or paused) is bad, as is prolonged orange (elections that fail). "unknown": the server runs, but its agent is down.',
-          unit: 'none',
-          width: 7,
-          height: 5,
-          queries: [{ expression: expr.role, legend: '{{node}}' }],
-          valueLabels: ROLES,
-        }),
-        stateTimeline({
-          title: 'Alerts',
-          description:
-            'Which alerts fired, when, and on which node. Red at the right edge is bad: look up the alert in docs/operations/runbook.md.',
-          unit: 'none',
-          width: 7,
-          height: 5,
-          axisWidth: 190,
-          queries: [{ expression: expr.alertRows, legend: '{{alertname}} {{node}}' }],
-          valueLabels: ALERT,
-        }),
-      ],
-    },
+    { panels: FIRST_SCREEN },
     {
       title: 'Links',
       panels: [
@@ -294,6 +137,30 @@ export const cluster = dashboard({
     {
       title: 'Consensus',
       panels: [
+        stat({
+          title: 'Commit rate',
+          description: 'Raft entries committed per second. A drop to 0 is bad unless the clients are idle.',
+          unit: 'ops',
+          width: 12,
+          queries: [{ expression: expr.commitRate, legend: 'entries' }],
+          noData: ['no data', 'red'],
+          thresholds: ['blue'],
+        }),
+        stat({
+          title: 'Latency (p99)',
+          description:
+            'The 99th percentile of request latency, excluding lock waits. Above 100 ms, look at disks and links; above 1 s, something is failing.',
+          unit: 's',
+          width: 12,
+          queries: [{ expression: expr.requestP99Now, legend: 'p99' }],
+          thresholds: ['green', [0.1, 'orange'], [1, 'red']],
+          valueLabels: {
+            [-1]: ['no leader', 'red'],
+            [-2]: ['idle', 'transparent'],
+            [-3]: ['stalled', 'red'],
+          },
+          noData: ['no data', 'red'],
+        }),
         timeSeries({
           title: 'Term',
           description:

@@ -17,6 +17,12 @@ export const ROLES: ValueLabels = {
 
 export const TEMPERATURE_THRESHOLDS = ['green', [70, 'orange'], [80, 'red']] as const;
 
+export const SEVERITIES: ValueLabels = {
+  0: ['ok', 'green'],
+  1: ['warning', 'orange'],
+  2: ['failure', 'red'],
+};
+
 export const YES_IS_BAD: ValueLabels = { 0: ['no', 'green'], 1: ['yes', 'red'] };
 
 export const NO_RULES: ValueLabels = { [-1]: ['no rules', 'orange'] };

@@ -18,7 +18,8 @@ const COLUMNS = 24;
 
 /** A group of panels under a heading. They fill rows from left to right. */
 interface Section {
-  readonly title: string;
+  /** Only the first section may have none, which gains it a line of the screen. */
+  readonly title?: string;
   /** For features that not every cluster uses. Grafana cannot hide a panel for lack of data. */
   readonly isCollapsed?: boolean;
   readonly panels: readonly SizedPanel[];
@@ -33,7 +34,7 @@ export interface DashboardSpec {
   readonly sections: readonly Section[];
 }
 
-/** Assigns grid positions. A row is as tall as its tallest panel. */
+/** Assigns grid positions. As in Grafana, a panel moves up until it meets another. */
 function layoutPanels(sections: readonly Section[]): Panel[] {
   const panels: Panel[] = [];
   let id = 0;
@@ -48,15 +49,17 @@ function layoutPanels(sections: readonly Section[]): Panel[] {
   for (const { title, isCollapsed = false, panels: members } of sections) {
     const hidden: Panel[] = [];
     const row = { type: 'row', title, collapsed: isCollapsed, panels: hidden };
-    panels.push(place(row as Panel, { x: 0, y: top, w: COLUMNS, h: 1 }));
-    let [x, y, lineHeight] = [0, top + 1, 0];
+    if (title !== undefined) panels.push(place(row as Panel, { x: 0, y: top++, w: COLUMNS, h: 1 }));
+    const bottoms = new Array<number>(COLUMNS).fill(top);
+    let x = 0;
     for (const { panel, width, height } of members) {
-      if (x + width > COLUMNS) [x, y, lineHeight] = [0, y + lineHeight, 0];
+      if (x + width > COLUMNS) x = 0;
+      const y = Math.max(...bottoms.slice(x, x + width));
       (isCollapsed ? hidden : panels).push(place(panel, { x, y, w: width, h: height }));
+      bottoms.fill(y + height, x, x + width);
       x += width;
-      lineHeight = Math.max(lineHeight, height);
     }
-    top = isCollapsed ? top + 1 : y + lineHeight;
+    if (!isCollapsed) top = Math.max(...bottoms);
   }
   return panels;
 }

@@ -17,7 +17,6 @@ const VALUES: readonly (readonly [string, string, number | null, string, string]
   ['cluster', 'Commit rate', null, 'no data', 'red'],
   ['cluster', 'Health', 0, 'ok', 'green'],
   ['cluster', 'Health', 2, 'failure', 'red'],
-  ['cluster', 'Disks', 3, 'read-only', 'red'],
   ['cluster', 'Fault tolerance', -1, 'no quorum', 'red'],
   ['cluster', 'Fault tolerance', 0, '0', 'orange'],
   ['cluster', 'Latency (p99)', 0.25, '250 ms', 'orange'],

@@ -56,7 +56,8 @@ async function shown(
   const now = Date.now() / 1_000;
   const { series, errors } = await prometheus.panelData(panel, variables, { from: now, to: now });
   if (errors.length > 0) throw new Error(errors.join('\n'));
-  return series.map(({ points }) => {
+  return series.map(({ labels, points }) => {
+    if (labels.problem !== undefined) return { text: labels.problem, color: '' };
     const value = points.at(-1)?.[1] ?? Number.NaN;
     const shown = displayValue(panel, value);
     return panel.type === 'timeseries' ? { ...shown, color: thresholdColor(panel, value) } : shown;
@@ -109,7 +110,7 @@ async function checkClusterFailures(t: ExecutionContext, isBusy: boolean): Promi
     );
   await until('Commit rate', isBusy ? /^[1-9]/ : /^0 /);
   await until('Latency (p99)', isBusy ? /s$/ : /^idle$/);
-  await until('Alerts now', /^0$/);
+  await until('Alerts', /^none$/);
   for (const row of FAILURES.filter(({ failure }) => failure in CAUSES)) {
     await until('Fault tolerance', /^2$/);
     await waitFor(viewer, row, false);
