@@ -1,5 +1,5 @@
 ---
-# Reboots the nodes one at a time, the leader last, and waits for a healthy cluster before and after each.
+# Reboots the nodes one at a time, an unhealthy one first and the leader last. Reboots a node only while all others are healthy.
 #
 #   ansible-playbook reboot.yml [-e reboot_upgrade=true] [-e reboot_nodes=pi2,pi3]
 
@@ -30,10 +30,13 @@
         name: bramble
         tasks_from: preflight
 
-    - name: Check that the cluster is healthy
+    - name: Check the cluster, and choose the first node
       ansible.builtin.include_role:
         name: bramble
-        tasks_from: ready
+        tasks_from: first
+      vars:
+        bramble_targets: "{{ groups['bramble'] | select('in', reboot_named or groups['bramble']) | list }}"
+        bramble_leader_is_last: true
 
     - name: Guard the services
       ansible.builtin.include_role:
@@ -43,12 +46,12 @@
 
     - name: Order the nodes
       ansible.builtin.group_by:
-        key: "bramble_reboot_{{ 'last' if (bramble_quorum.stdout | from_json).leader == bramble_id else 'first' }}"
+        key: "bramble_reboot_{{ 'leader' if bramble_leader_id == bramble_id else 'followers' }}"
       changed_when: false
       when: reboot_named | length == 0 or inventory_hostname in reboot_named
 
 - name: Reboot one node at a time
-  hosts: bramble_reboot_first:bramble_reboot_last
+  hosts: bramble_first:bramble_reboot_followers:bramble_reboot_leader
   become: true
   any_errors_fatal: true
   gather_facts: false

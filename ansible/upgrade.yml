@@ -1,5 +1,6 @@
 ---
-# Performs a rolling upgrade. Stops at the first node that does not become ready, and reports why. rollback.yml undoes it.
+# Performs a rolling upgrade, an unhealthy node first. Restarts a node only while all others are healthy.
+# Stops at the first node that does not become ready, and reports why. rollback.yml undoes it.
 # A cluster of a release before the previous one must be stopped as a whole first, and cannot be rolled back.
 #
 #   ansible-playbook upgrade.yml [-e bramble_packages=FOLDER_OR_URL]
@@ -35,7 +36,7 @@
         tasks_from: upgrade-begin
 
 - name: Upgrade one node at a time
-  hosts: bramble
+  hosts: bramble_first:bramble
   become: true
   any_errors_fatal: true
   gather_facts: false

@@ -3,6 +3,7 @@
 import { mayBeCondition } from '../../http/condition-headers.ts';
 import type { Verdict } from '../../service-manager/status/verdicts.ts';
 import type { HolderPauses } from '../cluster/holder-pauses.ts';
+import { whyNotReady } from '../cluster/readiness.ts';
 import type { Recordings } from '../cluster/recordings.ts';
 import type { Watch } from '../cluster/watch.ts';
 import { GATEWAY_PATH, type GatewayProxy } from '../console/gateway-proxy.ts';
@@ -37,9 +38,6 @@ export interface RoutesOptions {
   readonly playground: (encodings: string | undefined) => Promise<HttpResponse>;
 }
 
-/** A server that is behind the commit index by more than this has not caught up. */
-const LAG_ENTRIES_MAX = 1_000;
-
 const READ_METHODS = ['GET', 'HEAD'];
 /** One document contains all pages of the console. */
 const CONSOLE_PATHS = ['/', '/services', '/keys', '/logs', '/locks', '/nodes'];
@@ -54,7 +52,9 @@ export const AGENT_ROUTES: Readonly<Record<string, Readonly<Record<string, strin
   '/playground': { GET: 'The playground.' },
   '/metrics': { GET: 'Metrics in the Prometheus text format.' },
   '/healthz': { GET: '200 while the agent runs.' },
-  '/readyz': { GET: '200 if the server is a voter, knows a leader and has caught up; otherwise 503.' },
+  '/readyz': {
+    GET: '200 if the server is a voter, knows a leader and has caught up; otherwise 503. Also 503 while its disk has stalled and the other voters are a healthy majority.',
+  },
   '/api/status': { GET: 'The whole cluster as JSON: nodes, links, locks and faults.' },
   '/api/node': { GET: 'The report of this node, which the other agents poll.' },
   '/api/nodes': { GET: 'The vital signs of all nodes, the use of each limit, and the firing alerts.' },
@@ -132,8 +132,10 @@ async function handleRead(
     }
     case '/healthz':
       return json(200, { ok: true });
-    case '/readyz':
-      return readiness(watch);
+    case '/readyz': {
+      const problem = whyNotReady(watch.report(), watch.view().nodes);
+      return json(problem === null ? 200 : 503, { ready: problem === null, problem });
+    }
     case '/api/status':
       return json(200, watch.view());
     case '/api/node':
@@ -171,24 +173,6 @@ async function handleRead(
     default:
       throw notFound(`There is no ${path}`);
   }
-}
-
-/** The node is ready if its server responds, knows a leader, and has applied nearly all committed entries. */
-function readiness(watch: Watch): HttpResponse {
-  const { node, leader } = watch.report();
-  const highestCommitIndex = Math.max(...watch.view().nodes.map(({ commitIndex }) => commitIndex));
-  const lag = highestCommitIndex - node.appliedIndex;
-  const problem =
-    node.role === 'unknown'
-      ? 'the server is not responding'
-      : leader === null
-        ? 'no leader is known'
-        : lag > LAG_ENTRIES_MAX
-          ? `${lag} entries behind`
-          : node.role === 'learner'
-            ? 'the server is not a voter yet'
-            : null;
-  return json(problem === null ? 200 : 503, { ready: problem === null, problem });
 }
 
 function isHere(query: URLSearchParams): boolean {

@@ -10,6 +10,7 @@
 - name: Create the keys
   ansible.builtin.include_tasks: keys.yml
 
+# The command also prints the status if it exits with 1, as it does while the cluster cannot write.
 - name: Query the cluster's members
   ansible.builtin.command:
     cmd: bramble status --json --timeout 10s
@@ -22,13 +23,17 @@
 
 - name: Record the members
   ansible.builtin.set_fact:
-    bramble_members: "{{ bramble_responses | selectattr('leader') | map(attribute='members') | first | default([]) }}"
+    # A cluster without a leader still exists, so a blank node must join it instead of founding one.
+    bramble_members: >-
+      {{ (bramble_responses | selectattr('leader') | list + bramble_responses | selectattr('clusterId') | list)
+         | map(attribute='members') | first | default([]) }}
+    bramble_has_leader: "{{ bramble_responses | selectattr('leader') | list | length > 0 }}"
     # The node changes from here on, so a later use of this role must inspect it again.
     bramble_checked: false
   vars:
     bramble_responses: >-
-      {{ bramble_nodes | map('extract', hostvars, 'bramble_status') | selectattr('rc', 'defined')
-         | selectattr('rc', 'eq', 0) | map(attribute='stdout') | map('from_json') }}
+      {{ bramble_nodes | map('extract', hostvars, 'bramble_status') | map(attribute='stdout', default='') | select
+         | map('from_json') | list }}
 
 # The agent injects partitions with nft and delays with tc.
 - name: Install the tools that bramble runs
@@ -96,7 +101,7 @@
 
     - name: Update the membership
       ansible.builtin.include_tasks: members.yml
-      when: bramble_members | length > 0
+      when: bramble_has_leader
       run_once: true
 
     - name: Restart services whose configuration changed

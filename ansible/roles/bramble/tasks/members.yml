@@ -38,8 +38,9 @@
   environment: "{{ bramble_client }}"
   register: bramble_promoted
   changed_when: false
+  failed_when: bramble_promoted.rc not in [0, 1]
   until: >-
-    bramble_promoted.rc == 0 and bramble_new | difference((bramble_promoted.stdout | from_json).members
+    bramble_promoted.stdout != '' and bramble_new | difference((bramble_promoted.stdout | from_json).members
     | selectattr('voter') | map(attribute='id')) | length == 0
   retries: "{{ bramble_patience | int }}"
   delay: 1

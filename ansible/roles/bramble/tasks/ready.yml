@@ -39,8 +39,10 @@
       check_mode: false
       register: bramble_quorum
       changed_when: false
+      # At 1, the command still prints the status.
+      failed_when: bramble_quorum.rc not in [0, 1]
       until: >-
-        bramble_quorum.rc == 0 and (bramble_quorum.stdout | from_json).leader is not none
+        bramble_quorum.stdout != '' and (bramble_quorum.stdout | from_json).leader is not none
         and (bramble_quorum.stdout | from_json).members | selectattr('voter') | selectattr('reachable')
         | map(attribute='id') | sort == bramble_ids | sort
         and (bramble_quorum.stdout | from_json).members | length == bramble_ids | length
@@ -64,7 +66,7 @@
               '/readyz: ' ~ (bramble_ready.json.problem | default(bramble_ready.msg, true)),
               'its journal: ' ~ bramble_journal.stdout, bramble_firewall_hint] if bramble_ready.status != 200
              else [bramble_waits_for ~ ' cannot query the cluster: ' ~ bramble_quorum.stderr | default('', true), bramble_firewall_hint]
-             if bramble_quorum.rc != 0
+             if not bramble_quorum.stdout | default('')
              else [bramble_waits_for ~ ' is ready, but the cluster is not healthy.'] + (bramble_missing | select | list) }}
         bramble_firewall_hint: >-
           If the servers are running, a firewall may block UDP port {{ bramble_port }}. Allow it on every node, or set

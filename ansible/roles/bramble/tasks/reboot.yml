@@ -2,7 +2,7 @@
 # Reboots this node, and waits until the cluster is healthy again. Runs on one node at a time.
 
 - name: Check that the cluster can lose this node
-  ansible.builtin.include_tasks: ready.yml
+  ansible.builtin.include_tasks: "{{ 'others.yml' if bramble_nodes | length > 2 else 'ready.yml' }}"
   vars:
     bramble_advice: "{{ inventory_hostname }} was not rebooted. Fix the cluster, then run the playbook again."
 
@@ -41,6 +41,11 @@
   vars:
     bramble_request: { action: prepare, rows: "{{ bramble_result.rows | default({}) }}" }
   when: bramble_found.units and not ansible_check_mode
+
+# The steps above may have taken minutes.
+- name: Check again that the cluster can lose this node
+  ansible.builtin.include_tasks: others.yml
+  when: bramble_nodes | length > 2 and (reboot_upgrade | bool or bramble_found.units)
 
 - name: Move the leadership away
   ansible.builtin.include_tasks: step-down.yml

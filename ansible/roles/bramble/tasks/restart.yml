@@ -7,6 +7,10 @@
     bramble_request: { action: record }
   when: hostvars[bramble_node | default(inventory_hostname)].bramble_found.units | default(false)
 
+- name: Check that the cluster can lose this node
+  ansible.builtin.include_tasks: others.yml
+  when: bramble_checks_others | default(false) and bramble_nodes | length > 2
+
 # Waits for the stop, because the old agent could still report the node as ready. Does not wait for the start, because a
 # server that cannot start would block systemctl. One command does both, so that an interruption cannot leave the node down.
 - name: Restart the server and the agent # noqa: command-instead-of-module

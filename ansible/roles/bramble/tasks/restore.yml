@@ -136,7 +136,8 @@
       environment: "{{ bramble_client }}"
       register: bramble_seed_status
       changed_when: false
-      until: bramble_seed_status.rc == 0 and (bramble_seed_status.stdout | from_json).leader == bramble_id
+      failed_when: bramble_seed_status.rc not in [0, 1]
+      until: bramble_seed_status.stdout != '' and (bramble_seed_status.stdout | from_json).leader == bramble_id
       retries: "{{ bramble_patience | int }}"
       delay: 1
       when: inventory_hostname == bramble_seed

@@ -1,5 +1,5 @@
 ---
-# Leaves a healthy cluster at a version that the new program serves. Runs on all nodes at once.
+# Leaves a cluster that can lose its first node, at a version that the new program serves. Runs on all nodes at once.
 
 - name: Upgrade a stopped cluster
   ansible.builtin.include_tasks: upgrade-stopped.yml
@@ -9,9 +9,12 @@
   ansible.builtin.meta: end_play
   when: bramble_is_stopped and ansible_check_mode
 
-- name: Check that the cluster is healthy
-  ansible.builtin.include_tasks: ready.yml
-  run_once: true
+- name: Check the cluster, and choose the first node
+  ansible.builtin.include_tasks: first.yml
+  vars:
+    bramble_targets: >-
+      {% set hosts = [] %}{% for host in bramble_nodes if hostvars[host].bramble_found.build != hostvars[host].bramble_build
+      or hostvars[host].bramble_found.outdated.server %}{% set _ = hosts.append(host) %}{% endfor %}{{ hosts }}
 
 - name: Read the cluster version
   ansible.builtin.include_tasks: cluster-version.yml

@@ -40,11 +40,15 @@
 
     - name: Restart the node and wait for it
       ansible.builtin.include_tasks: restart.yml
+      vars:
+        bramble_checks_others: true
       when: not ansible_check_mode
 
 # The package is installed, but the old process still runs.
 - name: Complete an interrupted upgrade
   ansible.builtin.include_tasks: restart.yml
+  vars:
+    bramble_checks_others: true
   when: bramble_found.build == bramble_build and bramble_found.outdated.server and not ansible_check_mode
 
 - name: Restart the units that an interrupted run has left on the other program
