@@ -73,7 +73,12 @@ export type {
   Write,
   WriteOptions,
 } from './client/options/types.ts';
-export type { ConsumeOptions, ConsumerContext, RecordHandler } from './client/recipes/consumer-run.ts';
+export type {
+  BatchHandler,
+  ConsumeOptions,
+  ConsumerContext,
+  RecordHandler,
+} from './client/recipes/consumer-run.ts';
 export type { ConsumerInfo, Consumers } from './client/recipes/consumers.ts';
 export type {
   CampaignOptions,

@@ -41,6 +41,7 @@ export const CONSUME: Command = {
   details: [
     'CMD receives the record on stdin, and BRAMBLE_LOG, BRAMBLE_OFFSET, BRAMBLE_CONSUMER, BRAMBLE_LOCK and BRAMBLE_TOKEN. When it exits with 0, bramble commits the position; with --json it then prints {"log","consumer","offset"}. Delivery is at least once: after a crash, CMD can receive a record again.',
     'If CMD fails, bramble exits with its code, and the next start receives the same record. bramble consume seek skips it.',
+    'With --batch, CMD runs once for up to N records, and receives them as the lines of read --json. A batch has the records that are available, up to about 4 MiB, and never waits for more. BRAMBLE_OFFSET is its first offset, and --json adds "count". If CMD fails, bramble names the offsets, and the next start receives all those records again.',
     'One instance of a consumer runs at a time, and the others wait to take over. If the consumer’s lock is lost, bramble terminates CMD and waits for the lock again. A termination signal is passed to CMD, and its record is delivered again at the next start, even if CMD exits with 0, unless you pass --finishes-work.',
     'If the cluster is unreachable at the start, bramble says so and waits for it, unless --timeout is set. It exits with 5 after --wait.',
   ],
@@ -55,6 +56,13 @@ export const CONSUME: Command = {
       help: 'where a new consumer begins (default: start)',
       isFlagOnly: true,
     },
+    {
+      name: 'batch',
+      type: 'integer',
+      placeholder: 'N',
+      help: 'pass up to N records to each run of CMD, as JSON lines, and commit once for them',
+      isFlagOnly: true,
+    },
     { name: 'no-follow', type: 'switch', help: 'exit at the end of the log', isFlagOnly: true },
     {
       name: 'skip-gaps',
@@ -66,7 +74,7 @@ export const CONSUME: Command = {
       help: 'how long to wait for the cluster at the start (default: 2m with --no-follow, or else no limit)',
       isFlagOnly: true,
     },
-    { ...TIME_LIMIT_FLAG, help: 'terminate CMD after this time for one record, and exit with 124' },
+    { ...TIME_LIMIT_FLAG, help: 'terminate CMD after this time for one record or batch, and exit with 124' },
     FINISHES_WORK_FLAG,
     JOB_TTL_FLAG,
     GRACE_FLAG,
@@ -78,6 +86,7 @@ export const CONSUME: Command = {
   examples: [
     'bramble consume orders --name mailer -- ./send-receipt',
     'bramble consume orders --name archive --no-follow -- sh -c "cat >> orders.txt"',
+    'bramble consume readings --name archive --batch 1000 -- sh -c "cat >> readings.jsonl"',
   ],
   async run(context) {
     const { settings } = context;
@@ -87,10 +96,13 @@ export const CONSUME: Command = {
         `bramble consume: --from must be start or end, not ${JSON.stringify(from)}; bramble consume seek sets an offset`,
       );
     }
+    const batch = settings.number('batch');
+    if (batch === 0) throw wrongUsage('bramble consume: --batch must be at least 1');
     const ttlMs = readTtl(context);
     const plan = {
       ...readConsumer(context),
       from,
+      batch,
       follow: !settings.switch('no-follow'),
       waitMs: settings.number('wait') ?? undefined,
       skipGaps: settings.switch('skip-gaps'),

@@ -1,11 +1,6 @@
 /** `bramble append`, `bramble read` and `bramble tail`. */
 
-import {
-  PAGE_BYTES_MAX,
-  PAGE_RECORDS_MAX,
-  RECORD_BYTES_MAX,
-  RECORD_BYTES_MIN,
-} from '../../core/base/limits.ts';
+import { RECORD_BYTES_MAX, RECORD_BYTES_MIN } from '../../core/base/limits.ts';
 import {
   CLIENT_COMMAND,
   CONNECTION_EXITS,
@@ -210,33 +205,14 @@ export const READ: Command = {
     const start = readStart(context);
     const isRaw = readRaw(context);
     return withClient(context, async (client) => {
-      let position: { readonly from?: number | string; readonly last?: number } = start;
-      let nextOffset = start.from ?? 0;
-      let remainingRecords = Math.min(limit, start.last ?? Number.POSITIVE_INFINITY);
-      let endOffset: number | null = null;
-      // Read in pages to bound memory use. The first page fixes the end of the log, so records appended later are not
-      // read.
-      let pageRecords = FIRST_PAGE_RECORDS;
-      while (remainingRecords > 0 && (endOffset === null || nextOffset < endOffset)) {
-        const pageLimit = Math.min(
-          remainingRecords,
-          pageRecords,
-          (endOffset ?? Number.POSITIVE_INFINITY) - nextOffset,
-        );
-        const page = await client.read(log, { ...position, limit: pageLimit, stale });
-        endOffset ??= page.count;
-        let bytes = 0;
-        for (const record of page.records) {
-          bytes += record.data.length;
-          await printRecord(context, record, isRaw);
-        }
-        if (page.records.length === 0) break;
-        position = { from: page.cursor };
-        nextOffset = page.next;
-        remainingRecords -= page.records.length;
-        pageRecords =
-          bytes < PAGE_BYTES_MAX ? Math.min(2 * pageRecords, PAGE_RECORDS_MAX) : FIRST_PAGE_RECORDS;
-      }
+      // The first read fixes the end of the log, so records appended later are not printed.
+      const first = await client.read(log, { ...start, limit: Math.min(1, limit), stale });
+      for (const record of first.records) await printRecord(context, record, isRaw);
+      const wanted = Math.min(limit, start.last ?? limit) - first.records.length;
+      const remaining = Math.min(wanted, first.count - first.next);
+      if (remaining <= 0) return;
+      for await (const record of client.tail(log, { from: first.cursor, limit: remaining, stale }))
+        await printRecord(context, record, isRaw);
     });
   },
 };
@@ -286,9 +262,6 @@ export const TAIL: Command = {
     );
   },
 };
-
-/** The first page is small, because each record may be 1 MiB. Pages grow if the records are small. */
-const FIRST_PAGE_RECORDS = 16;
 
 async function printRecord(
   context: Context,

@@ -1,14 +1,16 @@
 /**
- * Runs the CMD of `bramble consume` for each record.
+ * Runs the CMD of `bramble consume` for each record or batch.
  *
  * Invariant: the consumer's position advances past a record only after CMD has exited with 0, and without
  * --finishes-work only if no termination signal came first.
  */
 
 import { setTimeout as sleep } from 'node:timers/promises';
+import { describeRecords } from '../../core/client/recipes/consumer-run.ts';
 import { startWaitMs } from '../../core/client/recipes/consumers.ts';
-import type { Client, ConsumeOptions, RecordHandler } from '../../core/index.ts';
+import type { BatchHandler, Client, ConsumeOptions, LogRecord } from '../../core/index.ts';
 import { outageReporter } from '../../host/connection/client.ts';
+import { recordJson } from '../../host/io/record-text.ts';
 import { notice } from '../../host/io/report.ts';
 import type { Context } from '../../host/parsing/command.ts';
 import { CommandError, EXIT } from '../../host/process/exit.ts';
@@ -17,6 +19,8 @@ import { supervise } from '../../service-manager/supervisor/supervisor.ts';
 export interface ConsumerPlan extends Pick<ConsumeOptions, 'from' | 'follow' | 'ttlMs' | 'waitMs'> {
   readonly log: string;
   readonly name: string;
+  /** Null if CMD receives one record as it is. */
+  readonly batch: number | null;
   readonly graceMs: number | null;
   readonly timeLimitMs: number | null;
   readonly skipGaps: boolean;
@@ -35,21 +39,30 @@ async function reportStandby(context: Context, client: Client, { log, name }: Co
   }
 }
 
+/** The lines of `read --json`. */
+const jsonLines = (records: readonly LogRecord[]): Buffer =>
+  Buffer.from(
+    records.map(({ log, offset, data }) => `${JSON.stringify(recordJson(log, offset, data))}\n`).join(''),
+  );
+
 export function runConsumer(context: Context, plan: ConsumerPlan): Promise<number> {
   const { output } = context;
-  const { log, name, graceMs, timeLimitMs, skipGaps, ...options } = plan;
+  const { log, name, batch, graceMs, timeLimitMs, skipGaps, ...options } = plan;
   return supervise(context, { waitMs: startWaitMs(options) }, async (client, supervisor) => {
     const { interrupted, program, job } = supervisor;
     let stdoutExit: number | null = null;
     context.outliveStdout((failed) => {
       stdoutExit = failed ? EXIT.unknown : EXIT.fine;
     });
-    const handle: RecordHandler = async ({ offset, data }, { lock, commit }) => {
+    const handle: BatchHandler = async (records, { lock, commit }) => {
+      const { offset, data } = records[0] as LogRecord;
+      const subject = `${describeRecords(records)} of "${log}"`;
       // After a suspend, the wrapper may not have reported the end of the previous run yet.
       await job.whenIdle();
       interrupted.throwIfAborted();
       const variables = { BRAMBLE_LOG: log, BRAMBLE_CONSUMER: name, BRAMBLE_OFFSET: String(offset) };
-      const result = await supervisor.run(client, lock, { variables, input: data, graceMs, timeLimitMs });
+      const input = batch === null ? data : jsonLines(records);
+      const result = await supervisor.run(client, lock, { variables, input, graceMs, timeLimitMs });
       const exit = result.exitCode();
       if (result.isStopped) {
         // Release the lock, so that `consume` queues for it again instead of failing on the error below.
@@ -58,14 +71,15 @@ export function runConsumer(context: Context, plan: ConsumerPlan): Promise<numbe
       }
       if (exit !== EXIT.fine) {
         const outcome = result.isStopped ? 'was stopped' : `failed with exit code ${exit}`;
-        throw new CommandError(`${program} ${outcome} at record ${offset} of "${log}"`, exit);
+        throw new CommandError(`${program} ${outcome} at ${subject}`, exit);
       }
       if (supervisor.isCutShort(exit) && !context.settings.switch('finishes-work')) {
-        output.message(`${program} was interrupted, so record ${offset} of "${log}" will be delivered again`);
+        output.message(`${program} was interrupted, so ${subject} will be delivered again`);
         throw interrupted.reason;
       }
       await commit();
-      if (context.settings.switch('json')) await output.json({ log, consumer: name, offset });
+      const count = batch === null ? undefined : records.length;
+      if (context.settings.switch('json')) await output.json({ log, consumer: name, offset, count });
       // Nobody would learn of further records.
       if (stdoutExit !== null) throw new CommandError('stdout is closed', stdoutExit);
     };
@@ -74,6 +88,7 @@ export function runConsumer(context: Context, plan: ConsumerPlan): Promise<numbe
     try {
       const consuming = client.consumers.consume(log, name, handle, {
         ...options,
+        batch: batch ?? 1,
         signal: interrupted,
         onQueued: () => void reportStandby(context, client, plan),
         onOutage: outageReporter(context),

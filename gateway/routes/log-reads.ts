@@ -52,7 +52,7 @@ const entryOf = ({ log, offset, data }: LogRecord) => recordJson(log, offset, da
  * the same form, with the offset of the event's own record.
  */
 const identityOf = (cursor: string): string => cursor.slice(cursor.indexOf('@'));
-const idBefore = (cursor: string): string => `${Number.parseInt(cursor, 10) - 1}${identityOf(cursor)}`;
+export const idBefore = (cursor: string): string => `${Number.parseInt(cursor, 10) - 1}${identityOf(cursor)}`;
 
 const ENCODERS = new Map<Form, (record: LogRecord) => Uint8Array>([
   [TEXT, ({ data }) => recordLine(data)],
@@ -145,7 +145,7 @@ async function* recordsOf(
   if (remainingCount === 0) return;
   const records = follow
     ? followLog(call, log, cursor, signal)
-    : call.client.tail(log, { from: cursor, signal, stale: call.get(STALE) });
+    : call.client.tail(log, { from: cursor, limit: remainingCount, signal, stale: call.get(STALE) });
   for await (const record of records) {
     yield record;
     if (--remainingCount === 0) return;

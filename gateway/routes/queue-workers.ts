@@ -28,6 +28,7 @@ import type { Call } from '../routing/call.ts';
 import { optionsBody, readOptions } from '../routing/json-body.ts';
 import { json, type Route } from '../routing/route.ts';
 import { HELD_OR_WAITING, LEASE, leaseReply } from './leases.ts';
+import { idBefore } from './log-reads.ts';
 import { LOG } from './logs.ts';
 import {
   CLIENT,
@@ -88,6 +89,7 @@ const Claimed = z
     claim: Text.optional().describe('Identifies this attempt in the request that ends it.'),
     attempt: Signed.optional().describe('Counts from 1.'),
     record: LogEntry.optional(),
+    recordId: Text.optional().describe('The record’s id as an event, which also identifies the log.'),
     gaps: z.array(ProblemDetails).optional().describe('The gaps that this request has skipped.'),
     parked: z
       .array(Parked)
@@ -201,6 +203,7 @@ async function claim(call: Call): Promise<Reply> {
     claim: outcome.claim,
     attempt,
     record: recordJson(record.log, record.offset, record.data),
+    recordId: idBefore(record.cursor),
     ...events,
   });
 }

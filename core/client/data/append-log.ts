@@ -33,7 +33,7 @@ import { checkWriteOptions, performFenced, performMaintenance } from './fence.ts
 import { makeIdempotent } from './idempotent-writes.ts';
 import { listAll } from './listing.ts';
 import { LogPages } from './log-pages.ts';
-import type { LogRecord } from './log-record.ts';
+import { type LogRecord, memoryOf } from './log-record.ts';
 
 /** The result of `client.read`. */
 export interface ReadResult {
@@ -52,6 +52,9 @@ export interface ListedLog extends LogInfo {
   /** Absent if the log retains everything. */
   readonly keep?: KeepOptions;
 }
+
+/** A batch ends with the record that brings it to this size. */
+const BATCH_BYTES = 4 * 1_048_576;
 
 const LIST_CONTEXT = { action: 'Cannot list the logs' };
 
@@ -91,6 +94,12 @@ export class AppendLogs {
     const limit = Math.min(options.limit ?? READ_RECORDS_DEFAULT, last ?? Number.POSITIVE_INFINITY);
     checkLogName(log, action);
     checkNonNegativeInteger(options.limit ?? 0, 'limit', action);
+    checkNonNegativeInteger(last ?? 0, 'last', action);
+    if (options.limit === undefined && last !== undefined && last > limit)
+      throw new UsageError(
+        `${action}: last is ${last}, but read returns at most ${limit} records by default; use tail, or pass a limit`,
+        'bad-range',
+      );
     const pages = await this.#pages(log, options, { stale });
     const records: LogRecord[] = [];
     for (;;) {
@@ -123,9 +132,49 @@ export class AppendLogs {
     options: TailOptions,
     signal: AbortSignal,
   ): AsyncGenerator<LogRecord, void, undefined> {
+    for await (const { records } of this.#tailPages(log, options, signal)) {
+      for (const record of records) {
+        signal.throwIfAborted();
+        yield record;
+      }
+    }
+  }
+
+  /**
+   * Like `tail`, in batches of 1 to `size` records. A batch also ends at BATCH_BYTES and at the end of the log, so it
+   * never waits for a record.
+   */
+  async *batches(
+    log: string,
+    size: number,
+    options: TailOptions & { readonly signal: AbortSignal },
+  ): AsyncGenerator<readonly LogRecord[], void, undefined> {
+    let batch: LogRecord[] = [];
+    let bytes = 0;
+    for await (const { records, isLast } of this.#tailPages(log, options, options.signal)) {
+      for (const record of records) {
+        batch.push(record);
+        bytes += memoryOf(record);
+        if (batch.length < size && bytes < BATCH_BYTES && !(isLast && record === records.at(-1))) continue;
+        options.signal.throwIfAborted();
+        yield batch;
+        batch = [];
+        bytes = 0;
+      }
+    }
+  }
+
+  /** `isLast` is true if no further record is available at once. */
+  async *#tailPages(
+    log: string,
+    options: TailOptions,
+    signal: AbortSignal,
+  ): AsyncGenerator<{ readonly records: readonly LogRecord[]; readonly isLast: boolean }, void, undefined> {
     const action = `Cannot read "${log}"`;
     CHECK_OPTIONS.tail(options, action);
     const { follow = false, stale = false, onOutage } = options;
+    checkNonNegativeInteger(options.limit ?? 0, 'limit', action);
+    let limit = options.limit ?? Number.POSITIVE_INFINITY;
     checkSignal(options.signal, action);
     checkFunction(onOutage, 'onOutage', action);
     checkLogName(log, action);
@@ -138,8 +187,8 @@ export class AppendLogs {
     for (;;) {
       // With `onOutage` the first request is not a long poll, so that a wrong address or encryption key is reported
       // quickly.
-      const waitMs = follow && (hasResponded || onOutage === undefined) ? LONG_POLL_MS_DEFAULT : 0;
-      const read = () => pages.page({ limit: Number.POSITIVE_INFINITY, stale, waitMs, signal });
+      const mayWait = follow && limit > 0 && (hasResponded || onOutage === undefined);
+      const read = () => pages.page({ limit, stale, waitMs: mayWait ? LONG_POLL_MS_DEFAULT : 0, signal });
       let records: LogRecord[];
       try {
         records = await (hasResponded ? read() : start(read));
@@ -151,11 +200,10 @@ export class AppendLogs {
       }
       hasResponded = true;
       isInOutage = false;
-      for (const record of records) {
-        signal.throwIfAborted();
-        yield record;
-      }
-      if (!follow && pages.next >= pages.count) return;
+      limit -= records.length;
+      const isLast = limit === 0 || pages.next >= pages.count;
+      yield { records, isLast };
+      if (limit === 0 || (isLast && !follow)) return;
     }
   }
 

@@ -7,6 +7,11 @@ export function cursorAt(offset: number, identity: string): string {
   return `${offset}@${identity}`;
 }
 
+/** About what a record costs in memory besides its data. */
+export const RECORD_OVERHEAD_BYTES = 128;
+
+export const memoryOf = ({ data }: LogRecord): number => data.length + RECORD_OVERHEAD_BYTES;
+
 /** One record of a log, as returned by `client.read` and `client.tail`. */
 export class LogRecord {
   /** The name of the log. */

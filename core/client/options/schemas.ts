@@ -80,6 +80,7 @@ export const CHECK_OPTIONS = {
   tail: knownOptions<TailOptions>('{ from: 0 }', {
     from: 'value',
     last: 'value',
+    limit: 'value',
     stale: 'value',
     signal: 'value',
     follow: 'value',

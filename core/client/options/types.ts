@@ -192,7 +192,7 @@ export type From = number | string;
 export interface ReadOptions {
   /** The first offset to read, or a `cursor`. Defaults to the oldest retained record. */
   readonly from?: From | undefined;
-  /** Reads the last `last` records. Cannot be combined with `from`. */
+  /** Reads the last `last` records. More than 4,096 need a `limit`. Cannot be combined with `from`. */
   readonly last?: number | undefined;
   /** The maximum number of records to return; 4,096 by default. */
   readonly limit?: number | undefined;
@@ -208,6 +208,8 @@ export interface TailOptions {
    * Starts with the last `last` records. With 0 and `follow`, yields only new records. Cannot be combined with `from`.
    */
   readonly last?: number | undefined;
+  /** Ends the iteration after this many records. */
+  readonly limit?: number | undefined;
   /** If true, any server may respond from its local state, which may be out of date. */
   readonly stale?: boolean | undefined;
   /** Aborts the iteration, which rejects with the signal's reason. */

@@ -6,7 +6,7 @@
  * record that a trim has left. The format is stored (docs/internals/recipes.md).
  */
 
-import { cursorAt, type LogRecord } from '../data/log-record.ts';
+import { cursorAt, type LogRecord, memoryOf, RECORD_OVERHEAD_BYTES } from '../data/log-record.ts';
 import { isRefusal } from '../request/outcome.ts';
 import type { Primitives } from './steps.ts';
 
@@ -18,7 +18,6 @@ export type History = readonly Mark[];
 /** How much of the log is read to verify a history: at a consumer's start, and for a listing or a new history. */
 export const THOROUGH_BYTES = 8 * 1_048_576;
 export const BRIEF_BYTES = 65_536;
-const RECORD_OVERHEAD_BYTES = 128;
 /** No verification reads further back. */
 const DISTANCE_MAX = THOROUGH_BYTES / RECORD_OVERHEAD_BYTES;
 
@@ -39,17 +38,21 @@ function withRecord(checksum: number, { data }: LogRecord): number {
   return ~crc >>> 0;
 }
 
-export function extendHistory(history: History, record: LogRecord): History {
-  const end = record.offset + 1;
-  const marks: History = history.length > 0 ? history : [[record.offset, 0]];
-  const kept = marks.filter(([offset], index) => {
+/** `records` are consecutive, and begin at the history's last mark. */
+export function extendHistory(history: History, records: readonly LogRecord[]): History {
+  const [first] = records;
+  if (first === undefined) return history;
+  const marks: Mark[] = history.length > 0 ? [...history] : [[first.offset, 0]];
+  for (const record of records)
+    marks.push([record.offset + 1, withRecord((marks.at(-1) as Mark)[1], record)]);
+  const end = first.offset + records.length;
+  return marks.filter(([offset], index) => {
     const distance = end - offset;
     return (
       distance <= DISTANCE_MAX &&
       (index === 0 || offset % 2 ** Math.ceil(Math.log2(Math.max(1, distance / 2))) === 0)
     );
   });
-  return [...kept, [end, withRecord((marks.at(-1) as Mark)[1], record)]];
 }
 
 /** Returns no marks unless `value` is a history that ends at `offset`. Absent in data written before 0.11.0. */
@@ -66,28 +69,39 @@ export interface LogRange {
   readonly high: number;
 }
 
-/** Reads the end of a range, about `budgetBytes` of it. Returns what it has if a trim or a deletion interferes. */
+/** Returns fewer records than the range has if they exceed THOROUGH_BYTES, or if a trim or a deletion interferes. */
+async function readRange(client: Primitives, { log, identity, low, high }: LogRange): Promise<LogRecord[]> {
+  const records: LogRecord[] = [];
+  let bytes = 0;
+  try {
+    for await (const record of client.tail(log, { from: cursorAt(low, identity), limit: high - low })) {
+      records.push(record);
+      bytes += memoryOf(record);
+      if (bytes > THOROUGH_BYTES) break;
+    }
+  } catch (error) {
+    if (!isRefusal(error, 'trimmed-away', 'no-such-log')) throw error;
+  }
+  return records;
+}
+
+/** Reads the end of a range, about `budgetBytes` of it, in steps that double. */
 async function readEnd(client: Primitives, range: LogRange, budgetBytes: number): Promise<LogRecord[]> {
   let records: LogRecord[] = [];
   for (let high = range.high, bytes = 0; high > range.low && bytes < budgetBytes; ) {
-    const from = Math.max(range.low, high - Math.max(1, records.length));
-    const batch = await client
-      .read(range.log, { from: cursorAt(from, range.identity), limit: high - from })
-      .then(
-        (result) => result.records,
-        (error: unknown) => (isRefusal(error, 'trimmed-away', 'no-such-log') ? [] : Promise.reject(error)),
-      );
-    if (batch.length !== high - from) break;
-    bytes = batch.reduce((sum, { data }) => sum + data.length + RECORD_OVERHEAD_BYTES, bytes);
-    records = [...batch, ...records];
-    high = from;
+    const low = Math.max(range.low, high - Math.max(1, records.length));
+    const step = await readRange(client, { ...range, low, high });
+    if (step.length !== high - low) break;
+    bytes = step.reduce((sum, record) => sum + memoryOf(record), bytes);
+    records = [...step, ...records];
+    high = low;
   }
   return records;
 }
 
 /** The history of a position that was not reached by consuming, such as one that `seek` has set. */
 export async function readHistory(client: Primitives, range: LogRange): Promise<History> {
-  return (await readEnd(client, range, BRIEF_BYTES)).reduce(extendHistory, []);
+  return extendHistory([], await readEnd(client, range, BRIEF_BYTES));
 }
 
 /** False if the records at the end of the range contradict the history. */

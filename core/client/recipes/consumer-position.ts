@@ -56,8 +56,10 @@ export const positionForms = (position: Position, token: number): string[] => [
 
 const checksumOf = ({ data }: LogRecord): number => crc32c(data.subarray(-CHECKSUMMED_TAIL_BYTES));
 
-export function positionAfter(record: LogRecord, { history }: Position): Position {
-  return { cursor: record.cursor, checksum: checksumOf(record), history: extendHistory(history, record) };
+/** `records` are at least one, and begin at the given position. */
+export function positionAfter(records: readonly LogRecord[], { history }: Position): Position {
+  const last = records.at(-1) as LogRecord;
+  return { cursor: last.cursor, checksum: checksumOf(last), history: extendHistory(history, records) };
 }
 
 /** Gives a position that has no history one from the records before it. */

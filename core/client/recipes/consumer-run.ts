@@ -7,8 +7,9 @@
 
 import { CODES } from '../../base/codes.ts';
 import { LockLostError, RefusedError, UsageError } from '../../base/errors.ts';
-import { sleep } from '../../base/ports.ts';
+import { type Logger, sleep, WORKER_CODE } from '../../base/ports.ts';
 import { awaitGapCallback, rejectGenerator } from '../callbacks.ts';
+import type { AppendLogs } from '../data/append-log.ts';
 import type { LogRecord } from '../data/log-record.ts';
 import type { LockHandle } from '../lock/lock-handle.ts';
 import type { LockOptions, Write } from '../options/types.ts';
@@ -34,7 +35,14 @@ import { linkedController, type Primitives } from './steps.ts';
 import { runWithLimit, TimeLimitError } from './time-limit.ts';
 
 /** The options of `consumers.consume`. `ttlMs`, `holder` and `onQueued` are as for `client.lock`. */
-export interface ConsumeOptions extends Pick<LockOptions, 'ttlMs' | 'holder' | 'onQueued'> {
+export interface ConsumeOptions<Batch extends number | undefined = undefined>
+  extends Pick<LockOptions, 'ttlMs' | 'holder' | 'onQueued'> {
+  /**
+   * A number. The handler then receives an array of up to this many records, and one commit covers them. A batch has
+   * the records that are available, up to about 4 MiB, and never waits for more. After a failure, which a warning
+   * reports with the offsets, the next batch begins at the same record, but may end at another.
+   */
+  readonly batch?: Batch;
   /** Where a consumer without a stored position begins; 'start' by default. */
   readonly from?: 'start' | 'end' | undefined;
   /** If false, the call returns at the end of the log. By default it waits for new records. */
@@ -44,9 +52,9 @@ export interface ConsumeOptions extends Pick<LockOptions, 'ttlMs' | 'holder' | '
    * two minutes with `follow: false`.
    */
   readonly waitMs?: number | undefined;
-  /** Stops the consumer after the current record. The call rejects with the signal's reason. */
+  /** Stops the consumer after the current record or batch. The call rejects with the signal's reason. */
   readonly signal?: AbortSignal | undefined;
-  /** Limits the handler's time for one record, as `JobOptions.timeLimitMs` does. The position then stays. */
+  /** Limits the handler's time for one record or batch, as `JobOptions.timeLimitMs` does. The position then stays. */
   readonly timeLimitMs?: number | undefined;
   /**
    * Called if unconsumed records were trimmed, or the log was recreated or is not the one of an imported position. The consumer awaits it, and then
@@ -57,15 +65,15 @@ export interface ConsumeOptions extends Pick<LockOptions, 'ttlMs' | 'holder' | '
   readonly onOutage?: ((error: Error) => void) | undefined;
 }
 
-/** What a consumer's handler receives with each record. */
+/** What a consumer's handler receives with each record or batch. */
 export interface ConsumerContext {
   /** The consumer's lock. */
   readonly lock: LockHandle;
   /** Aborted when the lock is lost, and at the time limit. Another instance may then receive the same record. */
   readonly signal: AbortSignal;
   /**
-   * Commits the position after this record in one transaction with up to 126 `writes`, which therefore take effect
-   * exactly once. Errors count the position as operation 1.
+   * Commits the position after this record or batch in one transaction with up to 126 `writes` of 1 MiB in total,
+   * which therefore take effect exactly once. Errors count the position as operation 1.
    *
    * If a write is refused, nothing is committed, and the handler may call `commit` again. If it returns instead, the
    * consumer fails with that refusal.
@@ -76,13 +84,24 @@ export interface ConsumerContext {
 /** Processes one record. If it returns without calling `commit`, the consumer commits the position alone. */
 export type RecordHandler = (record: LogRecord, context: ConsumerContext) => unknown;
 
+/** Processes a batch: one or more consecutive records. It commits as a `RecordHandler` does, once for all of them. */
+export type BatchHandler = (records: LogRecord[], context: ConsumerContext) => unknown;
+
+/** Such as `record 7` or `records 7 to 9`. */
+export function describeRecords(records: readonly LogRecord[]): string {
+  const [first, last] = [records[0]?.offset, records.at(-1)?.offset];
+  return first === last ? `record ${first}` : `records ${first} to ${last}`;
+}
+
 export interface Consumer {
   readonly client: Primitives;
+  readonly logs: Pick<AppendLogs, 'batches'>;
+  readonly logger: Logger;
   readonly log: string;
   readonly key: string;
   readonly action: string;
-  readonly handler: RecordHandler;
-  readonly options: ConsumeOptions;
+  readonly handler: RecordHandler | BatchHandler;
+  readonly options: ConsumeOptions<number | undefined>;
   /** Warns of a full table. */
   readonly warn: (error: RefusedError) => void;
 }
@@ -104,8 +123,8 @@ export class ConsumerRun {
   async run(onProgress: () => void): Promise<void> {
     const { controller, unlink } = linkedController(this.#consumer.options.signal, this.#lock.signal);
     try {
-      for await (const record of this.#records(controller.signal)) {
-        await this.#process(record);
+      for await (const records of this.#batches(controller.signal)) {
+        await this.#process(records);
         onProgress();
       }
     } finally {
@@ -113,13 +132,14 @@ export class ConsumerRun {
     }
   }
 
-  async *#records(signal: AbortSignal): AsyncGenerator<LogRecord, void, undefined> {
-    const { client, log, options } = this.#consumer;
+  async *#batches(signal: AbortSignal): AsyncGenerator<readonly LogRecord[], void, undefined> {
+    const { client, logs, log, options } = this.#consumer;
+    const { batch = 1, follow = true } = options;
     for (;;) {
       this.#position = await this.#resume(signal);
       const { cursor } = this.#position;
       try {
-        return yield* client.tail(log, { from: cursor, follow: options.follow ?? true, signal });
+        return yield* logs.batches(log, batch, { from: cursor, follow, signal });
       } catch (error) {
         const isGap = isRefusal(error, 'trimmed-away', 'no-such-log');
         if (!isGap) throw error;
@@ -160,8 +180,10 @@ export class ConsumerRun {
     return position;
   }
 
-  async #process(record: LogRecord): Promise<void> {
-    const { client, handler, action, options } = this.#consumer;
+  async #process(records: readonly LogRecord[]): Promise<void> {
+    const { client, logger, handler, options } = this.#consumer;
+    const isBatch = options.batch !== undefined;
+    const action = `${this.#consumer.action}${isBatch ? ` at ${describeRecords(records)}` : ''}`;
     const lock = this.#lock;
     // After this process was paused, the lock's deadline may have passed although its signal is not aborted yet.
     if (!lock.held) throw new LockLostError(`${action}: lock "${lock.name}" (token ${lock.token}) is lost`);
@@ -171,7 +193,11 @@ export class ConsumerRun {
     const store = async (writes: readonly Write[], surplus: unknown): Promise<void> => {
       if (!Array.isArray(writes)) throw new UsageError(`${action}: writes is not an array`);
       checkNoOptions(surplus, action);
-      await this.#store(positionAfter(record, this.#position), writes);
+      await this.#store(positionAfter(records, this.#position), writes).catch((error: unknown) => {
+        if (!(isBatch && error instanceof UsageError && error.reason === 'bad-size')) throw error;
+        const remedy = 'The commit of a batch must fit one transaction, so combine writes or lower batch';
+        throw new UsageError(`${action}: ${error.message}. ${remedy}`, error.reason);
+      });
     };
     const commit = async (
       signal: AbortSignal,
@@ -181,7 +207,7 @@ export class ConsumerRun {
       if (signal.reason instanceof TimeLimitError) throw signal.reason;
       if (!mayCommit || !isHandling)
         throw new UsageError(
-          `${action}: record ${record.offset} is already committed, or its handler has ended`,
+          `${action}: ${isBatch ? 'the batch' : describeRecords(records)} is already committed, or its handler has ended`,
         );
       mayCommit = false;
       lastCommit = store(writes, surplus);
@@ -191,18 +217,27 @@ export class ConsumerRun {
       });
     };
     try {
-      await runWithLimit({ clock: client.clock, lock, action, timeLimitMs: options.timeLimitMs }, (signal) =>
-        rejectGenerator(
-          handler(record, {
+      await runWithLimit(
+        { clock: client.clock, lock, action, timeLimitMs: options.timeLimitMs },
+        (signal) => {
+          const context: ConsumerContext = {
             lock,
             signal,
             commit: (writes, surplus?: unknown) => commit(signal, writes, surplus),
-          }),
-          'the handler',
-          action,
-        ),
+          };
+          // The handler gets a copy, since it may sort or empty its array.
+          const result = isBatch
+            ? (handler as BatchHandler)([...records], context)
+            : (handler as RecordHandler)(records[0] as LogRecord, context);
+          return rejectGenerator(result, 'the handler', action);
+        },
       );
       await (lastCommit ?? commit(lock.signal));
+    } catch (error) {
+      // The caller receives the handler's own error, which does not name the offsets.
+      if (isBatch && !options.signal?.aborted)
+        logger.log('warn', `${action}: the batch failed`, { code: WORKER_CODE });
+      throw error;
     } finally {
       isHandling = false;
     }

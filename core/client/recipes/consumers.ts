@@ -5,6 +5,7 @@ import { RefusedError, UsageError } from '../../base/errors.ts';
 import { sleep } from '../../base/ports.ts';
 import type { LogInfo } from '../../state-machine/commands.ts';
 import { awaitNotification } from '../callbacks.ts';
+import type { AppendLogs } from '../data/append-log.ts';
 import { cursorAt } from '../data/log-record.ts';
 import type { LockHandle } from '../lock/lock-handle.ts';
 import {
@@ -29,7 +30,13 @@ import {
   positionForms,
   withHistory,
 } from './consumer-position.ts';
-import { type ConsumeOptions, ConsumerRun, type RecordHandler } from './consumer-run.ts';
+import {
+  type BatchHandler,
+  type ConsumeOptions,
+  type Consumer,
+  ConsumerRun,
+  type RecordHandler,
+} from './consumer-run.ts';
 import { firstWithin, fullTableWarning, writeState } from './full-tables.ts';
 import { CONSUMERS_PREFIX, lockName } from './layout.ts';
 import { isRetryable, type Primitives, releaseQuietly, withTryLock } from './steps.ts';
@@ -38,7 +45,7 @@ import { checkTimeLimit } from './time-limit.ts';
 /** How long a consumer that does not follow its log waits for the cluster at its start. It covers a boot. */
 const BATCH_START_WAIT_MS = 120_000;
 
-export const startWaitMs = ({ waitMs, follow }: ConsumeOptions): number | undefined =>
+export const startWaitMs = ({ waitMs, follow }: Consumer['options']): number | undefined =>
   waitMs ?? (follow === false ? BATCH_START_WAIT_MS : undefined);
 
 /** A consumer and its progress. */
@@ -57,7 +64,8 @@ export interface ConsumerInfo {
   readonly state: 'ok' | 'trimmed' | 'log-replaced' | 'log-deleted';
 }
 
-const checkOptions = knownOptions<ConsumeOptions>("{ from: 'end' }", {
+const checkOptions = knownOptions<Consumer['options']>("{ from: 'end' }", {
+  batch: 'value',
   from: 'value',
   follow: 'switch',
   waitMs: 'value',
@@ -71,7 +79,7 @@ const checkOptions = knownOptions<ConsumeOptions>("{ from: 'end' }", {
 });
 
 /** Checks the values that a consumer and a queue's worker have in common. Each checks the options' names itself. */
-export function checkConsumeArguments(handler: unknown, options: ConsumeOptions, action: string): void {
+export function checkConsumeArguments(handler: unknown, options: Consumer['options'], action: string): void {
   if (typeof handler !== 'function') throw new UsageError(`${action}: the handler is not a function`);
   checkSignal(options.signal, action);
   checkWait(options.waitMs ?? 0, action);
@@ -99,10 +107,12 @@ function lockAndKey(
 /** Log consumers that remember their position, available as `client.consumers`. */
 export class Consumers {
   readonly #client: Primitives;
+  readonly #logs: AppendLogs;
   readonly #startup: Startup;
 
-  constructor(client: Primitives, startup: Startup) {
+  constructor(client: Primitives, logs: AppendLogs, startup: Startup) {
     this.#client = client;
+    this.#logs = logs;
     this.#startup = startup;
   }
 
@@ -117,22 +127,26 @@ export class Consumers {
    *
    * @throws RefusedError with reason no-such-log or trimmed-away; see `onGap`
    */
-  async consume(
+  async consume<Batch extends number | undefined = undefined>(
     log: string,
     name: string,
-    handler: RecordHandler,
-    options: ConsumeOptions = {},
+    handler: Batch extends number ? BatchHandler : RecordHandler,
+    options: ConsumeOptions<Batch> = {},
   ): Promise<void> {
     const action = `Cannot consume "${log}" as "${name}"`;
     const { key, lock: consumerLock } = lockAndKey(log, name, action);
     checkOptions(options, action);
     checkConsumeArguments(handler, options, action);
+    const batch: number = options.batch === undefined ? 1 : options.batch;
+    if (!Number.isSafeInteger(batch) || batch < 1)
+      throw new UsageError(`${action}: batch is ${formatValue(batch)}, not a positive integer`, 'bad-range');
     const client = this.#client;
     const { ttlMs, holder, signal, onQueued, onOutage } = options;
     // Report a wrong log name now, instead of waiting for the lock.
     const waitMs = startWaitMs(options);
     await this.#startup.run(() => positionAt(client, log, 'end'), { signal, onOutage, waitMs });
-    const consumer = { client, log, key, action, handler, options, warn: this.#warning(log, name) };
+    const [logs, logger, warn] = [this.#logs, this.#startup.logger, this.#warning(log, name)];
+    const consumer = { client, logs, logger, log, key, action, handler, options, warn };
     let isInOutage = false;
     const onProgress = (): void => {
       isInOutage = false;

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import os
 from collections.abc import Callable, Iterable
-from typing import Literal
+from typing import Any, Literal, overload
 
 from ._base._async_stream import AsyncStream
 from ._base._errors import Error
@@ -122,12 +122,47 @@ class AsyncClient(Recipes):
         """Like `Client.watch_service`, for `async for`."""
         return AsyncStream(self._service_observer(name, timeout).next, lambda: None, stop)
 
+    @overload
     async def consume(
         self,
         log: str,
         name: str,
         handler: Callable[[Record, AsyncConsumerContext], object],
         *,
+        batch: None = None,
+        start: Literal["start", "end"] = "start",
+        follow: bool = True,
+        ttl: float = 10,
+        stop: StopSignal | None = None,
+        on_gap: Callable[[Error], object] | None = None,
+        time_limit: float | None = None,
+        wait: float | None = None,
+    ) -> None: ...
+
+    @overload
+    async def consume(
+        self,
+        log: str,
+        name: str,
+        handler: Callable[[list[Record], AsyncConsumerContext], object],
+        *,
+        batch: int,
+        start: Literal["start", "end"] = "start",
+        follow: bool = True,
+        ttl: float = 10,
+        stop: StopSignal | None = None,
+        on_gap: Callable[[Error], object] | None = None,
+        time_limit: float | None = None,
+        wait: float | None = None,
+    ) -> None: ...
+
+    async def consume(
+        self,
+        log: str,
+        name: str,
+        handler: Callable[[Any, AsyncConsumerContext], object],
+        *,
+        batch: int | None = None,
         start: Literal["start", "end"] = "start",
         follow: bool = True,
         ttl: float = 10,
@@ -137,7 +172,8 @@ class AsyncClient(Recipes):
         wait: float | None = None,
     ) -> None:
         """Like `Client.consume`. `handler` and `on_gap` may be coroutine functions."""
-        await self._consume(ConsumerOptions(log, name, handler, start, follow, ttl, stop, on_gap, time_limit, wait))
+        options = ConsumerOptions(log, name, handler, start, follow, ttl, stop, on_gap, time_limit, wait, batch)
+        await self._consume(options)
 
     async def work(
         self,

@@ -6,7 +6,7 @@ import contextlib
 import functools
 import os
 from collections.abc import Callable, Coroutine, Generator, Iterable
-from typing import TYPE_CHECKING, Any, Literal
+from typing import TYPE_CHECKING, Any, Literal, overload
 
 from ._base._errors import Error, Stopped
 from ._base._interrupts import StopSignal, unless_stopped
@@ -239,12 +239,47 @@ class Client:
         observer = self._operations._service_observer(name, timeout)
         yield from _iterate(observer.next, stop)
 
+    @overload
     def consume(
         self,
         log: str,
         name: str,
         handler: Callable[[Record, ConsumerContext], object],
         *,
+        batch: None = None,
+        start: Literal["start", "end"] = "start",
+        follow: bool = True,
+        ttl: float = 10,
+        stop: StopSignal | None = None,
+        on_gap: Callable[[Error], object] | None = None,
+        time_limit: float | None = None,
+        wait: float | None = None,
+    ) -> None: ...
+
+    @overload
+    def consume(
+        self,
+        log: str,
+        name: str,
+        handler: Callable[[list[Record], ConsumerContext], object],
+        *,
+        batch: int,
+        start: Literal["start", "end"] = "start",
+        follow: bool = True,
+        ttl: float = 10,
+        stop: StopSignal | None = None,
+        on_gap: Callable[[Error], object] | None = None,
+        time_limit: float | None = None,
+        wait: float | None = None,
+    ) -> None: ...
+
+    def consume(
+        self,
+        log: str,
+        name: str,
+        handler: Callable[[Any, ConsumerContext], object],
+        *,
+        batch: int | None = None,
         start: Literal["start", "end"] = "start",
         follow: bool = True,
         ttl: float = 10,
@@ -260,15 +295,18 @@ class Client:
         this call, and the next instance receives the same record. After an outage or the loss of the lock, the call
         queues again instead. The names of the log and the consumer may have 54 characters together.
 
+        batch: the handler gets a list of up to this many records, and one commit covers them. A batch has the records
+        that are available, up to about 4 MiB, and never waits for more. After a failure, which a warning reports with
+        the offsets, the next batch begins at the same record.
         start: where a consumer without a stored position begins.
         follow: if False, the call returns at the end of the log.
         stop: a threading.Event or asyncio.Event. Once it is set, the call returns after the current record.
         on_gap: called with the error if unread records were trimmed or the log was recreated. The consumer then
         continues with the oldest record. Without it, the call raises the error.
-        time_limit: limits the handler's time for one record, as for `once`. The position then stays.
+        time_limit: limits the handler's time for one record or batch, as for `once`. The position then stays.
         wait: for how long to wait for the cluster at the start; without limit, or 120 s if `follow` is False.
         """
-        options = ConsumerOptions(log, name, handler, start, follow, ttl, stop, on_gap, time_limit, wait)
+        options = ConsumerOptions(log, name, handler, start, follow, ttl, stop, on_gap, time_limit, wait, batch)
         run_blocking(self._operations._consume(options))
 
     def work(

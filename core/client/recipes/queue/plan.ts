@@ -224,7 +224,7 @@ export class ClaimPlan<C extends Claimant> {
       const id = { generation: this.position.generation, offset: record.offset };
       if (this.#canStart) this.#claim(0, id, record, null);
       else if (!this.#reserve(id, record, null)) return;
-      this.position = { ...this.position, ...positionAfter(record, this.position) };
+      this.position = { ...this.position, ...positionAfter([record], this.position) };
     }
   }
 

@@ -23,7 +23,7 @@ class Change(NamedTuple):
 
 
 class Record(NamedTuple):
-    """A record of a log. To resume after it, pass `id` to `follow` as `after`."""
+    """A record of a log. To resume after it, pass `id` to `follow` as `after`, which fails if the log was recreated."""
 
     log: str
     offset: int
@@ -80,7 +80,7 @@ class Fence(NamedTuple):
     token: int
 
 
-def record_from(json: Mapping[str, Any], event_id: str | None = None) -> Record:
+def record_from(json: Mapping[str, Any], event_id: str | None) -> Record:
     data = base64.b64decode(json["data"]) if json.get("encoding") == "base64" else json["data"].encode("utf-8")
     return Record(json["log"], json["offset"], data, event_id or str(json["offset"]))
 

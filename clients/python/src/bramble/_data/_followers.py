@@ -27,16 +27,15 @@ class LogFollower:
         self._operations = operations
         self._log = log
         self._last = last if after is None else None
-        self._path = path_of("logs", log)
-        self.stream = EventStream(operations._gateways, self._path, None if after is None else str(after))
-        self.stream.first_target = with_query(self._path, {"from": start, "last": last})
+        path = path_of("logs", log)
+        self.stream = EventStream(operations._gateways, path, None if after is None else str(after))
+        self.stream.first_target = with_query(path, {"from": start, "last": last})
 
     async def next(self) -> Record:
         if self._last is not None and self._last >= 0:
-            # The start becomes an offset. Otherwise a reconnect before the first record would skip what came between.
-            for info in await self.stream.through_outages(self._operations.logs):
-                if info.name == self._log:
-                    self.stream.first_target = with_query(self._path, {"from": max(info.start, info.end - self._last)})
+            # The start becomes an id. Otherwise a reconnect before the first record would skip what came between.
+            read_start = functools.partial(self._operations._id_before, self._log, self._last)
+            self.stream.last_id = await self.stream.through_outages(read_start)
             self._last = None
         while True:
             event = await self.stream.next()

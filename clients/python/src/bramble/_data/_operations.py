@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import io
 import json
 import math
 import operator
@@ -155,9 +156,17 @@ class Operations(KeyWrites):
         last: int | None = None,
         stale: bool = False,
     ) -> list[Record]:
-        """Up to `limit` records: from the oldest, from the offset `start`, or from `last` records before the end."""
+        """Up to `limit` records: from the oldest, from the offset `start`, or from `last` records before the end.
+
+        The list holds them all, so pass `limit` for a large log, or use `follow`, which holds only a few.
+        """
         query = {"as": "jsonl", "from": start, "limit": limit, "last": last, "stale": stale}
         return await self._gateways.send(Request("GET", with_query(path_of("logs", log), query)), _records_of)
+
+    async def _id_before(self, log: str, last: int | None = None) -> str:
+        """The id after which the oldest record follows, or the one that is `last` records before the end."""
+        target = with_query(path_of("logs", log), {"as": "jsonl", "limit": 0, "last": last})
+        return await self._gateways.send(Request("GET", target), lambda response: response.headers["bramble-after"])
 
     async def logs(self, *, stale: bool = False) -> list[LogInfo]:
         """All logs that the API token may see."""
@@ -198,7 +207,9 @@ def _entry_of(response: Response) -> Entry:
 
 
 def _records_of(response: Response) -> list[Record]:
-    return [record_from(json.loads(line)) for line in response.body.splitlines()]
+    identity = response.headers["bramble-after"].partition("@")[2]
+    entries = map(json.loads, io.BytesIO(response.body))
+    return [record_from(entry, f"{entry['offset']}@{identity}") for entry in entries]
 
 
 def _objects_of(response: Response) -> list[Mapping[str, Any]]:

@@ -8,6 +8,7 @@ from __future__ import annotations
 
 import functools
 import zlib
+from collections.abc import Sequence
 from typing import Tuple
 
 from .._base._errors import Error
@@ -23,6 +24,8 @@ Marks = Tuple[Tuple[int, int], ...]
 THOROUGH_BYTES = 8 * 1_048_576
 BRIEF_BYTES = 65_536
 _RECORD_OVERHEAD_BYTES = 128
+# Small records may follow records of 1 MiB, and one read must fit in a small machine's memory.
+_STEP_RECORDS_MAX = 64
 # No verification reads further back.
 _DISTANCE_MAX = THOROUGH_BYTES // _RECORD_OVERHEAD_BYTES
 
@@ -31,19 +34,27 @@ def _with_record(checksum: int, record: Record) -> int:
     return zlib.crc32(record.data, zlib.crc32(len(record.data).to_bytes(4, "big"), checksum))
 
 
-def extend_history(history: Marks, record: Record) -> Marks:
-    end = record.offset + 1
-    marks = history or ((record.offset, 0),)
-    kept = [
+def memory_of(record: Record) -> int:
+    return len(record.data) + _RECORD_OVERHEAD_BYTES
+
+
+def extend_history(history: Marks, records: Sequence[Record]) -> Marks:
+    """`records` are consecutive, and begin at the history's last mark."""
+    if not records:
+        return history
+    marks = list(history) or [(records[0].offset, 0)]
+    for record in records:
+        marks.append((record.offset + 1, _with_record(marks[-1][1], record)))
+    end = marks[-1][0]
+    return tuple(
         (offset, checksum)
         for index, (offset, checksum) in enumerate(marks)
         if end - offset <= _DISTANCE_MAX and (index == 0 or end - offset <= 2 * (offset & -offset))
-    ]
-    return (*kept, (end, _with_record(marks[-1][1], record)))
+    )
 
 
 def parse_history(value: object, offset: int) -> Marks:
-    """Returns no marks unless `value` is a history that ends at `offset`. Positions before 0.11.0 have none."""
+    """Returns no marks unless `value` is a history that ends at `offset`. Absent in data written before 0.11.0."""
     if not isinstance(value, list) or not value:
         return ()
     for mark in value:
@@ -56,7 +67,7 @@ async def _read_end(operations: Operations, log: str, low: int, high: int, budge
     """Reads about `budget_bytes` at the end of a range. Returns what it has if a trim or a deletion interferes."""
     records: list[Record] = []
     while high > low and budget_bytes > 0:
-        first = max(low, high - max(1, len(records)))
+        first = max(low, high - min(_STEP_RECORDS_MAX, max(1, len(records))))
         try:
             batch = await operations.read(log, first, high - first)
         except Error as error:
@@ -65,15 +76,14 @@ async def _read_end(operations: Operations, log: str, low: int, high: int, budge
             break
         if len(batch) != high - first:
             break
-        budget_bytes -= sum(len(record.data) + _RECORD_OVERHEAD_BYTES for record in batch)
+        budget_bytes -= sum(map(memory_of, batch))
         records, high = batch + records, first
     return records
 
 
 async def read_history(operations: Operations, log: str, low: int, high: int) -> Marks:
     """The history of a position that was not reached by consuming, such as one that a seek has set."""
-    empty: Marks = ()
-    return functools.reduce(extend_history, await _read_end(operations, log, low, high, BRIEF_BYTES), empty)
+    return extend_history((), await _read_end(operations, log, low, high, BRIEF_BYTES))
 
 
 async def matches_history(operations: Operations, log: str, start: int, history: Marks, budget_bytes: int) -> bool:

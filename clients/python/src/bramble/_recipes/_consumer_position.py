@@ -4,12 +4,11 @@ from __future__ import annotations
 
 import functools
 import re
+from collections.abc import Sequence
 from typing import NamedTuple
 
-from .._base._arguments import path_of, with_query
 from .._base._results import Record
 from .._data._operations import Operations
-from .._http._gateways import Request
 from ._consumer_history import Marks, extend_history, matches_history, parse_history, read_history
 from ._recipe_layout import OPTIONAL_NUMBER, parse_value, to_json
 
@@ -26,9 +25,10 @@ class Position(NamedTuple):
     #: Verifies the position in another cluster, where the log has another identity.
     history: Marks = ()
 
-    def after(self, record: Record) -> Position:
-        history = extend_history(self.history, record)
-        return Position(record.offset + 1, self.identity, checksum_of(record.data), history)
+    def after(self, records: Sequence[Record]) -> Position:
+        """`records` are at least one, and begin at this position."""
+        last, history = records[-1], extend_history(self.history, records)
+        return Position(last.offset + 1, last.id.partition("@")[2], checksum_of(last.data), history)
 
     def stored_by(self, token: int | None) -> str:
         """The token makes the value unique, so that a writer recognizes its own write after an unknown outcome."""
@@ -66,8 +66,7 @@ def checksum_of(data: bytes) -> int:
 
 async def position_at(operations: Operations, log: str, where: str) -> Position:
     """The position of the oldest retained record ("start"), or of the next record to be appended ("end")."""
-    target = with_query(path_of("logs", log), {"as": "jsonl", "limit": 0, "last": 0 if where == "end" else None})
-    after = await operations._gateways.send(Request("GET", target), lambda reply: reply.headers["bramble-after"])
+    after = await operations._id_before(log, 0 if where == "end" else None)
     offset, _, identity = after.partition("@")
     return Position(int(offset) + 1, identity)
 

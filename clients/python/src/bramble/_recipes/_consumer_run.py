@@ -7,7 +7,6 @@ revision, and contains the handler's writes. So these writes are applied exactly
 from __future__ import annotations
 
 import functools
-import math
 from collections.abc import Callable, Iterable, Sequence
 from typing import Any, NamedTuple, cast
 
@@ -17,18 +16,22 @@ from .._base._results import Record
 from .._base._runtime import run_blocking
 from .._data._followers import LogFollower
 from .._data._transaction import Put, Write
+from .._http._gateways import logger
 from .._locks._lock import AsyncLock, Lock
-from ._consumer_history import THOROUGH_BYTES
+from ._consumer_history import THOROUGH_BYTES, memory_of
 from ._consumer_position import Position, locate, parse_position, position_at, with_history
 from ._recipe_layout import foreign_value_error
 from ._recipe_steps import RETRY_PAUSE_S, RecipeSteps, RoomWarning, first_within
 from ._work import run_work
 
+# A batch ends with the record that brings it to this size.
+_BATCH_BYTES = 4 * 1_048_576
+
 
 class ConsumerOptions(NamedTuple):
     log: str
     name: str
-    handler: Callable[[Record, Any], object]
+    handler: Callable[[Any, Any], object]
     start: str
     follow: bool
     ttl: float
@@ -36,13 +39,16 @@ class ConsumerOptions(NamedTuple):
     on_gap: Callable[[Error], object] | None
     time_limit: float | None
     wait: float | None
+    #: None if the handler receives one record instead of a list.
+    batch: int | None = None
 
 
 class BaseConsumerContext:
     """What ConsumerContext and AsyncConsumerContext share."""
 
-    def __init__(self, run: ConsumerRun, after: Position) -> None:
+    def __init__(self, run: ConsumerRun, after: Position, subject: str) -> None:
         self._run = run
+        self._subject = subject
         self._after = after
         self._is_open = True
         self._is_committed = False
@@ -50,7 +56,7 @@ class BaseConsumerContext:
 
     async def _commit(self, writes: Iterable[Write]) -> None:
         if not self._is_open:
-            raise RuntimeError(f"record {self._after.offset - 1} is already committed, or its handler has ended")
+            raise RuntimeError(f"{self._subject} is already committed, or its handler has ended")
         self._is_open = False
         try:
             await self._run.store(self._after, list(writes))
@@ -68,7 +74,7 @@ class BaseConsumerContext:
 
 
 class ConsumerContext(BaseConsumerContext):
-    """What a consumer's handler receives with each record."""
+    """What a consumer's handler receives with each record or batch."""
 
     @property
     def lock(self) -> Lock:
@@ -76,7 +82,7 @@ class ConsumerContext(BaseConsumerContext):
         return cast(Lock, self._run.lock)
 
     def commit(self, writes: Iterable[Write] = ()) -> None:
-        """Commits the position after this record in one transaction with up to 126 `writes`, exactly once.
+        """Commits the position after this record or batch in one transaction with up to 126 `writes`, exactly once.
 
         If a write is refused, nothing is committed, and the handler may call `commit` again. If it returns instead,
         `consume` raises that refusal. Errors count the position as operation 1.
@@ -85,7 +91,7 @@ class ConsumerContext(BaseConsumerContext):
 
 
 class AsyncConsumerContext(BaseConsumerContext):
-    """What a consumer's handler receives with each record."""
+    """What a consumer's handler receives with each record or batch."""
 
     @property
     def lock(self) -> AsyncLock:
@@ -105,6 +111,8 @@ class ConsumerRun:
         self._action = f'Cannot consume "{options.log}" as "{options.name}"'
         self._warn = RoomWarning(f'consumer "{options.name}" of "{options.log}" stores fewer checksums')
         self._revision = 0
+        #: The records below this offset are known to exist.
+        self._end = 0
         self.lock = lock
 
     async def run(self) -> None:
@@ -157,27 +165,50 @@ class ConsumerRun:
     async def _consume_from(self, position: Position) -> bool:
         """Returns True at the end of the log, and False at a gap."""
         steps, options = self._steps, self._options
-        end = math.inf if options.follow else (await position_at(steps, options.log, "end")).offset
+        self._end = 0 if options.follow else (await position_at(steps, options.log, "end")).offset
         follower = LogFollower(steps, options.log, f"{position.offset - 1}@{position.identity}", None, None)
         follower.stream.check = self._check
         try:
-            while position.offset < end:
+            while options.follow or position.offset < self._end:
                 try:
-                    record = await unless_stopped(options.stop, follower.next)
+                    records = await unless_stopped(options.stop, functools.partial(self._next_batch, follower))
                 except Error as error:
                     if error.reason in ("trimmed-away", "no-such-log"):
                         return False
                     raise
                 self._check()
-                position = position.after(record)
-                context = (AsyncConsumerContext if steps._is_asyncio else ConsumerContext)(self, position)
-                try:
-                    work = functools.partial(steps._call, options.handler, record, context)
-                    await run_work(work, self.lock, options.time_limit, self._action)
-                    await context._complete()
-                finally:
-                    context._is_open = False
+                position = position.after(records)
+                await self._process(records, position)
                 self._check()
             return True
         finally:
             follower.stream.close()
+
+    async def _next_batch(self, follower: LogFollower) -> list[Record]:
+        """Waits for one record, and adds only those that the log has by then."""
+        options = self._options
+        records = [await follower.next()]
+        offset, size, count = records[0].offset, memory_of(records[0]), options.batch or 1
+        if options.follow and count > 1 and self._end < offset + count:
+            self._end = (await position_at(self._steps, options.log, "end")).offset
+        while len(records) < min(count, self._end - offset) and size < _BATCH_BYTES:
+            records.append(await follower.next())
+            size += memory_of(records[-1])
+        return records
+
+    async def _process(self, records: list[Record], after: Position) -> None:
+        steps, options = self._steps, self._options
+        first, last, is_batch = records[0].offset, records[-1].offset, options.batch is not None
+        subject = f"the batch of records {first} to {last}" if is_batch else f"record {first}"
+        context = (AsyncConsumerContext if steps._is_asyncio else ConsumerContext)(self, after, subject)
+        try:
+            work = functools.partial(steps._call, options.handler, records if is_batch else records[0], context)
+            await run_work(work, self.lock, options.time_limit, self._action)
+            await context._complete()
+        except Exception:
+            # The caller receives the handler's own error, which does not name the offsets.
+            if is_batch:
+                logger.warning("%s: %s failed", self._action, subject)
+            raise
+        finally:
+            context._is_open = False

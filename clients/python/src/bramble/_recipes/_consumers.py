@@ -45,6 +45,8 @@ def _consumer_names(log: str, name: str) -> tuple[str, str]:
 class Consumers(RecipeSteps):
     async def _consume(self, options: ConsumerOptions) -> None:
         own_lock, key = _consumer_names(options.log, options.name)
+        if options.batch is not None and (isinstance(options.batch, bool) or operator.index(options.batch) < 1):
+            raise ValueError(f"batch must be a positive integer, not {options.batch}")
         await self._follow_log(options, lambda: self._consume_through_outages(options, own_lock, key))
 
     async def _follow_log(self, options: ConsumerOptions, run: Callable[[], Awaitable[None]]) -> None:

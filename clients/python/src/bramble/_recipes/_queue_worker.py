@@ -192,7 +192,8 @@ class QueueWorker:
     async def _run_slot(self, slot: int) -> None:
         try:
             while (claimed := await self._claim(slot)) is not None:
-                await self._run_job(claimed["claim"], claimed["attempt"], record_from(claimed["record"]))
+                record = record_from(claimed["record"], claimed.get("recordId"))
+                await self._run_job(claimed["claim"], claimed["attempt"], record)
         except GeneratorExit:
             raise
         except BaseException as error:
