@@ -1,7 +1,7 @@
 /**
  * JSON types of the agent's HTTP API, shared by the agent, the CLI, the lab and the console.
  *
- * - `GET /api/status` returns a ClusterView.
+ * - `GET /api/status` returns a ClusterView. With `?facts=1`, it first refreshes the facts, and includes them.
  * - `GET /api/events` streams server-sent events. `event: view` carries a ClusterView, every second and on every
  *   change. `event: happening` carries a TimelineEvent and its id, so a client that reconnects receives the events it
  *   missed. If the agent belongs to a lab, the stream starts with `event: lab`, which has the command that restarts the
@@ -18,6 +18,8 @@
 
 import type { FaultKind } from '../core/base/fault-kinds.ts';
 import type { OtherServer } from '../core/base/other-cluster.ts';
+import type { Facts } from '../problems/facts.ts';
+import type { Problem } from '../problems/find.ts';
 import type { BackupFacts, ClusterBackups } from '../service-manager/status/backups.ts';
 import type { FailedWorker, Unit } from '../service-manager/status/facts.ts';
 
@@ -257,6 +259,10 @@ export interface ClusterView {
   readonly backups?: ClusterBackups;
   /** Present if a node has units or a failed worker, which `GET /api/services` lists. */
   readonly hasUnits?: true;
+  /** What is wrong, the worst first. Present in `GET /api/status` and in the events. */
+  readonly problems?: readonly Problem[];
+  /** What the problems derive from. Present only with `?facts=1`. */
+  readonly facts?: Facts;
 }
 
 /** A view with the time at which the agent sent it. */

@@ -37,6 +37,28 @@ const REQUEST_BUCKETS = [0.001, 0.003, 0.01, 0.03, 0.1, 0.3, 1, 3, 10];
 const ELECTION_BUCKETS = [0.1, 0.2, 0.3, 0.5, 0.75, 1, 1.5, 2, 5, 10, 30];
 
 export const METRICS = {
+  bramble_problem: gauge(
+    'Each problem that this agent finds: 1 warning, 2 failure. 0 for the code none, for a notice, and for a problem that its `cause` explains. `member` is the node that has it, `own` is 1 if that is this node, and `alert` is set from the alert’s threshold on.',
+    'code',
+    'problem',
+    'where',
+    'symptom',
+    'own',
+    'has_leader',
+    'alert',
+    'cause',
+    'member',
+    'peer',
+    'kind',
+    'name',
+    'address',
+    'table',
+    'location',
+  ),
+  bramble_fault_tolerance: gauge(
+    'How many more voters can fail before the quorum is lost; -1 without a leader, or while writes have stalled. Absent if this agent cannot know.',
+  ),
+
   // --- the server ------------------------------------------------------------------------------------------------
   bramble_server_up: gauge('1 if the server responded to the last poll by its agent, 0 if not.'),
   bramble_server_info: gauge('Always 1; the label has the server version.', 'version'),

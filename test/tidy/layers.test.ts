@@ -46,6 +46,7 @@ const ORDERS: Readonly<Record<string, readonly string[]>> = {
     'core http package.json',
     'host',
     'service-manager checker',
+    'problems',
     'node-manager agent gateway',
     'cli',
     'sim',

@@ -1,0 +1,27 @@
+/** The thresholds of table.ts, which the rules apply. An `alert…` field is the higher threshold of the row's alert. */
+
+import { DISK_STALLED_MS, WRITES_STALLED_MS } from '../core/base/timeouts.ts';
+import { CRASHES_MIN } from '../service-manager/status/ranking.ts';
+
+export const LIMITS = {
+  writes: { stalledMs: WRITES_STALLED_MS },
+  /** A server hears a peer if a datagram has arrived within `heardMs`. */
+  silence: { heardMs: 1_000, cutMs: 5_000, unreachableMs: 10_000 },
+  /** The other links of a node with a bad one count as bad from `ofNode` on, because their measurements scatter. */
+  roundTripMs: { link: 50, ofNode: 40, alert: 1_000 },
+  loss: { link: 0.01, ofNode: 0.002, alert: 0.1 },
+  /** A retry sometimes crosses its response, and in an almost idle cluster a few of those would be a high share. */
+  repeats: { share: 0.1, perSecond: 0.25 },
+  /** `slowMs` is a bound of the histogram of syncs. */
+  disk: { stalledMs: DISK_STALLED_MS, slowMs: 100, slowSyncs: 2, alertMs: 500, alertStalledMs: 5_000 },
+  freeShare: 0.1,
+  tableShare: 0.8,
+  celsius: 80,
+  loopLagMs: 250,
+  leaderChanges: 4,
+  socketDropsPerSecond: 1,
+  crashes: { count: CRASHES_MIN, withinMs: 3_600_000 },
+  clock: { apartMs: 60_000, forMs: 300_000 },
+  faultOverdueMs: 10_000,
+  startingMs: 60_000,
+} as const;
