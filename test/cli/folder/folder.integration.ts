@@ -164,7 +164,8 @@ test.serial('a save that waits for the cluster does not keep the command alive',
     server,
     'f',
     folder,
-    ['--ttl', '3s'],
+    // If the watcher is late by the whole grace period, as on a busy machine, the wrapper ends the command instead.
+    ['--ttl', '10s', '--grace', '5s'],
     'echo ready; while sleep 0.05; do date >>note; done',
   );
   await holder.line(/^ready$/);
