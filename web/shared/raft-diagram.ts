@@ -144,16 +144,16 @@ export class RaftDiagram {
     const link = { from, to, group, wire, bars };
     this.#links.push(link);
     this.#placeBars(link);
-    this.#makeSelectable(group, { type: 'link', from: fromName, to: toName }, to.isClient ? -1 : 0);
+    this.#makeSelectable(group, { type: 'link', from: fromName, to: toName });
     if (this.#options.onCut !== undefined) this.#listenToDrag(link, straight);
     return group;
   }
 
   /** Makes an element a button if the diagram is selectable. */
-  #makeSelectable(group: SVGGElement, choice: Selection, tabindex: number): void {
+  #makeSelectable(group: SVGGElement, choice: Selection): void {
     const { select } = this.#options;
     if (select === undefined) return;
-    setAttributes(group, { role: 'button', tabindex });
+    setAttributes(group, { role: 'button', tabindex: 0 });
     onPress(group, () => select(choice));
   }
 
@@ -250,14 +250,14 @@ export class RaftDiagram {
       ...lines.flatMap((line) => [line, ' ']),
     );
     setText(lines[0] as SVGTextElement, name);
-    this.#makeSelectable(group, { type: 'host', name }, 0);
+    this.#makeSelectable(group, { type: 'host', name });
     this.#hosts.set(name, { group, lines, timer });
     return group;
   }
 
   draw(cluster: DiagramState, flights: readonly Flight[], selection: Selection | null): void {
     const isSelected = (name: string): boolean => selection?.type === 'host' && selection.name === name;
-    for (const [name, view] of cluster.servers) this.#drawServer(name, view, cluster.at, isSelected(name));
+    for (const [name, view] of cluster.servers) this.#drawServer(name, view, cluster, isSelected(name));
     for (const [name, view] of cluster.clients) {
       const lock = cluster.locks?.locks.find((item) => item.lock === view.held?.lock);
       const isHolder = lock?.holders.some(({ token }) => token === view.held?.token) === true;
@@ -287,13 +287,13 @@ export class RaftDiagram {
     this.#drawFlights(cluster.at, flights);
   }
 
-  #drawServer(name: string, view: DiagramServer, at: number, isSelected: boolean): void {
+  #drawServer(name: string, view: DiagramServer, { at, servers }: DiagramState, isSelected: boolean): void {
     const elements = this.#hosts.get(name);
     if (elements === undefined) return;
     const { state, timerFrom = 0, timerUntil = 0 } = view;
     const role = state === 'up' ? ROLES[view.role] : STATES[state];
     const term = state === 'unknown' ? '' : `term ${view.term}`;
-    const note = this.#statusLine(view);
+    const note = this.#statusLine(view, servers.get(view.votedFor));
     for (const [index, text] of [shortName(name), role, term, note].entries())
       setText(elements.lines[index] as SVGTextElement, text);
     setAttributes(elements.group, {
@@ -310,9 +310,11 @@ export class RaftDiagram {
     elements.timer?.classList.toggle('short', remainingFraction < 0.35);
   }
 
-  /** The status line below a server. */
-  #statusLine({ state, role, leader, votedFor, isDiskFull }: DiagramServer): string {
-    const isVoting = state === 'up' && votedFor !== '' && role !== 'leader' && leader === '';
+  /** The status line below a server. A vote outlasts its election, which is open only while `chosen` campaigns. */
+  #statusLine(view: DiagramServer, chosen: DiagramServer | undefined): string {
+    const { state, term, votedFor, isDiskFull } = view;
+    const isVoting =
+      state === 'up' && chosen?.state === 'up' && chosen.role === 'candidate' && chosen.term === term;
     if (isVoting) return `votes for ${shortName(votedFor)}`;
     if (isDiskFull) return 'disk full';
     if (this.#options.keepsVotes !== true || state === 'unknown') return '';

@@ -20,8 +20,6 @@ export interface PlaybackControlsOptions {
   readonly player: () => Player | null;
   /** Called when the playback position may have changed. */
   readonly onChange: () => void;
-  /** Called when playback stops, so that the URL can be updated. */
-  readonly onStop: () => void;
 }
 
 export class PlaybackControls {
@@ -30,7 +28,6 @@ export class PlaybackControls {
   readonly #speed = byId<HTMLSelectElement>('speed');
   #beginMs = 0;
   #marks = '';
-  #wasPlaying = false;
 
   constructor(options: PlaybackControlsOptions) {
     this.#options = options;
@@ -47,7 +44,6 @@ export class PlaybackControls {
         player.seek(Number(this.#slider.value));
       }),
     );
-    this.#slider.addEventListener('change', () => options.onStop());
     addEventListener('keydown', (event) => this.#onKey(event));
   }
 
@@ -75,8 +71,10 @@ export class PlaybackControls {
 
   #onKey(event: KeyboardEvent): void {
     const target = event.target as Element;
-    if (event.altKey || event.ctrlKey || event.metaKey || target.closest('input, select') !== null) return;
-    if (event.key === ' ' && target.closest('button, [role="button"]') === null) this.#toggle();
+    // A list keeps the focus after a choice. There, too, these arrows step, and only the other two choose.
+    if (event.altKey || event.ctrlKey || event.metaKey || target === this.#slider) return;
+    if (event.key === ' ' && target.closest('button, [role="button"], input, select') === null)
+      this.#toggle();
     else if (event.key === 'ArrowRight')
       this.#withPlayer((player) => player.seekNext(event.shiftKey ? 'highlight' : 'step'));
     else if (event.key === 'ArrowLeft') this.#withPlayer((player) => player.stepBack());
@@ -98,7 +96,7 @@ export class PlaybackControls {
     const player = this.#options.player();
     if (player === null) return;
     this.#setSpeed(player);
-    const { timeMs, knownMs, isPlaying, replayProgress } = player;
+    const { timeMs, knownMs, replayProgress } = player;
     const untilMs = Math.max(knownMs, this.#beginMs + RANGE_MS_MIN);
     setAttributes(this.#slider, {
       min: this.#beginMs,
@@ -115,8 +113,6 @@ export class PlaybackControls {
           : this.formatTime(timeMs);
     setText(byId('clock'), note);
     this.#drawMarks(player, untilMs);
-    if (this.#wasPlaying && !isPlaying) this.#options.onStop();
-    this.#wasPlaying = isPlaying;
   }
 
   /** Marks events along the slider. Uses SVG, because the Content Security Policy forbids style attributes. */

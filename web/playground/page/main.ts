@@ -9,9 +9,10 @@ import { type Choice, toggleLink } from '../world/actions.ts';
 import type { Action } from '../world/interventions.ts';
 import { type ClusterState, countUpTo, type Recording } from '../world/recording.ts';
 import type { Start } from '../world/setting.ts';
+import { Address } from './address.ts';
 import { PlaybackControls } from './controls.ts';
 import { Guide } from './guide.ts';
-import { HEIGHT, layoutHosts, WIDTH } from './layout.ts';
+import { layoutHosts } from './layout.ts';
 import { Logs } from './logs.ts';
 import { Panel } from './panel.ts';
 import { Player, roundUpToMicros, type WorkerPort } from './player.ts';
@@ -85,8 +86,8 @@ const panel = new Panel(byId('chosen'), { act, close: () => choose(null) });
 const controls = new PlaybackControls({
   player: () => run?.player ?? null,
   onChange: redraw,
-  onStop: updateUrl,
 });
+const address = new Address();
 
 // --- opening a run -----------------------------------------------------------------------------------------------------
 
@@ -98,6 +99,7 @@ function startParameters(scene: Scene | null, urlState: UrlState): Start {
 
 function open(urlState: UrlState): void {
   run?.player.close();
+  address.reset();
   const scene =
     urlState.seed !== null && urlState.scene === ''
       ? null
@@ -115,9 +117,7 @@ function open(urlState: UrlState): void {
   const count = scene?.setting.servers ?? ((urlState.seed ?? 1) % 6 === 0 ? 6 : 4);
   const servers = Array.from({ length: count }, (_, at) => `n${at + 1}`);
   const diagram = new RaftDiagram({
-    width: WIDTH,
-    height: HEIGHT,
-    positions: layoutHosts(servers, clients),
+    ...layoutHosts(servers, clients),
     select: choose,
     onCut: (from, to) => act(toggleLink(player.recording.stateAt(player.timeMs), from, to)),
   });
@@ -185,23 +185,27 @@ function show(urlState: Partial<UrlState>): void {
   open(fullState);
 }
 
-/** Opens the run that the URL names. A link from another version cannot be replayed, because the run would differ. */
+/** Opens the run that the URL names. If it cannot be replayed exactly, says so and starts from the beginning. */
 function openUrl(): void {
-  const urlState = parseUrlState(location.hash);
-  const isOtherVersion = urlState.version !== '' && urlState.version !== VERSION;
-  const isReplay = urlState.interventions.length > 0 || urlState.timeMs !== null;
-  showNotice(
-    isOtherVersion && isReplay
-      ? `This link was created with playground version ${urlState.version}, but this page has version ${VERSION}. It cannot replay the link’s actions, so it starts from the beginning.`
-      : '',
-  );
-  open(isOtherVersion ? { ...urlState, interventions: [], timeMs: null } : urlState);
+  const { urlState, isWhole } = parseUrlState(location.hash);
+  const { version, scene, interventions, timeMs } = urlState;
+  const isOtherVersion = version !== VERSION && (interventions.length > 0 || timeMs !== null);
+  const problem = !isWhole
+    ? 'This link is cut off or damaged, so the page starts from the beginning. Copy the whole link again.'
+    : scene !== '' && !SCENES.some(({ name }) => name === scene)
+      ? `There is no scene “${scene}”, so this is the first one. The link may be cut off.`
+      : isOtherVersion
+        ? `This link was created with playground version ${version}, but this page has version ${VERSION}. It cannot replay the link’s actions, so it starts from the beginning.`
+        : '';
+  showNotice(problem);
+  open(problem === '' ? urlState : { ...urlState, interventions: [], timeMs: null });
 }
 
 // --- the URL -----------------------------------------------------------------------------------------------------------
 
+/** The moment on the screen. Null while a link is still being replayed, so that the address keeps that link. */
 function currentUrlState(): UrlState | null {
-  if (run === null) return null;
+  if (run === null || !run.player.isOpen) return null;
   const { scene, urlState, player } = run;
   const { timeMs, interventions } = player;
   return {
@@ -213,13 +217,9 @@ function currentUrlState(): UrlState | null {
   };
 }
 
-function updateUrl(): void {
-  const urlState = currentUrlState();
-  if (urlState !== null) history.replaceState(null, '', formatUrlState(urlState));
-}
-
 byId('share').addEventListener('click', () => {
-  updateUrl();
+  const moment = currentUrlState();
+  if (moment !== null) address.write(moment);
   const showFeedback = (text: string): void => {
     setText(byId('share'), text);
     setTimeout(() => setText(byId('share'), 'Copy link'), 2_000);
@@ -291,9 +291,9 @@ function draw(): void {
       .filter(({ at }) => at >= begin)
       .reverse(),
   );
-  const { done: showFeedback = 0, missed = null } = run.guide?.state ?? {};
+  const { done = 0, missed = null } = run.guide?.state ?? {};
   // With the bug fixed, the scene's tasks cannot be completed, so show no hint.
-  story?.draw(showFeedback, run.urlState.isFixed ? null : missed);
+  story?.draw(done, run.urlState.isFixed ? null : missed);
   controls.draw();
 }
 
@@ -307,6 +307,8 @@ function frame(now: number): void {
       needsRedraw = false;
       draw();
     } else if (player.replayProgress !== null) controls.draw();
+    const moment = currentUrlState();
+    if (moment !== null) address.follow(moment, player.isPlaying);
   }
   lastFrameAt = now;
   requestAnimationFrame(frame);

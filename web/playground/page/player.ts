@@ -89,6 +89,11 @@ export class Player {
     return this.#timeMs < this.#shownMs;
   }
 
+  /** Whether the run has reached the position that it was opened at. */
+  get isOpen(): boolean {
+    return this.#worker !== null;
+  }
+
   /** Whether the worker has executed all commands and reported their results. */
   get isIdle(): boolean {
     return !this.#isBusy && this.replayProgress === null;

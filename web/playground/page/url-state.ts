@@ -35,15 +35,19 @@ const parseInteger = (text: string | null): number | null =>
 
 function parseFaults(text: string | null): readonly number[] | null {
   if (text === null) return null;
-  return text === 'none' ? [] : text.split('.').map((part) => parseInteger(part) ?? 0);
+  if (text === 'none') return [];
+  return /^\d{1,15}(\.\d{1,15})*$/.test(text) ? text.split('.').map(Number) : null;
 }
 
-/** Parses any fragment. Invalid parameters are treated as absent. */
-export function parseUrlState(hash: string): UrlState {
+/**
+ * Parses any fragment. Invalid parameters are treated as absent, and then the link is not whole. Neither is one that
+ * names a moment without the version, which comes last in order to show that nothing was cut off.
+ */
+export function parseUrlState(hash: string): { readonly urlState: UrlState; readonly isWhole: boolean } {
   const parameters = new URLSearchParams(hash.replace(/^#/, ''));
   const time = parameters.get('t');
-  return {
-    version: parameters.get('v') ?? '',
+  const urlState: UrlState = {
+    version: /^[0-9a-f]{8}$/.exec(parameters.get('v') ?? '')?.[0] ?? '',
     scene: parameters.get('scene') ?? '',
     seed: parseInteger(parameters.get('seed')),
     faults: parseFaults(parameters.get('faults')),
@@ -51,4 +55,11 @@ export function parseUrlState(hash: string): UrlState {
     timeMs: time !== null && /^\d{1,9}(\.\d{1,3})?$/.test(time) ? Number(time) : null,
     isFixed: parameters.get('repaired') === 'yes',
   };
+  const understood = new URLSearchParams(formatUrlState(urlState).slice(1));
+  const namesMoment = urlState.timeMs !== null || urlState.interventions.length > 0;
+  const isWhole =
+    !hash.endsWith('&') &&
+    [...parameters.keys()].every((name) => Boolean(understood.get(name))) &&
+    (urlState.version !== '' || !namesMoment);
+  return { urlState, isWhole };
 }

@@ -76,6 +76,13 @@ function clientButtons(cluster: ClusterState, name: string): ActionButton[] {
   ];
 }
 
+/** An earlier result must not look like the response to a request that is still waiting. */
+function clientNote(cluster: ClusterState, name: string): string {
+  const { pending = [], lastResult = null } = cluster.clients.get(name) ?? {};
+  if (pending.length > 0) return `No response yet to: ${pending.join(', ')}`;
+  return lastResult === null ? '' : `Last result: ${lastResult.text}`;
+}
+
 function linkButtons(cluster: ClusterState, from: string, to: string): ActionButton[] {
   const isCut = (a: string, b: string): boolean => cluster.cuts.has(`${a}>${b}`);
   const direction = (a: string, b: string): ActionButton =>
@@ -127,7 +134,7 @@ export function panelContent(
       if (cluster.clients.has(name))
         return {
           title: `Client ${name}`,
-          note: cluster.clients.get(name)?.lastResult?.text ?? '',
+          note: clientNote(cluster, name),
           buttons: clientButtons(cluster, name),
           answers: whyClient(cluster, name),
         };

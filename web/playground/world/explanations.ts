@@ -97,27 +97,75 @@ export function whyEntry(
 
 // --- servers -----------------------------------------------------------------------------------------------------------
 
-/** Why a server does not vote for a candidate, or does. */
+/** Why a server refuses a campaign in `term` for a reason that applies to votes and pre-votes alike, or null. */
+function whyRefused(cluster: ClusterState, node: string, candidate: string, term: number): string | null {
+  const voter = cluster.servers.get(node) as ServerView;
+  if (cluster.cuts.has(`${candidate}>${node}`)) return `The link from ${candidate} is cut.`;
+  if (voter.term > term)
+    return `It is already in term ${voter.term}, and ${candidate} asks for term ${term}.`;
+  if (cluster.at < voter.loyalUntil && voter.leader !== candidate)
+    return `It has just heard from ${voter.leader}, and rejects requests for ${(voter.loyalUntil - cluster.at).toFixed(0)} ms more.`;
+  if (isAhead(voter, cluster.servers.get(candidate) as ServerView))
+    return `Its log is ahead of ${candidate}’s. It supports only a candidate whose log is at least as up to date.`;
+  return null;
+}
+
 function whyVote(cluster: ClusterState, node: string, candidate: string): Explanation {
   const voter = cluster.servers.get(node) as ServerView;
-  const candidateView = cluster.servers.get(candidate) as ServerView;
-  const isGranted = voter.term === candidateView.term && voter.votedFor === candidate;
-  const question = `Why does it ${isGranted ? '' : 'not '}vote for ${candidate}?`;
-  const explain = (answer: string): Explanation => ({ question, answer });
-  if (isGranted)
-    return explain(`${candidate} sent the first request in term ${voter.term}, and its log is up to date.`);
-  if (cluster.cuts.has(`${candidate}>${node}`)) return explain(`The link from ${candidate} is cut.`);
-  if (voter.leader !== '' && voter.leader !== candidate)
-    return explain(
-      `It still follows ${voter.leader}, and rejects vote requests until its election timeout expires.`,
-    );
-  if (isAhead(voter, candidateView))
-    return explain(
-      `Its log is ahead of ${candidate}’s. It votes only for a candidate whose log is at least as up to date.`,
-    );
-  if (voter.term === candidateView.term && voter.votedFor !== '')
-    return explain(`It has already voted for ${voter.votedFor} in term ${voter.term}.`);
-  return explain('Nothing prevents it. The request is in flight, or the vote is being written to disk.');
+  const { term } = cluster.servers.get(candidate) as ServerView;
+  const hasVoted = voter.term === term && voter.votedFor !== '';
+  if (hasVoted && voter.votedFor === candidate)
+    return {
+      question: `Why does it vote for ${candidate}?`,
+      answer: `${candidate} sent the first request in term ${term}, and its log is up to date.`,
+    };
+  return {
+    question: `Why does it not vote for ${candidate}?`,
+    answer:
+      whyRefused(cluster, node, candidate, term) ??
+      (hasVoted
+        ? `It has already voted for ${voter.votedFor} in term ${term}.`
+        : 'Nothing prevents it. The request is in flight, or the vote is being written to disk.'),
+  };
+}
+
+/** A pre-vote asks about the next term and binds nobody, so a vote in the current term does not matter. */
+function whyPreVote(cluster: ClusterState, node: string, candidate: string): Explanation {
+  const term = (cluster.servers.get(candidate) as ServerView).term + 1;
+  const isTooLate = cluster.servers.get(node)?.term === term;
+  const refusal =
+    whyRefused(cluster, node, candidate, term) ?? (isTooLate ? `It is already in term ${term}.` : null);
+  return {
+    question: `Why does it ${refusal === null ? '' : 'not '}grant ${candidate}’s pre-vote?`,
+    answer:
+      refusal ??
+      `It hears no leader, and ${candidate}’s log is up to date. ${candidate} starts term ${term} only if ${quorumSize(cluster)} of ${cluster.servers.size} agree.`,
+  };
+}
+
+/** What a server that is not the leader does about an election: its own campaign, and that of another server. */
+function whyElection(cluster: ClusterState, node: string, votes: number): Explanation[] {
+  const { role, term } = cluster.servers.get(node) as ServerView;
+  const quorum = quorumSize(cluster);
+  const answers: Explanation[] = [];
+  if (role === 'pre-candidate')
+    answers.push({
+      question: 'Why is it requesting pre-votes?',
+      answer: `Its election timeout expired. It starts term ${term + 1} only if ${quorum} of ${cluster.servers.size} would vote for it.`,
+    });
+  if (role === 'candidate')
+    answers.push({
+      question: 'Why is it requesting votes?',
+      answer: `Its election timeout expired. It has ${votes} of the ${quorum} votes that it needs.`,
+    });
+  const rivalAs = (wanted: ServerView['role']): string | undefined =>
+    [...cluster.servers].find(
+      ([name, item]) => name !== node && item.role === wanted && item.state === 'up',
+    )?.[0];
+  const [candidate, preCandidate] = [rivalAs('candidate'), rivalAs('pre-candidate')];
+  if (candidate !== undefined) answers.push(whyVote(cluster, node, candidate));
+  else if (preCandidate !== undefined) answers.push(whyPreVote(cluster, node, preCandidate));
+  return answers;
 }
 
 export function whyServer(cluster: ClusterState, node: string): readonly Explanation[] {
@@ -159,18 +207,9 @@ export function whyServer(cluster: ClusterState, node: string): readonly Explana
       },
     ];
   }
-  const candidate = [...cluster.servers].find(
-    ([name, item]) => name !== node && item.role.endsWith('candidate') && item.state === 'up',
-  );
-  if (candidate !== undefined) return [whyVote(cluster, node, candidate[0])];
+  const election = whyElection(cluster, node, voters.length);
+  if (election.length > 0) return election;
   const remainingMs = Math.max(0, view.timerUntil - cluster.at);
-  if (view.role !== 'follower')
-    return [
-      {
-        question: 'Why is it requesting votes?',
-        answer: `Its election timeout expired. It has ${voters.length} of the ${quorumSize(cluster)} votes that it needs.`,
-      },
-    ];
   return [
     {
       question: 'Why is it not the leader?',
@@ -194,7 +233,7 @@ export function whyClient(cluster: ClusterState, name: string): readonly Explana
         answer: `${holder.client} holds it with token ${holder.token}. ${queue.indexOf(name) === 0 ? `${name} is next` : `Before ${name}: ${list(queue.slice(0, queue.indexOf(name)))}`}.`,
       });
   }
-  if (view.lastResult?.isOk === false && view.held !== null) {
+  if (view.pending.length === 0 && view.lastResult?.isOk === false && view.held !== null) {
     const current = locks.find(({ lock }) => lock === view.held?.lock)?.holders[0];
     if (/holder|token/.test(view.lastResult.text))
       answers.push({

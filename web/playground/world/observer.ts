@@ -31,6 +31,7 @@ const DOWN: ServerView = {
   votedFor: '',
   timerFrom: 0,
   timerUntil: 0,
+  loyalUntil: 0,
   log: NO_LOG,
   lastIndex: 0,
   durableIndex: 0,
@@ -175,6 +176,7 @@ export class Observer {
       ...tracked.view,
       timerFrom: view.timerFrom,
       timerUntil: view.timerUntil,
+      loyalUntil: view.loyalUntil,
     });
     this.#highlightServerChanges(process.node, tracked.view, view);
     tracked.view = view;
@@ -218,12 +220,13 @@ export class Observer {
       leader: raft.leader ?? '',
       votedFor: tracked.votedFor,
       timerFrom: tracked.timerFrom,
-      // The server's clock runs at nearly the simulator's rate, so only the remaining time needs converting.
+      // The server's clock runs at nearly the simulator's rate, so only its offset needs converting.
       timerUntil: isLeader
         ? 0
         : tracked.timerFrom === now
-          ? now + this.#remainingMs(process, electionAt)
+          ? Math.max(now, this.#worldTime(process, electionAt))
           : before.timerUntil,
+      loyalUntil: isLeader ? 0 : this.#worldTime(process, raft.leaderAliveUntil),
       log: isSameLog ? before.log : this.#logView(log),
       lastIndex: log.lastIndex,
       durableIndex: raft.durableIndex,
@@ -240,8 +243,8 @@ export class Observer {
   }
 
   /** A server's clock is offset by 1,000 ms per start (ServerProcess), and stops while the server is suspended. */
-  #remainingMs(process: ServerProcess, at: number): number {
-    return Math.max(0, at - 1_000 * process.starts - this.#observed.events.now);
+  #worldTime(process: ServerProcess, at: number): number {
+    return Math.max(0, at - 1_000 * process.starts);
   }
 
   #logView(log: NonNullable<ServerProcess['server']>['inside']['raft']['log']): LogView {

@@ -21,6 +21,8 @@ export interface ServerView {
   /** When the election timer was last reset, and when it fires, in simulated time. Both are 0 for a leader. */
   readonly timerFrom: number;
   readonly timerUntil: number;
+  /** Until when it rejects votes and pre-votes, because it has heard from its leader. 0 without a leader. */
+  readonly loyalUntil: number;
   readonly log: LogView;
   readonly lastIndex: number;
   readonly durableIndex: number;
