@@ -31,11 +31,21 @@ const readyComponents = new Set<string>();
 let lab: ChildProcess | null = null;
 let isStopping = false;
 
+function restartOnExit(name: string, child: ChildProcess, restart: () => void): void {
+  const startedAt = performance.now();
+  child.once('exit', async (code, signal) => {
+    if (isStopping) return;
+    printLine(`${name} ended ${signal === null ? `with code ${code}` : `by ${signal}`}`);
+    // Back off, so that a crash loop does not keep the machine busy.
+    await sleep(performance.now() - startedAt < 3_000 ? 1_000 : 100);
+    if (!isStopping) restart();
+  });
+}
+
 /** Starts a component and restarts it whenever it exits. */
 function supervise(name: string, start: () => ChildProcess): void {
   if (isStopping) return;
   const child = start();
-  const startedAt = performance.now();
   components.set(name, child);
   const markReady = (): void => {
     readyComponents.add(name);
@@ -44,13 +54,7 @@ function supervise(name: string, start: () => ChildProcess): void {
   // The feed's processes print a line when they are listening. HAProxy prints nothing.
   if (child.stdout === null) markReady();
   else child.stdout.once('data', markReady);
-  child.once('exit', async (code, signal) => {
-    if (isStopping) return;
-    printLine(`${name} ended ${signal === null ? `with code ${code}` : `by ${signal}`}`);
-    // Back off, so that a crash loop does not keep the machine busy.
-    await sleep(performance.now() - startedAt < 3_000 ? 1_000 : 100);
-    supervise(name, start);
-  });
+  restartOnExit(name, child, () => supervise(name, start));
 }
 
 async function stopProcess(child: ChildProcess): Promise<void> {
@@ -70,17 +74,22 @@ async function stopAll(code: number): Promise<void> {
 
 // --- startup ----------------------------------------------------------------------------------------------------------
 
-/** Starts a lab whose data persists between runs. Returns the environment variables for connecting to it. */
-async function startLab(): Promise<NodeJS.ProcessEnv> {
+/**
+ * Starts a lab, and restarts it whenever it exits. Its folder keeps its data, key and ports, so the components find it
+ * again. Returns the environment variables for connecting to it, or null if it did not start.
+ */
+async function startLab(): Promise<NodeJS.ProcessEnv | null> {
   const { FEED_DATA: folder = join(ROOT, '.artifacts', 'feed') } = process.env;
   mkdirSync(folder, { recursive: true });
   const args = [join(ROOT, 'bin', 'main.js'), 'lab', '--no-workload', '--json', '--dir', folder];
   // Detached, so that Ctrl-C reaches only this process, which then stops the others in order.
   const labProcess = spawn(process.execPath, args, { detached: true, stdio: ['ignore', 'pipe', 'inherit'] });
   lab = labProcess;
+  restartOnExit('lab', labProcess, startLab);
   const lines = createInterface({ input: labProcess.stdout });
   const [firstLine] = await Promise.race([once(lines, 'line'), once(labProcess, 'exit').then(() => [''])]);
-  if (firstLine === '') throw new Error('The lab did not start.');
+  if (firstLine === '') return null;
+  printLine(`lab: process ${labProcess.pid}`);
   const labInfo = JSON.parse(firstLine) as {
     servers: { address: string }[];
     keyFile: string;
@@ -137,7 +146,9 @@ async function checkPort(candidatePort: number): Promise<void> {
 
 async function start(): Promise<void> {
   for (const offset of [0, 1, 2]) await checkPort(port + offset);
-  startComponents(process.env.BRAMBLE_SERVERS === undefined ? await startLab() : {});
+  const clusterEnvironment = process.env.BRAMBLE_SERVERS === undefined ? await startLab() : {};
+  if (clusterEnvironment === null) throw new Error('The lab did not start.');
+  startComponents(clusterEnvironment);
   const isServing = () =>
     fetch(`http://${host}:${port}/everyone`).then(
       ({ ok }) => ok,

@@ -3,6 +3,7 @@
 import type { AddressInfo } from 'node:net';
 import test from 'ava';
 import { AccountService } from '../../examples/feed/services/accounts.ts';
+import { ALL_POSTS } from '../../examples/feed/services/api.ts';
 import { Passwords } from '../../examples/feed/services/passwords.ts';
 import { PostService } from '../../examples/feed/services/posts.ts';
 import { MemoryAccounts, MemoryPosts } from '../../examples/feed/storage/memory.ts';
@@ -15,8 +16,11 @@ import type { Teardown } from '../support/processes.ts';
 const tokens = new Tokens('a secret for tests');
 
 /** Two web servers over the same services. */
-async function openSite(t: Teardown): Promise<{ readonly url: string; readonly otherUrl: string }> {
-  const accounts = new AccountService(new MemoryAccounts(), new Passwords({ N: 2, r: 1, p: 1 }));
+async function openSite(
+  t: Teardown,
+  storage = new MemoryAccounts(),
+): Promise<{ readonly url: string; readonly otherUrl: string }> {
+  const accounts = new AccountService(storage, new Passwords({ N: 2, r: 1, p: 1 }));
   const posts = new PostService(new MemoryPosts(), accounts);
   const listen = async (): Promise<string> => {
     const site = new Site({ accounts, posts, tokens, provider: null, version: '1' });
@@ -167,6 +171,52 @@ test('site: new posts come as events, and a new connection resumes after the las
   t.false(again.includes('first'));
   t.is((await ann.open('/live?of=feed&from=0x')).status, 400);
   t.is((await new Visitor(url).open('/live?of=feed&from=0')).status, 401);
+});
+
+test('site: a draft outlasts the end of the session, until it is posted', async (t) => {
+  const ann = new Visitor((await openSite(t)).url);
+  await ann.register('ann');
+  ann.cookies.delete('session');
+  const refused = await ann.send('/post', { text: 'a <long>\r\nthought' });
+  t.is(refused.status, 401);
+  t.regex(refused.text, /Your session has ended/);
+  const home = await ann.send('/log-in', { name: 'ann', password: 'ann has a long password' });
+  t.regex(home.text, /<textarea[^>]*>a &lt;long&gt;\nthought</);
+  t.regex((await ann.send('/post', { text: 'a thought' })).text, /<textarea[^>]*><\/textarea>/);
+});
+
+test('posts: an open stream follows the changes of its reader’s follow list', async (t) => {
+  const accounts = new AccountService(new MemoryAccounts(), new Passwords({ N: 2, r: 1, p: 1 }));
+  const posts = new PostService(new MemoryPosts(), accounts);
+  for (const name of ['ann', 'bob', 'cid'])
+    await accounts.register({ name, password: 'long enough', address: '' });
+  const write = (author: string, text: string) => posts.write({ author, text, form: text });
+  await accounts.follow({ reader: 'ann', author: 'bob', follows: true });
+  const stream = posts.watch({ ...ALL_POSTS, reader: 'ann' }, new AbortController().signal);
+  await write('bob', 'followed');
+  t.is((await stream.next()).value?.text, 'followed');
+  await accounts.follow({ reader: 'ann', author: 'bob', follows: false });
+  await accounts.follow({ reader: 'ann', author: 'cid', follows: true });
+  await write('bob', 'unfollowed');
+  await write('cid', 'newly followed');
+  t.is((await stream.next()).value?.text, 'newly followed');
+});
+
+test('site: a name that no key could have is nobody’s', async (t) => {
+  class StrictAccounts extends MemoryAccounts {
+    override find(name: string) {
+      t.regex(name, /^\w{2,20}$/);
+      return super.find(name);
+    }
+  }
+  const ann = new Visitor((await openSite(t, new StrictAccounts())).url);
+  for (const name of ['bob]', 'b'.repeat(2_000), 'böb', '']) {
+    await ann.register('ann');
+    t.is((await ann.open(`/find?name=${encodeURIComponent(name)}`)).status, 404);
+    t.is((await ann.send('/follow', { author: name, follows: 'yes' })).status, 404);
+    await ann.send('/log-out');
+    t.is((await ann.send('/log-in', { name, password: 'wrong' })).status, 401);
+  }
 });
 
 test('tokens: a token is accepted only if its signature and kind are right and it has not expired', (t) => {

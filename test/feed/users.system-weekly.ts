@@ -1,10 +1,11 @@
 // The site of examples/feed in real browsers.
 
+import process from 'node:process';
 import test from 'ava';
 import type { Browser, Page } from 'playwright-core';
 import { openBrowser } from '../support/browser.ts';
 import { startFeed } from '../support/feed.ts';
-import { isAlive, temporaryFolder, WAIT_TIMEOUT_MS } from '../support/processes.ts';
+import { eventually, isAlive, temporaryFolder, WAIT_TIMEOUT_MS } from '../support/processes.ts';
 
 async function visit(browser: Browser, url: string): Promise<Page> {
   const page = await (await browser.newContext()).newPage();
@@ -42,11 +43,39 @@ test.serial('feed: two users register, follow, post, see it arrive, unfollow and
   await ann.reload();
   t.is(await ann.locator('article').count(), 1, 'a double click posts once');
 
+  const openTab = await ann.context().newPage();
+  await openTab.goto(site.url);
   await ann.locator('article').getByRole('link', { name: 'bob' }).click();
   await ann.getByRole('button', { name: 'Unfollow' }).click();
   await ann.getByRole('button', { name: 'Follow', exact: true }).waitFor();
   await ann.goto(site.url);
   t.is(await ann.locator('article').count(), 0);
+
+  // Bob's session ends while he writes, and the lab dies too.
+  await bob.getByLabel('What is new').fill('after the unfollow');
+  await bob.context().clearCookies({ name: 'session' });
+  await bob.getByRole('button', { name: 'Post' }).click();
+  await bob.getByText('Your session has ended').waitFor();
+  const lab = site.pid('lab');
+  process.kill(lab, 'SIGKILL');
+  await eventually(() => site.pid('lab') !== lab, 'the lab runs again');
+  await eventually(async () => (await fetch(`${site.url}/@bob]`)).status === 404, 'the site serves');
+  await bob.getByLabel('Name', { exact: true }).fill('bob');
+  await bob.getByLabel('Password').fill('bob has a long password');
+  await bob.getByRole('button', { name: 'Log in' }).click();
+  await bob.getByRole('button', { name: 'Post' }).click();
+  await bob.locator('.own').getByText('after the unfollow').waitFor();
+
+  const cid = await visit(browser, site.url);
+  await register(cid, 'cid');
+  await ann.goto(`${site.url}/@cid`);
+  await ann.getByRole('button', { name: 'Follow', exact: true }).click();
+  await ann.getByRole('button', { name: 'Unfollow' }).waitFor();
+  await cid.getByLabel('What is new').fill('from cid');
+  await cid.getByRole('button', { name: 'Post' }).click();
+  await openTab.getByText('from cid').waitFor();
+  t.is(await openTab.getByText('after the unfollow').count(), 0);
+
   await ann.getByRole('button', { name: 'Log out' }).click();
   await ann.getByRole('button', { name: 'Log in' }).waitFor();
 
@@ -56,5 +85,5 @@ test.serial('feed: two users register, follow, post, see it arrive, unfollow and
   ]);
   site.running.kill('SIGINT');
   t.is((await site.running.ended).code, 0);
-  t.deepEqual([...parts, site.pid('haproxy')].filter(isAlive), []);
+  t.deepEqual([...parts, site.pid('haproxy'), site.pid('lab')].filter(isAlive), []);
 });

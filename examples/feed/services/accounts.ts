@@ -4,6 +4,7 @@ import type { Account, AccountStorage } from '../storage/interface.ts';
 import { type Accounts, type Credentials, type People, type Person, ServiceFailure } from './api.ts';
 import { Passwords } from './passwords.ts';
 
+const NAME = /^[a-z0-9_]{2,20}$/;
 const FOLLOWED_MAX = 2_000;
 /** The limits on failed logins per minute, for one IP address and for one name across all addresses. */
 const ATTEMPTS_MAX = { address: 10, name: 100 };
@@ -47,7 +48,7 @@ export class AccountService implements Accounts {
         'RESOURCE_EXHAUSTED',
         'There were too many wrong passwords. Try again in a minute.',
       );
-    const account = await this.#storage.find(name);
+    const account = await this.#find(name);
     if (account?.password == null || !(await this.#passwords.verify(password, account.password)))
       throw new ServiceFailure(
         failureMessage === NAME_TAKEN_MESSAGE ? 'ALREADY_EXISTS' : 'UNAUTHENTICATED',
@@ -78,7 +79,7 @@ export class AccountService implements Accounts {
     const { reader, author, follows } = request;
     if (follows) {
       if (reader === author) throw new ServiceFailure('INVALID_ARGUMENT', 'You cannot follow yourself.');
-      if ((await this.#storage.find(author)) === null)
+      if ((await this.#find(author)) === null)
         throw new ServiceFailure('NOT_FOUND', `There is no one called ${author}.`);
       if ((await this.#storage.following(reader)).length >= FOLLOWED_MAX)
         throw new ServiceFailure('RESOURCE_EXHAUSTED', `You cannot follow more than ${FOLLOWED_MAX} people.`);
@@ -88,15 +89,20 @@ export class AccountService implements Accounts {
   }
 
   async following({ name }: Person): Promise<People> {
-    if ((await this.#storage.find(name)) === null)
+    if ((await this.#find(name)) === null)
       throw new ServiceFailure('NOT_FOUND', `There is no one called ${name}.`);
     return { names: await this.#storage.following(name) };
+  }
+
+  /** A visitor can type any text, which the storage might refuse as a key. */
+  async #find(name: string): Promise<Account | null> {
+    return NAME.test(name) ? this.#storage.find(name) : null;
   }
 }
 
 function parseName(input: string): string {
   const name = input.trim().toLowerCase();
-  if (/^[a-z0-9_]{2,20}$/.test(name)) return name;
+  if (NAME.test(name)) return name;
   throw new ServiceFailure(
     'INVALID_ARGUMENT',
     'A name has 2 to 20 letters from a to z, digits or underscores.',

@@ -43,8 +43,9 @@ export class PostService implements Posts {
   }
 
   async *watch(selection: Selection, signal: AbortSignal): AsyncGenerator<PublicPost> {
-    const authors = await this.#resolveAuthors(selection);
     for await (const post of this.#storage.watch(selection.from, signal)) {
+      // The reader may have followed or unfollowed the author in another tab.
+      const authors = await this.#resolveAuthors(selection);
       if (authors === null || authors.has(post.author)) yield post;
     }
   }

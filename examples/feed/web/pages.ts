@@ -117,10 +117,11 @@ export interface Home {
   readonly reader: Reader;
   readonly following: readonly string[];
   readonly lastOwnPost: PublicPost | undefined;
+  readonly draft: string;
 }
 
-export function homePage({ reader, following, lastOwnPost }: Home, posts: Html): Html {
-  return html`${postForm(reader, '', lastOwnPost)}
+export function homePage({ reader, following, lastOwnPost, draft }: Home, posts: Html): Html {
+  return html`${postForm(reader, draft, lastOwnPost)}
 <div class="people">
   ${following.map((name) => html`<a href="/@${name}">${avatar(name)} ${name}</a>`)}
   <form action="/find">

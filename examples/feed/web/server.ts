@@ -10,7 +10,7 @@ import type { Event, Reply, Site, Visit } from './site.ts';
 const FORM_BYTES_MAX = 16_384;
 /** The interval between heartbeats on an event stream, which keep proxies from closing an idle connection. */
 const HEARTBEAT_MS = 15_000;
-/** The maximum lifetime of a stream. Reconnecting renews the session and reloads the reader's follow list. */
+/** The maximum lifetime of a stream. Reconnecting renews the session. */
 const STREAM_LIFETIME_MS = 600_000;
 
 const STATIC_FILES = new Map([

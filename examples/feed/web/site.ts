@@ -10,6 +10,7 @@ import {
   type Selection,
   ServiceFailure,
 } from '../services/api.ts';
+import { TEXT_LENGTH_MAX } from '../services/posts.ts';
 import { type Html, html } from './html.ts';
 import {
   article,
@@ -155,6 +156,7 @@ class RequestHandler {
     // The post may have been stored despite the error. Reuse the form token, so that a resubmission is deduplicated.
     if (status === 'UNAVAILABLE') this.#formToken = form.get('token');
     const isPost = request === 'POST /post' && this.#session.name !== null;
+    if (request === 'POST /post' && this.#session.name === null) return this.#keepDraft();
     const isLogin = request.startsWith('POST ') && this.#session.name === null;
     const content = isPost
       ? postForm(this.#reader, form.get('text') ?? '')
@@ -162,6 +164,16 @@ class RequestHandler {
         ? this.#loginForm()
         : null;
     return { status: HTTP_STATUS[status] ?? 500, page: this.#frame('Sorry', content) };
+  }
+
+  /** The draft waits in a cookie, because a sign-in through the provider leaves this site. */
+  #keepDraft(): Reply {
+    const text = [...(this.#visit.form.get('text') ?? '').replaceAll('\r\n', '\n')]
+      .slice(0, TEXT_LENGTH_MAX)
+      .join('');
+    this.#problem = 'Your session has ended, so nothing was posted. Log in, and your text will be there.';
+    const draft = this.#options.tokens.sign('draft', { text }, FORM_TTL_MS);
+    return { status: 401, page: this.#frame('Log in', this.#loginForm()), cookies: { draft } };
   }
 
   // --- pages ----------------------------------------------------------------------------------------------------------
@@ -206,7 +218,7 @@ class RequestHandler {
 
   async #home(): Promise<Reply> {
     const reader = this.#reader;
-    const { accounts, posts } = this.#options;
+    const { accounts, posts, tokens } = this.#options;
     const { name } = reader;
     if (name === null) {
       const content = html`${this.#loginForm()}<h2>What people write</h2>${await this.#everyone()}`;
@@ -218,7 +230,10 @@ class RequestHandler {
       posts.read({ ...ALL_POSTS, author: name, limit: 1 }),
       this.#list({ reader: name }, 'feed', empty),
     ]);
-    return { page: this.#frame('Home', homePage({ reader, following, lastOwnPost: own.posts[0] }, feed)) };
+    const draft = tokens.read<{ text: string }>('draft', this.#visit.cookies.get('draft'))?.text ?? '';
+    return {
+      page: this.#frame('Home', homePage({ reader, following, lastOwnPost: own.posts[0], draft }, feed)),
+    };
   }
 
   async #person(encoded: string): Promise<Reply> {
@@ -262,12 +277,12 @@ class RequestHandler {
       case '/log-in':
         return this.#startSession(await accounts.logIn(credentials));
       case '/log-out':
-        return this.#startSession({ name: null });
+        return { ...this.#startSession({ name: null }), cookies: { draft: '' } };
       case '/sign-in/name':
         return this.#createProviderAccount();
       case '/post':
         await posts.write({ author: this.#requireUser(), text: form.get('text') ?? '', form: token.id });
-        return { redirectTo: '/' };
+        return { redirectTo: '/', cookies: { draft: '' } };
       case '/follow': {
         const author = form.get('author') ?? '';
         await accounts.follow({
