@@ -26,7 +26,7 @@ function deadLinks(folder: string): string[] {
   );
 }
 
-test('the site has no dead link, needs no other host, draws its diagrams, and its search finds a reason', async (t) => {
+test('the site has no dead link, needs no other host, draws its diagrams, and its search finds a reason and answers a question', async (t) => {
   const folder = temporaryFolder(t);
   await buildSite(folder);
 
@@ -40,7 +40,16 @@ test('the site has no dead link, needs no other host, draws its diagrams, and it
   page.on('request', (request) => hosts.add(new URL(request.url()).hostname));
   await page.goto(`http://${address}:${port}/docs/`, { waitUntil: 'networkidle' });
   await page.getByRole('button', { name: 'Search' }).click();
+  for (const [question, path] of [
+    ['how to replace a dead node', 'operations/replace-node'],
+    ['How can I upgrade?', 'operations/upgrade'],
+    ['how do I replace a dead node?', 'operations/replace-node'],
+  ] as const) {
+    await page.getByRole('searchbox').fill(question);
+    await page.locator(`.results li:first-child a[href*="${path}.html"]`).waitFor();
+  }
   await page.getByRole('searchbox').fill('waiter-not-heard');
+  await page.locator('.results li:first-child a[href*="waiter-not-heard"]').waitFor();
   await page.locator('a.result').first().click();
   await page.waitForURL('**/reference/errors.html#waiter-not-heard');
   for (const path of globSync('docs/**/*.md', { cwd: ROOT })) {

@@ -67,6 +67,17 @@ function drawDiagrams(markdown: MarkdownRenderer): void {
   };
 }
 
+/**
+ * Drops the words that only make a query a question, since a result must have all words. VitePress sends this
+ * function's text to the browser, so it cannot refer to anything else.
+ */
+function processTerm(term: string): string | null {
+  const filler =
+    'a an and are be can could do does for how i if in is it me my of on our should that the this to we what when where which why will with would you your';
+  const word = term.toLowerCase();
+  return filler.split(' ').includes(word) ? null : word;
+}
+
 export default defineConfig({
   title: 'bramble',
   description: 'Distributed locks, logs and key-value storage for small clusters',
@@ -99,7 +110,10 @@ export default defineConfig({
     outline: [2, 4],
     search: {
       provider: 'local',
-      options: { detailedView: true, miniSearch: { searchOptions: { combineWith: 'AND' } } },
+      options: {
+        detailedView: true,
+        miniSearch: { options: { processTerm }, searchOptions: { combineWith: 'AND' } },
+      },
     },
   },
 });
