@@ -51,6 +51,7 @@ export function agentRoutes(parts: AgentParts): ReturnType<typeof routes> {
     holderPauses: new HolderPauses({
       clock: nodeClock,
       secret: config.token,
+      hasLeader: () => watch.view().leader !== null,
       localScenario: () => watch.scenario,
       others: () =>
         others.latestReports.flatMap(({ report: { node, scenario } }) =>

@@ -1,6 +1,7 @@
 /**
  * Relays a user's request to pause a lock holder. Only the lab can pause its clients, and it reports to a single agent.
- * The request is therefore forwarded to that agent, which returns it in response to the lab's next report.
+ * The request is therefore forwarded to that agent, which returns it in response to the lab's next report. The
+ * request succeeds only when a later report shows the paused holder.
  */
 
 import type { Clock } from 'bramble';
@@ -8,12 +9,13 @@ import type { ScenarioView } from '../api.ts';
 import { callRemoteAgent, type RemoteAgent } from '../faults/remote-agent.ts';
 import { badRequest, conflict, notFound } from '../http/problem.ts';
 
-/** The lab reports every second. A request that it has not collected by this time is dropped. */
-const PENDING_TIMEOUT_MS = 5_000;
+/** The lab reports every second, and its client must then start and wait for the lock. */
+const PAUSE_TIMEOUT_MS = 15_000;
 
 export interface HolderPausesOptions {
   readonly clock: Clock;
   readonly secret: string | null;
+  readonly hasLeader: () => boolean;
   /** The state that the lab or a scenario has reported to this agent. */
   readonly localScenario: () => ScenarioView | null;
   /** The other agents, each with the scenario state reported to it. */
@@ -25,20 +27,24 @@ const canPause = (scenario: ScenarioView | null, lock: string): boolean =>
 
 export class HolderPauses {
   readonly #options: HolderPausesOptions;
-  #pending: { readonly lock: string; readonly at: number } | null = null;
+  #pending: { readonly lock: string; readonly onPaused: () => void; isDelivered: boolean } | null = null;
 
   constructor(options: HolderPausesOptions) {
     this.#options = options;
   }
 
   async request(body: unknown): Promise<{ readonly lock: string }> {
-    const { clock, secret, localScenario, others: otherAgents } = this.#options;
+    const { secret, hasLeader, localScenario, others: otherAgents } = this.#options;
     const { lock, ...others } = (body ?? {}) as { readonly lock?: unknown };
     if (typeof lock !== 'string' || Object.keys(others).length > 0)
       throw badRequest('The body must be { "lock": NAME }');
+    if (!hasLeader())
+      throw conflict(
+        'no-leader',
+        'Cannot pause a holder: the cluster has no leader, so no client gets the lock',
+      );
     if (canPause(localScenario(), lock)) {
-      if (this.#isPending) throw conflict('busy', 'Another holder is about to be paused');
-      this.#pending = { lock, at: clock.now() };
+      await this.#untilPaused(lock);
       return { lock };
     }
     const remote = otherAgents().find(({ scenario }) => canPause(scenario, lock));
@@ -51,14 +57,32 @@ export class HolderPauses {
     return { lock };
   }
 
-  get #isPending(): boolean {
-    return this.#pending !== null && this.#options.clock.now() - this.#pending.at < PENDING_TIMEOUT_MS;
+  #untilPaused(lock: string): Promise<void> {
+    if (this.#pending !== null) throw conflict('busy', 'Another holder is about to be paused');
+    return new Promise((resolve, reject) => {
+      const timer = this.#options.clock.after(PAUSE_TIMEOUT_MS, () => {
+        this.#pending = null;
+        const cause = `the lab’s client did not get the lock within ${PAUSE_TIMEOUT_MS / 1_000} s`;
+        reject(conflict('not-paused', `No holder has been paused: ${cause}`));
+      });
+      const onPaused = (): void => {
+        this.#pending = null;
+        timer.cancel();
+        resolve();
+      };
+      this.#pending = { lock, onPaused, isDelivered: false };
+    });
   }
 
-  /** Removes and returns the lock of the pending request, or null if there is none. */
-  take(): string | null {
-    const lock = this.#isPending ? (this.#pending?.lock ?? null) : null;
-    this.#pending = null;
-    return lock;
+  /** Call this after each report of the lab. Returns the lock of a request that the lab has not received yet. */
+  onReport(): string | null {
+    const pending = this.#pending;
+    if (pending === null) return null;
+    if (!pending.isDelivered) {
+      pending.isDelivered = true;
+      return pending.lock;
+    }
+    if (this.#options.localScenario()?.paused?.lock === pending.lock) pending.onPaused();
+    return null;
   }
 }

@@ -9,6 +9,7 @@ import { AGENTS_FLAGS, openAgents } from '../agents-flags.ts';
 import type { ClusterView, FaultRequest, FaultView } from '../api.ts';
 import type { Agent, AgentsClient } from '../faults/agents-client.ts';
 import { requestedFaults } from '../faults/as-requested.ts';
+import { type Clearing, judgeClearing } from '../faults/clearing.ts';
 import { describeClients, describeFault, describeIdle, describeSubstitution } from '../faults/describe.ts';
 import { ownerOf } from '../faults/plan/parts.ts';
 import { mergeSplits } from '../sides.ts';
@@ -245,20 +246,24 @@ export const FAULT_ADD: Command = {
   },
 };
 
-/** Throws if any fault remains. The faults of an unresponsive agent end only when they expire. */
-function assertCleared({ faults }: Faults): void {
-  if (faults.length === 0) return;
-  const remaining = faults.map(
-    (fault) => `${describeFault(fault)} (${Math.ceil(fault.expiresInMs / 1_000)} s left)`,
-  );
-  const message = `Cannot clear all faults, because an agent is not responding: ${remaining.join(', ')}`;
-  throw new CommandError(message, EXIT.unreachable);
+/** Each responsive agent clears its own node. The first one also tries the nodes whose agents this command misses. */
+async function clearAll(agents: AgentsClient, context: Context): Promise<Clearing> {
+  const responsive = await findAgents(agents, context);
+  await Promise.all(responsive.map(({ url }) => agents.request(`${url}/api/faults?here=1`, 'DELETE')));
+  const { faults, unreached = faults.map(({ node }) => node) } = await agents.request<
+    Faults & Partial<Clearing>
+  >(`${responsive[0]?.url}/api/faults`, 'DELETE');
+  const nodes = [...new Set(unreached)].filter((id) => !responsive.some(({ node }) => node === id));
+  return { faults, unreached: nodes };
 }
 
 export const FAULT_CLEAR: Command = {
   words: ['fault', 'clear'],
   family: 'client',
   summary: 'Clear one fault, or all faults',
+  details: [
+    'Without an ID, it names each node whose agent does not respond, and fails only if a known fault remains there.',
+  ],
   positionals: [{ name: 'ID', optional: true }],
   flags: [...AGENTS_FLAGS, JSON_FLAG],
   exits: EXITS,
@@ -266,20 +271,21 @@ export const FAULT_CLEAR: Command = {
   async run(context) {
     const agents = openAgents(context);
     const id = context.positionals[0];
-    if (id === undefined) {
-      const responsiveAgents = await findAgents(agents, context);
-      await Promise.all(
-        responsiveAgents.map(({ url }) => agents.request(`${url}/api/faults?here=1`, 'DELETE')),
-      );
-      const remaining = await remoteFaults(agents, responsiveAgents);
-      if (remaining.length > 0)
-        assertCleared(await agents.request(`${responsiveAgents[0]?.url}/api/faults`, 'DELETE'));
-    } else {
+    const { output, settings } = context;
+    if (id !== undefined) {
       const { url } = await agents.agentFor(ownerOf(id));
       await agents.request(`${url}/api/faults/${encodeURIComponent(id)}`, 'DELETE');
+      if (settings.switch('json')) await output.json({ id, cleared: true });
+      else output.message(`Cleared ${id}.`);
+      return EXIT.fine;
     }
-    if (context.settings.switch('json')) await context.output.json({ id: id ?? null, cleared: true });
-    else context.output.message(id === undefined ? 'Cleared all faults.' : `Cleared ${id}.`);
+    const clearing = await clearAll(agents, context);
+    const { isCleared, message } = judgeClearing(clearing);
+    if (!isCleared) throw new CommandError(message, EXIT.unreachable);
+    const { unreached } = clearing;
+    if (settings.switch('json'))
+      await output.json({ id: null, cleared: true, ...(unreached.length > 0 && { unreached }) });
+    else output.message(message);
     return EXIT.fine;
   },
 };

@@ -129,7 +129,13 @@ async function verify(gateway: string, authorization: string): Promise<IncomingM
  */
 async function relay(reply: IncomingMessage, response: ServerResponse): Promise<void> {
   const type = reply.headers['content-type'] ?? 'application/octet-stream';
-  response.writeHead(reply.statusCode ?? 502, { ...RESPONSE_HEADERS, 'content-type': type });
+  // It identifies a log, which tells the page that the log was deleted and created again.
+  const after = reply.headers['bramble-after'];
+  response.writeHead(reply.statusCode ?? 502, {
+    ...RESPONSE_HEADERS,
+    'content-type': type,
+    ...(after !== undefined && { 'bramble-after': after }),
+  });
   // A stream may be idle for a while, and the page waits for its headers.
   response.flushHeaders();
   // If either side fails, the pipeline closes both, and the page sees an incomplete response.

@@ -266,9 +266,11 @@ export class NodeFaults {
     await this.#end(fault);
   }
 
-  /** Clears all faults on this node and, unless `here` is true, on all other nodes with a known agent. */
-  async clearAll({ here }: { readonly here: boolean }): Promise<void> {
-    const { otherAgents } = this.#options;
+  /**
+   * Clears all faults on this node and, unless `here` is true, on all other nodes. Resolves to the nodes whose agents
+   * it did not reach. Their faults expire by themselves.
+   */
+  async clearAll({ here }: { readonly here: boolean }): Promise<string[]> {
     const active = await this.list();
     // Clear pauses and kills first, because a stopped server cannot clear its own faults.
     const orderedFaults = [...active].sort(
@@ -276,12 +278,29 @@ export class NodeFaults {
     );
     const failures: unknown[] = [];
     for (const fault of orderedFaults) await this.#end(fault).catch((error) => failures.push(error));
-    // The faults of an unresponsive agent expire by themselves.
-    const nodes = otherAgents.latestReports
-      .filter(({ msAgo }) => !here && msAgo < RESPONSIVE_WITHIN_MS)
-      .map(({ report }) => report.node.id);
-    await Promise.all(nodes.map((node) => this.#forward(node, { method: 'DELETE', path: '?here=1' })));
+    const unreached = here ? [] : await this.#clearOthers();
     if (failures.length > 0) throw failures[0];
+    return unreached;
+  }
+
+  async #clearOthers(): Promise<string[]> {
+    const reports = this.#options.otherAgents.latestReports;
+    const responsive = reports.flatMap(({ report, msAgo }) =>
+      msAgo < RESPONSIVE_WITHIN_MS ? report.node.id : [],
+    );
+    const { values: reached, errors } = await settle(
+      responsive.map((node) => this.#forward(node, { method: 'DELETE', path: '?here=1' }).then(() => node)),
+    );
+    const refusal = errors.find(({ code }) => code !== 'agent-silent');
+    if (refusal !== undefined) throw refusal;
+    // This node's server may be down, and then only the other agents know the members.
+    const members = reports.flatMap(({ report, msAgo }) =>
+      msAgo < RESPONSIVE_WITHIN_MS ? report.members.map(({ id }) => id) : [],
+    );
+    const withFaults = reports.flatMap(({ report }) => report.faults.map(({ node }) => node));
+    return [...new Set([...this.#members, ...members, ...responsive, ...withFaults])]
+      .filter((node) => node !== this.#options.node && !reached.includes(node))
+      .sort();
   }
 
   async #end(fault: FaultView): Promise<void> {

@@ -70,11 +70,12 @@ export const AGENT_ROUTES: Readonly<Record<string, Readonly<Record<string, strin
   '/api/faults': {
     GET: 'Lists the active faults; with `?here=1`, of this node only.',
     POST: 'Injects a fault, and returns it with its `id`.',
-    DELETE: 'Clears all faults; with `?here=1`, of this node only.',
+    DELETE:
+      'Clears all faults; with `?here=1`, of this node only. Returns the remaining `faults`, and as `unreached` the nodes whose agents did not respond.',
   },
   '/api/faults/{id}': { DELETE: 'Clears one fault.' },
   '/api/scenario': { PUT: 'Reports the progress of `bramble lab` or `bramble chaos`.' },
-  '/api/paused-holder': { POST: 'Requests that the lab pause the holder of a lock.' },
+  '/api/paused-holder': { POST: 'Has the lab pause the holder of a lock, and responds once it is paused.' },
 };
 /** These paths reveal no client names or data, so monitoring tools may use any host name. */
 const ANY_HOST_PATHS = ['/metrics', '/healthz', '/readyz'];
@@ -207,7 +208,7 @@ async function handleMutation(
   await refuseIgnoredParts(request);
   if (path === '/api/scenario') {
     watch.setScenario(readScenario(await request.json()));
-    const pause = holderPauses.take();
+    const pause = holderPauses.onReport();
     return json(200, { ...watch.scenario, ...(pause === null ? {} : { pause }) });
   }
   if (path === '/api/paused-holder') return json(202, await holderPauses.request(await request.json()));
@@ -217,8 +218,8 @@ async function handleMutation(
     return json(201, fault);
   }
   const id = SINGLE_FAULT_PATH.exec(path)?.[1] ?? null;
-  if (id === null) await nodeFaults.clearAll({ here: isHere(query) });
-  else await nodeFaults.clear(id);
+  if (id !== null) await nodeFaults.clear(id);
+  const clearing = id === null && { unreached: await nodeFaults.clearAll({ here: isHere(query) }) };
   await watch.faultsChanged();
-  return json(200, { faults: watch.view().faults });
+  return json(200, { faults: watch.view().faults, ...clearing });
 }

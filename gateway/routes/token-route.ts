@@ -8,8 +8,8 @@ import { json, type Route } from '../routing/route.ts';
 
 async function describe({ principal: { isAuthenticated, name, may, prefixes } }: Call): Promise<Reply> {
   if (isAuthenticated) return json(TokenScope, { name, may, prefixes });
-  const detail = 'This gateway is open, and knows only the API tokens in its --optional-tokens';
-  throw problem('token-unknown', detail, { 'www-authenticate': 'Bearer realm="bramble"' });
+  const challenge = { 'www-authenticate': 'Bearer realm="bramble"' };
+  throw problem('token-unknown', 'This gateway does not know the API token', challenge);
 }
 
 export const TOKEN_ROUTE: Route = {

@@ -21,7 +21,7 @@ export const LAB: Command = {
       name: 'port',
       type: 'integer',
       placeholder: 'PORT',
-      help: `the first node’s port; the other nodes use the next free ports (default: the first free port from ${PORT_DEFAULT})`,
+      help: `the first node’s port; the other nodes use the next free ports, and the gateway the first free one from PORT + 70 (default: the first free port from ${PORT_DEFAULT})`,
     },
     {
       name: 'dir',

@@ -103,7 +103,7 @@ class LabStatusBoard implements StatusBoard {
     this.faults = view.faults;
     const isScenarioRunning = scenario !== null && scenario.name !== NAME && !hasFinished(scenario);
     this.audit?.observe(view, isScenarioRunning, performance.now());
-    this.#stallMeter.observe(view.faults);
+    this.#stallMeter.observe(view, performance.now());
     // An agent sends no event for a leader that it finds on its first poll, but the user should still see it.
     if (leader !== null && this.#leadership === null)
       this.#printLeadership(`${leader} is leader, term ${term}`, leader);

@@ -31,8 +31,9 @@ const PORT_TRIES = 5;
 const PORTS_APART_MAX = 100;
 const HOLD_POLL_MS = 100;
 
-/** The gateway's default port, used if it is free. */
-const GATEWAY_PORT = 7_780;
+/** The gateway's port is this far above the first node's, as their defaults 7780 and 7710 are. */
+const GATEWAY_PORT_OFFSET = 70;
+const PORT_MAX = 65_535;
 
 /** The content of lab.json. */
 export interface LabDescription {
@@ -133,7 +134,7 @@ export class LabCluster {
     const { port, nodes, directory } = this.#options;
     const savedPorts = loadPorts(directory);
     let first = port ?? PORT_DEFAULT;
-    let firstForGateway = GATEWAY_PORT;
+    let firstForGateway = Math.min(first + GATEWAY_PORT_OFFSET, PORT_MAX - nodes);
     for (let tries = 1; ; tries++) {
       const ports = savedPorts ?? (await freePorts(first, nodes));
       if (ports.length < nodes) throw new StartError('Too few ports are free; name others with --port');

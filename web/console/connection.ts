@@ -9,6 +9,7 @@ import type {
   TimedView,
   TimelineEvent,
 } from '../../agent/api.ts';
+import { type Clearing, judgeClearing } from '../../agent/faults/clearing.ts';
 import { fetchAuthenticated } from '../../agent/http/proof.ts';
 import { hmacOfPage } from './hmac.ts';
 
@@ -107,8 +108,8 @@ const REQUEST_TIMEOUT_MS = 150_000;
 
 /** The result of a request: success, rejection with a message, or a missing or invalid token. */
 export type ApiResult =
-  /** `fault`: the injected fault, if any. It may differ from the requested one. */
-  | { readonly type: 'done'; readonly fault: FaultView | null }
+  /** `fault`: the injected fault, if any. It may differ from the requested one. `caveat` limits the success. */
+  | { readonly type: 'done'; readonly fault: FaultView | null; readonly caveat?: string }
   | { readonly type: 'refused'; readonly message: string }
   | { readonly type: 'token' };
 
@@ -132,7 +133,11 @@ async function sendRequest(
   // The fault had already expired, or another client healed it.
   const alreadyEnded = method === 'DELETE' && response.status === 404;
   if (response.status === 401) return { type: 'token' };
-  const payload: Partial<ApiError & FaultView> = await response.json().catch(() => ({}));
+  const payload: Partial<ApiError & FaultView & Clearing> = await response.json().catch(() => ({}));
+  if (payload.unreached?.length) {
+    const { isCleared, message } = judgeClearing(payload as Clearing);
+    return isCleared ? { type: 'done', fault: null, caveat: message } : { type: 'refused', message };
+  }
   if (response.ok || alreadyEnded)
     return { type: 'done', fault: payload.kind === undefined ? null : (payload as FaultView) };
   return {
@@ -145,7 +150,7 @@ export function injectFault(request: FaultRequest, token: string): Promise<ApiRe
   return sendRequest('POST', '/api/faults', token, request);
 }
 
-/** Pauses the holder of a lock, if it is one of the lab's own clients. */
+/** Pauses the holder of a lock, if it is one of the lab's own clients. The agent responds once it is paused. */
 export function pauseHolder(lock: string, token: string): Promise<ApiResult> {
   return sendRequest('POST', '/api/paused-holder', token, { lock });
 }

@@ -16,22 +16,22 @@ import type { FaultTarget, Frame } from './frame.ts';
 import { applyEvent, applyTrend, applyView, NO_HISTORY } from './history.ts';
 import { hmacOfPage } from './hmac.ts';
 import { createLecture } from './lecture.ts';
-import { PageClock } from './page-clock.ts';
 import { startPages } from './pages/app.tsx';
+import { STALE_AFTER_MS } from './pages/pacing.ts';
 import { currentRoute } from './pages/router.ts';
 import { apiToken, readAgent, setApiToken } from './pages/session.ts';
-import { latestView } from './pages/state.ts';
-import { drawHeadline, STALE_AFTER_MS } from './panels/headline.tsx';
+import { clock, latestView } from './pages/state.ts';
+import { drawHeadline } from './panels/headline.tsx';
 import { createLocks } from './panels/lock-queues.tsx';
 import { createStrips } from './panels/log-strips.tsx';
 import { drawScenario } from './panels/scenario.tsx';
 import { drawTimeline } from './panels/timeline.tsx';
 import { Replay } from './replay/replay.tsx';
+import { ignoreStrayClicks } from './stray-clicks.ts';
 
 /** The refresh interval of countdowns. */
 const DRAW_INTERVAL_MS = 250;
 
-const clock = new PageClock(() => performance.now());
 let view: ClusterView | null = null;
 let viewAtMs = 0;
 let history = NO_HISTORY;
@@ -45,6 +45,7 @@ let isUnreachable = false;
 const token = takeTokenFromUrl(() => setApiToken(null));
 // Opening a restarted lab's URL in the same tab changes only the fragment.
 addEventListener('hashchange', ({ newURL }) => /[#&]token=/.test(newURL) && location.reload());
+ignoreStrayClicks();
 const sheet = createSheet();
 const lecture = createLecture(() => {
   sheet.close();
@@ -67,12 +68,14 @@ const drawActiveFaults = createActiveFaultList((fault) => {
         },
   );
 });
-function pause(lock: string): void {
-  const done = `The holder of “${lock}” is paused for longer than its lease.`;
-  // The form displays any error.
-  void faultForm
-    .attempt({ act: (agentToken) => pauseHolder(lock, agentToken), successMessage: done })
-    .then((isDone) => isDone || sheet.open(document.activeElement));
+async function pause(lock: string): Promise<void> {
+  const successMessage = `The holder of “${lock}” is paused for longer than its lease.`;
+  const isDone = await faultForm.attempt({
+    act: (agentToken) => pauseHolder(lock, agentToken),
+    successMessage,
+  });
+  // The form displays the error.
+  if (!isDone) sheet.open(document.activeElement);
 }
 const drawLocks = createLocks({ onPause: pause, showsOneLock: lecture.isOn });
 const drawStrips = createStrips();
@@ -143,7 +146,7 @@ listen({
     history = applyView(history, next, nowMs);
     faultForm.update(next);
     draw();
-    latestView.set(next);
+    latestView.set({ view: next, atMs: nowMs });
     if (currentRoute.value.page === 'cluster') drawTimeline(history, nowMs);
     if (!isFirst) return;
     document.body.classList.add('ready');

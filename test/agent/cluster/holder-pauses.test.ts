@@ -15,18 +15,43 @@ const lab: ScenarioView = {
   pausable: ['files'],
 };
 
-test('HolderPauses: the lab gets a request once, only while it is fresh, and only for a lock that it offers', async (t) => {
+function setUp() {
   const clock = new ManualClock();
-  const pauses = new HolderPauses({ clock, secret: null, localScenario: () => lab, others: () => [] });
-  t.is(pauses.take(), null);
-  t.deepEqual(await pauses.request({ lock: 'files' }), { lock: 'files' });
+  const state = { scenario: lab, hasLeader: true };
+  const pauses = new HolderPauses({
+    clock,
+    secret: null,
+    hasLeader: () => state.hasLeader,
+    localScenario: () => state.scenario,
+    others: () => [],
+  });
+  return { clock, state, pauses };
+}
+
+test('HolderPauses: the lab gets a request once, which succeeds when the lab reports the pause', async (t) => {
+  const { state, pauses } = setUp();
+  t.is(pauses.onReport(), null);
+  const request = pauses.request({ lock: 'files' });
   t.like(await t.throwsAsync(pauses.request({ lock: 'files' })), { status: 409, code: 'busy' });
-  t.is(pauses.take(), 'files');
-  t.is(pauses.take(), null);
-  await pauses.request({ lock: 'files' });
-  clock.advance(60_000);
-  t.is(pauses.take(), null, 'the request expired');
+  t.is(pauses.onReport(), 'files');
+  t.is(pauses.onReport(), null);
+  state.scenario = { ...lab, paused: { lock: 'files', token: 7, client: 'lab client 7' } };
+  pauses.onReport();
+  t.deepEqual(await request, { lock: 'files' });
+});
+
+test('HolderPauses: a request fails without a leader, without a pause, and for a lock that the lab does not offer', async (t) => {
+  const { clock, state, pauses } = setUp();
+  for (const isDelivered of [true, false]) {
+    const request = pauses.request({ lock: 'files' });
+    if (isDelivered) pauses.onReport();
+    clock.advance(60_000);
+    t.like(await t.throwsAsync(request), { status: 409, code: 'not-paused' });
+    t.is(pauses.onReport(), null, 'the request expired');
+  }
   t.like(await t.throwsAsync(pauses.request({ lock: 'mine' })), { status: 404 });
   t.like(await t.throwsAsync(pauses.request({ lock: 7 })), { status: 400 });
   t.like(await t.throwsAsync(pauses.request(null)), { status: 400 });
+  state.hasLeader = false;
+  t.like(await t.throwsAsync(pauses.request({ lock: 'files' })), { status: 409, code: 'no-leader' });
 });

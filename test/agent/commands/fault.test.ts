@@ -1,7 +1,8 @@
 // How `bramble fault` turns an agent's refusal into advice that the user can type.
 
-import test from 'ava';
+import test, { type ExecutionContext } from 'ava';
 import { CommandError, EXIT } from '#host/process/exit.ts';
+import type { FaultView } from '../../../agent/api.ts';
 import { withFlagNames } from '../../../agent/commands/fault.ts';
 import { readFault } from '../../../agent/faults/plan/request.ts';
 import { faultView } from '../../support/cluster-view.ts';
@@ -23,21 +24,26 @@ test('withFlagNames: turns field names into flags, and adds the units that the c
   t.is(errorFor({ kind: 'loss', percent: 2, peer: 'n1' }), '--peer is n1 itself; a link has two ends');
 });
 
-test('fault clear: does not report the fault of an unresponsive agent as cleared', async (t) => {
-  const fault = faultView({ kind: 'pause', node: 'n2', peer: null, expiresInMs: 8_000 });
-  const agent = await serve(t, (request, response) => {
-    const isHere = request.url?.endsWith('here=1');
-    response.end(
-      JSON.stringify({
-        node: { id: 'n1' },
-        nodes: [{ id: 'n2', agent: hung, health: 'agent not responding' }],
-        faults: isHere ? [] : [fault],
-      }),
-    );
+/** Runs `fault clear` against the agent of n1, which does not reach that of n2. */
+async function clearBesideHungAgent(t: ExecutionContext, faults: readonly FaultView[], ...flags: string[]) {
+  const agent = await serve(t, (_, response) => {
+    const nodes = [{ id: 'n2', agent: hung, health: 'agent not responding' }];
+    response.end(JSON.stringify({ node: { id: 'n1' }, nodes, faults, unreached: ['n2'] }));
   });
   const hung = await serve(t, () => {});
-  const { code, stderr } = await bramble(t, ['fault', 'clear', '--agents', `${hung},${agent}`]);
-  t.is(code, EXIT.unreachable);
-  t.true(stderr.includes(`No response from ${hung};`));
-  t.regex(stderr, /an agent is not responding: n2 paused \(8 s left\)/);
+  return bramble(t, ['fault', 'clear', '--agents', `${hung},${agent}`, ...flags]);
+}
+
+test('fault clear: names an unresponsive agent, and fails only if a known fault remains there', async (t) => {
+  const fault = faultView({ kind: 'pause', node: 'n2', peer: null, expiresInMs: 8_000 });
+  const [remaining, none, json] = await Promise.all([
+    clearBesideHungAgent(t, [fault]),
+    clearBesideHungAgent(t, []),
+    clearBesideHungAgent(t, [], '--json'),
+  ]);
+  t.is(remaining.code, EXIT.unreachable);
+  t.regex(remaining.stderr, /not responding: n2 paused \(8 s left\)\. Check the agent of n2/);
+  t.is(none.code, EXIT.fine);
+  t.regex(none.stderr, /Cleared all known faults, but the agent of n2 did not respond/);
+  t.deepEqual(JSON.parse(json.stdout.toString()), { id: null, cleared: true, unreached: ['n2'] });
 });

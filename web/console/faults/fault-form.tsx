@@ -1,15 +1,16 @@
 // The fault injection form: target, kind, direction, amount and duration. The submit button's label describes the
 // complete fault.
 
-import { render } from 'preact';
+import { type ComponentChildren, render } from 'preact';
 import type { ClusterView, FaultKind, FaultView } from '../../../agent/api.ts';
 import { requestedFaults } from '../../../agent/faults/as-requested.ts';
 import { describeClients, describeSubstitution } from '../../../agent/faults/describe.ts';
+import { type Amount, PARAMETER_RANGES } from '../../../core/base/fault-kinds.ts';
 import { byId } from '../../shared/dom.ts';
 import { type ApiResult, injectFault, storeToken } from '../connection.ts';
 import { allPairs, type FaultTarget, targetKey } from '../frame.ts';
 import { confirmationMessage, type Direction, FaultDraft } from './fault-draft.ts';
-import { amountLabel, type FaultOption, isNetworkFault, replaceFaultIds } from './fault-kinds.ts';
+import { amountLabel, type FaultOption, isNetworkFault, replaceFaultIds, UNITS } from './fault-kinds.ts';
 
 const TOKEN_MISSING_MESSAGE =
   'Injecting a fault requires the agent token. The lab prints it with this page’s URL; on a node it is in the agent’s token file.';
@@ -48,6 +49,7 @@ function chips<Value extends string | number>(
   options: readonly Option<Value>[],
   selection: Value | readonly Value[],
   onChange: (value: Value) => void,
+  extra?: ComponentChildren,
 ) {
   const type = Array.isArray(selection) ? 'checkbox' : 'radio';
   const isChecked = (value: Value) =>
@@ -68,6 +70,7 @@ function chips<Value extends string | number>(
             <span>{label}</span>
           </label>
         ))}
+        {extra}
       </div>
     </fieldset>
   );
@@ -96,6 +99,8 @@ export class FaultForm {
   readonly #draft = new FaultDraft();
   readonly #form = byId<HTMLFormElement>('composer');
   #message = '';
+  /** The text of the field for an amount that no chip offers. */
+  #typedAmount = '';
   #needsToken = false;
   #targets = new Map<string, FaultTarget>();
   #activeFaults: readonly FaultView[] = [];
@@ -188,6 +193,7 @@ export class FaultForm {
     const draft = this.#draft;
     draft.kind = kind;
     draft.amount = kind.amount?.preset ?? 0;
+    this.#typedAmount = '';
     draft.seconds = Math.min(draft.seconds, draft.durations.at(-1)!.value);
     this.#pendingAction = null;
     this.#render();
@@ -266,7 +272,7 @@ export class FaultForm {
         <p class="note">{target.type === 'sides' ? SIDES_HINT : kind.hint}</p>
         <div class="fields">
           {this.#targetField(target)}
-          {amount && this.#setting('amount', amount.label, amounts)}
+          {amount && this.#setting('amount', amount.label, amounts, this.#amountField(amount))}
           {this.#setting('seconds', 'Duration', durations)}
         </div>
       </>
@@ -303,17 +309,42 @@ export class FaultForm {
     return this.#setting('flow', 'Direction', directions);
   }
 
+  #amountField({ field, preset }: Amount) {
+    const [min, max] = PARAMETER_RANGES[field];
+    const onInput = ({ value, valueAsNumber }: HTMLInputElement): void => {
+      this.#typedAmount = value;
+      this.#draft.amount = value === '' ? preset : valueAsNumber;
+      this.#pendingAction = null;
+      this.#render();
+    };
+    return (
+      <input
+        type="number"
+        aria-label={`Other amount in ${UNITS[field]}`}
+        placeholder={`other, ${UNITS[field]}`}
+        min={min}
+        max={max}
+        step="any"
+        value={this.#typedAmount}
+        onInput={(event) => onInput(event.currentTarget)}
+      />
+    );
+  }
+
   /** A field that sets one value of the draft. */
   #setting<Name extends 'flow' | 'amount' | 'seconds'>(
     name: Name,
     legend: string,
     options: readonly Option<FaultDraft[Name]>[],
+    extra?: ComponentChildren,
   ) {
-    return chips(name, legend, options, this.#draft[name], (value) => {
+    const onChange = (value: FaultDraft[Name]): void => {
       this.#draft[name] = value;
+      if (name === 'amount') this.#typedAmount = '';
       this.#pendingAction = null;
       this.#render();
-    });
+    };
+    return chips(name, legend, options, this.#draft[name], onChange, extra);
   }
 
   #onSubmit(): void {
@@ -367,7 +398,9 @@ export class FaultForm {
     const clientsNote = injected && describeClients(injected);
     this.#render(
       result.type === 'done'
-        ? (substitutionNote ?? `${action.successMessage}${clientsNote ? ` ${clientsNote}` : ''}`)
+        ? (result.caveat ??
+            substitutionNote ??
+            `${action.successMessage}${clientsNote ? ` ${clientsNote}` : ''}`)
         : replaceFaultIds(result.message, activeFaults),
     );
   }

@@ -34,7 +34,7 @@ function toOptions(kinds: readonly FaultKind[]): FaultOption[] {
   return kinds.map((kind) => ({ kind, ...FAULT_KINDS[kind] }));
 }
 
-const UNITS = { delayMs: 'ms', percent: '%', kilobitsPerSecond: 'kbit/s' } as const;
+export const UNITS = { delayMs: 'ms', percent: '%', kilobitsPerSecond: 'kbit/s' } as const;
 
 /** An amount's label: "40 ms", "1 s", "1 Mbit/s". */
 export function amountLabel(field: Amount['field'], value: number): string {

@@ -2,7 +2,8 @@
 
 import { render } from 'preact';
 import { byId, setAttributes } from '../../shared/dom.ts';
-import { summarize } from '../panels/summary.ts';
+import { shownSummary } from '../panels/headline.tsx';
+import { Dated } from './dated.tsx';
 import { KeysPage } from './keys/keys.tsx';
 import { LocksPage } from './locks/locks.tsx';
 import { LogsPage } from './logs/logs.tsx';
@@ -11,16 +12,15 @@ import { currentRoute, type Route, startRouter } from './router.ts';
 import { Attention } from './services/attention.tsx';
 import { ServicesPage } from './services/services.tsx';
 import { Account, SignIn, useSession } from './sign-in.tsx';
-import { latestView, useCell } from './state.ts';
+import { useCell } from './state.ts';
 
 const TITLES = { services: 'Services', keys: 'Keys', logs: 'Logs', locks: 'Locks', nodes: 'Nodes' } as const;
 
 function Health() {
-  const view = useCell(latestView);
-  const { tone = '', headline = '', details = '' } = view === null ? {} : summarize(view);
+  const { tone = '', headline = '', details = '' } = useCell(shownSummary) ?? {};
   return (
     <p class={`health ${tone}`} title={details}>
-      <strong>{headline}</strong> {details.split(' · term ')[0]}
+      <strong>{headline}</strong> {details}
     </p>
   );
 }
@@ -47,7 +47,7 @@ function Page({ page, parameters }: Route & { readonly page: keyof typeof TITLES
         <Health />
         {scope !== null && page !== 'nodes' && <Account scope={scope} />}
       </div>
-      {content()}
+      <Dated key={page}>{content()}</Dated>
     </>
   );
 }

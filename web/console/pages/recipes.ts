@@ -1,7 +1,8 @@
 // The elections, log consumers and periodic jobs that the API token may see.
 
+import { usePolled } from './dated.tsx';
 import { readGateway } from './session.ts';
-import { type Polled, usePolled } from './state.ts';
+import type { Polled } from './state.ts';
 
 const POLL_INTERVAL_MS = 2_000;
 

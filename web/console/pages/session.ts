@@ -33,9 +33,12 @@ export class RequestError extends Error {
   /** 0 if there was no response. */
   readonly status: number;
   readonly reason: string | undefined;
+  /** Whether the request was a write that may have taken effect. */
+  readonly mayHaveHappened: boolean;
 
-  constructor(status: number, message: string, reason?: string) {
-    super(message);
+  constructor(status: number, message: string, reason?: string, mayHaveHappened = false) {
+    super(mayHaveHappened ? `${message} The change may or may not have taken effect.` : message);
+    this.mayHaveHappened = mayHaveHappened;
     this.status = status;
     this.reason = reason;
   }
@@ -45,14 +48,16 @@ export const hasStatus = (error: unknown, ...statuses: number[]): error is Reque
   error instanceof RequestError && statuses.includes(error.status);
 
 export async function request(path: string, init: RequestInit): Promise<Response> {
-  const unknownOutcomeNote = init.method === undefined ? '' : ' The change may or may not have taken effect.';
+  const isWrite = init.method !== undefined;
   const response = await fetch(path, { ...init, redirect: 'error' }).catch(() => {
-    throw new RequestError(0, `The agent did not respond.${unknownOutcomeNote}`);
+    throw new RequestError(0, 'The agent did not respond.', undefined, isWrite);
   });
   if (response.ok) return response;
   const { detail, reason, error, mayHaveHappened } = await response.json().catch(() => ({}));
   const message = detail ?? error?.message ?? `The agent returned HTTP ${response.status}`;
-  throw new RequestError(response.status, `${message}.${mayHaveHappened ? unknownOutcomeNote : ''}`, reason);
+  // A proxy in front of the agent may have lost the response.
+  const isUnknown = mayHaveHappened ?? (response.status >= 500 && (detail ?? error) === undefined);
+  throw new RequestError(response.status, `${message}.`, reason, isWrite && isUnknown);
 }
 
 type Query = Readonly<Record<string, string | number>>;

@@ -9,7 +9,7 @@ import {
   setApiToken,
   type TokenScope,
 } from './session.ts';
-import { useCell, usePolled } from './state.ts';
+import { useCell, usePolling } from './state.ts';
 import { Button, Card, Problem } from './widgets.tsx';
 
 /** A revoked token signs the page out within this time. */
@@ -25,7 +25,7 @@ export type Session =
 
 export function useSession(): Session {
   const token = useCell(apiToken) ?? '';
-  const { value, error } = usePolled<Session>(token, VERIFY_INTERVAL_MS, async (signal, previous) => {
+  const { value, error } = usePolling<Session>(token, VERIFY_INTERVAL_MS, async (signal, previous) => {
     const address = await findRequiredTunnel(signal);
     // Without a valid token, nothing changes until the user enters another.
     const isUnchanged =
@@ -67,8 +67,7 @@ function TunnelAdvice({ address, subject }: { readonly address: string; readonly
   return (
     <Card title="Sign in through an SSH tunnel">
       <p class="prose">
-        {subject} are private, and this connection would send your API token unencrypted. Run this on your
-        computer:
+        {subject} need an API token, which this connection would send unencrypted. Run this on your computer:
       </p>
       <p class="prose">
         <code>{`ssh -L ${TUNNEL_PORT}:${address} ${host}`}</code>
@@ -88,7 +87,7 @@ export function SignIn({ session, subject }: { readonly session: Session; readon
     return (
       <Card title="This node has no gateway">
         <p class="prose">
-          {subject} are private, and the agent cannot read them itself. Run{' '}
+          {subject} need a gateway, because the agent cannot read them itself. Run{' '}
           <code>bramble gateway --tokens FILE</code>, and start the agent with <code>--gateway URL</code>.
         </p>
       </Card>
@@ -104,8 +103,8 @@ export function SignIn({ session, subject }: { readonly session: Session; readon
   return (
     <Card title="Sign in">
       <p class="prose">
-        {subject} are private. Enter an API token of the gateway;{' '}
-        <code>bramble gateway token NAME --tokens FILE</code> creates one. Only this tab keeps it.
+        {subject} need an API token of the gateway; <code>bramble gateway token NAME --tokens FILE</code>{' '}
+        creates one. Only this tab keeps it.
       </p>
       <form class="toolbar sign-in" onSubmit={submit}>
         <input

@@ -57,7 +57,11 @@ export function Table<Row>({ label, columns, rows, keyOf, empty, selected, stack
           ))}
         </tbody>
       </table>
-      {shown.current.length === 0 && <p class="empty">{rows === undefined ? 'Loading …' : empty}</p>}
+      {shown.current.length === 0 && (
+        <p class={rows === undefined ? 'empty loading' : 'empty'}>
+          {rows === undefined ? 'Loading …' : empty}
+        </p>
+      )}
     </>
   );
 }

@@ -203,7 +203,8 @@ export function Detail({
   const heading = useRef<HTMLHeadingElement>(null);
   useEffect(() => {
     const opener = document.activeElement as HTMLElement | null;
-    heading.current?.focus();
+    // An editor in the panel may already have taken the focus.
+    if (!heading.current?.closest('section')?.contains(opener)) heading.current?.focus();
     return () => opener?.focus({ preventScroll: true });
   }, []);
   return (

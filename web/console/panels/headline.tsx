@@ -4,12 +4,15 @@ import { render } from 'preact';
 import type { ClusterView } from '../../../agent/api.ts';
 import { byId, setAttributes, setText } from '../../shared/dom.ts';
 import { formatCoarseDuration } from '../format.ts';
+import { STALE_AFTER_MS } from '../pages/pacing.ts';
+import { Cell } from '../pages/state.ts';
 import { type Summary, summarize } from './summary.ts';
 
-/** The agent sends a view every second. After this long without one, the page is marked stale. */
-export const STALE_AFTER_MS = 3_000;
 /** A running lab restarts an exited agent within this time. */
 const LAB_STOPPED_AFTER_MS = 5_000;
+
+/** The other pages repeat the headline beside their titles. */
+export const shownSummary = new Cell<Summary | null>(null);
 
 export interface ConnectionState {
   /** Whether the agent's address refuses connections. */
@@ -29,7 +32,7 @@ function disconnectedSummary(
     return {
       tone: 'bad',
       headline: 'The lab has stopped',
-      details: `This is the state from ${since} ago. The page resumes when the lab restarts. To restart it, run:`,
+      details: `This is the state from ${since} ago. The page resumes when the lab restarts.`,
     };
   }
   return {
@@ -50,7 +53,9 @@ function consoleUrl(agent: string, token: string): string {
 export function drawHeadline(view: ClusterView, elapsedMs: number, connection: ConnectionState): void {
   const isStale = elapsedMs > STALE_AFTER_MS;
   const summary = isStale ? disconnectedSummary(view, elapsedMs, connection) : summarize(view, elapsedMs);
+  if (JSON.stringify(summary) !== JSON.stringify(shownSummary.value)) shownSummary.set(summary);
   const isLabDown = connection.isUnreachable && connection.restartCommand !== null;
+  const hasLabStopped = isLabDown && elapsedMs > LAB_STOPPED_AFTER_MS;
   document.body.classList.toggle('stale', isStale);
   const page = document.querySelector('nav [aria-current]:not([data-page="cluster"])')?.textContent;
   document.title = [...(page ? [page] : []), summary.headline, view.cluster].join(' · ');
@@ -62,8 +67,11 @@ export function drawHeadline(view: ClusterView, elapsedMs: number, connection: C
       <p class="headline" role="status">
         {summary.headline}
       </p>
-      <p class="details">{summary.details}</p>
-      <code id="again" hidden={!isStale || !isLabDown || elapsedMs <= LAB_STOPPED_AFTER_MS}>
+      <p class="details">
+        {summary.details}
+        {hasLabStopped && ' To restart it, run:'}
+      </p>
+      <code id="again" hidden={!hasLabStopped}>
         {connection.restartCommand}
       </code>
       {/* When a lab stops, its other agents stop too. */}

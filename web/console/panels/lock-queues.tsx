@@ -2,7 +2,7 @@
 // fenced write appears below the queue.
 
 import { render } from 'preact';
-import { useRef } from 'preact/hooks';
+import { useState } from 'preact/hooks';
 import type { LockView, StaleHolderView, TimelineEvent } from '../../../agent/api.ts';
 import { byId } from '../../shared/dom.ts';
 import type { Row } from '../events/event-rows.ts';
@@ -70,9 +70,6 @@ function recentRejections(rows: readonly Row[], nowMs: number): ReadonlyMap<stri
   return new Map(recentRows.toReversed().map(({ event }) => [event.late!.lock, event.late!]));
 }
 
-/** How long the button shows that a pause is pending. The lab usually pauses a holder within two seconds. */
-const PAUSE_PENDING_MS_MAX = 5_000;
-
 /** Picks the most interesting lock, for a view with room for only one. */
 function mostInteresting(
   locks: readonly LockView[],
@@ -85,7 +82,7 @@ function mostInteresting(
 
 export interface LocksOptions {
   /** Pauses the holder of a lock. */
-  readonly onPause: (lock: string) => void;
+  readonly onPause: (lock: string) => Promise<void>;
   /** Whether there is room for one lock only. */
   readonly showsOneLock: () => boolean;
 }
@@ -98,16 +95,13 @@ interface QueueProps extends Pick<LocksOptions, 'onPause'> {
 }
 
 function LockQueue({ lock, frame, hasButton, staleHolder, onPause }: QueueProps) {
-  /** When the user requested a pause that has not started yet. */
-  const requestedAtMs = useRef(Number.NEGATIVE_INFINITY);
+  const [isRequested, setRequested] = useState(false);
   const isPaused = lock.holders.some(({ paused }) => paused);
-  if (isPaused) requestedAtMs.current = Number.NEGATIVE_INFINITY;
-  const isRequested = frame.nowMs - requestedAtMs.current < PAUSE_PENDING_MS_MAX;
   const isDisabled = isPaused || isRequested || lock.pausable !== true;
   const pause = (): void => {
     if (isDisabled) return;
-    requestedAtMs.current = frame.nowMs;
-    onPause(lock.name);
+    setRequested(true);
+    void onPause(lock.name).finally(() => setRequested(false));
   };
   return (
     <li class={hasButton ? 'pausable' : undefined}>

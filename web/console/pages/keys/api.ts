@@ -1,6 +1,6 @@
 // The gateway's routes for keys.
 
-import { gateway, RequestError, readGateway } from '../session.ts';
+import { gateway, hasStatus, RequestError, readGateway } from '../session.ts';
 
 export interface KeySummary {
   readonly key: string;
@@ -78,14 +78,11 @@ export async function readKey(
 const condition = (revision: number): Record<string, string> =>
   revision === 0 ? { 'if-none-match': '*' } : { 'if-match': `"${revision}"` };
 
-export const createKey = async (key: string, value: string): Promise<Response> =>
-  gateway(pathOf(key), {}, { method: 'PUT', body: value, headers: condition(0) });
-
 /** A leader of the previous release cannot decode the request. */
 const NEEDS_NEXT_VERSION: readonly unknown[] = ['version-too-low', 'malformed'];
 
 /** Keeps the key's TTL and owner. Below cluster version 6 the servers cannot do that, so the write repeats both. */
-export async function replaceValue(key: string, value: string, revision: number): Promise<Response> {
+async function replaceValue(key: string, value: string, revision: number): Promise<Response> {
   const put = (query: Record<string, string>, headers: Record<string, string> = {}): Promise<Response> =>
     gateway(pathOf(key), query, {
       method: 'PUT',
@@ -103,5 +100,42 @@ export async function replaceValue(key: string, value: string, revision: number)
   return put({ ...ttl, bound: 'true' }, { 'bramble-token': `${owner.lock}:${owner.token}` });
 }
 
-export const deleteKey = async (key: string, revision: number): Promise<Response> =>
-  gateway(pathOf(key), {}, { method: 'DELETE', headers: condition(revision) });
+/** `value` is null to delete the key. */
+function send(key: string, value: string | null, revision: number): Promise<Response> {
+  const headers = condition(revision);
+  if (value === null) return gateway(pathOf(key), {}, { method: 'DELETE', headers });
+  if (revision === 0) return gateway(pathOf(key), {}, { method: 'PUT', body: value, headers });
+  return replaceValue(key, value, revision);
+}
+
+const CHECK_TIMEOUT_MS = 5_000;
+
+export type WriteOutcome =
+  | { readonly type: 'written'; readonly revision: number }
+  /** `current` is null if the key does not exist. */
+  | { readonly type: 'conflict'; readonly current: KeyEntry | null };
+
+/**
+ * Sets or deletes a key with compare-and-swap. A lost response or a failed comparison does not show who changed the key,
+ * so this then reads it. `ownValues` are those of the user's earlier attempts, which may have taken effect.
+ */
+export async function writeKey(
+  key: string,
+  value: string | null,
+  revision: number,
+  ownValues: readonly string[] = [],
+): Promise<WriteOutcome> {
+  try {
+    return { type: 'written', revision: (await (await send(key, value, revision)).json()).revision };
+  } catch (error) {
+    const isRefused = hasStatus(error, 404, 412);
+    if (!isRefused && error instanceof RequestError && !error.mayHaveHappened) throw error;
+    const current = await readKey(key, AbortSignal.timeout(CHECK_TIMEOUT_MS)).catch(() => {
+      throw error;
+    });
+    if ((current?.value ?? null) === value) return { type: 'written', revision: current?.revision ?? 0 };
+    if (!isRefused) throw error;
+    if (current !== null && ownValues.includes(current.value)) return writeKey(key, value, current.revision);
+    return { type: 'conflict', current };
+  }
+}

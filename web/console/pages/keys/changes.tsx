@@ -2,6 +2,7 @@
 
 import { useEffect, useRef, useState } from 'preact/hooks';
 import { formatCount, truncate } from '../../format.ts';
+import { State } from '../dated.tsx';
 import { gateway, linesOf, readGateway } from '../session.ts';
 import { isVisible, sleep, useCell } from '../state.ts';
 import { Badge, Card, Spaced } from '../widgets.tsx';
@@ -74,7 +75,11 @@ export function Changes({ prefix }: { readonly prefix: string }) {
   return (
     <Card
       title="Latest changes"
-      actions={<Badge tone={isLive ? 'good' : 'warning'}>{isLive ? 'watching' : 'connecting'}</Badge>}
+      actions={
+        <State tone={isLive ? 'good' : 'warning'} otherwise="interrupted">
+          {isLive ? 'watching' : 'connecting'}
+        </State>
+      }
     >
       <ol class="changes">
         {changes.map(({ key, value, revision }) => (

@@ -2,14 +2,14 @@
 
 import { useState } from 'preact/hooks';
 import { formatBytes, formatCount, formatSpan } from '../../format.ts';
+import { usePolled } from '../dated.tsx';
 import { go, linkTo } from '../router.ts';
 import { isInScope, type TokenScope } from '../session.ts';
-import { usePolled } from '../state.ts';
 import { type Column, Table } from '../table.tsx';
-import { Button, Filter, Problem, Spaced } from '../widgets.tsx';
+import { Button, Filter, Spaced } from '../widgets.tsx';
 import { type KeyPage, type KeySummary, readKeys } from './api.ts';
 import { Changes } from './changes.tsx';
-import { KeyDetail, NewKey } from './key-detail.tsx';
+import { KeyDetail, NewKey, OtherDrafts } from './key-detail.tsx';
 
 const POLL_INTERVAL_MS = 1_000;
 
@@ -140,13 +140,13 @@ export function KeysPage({
           selected={selected}
           empty={isAllowed ? empty : 'This API token cannot read keys with this prefix.'}
         />
-        <Problem text={page.error} />
       </section>
       <div class="column">
         {parameters.has('new') && <NewKey prefix={prefix} onChange={page.refresh} />}
         {selected !== null && (
           <KeyDetail key={selected} name={selected} scope={scope} onChange={page.refresh} />
         )}
+        <OtherDrafts scope={scope} parameters={parameters} />
         {isAllowed && <Changes key={prefix} prefix={prefix} />}
       </div>
     </div>

@@ -1,9 +1,10 @@
 // The leaders of clients' elections, and the last runs of periodic jobs.
 
 import { formatCount, formatSpan } from '../../format.ts';
+import { State } from '../dated.tsx';
 import { type Election, type Job, useRecipes } from '../recipes.ts';
 import { type Column, Table } from '../table.tsx';
-import { Badge, Card, Problem } from '../widgets.tsx';
+import { Badge, Card } from '../widgets.tsx';
 
 const ROWS_MAX = 200;
 const TONES: Readonly<Record<string, string>> = { succeeded: 'good', failed: 'bad', lost: 'bad' };
@@ -45,7 +46,7 @@ const JOB_COLUMNS: Column<Job>[] = [
     title: 'Result',
     kind: 'medium',
     cell: ({ lastRun: { status, exitCode } }) => (
-      <Badge tone={TONES[status] ?? ''}>{exitCode ? `${status}, exit ${exitCode}` : status}</Badge>
+      <State tone={TONES[status] ?? ''}>{exitCode ? `${status}, exit ${exitCode}` : status}</State>
     ),
   },
   {
@@ -63,7 +64,7 @@ const OmittedNote = ({ length = 0 }: { readonly length: number | undefined }) =>
   length > ROWS_MAX ? <p class="note">And {formatCount(length - ROWS_MAX)} more.</p> : null;
 
 export function ElectionsAndJobs() {
-  const { value, error } = useRecipes();
+  const { value } = useRecipes();
   const jobs = value?.jobs.toSorted((a, b) => Number(b.overdue) - Number(a.overdue));
   return (
     <div class="split even">
@@ -77,7 +78,6 @@ export function ElectionsAndJobs() {
           empty="No periodic job has run."
         />
         <OmittedNote length={jobs?.length} />
-        <Problem text={error} />
       </Card>
       <Card title="Elections">
         <Table

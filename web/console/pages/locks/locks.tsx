@@ -3,12 +3,12 @@
 import { useState } from 'preact/hooks';
 import { type ListedLock, LOCKS_PER_PAGE, type LockPage } from '../../../../agent/console-api.ts';
 import { formatCount, formatSpan, pluralize } from '../../format.ts';
+import { Dated, State, usePolled } from '../dated.tsx';
 import { linkTo } from '../router.ts';
 import { allows, gateway, type RequestError, readAgent } from '../session.ts';
 import { type Session, SignIn } from '../sign-in.tsx';
-import { usePolled } from '../state.ts';
 import { type Column, Table } from '../table.tsx';
-import { Badge, Button, Confirm, Detail, Filter, Pager, Problem, wholeNumber } from '../widgets.tsx';
+import { Button, Confirm, Detail, Filter, Pager, wholeNumber } from '../widgets.tsx';
 import { ElectionsAndJobs } from './elections-and-jobs.tsx';
 
 const POLL_INTERVAL_MS = 700;
@@ -62,7 +62,7 @@ const HOLDER_COLUMNS: Column<Holder>[] = [
     title: 'Lease',
     kind: 'small',
     cell: ({ remainingMs }) =>
-      remainingMs > 0 ? formatSpan(remainingMs) : <Badge tone="warning">expired</Badge>,
+      remainingMs > 0 ? formatSpan(remainingMs) : <State tone="warning">expired</State>,
   },
 ];
 
@@ -110,7 +110,7 @@ async function forceRelease({ name, holders }: ListedLock): Promise<void> {
   const path = `locks/${encodeURIComponent(name)}`;
   await gateway(path, { 'up-to-token': token }, { method: 'DELETE' }).catch((error: RequestError) => {
     throw error.reason === 'token-not-current'
-      ? new Error('Not released: the lock has a new holder.')
+      ? new Error('That holder no longer has the lock, and its new holder keeps it.')
       : error;
   });
 }
@@ -125,9 +125,7 @@ export function LocksPage({
   const scope = session.type === 'signed-in' ? session.scope : null;
   const query = { contains: parameters.get('search') ?? '', skip: wholeNumber(parameters.get('skip')) };
   const id = JSON.stringify(query);
-  const { value, error } = usePolled(id, POLL_INTERVAL_MS, (signal) =>
-    readAgent<LockPage>('locks', query, signal),
-  );
+  const { value } = usePolled(id, POLL_INTERVAL_MS, (signal) => readAgent<LockPage>('locks', query, signal));
   const [releasing, setReleasing] = useState<ListedLock | null>(null);
   const selected = parameters.get('lock');
   const action: Column<ListedLock> = {
@@ -165,7 +163,6 @@ export function LocksPage({
             selected={selected}
             empty={query.contains === '' ? 'No lock is held.' : 'No lock or client has such a name.'}
           />
-          <Problem text={error} />
         </section>
         {selected !== null && (
           <div class="column">
@@ -174,9 +171,11 @@ export function LocksPage({
         )}
       </div>
       {scope === null ? (
-        <SignIn session={session} subject="Elections and periodic jobs" />
+        <SignIn session={session} subject="The values of elections and the runs of periodic jobs" />
       ) : (
-        <ElectionsAndJobs />
+        <Dated>
+          <ElectionsAndJobs />
+        </Dated>
       )}
       {releasing !== null && (
         <Confirm

@@ -1,13 +1,14 @@
 // The Logs page: lists the logs with their sizes, retention and consumers.
 
 import { formatBytes, formatCount, formatSpan } from '../../format.ts';
+import { State, usePolled } from '../dated.tsx';
 import { type Consumer, useRecipes } from '../recipes.ts';
 import { go, linkTo } from '../router.ts';
 import { readGateway } from '../session.ts';
-import { type Polled, usePolled } from '../state.ts';
+import type { Polled } from '../state.ts';
 import { type Column, Table } from '../table.tsx';
-import { Badge, Detail, Facts, Filter, Pager, Problem, wholeNumber } from '../widgets.tsx';
-import { type Log, Records } from './records.tsx';
+import { Detail, Facts, Filter, Pager, wholeNumber } from '../widgets.tsx';
+import { type Log, NO_POSITION, Records } from './records.tsx';
 
 const POLL_INTERVAL_MS = 2_000;
 const PAGE_ROWS = 50;
@@ -30,7 +31,7 @@ const logColumns = (consumersOf: (log: string) => readonly Consumer[]): Column<L
     title: 'Log',
     kind: 'wide',
     cell: ({ log }) => (
-      <a class="literal" title={log} href={linkTo({ log, from: null })}>
+      <a class="literal" title={log} href={linkTo({ log, ...NO_POSITION })}>
         {log}
       </a>
     ),
@@ -46,7 +47,7 @@ const CONSUMER_COLUMNS: Column<Consumer>[] = [
   { title: 'Consumer', cell: ({ name }) => name },
   {
     title: 'State',
-    cell: ({ state }) => <Badge tone={state === 'ok' ? 'good' : 'bad'}>{state.replace('-', ' ')}</Badge>,
+    cell: ({ state }) => <State tone={state === 'ok' ? 'good' : 'bad'}>{state.replace('-', ' ')}</State>,
   },
   { title: 'Offset', kind: 'small number', cell: ({ offset }) => formatCount(offset) },
   { title: 'Lag', kind: 'small number', cell: ({ lag }) => formatCount(lag) },
@@ -81,10 +82,10 @@ function OneLog({ logs, consumers, parameters }: ViewProps) {
           <p class="empty">{placeholder}</p>
         </section>
       ) : (
-        <Records log={log} from={parameters.has('from') ? wholeNumber(parameters.get('from')) : null} />
+        <Records log={log} parameters={parameters} />
       )}
       <div class="column">
-        <Detail title={name} closeUrl={linkTo({ log: null, from: null })}>
+        <Detail title={name} closeUrl={linkTo({ log: null, ...NO_POSITION })}>
           {log && <Facts facts={factsOf(log)} />}
           <Table
             label="Consumers"
@@ -163,14 +164,11 @@ export function LogsPage({ parameters }: { readonly parameters: URLSearchParams 
     consumers.set(consumer.log, [...(consumers.get(consumer.log) ?? []), consumer]);
   const View = parameters.has('log') ? OneLog : LogList;
   return (
-    <>
-      <View
-        key={parameters.get('log')}
-        logs={logs}
-        consumers={recipes.value && consumers}
-        parameters={parameters}
-      />
-      <Problem text={logs.error ?? recipes.error} />
-    </>
+    <View
+      key={parameters.get('log')}
+      logs={logs}
+      consumers={recipes.value && consumers}
+      parameters={parameters}
+    />
   );
 }

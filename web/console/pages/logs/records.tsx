@@ -1,11 +1,11 @@
 // Pages through a log's records, or follows its tail. It reads one page at a time, whatever the size of the log.
 
-import { useMemo, useState } from 'preact/hooks';
-import { formatBytes, formatCount } from '../../format.ts';
+import { useEffect, useMemo, useRef, useState } from 'preact/hooks';
+import { formatBytes, formatCount, pluralize } from '../../format.ts';
+import { State, usePolled } from '../dated.tsx';
 import { go, linkTo } from '../router.ts';
-import { gateway, linesOf } from '../session.ts';
-import { usePolled } from '../state.ts';
-import { Badge, Button, Card, Problem } from '../widgets.tsx';
+import { Badge, Button, Card, wholeNumber } from '../widgets.tsx';
+import { type LogRecord, type RecordPage, readPage, readTail } from './api.ts';
 
 export interface Log {
   readonly log: string;
@@ -22,13 +22,6 @@ const PAGE_RECORDS_MAX = 50;
 /** The target size of a page. If the records are large, a page has fewer than PAGE_RECORDS_MAX. */
 const PAGE_BYTES = 2_000_000;
 const PREVIEW_LENGTH = 256;
-
-export interface LogRecord {
-  readonly offset: number;
-  readonly data: string;
-  /** `base64` if the record is not UTF-8. */
-  readonly encoding?: string;
-}
 
 export interface RecordText {
   readonly text: string;
@@ -68,38 +61,19 @@ function recordText({ data, encoding }: LogRecord, lengthMax: number): RecordTex
   return { text, isBinary: true, bytes, isTruncated: bytes > lengthMax };
 }
 
-async function readRecords(
-  log: string,
-  query: Readonly<Record<string, number>>,
-  signal: AbortSignal,
-): Promise<LogRecord[]> {
-  const response = await gateway(`logs/${encodeURIComponent(log)}`, { ...query, as: 'jsonl' }, { signal });
-  const records: LogRecord[] = [];
-  for await (const line of linesOf(response)) records.push(JSON.parse(line));
-  return records;
-}
-
-/** Reads the last `size` records, unless the last one is still that of `previous`. */
-async function readTail(
-  log: string,
-  size: number,
-  signal: AbortSignal,
-  previous: readonly LogRecord[] = [],
-): Promise<readonly LogRecord[]> {
-  const [last] = await readRecords(log, { last: 1 }, signal);
-  const previousLast = previous.at(-1);
-  if (last?.offset === previousLast?.offset && last?.data === previousLast?.data) return previous;
-  return readRecords(log, { last: size }, signal);
-}
-
-function RecordRow({ record }: { readonly record: LogRecord }) {
+/** `mark` is set for the record that the user has gone to. The row scrolls into view whenever `mark` changes. */
+function RecordRow({ record, mark }: { readonly record: LogRecord; readonly mark: object | null }) {
+  const row = useRef<HTMLLIElement>(null);
+  useEffect(() => {
+    if (mark !== null) row.current?.scrollIntoView({ block: 'center' });
+  }, [mark]);
   const [isExpanded, setExpanded] = useState(false);
   const { text, isBinary, bytes, isTruncated } = useMemo(
     () => recordText(record, isExpanded ? Number.POSITIVE_INFINITY : PREVIEW_LENGTH),
     [record.data, isExpanded],
   );
   return (
-    <li>
+    <li ref={row} aria-current={mark !== null}>
       <span class="soft">{formatCount(record.offset)}</span>
       <pre>
         {text}
@@ -115,76 +89,120 @@ function RecordRow({ record }: { readonly record: LogRecord }) {
   );
 }
 
-/** `from` is the first offset of the page, or null to follow the tail. */
-export function Records({ log, from }: { readonly log: Log; readonly from: number | null }) {
+/**
+ * The URL's parameters for the position in a log. The page has the offsets from `from` up to `to`, and follows the tail
+ * without `from`. `at` is the offset that the user has gone to.
+ */
+export const NO_POSITION = { from: null, to: null, at: null } as const;
+
+const show = (position: { from?: number; to?: number; at?: number }): void =>
+  go(linkTo({ ...NO_POSITION, ...position }));
+
+interface NavigationProps {
+  readonly log: Log;
+  readonly size: number;
+  /** The offsets that are shown. `to` is null while the page follows the tail. */
+  readonly from: number;
+  readonly to: number | null;
+}
+
+function Navigation({ log: { start, count }, size, from, to }: NavigationProps) {
+  const jump = (event: Event): void => {
+    event.preventDefault();
+    const at = Number(new FormData(event.currentTarget as HTMLFormElement).get('offset'));
+    show({ from: Math.max(start, Math.min(at, count) - Math.floor(size / 2)), at });
+  };
+  // A page of older records ends where this one begins, so that none is repeated.
+  const showOlder = (first: number): void => show({ from: first, to: Math.min(from, first + size) });
+  return (
+    <div class="toolbar">
+      <form class="jump" onSubmit={jump}>
+        <input type="number" name="offset" min={0} required aria-label="Offset" placeholder="Offset" />
+        <button type="submit">Go</button>
+      </form>
+      <div class="pager">
+        <Button isDisabled={from <= start} onClick={() => showOlder(start)}>
+          Oldest
+        </Button>
+        <Button isDisabled={from <= start} onClick={() => showOlder(Math.max(start, from - size))}>
+          Older
+        </Button>
+        <Button isDisabled={to === null || to >= count} onClick={() => show({ from: to! })}>
+          Newer
+        </Button>
+        <Button kind="primary" onClick={() => show(to === null ? { from } : {})}>
+          {to === null ? 'Pause' : 'Follow'}
+        </Button>
+      </div>
+    </div>
+  );
+}
+
+function Skipped({ from, count }: NonNullable<RecordPage['skipped']>) {
+  return (
+    <p class="caution" role="status">
+      Skipped {pluralize(count, 'record')} to keep up, beginning at{' '}
+      <a href={linkTo({ ...NO_POSITION, from, at: from })}>offset {formatCount(from)}</a>.
+    </p>
+  );
+}
+
+export function Records({ log, parameters }: { readonly log: Log; readonly parameters: URLSearchParams }) {
   const { log: name, start, count, bytes } = log;
+  const offset = (part: string) => (parameters.has(part) ? wholeNumber(parameters.get(part)) : null);
+  const [from, to, at] = [offset('from'), offset('to'), offset('at')];
   const size = Math.max(
     1,
     Math.min(PAGE_RECORDS_MAX, Math.floor((PAGE_BYTES * (count - start)) / bytes) || PAGE_RECORDS_MAX),
   );
   const first = from === null ? null : Math.max(from, start);
-  const { value, error } = usePolled<readonly LogRecord[]>(
-    `${first} ${size}`,
-    POLL_INTERVAL_MS,
-    async (signal, previous) => {
-      if (first === null) return readTail(name, size, signal, previous);
-      return previous?.length === size ? previous : readRecords(name, { from: first, limit: size }, signal);
-    },
+  const limit = first === null || to === null || to <= first ? size : Math.min(size, to - first);
+  const { value } = usePolled<RecordPage>(`${first} ${to}`, POLL_INTERVAL_MS, (signal, previous) =>
+    first === null
+      ? readTail(name, size, signal, previous)
+      : readPage(name, { from: first, limit }, signal, previous),
   );
-  // The page is frozen while the pointer is over it, because new records would move the rows.
-  const [frozenRecords, setFrozenRecords] = useState<readonly LogRecord[] | undefined>();
-  const records =
-    (first === null && frozenRecords?.some(({ data }) => data.length > PREVIEW_LENGTH)
-      ? frozenRecords
-      : value) ?? [];
-  const shownFrom = first ?? records[0]?.offset ?? count;
-  const show = (offset: number | null): void => go(linkTo({ from: offset }));
-  const jump = (event: Event): void => {
-    event.preventDefault();
-    show(Number(new FormData(event.currentTarget as HTMLFormElement).get('offset')));
-  };
-  const status =
-    first !== null
-      ? null
-      : records === frozenRecords && frozenRecords !== value
-        ? 'paused under the pointer'
-        : 'following';
+  // The tail is frozen while the pointer is over it, because new records would move the rows' buttons.
+  const [hovered, setHovered] = useState<RecordPage | undefined>();
+  const isFrozen =
+    first === null &&
+    hovered !== value &&
+    hovered?.identity === value?.identity &&
+    hovered?.records.some(({ data }) => data.length > PREVIEW_LENGTH);
+  const { records = [], skipped } = (isFrozen ? hovered : value) ?? {};
+  const status = first === null && value !== undefined && (
+    <State tone="good" otherwise="interrupted">
+      {isFrozen ? 'paused under the pointer' : 'following'}
+    </State>
+  );
+  const isMissing = at !== null && value !== undefined && !records.some((record) => record.offset === at);
   return (
-    <Card title="Records, newest first" actions={status && <Badge tone="good">{status}</Badge>}>
-      <div class="toolbar">
-        <form class="jump" onSubmit={jump}>
-          <input type="number" name="offset" min={0} required aria-label="Offset" placeholder="Offset" />
-          <button type="submit">Go</button>
-        </form>
-        <div class="pager">
-          <Button isDisabled={shownFrom <= start} onClick={() => show(start)}>
-            Oldest
-          </Button>
-          <Button isDisabled={shownFrom <= start} onClick={() => show(Math.max(start, shownFrom - size))}>
-            Older
-          </Button>
-          <Button isDisabled={first === null || first + size >= count} onClick={() => show(shownFrom + size)}>
-            Newer
-          </Button>
-          <Button kind="primary" onClick={() => show(first === null ? shownFrom : null)}>
-            {first === null ? 'Pause' : 'Follow'}
-          </Button>
-        </div>
-      </div>
+    <Card title="Records, newest first" actions={status}>
+      <Navigation
+        log={log}
+        size={size}
+        from={first ?? records[0]?.offset ?? count}
+        to={first === null ? null : first + limit}
+      />
+      {skipped && <Skipped {...skipped} />}
+      {isMissing && (
+        <p class="caution" role="status">
+          {at < start ? 'The log no longer has' : 'The log does not yet have'} offset {formatCount(at)}.
+        </p>
+      )}
       <ol
         class="records"
         aria-label="Records"
-        onPointerEnter={() => setFrozenRecords(value)}
-        onPointerLeave={() => setFrozenRecords(undefined)}
+        onPointerEnter={() => setHovered(value)}
+        onPointerLeave={() => setHovered(undefined)}
       >
         {records.toReversed().map((record) => (
-          <RecordRow key={record.offset} record={record} />
+          <RecordRow key={record.offset} record={record} mark={record.offset === at ? parameters : null} />
         ))}
       </ol>
       {records.length === 0 && (
         <p class="empty">{value === undefined ? 'Loading …' : 'There are no records here yet.'}</p>
       )}
-      <Problem text={error} />
     </Card>
   );
 }

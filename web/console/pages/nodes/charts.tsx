@@ -4,8 +4,8 @@ import type { TrendSample } from '../../../../agent/console-api.ts';
 import { formatCount, formatDuration, formatSpan } from '../../format.ts';
 import { leaderPeriods } from '../../history.ts';
 import { LineChart, type Point } from '../../panels/plot.tsx';
+import { useIsOutdated, usePolled } from '../dated.tsx';
 import { readAgent } from '../session.ts';
-import { usePolled } from '../state.ts';
 import { Card } from '../widgets.tsx';
 
 const POLL_INTERVAL_MS = 3_000;
@@ -25,7 +25,7 @@ function Chart({
   readonly seconds: number;
 }) {
   return (
-    <Card title={title} actions={<span class="soft">{now}</span>}>
+    <Card title={title} actions={<span class="soft">{!useIsOutdated() && now}</span>}>
       <LineChart points={points} seconds={seconds} gutter={44} />
     </Card>
   );
@@ -44,6 +44,7 @@ function Leaders({
     samples.map(({ clockMs, leader }) => ({ atMs: clockMs, leader })),
     nowMs,
   );
+  const isOutdated = useIsOutdated();
   const width = (ms: number): string => `${ms / (seconds * 10)}%`;
   return (
     <Card
@@ -68,7 +69,7 @@ function Leaders({
           .map(({ leader, fromMs, toMs }) => (
             <li key={fromMs}>
               <span>
-                <strong>{leader}</strong> {toMs === nowMs ? 'is' : 'was'} leader
+                <strong>{leader}</strong> {toMs === nowMs && !isOutdated ? 'is' : 'was'} leader
               </span>
               <small>
                 {toMs === nowMs

@@ -7,8 +7,9 @@ import { describeClusterBackups } from '../../../../service-manager/status/backu
 import { formatBytes, formatCount, formatDuration, formatSpan, percent, withUnit } from '../../format.ts';
 import { LogAligner } from '../../panels/log-range.ts';
 import { healthProblem, isStopped, serverState } from '../../panels/summary.ts';
+import { State, usePolled } from '../dated.tsx';
 import { readAgent } from '../session.ts';
-import { latestView, useCell, usePolled } from '../state.ts';
+import { useView } from '../state.ts';
 import { type Column, Table } from '../table.tsx';
 import { Badge, Card, Problem } from '../widgets.tsx';
 import { Charts } from './charts.tsx';
@@ -59,20 +60,25 @@ function columns(view: ClusterView, details: NodesView | undefined): Column<Node
     },
     {
       title: 'Role',
-      cell: (node) => <Badge tone={TONES[serverState(view, node)] ?? ''}>{serverState(view, node)}</Badge>,
+      cell: (node) => <State tone={TONES[serverState(view, node)] ?? ''}>{serverState(view, node)}</State>,
     },
     {
       title: 'Health',
       kind: 'medium',
-      cell: (node) => healthProblem(view, node) ?? (isUp(node) ? 'healthy' : UNKNOWN),
+      cell: (node) => (
+        <State tone="">{healthProblem(view, node) ?? (isUp(node) ? 'healthy' : UNKNOWN)}</State>
+      ),
     },
     { title: 'Version', kind: 'tiny', cell: vital(({ version }) => version) },
     { title: 'Uptime', kind: 'number', cell: liveVital(({ uptimeMs }) => formatSpan(uptimeMs)) },
     {
       title: 'Lag, entries',
       kind: 'number',
+      // A server that runs without its agent keeps committing, but nobody reports its index.
       cell: (node) =>
-        node.heardMsAgo === null ? UNKNOWN : formatCount(Math.max(0, highestCommitIndex - node.commitIndex)),
+        node.heardMsAgo === null || serverState(view, node) === 'unknown'
+          ? UNKNOWN
+          : formatCount(Math.max(0, highestCommitIndex - node.commitIndex)),
     },
     {
       title: 'Disk used',
@@ -157,8 +163,8 @@ function Alerts({ alerts, lacksRules, grafana }: NodesView) {
 }
 
 export function NodesPage() {
-  const view = useCell(latestView);
-  const { value, error } = usePolled('nodes', POLL_INTERVAL_MS, (signal) =>
+  const { view } = useView();
+  const { value } = usePolled('nodes', POLL_INTERVAL_MS, (signal) =>
     readAgent<NodesView>('nodes', {}, signal),
   );
   const [aligner] = useState(() => new LogAligner());
@@ -176,7 +182,6 @@ export function NodesPage() {
           stacks
           empty="No server is known yet."
         />
-        <Problem text={error} />
         {view.backups && <p class="note">Backups: {describeClusterBackups(view.backups, formatSpan)}.</p>}
       </section>
       <Charts />

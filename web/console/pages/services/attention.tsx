@@ -5,7 +5,7 @@ import { serviceRows } from '../../../../service-manager/status/rows.ts';
 import { formatCount, formatSpan } from '../../format.ts';
 import { currentRoute } from '../router.ts';
 import { readAgent } from '../session.ts';
-import { latestView, useCell, usePolled } from '../state.ts';
+import { useCell, usePolling, useView } from '../state.ts';
 import { Card } from '../widgets.tsx';
 import { problemsWithRemedies } from './cluster-problems.ts';
 import { ProblemList } from './problem-list.tsx';
@@ -14,10 +14,10 @@ const POLL_INTERVAL_MS = 5_000;
 const SHOWN_MAX = 3;
 
 export function Attention() {
-  const view = useCell(latestView);
+  const { view } = useView();
   const isShown = useCell(currentRoute).page !== 'services';
   const needsRows = isShown && view !== null;
-  const { value, error } = usePolled(`${needsRows}`, POLL_INTERVAL_MS, async (signal) =>
+  const { value, error } = usePolling(`${needsRows}`, POLL_INTERVAL_MS, async (signal) =>
     needsRows ? readAgent<ServicesView>('services', { verdicts: '1' }, signal) : null,
   );
   if (view === null || !isShown) return null;

@@ -6,12 +6,13 @@ import { titleOf } from '../../../../service-manager/records/names.ts';
 import type { LockFacts, RecipeFacts } from '../../../../service-manager/status/facts.ts';
 import { listed } from '../../../../service-manager/status/row.ts';
 import { describeDetails, type ServiceRow, serviceRows } from '../../../../service-manager/status/rows.ts';
-import { formatCount, formatSpan } from '../../format.ts';
+import { formatCoarseDuration, formatCount, formatSpan } from '../../format.ts';
+import { AgeNotice, State, useIsOutdated, usePolled } from '../dated.tsx';
 import { apiToken, readAgent, readGateway } from '../session.ts';
 import { type Session, SignIn } from '../sign-in.tsx';
-import { latestView, useCell, usePolled } from '../state.ts';
+import { useCell, usePolling, useView } from '../state.ts';
 import { type Column, Table } from '../table.tsx';
-import { Badge, Card, Filter, Pager, Problem, wholeNumber } from '../widgets.tsx';
+import { Card, Filter, Pager, wholeNumber } from '../widgets.tsx';
 import { clusterProblems } from './cluster-problems.ts';
 import { FirstSteps } from './first-steps.tsx';
 import { ProblemList, Remedy, TONES } from './problem-list.tsx';
@@ -29,7 +30,7 @@ const KINDS = {
 } as const;
 
 const COLUMNS: Column<ServiceRow>[] = [
-  { title: 'State', kind: 'medium', cell: ({ level, state }) => <Badge tone={TONES[level]}>{state}</Badge> },
+  { title: 'State', kind: 'medium', cell: ({ level, state }) => <State tone={TONES[level]}>{state}</State> },
   { title: 'Name', kind: 'fifth', cell: (row) => <strong class="literal">{titleOf(row)}</strong> },
   { title: 'Kind', kind: 'medium', cell: ({ kind }) => KINDS[kind] },
   { title: 'On', kind: 'fifth', cell: ({ on }) => <span class="literal">{listed(on) || '–'}</span> },
@@ -56,7 +57,7 @@ const COLUMNS: Column<ServiceRow>[] = [
 ];
 
 function ClusterProblems() {
-  const view = useCell(latestView);
+  const { view } = useView();
   const problems = view === null ? [] : clusterProblems(view);
   if (problems.length === 0) return null;
   const measured = problems.filter(({ level }) => level !== 'injected');
@@ -74,33 +75,53 @@ function ClusterProblems() {
 
 type Private = RecipeFacts & { readonly locks: readonly LockFacts[] };
 
+const keyOf = ({ kind, name }: ServiceRow): string => `${kind} ${name}`;
+
+/** A row whose state would rest on the gateway's outdated response. */
+const outdatedRow = ({ remedy: _, ...row }: ServiceRow, ageMs: number): ServiceRow => ({
+  ...row,
+  level: 'warning',
+  state: 'unknown',
+  on: [],
+  standbys: [],
+  problems: [],
+  details: [`last read ${formatCoarseDuration(ageMs)} ago`],
+});
+
 /** Merges what the agent shows to anyone with what the API token may read. `rows` is undefined while loading. */
 function useRows(session: Session) {
   const isSignedIn = session.type === 'signed-in';
-  const agent = usePolled('services', POLL_INTERVAL_MS, (signal) =>
+  const { value: agent } = usePolled('services', POLL_INTERVAL_MS, (signal) =>
     readAgent<ServicesView>('services', {}, signal),
   );
-  const gateway = usePolled(`${isSignedIn} ${useCell(apiToken)}`, POLL_INTERVAL_MS, async (signal) =>
+  // The agent's rows stay current without the gateway, so its age is handled row by row.
+  const gateway = usePolling(`${isSignedIn} ${useCell(apiToken)}`, POLL_INTERVAL_MS, async (signal) =>
     isSignedIn ? readGateway<Private>('services', {}, signal) : null,
   );
-  // After an error, the last result would claim that all is well.
-  const recipes = gateway.error === null ? (gateway.value ?? null) : null;
-  const view = useCell(latestView);
-  const isLeaderless = view !== null && view.leader === null;
+  const isLeaderless = useView().view?.leader === null;
+  const { value: recipes = null, ageMs, error } = gateway;
   const rows = useMemo(() => {
-    if (agent.value === undefined) return undefined;
-    const { nodes, locks } = agent.value;
-    // The agent's entries come last and so win, because only they have an age.
-    const known = locks === null || agent.error !== null ? null : [...(recipes?.locks ?? []), ...locks];
-    return serviceRows({ nodes, locks: known, recipes, isLeaderless, formatSpan });
-  }, [agent.value, agent.error, recipes, isLeaderless]);
-  const error = agent.error ?? gateway.error;
+    if (agent === undefined) return undefined;
+    const rowsWith = (known: Private | null): ServiceRow[] => {
+      // The agent's entries come last and so win, because only they have an age.
+      const locks = agent.locks && [...(known?.locks ?? []), ...agent.locks];
+      return serviceRows({ nodes: agent.nodes, locks, recipes: known, isLeaderless, formatSpan });
+    };
+    if (ageMs === null) return rowsWith(recipes);
+    const last = rowsWith(recipes);
+    // The agent alone would report a service as ok whose trouble only the gateway knew.
+    const troubled = new Set(last.filter(({ level }) => level !== 'ok').map(keyOf));
+    const current = rowsWith(null).filter((row) => row.level !== 'ok' || !troubled.has(keyOf(row)));
+    const currentKeys = new Set(current.map(keyOf));
+    const others = last.filter((row) => !currentKeys.has(keyOf(row)));
+    return [...current, ...others.map((row) => outdatedRow(row, ageMs))];
+  }, [agent, recipes, ageMs, isLeaderless]);
   const isLoading =
     session.type === 'checking' || (isSignedIn && gateway.value === undefined && error === null);
   return {
     rows: isLoading && rows?.length === 0 ? undefined : rows,
-    isComplete: error === null && agent.value?.locks !== null,
-    error,
+    isComplete: error === null && ageMs === null && agent?.locks !== null,
+    gateway,
   };
 }
 
@@ -111,8 +132,9 @@ export function ServicesPage({
   readonly session: Session;
   readonly parameters: URLSearchParams;
 }) {
-  const { rows, isComplete, error } = useRows(session);
+  const { rows, isComplete, gateway } = useRows(session);
   const isSignedIn = session.type === 'signed-in';
+  const isOutdated = useIsOutdated();
   const search = parameters.get('search') ?? '';
   const skip = wholeNumber(parameters.get('skip'));
   const matching = rows?.filter(({ kind, state, on, ...names }) =>
@@ -123,7 +145,7 @@ export function ServicesPage({
   return (
     <>
       <ClusterProblems />
-      {rows?.length === 0 && isComplete ? (
+      {rows?.length === 0 && isComplete && !isOutdated ? (
         <FirstSteps
           title={isSignedIn ? 'No services yet' : 'No virtual address or failover unit yet'}
           page={parameters.get('manual')}
@@ -139,15 +161,18 @@ export function ServicesPage({
             label="Services"
             columns={COLUMNS}
             rows={matching?.slice(skip, skip + PAGE_ROWS)}
-            keyOf={({ kind, name }) => `${kind} ${name}`}
+            keyOf={keyOf}
             stacks
             empty={rows?.length === 0 ? 'The services cannot be read now.' : 'No service matches.'}
           />
-          <Problem text={error} />
+          {!isOutdated && <AgeNotice {...gateway} />}
         </section>
       )}
       {!isSignedIn && session.type !== 'checking' && (
-        <SignIn session={session} subject="Other elections, services, periodic jobs, consumers and queues" />
+        <SignIn
+          session={session}
+          subject="The rows of other elections, services, periodic jobs, consumers and queues"
+        />
       )}
     </>
   );
