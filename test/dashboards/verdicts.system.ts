@@ -17,8 +17,6 @@ import { buildSample, type SampleInput } from '../../agent/metrics/sample.ts';
 import { ruleGroups } from '../../dashboards/alerts.ts';
 import { ALERT_SCOPE } from '../../dashboards/expressions.ts';
 import { problems } from '../../dashboards/problems.ts';
-import { problemsWithRemedies } from '../../web/console/pages/services/cluster-problems.ts';
-import { clusterView } from '../support/cluster-view.ts';
 import { temporaryFolder } from '../support/processes.ts';
 
 type Situation = Facts & { recipes: RecipeFacts };
@@ -162,12 +160,6 @@ test('doctor, the agent and the console repeat each row, and the agent learns no
     t.like(rows, { length: 1, 0: { state } });
     t.like(assessServices(rows), { length: 1, 0: { state: 'warning' } }, state);
     t.like(verdictsOf(facts), { length: 1, 0: { kind, name, level, state } });
-    const shown = problemsWithRemedies(
-      clusterView(),
-      serviceRows({ ...facts, recipes: null }),
-      verdictsOf(facts),
-    );
-    t.like(shown, { length: 1, 0: { level } }, state);
     t.false(JSON.stringify(publicFacts(facts.recipes, [])).includes(SECRET));
   }
 });

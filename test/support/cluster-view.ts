@@ -1,6 +1,8 @@
 // Views of a cluster as an agent reports them, for tests of the code that uses them.
 
 import type { ClusterView, FaultView, NodeView } from '../../agent/api.ts';
+import type { Problem } from '../../problems/find.ts';
+import { type Code, fill, type Place, PROBLEMS } from '../../problems/table.ts';
 
 /** A healthy server. The first one is the leader. */
 export function nodeView(id: string, changes: Partial<NodeView> = {}): NodeView {
@@ -59,5 +61,21 @@ export function faultView(changes: Partial<FaultView> = {}): FaultView {
     expiresInMs: 20_000,
     packets: 0,
     ...changes,
+  };
+}
+
+/** A row of the table of problems, as an agent lists it for this place. */
+export function problemView(code: Code, place: Place = {}): Problem {
+  const { level, title, where, sentence, remedy } = PROBLEMS[code];
+  const filled = (text: string): string =>
+    fill(text, (field) => ({ ...place, cluster: 'bramble' })[field] ?? '');
+  return {
+    code,
+    level,
+    place,
+    title: filled(title),
+    where: filled(where),
+    text: filled(sentence),
+    remedy: filled(remedy),
   };
 }

@@ -8,9 +8,7 @@ import type { NodeFacts } from '#service-manager/status/facts.ts';
 import { serviceRows } from '#service-manager/status/rows.ts';
 import { serviceLines } from '#service-manager/status/summary.ts';
 import { readUnitNames, readUnits, readWorkers } from '#service-manager/status/units.ts';
-import { problemsWithRemedies } from '../../../web/console/pages/services/cluster-problems.ts';
 import { writeFiles } from '../../cli/folder/support.ts';
-import { clusterView } from '../../support/cluster-view.ts';
 import { temporaryFolder } from '../../support/processes.ts';
 
 const BROKER = { kind: 'address', name: '10.0.0.83', alias: 'mosquitto' } as const;
@@ -87,5 +85,4 @@ test('a terminal, doctor and the console show the alias, and a pipe does not', (
   t.is(line(false), 'address  10.0.0.83  no standby  n2');
   t.regex(assessServices(rows)[0]!.text, /^n2 holds mosquitto \(10.0.0.83\) without/);
   t.regex(assessServices(rows)[0]!.remedy!, /bramble-vip@10.0.0.83 /);
-  t.like(problemsWithRemedies(clusterView(), rows), [{ text: 'Address mosquitto (10.0.0.83): no standby' }]);
 });

@@ -23,7 +23,7 @@ import {
   pluralize,
   protectUnits,
 } from '../../../web/console/format.ts';
-import { emptyLocksMessage, serverState, summarize } from '../../../web/console/panels/summary.ts';
+import { emptyLocksMessage, serverState } from '../../../web/console/panels/server-state.ts';
 import { clusterView, faultView, nodeView } from '../../support/cluster-view.ts';
 
 /** Replaces non-breaking spaces with plain ones. */
@@ -84,77 +84,6 @@ test('affectsLink: a fault’s direction is relative to its node, and a fault wi
   t.deepEqual(ways({ kind: 'pause' }), []);
 });
 
-test('summarize: names the leader, or says why there is none', (t) => {
-  const told = (...changes: Parameters<typeof clusterView>): string => {
-    const { tone, headline, details } = summarize(clusterView(...changes));
-    return plain(`${tone}: ${headline}. ${details}`);
-  };
-  t.is(told(), 'good: n1 is leader. all 3 servers are up · term 3 · 100 entries committed');
-  const silent = nodeView('n3', { heardMsAgo: 12_000 });
-  t.is(
-    told({ nodes: [nodeView('n1'), nodeView('n2'), silent] }),
-    'warning: n1 is leader. n3 is down · one more failure stops the cluster · term 3 · 100 entries committed',
-  );
-  const stalled = (id: string) => nodeView(id, { health: 'disk stalled for 16000 ms', isDiskStalled: true });
-  t.regex(told({ nodes: [nodeView('n1'), nodeView('n2'), stalled('n3')] }), /one more failure stops/);
-  t.regex(
-    told({ writeStallMs: 16_000, nodes: [nodeView('n1'), stalled('n2'), stalled('n3')] }),
-    /^bad: Writes have stalled. n1 is leader, but has committed nothing for 16 s · n2: disk stalled/,
-  );
-  t.is(told({ leader: null }), 'bad: No leader. An election is in progress');
-  t.is(
-    told({ leader: null, nodes: [nodeView('n1'), { ...silent, id: 'n2' }, silent] }),
-    'bad: No quorum. 1 of 3 servers is up; a quorum needs 2',
-  );
-  const cutOff = (node: string) => faultView({ id: node, node, peer: null });
-  t.is(
-    told({ leader: null, faults: [cutOff('n2'), cutOff('n3')] }),
-    'bad: No quorum. No 2 of 3 servers can reach each other; a quorum needs 2',
-    'although all of them are up',
-  );
-  t.regex(told({ leader: null, faults: [cutOff('n2')] }), /^bad: No leader/);
-  const unknown = { agent: null, role: 'unknown', heardMsAgo: null } as const;
-  t.is(
-    told({ leader: null, nodes: [nodeView('n1'), nodeView('n2', unknown), nodeView('n3', unknown)] }),
-    'bad: No leader. An election is in progress, or too few servers are up',
-    'one agent alone cannot tell',
-  );
-  const stranger = nodeView('n1', { voter: false, role: 'unknown', heardMsAgo: null });
-  t.regex(told({ leader: null, nodes: [stranger] }), /^bad: No server is up/);
-  t.regex(told({ faults: [faultView({ kind: 'pause', node: 'n2', peer: null })] }), /n2 is paused/);
-  const killed = faultView({ kind: 'kill', node: 'n1', peer: null });
-  t.regex(told({ faults: [killed] }), /^bad: No leader/, 'though the others have not noticed yet');
-  const others = [nodeView('n2'), nodeView('n3')];
-  t.regex(told({ nodes: [nodeView('n1', { role: 'follower' }), ...others] }), /^bad: No leader/);
-  const full = nodeView('n1', { health: 'disk full: nothing can be written; make room' });
-  t.regex(
-    told({ nodes: [full, ...others], faults: [faultView({ kind: 'full-disk', node: 'n1', peer: null })] }),
-    /n1: disk full ·/,
-  );
-  t.regex(told({ faults: [faultView()] }), /all 3 servers are up · 1 active fault · term 3/);
-});
-
-test('summarize: warns if a missing voter leaves a bare majority', (t) => {
-  const isAtRisk = (count: number, ...changes: Parameters<typeof nodeView>[1][]): boolean => {
-    const nodes = Array.from({ length: count }, (_, at) => nodeView(`n${at + 1}`, changes[count - 1 - at]));
-    return summarize(clusterView({ nodes })).details.includes('one more failure stops the cluster');
-  };
-  const down = { heardMsAgo: 12_000 };
-  t.true(isAtRisk(3, down));
-  t.true(isAtRisk(3, { health: 'no leader' }));
-  t.true(isAtRisk(5, down, down));
-  t.false(isAtRisk(5, down));
-  t.false(isAtRisk(4, { ...down, voter: false }));
-  t.false(isAtRisk(1));
-});
-
-test('summarize: reports a partitioned server that cannot reach the leader', (t) => {
-  const nodes = [nodeView('n1'), nodeView('n2', { role: 'candidate', health: 'no leader' }), nodeView('n3')];
-  const { headline, details } = summarize(clusterView({ nodes }));
-  t.is(headline, 'n1 is leader');
-  t.regex(details, /^n2: cannot reach a leader · /);
-});
-
 test('describeTarget: describes each direction of a link in its own sentence', (t) => {
   const link = { from: 'n1', to: 'n2', roundTripMs: 0.4, loss: 0.2, sentPerSecond: 60, reachable: true };
   const back = { ...link, from: 'n2', to: 'n1', roundTripMs: null, loss: 0, sentPerSecond: 0 };
@@ -189,13 +118,6 @@ test('emptyLocksMessage: says that no lock is held only if the leader says so', 
   for (const changes of [{ agent: null }, { role: 'unknown' }] as const) {
     t.regex(emptyLocksMessage(clusterView({ nodes: [nodeView('n1', changes)] })), /^Only the agent of n1/);
   }
-});
-
-test('summarize: a follower that the leader does not hear is unreachable, although it reports no problem', (t) => {
-  const links = [{ from: 'n1', to: 'n3', roundTripMs: null, loss: 0, sentPerSecond: 20, reachable: false }];
-  const { tone, details } = summarize(clusterView({ links }));
-  t.is(tone, 'warning');
-  t.regex(details, /^n3: unreachable · /);
 });
 
 test('serverState: the console and the dashboards have the same words for a server’s states', (t) => {

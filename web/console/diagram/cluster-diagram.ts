@@ -3,11 +3,13 @@
 
 import type { ClusterView, FaultView, LinkView, NodeView } from '../../../agent/api.ts';
 import { requestedFaults } from '../../../agent/faults/as-requested.ts';
+import { LIMITS } from '../../../problems/limits.ts';
 import { byId, html, keyedList, setAttributes, setText, svg } from '../../shared/dom.ts';
 import { affectsLink, describeEffect, isNetworkFault, sortBySeverity } from '../faults/fault-kinds.ts';
 import { countdown, formatDuration, percent, shortName, truncate } from '../format.ts';
 import { allPairs, type FaultTarget, type Frame, isServerSelected, targetKey } from '../frame.ts';
-import { healthProblem, isStopped, serverState } from '../panels/summary.ts';
+import { isStopped, serverState } from '../panels/server-state.ts';
+import { describeLastSeen, problemOfNode } from '../problems.ts';
 import { createCutLine } from './cut-line.ts';
 import {
   barrierOn,
@@ -25,8 +27,6 @@ import {
 } from './ring.ts';
 import { TrafficAnimation } from './traffic-animation.ts';
 
-/** Packet loss below this ratio is normal network noise and is not shown. */
-const LOSS_SHOWN_MIN = 0.005;
 /** With at most this many servers, every link has room for its measurements. */
 const SMALL_CLUSTER_SERVERS_MAX = 4;
 /** How far from a link a tap still selects it, in pixels. */
@@ -112,7 +112,7 @@ function linkLabelParts(
       ? ''
       : [
           ...(unreachable || roundTrips.length === 0 ? [] : [formatDuration(Math.max(...roundTrips))]),
-          ...(loss >= LOSS_SHOWN_MIN ? [`${percent(loss)} loss`] : []),
+          ...(loss >= LIMITS.loss.link ? [`${percent(loss)} loss`] : []),
         ].join(', ');
   const [fault, ...others] = faults;
   if (fault === undefined) return [unreachable && !hasStoppedServer ? 'unreachable' : measurements, '', ''];
@@ -235,7 +235,7 @@ interface ServerState {
   readonly at: Point;
   readonly faults: readonly FaultView[];
   readonly shownRole: ReturnType<typeof serverState>;
-  readonly health: ReturnType<typeof healthProblem>;
+  readonly health: string | null;
 }
 
 /** Describes the server's injected fault, or else its health problem. Returns null if it has neither. */
@@ -426,6 +426,8 @@ function serverStates(view: ClusterView, ring: Ring, elapsedMs: number): ServerS
       view.faults.filter((fault) => fault.node === node.id && (fault.clients || !isNetworkFault(fault.kind))),
     ),
     shownRole: serverState(view, node, elapsedMs),
-    health: healthProblem(view, node, elapsedMs),
+    health: isStopped(serverState(view, node, elapsedMs))
+      ? describeLastSeen(node, elapsedMs)
+      : (problemOfNode(view, node.id)?.title ?? null),
   }));
 }

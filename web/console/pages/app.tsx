@@ -17,9 +17,9 @@ import { useCell } from './state.ts';
 const TITLES = { services: 'Services', keys: 'Keys', logs: 'Logs', locks: 'Locks', nodes: 'Nodes' } as const;
 
 function Health() {
-  const { tone = '', headline = '', details = '' } = useCell(shownSummary) ?? {};
+  const { tone = '', headline = '', details = '', hasLeader } = useCell(shownSummary) ?? {};
   return (
-    <p class={`health ${tone}`} title={details}>
+    <p class={`health ${tone}${hasLeader ? ' led' : ''}`} title={details}>
       <strong>{headline}</strong> {details}
     </p>
   );

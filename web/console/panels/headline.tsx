@@ -6,7 +6,7 @@ import { byId, setAttributes, setText } from '../../shared/dom.ts';
 import { formatCoarseDuration } from '../format.ts';
 import { STALE_AFTER_MS } from '../pages/pacing.ts';
 import { Cell } from '../pages/state.ts';
-import { type Summary, summarize } from './summary.ts';
+import { type Summary, summarize } from '../problems.ts';
 
 /** A running lab restarts an exited agent within this time. */
 const LAB_STOPPED_AFTER_MS = 5_000;
@@ -59,7 +59,7 @@ export function drawHeadline(view: ClusterView, elapsedMs: number, connection: C
   document.body.classList.toggle('stale', isStale);
   const page = document.querySelector('nav [aria-current]:not([data-page="cluster"])')?.textContent;
   document.title = [...(page ? [page] : []), summary.headline, view.cluster].join(' · ');
-  setAttributes(byId('summary'), { class: summary.tone });
+  setAttributes(byId('summary'), { class: `${summary.tone}${summary.hasLeader ? ' led' : ''}` });
   setText(byId('connection'), isStale ? 'Not connected' : `Live from the agent of ${view.node}`);
   const others = view.nodes.filter(({ id, agent }) => id !== view.node && agent?.startsWith('http'));
   render(
@@ -67,8 +67,9 @@ export function drawHeadline(view: ClusterView, elapsedMs: number, connection: C
       <p class="headline" role="status">
         {summary.headline}
       </p>
-      <p class="details">
-        {summary.details}
+      <p class="details" title={summary.details}>
+        <span class="level">{summary.details}</span>
+        {summary.counters && ` · ${summary.counters}`}
         {hasLabStopped && ' To restart it, run:'}
       </p>
       <code id="again" hidden={!hasLabStopped}>

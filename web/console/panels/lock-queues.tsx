@@ -10,7 +10,7 @@ import { describeFencedWrite } from '../events/event-text.ts';
 import { formatCount, formatDuration, pluralize } from '../format.ts';
 import type { Frame } from '../frame.ts';
 import { RecentLocks } from './recent-locks.ts';
-import { emptyLocksMessage, hasLockData } from './summary.ts';
+import { emptyLocksMessage, hasLockData } from './server-state.ts';
 
 /** The most locks that an agent reports. */
 const LOCKS_SHOWN_MAX = 100;

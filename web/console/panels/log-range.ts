@@ -2,7 +2,7 @@
 
 import type { NodeView } from '../../../agent/api.ts';
 import { roundStep } from './scale.ts';
-import { isLost } from './summary.ts';
+import { isLost } from './server-state.ts';
 
 interface IndexSample {
   readonly at: number;

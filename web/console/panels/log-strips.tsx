@@ -5,7 +5,7 @@ import { byId } from '../../shared/dom.ts';
 import { formatCount, shortName, toPercent } from '../format.ts';
 import type { Frame } from '../frame.ts';
 import { cellFraction, indexPosition, LogAligner, visibleRange } from './log-range.ts';
-import { isLost } from './summary.ts';
+import { isLost } from './server-state.ts';
 
 export function createStrips(): (frame: Frame) => void {
   const aligner = new LogAligner();

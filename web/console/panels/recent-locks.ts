@@ -2,7 +2,7 @@
 // agent polls.
 
 import type { ClusterView, LockView } from '../../../agent/api.ts';
-import { hasLockData } from './summary.ts';
+import { hasLockData } from './server-state.ts';
 
 /** How long a released lock stays listed. Without this, the layout would shift on every poll. */
 const RETENTION_MS = 5_000;

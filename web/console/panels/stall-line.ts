@@ -4,7 +4,7 @@ import { type ScenarioView, STALL_MS_MIN } from '../../../agent/api.ts';
 import { formatDuration } from '../format.ts';
 import type { Frame } from '../frame.ts';
 import { leaderlessForMs } from '../history.ts';
-import { effectiveLeader } from './summary.ts';
+import { effectiveLeader } from './server-state.ts';
 
 export function describeStall(
   { stalledForMs, recoveredAfterMs }: ScenarioView,

@@ -6,7 +6,8 @@ import type { NodesView } from '../../../../agent/console-api.ts';
 import { describeClusterBackups } from '../../../../service-manager/status/backups.ts';
 import { formatBytes, formatCount, formatDuration, formatSpan, percent, withUnit } from '../../format.ts';
 import { LogAligner } from '../../panels/log-range.ts';
-import { healthProblem, isStopped, serverState } from '../../panels/summary.ts';
+import { isStopped, serverState } from '../../panels/server-state.ts';
+import { describeLastSeen, healthOf, problemRows } from '../../problems.ts';
 import { State, usePolled } from '../dated.tsx';
 import { readAgent } from '../session.ts';
 import { useView } from '../state.ts';
@@ -16,8 +17,6 @@ import { Charts } from './charts.tsx';
 
 const POLL_INTERVAL_MS = 1_000;
 const UNKNOWN = '–';
-/** A table is highlighted above this fraction of its limit. The alerts use the same threshold. */
-const LIMIT_WARNING_FRACTION = 0.8;
 const TABLES_IN_BYTES = ['values', 'idempotency-keys'];
 const TONES: Readonly<Record<string, string>> = {
   leader: 'accent',
@@ -64,10 +63,16 @@ function columns(view: ClusterView, details: NodesView | undefined): Column<Node
     },
     {
       title: 'Health',
-      kind: 'medium',
-      cell: (node) => (
-        <State tone="">{healthProblem(view, node) ?? (isUp(node) ? 'healthy' : UNKNOWN)}</State>
-      ),
+      kind: 'medium health-cell',
+      cell: (node) => {
+        const { tone = '', text = UNKNOWN } = healthOf(view, node) ?? {};
+        return (
+          <>
+            <State tone={tone}>{text}</State>
+            {!isUp(node) && <small>{describeLastSeen(node)}</small>}
+          </>
+        );
+      },
     },
     { title: 'Version', kind: 'tiny', cell: vital(({ version }) => version) },
     { title: 'Uptime', kind: 'number', cell: liveVital(({ uptimeMs }) => formatSpan(uptimeMs)) },
@@ -104,7 +109,8 @@ function columns(view: ClusterView, details: NodesView | undefined): Column<Node
   ];
 }
 
-function Limits({ limits }: Pick<NodeVitals, 'limits'>) {
+function Limits({ limits, view }: Pick<NodeVitals, 'limits'> & { readonly view: ClusterView }) {
+  const high = problemRows(view).map(({ place }) => place.table);
   return (
     <Card title="Limits">
       <ul class="limits">
@@ -112,7 +118,7 @@ function Limits({ limits }: Pick<NodeVitals, 'limits'>) {
           const format = TABLES_IN_BYTES.includes(table) ? formatBytes : formatCount;
           const name = table.replace('-', ' ');
           return (
-            <li key={table} class={used > limit * LIMIT_WARNING_FRACTION ? 'high' : ''}>
+            <li key={table} class={high.includes(table) ? 'high' : ''}>
               <span>{name}</span>
               <small>
                 {format(used)} of {format(limit)} · {percent(used / limit)}
@@ -187,7 +193,7 @@ export function NodesPage() {
       <Charts />
       {value && (
         <div class="split even">
-          <Limits limits={referenceVitals?.limits ?? []} />
+          <Limits view={view} limits={referenceVitals?.limits ?? []} />
           <Alerts {...value} />
         </div>
       )}

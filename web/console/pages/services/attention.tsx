@@ -1,38 +1,41 @@
 // Repeats the problems that need the owner above every other page, each with its remedy.
 
-import type { ServicesView } from '../../../../agent/console-api.ts';
-import { serviceRows } from '../../../../service-manager/status/rows.ts';
-import { formatCount, formatSpan } from '../../format.ts';
+import type { ClusterView } from '../../../../agent/api.ts';
+import type { Problem } from '../../../../problems/find.ts';
+import type { Symptom } from '../../../../problems/history.ts';
+import { type Code, PROBLEMS } from '../../../../problems/table.ts';
+import { problemRows } from '../../problems.ts';
 import { currentRoute } from '../router.ts';
-import { readAgent } from '../session.ts';
-import { useCell, usePolling, useView } from '../state.ts';
+import { useCell, useView } from '../state.ts';
 import { Card } from '../widgets.tsx';
-import { problemsWithRemedies } from './cluster-problems.ts';
 import { ProblemList } from './problem-list.tsx';
 
-const POLL_INTERVAL_MS = 5_000;
 const SHOWN_MAX = 3;
 
+/**
+ * The headline and the diagram show these, and any injected fault causes some. A card that came and went with them would
+ * move the page's buttons.
+ */
+const DRAWN: readonly (Symptom | Code)[] = [
+  ...(['no leader', 'writes stalled', 'down', 'cut off', 'lost responses'] as const),
+  ...(['cut link', 'slow link', 'lossy link', 'slow node', 'lossy node'] as const),
+  ...(['no-tolerance', 'leader-flapping', 'follower-lagging'] as const),
+];
+
+const isDrawn = ({ faults }: ClusterView, { code, place }: Problem): boolean =>
+  DRAWN.includes(code) ||
+  DRAWN.includes(PROBLEMS[code].history) ||
+  faults.some(({ node, hand }) => hand === 'disk' && node === place.node);
+
 export function Attention() {
-  const { view } = useView();
-  const isShown = useCell(currentRoute).page !== 'services';
-  const needsRows = isShown && view !== null;
-  const { value, error } = usePolling(`${needsRows}`, POLL_INTERVAL_MS, async (signal) =>
-    needsRows ? readAgent<ServicesView>('services', { verdicts: '1' }, signal) : null,
-  );
-  if (view === null || !isShown) return null;
-  const rows =
-    value && error === null
-      ? serviceRows({ ...value, recipes: null, isLeaderless: view.leader === null, formatSpan })
-      : [];
-  const problems = problemsWithRemedies(view, rows, (error === null && value?.verdicts) || []);
+  const { view, ageMs } = useView();
+  const { page } = useCell(currentRoute);
+  if (view === null || ageMs !== null || page === 'services') return null;
+  const problems = problemRows(view).filter((problem) => !isDrawn(view, problem));
   if (problems.length === 0) return null;
   return (
-    <Card title="Needs attention" actions={<a href="/services">Show the services</a>}>
-      <ProblemList problems={problems.slice(0, SHOWN_MAX)} />
-      {problems.length > SHOWN_MAX && (
-        <p class="note">And {formatCount(problems.length - SHOWN_MAX)} more.</p>
-      )}
+    <Card title="Needs attention" actions={<a href="/services">Show all problems</a>}>
+      <ProblemList problems={problems} shownMax={SHOWN_MAX} />
     </Card>
   );
 }

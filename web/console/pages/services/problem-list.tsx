@@ -1,12 +1,12 @@
 // A list of problems, each with its level and its remedy.
 
-import { Badge } from '../widgets.tsx';
-import type { ClusterProblem } from './cluster-problems.ts';
-
-export const TONES = { ok: 'good', warning: 'warning', failure: 'bad', injected: '' } as const;
+import type { Problem } from '../../../../problems/find.ts';
+import { formatCount } from '../../format.ts';
+import { sentence, TONES } from '../../problems.ts';
+import { State } from '../dated.tsx';
 
 export function Remedy({ text }: { readonly text: string }) {
-  const [advice, ...commands] = text.split('\n');
+  const [advice, ...commands] = sentence(text).split('\n');
   return (
     <>
       <p class="soft">{advice}</p>
@@ -19,15 +19,20 @@ export function Remedy({ text }: { readonly text: string }) {
   );
 }
 
-export function ProblemList({ problems }: { readonly problems: readonly ClusterProblem[] }) {
+export function ProblemList(props: { readonly problems: readonly Problem[]; readonly shownMax: number }) {
+  const { problems, shownMax } = props;
   return (
-    <ul class="alerts">
-      {problems.map(({ level, text, remedy }, at) => (
-        <li key={at}>
-          <Badge tone={TONES[level]}>{level === 'injected' ? 'injected fault' : level}</Badge> {text}
-          {remedy !== undefined && <Remedy text={remedy} />}
-        </li>
-      ))}
-    </ul>
+    <>
+      <ul class="alerts">
+        {problems.slice(0, shownMax).map(({ level, where, text, remedy }, at) => (
+          <li key={at}>
+            <State tone={TONES[level]}>{level}</State>{' '}
+            {where !== '' && text.startsWith(where) ? text : sentence(text)}
+            <Remedy text={remedy} />
+          </li>
+        ))}
+      </ul>
+      {problems.length > shownMax && <p class="note">And {formatCount(problems.length - shownMax)} more.</p>}
+    </>
   );
 }

@@ -2,20 +2,22 @@
 
 import { useMemo } from 'preact/hooks';
 import type { ServicesView } from '../../../../agent/console-api.ts';
+import { requestedFaults } from '../../../../agent/faults/as-requested.ts';
+import { describeFault } from '../../../../agent/faults/describe.ts';
 import { titleOf } from '../../../../service-manager/records/names.ts';
 import type { LockFacts, RecipeFacts } from '../../../../service-manager/status/facts.ts';
 import { listed } from '../../../../service-manager/status/row.ts';
 import { describeDetails, type ServiceRow, serviceRows } from '../../../../service-manager/status/rows.ts';
-import { formatCoarseDuration, formatCount, formatSpan } from '../../format.ts';
+import { formatCoarseDuration, formatSpan } from '../../format.ts';
+import { problemRows, TONES } from '../../problems.ts';
 import { AgeNotice, State, useIsOutdated, usePolled } from '../dated.tsx';
 import { apiToken, readAgent, readGateway } from '../session.ts';
 import { type Session, SignIn } from '../sign-in.tsx';
 import { useCell, usePolling, useView } from '../state.ts';
 import { type Column, Table } from '../table.tsx';
 import { Card, Filter, Pager, wholeNumber } from '../widgets.tsx';
-import { clusterProblems } from './cluster-problems.ts';
 import { FirstSteps } from './first-steps.tsx';
-import { ProblemList, Remedy, TONES } from './problem-list.tsx';
+import { ProblemList, Remedy } from './problem-list.tsx';
 
 const POLL_INTERVAL_MS = 2_000;
 const PAGE_ROWS = 50;
@@ -43,9 +45,7 @@ const COLUMNS: Column<ServiceRow>[] = [
             {problem}
           </p>
         ))}
-        {row.remedy !== undefined && (
-          <Remedy text={row.remedy.charAt(0).toUpperCase() + row.remedy.slice(1)} />
-        )}
+        {row.remedy !== undefined && <Remedy text={row.remedy} />}
         <p class="phrases soft">
           {describeDetails(row).map((phrase, at) => (
             <bdi key={at}>{phrase}</bdi>
@@ -56,19 +56,14 @@ const COLUMNS: Column<ServiceRow>[] = [
   },
 ];
 
-function ClusterProblems() {
+function Problems() {
   const { view } = useView();
-  const problems = view === null ? [] : clusterProblems(view);
-  if (problems.length === 0) return null;
-  const measured = problems.filter(({ level }) => level !== 'injected');
-  const injected = problems.filter(({ level }) => level === 'injected');
-  const shown = [measured, injected].flatMap((some) => some.slice(0, PROBLEMS_MAX));
+  const [problems, faults] = view === null ? [[], []] : [problemRows(view), requestedFaults(view)];
+  if (problems.length + faults.length === 0) return null;
   return (
-    <Card title="Nodes and links" actions={<a href="/">Show the diagram</a>}>
-      <ProblemList problems={shown} />
-      {shown.length < problems.length && (
-        <p class="note">And {formatCount(problems.length - shown.length)} more.</p>
-      )}
+    <Card title="Problems" actions={<a href="/">Show the diagram</a>}>
+      <ProblemList problems={problems} shownMax={PROBLEMS_MAX} />
+      {faults.length > 0 && <p class="note">Injected faults: {listed(faults.map(describeFault))}.</p>}
     </Card>
   );
 }
@@ -144,7 +139,7 @@ export function ServicesPage({
   );
   return (
     <>
-      <ClusterProblems />
+      <Problems />
       {rows?.length === 0 && isComplete && !isOutdated ? (
         <FirstSteps
           title={isSignedIn ? 'No services yet' : 'No virtual address or failover unit yet'}
