@@ -14,7 +14,7 @@ const records = () => import('./commands/records.ts');
 
 /** The modules that define all commands with a given first word. These commands use neither the table nor the version. */
 export const MODULES_BY_FIRST_WORD = new Map<string, readonly (() => Promise<object>)[]>([
-  ['append', [records]],
+  ['append', [() => import('./commands/append.ts')]],
   ['consume', [() => import('./commands/consume.ts')]],
   ['elect', [() => import('./commands/elect.ts')]],
   [

@@ -1,6 +1,7 @@
 /** The command table of core. Help lists commands that share their first word in this order. */
 
 import type { Command } from '../host/parsing/command.ts';
+import { APPEND } from './commands/append.ts';
 import { AUTO_BACKUP_DISABLE, AUTO_BACKUP_ENABLE } from './commands/auto-backup.ts';
 import { BACKUP, RESTORE } from './commands/backup.ts';
 import { BENCH } from './commands/bench.ts';
@@ -31,7 +32,7 @@ import { LOG_CREATE, LOG_DELETE, LOG_KEEP, LOG_LIST, LOG_TRIM } from './commands
 import { MEMBERS_ADD, MEMBERS_LIST, MEMBERS_REMOVE, TRANSFER_LEADER } from './commands/members.ts';
 import { MOVE } from './commands/move.ts';
 import { ONCE, ONCE_DELETE, ONCE_LIST } from './commands/once.ts';
-import { APPEND, READ, TAIL } from './commands/records.ts';
+import { READ, TAIL } from './commands/records.ts';
 import { SERVER } from './commands/server.ts';
 import { SERVICE_LIST, SERVICE_REGISTER, SERVICE_WATCH } from './commands/service.ts';
 import { FINISH_MOVE, FOLLOW_MEMBERS, INIT, INVENTORY, INVITE, JOIN } from './commands/setup.ts';

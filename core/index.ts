@@ -43,6 +43,13 @@ export {
 export type { OtherServer } from './base/other-cluster.ts';
 export type { Clock, LogFields, Logger, LogLevel, Timer } from './base/ports.ts';
 export type { ClusterStatus, Pinged, ServerView } from './client/admin/status.ts';
+export type {
+  AppendAllOptions,
+  AppendAllResult,
+  AppendedBatch,
+  RecordSource,
+  RecordsInDoubt,
+} from './client/bulk/types.ts';
 export { Client } from './client/client.ts';
 export type { ListedLog, ReadResult } from './client/data/append-log.ts';
 export type { KeyValues } from './client/data/kv.ts';

@@ -4,7 +4,7 @@ import { quoteExcerpt } from '../../core/base/excerpt.ts';
 import { KEY_TTL_MAX_MS, RECORD_BYTES_MAX, RECORD_BYTES_MIN } from '../../core/base/limits.ts';
 import { checkKey, checkTtl, checkValue } from '../../core/client/options/arguments.ts';
 import type { JsonLines } from '../../host/io/json-lines.ts';
-import type { KeyWrite } from './bulk-writer.ts';
+import type { KeyWrite } from './key-writer.ts';
 
 /** Accepts `revision`, so that the lines of `kv list --json` and `kv watch --json` can be imported. */
 export function keyLineFormat(source: string): JsonLines<KeyWrite> {

@@ -13,8 +13,8 @@ import type { Context } from '../../host/parsing/command.ts';
 import { fromFolder } from '../../host/parsing/paths.ts';
 import { EXIT, wrongUsage } from '../../host/process/exit.ts';
 import { readFence } from '../fence.ts';
-import { withBulkWriter } from './bulk-writer.ts';
 import { keyLineFormat } from './formats.ts';
+import { withKeyWriter } from './key-writer.ts';
 
 /** Turns off the generic progress line of `withClient`, because these commands show their own. */
 const NO_WAITING_MESSAGE = { endless: true };
@@ -79,7 +79,7 @@ export async function importKeys(context: Context, file: string): Promise<number
   return withClient(
     context,
     (client) =>
-      withBulkWriter(context, client, fence, async (writer) => {
+      withKeyWriter(context, client, fence, async (writer) => {
         const showProgress = (): void =>
           output.progress(`Imported ${writer.appliedCount}${totalSuffix} keys`);
         try {
@@ -125,7 +125,7 @@ export function deleteKeys(context: Context, prefix: string): Promise<number> {
     throw wrongUsage('bramble kv delete: an empty prefix matches every key; pass --force to confirm');
   const fence = readFence(context);
   return withClient(context, (client) =>
-    withBulkWriter(context, client, fence, async (writer) => {
+    withKeyWriter(context, client, fence, async (writer) => {
       // List first: deleting during the scan could compact the history that the scan depends on.
       const matchingKeys = new Set<string>();
       for await (const page of client.kv.scan(prefix)) {

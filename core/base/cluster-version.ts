@@ -16,7 +16,7 @@
  *       retention keeps the ages of its records; logs are stored in segments; a force-release can spare later
  *       holders; `/` and `:` in lock names; one renewal for all locks of a session
  *   6   fenced trims, deletions and retention changes of logs; a change of one retention limit; writes that keep a
- *       key's TTL and owner
+ *       key's TTL and owner; a step that appends many records
  *
  * The limits that the state machine reads are also part of a version (test/state-machine/format-limits.test.ts).
  *

@@ -114,7 +114,9 @@ export type TransactionWrite =
   | { readonly type: 'kv-bind'; readonly key: string }
   /** Deletes the key after `ttlMs`, unless a later write removes its lifetime. */
   | { readonly type: 'kv-expire'; readonly key: string; readonly ttlMs: number }
-  | { readonly type: 'append'; readonly log: string; readonly data: Uint8Array };
+  | { readonly type: 'append'; readonly log: string; readonly data: Uint8Array }
+  /** Appends several records in one step, whose result is the first offset. Needs cluster version 6. */
+  | { readonly type: 'append-many'; readonly log: string; readonly records: readonly Uint8Array[] };
 
 /** The operations that accept an idempotency key. */
 export type WriteOperation =

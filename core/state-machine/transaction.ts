@@ -33,7 +33,7 @@ type StagedChange =
   | { readonly type: 'delete'; readonly key: string }
   | { readonly type: 'bind'; readonly key: string; readonly token: number }
   | { readonly type: 'expire'; readonly expiry: KeyExpiryImage }
-  | { readonly type: 'append'; readonly log: string; readonly data: Uint8Array };
+  | { readonly type: 'append'; readonly log: string; readonly records: readonly Uint8Array[] };
 
 interface Refusal {
   readonly code: Code;
@@ -88,7 +88,10 @@ export class Transaction {
   }
 
   #apply(change: StagedChange, draft: EffectsDraft): OperationResult {
-    if (change.type === 'append') return this.#logs.append(change.log, change.data, draft);
+    if (change.type === 'append') {
+      for (const data of change.records) this.#logs.append(change.log, data, draft);
+      return done();
+    }
     if (change.type === 'expire') {
       this.#expiries.set(change.expiry);
       return done();
@@ -116,7 +119,8 @@ export class Transaction {
   }
 
   #stage(write: TransactionWrite): Refusal | null {
-    if (write.type === 'append') return this.#append(write);
+    if (write.type === 'append') return this.#append(write.log, [write.data]);
+    if (write.type === 'append-many') return this.#append(write.log, write.records);
     const { key } = write;
     const { value, revision } = this.#keyState(key);
     switch (write.type) {
@@ -149,12 +153,12 @@ export class Transaction {
     }
   }
 
-  #append({ log, data }: Extract<TransactionWrite, { type: 'append' }>): Refusal | null {
+  #append(log: string, records: readonly Uint8Array[]): Refusal | null {
     const info = this.#logs.get(log);
     if (info === null) return { code: CODES.notFound, reason: 'no-such-log' };
     const offset = this.#logRecordCounts.get(log) ?? info.count;
-    this.#logRecordCounts.set(log, offset + 1);
-    this.#staged.push({ type: 'append', log, data });
+    this.#logRecordCounts.set(log, offset + records.length);
+    this.#staged.push({ type: 'append', log, records });
     this.#results.push(offset);
     return null;
   }

@@ -8,6 +8,7 @@ import { unreachable } from '../base/assert.ts';
 import { utf8Bytes } from '../base/bytes.ts';
 import type { Reason } from '../base/codes.ts';
 import {
+  BATCH_RECORDS_MAX,
   BATCH_WRITES_MAX,
   COUNTER_MAX,
   IDEMPOTENCY_KEY_PATTERN,
@@ -120,6 +121,7 @@ function isSemaphore({ mode, slots = 0 }: SharingMode): boolean {
 
 function validateWrites(writes: readonly TransactionWrite[]): Reason | null {
   if (!isIntegerInRange(writes.length, 1, BATCH_WRITES_MAX)) return 'bad-size';
+  if (writes.reduce((count, write) => count + recordCount(write), 0) > BATCH_RECORDS_MAX) return 'bad-size';
   if (writes.reduce((bytes, write) => bytes + stepBytes(write), 0) > RECORD_BYTES_MAX) return 'bad-size';
   for (const write of writes) {
     const reason = validateWrite(write);
@@ -128,10 +130,18 @@ function validateWrites(writes: readonly TransactionWrite[]): Reason | null {
   return null;
 }
 
+const recordCount = (write: TransactionWrite): number =>
+  write.type === 'append-many' ? write.records.length : Number(write.type === 'append');
+
 function validateWrite(write: TransactionWrite): Reason | null {
   switch (write.type) {
     case 'append':
       return validateOperation({ ...write, fence: null });
+    case 'append-many': {
+      if (!isName(write.log)) return 'bad-name';
+      const hasNoEmptyRecord = write.records.every(({ length }) => length >= RECORD_BYTES_MIN);
+      return write.records.length > 0 && hasNoEmptyRecord ? null : 'bad-size';
+    }
     case 'kv-add':
       if (!isKey(write.key)) return 'bad-key';
       return isIntegerInRange(write.by, -COUNTER_MAX) ? null : 'number-too-large';

@@ -78,7 +78,7 @@ export class Writes {
       return refused(CODES.notHolder, 'token-required');
     // A shared grant does not exclude other writers, but its holder may write its own ephemeral keys.
     if (fence !== null && this.#isGranted(fence) && writesOnlyEphemeralKeys(writes)) return null;
-    const logs = writes.flatMap((write) => (write.type === 'append' ? [write.log] : []));
+    const logs = writes.flatMap((write) => ('log' in write ? [write.log] : []));
     const guards = new Set([null, ...logs.map((log) => this.#logs.get(log)?.guard ?? null)]);
     for (const guard of guards) {
       const refusal = this.#checkFence(guard, fence, draft);
@@ -121,6 +121,6 @@ export class Writes {
 function writesOnlyEphemeralKeys(writes: readonly TransactionWrite[]): boolean {
   const ephemeralKeys = new Set(writes.flatMap((write) => (write.type === 'kv-bind' ? [write.key] : [])));
   return writes.every(
-    (write) => write.type === 'kv-check' || (write.type !== 'append' && ephemeralKeys.has(write.key)),
+    (write) => write.type === 'kv-check' || ('key' in write && ephemeralKeys.has(write.key)),
   );
 }

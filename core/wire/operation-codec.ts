@@ -11,7 +11,7 @@
  */
 
 import { hex, unhex } from '../base/bytes.ts';
-import { DECODED_BATCH_WRITES_MAX, DIGEST_BYTES, NAME_BYTES_MAX } from '../base/limits.ts';
+import { BATCH_RECORDS_MAX, DECODED_BATCH_WRITES_MAX, DIGEST_BYTES, NAME_BYTES_MAX } from '../base/limits.ts';
 import type {
   ClientSequence,
   ClusterChange,
@@ -97,6 +97,7 @@ const TRANSACTION_WRITE = union<TransactionWrite>('transaction write', {
   'kv-delete': KEY_OPERATIONS['kv-delete'],
   'kv-cas': [11, CAS, keepingLifetime(30, CAS)],
   append: [5, { log: NAME, data: BYTES }],
+  'append-many': [40, { log: NAME, records: list(BATCH_RECORDS_MAX, BYTES) }],
   'kv-add': [18, ADD, keepingLifetime(31, ADD)],
   'kv-check': [19, { key: NAME, revision: VARINT }],
   'kv-bind': [20, { key: NAME }],

@@ -59,6 +59,7 @@ export const STEP_TRAITS: Table<TransactionWrite, 'version' | 'grows' | 'sender'
   'kv-bind': { version: 5, grows: true, sender: 'writer', needsTime: false },
   'kv-expire': { version: 5, grows: true, sender: 'writer', needsTime: true },
   append: { version: 5, grows: true, sender: 'writer', needsTime: logHasAgeLimit },
+  'append-many': { version: 6, grows: true, sender: 'writer', needsTime: logHasAgeLimit },
 };
 
 export const OPERATION_TRAITS: Table<Operation, keyof Traits<Operation>> = {

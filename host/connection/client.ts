@@ -45,8 +45,9 @@ const PROGRESS_DELAY_MS = 1_000;
  * would stay in lock queues until it expires. The exit code is 0 unless `use` returns another.
  *
  * `endless`: the command blocks by design, so no progress line is shown. `handlesSignals`: the command installs its own
- * signal handlers. `name`: the client name in lock listings and audit lines. `startWait`: the command
- * waits for the cluster at its start, and so also for the servers' names, which may not resolve until they have booted.
+ * signal handlers. `onInterrupt`: awaited after a signal, before the client closes. `name`: the client name in lock
+ * listings and audit lines. `startWait`: the command waits for the cluster at its start, and so also for the servers'
+ * names, which may not resolve until they have booted.
  */
 export async function withClient(
   context: Context,
@@ -54,6 +55,7 @@ export async function withClient(
   options: {
     readonly endless?: boolean;
     readonly handlesSignals?: boolean;
+    readonly onInterrupt?: () => Promise<void> | void;
     readonly name?: string;
     readonly startWait?: OutageWait | undefined;
   } = {},
@@ -66,7 +68,13 @@ export async function withClient(
   let closing: Promise<void> | undefined;
   const close = (): Promise<void> => (closing ??= closeClient(client));
   const unregisterCleanup = context.onEnd(close);
-  const interruptible = options.handlesSignals === true ? null : onInterrupt(close);
+  const interruptible =
+    options.handlesSignals === true
+      ? null
+      : onInterrupt(async () => {
+          await options.onInterrupt?.();
+          await close();
+        });
   const progressTimer = setTimeout(() => {
     if (options.endless === true) return;
     context.output.progress(`Waiting for a response from ${readServers(context).join(', ')}`);

@@ -7,6 +7,10 @@ const CHUNK_BYTES = 65_536;
 /** A file up to this size is kept instead of read again. That includes those in /proc and /sys, whose size is untrue. */
 export const KEPT_BYTES_MAX = 4 * 1_048_576;
 
+export function isRegularFile(input: NodeJS.ReadableStream): input is NodeJS.ReadableStream & { fd: number } {
+  return 'fd' in input && typeof input.fd === 'number' && fstatSync(input.fd).isFile();
+}
+
 /**
  * Passes all of a regular file through `parse`, and returns a stream of the same bytes. Any other input, such as a pipe,
  * is returned unread.
@@ -15,7 +19,7 @@ export async function checkedInput(
   input: NodeJS.ReadableStream,
   parse: (stream: NodeJS.ReadableStream) => AsyncIterable<unknown>,
 ): Promise<NodeJS.ReadableStream> {
-  if (!('fd' in input) || typeof input.fd !== 'number' || !fstatSync(input.fd).isFile()) return input;
+  if (!isRegularFile(input)) return input;
   const { fd } = input;
   const kept: Buffer[] = [];
   let readBytes = 0;

@@ -8,7 +8,7 @@ import { parseJson } from '../../core/base/json.ts';
 import { RECORD_BYTES_MAX } from '../../core/base/limits.ts';
 import { encodingOf } from '../../core/base/text.ts';
 import { wrongUsage } from '../process/exit.ts';
-import { readChunks } from './lines.ts';
+import { type Line, readChunks } from './lines.ts';
 
 /** Allows for JSON escapes, which take up to six bytes per character. */
 export const JSON_LINE_BYTES_MAX = 8 * RECORD_BYTES_MAX;
@@ -19,12 +19,6 @@ export interface JsonLines<T> {
   readonly fields: readonly string[];
   /** Converts a line's object. Throws an Error that states the problem. */
   parse(object: Readonly<Record<string, unknown>>): T;
-}
-
-export interface Line<T> {
-  /** Starts at 1. */
-  readonly number: number;
-  readonly item: T;
 }
 
 /**

@@ -4,36 +4,43 @@ import { wrongUsage } from '../process/exit.ts';
 
 const NEWLINE = 0x0a;
 
+export interface Line<T> {
+  /** Starts at 1. */
+  readonly number: number;
+  readonly item: T;
+}
+
 /**
- * Yields each line, including its newline, as soon as it is complete. The last line may lack a newline.
+ * Yields the lines that each chunk completes, including their newlines. The last line may lack one.
  *
- * @throws CommandError (usage error) if a line exceeds `bytesMax` bytes, or stdin cannot be read to the end
+ * @throws CommandError (usage error) if a line exceeds `bytesMax` bytes, after yielding all lines before it, or if stdin
+ * cannot be read to the end
  */
 export async function* splitLines(
   stream: NodeJS.ReadableStream,
   bytesMax: number,
-): AsyncGenerator<Uint8Array, void, undefined> {
-  let parts: Buffer[] = [];
+): AsyncGenerator<Line<Uint8Array>[], void, undefined> {
+  let parts: Uint8Array[] = [];
   let size = 0;
-  let lineNumber = 1;
-  const add = (part: Buffer): void => {
-    size += part.length;
-    if (size > bytesMax) throw wrongUsage(`Line ${lineNumber} of stdin has more than ${bytesMax} bytes`);
-    parts.push(part);
-  };
+  let number = 1;
   for await (const chunk of readChunks(stream)) {
-    let from = 0;
-    for (let newline = chunk.indexOf(NEWLINE); newline >= 0; newline = chunk.indexOf(NEWLINE, from)) {
-      add(chunk.subarray(from, newline + 1));
-      yield Buffer.concat(parts);
-      parts = [];
-      size = 0;
-      lineNumber += 1;
-      from = newline + 1;
+    const lines: Line<Uint8Array>[] = [];
+    // A Buffer's own subarray is several times slower.
+    const bytes = new Uint8Array(chunk.buffer, chunk.byteOffset, chunk.length);
+    for (let from = 0; from < chunk.length && size <= bytesMax; ) {
+      const newline = chunk.indexOf(NEWLINE, from);
+      const part = bytes.subarray(from, newline < 0 ? chunk.length : newline + 1);
+      from += part.length;
+      size += part.length;
+      parts.push(part);
+      if (newline < 0 || size > bytesMax) continue;
+      lines.push({ number: number++, item: parts.length === 1 ? part : Buffer.concat(parts) });
+      [parts, size] = [[], 0];
     }
-    if (from < chunk.length) add(chunk.subarray(from));
+    yield lines;
+    if (size > bytesMax) throw wrongUsage(`Line ${number} of stdin has more than ${bytesMax} bytes`);
   }
-  if (size > 0) yield Buffer.concat(parts);
+  if (size > 0) yield [{ number, item: Buffer.concat(parts) }];
 }
 
 /** Yields the chunks of an input, and reports a read error as a usage error. */

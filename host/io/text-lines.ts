@@ -2,12 +2,15 @@
 
 import { isUtf8 } from 'node:buffer';
 import { wrongUsage } from '../process/exit.ts';
-import { asUtf8, type Line, splitRawLines } from './json-lines.ts';
-import { readChunks } from './lines.ts';
+import { asUtf8, splitRawLines } from './json-lines.ts';
+import { type Line, readChunks } from './lines.ts';
+
+/** Printable ASCII that is not blank needs no further check. */
+const PLAIN_LINE = /^[!-~][\t -~]*$/;
 
 /**
- * Yields each line that is not blank, in UTF-8 and with one newline. Its spaces stay, since a file's name may have them.
- * With `isCheck`, the caller appends nothing.
+ * Yields the lines that each chunk completes and that are not blank, in UTF-8 and with one newline each. Their spaces
+ * stay, since a file's name may have them. With `isCheck`, the caller appends nothing.
  *
  * @throws CommandError (usage error) at the first line that is not text, or exceeds `bytesMax`
  */
@@ -15,22 +18,36 @@ export async function* readTextLines(
   stream: NodeJS.ReadableStream,
   bytesMax: number,
   { isCheck = false } = {},
-): AsyncGenerator<Line<Uint8Array>, void, undefined> {
+): AsyncGenerator<Line<Uint8Array>[], void, undefined> {
   let number = 0;
   const invalid = (problem: string): Error => {
     const effect = isCheck || number === 1 ? '' : '. The lines before it were appended';
     return wrongUsage(`Line ${number} of stdin ${problem}${effect}`);
   };
   for await (const rawLines of splitRawLines(asUtf8(readChunks(stream), 'stdin'))) {
+    const lines: Line<Uint8Array>[] = [];
     for (const rawLine of rawLines) {
       number += 1;
+      const isPlain = PLAIN_LINE.test(rawLine);
       // Concatenated files may have a byte order mark on any line.
-      const item = Buffer.from(`${rawLine.replace(/^(?:\xef\xbb\xbf)+/, '')}\n`, 'latin1');
-      if (item.length > bytesMax) throw invalid(`has more than ${bytesMax} bytes`);
-      if (item.includes(0))
-        throw invalid('has a NUL byte, as UTF-16 without a byte order mark does; save the file as UTF-8');
-      if (!isUtf8(item)) throw invalid('is not valid UTF-8; save the file as UTF-8');
-      if (item.toString().trim() !== '') yield { number, item };
+      const item = Buffer.from(
+        `${isPlain ? rawLine : rawLine.replace(/^(?:\xef\xbb\xbf)+/, '')}\n`,
+        'latin1',
+      );
+      const problem =
+        item.length > bytesMax ? `has more than ${bytesMax} bytes` : isPlain ? null : problemOf(item);
+      if (problem !== null) {
+        yield lines;
+        throw invalid(problem);
+      }
+      if (isPlain || item.toString().trim() !== '') lines.push({ number, item });
     }
+    yield lines;
   }
+}
+
+function problemOf(line: Buffer): string | null {
+  if (line.includes(0))
+    return 'has a NUL byte, as UTF-16 without a byte order mark does; save the file as UTF-8';
+  return isUtf8(line) ? null : 'is not valid UTF-8; save the file as UTF-8';
 }

@@ -161,6 +161,7 @@ export class RandomCommands {
         'kv-bind': { type: 'kv-bind', key },
         'kv-expire': { type: 'kv-expire', key, ttlMs: rng.between(1, 600_000) },
         append: { type: 'append', log: rng.pick(LOGS), data: rng.bytes(rng.between(1, 20)) },
+        'append-many': { type: 'append-many', log: rng.pick(LOGS), records: [rng.bytes(3), rng.bytes(9)] },
       };
       const step = rng.pick<TransactionWrite>([keyOperation, ...Object.values(others)]);
       const setsValue = step.type === 'kv-put' || step.type === 'kv-cas' || step.type === 'kv-add';

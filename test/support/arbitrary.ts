@@ -257,6 +257,8 @@ function stepFields(prng: Prng, type: TransactionWrite['type']): EveryField<Tran
       return { type, key, ttlMs: amount(prng) };
     case 'append':
       return { type, log: key, data: prng.bytes(prng.between(0, 50)) };
+    case 'append-many':
+      return { type, log: key, records: list(prng, 5, () => prng.bytes(prng.between(0, 50))) };
   }
 }
 

@@ -1,6 +1,7 @@
 /** Counts a client's requests in flight, so that `close` can wait for them unless the servers make no progress. */
 
 import { CLOSE_TIMEOUT_MS, TRANSFER_BYTES_PER_MS_MIN } from '../../base/limits.ts';
+import { stepBytes } from '../../base/step-bytes.ts';
 import type { Operation, TransactionWrite } from '../../state-machine/commands.ts';
 import type { Channel } from '../request/channel.ts';
 
@@ -70,6 +71,7 @@ export function contentBytes(operation: Operation): number {
 
 function writeBytes(write: Operation | TransactionWrite): number {
   if (write.type === 'append') return write.data.length;
+  if (write.type === 'append-many') return stepBytes(write);
   const value = 'value' in write ? write.value.length : 0;
   return write.type === 'kv-cas' ? value + (write.expect ?? '').length : value;
 }

@@ -11,7 +11,7 @@ import { collect } from '../../support/collect.ts';
 /** Delivers one byte at a time, so that every character and line ending is split. */
 async function linesOf(input: string | Buffer): Promise<string[]> {
   const stream = Readable.from([...Buffer.from(input)].map((byte) => Buffer.of(byte)));
-  return (await collect(readTextLines(stream, 20))).map(({ item }) => Buffer.from(item).toString());
+  return (await collect(readTextLines(stream, 20))).flat().map(({ item }) => Buffer.from(item).toString());
 }
 
 test('readTextLines: a list gives the same records however it was saved', async (t) => {

@@ -1,7 +1,8 @@
 import { Readable } from 'node:stream';
 import test from 'ava';
 import { keyLineFormat, RECORD_LINE_FORMAT } from '#cli/transfer/formats.ts';
-import { JSON_LINE_BYTES_MAX, type JsonLines, type Line, readJsonLines } from '#host/io/json-lines.ts';
+import { JSON_LINE_BYTES_MAX, type JsonLines, readJsonLines } from '#host/io/json-lines.ts';
+import type { Line } from '#host/io/lines.ts';
 
 async function read<T>(
   format: JsonLines<T>,

@@ -19,7 +19,7 @@ export type KeyWrite =
 
 type FencedWriter = (write: (options: WriteOptions) => Promise<unknown>) => Promise<unknown>;
 
-class BulkWriter {
+class KeyWriter {
   appliedCount = 0;
   /** The applied deletions whose key did not exist. */
   absentCount = 0;
@@ -97,17 +97,17 @@ class BulkWriter {
 }
 
 /** Calls `use` with a writer. A lock that the command has to acquire is held for all writes. */
-export function withBulkWriter<T>(
+export function withKeyWriter<T>(
   context: Context,
   client: Client,
   fence: FenceArguments | null,
-  use: (writer: BulkWriter) => Promise<T>,
+  use: (writer: KeyWriter) => Promise<T>,
 ): Promise<T> {
   if (fence?.token === null)
     return withFence(context, client, fence, (options) =>
-      use(new BulkWriter(client, (write) => write(options))),
+      use(new KeyWriter(client, (write) => write(options))),
     );
-  return use(new BulkWriter(client, (write) => withFence(context, client, fence, write)));
+  return use(new KeyWriter(client, (write) => withFence(context, client, fence, write)));
 }
 
 function* batches(writes: readonly KeyWrite[]): Generator<KeyWrite[], void, undefined> {

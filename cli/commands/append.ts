@@ -1,0 +1,99 @@
+/** `bramble append`. */
+
+import { RECORD_BYTES_MAX, RECORD_BYTES_MIN } from '../../core/base/limits.ts';
+import { CLIENT_COMMAND, CONNECTION_EXITS, withClient } from '../../host/connection/client.ts';
+import { readInput } from '../../host/io/input.ts';
+import { printPosition } from '../../host/io/report.ts';
+import type { Command, Context } from '../../host/parsing/command.ts';
+import { CLIENT_FLAGS } from '../../host/parsing/flags.ts';
+import { rawArgumentBytes } from '../../host/parsing/raw-arguments.ts';
+import { EXIT, wrongUsage } from '../../host/process/exit.ts';
+import { FENCE_FLAGS, FENCE_HELP, IDEMPOTENCY_KEY_FLAG, readFence, withFence } from '../fence.ts';
+import type { LineFormat } from '../transfer/append-lines.ts';
+
+export const APPEND: Command = {
+  ...CLIENT_COMMAND,
+  words: ['append'],
+  summary: 'Append a record, or one for each line of stdin, and print the offsets',
+  details: [
+    'The record is TEXT, or all of stdin if TEXT is omitted. No newline is added. A record is 1 byte to 1 MiB of arbitrary data.',
+    'With --lines, each line of stdin becomes a record, including its newline. A line is sent as it arrives, together with any others that are waiting, and the order is kept. Each offset is printed; a terminal shows progress and a summary instead.',
+    'With --text, stdin is a list from any editor or system: UTF-8, or UTF-16 with a byte order mark, with any line ending. Each line that is not blank becomes a record in UTF-8 that ends with one newline, and keeps its spaces. A line in another encoding is invalid. With --from-json, stdin has the lines of read --json, and each becomes a record with the same bytes, a new offset and a new time. Otherwise, both work like --lines.',
+    'The command waits out outages and overload, and stores each line once. Meanwhile it buffers 2,048 lines or 512 KiB, and a full buffer blocks the producer. A delayed line gets the time of its append, not that of its arrival. If the command is cut off from a running cluster for ten minutes, the servers forget whether its last lines arrived. It then names the lines that may be doubled, continues, and exits with 3 at the end.',
+    'Every early exit, also by Ctrl-C or a full disk, names the last confirmed line and any lines in doubt. An invalid or overlong line ends the command with exit code 2. If stdin is a regular file, it is checked first, so nothing is appended. From a pipe, the earlier lines have been appended by then.',
+    'With --idempotency-key, a rerun within ten minutes of the end of the last run appends no duplicates, however long that run took. It skips the lines that are in the log, and prints no offsets for them. If its input does not begin with those lines, it appends nothing and exits with 4.',
+    `${FENCE_HELP} A guarded log accepts only the fencing token of the current exclusive holder of its lock.`,
+    'With --lock, a regular file holds the lock for its whole import. After an outage the command acquires the lock again, and exits with 75 only if another client has appended in between. A pipe takes the lock for each batch of lines, so that several sensors can share a guarded log.',
+  ],
+  positionals: [{ name: 'LOG' }, { name: 'TEXT', optional: true }],
+  flags: [
+    { name: 'lines', type: 'switch', help: 'append a record for each line of stdin' },
+    {
+      name: 'text',
+      type: 'switch',
+      help: 'like --lines, but convert line endings and UTF-16, and skip blank lines',
+      isFlagOnly: true,
+    },
+    {
+      name: 'from-json',
+      type: 'switch',
+      help: 'append the records that read --json printed',
+      isFlagOnly: true,
+    },
+    ...FENCE_FLAGS,
+    IDEMPOTENCY_KEY_FLAG,
+    ...CLIENT_FLAGS,
+  ],
+  exits: [...CONNECTION_EXITS, EXIT.lockLost],
+  examples: [
+    'bramble append file_7 "hello" --lock files',
+    './measure | bramble append readings --lines',
+    'bramble append readings --text --idempotency-key january < january.csv',
+    'bramble read file_7 --json | bramble append copy --from-json',
+    'bramble lock files -- sh -c "date | bramble append file_7"',
+  ],
+  async run(context) {
+    const { positionals } = context;
+    const log = positionals[0] as string;
+    const fence = readFence(context);
+    const format = readLineFormat(context);
+    if (format !== null) {
+      const { appendLines } = await import('../transfer/append-lines.ts');
+      return appendLines(context, log, fence, format);
+    }
+    const data =
+      positionals[1] === undefined
+        ? await readInput(context, RECORD_BYTES_MAX)
+        : rawArgumentBytes(positionals[1]);
+    if (data.length < RECORD_BYTES_MIN || data.length > RECORD_BYTES_MAX) {
+      throw wrongUsage(
+        `Cannot append to "${log}": the record has ${data.length > RECORD_BYTES_MAX ? 'more than 1 MiB' : 'no bytes'}; ` +
+          'a record is 1 byte to 1 MiB',
+      );
+    }
+    return withClient(context, async (client) => {
+      const result = await withFence(context, client, fence, (options) => client.append(log, data, options));
+      await printPosition(context, { log, offset: result.offset }, result.offset);
+    });
+  },
+};
+
+/** Returns null if the command appends one record. */
+function readLineFormat({ settings, positionals }: Context): LineFormat | null {
+  const hasText = positionals[1] !== undefined;
+  if (settings.switch('text')) {
+    if (!hasText && !settings.switch('from-json')) return 'text';
+    throw wrongUsage(
+      'bramble append: --text reads lines from stdin, so it takes neither TEXT nor --from-json',
+    );
+  }
+  // The others take precedence over BRAMBLE_LINES in the environment. Only --lines on the command line conflicts.
+  const hasLinesFlag = settings.source('lines') === 'flag';
+  if (settings.switch('from-json')) {
+    if (!hasText && !hasLinesFlag) return 'json';
+    throw wrongUsage('bramble append: --from-json, --lines and TEXT are mutually exclusive');
+  }
+  if (settings.switch('lines') && !hasText) return 'lines';
+  if (hasLinesFlag) throw wrongUsage('bramble append: --lines and TEXT are mutually exclusive');
+  return null;
+}
