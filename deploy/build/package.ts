@@ -7,9 +7,10 @@ import { gzipSync } from 'node:zlib';
 import { ALL_COMMANDS } from '../../bin/commands.ts';
 import { shellFiles } from '../../cli/manual/shell-files.ts';
 import { copyrightText } from './copyright.ts';
-import { type Entry, encodeDeb, TIMESTAMP } from './deb.ts';
+import { encodeDeb } from './deb.ts';
 import type { Architecture } from './node-binary.ts';
 import { ROOT } from './places.ts';
+import { type Entry, TIMESTAMP } from './tar.ts';
 
 export const DEBIAN_NAMES: Readonly<Record<Architecture, string>> = { arm64: 'arm64', x64: 'amd64' };
 

@@ -8,9 +8,9 @@ import * as fs from 'node:fs';
 import { basename, join } from 'node:path';
 import { promisify } from 'node:util';
 import { findProgram, programPath } from '#core/node/programs.ts';
-import type { Entry } from '../build/deb.ts';
 import type { Architecture } from '../build/node-binary.ts';
 import { CACHE } from '../build/places.ts';
+import type { Entry } from '../build/tar.ts';
 
 const SUITE = 'bookworm';
 

@@ -10,8 +10,9 @@ import { promisify } from 'node:util';
 import { gzip } from 'node:zlib';
 import type { Identity } from '../build/bundle.ts';
 import { ARCHITECTURES, type Architecture } from '../build/node-binary.ts';
+import { TIMESTAMP, tarArchive } from '../build/tar.ts';
 import { PLATFORMS } from './base.ts';
-import { imageLayers, TIMESTAMP, tarArchive } from './layers.ts';
+import { imageLayers } from './layers.ts';
 import { imageSettings } from './settings.ts';
 
 export { canBuildImage } from './base.ts';

@@ -2,19 +2,11 @@
 
 import { readdirSync, readFileSync, statSync } from 'node:fs';
 import { join } from 'node:path';
-import { Header } from 'tar/header';
 import { copyrightText } from '../build/copyright.ts';
-import type { Entry } from '../build/deb.ts';
 import type { Architecture } from '../build/node-binary.ts';
+import { type Entry, tarArchive } from '../build/tar.ts';
 import { baseEntries } from './base.ts';
 
-/** The path of a directory ends with a slash. `owner` is the user and group id, by default root's. */
-export interface OwnedEntry extends Entry {
-  readonly owner?: number;
-}
-
-export const TIMESTAMP = new Date('2026-01-01T00:00:00Z');
-const TAR_BLOCK_BYTES = 512;
 const USER_ID = 65532;
 
 /** Docker gives a new volume the owner of its mount point in the image, so these must belong to the user. */
@@ -45,7 +37,7 @@ export async function imageLayers(architecture: Architecture, program: string): 
   return [base, bramble].map((entries) => tarArchive(withParents(entries)));
 }
 
-function withParents(entries: readonly OwnedEntry[]): OwnedEntry[] {
+function withParents(entries: readonly Entry[]): Entry[] {
   const parents = entries.flatMap(({ path }) =>
     [...path.matchAll(/\/(?!$)/g)].map(({ index }) => path.slice(0, index + 1)),
   );
@@ -59,25 +51,4 @@ export function filesUnder(root: string, path: string): string[] {
   return readdirSync(join(root, path))
     .sort()
     .flatMap((name) => filesUnder(root, join(path, name)));
-}
-
-export function tarArchive(entries: readonly OwnedEntry[]): Buffer {
-  return Buffer.concat([...entries.flatMap(tarRecord), Buffer.alloc(2 * TAR_BLOCK_BYTES)]);
-}
-
-function tarRecord({ path, mode, content, linkTarget, owner = 0 }: OwnedEntry): Buffer[] {
-  const header = Buffer.alloc(TAR_BLOCK_BYTES);
-  const size = content?.length ?? 0;
-  const needsPax = new Header({
-    path,
-    type: linkTarget !== undefined ? 'SymbolicLink' : content !== undefined ? 'File' : 'Directory',
-    linkpath: linkTarget ?? '',
-    mode,
-    size,
-    mtime: TIMESTAMP,
-    uid: owner,
-    gid: owner,
-  }).encode(header);
-  if (needsPax) throw new Error(`Cannot archive ${path}: the path is too long`);
-  return [header, content ?? Buffer.alloc(0), Buffer.alloc(-size & (TAR_BLOCK_BYTES - 1))];
 }

@@ -5,8 +5,9 @@ import { dirname, join } from 'node:path';
 import { gzipSync } from 'node:zlib';
 import { parseDocument } from 'yaml';
 import { ROOT } from '../build/places.ts';
+import { tarArchive } from '../build/tar.ts';
 import { LOCAL_REPOSITORY } from '../container/image.ts';
-import { filesUnder, tarArchive } from '../container/layers.ts';
+import { filesUnder } from '../container/layers.ts';
 
 export const CHART = join(import.meta.dirname, 'bramble');
 
