@@ -20,7 +20,6 @@ import type { Operation } from '../state-machine/commands.ts';
 import type { Endpoint } from '../transport/interface.ts';
 import { Client } from './client.ts';
 import type { LockHandle } from './lock/lock.ts';
-import { isWellFormed } from './options/arguments.ts';
 import { COURSEWORK_BACKOFF } from './request/backoff.ts';
 import { Channel } from './request/channel.ts';
 import { LeaderTracker, type ServerAddresses } from './request/leader-tracker.ts';
@@ -102,7 +101,7 @@ export class RpcCalls {
 
   append(name: string, data: string | Uint8Array): Promise<Code> {
     return this.#call('', async () => {
-      if (typeof data === 'string' && !isWellFormed(data)) {
+      if (typeof data === 'string' && !data.isWellFormed()) {
         throw new UsageError(`Cannot append to "${name}": the string has a lone surrogate`, 'bad-value');
       }
       const bytes = typeof data === 'string' ? utf8(data) : data;

@@ -114,14 +114,6 @@ export function checkFunction(value: unknown, label: string, action: string): vo
   throw new UsageError(`${action}: ${label} is not a function`);
 }
 
-/** Half of a surrogate pair without the other half. ECMAScript's isWellFormed is missing in older runtimes. */
-const LONE_SURROGATE = /[\ud800-\udbff](?![\udc00-\udfff])|(?<![\ud800-\udbff])[\udc00-\udfff]/;
-
-/** False if the string cannot be encoded as UTF-8 without loss. */
-export function isWellFormed(text: string): boolean {
-  return !LONE_SURROGATE.test(text);
-}
-
 export function checkSignal(signal: AbortSignal | undefined, action: string): void {
   if (signal === undefined || signal === null || typeof signal.throwIfAborted === 'function') return;
   throw new UsageError(`${action}: signal is not an AbortSignal`);
@@ -139,7 +131,7 @@ export function checkValue(value: string, action: string): void {
   const problem =
     typeof value !== 'string'
       ? 'is not a string'
-      : !isWellFormed(value)
+      : !value.isWellFormed()
         ? 'has a lone surrogate, which UTF-8 cannot encode'
         : utf8(value).length > VALUE_BYTES_MAX
           ? `has ${utf8(value).length} bytes, more than ${VALUE_BYTES_MAX}`
@@ -149,7 +141,7 @@ export function checkValue(value: string, action: string): void {
 
 /** Checks a record and returns its bytes. */
 export function encodeRecord(data: string | Uint8Array, action: string): Uint8Array {
-  if (typeof data === 'string' && !isWellFormed(data)) {
+  if (typeof data === 'string' && !data.isWellFormed()) {
     throw new UsageError(
       `${action}: the string has a lone surrogate, which UTF-8 cannot encode; pass a Uint8Array`,
       'bad-value',
