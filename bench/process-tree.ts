@@ -1,6 +1,7 @@
 // The CPU time of whole process trees, from /proc: of a daemon with its helpers, and of everything beside the benchmark.
 
-import { readdirSync, readFileSync } from 'node:fs';
+import { readdirSync } from 'node:fs';
+import { readProcessStat } from '../host/linux/process-stat.ts';
 
 /** The parent of all kernel threads. They do the benchmark's own disk and network work. */
 const KERNEL_PID = 2;
@@ -15,21 +16,8 @@ export interface ProcessTime {
 
 export function readProcesses(): ProcessTime[] {
   return readdirSync('/proc').flatMap((name) => {
-    try {
-      if (!/^\d+$/.test(name)) return [];
-      const stat = readFileSync(`/proc/${name}/stat`, 'utf8');
-      const fields = stat.slice(stat.lastIndexOf(')') + 2).split(' ');
-      const seconds = (at: number): number => (Number(fields[at]) + Number(fields[at + 1])) / 100;
-      return {
-        pid: Number(name),
-        parent: Number(fields[1]),
-        cpuSeconds: seconds(11),
-        childrenCpuSeconds: seconds(13),
-      };
-    } catch {
-      // The process has ended meanwhile.
-      return [];
-    }
+    const stat = /^\d+$/.test(name) ? readProcessStat(name) : null;
+    return stat === null ? [] : { ...stat, pid: Number(name) };
   });
 }
 

@@ -5,6 +5,7 @@ import { once } from 'node:events';
 import { readdirSync, readFileSync } from 'node:fs';
 import { createInterface, type Interface } from 'node:readline';
 import { programPath } from '#core/node/programs.ts';
+import { readProcessStat } from '../host/linux/process-stat.ts';
 import { stopProcess } from '../lab/local/servers.ts';
 
 export interface Program {
@@ -63,12 +64,10 @@ export interface Usage {
 }
 
 export function readUsage({ pid }: Pick<ChildProcess, 'pid'>): Usage {
-  const stat = readFileSync(`/proc/${pid}/stat`, 'utf8');
-  const fields = stat.slice(stat.lastIndexOf(')') + 2).split(' ');
   const io = readFileSync(`/proc/${pid}/io`, 'utf8');
   const status = readFileSync(`/proc/${pid}/status`, 'utf8');
   return {
-    cpuSeconds: (Number(fields[11]) + Number(fields[12])) / 100,
+    cpuSeconds: readProcessStat(pid as number)?.cpuSeconds ?? Number.NaN,
     writtenBytes: Number(/^write_bytes: (\d+)/m.exec(io)?.[1] ?? 0),
     residentBytes: Number(/^VmRSS:\s+(\d+) kB/m.exec(status)?.[1] ?? 0) * 1_024,
     wakeUps: sumOfThreads(pid, 'status', /^voluntary_ctxt_switches:\s+(\d+)/m),

@@ -1,5 +1,6 @@
 /** Decides whether the server's disk is read-only. A server exits at its first write there, and cannot start again. */
 
+import { parseMounts } from '../../host/linux/mounts.ts';
 import type { StatusMetrics } from './status-metrics.ts';
 
 /** `metrics` are the last ones that the server has reported. */
@@ -14,13 +15,10 @@ export const isDiskReadOnly = (
  * sandbox makes every mount read-only. From Linux 6.15, ext4 says `rw,…,emergency_ro` after an error.
  */
 export function isMountedReadOnly(path: string, mountInfo: string): boolean {
-  let best = { mountPoint: '', options: '' };
-  for (const line of mountInfo.split('\n')) {
-    const fields = line.split(' ');
-    const mountPoint = fields[4] ?? '';
-    const holdsPath = mountPoint === '/' || `${path}/`.startsWith(`${mountPoint}/`);
-    if (mountPoint !== '' && holdsPath && mountPoint.length >= best.mountPoint.length)
-      best = { mountPoint, options: fields.at(-1) ?? '' };
+  let best = { mountPoint: '', options: [] as readonly string[] };
+  for (const mount of parseMounts(mountInfo)) {
+    const holdsPath = mount.mountPoint === '/' || `${path}/`.startsWith(`${mount.mountPoint}/`);
+    if (holdsPath && mount.mountPoint.length >= best.mountPoint.length) best = mount;
   }
-  return /(^|,)(ro|emergency_ro|shutdown)(,|$)/.test(best.options);
+  return best.options.some((option) => ['ro', 'emergency_ro', 'shutdown'].includes(option));
 }

@@ -2,22 +2,13 @@
  * Determines whether the kernel can inject network faults into the local server's traffic, and on which devices.
  */
 
-import { readFile } from 'node:fs/promises';
 import type { ServerStatus } from 'bramble';
 import { CLIENTS } from '../../core/base/faults.ts';
+import { hasCapability } from '../../host/linux/capabilities.ts';
 import { StatusMetrics } from '../collectors/status-metrics.ts';
 import type { NetworkTarget, PeerAddresses } from './guard-protocol.ts';
 import { deviceWith, isLocalAddress, isLoopback, routeDevice } from './local-address.ts';
 import { isEndpoint } from './plan/route.ts';
-
-/** The number of this capability; see capabilities(7). */
-const CAP_NET_ADMIN = 12n;
-
-async function mayChangeNetwork(): Promise<boolean> {
-  const status = await readFile('/proc/self/status', 'latin1').catch(() => '');
-  const effective = /^CapEff:\s*([0-9a-f]+)$/m.exec(status)?.[1] ?? '0';
-  return ((BigInt(`0x${effective}`) >> CAP_NET_ADMIN) & 1n) === 1n;
-}
 
 /** Returns the addresses of a server's peers, or undefined if it knows no peer. */
 export function peerAddresses(status: ServerStatus | null): PeerAddresses | undefined {
@@ -46,7 +37,7 @@ export async function kernelTarget(
   const others = status.members.filter(({ id }) => id !== status.node);
   // A single server has clients too.
   const addresses = peerAddresses(status) ?? (clients ? { peers: {} } : undefined);
-  if (own === undefined || addresses === undefined || !(await mayChangeNetwork())) return null;
+  if (own === undefined || addresses === undefined || !hasCapability('CAP_NET_ADMIN')) return null;
   if (
     !isLocalAddress(own.address) ||
     isLoopback(own.address) ||

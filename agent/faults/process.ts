@@ -13,6 +13,7 @@ import process from 'node:process';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { promisify } from 'node:util';
 import { nodeClock } from '../../core/node/clock.ts';
+import { readProcessStat } from '../../host/linux/process-stat.ts';
 import { bootId } from '../../host/process/boot-id.ts';
 
 const HOLD_FILE = 'hold.json';
@@ -89,8 +90,8 @@ export async function isStopped(pid: number): Promise<boolean | null> {
       const { stdout } = await execute('ps', ['-o', 'stat=', '-p', String(pid)]);
       return stdout.trim().startsWith('T');
     }
-    const stat = await readFile(`/proc/${pid}/stat`, 'latin1');
-    return stat.slice(stat.lastIndexOf(')') + 2, stat.lastIndexOf(')') + 3) === 'T';
+    const stat = readProcessStat(pid);
+    return stat === null ? null : stat.state === 'T';
   } catch {
     return null;
   }

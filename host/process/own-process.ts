@@ -3,8 +3,9 @@
  * stops or kills the server. A pid alone is not enough: pids are reused, and differ between containers.
  */
 
-import { readFileSync, readlinkSync } from 'node:fs';
+import { readlinkSync } from 'node:fs';
 import process from 'node:process';
+import { readProcessStat } from '../linux/process-stat.ts';
 import { PARENT_PIPE_VARIABLE } from './parent-pipe.ts';
 
 /**
@@ -12,14 +13,7 @@ import { PARENT_PIPE_VARIABLE } from './parent-pipe.ts';
  * exist or the system does not report it.
  */
 export function startOfProcess(pid: number | 'self'): number | null {
-  try {
-    const stat = readFileSync(`/proc/${pid}/stat`, 'latin1');
-    // The command name is in parentheses, and may itself contain spaces and parentheses.
-    const fields = stat.slice(stat.lastIndexOf(')') + 2).split(' ');
-    return Number(fields[19]);
-  } catch {
-    return null;
-  }
+  return readProcessStat(pid)?.startedAtTicks ?? null;
 }
 
 /** Returns the namespace to which this process's id belongs (pid_namespaces(7)); null if the system has none. */

@@ -1,19 +1,20 @@
 /** Finds the units that still run a program which an upgrade has replaced. The package restarts none by itself. */
 
 import { readlink } from 'node:fs/promises';
+import { parseUnitProperties, showArguments } from '../../host/linux/unit-properties.ts';
 import { shellWord } from '../../host/parsing/paths.ts';
 import { tryTool } from '../../host/process/system-tool.ts';
 import { type Finding, warning } from './finding.ts';
 
 const SYSTEMCTL_TIMEOUT_MS = 2_000;
+const PROPERTIES = ['Id', 'MainPID'] as const;
 
 /** Only root can see which program another user's process runs. */
 export async function checkReplacedProgram(): Promise<Finding[]> {
-  const args = ['show', '--property=Id,MainPID', '--', 'bramble*.service'];
+  const args = showArguments(PROPERTIES, ['bramble*.service']);
   const { stdout } = await tryTool('systemctl', args, SYSTEMCTL_TIMEOUT_MS);
   const units: string[] = [];
-  for (const block of stdout.split('\n\n')) {
-    const { Id = '', MainPID } = Object.fromEntries(block.split('\n').map((line) => line.split('=')));
+  for (const { Id, MainPID } of parseUnitProperties(stdout, PROPERTIES)) {
     const program = await readlink(`/proc/${MainPID}/exe`).catch(() => '');
     if (program.endsWith('/bramble (deleted)')) units.push(Id.replace(/\.service$/, ''));
   }

@@ -4,6 +4,7 @@ import { readFileSync } from 'node:fs';
 import { basename } from 'node:path';
 import { parseEnvironmentFile, splitCommandLine } from '../../host/installation/environment-file.ts';
 import { readArguments } from '../../host/installation/exec-start.ts';
+import { parseUnitProperties, showArguments } from '../../host/linux/unit-properties.ts';
 import { runTool } from '../../host/process/system-tool.ts';
 
 export interface Variable {
@@ -64,9 +65,8 @@ function readVariables(unitFiles: readonly string[], environmentFiles: readonly 
 
 /** `shown` is the output of `systemctl show`. A unit counts if it runs, is enabled, or has a timer or another trigger. */
 export function parseInstalledUnits(shown: string): InstalledUnit[] {
-  return shown.split('\n\n').flatMap((block) => {
-    const values = (property: string): string[] =>
-      [...block.matchAll(new RegExp(`^${property}=(.+)`, 'gm'))].map((match) => match[1] as string);
+  return parseUnitProperties(shown, PROPERTIES).flatMap((properties) => {
+    const values = (property: string): string[] => properties[property]?.match(/.+/g) ?? [];
     const value = (property: string): string => values(property).at(-1) ?? '';
     const isInUse =
       ['active', 'activating'].includes(value('ActiveState')) ||
@@ -88,13 +88,6 @@ export function parseInstalledUnits(shown: string): InstalledUnit[] {
 }
 
 export async function readInstalledUnits(): Promise<InstalledUnit[]> {
-  const shown = await runTool(
-    'systemctl',
-    'show',
-    '--all',
-    `--property=${PROPERTIES.join()}`,
-    '--',
-    '*.service',
-  );
+  const shown = await runTool('systemctl', '--all', ...showArguments(PROPERTIES, ['*.service']));
   return parseInstalledUnits(shown).sort((a, b) => (a.id < b.id ? -1 : 1));
 }

@@ -6,19 +6,18 @@
  */
 
 import { once } from 'node:events';
-import { readFileSync } from 'node:fs';
 import { createServer } from 'node:net';
 import { hostname, release } from 'node:os';
 import process from 'node:process';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { nodeClock } from '../../core/node/clock.ts';
+import { hasCapability } from '../../host/linux/capabilities.ts';
 import { badConfiguration } from '../../host/process/exit.ts';
 import { EXIT_AFTER_KILL_MS_MAX, signalProcess } from '../job/job-guard.ts';
 import { type ListedProcess, listCgroupProcesses } from '../job/job-processes.ts';
 import { ContainerError, type ContainerState, Engine } from './engine.ts';
 
 const POLL_MS = 20;
-const CAP_KILL = 5n;
 
 export interface StopOptions {
   readonly id: string;
@@ -45,7 +44,7 @@ export class Container {
     try {
       if (process.platform !== 'linux') throw new ContainerError('--container needs Linux');
       this.engine = new Engine(dockerHost);
-      if (!mayKillAnyProcess())
+      if (!hasCapability('CAP_KILL'))
         throw new ContainerError('only root could kill it if the engine hangs, so run bramble with sudo');
     } catch (error) {
       this.refuse(error);
@@ -136,9 +135,4 @@ export function killProcesses(id: string): ListedProcess[] {
   const processes = listCgroupProcesses(id);
   for (const { pid } of processes) signalProcess(pid, 'SIGKILL');
   return processes;
-}
-
-function mayKillAnyProcess(): boolean {
-  const capabilities = /^CapEff:\s*(\w+)/m.exec(readFileSync('/proc/self/status', 'latin1'))?.[1] ?? '0';
-  return ((BigInt(`0x${capabilities}`) >> CAP_KILL) & 1n) === 1n;
 }

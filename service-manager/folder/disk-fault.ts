@@ -6,6 +6,7 @@
 import { readFileSync, realpathSync } from 'node:fs';
 import { access, constants, open, stat } from 'node:fs/promises';
 import { basename } from 'node:path';
+import { deviceNumbers, type Mount, readMounts } from '../../host/linux/mounts.ts';
 import type { DiskFault } from '../records/disk-faults.ts';
 import { STATE_FOLDER } from './exclusions.ts';
 import { codeOf } from './file-calls.ts';
@@ -20,18 +21,9 @@ const FAULTS: Readonly<Record<string, DiskFault>> = { EROFS: 'read-only', EIO: '
 /** For each device, the number of errors after which it has still accepted a write. */
 const survivedErrors = new Map<bigint, string>();
 
-/** `device` is encoded as by makedev(3). */
-const numbersOf = (device: bigint): string =>
-  `${(device >> 8n) & 0xfffn}:${(device & 0xffn) | ((device >> 12n) & 0xfff00n)}`;
-
-/**
- * From Linux 6.15, ext4 stays mounted `rw` after an error, and only its options tell. `mountInfo` is the text of
- * proc_pid_mountinfo(5).
- */
-export function findMountFault(device: bigint, mountInfo: string): DiskFault | null {
-  const options = new RegExp(`^\\d+ \\d+ ${numbersOf(device)} .* (\\S+)$`, 'm')
-    .exec(mountInfo)?.[1]
-    ?.split(',');
+/** From Linux 6.15, ext4 stays mounted `rw` after an error, and only its options tell. */
+export function findMountFault(device: bigint, mounts: readonly Mount[]): DiskFault | null {
+  const options = mounts.find((mount) => mount.device === deviceNumbers(device))?.options;
   if (options?.includes('shutdown')) return 'io-errors';
   return options?.includes('emergency_ro') ? 'read-only' : null;
 }
@@ -53,7 +45,7 @@ async function useDisk(path: string): Promise<void> {
 
 /** Later versions of Linux 6.1 refuse only writes. The count alone proves nothing, because it lasts until a repair. */
 async function writeAfterError(path: string, device: bigint): Promise<void> {
-  const name = basename(realpathSync(`/sys/dev/block/${numbersOf(device)}`));
+  const name = basename(realpathSync(`/sys/dev/block/${deviceNumbers(device)}`));
   const errors = readFileSync(`/sys/fs/ext4/${name}/errors_count`, 'latin1').trim();
   if (errors === (survivedErrors.get(device) ?? '0')) return;
   await (await open(path, O_TMPFILE | O_WRONLY, 0o600)).close();
@@ -65,7 +57,7 @@ export async function findDiskFault(path: string): Promise<DiskFault | null> {
   const tests: Promise<DiskFault | null>[] = [
     useDisk(path).then(() => null),
     access(path, W_OK).then(() => null),
-    device.then((dev) => findMountFault(dev, readFileSync('/proc/self/mountinfo', 'latin1'))),
+    device.then((dev) => findMountFault(dev, readMounts())),
     device.then((dev) => writeAfterError(path, dev)).then(() => null),
   ];
   const faults = await Promise.all(

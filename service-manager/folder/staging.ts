@@ -8,8 +8,9 @@
  */
 
 import { hash } from 'node:crypto';
-import { chmod, type FileHandle, mkdir, open, readFile, symlink, unlink } from 'node:fs/promises';
+import { chmod, type FileHandle, mkdir, open, symlink, unlink } from 'node:fs/promises';
 import process from 'node:process';
+import { readMounts } from '../../host/linux/mounts.ts';
 import { STATE_FOLDER } from './exclusions.ts';
 import { callEach, forEach, tryEach } from './file-calls.ts';
 import { BATCH_BYTES, CHUNK_BYTES, type Entry, ROOT, type Saved } from './format.ts';
@@ -23,16 +24,11 @@ export const STAGING = `${STATE_FOLDER}/incoming`;
 const NOT_PERMITTED = ['EPERM', 'EINVAL', 'ENOTSUP'];
 
 /** Only this list shows a bind mount, which has the device of the files around it. It is empty outside Linux. */
-async function listMountPoints(): Promise<string[]> {
-  const mounts = await readFile('/proc/self/mountinfo', 'utf8').catch(() => '');
-  return [...mounts.matchAll(/^(?:[^ ]+ ){4}([^ ]+)/gm)].map(([, path = '']) =>
-    path.replace(/\\([0-7]{3})/g, (_, code: string) => String.fromCharCode(Number.parseInt(code, 8))),
-  );
-}
+const listMountPoints = (): string[] => readMounts().map(({ mountPoint }) => mountPoint);
 
 /** Deletes one of bramble's own folders. Unlike `rm`, it also deletes the content of a read-only folder. */
 export async function removeTree(folder: LocalFolder, path: string): Promise<void> {
-  const mount = (await listMountPoints()).find((point) => `${point}/`.startsWith(`${folder.at(path)}/`));
+  const mount = listMountPoints().find((point) => `${point}/`.startsWith(`${folder.at(path)}/`));
   if (mount !== undefined) throw new Error(`${JSON.stringify(mount)} is a mount point`);
   const folders: string[] = [];
   const others: string[] = [];

@@ -18,6 +18,7 @@ import {
 } from 'node:fs';
 import { join } from 'node:path';
 import process from 'node:process';
+import { readMounts } from '../../host/linux/mounts.ts';
 
 const CGROUP_NAME_PREFIX = 'bramble-';
 
@@ -80,9 +81,9 @@ function moveProcess(pid: number, directory: string): void {
 /** Returns this process's directory in the cgroup v2 hierarchy, which may be mounted alongside v1. */
 function ownCgroup(): string | null {
   const path = /^0::(\/.*)$/m.exec(readFileSync('/proc/self/cgroup', 'utf8'))?.[1];
-  const mount = /^(?:\S+ ){3}(\S+) (\S+) .* - cgroup2 /m.exec(readFileSync('/proc/self/mountinfo', 'utf8'));
-  if (path === undefined || mount === null || path.startsWith('/..')) return null;
-  const [, root = '/', mountPoint = ''] = mount;
+  const mount = readMounts().find(({ type }) => type === 'cgroup2');
+  if (path === undefined || mount === undefined || path.startsWith('/..')) return null;
+  const { root, mountPoint } = mount;
   if (root !== '/' && !path.startsWith(root)) return null;
   return join(mountPoint, root === '/' ? path : path.slice(root.length));
 }

@@ -11,6 +11,7 @@ import { spawnSync } from 'node:child_process';
 import { existsSync, readdirSync, readFileSync } from 'node:fs';
 import { basename } from 'node:path';
 import process from 'node:process';
+import { type ProcessStat, readProcessStat } from '../../host/linux/process-stat.ts';
 
 export interface ListedProcess {
   readonly pid: number;
@@ -130,20 +131,11 @@ export function runsAsOtherUser(pid: number): boolean {
   }
 }
 
-interface Stat {
-  readonly state: string;
-  readonly name: string;
-  readonly parent: number;
-  readonly group: number;
-  readonly session: number;
-  readonly startedAtTicks: number;
-}
-
 function scanProc({ jobId, wrapper }: JobIdentity, narrow: PidFilter): ProcessInfo[] {
   const wrapperStat = readStat(wrapper);
   // If the wrapper has exited, the caller is the watcher, which is also older than CMD.
   const earliestStartTicks = (wrapperStat ?? readStat(process.pid))?.startedAtTicks ?? 0;
-  const classify = ({ group, session }: Stat): JobProcess['scope'] => {
+  const classify = ({ group, session }: ProcessStat): JobProcess['scope'] => {
     if (group === wrapperStat?.group) return 'group';
     return session === wrapperStat?.session ? 'session' : 'detached';
   };
@@ -168,26 +160,10 @@ function fileContains(path: string, id: string): boolean {
   }
 }
 
-/** Parses proc_pid_stat(5). The command name is in parentheses, and may itself contain parentheses. */
-export function readStat(pid: number | string): Stat | null {
-  let text: string;
-  try {
-    text = readFileSync(`/proc/${pid}/stat`, 'latin1');
-  } catch {
-    return null;
-  }
-  const nameEnd = text.lastIndexOf(')');
-  const fields = text.slice(nameEnd + 2).split(' ');
-  const [state = 'X', parent, group, session] = fields;
-  if (state === 'Z' || state === 'X') return null;
-  return {
-    state,
-    name: text.slice(text.indexOf('(') + 1, nameEnd),
-    parent: Number(parent),
-    group: Number(group),
-    session: Number(session),
-    startedAtTicks: Number(fields[19]),
-  };
+/** Null also for a process that has exited, and whose parent has not collected it yet. */
+function readStat(pid: number | string): ProcessStat | null {
+  const stat = readProcessStat(pid);
+  return stat?.state === 'Z' || stat?.state === 'X' ? null : stat;
 }
 
 /** Uses POSIX's columns, and BSD's -E, which shows the environment after the command. */

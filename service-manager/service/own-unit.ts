@@ -1,26 +1,23 @@
 /** The systemd unit in which this process runs. */
 
-import { existsSync, lstatSync, readFileSync, realpathSync, statSync } from 'node:fs';
+import { existsSync, lstatSync, realpathSync, statSync } from 'node:fs';
 import process from 'node:process';
 import { CONFIG_FOLDER } from '../../host/installation/paths.ts';
+import { readMounts } from '../../host/linux/mounts.ts';
+import { readProcessStat } from '../../host/linux/process-stat.ts';
 import { tryTool } from '../../host/process/system-tool.ts';
-import { readStat } from '../job/job-processes.ts';
 import { ENABLED_UNITS } from '../status/units.ts';
 import { parseTimeSpan } from '../systemd/time-span.ts';
 
 const SYSTEMCTL_TIMEOUT_MS = 5_000;
 /** In hundredths of a second. A boot may wait two minutes for the network before it starts the unit. */
 const BOOT_TICKS_MAX = 18_000;
-const MOUNTS = '/proc/self/mountinfo';
 
 /** What is mounted at `path`. That changes when someone renames or deletes the folder behind a bind mount. */
 function readMountsAt(path: string | undefined): string {
-  if (path === undefined || !existsSync(MOUNTS)) return '';
-  const mounts = readFileSync(MOUNTS, 'utf8')
-    .split('\n')
-    .map((line) => line.split(' '));
-  const escaped = path.replaceAll('\\', '\\134').replaceAll(' ', '\\040');
-  return mounts.flatMap(([, , device, root, point]) => (point === escaped ? `${device} ${root}` : [])).join();
+  return readMounts()
+    .flatMap(({ device, root, mountPoint }) => (mountPoint === path ? `${device} ${root}` : []))
+    .join();
 }
 
 export class OwnUnit {
@@ -44,7 +41,7 @@ export class OwnUnit {
   /** It goes by the start of process 1, because a container has its host's uptime. */
   get hasJustBooted(): boolean {
     const [first = 0, own = Number.POSITIVE_INFINITY] = [1, process.pid].map(
-      (pid) => readStat(pid)?.startedAtTicks,
+      (pid) => readProcessStat(pid)?.startedAtTicks,
     );
     return own - first < BOOT_TICKS_MAX;
   }

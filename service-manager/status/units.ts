@@ -13,6 +13,7 @@ import { parseValue } from '../../core/client/recipes/layout.ts';
 import { flagsOf, readArguments } from '../../host/installation/exec-start.ts';
 import { NodeConfig } from '../../host/installation/node-config.ts';
 import { CONFIG_FOLDER } from '../../host/installation/paths.ts';
+import { parseUnitProperties, showArguments } from '../../host/linux/unit-properties.ts';
 import { tryTool } from '../../host/process/system-tool.ts';
 import { type RescueRecord, rescuePath } from '../records/by-hand.ts';
 import { aliasOf, lockOf, type NamedService } from '../records/names.ts';
@@ -26,7 +27,15 @@ const REASON_CHARACTERS_MAX = 200;
 /** A unit that keeps failing runs for a moment after each restart, which must not end its alert. */
 const RESTARTS_MIN = 2;
 const RESTARTED_US = 15_000_000;
-const PROPERTIES = 'Id,ActiveState,SubState,Result,ExecMainStatus,NRestarts,ExecMainStartTimestampMonotonic';
+const PROPERTIES = [
+  'Id',
+  'ActiveState',
+  'SubState',
+  'Result',
+  'ExecMainStatus',
+  'NRestarts',
+  'ExecMainStartTimestampMonotonic',
+] as const;
 
 export type UnitStatus = Pick<Unit, 'state' | 'reason' | 'isRestarting'>;
 
@@ -36,10 +45,9 @@ export function parseUnits(
   nowUs = Number(process.hrtime.bigint() / 1_000n),
 ): Map<string, UnitStatus> {
   const units = new Map<string, UnitStatus>();
-  for (const block of text.split('\n\n')) {
-    const properties = Object.fromEntries(block.split('\n').map((line) => line.split('=')));
-    const { Id, ActiveState, SubState = '', Result, ExecMainStatus } = properties;
-    if (Id === undefined) continue;
+  for (const properties of parseUnitProperties(text, PROPERTIES)) {
+    const { Id, ActiveState, SubState, Result, ExecMainStatus } = properties;
+    if (Id === '') continue;
     const causes: Readonly<Record<string, string>> = {
       'exit-code': `exited with ${ExecMainStatus}${['2', '78'].includes(ExecMainStatus) ? ' (bad configuration)' : ''}`,
       signal: `killed by signal ${ExecMainStatus}`,
@@ -62,7 +70,7 @@ export function parseUnits(
 
 /** `names` may be patterns. The result is empty if systemd does not respond. */
 export async function showUnits(names: readonly string[]): Promise<Map<string, UnitStatus>> {
-  const args = ['show', `--property=${PROPERTIES}`, '--', ...names];
+  const args = showArguments(PROPERTIES, names);
   const { stdout, problem } = await tryTool('systemctl', args, SYSTEMCTL_TIMEOUT_MS);
   return parseUnits(problem === null ? stdout : '');
 }

@@ -1,6 +1,7 @@
 /** Reads what systemd knows of a service, and decides whether bramble could stop that service in every case. */
 
 import { basename } from 'node:path';
+import { parseUnitProperties, showArguments, type UnitProperties } from '../../host/linux/unit-properties.ts';
 import { tryTool } from '../../host/process/system-tool.ts';
 import { findDaemonClient } from '../job/daemon-clients.ts';
 
@@ -28,8 +29,7 @@ const PROPERTIES = [
   ...(['ExecMainCode', 'ExecMainStatus', 'InvocationID', 'SubState', 'FreezerState'] as const),
 ];
 
-/** Each value is as `systemctl show` prints it, and empty if the unit lacks the property. */
-export type UnitState = Readonly<Record<(typeof PROPERTIES)[number], string>>;
+export type UnitState = UnitProperties<(typeof PROPERTIES)[number]>;
 
 /** Its message continues "Cannot run UNIT:". */
 export class UnitError extends Error {}
@@ -42,19 +42,15 @@ export async function systemctl(...args: readonly string[]): Promise<string> {
   return stdout;
 }
 
-export function parseUnitState(text: string): UnitState {
-  const lines = text.split('\n');
-  const read = (name: string): string =>
-    lines.flatMap((line) => (line.startsWith(`${name}=`) ? line.slice(name.length + 1) : [])).join('\n');
-  return Object.fromEntries(PROPERTIES.map((name) => [name, read(name)])) as UnitState;
-}
+export const parseUnitState = (text: string): UnitState =>
+  parseUnitProperties(text, PROPERTIES)[0] as UnitState;
 
 export async function readUnitState(name: string): Promise<UnitState> {
   if (/@(\.service)?$/.test(name))
     throw new UnitError(
       `it is a template. Name one instance of: systemctl list-units --all '${name.split('@')[0]}@*'`,
     );
-  return parseUnitState(await systemctl('show', `--property=${PROPERTIES.join()}`, '--', name));
+  return parseUnitState(await systemctl(...showArguments(PROPERTIES, [name])));
 }
 
 /** Whether the unit has stopped, and systemd has no plan to start it. */

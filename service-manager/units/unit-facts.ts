@@ -2,6 +2,7 @@
 
 import { readFile } from 'node:fs/promises';
 import { thisNode } from '../../host/installation/node-config.ts';
+import { parseUnitProperties, showArguments, type UnitProperties } from '../../host/linux/unit-properties.ts';
 import { runTool } from '../../host/process/system-tool.ts';
 import { countStarts, holderOf } from '../status/contest.ts';
 import type { Facts } from '../status/facts.ts';
@@ -28,7 +29,7 @@ const PROPERTIES = [
   'ExecMainStatus',
   'ExecMainStartTimestampMonotonic',
 ] as const;
-type Properties = Readonly<Record<(typeof PROPERTIES)[number], string>>;
+type Properties = UnitProperties<(typeof PROPERTIES)[number]>;
 
 const KINDS = { vip: 'address', failover: 'election', work: 'queue' } as const;
 const RESOURCES = ['unit', 'container', 'folder'] as const;
@@ -147,10 +148,9 @@ async function factsOf(id: UnitId, properties: Properties, cluster: Facts | null
 export async function readUnitFacts(cluster: Facts | null): Promise<UnitFacts[]> {
   const patterns = TEMPLATES.map((template) => ({ template, name: '*' }));
   const names = [...patterns, ...unitsWithSettings(), ...enabledUnits()].map(unitName);
-  const text = await runTool('systemctl', 'show', '--all', `--property=${PROPERTIES.join()}`, '--', ...names);
+  const text = await runTool('systemctl', '--all', ...showArguments(PROPERTIES, names));
   const units = new Map<string, UnitFacts>();
-  for (const block of text.split('\n\n')) {
-    const properties = Object.fromEntries(block.split('\n').map((line) => line.split('='))) as Properties;
+  for (const properties of parseUnitProperties(text, PROPERTIES)) {
     const [, prefix, name = ''] = /^bramble-(\w+)@(.+)\.service$/.exec(properties.Id) ?? [];
     const template = TEMPLATES.find((each) => each === prefix);
     if (template !== undefined && !units.has(properties.Id))

@@ -1,15 +1,13 @@
 /** A virtual address on a Linux network interface, through `ip` and iputils' `arping`. */
 
-import { readFileSync } from 'node:fs';
 import { networkInterfaces } from 'node:os';
 import process from 'node:process';
 import { findProgram } from '../../core/node/programs.ts';
+import { hasCapability } from '../../host/linux/capabilities.ts';
 import { badConfiguration, CommandError, EXIT } from '../../host/process/exit.ts';
 import { runTool, tryTool } from '../../host/process/system-tool.ts';
 import { IpBatch } from './ip-batch.ts';
 import { APPLY_MS, KERNEL_DELAY_MS, type KernelAddress } from './lifetime.ts';
-
-const CAP_NET_ADMIN = 1n << 12n;
 
 /** An entry of `ip -json -4 address`. */
 export interface Link {
@@ -33,8 +31,7 @@ export async function checkRequirements(): Promise<void> {
     throw badConfiguration(
       'bramble vip needs ip and iputils’ arping: sudo apt install iproute2 iputils-arping',
     );
-  const [, effective = '0'] = /^CapEff:\s*(\w+)/m.exec(readFileSync('/proc/self/status', 'utf8')) ?? [];
-  if ((BigInt(`0x${effective}`) & CAP_NET_ADMIN) === 0n)
+  if (!hasCapability('CAP_NET_ADMIN'))
     throw badConfiguration('bramble vip needs CAP_NET_ADMIN: run it with sudo, or as bramble-vip@.service');
 }
 

@@ -4,6 +4,7 @@ import test, { type ExecutionContext } from 'ava';
 import { UnreachableError, UsageError } from '#core/base/errors.ts';
 import { sleep } from '#core/base/ports.ts';
 import type { Client } from '#core/index.ts';
+import { parseMounts } from '#host/linux/mounts.ts';
 import { findMountFault } from '#service-manager/folder/disk-fault.ts';
 import { recordCrash } from '#service-manager/life-cycle/crashes.ts';
 import { ignoreRequestError } from '#service-manager/life-cycle/errors.ts';
@@ -144,6 +145,8 @@ test('only the options of the folder’s own file system count as a fault', (t) 
     '21 20 259:300 / /srv rw - ext4 /dev/nvme0n1p1 rw,errors=remount-ro,emergency_ro',
     '22 20 8:1 / /mnt rw - ext4 /dev/sda1 rw,shutdown',
   ].join('\n');
-  const faults = [0xb302n, 0x11032cn, 0x801n, 0x802n].map((device) => findMountFault(device, mountInfo));
+  const faults = [0xb302n, 0x11032cn, 0x801n, 0x802n].map((device) =>
+    findMountFault(device, parseMounts(mountInfo)),
+  );
   t.deepEqual(faults, [null, 'read-only', 'io-errors', null]);
 });
