@@ -1,8 +1,12 @@
 /** Decides what is wrong with a cluster. No IO, so that the agent, the commands and a browser can all run it. */
 
 import type { Facts } from './facts.ts';
-import { leadership } from './rules/cluster.ts';
-import type { Finding, Rule } from './rules/finding.ts';
+import { leadership, limits, tolerance, writes } from './rules/cluster.ts';
+import type { Cause, Finding, Rule } from './rules/finding.ts';
+import { cuts, delays, losses, wrongKeys } from './rules/network.ts';
+import { disks, faults, lag, machines, outages } from './rules/nodes.ts';
+import { backups, monitoring } from './rules/safeguards.ts';
+import { addresses, rescues, serviceRows, withoutMajority } from './rules/services.ts';
 import {
   CODES,
   type Code,
@@ -26,18 +30,20 @@ export interface Problem {
   /** The name of its alert, if it reaches that alert's threshold. */
   readonly alert?: string;
   /** The problem that explains this one, and replaces it in the lists. */
-  readonly cause?: Code;
+  readonly cause?: Cause;
 }
 
 /** A cause comes before its effects. */
-const RULES: readonly Rule[] = [leadership];
+const RULES: readonly Rule[] = [
+  wrongKeys, disks, machines, faults, outages, cuts, delays, losses, lag, leadership, writes, tolerance, limits,
+  addresses, rescues, withoutMajority, serviceRows, backups, monitoring];
 
 /** An owner pastes a remedy into a root shell, and the places come from agents that are not authenticated. */
 const asWord = (field: string, value: string): string =>
   /^\w[\w.:@-]{0,62}$/.test(value) ? value : field.toUpperCase();
 
 function problemOf(finding: Finding, cluster: string): Problem {
-  const { code, detail, text, remedy, cause, isBelowAlert, ...place } = finding;
+  const { code, detail, hint, text, remedy, cause, isBelowAlert, ...place } = finding;
   const row = PROBLEMS[code];
   const values = { ...place, cluster };
   const filled = (template: string): string => fill(template, (field) => values[field] ?? '');
@@ -48,7 +54,7 @@ function problemOf(finding: Finding, cluster: string): Problem {
     title: filled(row.title),
     where: filled(row.where),
     text: text ?? filled(row.sentence) + (detail ? `: ${detail}` : ''),
-    remedy: remedy ?? fill(row.remedy, (field) => asWord(field, values[field] ?? '')),
+    remedy: remedy ?? fill(row.remedy, (field) => asWord(field, values[field] ?? '')) + (hint ? `. ${hint}` : ''),
     ...(row.alert !== null && !isBelowAlert && { alert: row.alert.name }),
     ...(cause !== undefined && { cause }),
   };

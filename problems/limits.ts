@@ -1,5 +1,6 @@
 /** The thresholds of table.ts, which the rules apply. An `alert…` field is the higher threshold of the row's alert. */
 
+import { VALUE_BYTES_MAX } from '../core/base/limits.ts';
 import { DISK_STALLED_MS, WRITES_STALLED_MS } from '../core/base/timeouts.ts';
 import { CRASHES_MIN } from '../service-manager/status/ranking.ts';
 
@@ -16,6 +17,8 @@ export const LIMITS = {
   disk: { stalledMs: DISK_STALLED_MS, slowMs: 100, slowSyncs: 2, alertMs: 500, alertStalledMs: 5_000 },
   freeShare: 0.1,
   tableShare: 0.8,
+  /** A table of bytes is full once the largest entry no longer fits. */
+  entryBytes: VALUE_BYTES_MAX,
   celsius: 80,
   loopLagMs: 250,
   leaderChanges: 4,

@@ -182,7 +182,9 @@ const OF_CLUSTER = {
     sentence: 'the cluster will lose its quorum if one more server fails',
     remedy: 'repair the other nodes before you stop or reboot one',
     alert: warns('BrambleNoToleranceLeft', 60),
-    ...EVERYWHERE,
+    // The lists name its cause.
+    decidedBy: 'agent',
+    shows: [],
   },
   'leader-flapping': {
     ...warning('alert', 'Leader keeps changing', '{cluster}'),
@@ -224,7 +226,7 @@ const OF_NODES = {
     ...failure('down', 'Node is down', '{node}'),
     threshold: 'The server does not respond to its agent, or neither of them responds to anyone.',
     sentence: '{node} is down',
-    remedy: 'switch {node} on. If it is on, run sudo bramble doctor there',
+    remedy: 'switch {node} on, or run sudo bramble doctor there, which finds a stopped server, a firewall or a new address',
     alert: NODE_DOWN,
     ...EVERYWHERE,
   },
@@ -272,7 +274,7 @@ const OF_NODES = {
   },
   'cpu-starved': {
     ...warning('starved of CPU', 'Node is starved of CPU', '{node}'),
-    threshold: `The server’s event loop keeps running ${LIMITS.loopLagMs} ms late.`,
+    threshold: `At most polls of 30 s, the server’s event loop has run ${LIMITS.loopLagMs} ms late.`,
     sentence: 'the server of {node} gets too little CPU time',
     remedy: 'find the busy program with top on {node}, and check there for swapping and for a CPU limit',
     alert: null,
@@ -409,7 +411,7 @@ const OF_NETWORK = {
     ...warning('alert', 'Server is blocked', '{node}'),
     threshold: 'A server works for its agent or its peers, but does not respond to this machine.',
     sentence: '{node} runs, but does not respond to this machine',
-    remedy: 'allow UDP between this machine and {node} in both firewalls',
+    remedy: 'unless {node} has only just failed, a firewall blocks its UDP port for this machine. Check both firewalls, and run sudo bramble doctor on {node}',
     ...IN_COMMANDS,
   },
   'node-slow': {
@@ -422,7 +424,7 @@ const OF_NETWORK = {
   },
   'link-slow': {
     ...warning('slow link', 'Link is slow', '{node} → {peer}'),
-    threshold: `A round trip has taken at least ${LIMITS.roundTripMs.link} ms for 6 s.`,
+    threshold: `A round trip has taken at least ${LIMITS.roundTripMs.link} ms for 10 s.`,
     sentence: 'the link from {node} to {peer} is slow',
     remedy: CHECK_LINK,
     alert: {

@@ -1,0 +1,48 @@
+/**
+ * Reads the facts from a server's status. They come from its metrics, which are codes and numbers, and never from its
+ * sentence in `health`. A metric that a server does not report is no problem.
+ */
+
+import type { ServerStatus } from '../core/index.ts';
+import { tableUsage } from '../host/io/tables.ts';
+import type { LinkFacts, ServerFacts } from './facts.ts';
+import { LIMITS } from './limits.ts';
+
+export type ReadMetric = (name: string) => number | null | undefined;
+
+const SPACES = [undefined, 'low', 'full'] as const;
+
+/** The part that needs no search of the metrics. */
+export function serverState(status: ServerStatus, metric: ReadMetric): Omit<ServerFacts, 'tables'> {
+  const { node, leader, term, uptimeMs } = status;
+  const peers = status.members.filter(({ id }) => id !== node);
+  const links = peers.map(
+    ({ id }): LinkFacts => ({
+      peer: id,
+      silentMs: Math.round(metric(`peer_silent_ms.${id}`) ?? Math.max(uptimeMs, LIMITS.silence.heardMs)),
+      hasOtherKey: metric(`peer_other_key.${id}`) === 1 || undefined,
+      peakRoundTripMs: metric(`peer_round_trip_ms.${id}`) ?? undefined,
+    }),
+  );
+  return {
+    leader,
+    term,
+    upMs: Math.round(uptimeMs),
+    links,
+    unreachable: leader === node ? peers.flatMap(({ id, reachable }) => (reachable ? [] : id)) : undefined,
+    isNotServing: metric('not_serving') === 1 || undefined,
+    isDiskReadOnly: metric('disk_read_only') === 1 || undefined,
+    space: SPACES[metric('disk_space_state') ?? 0],
+    diskStalledMs: Math.round(metric('disk_stalled_ms') ?? 0) || undefined,
+  };
+}
+
+export const metricsOf =
+  ({ metrics }: ServerStatus): ReadMetric =>
+  (wanted) =>
+    metrics.find(({ name }) => name === wanted)?.value;
+
+export const serverFacts = (status: ServerStatus): ServerFacts => ({
+  ...serverState(status, metricsOf(status)),
+  tables: tableUsage({ servers: [{ address: '', status, problem: null }] }),
+});
