@@ -2,18 +2,18 @@
 
 import { nodeClock } from '../core/node/clock.ts';
 import { ownNames } from '../http/own-names.ts';
-import type { Verdict } from '../service-manager/status/verdicts.ts';
 import type { AgentConfig } from './agent-config.ts';
 import { HolderPauses } from './cluster/holder-pauses.ts';
 import { Recordings } from './cluster/recordings.ts';
 import type { Watch } from './cluster/watch.ts';
-import { fetchGatewayMetrics, fetchRecipeMetrics } from './collectors/gateway.ts';
+import { ClusterFacts } from './cluster-facts.ts';
+import { fetchRecipeMetrics } from './collectors/gateway.ts';
 import type { LocalServer } from './collectors/local-server.ts';
 import type { OtherAgents } from './collectors/other-agents.ts';
+import type { OwnFacts } from './collectors/own-facts.ts';
 import type { Pi } from './collectors/pi.ts';
-import { RecipeCollector, type RecipeMetrics } from './collectors/recipe-metrics.ts';
+import { RecipeCollector } from './collectors/recipe-metrics.ts';
 import type { Recorder } from './collectors/recorder.ts';
-import { socketDrops } from './collectors/socket-drops.ts';
 import type { Units } from './collectors/units.ts';
 import { GatewayProxy } from './console/gateway-proxy.ts';
 import { Inventory } from './console/inventory.ts';
@@ -36,15 +36,23 @@ export interface AgentParts {
   readonly faultValues: FaultValues;
   readonly recorder: Recorder;
   readonly watch: Watch;
+  readonly own: OwnFacts;
   readonly pi: Pi;
   readonly units: Units;
 }
 
 export function agentRoutes(parts: AgentParts): ReturnType<typeof routes> {
   const { config, server, others, nodeFaults, recorder, watch } = parts;
-  const { prometheus, grafana } = config;
+  const { prometheus, grafana, gateway } = config;
   const inventory = new Inventory({ clock: nodeClock, watch, server, others, prometheus, grafana });
-  const collect = serviceCollector(parts, inventory);
+  const facts = new ClusterFacts({
+    clock: nodeClock,
+    watch,
+    own: parts.own,
+    verdicts: new Verdicts(nodeClock, inventory),
+    recipes: gateway === null ? null : new RecipeCollector(nodeClock, () => fetchRecipeMetrics(gateway)),
+    prometheus,
+  });
   return routes({
     watch,
     nodeFaults,
@@ -63,7 +71,7 @@ export function agentRoutes(parts: AgentParts): ReturnType<typeof routes> {
       local: () => recorder.read(),
       others: () => others.latestReports,
     }),
-    events: new Events(watch, nodeClock, takeLabCommand()),
+    events: new Events(watch, nodeClock, takeLabCommand(), (view) => facts.withProblems(view)),
     authenticator: new Authenticator(config.token, nodeClock),
     isOwnName: ownNames({
       node: config.node,
@@ -72,54 +80,44 @@ export function agentRoutes(parts: AgentParts): ReturnType<typeof routes> {
     }),
     allowsHttpSignIn: config.allowsHttpSignIn,
     inventory,
-    verdicts: async () => (await collect()).verdicts,
+    facts,
     gateway: new GatewayProxy(config.consoleGateway),
-    metrics: scraper(parts, collect),
+    metrics: scraper(parts, facts),
     console: consolePage,
     playground: playgroundPage,
   });
 }
 
-type CollectServices = () => Promise<{ recipes: RecipeMetrics | null; verdicts: readonly Verdict[] }>;
-
-function serviceCollector({ config: { gateway }, watch }: AgentParts, inventory: Inventory): CollectServices {
-  const collector =
-    gateway === null ? null : new RecipeCollector(nodeClock, () => fetchRecipeMetrics(gateway));
-  const verdicts = new Verdicts(nodeClock, inventory);
-  return async () => {
-    const recipes = (await collector?.collect()) ?? null;
-    return {
-      recipes,
-      verdicts: await verdicts.collect(recipes?.services ?? null, watch.view().hasUnits === true),
-    };
-  };
-}
-
 /** Returns the handler for Prometheus scrapes. */
-function scraper({ config, server, faultValues, watch, pi, units }: AgentParts, collect: CollectServices) {
+function scraper({ config, server, faultValues, watch, own, pi, units }: AgentParts, facts: ClusterFacts) {
   const metrics = new MetricsExport((): Labels => {
     const { node } = config;
     // Omit the label while the cluster name is unknown: an empty value would override Prometheus' target label.
     return server.status === null ? { node } : { cluster: server.status.cluster, node };
   });
-  const { gateway } = config;
   return async () => {
-    const gatewayMetrics = gateway === null ? undefined : fetchGatewayMetrics(gateway);
-    const services = collect();
-    await Promise.all([pi.poll(), units.poll()]);
+    const [services, gateway, socketDrops] = await Promise.all([
+      facts.collectServices(),
+      own.readGateway(),
+      own.readSocketDrops(),
+      pi.poll(),
+      units.poll(),
+    ]);
+    const view = watch.view();
     const sample = buildSample({
       isResponsive: server.isResponsive,
       status: server.status,
       numbers: server.recent.latest,
-      socketDrops: await socketDrops(config.sysRoot, Number(config.server.split(':').at(-1))),
+      socketDrops,
       faults: faultValues.scrape(nodeClock.now()),
       scenario: watch.scenario,
       pi: pi.health,
-      isDiskReadOnly: watch.report().node.isDiskReadOnly === true,
+      isDiskReadOnly: own.isDiskReadOnly,
       units: units.latest,
-      view: watch.view(),
-      ...(await services),
-      ...(gatewayMetrics === undefined ? {} : { gateway: await gatewayMetrics }),
+      view,
+      problems: { node: config.node, facts: facts.of(view) },
+      ...services,
+      ...(gateway === undefined ? {} : { gateway }),
     });
     return { contentType: metrics.contentType, text: await metrics.text(sample) };
   };

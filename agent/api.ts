@@ -18,7 +18,7 @@
 
 import type { FaultKind } from '../core/base/fault-kinds.ts';
 import type { OtherServer } from '../core/base/other-cluster.ts';
-import type { Facts } from '../problems/facts.ts';
+import type { AgentFacts, Facts, ServerFacts } from '../problems/facts.ts';
 import type { Problem } from '../problems/find.ts';
 import type { BackupFacts, ClusterBackups } from '../service-manager/status/backups.ts';
 import type { FailedWorker, Unit } from '../service-manager/status/facts.ts';
@@ -341,6 +341,10 @@ export interface NodeReport {
   readonly otherServers?: readonly OtherServer[];
   /** Only on a node with the Debian package. */
   readonly backup?: BackupFacts;
+  /** What the problems derive from. `server` is absent while the server does not respond. */
+  readonly facts?: { readonly agent: AgentFacts; readonly server?: ServerFacts };
+  /** The node's wall clock in Unix milliseconds. */
+  readonly wallClockMs?: number;
   /** Only while this node is steady: the nodes whose agents it will notify of a change, so that they may poll less. */
   readonly notifies?: readonly string[];
 }

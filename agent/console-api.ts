@@ -10,7 +10,6 @@
  */
 
 import type { LockFacts, NodeFacts } from '../service-manager/status/facts.ts';
-import type { Verdict } from '../service-manager/status/verdicts.ts';
 import type { LockView, NodeVitals, WaiterView } from './api.ts';
 
 export interface ServicesView {
@@ -19,8 +18,6 @@ export interface ServicesView {
   readonly nodes: readonly NodeFacts[];
   /** The locks of virtual addresses and failover units. Null without a leader. */
   readonly locks: readonly LockFacts[] | null;
-  /** Only with `?verdicts=1`, because they wait for the gateway. */
-  readonly verdicts?: readonly Verdict[];
 }
 
 export interface SignInView {

@@ -16,21 +16,25 @@ import { NodeConfig } from '../host/installation/node-config.ts';
 import { CONFIG_FOLDER } from '../host/installation/paths.ts';
 import type { Context } from '../host/parsing/command.ts';
 import { makeOwn } from '../host/parsing/paths.ts';
+import { bootId } from '../host/process/boot-id.ts';
 import { cannotListen, EXIT } from '../host/process/exit.ts';
 import { watchParentPipe } from '../host/process/parent-pipe.ts';
 import { writePidFile } from '../host/process/pid-file.ts';
+import { onReadOnlyNotice } from '../host/process/read-only-notice.ts';
 import { serviceManager } from '../host/process/systemd-notify.ts';
 import { type AgentConfig, readAgentConfig } from './agent-config.ts';
 import { agentRoutes } from './agent-routes.ts';
 import { Watch } from './cluster/watch.ts';
 import { Backups } from './collectors/backups.ts';
 import { FormerMembers } from './collectors/former-members.ts';
-import { openLocalServer } from './collectors/local-server.ts';
+import { type LocalServer, openLocalServer } from './collectors/local-server.ts';
 import { recordMembers } from './collectors/members-file.ts';
 import { OtherAgents } from './collectors/other-agents.ts';
+import { OwnFacts } from './collectors/own-facts.ts';
 import { Pi } from './collectors/pi.ts';
 import { readJson } from './collectors/read-json.ts';
 import { Recorder } from './collectors/recorder.ts';
+import { UncleanExits } from './collectors/unclean-exits.ts';
 import { Units } from './collectors/units.ts';
 import { GuardedInjector } from './faults/guarded-injector.ts';
 import { kernelTarget, peerAddresses } from './faults/kernel-route.ts';
@@ -74,7 +78,7 @@ export async function runAgent(context: Context): Promise<number> {
   let address: string | null = null;
   const faultValues = new FaultValues();
   const recorder = new Recorder({ node: config.node, clock: nodeClock, server });
-  const sensors = openSensors(config);
+  const sensors = await openSensors(config, server);
   const watch: Watch = new Watch({
     recorder,
     ...sensors,
@@ -121,13 +125,21 @@ export async function runAgent(context: Context): Promise<number> {
   return EXIT.fine;
 }
 
-function openSensors({ node, server, sysRoot: root, directory }: AgentConfig) {
-  const sensors = { pi: new Pi(root), units: new Units(nodeClock, root) };
+async function openSensors(
+  { node, server, gateway, sysRoot: root, directory }: AgentConfig,
+  local: LocalServer,
+) {
+  const pi = new Pi(root);
+  const exits = new UncleanExits(directory, await bootId());
+  const own = new OwnFacts({ clock: nodeClock, server: local, pi, exits, gateway, sysRoot: root });
+  onReadOnlyNotice(node, server, () => own.noteReadOnlyDisk());
+  const sensors = { pi, own, units: new Units(nodeClock, root) };
   const config = new NodeConfig(join(root, CONFIG_FOLDER));
   // The agent of a lab on the same machine has nothing to do with the installed node.
   try {
-    const own = config.read('server');
-    if (own?.node !== node || (portOf(own.listen ?? '') || portOf(server)) !== portOf(server)) return sensors;
+    const installed = config.read('server');
+    if (installed?.node !== node || (portOf(installed.listen ?? '') || portOf(server)) !== portOf(server))
+      return sensors;
   } catch {
     return sensors;
   }

@@ -26,6 +26,13 @@ export interface LinkFacts {
   readonly hasLossLasted?: boolean | undefined;
 }
 
+export interface TableFacts {
+  readonly table: string;
+  readonly used: number;
+  readonly limit: number;
+  readonly unit: 'bytes' | 'entries';
+}
+
 /** What one status of a server says. */
 export interface ServerFacts {
   readonly leader: string | null;
@@ -41,7 +48,8 @@ export interface ServerFacts {
   readonly space?: 'low' | 'full' | undefined;
   /** The age of the disk operation in flight. An agent adds the stall that it directly follows. */
   readonly diskStalledMs?: number | undefined;
-  readonly tables?: readonly { readonly table: string; readonly used: number; readonly limit: number }[] | undefined;
+  /** Those that are more than half full. */
+  readonly tables?: readonly TableFacts[] | undefined;
 }
 
 /** What only a node's agent knows, because it takes a memory or a look at the machine. */
@@ -62,6 +70,8 @@ export interface AgentFacts {
   readonly areWritesLate?: boolean | undefined;
   /** The share of the requests that repeat an answered one, if that happens steadily. */
   readonly repeatedShare?: number | undefined;
+  /** True if the server has lately refused datagrams under another key, as of a client. */
+  readonly refusesStrangers?: boolean | undefined;
   /** In 15 minutes. */
   readonly leaderChanges?: number | undefined;
   /** In 5 minutes. */

@@ -35,8 +35,26 @@ export interface Problem {
 
 /** A cause comes before its effects. */
 const RULES: readonly Rule[] = [
-  wrongKeys, disks, machines, faults, outages, cuts, delays, losses, lag, leadership, writes, tolerance, limits,
-  addresses, rescues, withoutMajority, serviceRows, backups, monitoring];
+  wrongKeys,
+  disks,
+  machines,
+  faults,
+  outages,
+  cuts,
+  delays,
+  losses,
+  lag,
+  leadership,
+  writes,
+  tolerance,
+  limits,
+  addresses,
+  rescues,
+  withoutMajority,
+  serviceRows,
+  backups,
+  monitoring,
+];
 
 /** An owner pastes a remedy into a root shell, and the places come from agents that are not authenticated. */
 const asWord = (field: string, value: string): string =>
@@ -54,7 +72,8 @@ function problemOf(finding: Finding, cluster: string): Problem {
     title: filled(row.title),
     where: filled(row.where),
     text: text ?? filled(row.sentence) + (detail ? `: ${detail}` : ''),
-    remedy: remedy ?? fill(row.remedy, (field) => asWord(field, values[field] ?? '')) + (hint ? `. ${hint}` : ''),
+    remedy:
+      remedy ?? fill(row.remedy, (field) => asWord(field, values[field] ?? '')) + (hint ? `. ${hint}` : ''),
     ...(row.alert !== null && !isBelowAlert && { alert: row.alert.name }),
     ...(cause !== undefined && { cause }),
   };

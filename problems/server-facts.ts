@@ -12,8 +12,12 @@ export type ReadMetric = (name: string) => number | null | undefined;
 
 const SPACES = [undefined, 'low', 'full'] as const;
 
-/** The part that needs no search of the metrics. */
-export function serverState(status: ServerStatus, metric: ReadMetric): Omit<ServerFacts, 'tables'> {
+export const metricsOf =
+  ({ metrics }: ServerStatus): ReadMetric =>
+  (wanted) =>
+    metrics.find(({ name }) => name === wanted)?.value;
+
+export function serverFacts(status: ServerStatus, metric = metricsOf(status)): ServerFacts {
   const { node, leader, term, uptimeMs } = status;
   const peers = status.members.filter(({ id }) => id !== node);
   const links = peers.map(
@@ -34,15 +38,8 @@ export function serverState(status: ServerStatus, metric: ReadMetric): Omit<Serv
     isDiskReadOnly: metric('disk_read_only') === 1 || undefined,
     space: SPACES[metric('disk_space_state') ?? 0],
     diskStalledMs: Math.round(metric('disk_stalled_ms') ?? 0) || undefined,
+    tables: tableUsage({ servers: [{ address: '', status, problem: null }] }).filter(
+      ({ used, limit }) => used > limit / 2,
+    ),
   };
 }
-
-export const metricsOf =
-  ({ metrics }: ServerStatus): ReadMetric =>
-  (wanted) =>
-    metrics.find(({ name }) => name === wanted)?.value;
-
-export const serverFacts = (status: ServerStatus): ServerFacts => ({
-  ...serverState(status, metricsOf(status)),
-  tables: tableUsage({ servers: [{ address: '', status, problem: null }] }),
-});

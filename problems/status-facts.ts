@@ -6,7 +6,7 @@ import { adviseTtl, describeSlowness, slowness } from '../host/io/slowness.ts';
 import type { ServiceRow } from '../service-manager/status/row.ts';
 import type { Facts, NodeFacts, ServiceFacts } from './facts.ts';
 import { findProblems } from './find.ts';
-import { serverOf } from './rules/finding.ts';
+import { agentOf, serverOf } from './rules/finding.ts';
 import { metricsOf, serverFacts } from './server-facts.ts';
 
 /** An agent's response to `GET /api/status?facts=1`. One that does not know that query has only the other fields. */
@@ -15,9 +15,14 @@ interface AgentView extends Pick<Facts, 'backups' | 'otherServers'> {
   readonly nodes?: readonly { readonly id: string; readonly isDiskReadOnly?: boolean }[];
 }
 
-export const hasFacts = (agentView: unknown): boolean => Array.isArray((agentView as AgentView | null)?.facts?.nodes);
+export const hasFacts = (agentView: unknown): boolean =>
+  Array.isArray((agentView as AgentView | null)?.facts?.nodes);
 
-function memberFacts(status: ClusterStatus, member: ClusterStatus['members'][number], view: AgentView): NodeFacts {
+function memberFacts(
+  status: ClusterStatus,
+  member: ClusterStatus['members'][number],
+  view: AgentView,
+): NodeFacts {
   const { id, voter: isVoter, address } = member;
   const reported = view.facts?.nodes.find((node) => node.id === id);
   const own = status.servers.find((server) => server.status?.node === id)?.status;
@@ -56,30 +61,50 @@ function withServers(status: ClusterStatus, view: AgentView): Facts {
 }
 
 function withoutServers({ facts }: AgentView): Facts {
-  const nodes = (facts?.nodes ?? []).map((node) => ({ ...node, isSilentToClient: true }));
+  // A server ignores a client with the wrong key, too. The client library explains that.
+  const isSilentToClient = !facts?.nodes.some((node) => agentOf(node)?.refusesStrangers);
+  const nodes = (facts?.nodes ?? []).map((node) => ({ ...node, isSilentToClient }));
   return { cluster: '', leader: null, ...facts, nodes, slowFailover: undefined };
 }
 
 /** The command's own rows are newer, and have texts. An agent adds what it remembers, but never a remedy. */
-function services(reported: readonly ServiceFacts[], rows: readonly ServiceRow[] | undefined): ServiceFacts[] {
+function services(
+  reported: readonly ServiceFacts[],
+  rows: readonly ServiceRow[] | undefined,
+): ServiceFacts[] {
   const verdicts = reported.map(({ problems: _, remedy: __, ...verdict }) => verdict);
   const isSame = (a: ServiceFacts, b: ServiceFacts): boolean => a.kind === b.kind && a.name === b.name;
-  const own = (rows ?? []).map((row) => ({ holder: row.on[0] ?? 'nobody', ...verdicts.find((each) => isSame(each, row)), ...row }));
+  const own = (rows ?? []).map((row) => ({
+    holder: row.on[0] ?? 'nobody',
+    ...verdicts.find((each) => isSame(each, row)),
+    ...row,
+  }));
   // Without a leader, only an agent remembers the services that have no unit.
-  const rest = verdicts.filter((each) => (rows === undefined || each.state === 'unknown') && !own.some((row) => isSame(each, row)));
+  const rest = verdicts.filter(
+    (each) => (rows === undefined || each.state === 'unknown') && !own.some((row) => isSame(each, row)),
+  );
   return [...own, ...rest];
 }
 
 function join(status: ClusterStatus | null, view: AgentView, rows: readonly ServiceRow[] | undefined): Facts {
   const facts = status === null ? withoutServers(view) : withServers(status, view);
-  return { ...facts, services: services(facts.services ?? [], rows), injected: undefined, isForPrometheus: false };
+  return {
+    ...facts,
+    services: services(facts.services ?? [], rows),
+    injected: undefined,
+    isForPrometheus: false,
+  };
 }
 
 /**
  * `status` is null if no server has responded. An agent is not authenticated, so `agentView` may be anything: its
  * strings are escaped for the terminal, and it is ignored if the rules cannot read it.
  */
-export function statusFacts(status: ClusterStatus | null, agentView: unknown, rows?: readonly ServiceRow[]): Facts {
+export function statusFacts(
+  status: ClusterStatus | null,
+  agentView: unknown,
+  rows?: readonly ServiceRow[],
+): Facts {
   try {
     const view = JSON.parse(JSON.stringify(agentView ?? {}), (_, value) =>
       typeof value === 'string' ? escapeControls(value) : value,

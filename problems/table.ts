@@ -226,7 +226,8 @@ const OF_NODES = {
     ...failure('down', 'Node is down', '{node}'),
     threshold: 'The server does not respond to its agent, or neither of them responds to anyone.',
     sentence: '{node} is down',
-    remedy: 'switch {node} on, or run sudo bramble doctor there, which finds a stopped server, a firewall or a new address',
+    remedy:
+      'switch {node} on, or run sudo bramble doctor there, which finds a stopped server, a firewall or a new address',
     alert: NODE_DOWN,
     ...EVERYWHERE,
   },
@@ -346,7 +347,7 @@ const OF_NODES = {
   },
   'clock-unsynchronised': {
     ...warning('clock', 'Clock is not synchronised', '{node}'),
-    threshold: 'node_exporter finds that the kernel’s clock is not synchronised.',
+    threshold: 'node_exporter finds that the kernel’s clock has not been synchronised for 15 minutes.',
     sentence: 'the clock of {node} is not synchronised',
     remedy: 'let {node} reach a time server. To see its state, run there:\n  timedatectl',
     alert: warns('BrambleClockUnsynchronised', 900, 'node'),
@@ -411,7 +412,8 @@ const OF_NETWORK = {
     ...warning('alert', 'Server is blocked', '{node}'),
     threshold: 'A server works for its agent or its peers, but does not respond to this machine.',
     sentence: '{node} runs, but does not respond to this machine',
-    remedy: 'unless {node} has only just failed, a firewall blocks its UDP port for this machine. Check both firewalls, and run sudo bramble doctor on {node}',
+    remedy:
+      'unless {node} has only just failed, a firewall blocks its UDP port for this machine. Check both firewalls, and run sudo bramble doctor on {node}',
     ...IN_COMMANDS,
   },
   'node-slow': {

@@ -1,7 +1,8 @@
 /** Builds the report about the local node that other agents fetch with `GET /api/node`. No IO. */
 
 import type { ServerStatus } from 'bramble';
-import { DISK_STALLED_MS } from '../../core/base/timeouts.ts';
+import { LIMITS } from '../../problems/limits.ts';
+import { hasDiskStalled } from '../../problems/rules/nodes.ts';
 import type {
   FaultView,
   IncidentView,
@@ -12,6 +13,7 @@ import type {
   PeerReport,
   ScenarioView,
 } from '../api.ts';
+import { PARTITIONED_MS } from '../collectors/link-history.ts';
 import type { PiHealth } from '../collectors/pi.ts';
 import { type MetricsWindow, StatusMetrics } from '../collectors/status-metrics.ts';
 
@@ -91,7 +93,7 @@ function nodeView(input: ReportInput, metrics: StatusMetrics): NodeView {
     snapshotIndex: metrics.get('snapshot_index') ?? 0,
     health,
     ...(input.isDiskReadOnly ? { isDiskReadOnly: true } : {}),
-    ...(isResponsive && (metrics.get('disk_stalled_ms') ?? 0) > DISK_STALLED_MS
+    ...(isResponsive && hasDiskStalled({ diskStalledMs: metrics.get('disk_stalled_ms') ?? 0 })
       ? { isDiskStalled: true }
       : {}),
     heardMsAgo: input.heardMsAgo === null ? null : Math.round(input.heardMsAgo),
@@ -100,14 +102,6 @@ function nodeView(input: ReportInput, metrics: StatusMetrics): NodeView {
 
 const roundToHundredths = (value: number | null): number | null =>
   value === null ? null : Math.round(value * 100) / 100;
-
-/** A peer counts as unreachable if no datagram has arrived from it for this long. */
-const UNREACHABLE_MS = 1_000;
-/**
- * After this long without a datagram, a peer counts as partitioned. A shorter gap may only mean 50% packet loss on a
- * link with little traffic.
- */
-const PARTITIONED_MS = 2_000;
 
 function links({ status, node, isResponsive, recentMetrics }: ReportInput): PeerReport[] {
   const metrics = recentMetrics.latest;
@@ -119,7 +113,7 @@ function links({ status, node, isResponsive, recentMetrics }: ReportInput): Peer
     // The server counts datagrams lost in a partition only after it heals, up to 8 s later on a quiet link. Those
     // losses do not describe the current state of the link.
     const wasPartitioned = recentMetrics.highest(`peer_silent_ms.${id}`) >= PARTITIONED_MS;
-    const hears = isResponsive && silentMs !== null && silentMs < UNREACHABLE_MS;
+    const hears = isResponsive && silentMs !== null && silentMs < LIMITS.silence.heardMs;
     return {
       peer: id,
       roundTripMs: hears ? roundToHundredths(metrics.get(`peer_round_trip_ms.${id}`)) : null,

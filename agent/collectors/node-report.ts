@@ -4,11 +4,60 @@
  */
 
 import * as z from 'zod/mini';
+import type { AgentFacts, LinkFacts, ServerFacts } from '../../problems/facts.ts';
 import type { NodeReport } from '../api.ts';
 import type { GetResponse } from '../http/get.ts';
 import { fault, list, number, readJson, text } from './read-json.ts';
 
 const member = { id: text, address: text, role: text, voter: z.boolean(), commitIndex: number };
+const [amount, flag] = [z.optional(number), z.optional(z.boolean())];
+const facts = z.object({
+  agent: z.object({
+    crashes: amount,
+    reboots: amount,
+    isDiskReadOnly: flag,
+    loopLagMs: amount,
+    slowSyncs: amount,
+    syncMs: amount,
+    syncP99Ms: amount,
+    areWritesLate: flag,
+    repeatedShare: amount,
+    refusesStrangers: flag,
+    leaderChanges: amount,
+    internalErrors: amount,
+    socketDropsPerSecond: amount,
+    hasUnderVoltage: flag,
+    celsius: amount,
+    isGatewayDown: flag,
+  } satisfies Record<keyof AgentFacts, unknown>),
+  server: z.optional(
+    z.object({
+      leader: z.nullable(text),
+      term: number,
+      upMs: number,
+      links: list(
+        z.object({
+          peer: text,
+          silentMs: number,
+          hasOtherKey: flag,
+          wasCut: flag,
+          roundTripMs: amount,
+          peakRoundTripMs: amount,
+          loss: amount,
+          recentLoss: amount,
+          minuteLoss: amount,
+          hasLossLasted: flag,
+        } satisfies Record<keyof LinkFacts, unknown>),
+      ),
+      unreachable: z.optional(list(text)),
+      isNotServing: flag,
+      isDiskReadOnly: flag,
+      space: z.optional(text),
+      diskStalledMs: amount,
+      tables: z.optional(list(z.object({ table: text, used: number, limit: number, unit: text }))),
+    } satisfies Record<keyof ServerFacts, unknown>),
+  ),
+});
 const report = z.object({
   node: z.object({
     ...member,
@@ -105,6 +154,8 @@ const report = z.object({
   ),
   workers: z.optional(list(text)),
   failedWorkers: z.optional(list(z.object({ name: text, reason: text }))),
+  facts: z.optional(facts),
+  wallClockMs: amount,
   notifies: z.optional(list(text)),
   hostName: z.optional(text),
   origin: z.optional(z.object({ clusterId: text, tokensIssued: number })),

@@ -17,6 +17,8 @@ export interface AgedReport {
   readonly report: NodeReport;
   /** Time since the report was received, or last known to be current. */
   readonly msAgo: number;
+  /** How far that node's wall clock was ahead of this one's. */
+  readonly aheadMs?: number;
 }
 
 const RESPONSE_TIMEOUT_MS = 1_000;
@@ -24,6 +26,7 @@ const RESPONSE_TIMEOUT_MS = 1_000;
 interface ReceivedReport {
   readonly report: NodeReport;
   readonly at: number;
+  readonly aheadMs?: number;
   /** Sequence number of the request, so that a late response cannot replace a newer one. */
   readonly sequence: number;
 }
@@ -64,6 +67,10 @@ export class OtherAgents {
     return [...this.#responsive].flatMap((url) => this.#reports.get(url)?.report.node.id ?? []);
   }
 
+  get silentCount(): number {
+    return this.#urls.filter((url) => url !== this.ownUrl && !this.#responsive.has(url)).length;
+  }
+
   /** Whether every other agent has promised to notify this one of a change. */
   get willNotify(): boolean {
     const hasPromised = (url: string) => this.#reports.get(url)?.report.notifies?.includes(this.#ownNode);
@@ -95,7 +102,13 @@ export class OtherAgents {
       const report = await readReport(response);
       if (report.node.id === this.#ownNode) this.ownUrl = url;
       else if (sequence > (this.#reports.get(url)?.sequence ?? 0)) {
-        this.#reports.set(url, { report: withAgentUrl(report, url), at: this.#clock.now(), sequence });
+        const offset = report.wallClockMs === undefined ? {} : { aheadMs: report.wallClockMs - Date.now() };
+        this.#reports.set(url, {
+          report: withAgentUrl(report, url),
+          at: this.#clock.now(),
+          sequence,
+          ...offset,
+        });
         this.#responsive.add(url);
       }
     } catch {
@@ -120,7 +133,7 @@ export class OtherAgents {
 
   get allReports(): AgedReport[] {
     const now = this.#clock.now();
-    return [...this.#reports.values()].map(({ report, at }) => ({ report, msAgo: now - at }));
+    return [...this.#reports.values()].map(({ at, sequence: _, ...rest }) => ({ ...rest, msAgo: now - at }));
   }
 
   /** The base URL of a node's agent, or null. */

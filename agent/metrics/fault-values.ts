@@ -41,7 +41,7 @@ function affectedPeers(fault: FaultView): readonly string[] {
 type Put = (name: MetricName, value: number, labels: FaultValue['labels']) => void;
 type Labels = Readonly<Record<'kind' | 'peer' | 'direction' | 'hand', string>>;
 
-function labelsOf({ kind, peer, clients, direction, hand }: FaultView): Labels {
+export function labelsOf({ kind, peer, clients, direction, hand }: FaultView): Labels {
   const isNetwork = hand === 'tc' || hand === 'nft' || hand === 'transport';
   const otherEnd = clients ? 'clients' : (peer ?? 'all');
   return { kind, peer: isNetwork ? otherEnd : 'none', direction, hand };

@@ -1,6 +1,10 @@
 /** Converts the agent's state to values for the metrics in table.ts. No IO. */
 
 import type { ServerStatus } from 'bramble';
+import type { Facts } from '../../problems/facts.ts';
+import { LIMITS } from '../../problems/limits.ts';
+import { faultTolerance } from '../../problems/rules/cluster.ts';
+import { LEVEL_VALUES } from '../../problems/table.ts';
 import { lockOf, titleOf } from '../../service-manager/records/names.ts';
 import type { Unit } from '../../service-manager/status/facts.ts';
 import type { Verdict } from '../../service-manager/status/verdicts.ts';
@@ -9,6 +13,7 @@ import type { PiHealth } from '../collectors/pi.ts';
 import type { RecipeMetrics } from '../collectors/recipe-metrics.ts';
 import type { StatusMetrics } from '../collectors/status-metrics.ts';
 import type { FaultValue } from './fault-values.ts';
+import { problemValues } from './problem-values.ts';
 import { METRICS, type Metric, type MetricName } from './table.ts';
 
 export type Labels = Readonly<Record<string, string>>;
@@ -36,6 +41,8 @@ export interface SampleInput {
   readonly recipes?: RecipeMetrics | null;
   readonly verdicts?: readonly Verdict[];
   readonly view?: Pick<ClusterView, 'backups' | 'otherServers'>;
+  /** This node's name, and what the problems derive from. */
+  readonly problems?: { readonly node: string; readonly facts: Facts };
 }
 
 export class Sample {
@@ -72,6 +79,11 @@ export class Sample {
 
 export function buildSample(input: SampleInput): Sample {
   const sample = new Sample();
+  if (input.problems !== undefined) {
+    const { facts, node } = input.problems;
+    for (const { value, labels } of problemValues(facts, node)) sample.put('bramble_problem', value, labels);
+    sample.put('bramble_fault_tolerance', faultTolerance(facts));
+  }
   sample.put('bramble_server_up', input.isResponsive ? 1 : 0);
   if (input.isDiskReadOnly !== undefined) sample.put('bramble_disk_read_only', Number(input.isDiskReadOnly));
   if (input.isResponsive && input.status !== null) {
@@ -100,7 +112,6 @@ export function buildSample(input: SampleInput): Sample {
   return sample;
 }
 
-const SEVERITIES = { ok: 0, warning: 1, failure: 2 } as const;
 const ADDRESS_STATES = ['holder', 'standby', 'unhealthy', 'failed', 'stopped', 'unknown'] as const;
 
 function putVerdict(
@@ -108,7 +119,7 @@ function putVerdict(
   { level, alias: _, crashes, failingDisks = [], stoppedMsAgo, ...labels }: Verdict,
 ): void {
   const { kind, name } = labels;
-  sample.put('bramble_service_level', SEVERITIES[level], labels);
+  sample.put('bramble_service_level', LEVEL_VALUES[level], labels);
   if (crashes !== undefined) sample.put('bramble_service_recent_crashes', crashes, { kind, name });
   if (stoppedMsAgo !== undefined)
     sample.put('bramble_service_stop_age_seconds', stoppedMsAgo / 1_000, { kind, name });
@@ -239,14 +250,11 @@ const PEER_METRICS: readonly (readonly [MetricName, string])[] = [
   ['bramble_peer_datagrams_reordered_total', 'peer_reordered'],
 ];
 
-/** A peer counts as unreachable if no datagram has arrived from it for this long. */
-const UNREACHABLE_MS = 1_000;
-
 function putPeers(sample: Sample, status: ServerStatus, numbers: StatusMetrics): void {
   for (const { id: peer } of status.members) {
     if (peer === status.node) continue;
     const silentMs = numbers.get(`peer_silent_ms.${peer}`);
-    const reachable = silentMs !== null && silentMs < UNREACHABLE_MS;
+    const reachable = silentMs !== null && silentMs < LIMITS.silence.heardMs;
     sample.put('bramble_peer_reachable', reachable ? 1 : 0, { peer });
     const roundTripMs = numbers.get(`peer_round_trip_ms.${peer}`);
     const roundTrip = reachable && roundTripMs !== null ? roundTripMs / 1_000 : null;

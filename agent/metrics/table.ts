@@ -54,6 +54,8 @@ export const METRICS = {
     'address',
     'table',
     'location',
+    'title',
+    'state',
   ),
   bramble_fault_tolerance: gauge(
     'How many more voters can fail before the quorum is lost; -1 without a leader, or while writes have stalled. Absent if this agent cannot know.',

@@ -25,11 +25,18 @@ export class Events {
   readonly #watch: Watch;
   readonly #clock: Clock;
   readonly #labCommand: string | null;
+  readonly #withProblems: (view: TimedView) => TimedView;
   /** The readers of each address, the oldest first. */
   readonly #readers = new Map<string, ServerResponse[]>();
 
   /** `labCommand` restarts the lab that this agent belongs to, or is null outside a lab. */
-  constructor(watch: Watch, clock: Clock, labCommand: string | null = null) {
+  constructor(
+    watch: Watch,
+    clock: Clock,
+    labCommand: string | null = null,
+    withProblems = (view: TimedView): TimedView => view,
+  ) {
+    this.#withProblems = withProblems;
     this.#watch = watch;
     this.#clock = clock;
     this.#labCommand = labCommand;
@@ -78,7 +85,8 @@ export class Events {
         lagTimer ??= this.#clock.after(LAG_TIMEOUT_MS, () => response.destroy());
       }
     };
-    const view = (value: TimedView): void => write(`event: view\ndata: ${JSON.stringify(value)}\n\n`);
+    const view = (value: TimedView): void =>
+      write(`event: view\ndata: ${JSON.stringify(this.#withProblems(value))}\n\n`);
     const event = (value: TimelineEvent): void =>
       write(`event: happening\nid: ${value.id}\ndata: ${JSON.stringify(value)}\n\n`);
     write('retry: 1000\n\n');

@@ -1,7 +1,7 @@
 /** The agent's HTTP routes. agent/api.ts defines the request and response types. */
 
 import { mayBeCondition } from '../../http/condition-headers.ts';
-import type { Verdict } from '../../service-manager/status/verdicts.ts';
+import type { TimedView } from '../api.ts';
 import type { HolderPauses } from '../cluster/holder-pauses.ts';
 import { whyNotReady } from '../cluster/readiness.ts';
 import type { Recordings } from '../cluster/recordings.ts';
@@ -26,7 +26,7 @@ export interface RoutesOptions {
   readonly recordings: Recordings;
   readonly events: Events;
   readonly inventory: Inventory;
-  readonly verdicts: () => Promise<readonly Verdict[]>;
+  readonly facts: { withProblems(view: TimedView): TimedView; viewWithFacts(): Promise<TimedView> };
   readonly gateway: GatewayProxy;
   readonly authenticator: Authenticator;
   /** Whether a `Host` header refers to this agent. */
@@ -55,7 +55,9 @@ export const AGENT_ROUTES: Readonly<Record<string, Readonly<Record<string, strin
   '/readyz': {
     GET: '200 if the server is a voter, knows a leader and has caught up; otherwise 503. Also 503 while its disk has stalled and the other voters are a healthy majority.',
   },
-  '/api/status': { GET: 'The whole cluster as JSON: nodes, links, locks and faults.' },
+  '/api/status': {
+    GET: 'The whole cluster as JSON: problems, nodes, links, locks and faults. `?facts=1` adds what the problems derive from.',
+  },
   '/api/node': { GET: 'The report of this node, which the other agents poll.' },
   '/api/nodes': { GET: 'The vital signs of all nodes, the use of each limit, and the firing alerts.' },
   '/api/services': { GET: 'The units of all nodes, and the locks of virtual addresses and failover units.' },
@@ -115,7 +117,7 @@ async function handleRead(
     recordings,
     events,
     inventory,
-    verdicts,
+    facts,
     allowsHttpSignIn,
     metrics,
     console: page,
@@ -138,11 +140,14 @@ async function handleRead(
       return json(problem === null ? 200 : 503, { ready: problem === null, problem });
     }
     case '/api/status':
-      return json(200, watch.view());
+      return json(
+        200,
+        query.get('facts') === '1' ? await facts.viewWithFacts() : facts.withProblems(watch.view()),
+      );
     case '/api/node':
       if (query.get('live') === '1') watch.keepLive();
       if (query.get('changed') === '1') void watch.wake();
-      return json(200, watch.report());
+      return json(200, watch.reportWithFacts());
     case '/api/probe':
       return sendProbe(remoteAddress, query);
     case '/api/sign-in':
@@ -150,10 +155,7 @@ async function handleRead(
     case '/api/nodes':
       return json(200, await inventory.nodes());
     case '/api/services':
-      return json(200, {
-        ...(await inventory.services()),
-        ...(query.get('verdicts') === '1' && { verdicts: await verdicts() }),
-      });
+      return json(200, await inventory.services());
     case '/api/history':
       return json(200, { samples: watch.trend.samples });
     case '/api/locks':

@@ -28,6 +28,7 @@ import { realFileSystem } from '../../core/storage/fs/real-file-system.ts';
 import { DamageError, type Storage } from '../../core/storage/interface.ts';
 import { isNumeric } from '../../core/transport/address.ts';
 import { badConfiguration, CommandError, EXIT } from '../../host/process/exit.ts';
+import { sendReadOnlyNotice } from '../../host/process/read-only-notice.ts';
 import { nameUnknownError } from './own-name.ts';
 import { isDiskFailure } from './read-only-disk.ts';
 import type { ServerConfig } from './server-config.ts';
@@ -107,6 +108,7 @@ export async function openDataDirectory(
     }
     const { code, message } = error as NodeJS.ErrnoException;
     if (code !== undefined) {
+      if (isDiskFailure(error as Error)) await sendReadOnlyNotice(config.node, config.listen);
       // Running a server manually as root in the service's directory leaves files that the service's user cannot open.
       const advice =
         code === 'EACCES'

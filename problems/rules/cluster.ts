@@ -1,10 +1,19 @@
 /** The rules for what clients notice, whatever the cause. */
 
-import { BYTE_TABLES } from '../../host/io/tables.ts';
 import { describeOtherServers } from '../../service-manager/status/other-servers.ts';
 import type { Facts, NodeFacts } from '../facts.ts';
 import { LIMITS } from '../limits.ts';
-import { agentOf, causeAt, type Finding, hears, linksOf, type Rule, runs, serverOf, when } from './finding.ts';
+import {
+  agentOf,
+  causeAt,
+  type Finding,
+  hears,
+  linksOf,
+  type Rule,
+  runs,
+  serverOf,
+  when,
+} from './finding.ts';
 import { hasDiskStalled } from './nodes.ts';
 
 const votersOf = ({ nodes }: Facts): NodeFacts[] => nodes.filter(({ isVoter }) => isVoter);
@@ -13,9 +22,14 @@ const majorityOf = (facts: Facts): number => Math.floor(votersOf(facts).length /
 function withoutLeader(facts: Facts, earlier: readonly Finding[]): Finding[] {
   const known = facts.nodes.filter(serverOf);
   if (known.length === 0 && facts.nodes.some(({ server }) => server === 'unknown')) return [];
-  const mayRun = votersOf(facts).filter((node) => node.server === 'unknown' && node.agent === 'unknown' || runs(facts, node));
+  const mayRun = votersOf(facts).filter(
+    (node) => (node.server === 'unknown' && node.agent === 'unknown') || runs(facts, node),
+  );
   // A server with the wrong key cannot know whether the others have a leader.
-  const isBlind = known.length > 0 && known.length < majorityOf(facts) && known.every(({ id }) => causeAt(earlier, ['wrong-key'], id));
+  const isBlind =
+    known.length > 0 &&
+    known.length < majorityOf(facts) &&
+    known.every(({ id }) => causeAt(earlier, ['wrong-key'], id));
   return [
     { code: 'no-leader', cause: isBlind ? 'wrong-key' : undefined },
     ...when(votersOf(facts).length > 0 && mayRun.length < majorityOf(facts), { code: 'majority-lost' }),
@@ -24,7 +38,9 @@ function withoutLeader(facts: Facts, earlier: readonly Finding[]): Finding[] {
 
 export const leadership: Rule = (facts, earlier) => {
   const { leader, nodes, otherServers = [] } = facts;
-  const terms = nodes.flatMap((node) => (serverOf(node)?.leader === node.id ? (serverOf(node)?.term ?? []) : []));
+  const terms = nodes.flatMap((node) =>
+    serverOf(node)?.leader === node.id ? (serverOf(node)?.term ?? []) : [],
+  );
   // The median, because a node that is cut off again and again sees more changes.
   const changes = nodes.flatMap((node) => agentOf(node)?.leaderChanges ?? []).sort((a, b) => a - b);
   const typical = changes[Math.floor((changes.length - 1) / 2)] ?? 0;
@@ -33,9 +49,16 @@ export const leadership: Rule = (facts, earlier) => {
     ...[...new Set(terms.filter((term, at) => terms.indexOf(term) < at))].map(
       (term): Finding => ({ code: 'two-leaders', term: String(term) }),
     ),
-    ...when(typical >= LIMITS.leaderChanges, { code: 'leader-flapping', detail: `${typical} times in 15 minutes` }),
+    ...when(typical >= LIMITS.leaderChanges, {
+      code: 'leader-flapping',
+      detail: `${typical} times in 15 minutes`,
+    }),
     ...[...new Map(otherServers.map((server) => [server.node, server])).values()].map(
-      (server): Finding => ({ code: 'second-cluster', peer: server.node, ...describeOtherServers([server])[0] }),
+      (server): Finding => ({
+        code: 'second-cluster',
+        peer: server.node,
+        ...describeOtherServers([server])[0],
+      }),
     ),
     ...when(facts.slowFailover !== undefined, { code: 'slow-failover', ...facts.slowFailover }),
   ];
@@ -61,14 +84,19 @@ export function faultTolerance(facts: Facts): number | null {
   const voters = votersOf(facts);
   const leader = facts.nodes.find(({ id }) => id === facts.leader);
   const unreachable = leader && serverOf(leader)?.unreachable;
-  if (unreachable === undefined && voters.some(({ server, agent }) => server === 'unknown' && agent === 'unknown'))
+  if (
+    unreachable === undefined &&
+    voters.some(({ server, agent }) => server === 'unknown' && agent === 'unknown')
+  )
     return null;
   if (leader === undefined || haveWritesStalled(facts)) return -1;
   // Without the leader's agent, the followers show who has a leader.
   const connected = voters.filter((node) =>
     unreachable ? !unreachable.includes(node.id) : serverOf(node)?.leader !== null && runs(facts, node),
   );
-  const writing = connected.filter((node) => !serverOf(node)?.isDiskReadOnly && !hasDiskStalled(serverOf(node)));
+  const writing = connected.filter(
+    (node) => !serverOf(node)?.isDiskReadOnly && !hasDiskStalled(serverOf(node)),
+  );
   const followers = connected.flatMap(({ id }) => (id === leader.id ? [] : id));
   const broken = linksOf(facts).filter(
     (link) => !hears(link) && followers.includes(link.node) && followers.includes(link.peer),
@@ -78,24 +106,28 @@ export function faultTolerance(facts: Facts): number | null {
   // A new leader needs links to a majority. So cut links cost one failure once a majority of the voters has one, and a
   // second once one more voter than that has two. With seven or more voters, further ones are not counted.
   const majority = majorityOf(facts);
-  const costs = [0, 1].filter((cuts) => followers.filter((id) => cutsOf(id) > cuts).length >= majority + cuts);
+  const costs = [0, 1].filter(
+    (cuts) => followers.filter((id) => cutsOf(id) > cuts).length >= majority + cuts,
+  );
   return Math.max(-1, writing.length - majority - costs.length);
 }
 
 export const tolerance: Rule = (facts) =>
-  when(votersOf(facts).length > 2 && faultTolerance(facts) === 0, { code: 'no-tolerance', cause: 'alert-only' });
+  when(votersOf(facts).length > 2 && faultTolerance(facts) === 0, {
+    code: 'no-tolerance',
+    cause: 'alert-only',
+  });
 
 /** A server without a leader may be cut off or removed, with stale tables. */
 export const limits: Rule = ({ nodes }) => {
   const usage = nodes.flatMap((node) => (serverOf(node)?.leader ? (serverOf(node)?.tables ?? []) : []));
   const fullest = new Map(usage.toSorted((a, b) => a.used - b.used).map((each) => [each.table, each]));
-  return [...fullest.values()].flatMap(({ table, used, limit }) => {
-    const hasBytes = BYTE_TABLES.includes(table);
-    const isFull = limit - used < (hasBytes ? LIMITS.entryBytes : 1);
+  return [...fullest.values()].flatMap(({ table, used, limit, unit }) => {
+    const isFull = limit - used < (unit === 'bytes' ? LIMITS.entryBytes : 1);
     return when(limit > 0 && used > LIMITS.tableShare * limit, {
       code: isFull ? 'table-full' : 'table-nearly-full',
       table,
-      detail: `${used} of ${limit} ${hasBytes ? 'bytes' : 'entries'}`,
+      detail: `${used} of ${limit} ${unit}`,
     });
   });
 };

@@ -10,7 +10,17 @@ import { compactDuration } from '../../host/parsing/durations.ts';
 import type { Facts } from '../facts.ts';
 import { LIMITS } from '../limits.ts';
 import type { Code } from '../table.ts';
-import { agentOf, causeAt, type Finding, hears, type Link, linksOf, type Rule, serverOf, when } from './finding.ts';
+import {
+  agentOf,
+  causeAt,
+  type Finding,
+  hears,
+  type Link,
+  linksOf,
+  type Rule,
+  serverOf,
+  when,
+} from './finding.ts';
 
 const touches = ({ node, peer }: Link, id: string): boolean => node === id || peer === id;
 const partnersOf = (links: readonly Link[], id: string): string[] => [
@@ -58,9 +68,11 @@ export const cuts: Rule = (facts, earlier) => {
       return own.length > 0 && isWhole && own.every(isBroken);
     });
   const isCutOff = (id: string, isBroken: typeof isCut): boolean =>
-    isIsolated(id, isBroken) || partnersOf(links.filter(isBroken), id).length > Math.max(1, running.length / 2);
+    isIsolated(id, isBroken) ||
+    partnersOf(links.filter(isBroken), id).length > Math.max(1, running.length / 2);
   const isUnreachable = (id: string): boolean =>
-    isIsolated(id, isCut) || links.some((link) => link.node === facts.leader && link.peer === id && isCut(link));
+    isIsolated(id, isCut) ||
+    links.some((link) => link.node === facts.leader && link.peer === id && isCut(link));
   const cutOff = running.filter((id) => isCutOff(id, isCut));
   const suspects = running.filter((id) => isCutOff(id, isShaky));
   const unreachable = running.filter(isUnreachable);

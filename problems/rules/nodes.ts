@@ -26,7 +26,12 @@ export const disks: Rule = onEachNode((node) => {
     ...when(serverOf(node) ? isDiskReadOnly : agent.isDiskReadOnly, { code: 'disk-read-only' }),
     ...when(space !== undefined, { code: 'disk-full', detail: refused }),
     ...(hasDiskStalled(serverOf(node))
-      ? [{ code: 'disk-stalled', detail: `an operation has taken ${compactDuration(diskStalledMs)}` } as const]
+      ? [
+          {
+            code: 'disk-stalled',
+            detail: `an operation has taken ${compactDuration(diskStalledMs)}`,
+          } as const,
+        ]
       : when(isSlow || reachesAlert, {
           code: 'disk-slow',
           isBelowAlert: !reachesAlert,
@@ -43,7 +48,10 @@ export const machines: Rule = onEachNode((node) => {
       code: reboots > crashes ? 'node-rebooting' : 'server-crashing',
       detail: `${crashes + reboots} unclean exits within an hour`,
     }),
-    ...when(loopLagMs >= LIMITS.loopLagMs, { code: 'cpu-starved', detail: `it runs ${compactDuration(loopLagMs)} late` }),
+    ...when(loopLagMs >= LIMITS.loopLagMs, {
+      code: 'cpu-starved',
+      detail: `it runs ${compactDuration(loopLagMs)} late`,
+    }),
     ...when((agent.repeatedShare ?? 0) >= LIMITS.repeats.share, { code: 'missed-responses' }),
     ...when((agent.internalErrors ?? 0) > 0, { code: 'internal-errors' }),
     ...when((agent.socketDropsPerSecond ?? 0) > LIMITS.socketDropsPerSecond, { code: 'socket-drops' }),
@@ -65,7 +73,8 @@ export const faults: Rule = ({ faults = [], injected }) => [
 ];
 
 function down({ id }: NodeFacts, facts: Facts, earlier: readonly Finding[]): Finding {
-  if (facts.faults?.some(({ node, kind }) => node === id && kind === 'pause')) return { code: 'server-paused' };
+  if (facts.faults?.some(({ node, kind }) => node === id && kind === 'pause'))
+    return { code: 'server-paused' };
   return {
     code: 'node-down',
     cause: causeAt(earlier, ['disk-read-only', 'wrong-key'], id),
@@ -77,18 +86,29 @@ function down({ id }: NodeFacts, facts: Facts, earlier: readonly Finding[]): Fin
 /** A server that works for its agent or its peers, but not for the command that has collected the facts. */
 function silentToClient({ id }: NodeFacts, facts: Facts, earlier: readonly Finding[]): Finding {
   const links = linksOf(facts).filter(({ peer }) => peer === id);
-  const cause = causeAt(earlier, ['cpu-starved', 'wrong-key'], id, ...links.flatMap((link) => (link.hasOtherKey ? link.node : [])));
+  const cause = causeAt(
+    earlier,
+    ['cpu-starved', 'wrong-key'],
+    id,
+    ...links.flatMap((link) => (link.hasOtherKey ? link.node : [])),
+  );
   const roundTripsMs = links.flatMap(({ peakRoundTripMs }) => peakRoundTripMs ?? []);
   // A firewall does not delay the other servers' probes.
   if (cause === undefined && roundTripsMs.length > 0 && Math.min(...roundTripsMs) >= LIMITS.loopLagMs)
-    return { code: 'cpu-starved', text: `${id} responds late to the other servers too, so it is starved of CPU or has a slow link` };
+    return {
+      code: 'cpu-starved',
+      text: `${id} responds late to the other servers too, so it is starved of CPU or has a slow link`,
+    };
   return { code: 'client-blocked', cause };
 }
 
 /** Whether it is long since a datagram of the node has arrived. A follower alone would mistake a cut link for that. */
 function isUnheard({ id }: NodeFacts, facts: Facts): boolean {
   const links = linksOf(facts).filter(({ peer }) => peer === id);
-  const hasWitness = facts.leader === null ? links.length > 0 : links.some(({ node }) => node === facts.leader) || links.length > 1;
+  const hasWitness =
+    facts.leader === null
+      ? links.length > 0
+      : links.some(({ node }) => node === facts.leader) || links.length > 1;
   return hasWitness && links.every(({ silentMs }) => silentMs >= LIMITS.silence.unreachableMs);
 }
 
@@ -100,14 +120,19 @@ export const outages: Rule = onEachNode((node, facts, earlier) => {
       ...when(agent === 'silent', { code: 'agent-down' }),
       ...(isSilentToClient ? [silentToClient(node, facts, earlier)] : []),
     ];
-  if (server === 'silent' || (agent === 'silent' && !facts.isForPrometheus)) return [down(node, facts, earlier)];
+  if (server === 'silent' || (agent === 'silent' && !facts.isForPrometheus))
+    return [down(node, facts, earlier)];
   return when(isUnheard(node, facts), { code: 'node-unreachable' });
 });
 
 export const lag: Rule = onEachNode((node, _, earlier) => {
   const { upMs = 0, links = [] } = serverOf(node) ?? {};
   const isCatchingUp = upMs < LIMITS.silence.unreachableMs || links.some(({ wasCut }) => wasCut);
-  const cause = causeAt(earlier, ['wrong-key', 'disk-read-only', 'disk-stalled', 'disk-full', 'node-cut-off', 'link-cut'], node.id);
+  const cause = causeAt(
+    earlier,
+    ['wrong-key', 'disk-read-only', 'disk-stalled', 'disk-full', 'node-cut-off', 'link-cut'],
+    node.id,
+  );
   return when((node.lagEntries ?? 0) > 0, {
     code: 'follower-lagging',
     detail: `${node.lagEntries} entries`,

@@ -13,17 +13,23 @@ export const backups: Rule = ({ backups }) => {
   return [
     ...overdue.map((location): Finding => {
       const { node = '', ageMs = 0 } = (location === 'local' ? newest : newestCopy) ?? {};
-      return { code: 'backup-too-old', location, detail: `the newest, of ${node}, is ${compactDuration(ageMs)} old` };
+      return {
+        code: 'backup-too-old',
+        location,
+        detail: `the newest, of ${node}, is ${compactDuration(ageMs)} old`,
+      };
     }),
     ...when(haveCopiesEnded, {
       code: 'backup-not-copied',
       detail: `${newestCopy?.node} made the last copy ${compactDuration(newestCopy?.ageMs ?? 0)} ago`,
     }),
-    ...failures.map(({ node, step }): Finding => ({
-      code: 'backup-failed',
-      node,
-      text: step === 'remote' ? `the last copy of a backup on ${node} failed` : undefined,
-    })),
+    ...failures.map(
+      ({ node, step }): Finding => ({
+        code: 'backup-failed',
+        node,
+        text: step === 'remote' ? `the last copy of a backup on ${node} failed` : undefined,
+      }),
+    ),
   ];
 };
 

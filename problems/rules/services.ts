@@ -46,7 +46,9 @@ function about(facts: Facts, service: Service, ...states: RowState[]): Omit<Find
 
 /** A node that runs, but whose agent has not reported, may have the address, or rescue the service. */
 const knowsAllUnits = (facts: Facts): boolean =>
-  facts.nodes.every((node) => (typeof node.agent === 'object' && node.units !== undefined) || !runs(facts, node));
+  facts.nodes.every(
+    (node) => (typeof node.agent === 'object' && node.units !== undefined) || !runs(facts, node),
+  );
 
 const UNIT_CODES: Partial<Record<Unit['state'], Code>> = {
   failed: 'unit-failed',
@@ -56,7 +58,11 @@ const UNIT_CODES: Partial<Record<Unit['state'], Code>> = {
 
 function unitFindings(facts: Facts, service: Service, unit: PlacedUnit): Finding[] {
   const { node, state, hasAddress, conflict, isPermanent } = unit;
-  const at = (code: Code, ...states: RowState[]): Finding => ({ code, ...about(facts, service, ...states), node });
+  const at = (code: Code, ...states: RowState[]): Finding => ({
+    code,
+    ...about(facts, service, ...states),
+    node,
+  });
   const code = UNIT_CODES[state];
   if (!hasAddress) return code === undefined ? [] : [at(code, 'degraded', 'no standby')];
   return [
@@ -71,26 +77,42 @@ export const addresses: Rule = (facts) =>
     const { state, level } = verdictOn(facts, service) ?? {};
     const isHeld = units.some(({ hasAddress }) => hasAddress);
     const isKnown = units.some((unit) => unit.state !== 'unknown') && knowsAllUnits(facts);
-    const isVacant = isKnown || (state === 'no holder' && level === 'failure') || (state === 'unknown' && facts.leader === null);
+    const isVacant =
+      isKnown ||
+      (state === 'no holder' && level === 'failure') ||
+      (state === 'unknown' && facts.leader === null);
     const hasStandby = units.some((unit) => unit.state === 'running' && !unit.hasAddress);
     return [
-      ...when(!isHeld && isVacant, { code: 'address-unheld', ...about(facts, service, 'no holder', 'unknown') }),
-      ...when(isHeld && isKnown && !hasStandby, { code: 'address-no-standby', ...about(facts, service, 'no standby') }),
+      ...when(!isHeld && isVacant, {
+        code: 'address-unheld',
+        ...about(facts, service, 'no holder', 'unknown'),
+      }),
+      ...when(isHeld && isKnown && !hasStandby, {
+        code: 'address-no-standby',
+        ...about(facts, service, 'no standby'),
+      }),
       ...units.flatMap((unit) => unitFindings(facts, service, unit)),
     ];
   });
 
 export const rescues: Rule = (facts) =>
   unitsOf(facts).flatMap((unit) =>
-    when(unit.rescue !== undefined, { code: 'service-rescued', ...about(facts, unit, 'rescued'), node: unit.node }),
+    when(unit.rescue !== undefined, {
+      code: 'service-rescued',
+      ...about(facts, unit, 'rescued'),
+      node: unit.node,
+    }),
   );
 
 export const withoutMajority: Rule = (facts) =>
   (facts.leader === null ? contests(facts, 'election') : []).flatMap(([service, units]) =>
-    when(!units.some(({ rescue }) => rescue?.isRunning) && verdictOn(facts, service)?.stoppedMsAgo === undefined, {
-      code: 'service-down',
-      ...about(facts, service, 'unknown', 'rescued'),
-    }),
+    when(
+      !units.some(({ rescue }) => rescue?.isRunning) && verdictOn(facts, service)?.stoppedMsAgo === undefined,
+      {
+        code: 'service-down',
+        ...about(facts, service, 'unknown', 'rescued'),
+      },
+    ),
   );
 
 /** The problems that say the same as a state. */
@@ -111,7 +133,13 @@ const NAMED_BY: Partial<Record<RowState, readonly Code[]>> = {
 };
 /** A node that is down leaves a service in these states, and has an alert of its own. */
 const WEAKENED: readonly RowState[] = ['degraded', 'no standby', 'starting'];
-const OUTAGES: readonly Code[] = ['node-down', 'server-paused', 'node-unreachable', 'node-cut-off', 'wrong-key'];
+const OUTAGES: readonly Code[] = [
+  'node-down',
+  'server-paused',
+  'node-unreachable',
+  'node-cut-off',
+  'wrong-key',
+];
 
 /** What a worse state of the row would hide. */
 function conditions(facts: Facts, service: ServiceFacts): Finding[] {
@@ -121,7 +149,11 @@ function conditions(facts: Facts, service: ServiceFacts): Finding[] {
   return [
     ...when(state === 'overdue', at('job-overdue', state)),
     ...when(state === 'crashing' || crashes >= LIMITS.crashes.count, at('service-crashing', 'crashing')),
-    ...failingDisks.map((node) => ({ ...at('folder-disk-failing', 'disk failing'), node, isBelowAlert: isStuck })),
+    ...failingDisks.map((node) => ({
+      ...at('folder-disk-failing', 'disk failing'),
+      node,
+      isBelowAlert: isStuck,
+    })),
     ...when(state === 'starting', {
       ...at('service-starting', state),
       node: holder ?? 'unknown',
@@ -145,7 +177,9 @@ function stateFinding(facts: Facts, service: ServiceFacts, found: readonly Findi
   const isNodeAway = away.some(({ units }) => units?.some((unit) => isSame(unit, service)));
   const isAlerted =
     (namer !== undefined && PROBLEMS[namer.code].alert !== null) ||
-    own.some(({ code, isBelowAlert }) => PROBLEMS[code].alert?.name.startsWith('BrambleVip') && !isBelowAlert) ||
+    own.some(
+      ({ code, isBelowAlert }) => PROBLEMS[code].alert?.name.startsWith('BrambleVip') && !isBelowAlert,
+    ) ||
     (WEAKENED.includes(state) && found.some(({ code }) => OUTAGES.includes(code)));
   return [
     {
@@ -160,11 +194,17 @@ function stateFinding(facts: Facts, service: ServiceFacts, found: readonly Findi
 
 export const serviceRows: Rule = (facts, earlier) => {
   const { services = [], unsavedFolders = [] } = facts;
-  const unsaved = services.flatMap((each) => (each.state === 'not saved' ? lockOf(each as NamedService) : []));
+  const unsaved = services.flatMap((each) =>
+    each.state === 'not saved' ? lockOf(each as NamedService) : [],
+  );
   const found = [
     ...[...new Set([...unsavedFolders, ...unsaved])].map((lock): Finding => {
       const service = serviceOfLock(lock);
-      return { code: 'folder-unsaved', ...about(facts, verdictOn(facts, service) ?? service, 'not saved'), name: lock };
+      return {
+        code: 'folder-unsaved',
+        ...about(facts, verdictOn(facts, service) ?? service, 'not saved'),
+        name: lock,
+      };
     }),
     ...services.flatMap((service) => conditions(facts, service)),
   ];

@@ -52,7 +52,8 @@ class Agent {
   async read(target: string): Promise<string> {
     const { pathname: path, searchParams: query } = new URL(target, 'http://agent');
     const request = { method: 'GET', host: null, target, path, query } as Request;
-    return ((await routes({ watch: this.watch } as RoutesOptions)(request)) as HttpResponse).body as string;
+    const options = { watch: this.watch, facts: { withProblems: (view) => view } } as RoutesOptions;
+    return ((await routes(options)(request)) as HttpResponse).body as string;
   }
 }
 

@@ -25,6 +25,8 @@ import type { Counters } from '../../counters.ts';
 import type { PauseAwareTime, RealTime } from '../../pause-aware-clock.ts';
 import type { MetricSample } from '../../telemetry.ts';
 
+/** A peer without a connection repeats its hello several times in this time. */
+const OTHER_KEY_REMEMBERED_MS = 5_000;
 /** Only replies to this many recent probes count: those of two to three minutes. */
 const PROBES_KEPT = 512;
 /** A send queue of this size holds bulk data, which may be what delays the round trips. */
@@ -257,6 +259,7 @@ export class Peers {
       samples.push(
         [`peer_silent_ms.${node}`, this.#remotes.has(node) ? health.since(contactAt, now) : null],
         [`peer_round_trip_ms.${node}`, isOneWay ? null : roundTripMs],
+        [`peer_other_key.${node}`, now - (link.otherKeyAt ?? -Infinity) < OTHER_KEY_REMEMBERED_MS ? 1 : null],
         [`peer_datagram_bytes.${node}`, path?.datagramBytes],
         [`peer_datagram_lost_bytes.${node}`, path?.lostBytes],
         // The address is part of the name, because a metric's value is a number.
