@@ -1,13 +1,15 @@
 // The "Chaos" dashboard: injected faults and the cluster's response, on one time axis.
 
-import { CLUSTER_SCOPE, expressions, withMissingNodes } from './expressions.ts';
+import { expressions, withMissingNodes } from './expressions.ts';
 import { FAULT, ROLES } from './labels.ts';
 import { CLUSTER_VARIABLES, dashboard } from './layout.ts';
 import { stat, stateTimeline, timeSeries } from './panels.ts';
+import { CLUSTER_SCOPE, instant } from './promql.ts';
 
 /** The axis leaves room for fault names, and has the same width in every panel so that the time axes align. */
 const FULL_WIDTH = { width: 24, axisWidth: 190 };
 
+const now = expressions(instant(CLUSTER_SCOPE));
 const expr = expressions(CLUSTER_SCOPE);
 const perNode = (expression: string): string => withMissingNodes(CLUSTER_SCOPE, expression);
 
@@ -26,7 +28,7 @@ export const chaos = dashboard({
             'Consistency violations that the checker found in the last scenario’s history. Any value above 0 is a bug in bramble.',
           unit: 'none',
           width: 6,
-          queries: [{ expression: expr.violations, legend: 'violations' }],
+          queries: [{ expression: now.violations, legend: 'violations' }],
           thresholds: ['green', [1, 'red']],
           noData: ['no scenario', 'transparent'],
         }),
@@ -36,7 +38,7 @@ export const chaos = dashboard({
             'The share of the scenario’s requests that currently succeed. Below 90 % outside an election is bad.',
           unit: 'percentunit',
           width: 6,
-          queries: [{ expression: expr.clientSuccess, legend: 'ok' }],
+          queries: [{ expression: now.clientSuccess, legend: 'ok' }],
           thresholds: ['red', [0.9, 'orange'], [0.95, 'green']],
           noData: ['no scenario', 'transparent'],
         }),
@@ -46,7 +48,7 @@ export const chaos = dashboard({
             'Time from the last fault to the next acknowledged write. Above 1 s is slow; above 5 s is bad.',
           unit: 's',
           width: 6,
-          queries: [{ expression: expr.recovery, legend: 'recovery' }],
+          queries: [{ expression: now.recovery, legend: 'recovery' }],
           thresholds: ['green', [1, 'orange'], [5, 'red']],
           noData: ['no fault yet', 'transparent'],
         }),
@@ -56,7 +58,7 @@ export const chaos = dashboard({
             'Median time from detecting the loss of a leader to learning the next. "Recovery time" also includes the detection. Above 1 s is slow; above 5 s is bad: the quorum was lost, or elections fail.',
           unit: 's',
           width: 6,
-          queries: [{ expression: expr.leaderlessOverPeriod, legend: 'election' }],
+          queries: [{ expression: now.leaderlessOverPeriod, legend: 'election' }],
           thresholds: ['green', [1, 'orange'], [5, 'red']],
           noData: ['no election', 'transparent'],
         }),

@@ -1,17 +1,20 @@
 // The "Cluster" dashboard: availability, failure tolerance and latency.
 
-import { CLUSTER_SCOPE, expressions, withMissingNodes } from './expressions.ts';
+import { LIMITS } from '../problems/limits.ts';
+import { expressions, withMissingNodes } from './expressions.ts';
 import { FIRST_SCREEN } from './first-screen.ts';
 import { SEVERITIES, TEMPERATURE_THRESHOLDS, YES_IS_BAD } from './labels.ts';
 import { CLUSTER_VARIABLES, dashboard } from './layout.ts';
-import { LINK_LIMITS } from './link-faults.ts';
 import { matrix, stat, stateTimeline, timeSeries } from './panels.ts';
-import { SLOW_SYNC_SECONDS } from './stalls.ts';
+import { verdictExpressions } from './problems.ts';
+import { CLUSTER_SCOPE, instant } from './promql.ts';
 
+const NOW = instant(CLUSTER_SCOPE);
+const now = { ...expressions(NOW), ...verdictExpressions(NOW) };
 const expr = expressions(CLUSTER_SCOPE);
 const perNode = (expression: string): string => withMissingNodes(CLUSTER_SCOPE, expression);
-const LOSS_THRESHOLDS = ['green', [LINK_LIMITS.loss, 'orange'], [0.2, 'red']] as const;
-const ROUND_TRIP_THRESHOLDS = ['green', [LINK_LIMITS.roundTripSeconds, 'orange'], [0.2, 'red']] as const;
+const LOSS_THRESHOLDS = ['green', [LIMITS.loss.link, 'orange'], [0.2, 'red']] as const;
+const ROUND_TRIP_THRESHOLDS = ['green', [LIMITS.roundTripMs.link / 1_000, 'orange'], [0.2, 'red']] as const;
 const ROUND_TRIP_GRAPH = { unit: 's', width: 12, min: 0, softMax: 0.01, thresholds: ROUND_TRIP_THRESHOLDS };
 const LOSS_GRAPH = { unit: 'percentunit', width: 12, min: 0, softMax: 0.05, thresholds: LOSS_THRESHOLDS };
 /** Enough for the rows of seven nodes. */
@@ -38,7 +41,7 @@ export const cluster = dashboard({
           height: MATRIX_HEIGHT,
           row: 'node',
           column: 'peer',
-          queries: [{ expression: expr.roundTrip, legend: '' }],
+          queries: [{ expression: now.roundTrip, legend: '' }],
           valueLabels: { [-1]: ['unreachable', 'red'] },
           thresholds: ROUND_TRIP_THRESHOLDS,
         }),
@@ -51,7 +54,7 @@ export const cluster = dashboard({
           height: MATRIX_HEIGHT,
           row: 'node',
           column: 'peer',
-          queries: [{ expression: expr.lossByLink, legend: '' }],
+          queries: [{ expression: now.lossByLink, legend: '' }],
           thresholds: LOSS_THRESHOLDS,
         }),
         timeSeries({
@@ -130,7 +133,7 @@ export const cluster = dashboard({
           min: 0,
           softMax: 0.02,
           queries: [{ expression: perNode(expr.fsyncP99), legend: '{{node}}' }],
-          thresholds: ['green', [SLOW_SYNC_SECONDS, 'orange'], [0.5, 'red']],
+          thresholds: ['green', [LIMITS.disk.slowMs / 1_000, 'orange'], [0.5, 'red']],
         }),
       ],
     },
@@ -142,7 +145,7 @@ export const cluster = dashboard({
           description: 'Raft entries committed per second. A drop to 0 is bad unless the clients are idle.',
           unit: 'ops',
           width: 12,
-          queries: [{ expression: expr.commitRate, legend: 'entries' }],
+          queries: [{ expression: now.commitRate, legend: 'entries' }],
           noData: ['no data', 'red'],
           thresholds: ['blue'],
         }),
@@ -152,7 +155,7 @@ export const cluster = dashboard({
             'The 99th percentile of request latency, excluding lock waits. Above 100 ms, look at disks and links; above 1 s, something is failing.',
           unit: 's',
           width: 12,
-          queries: [{ expression: expr.requestP99Now, legend: 'p99' }],
+          queries: [{ expression: now.requestP99Now, legend: 'p99' }],
           thresholds: ['green', [0.1, 'orange'], [1, 'red']],
           valueLabels: {
             [-1]: ['no leader', 'red'],

@@ -18,15 +18,14 @@ function withLink(faults: string): string {
   return `label_join(${arrows}, "link", " ", "node", "arrow", "peer")`;
 }
 
-/** The state of each fault as it was requested. `select` picks the active ones from a metric's series. */
-export function faultStates({ series }: Promql, select: (selector: string) => string): string {
+/** The state of each fault as it was requested. `select` gives the active ones that have these matchers. */
+export function faultStates(select: (matchers: string) => string): string {
   const labels = 'kind, peer, direction, hand';
-  const states = (peer: string): string =>
-    byTarget(labels, select(series('bramble_fault_requested_state', peer)));
+  const states = (peer: string): string => byTarget(labels, select(peer));
   return `${withLink(states('peer!="none"'))} or label_join(${states('peer="none"')}, "link", "", "node")`;
 }
 
 /** The amount of each fault as it was requested. */
-export function injected({ series, highest }: Promql, amount: 'delay_seconds' | 'loss_ratio'): string {
-  return withLink(byTarget('peer, direction', highest(series(`bramble_fault_requested_${amount}`))));
+export function injected({ highest }: Promql, amount: 'delay_seconds' | 'loss_ratio'): string {
+  return withLink(byTarget('peer, direction', highest(`bramble_fault_requested_${amount}`)));
 }

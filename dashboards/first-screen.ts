@@ -1,22 +1,25 @@
 // The top of the "Cluster" dashboard: what is wrong now, where, and since when. With seven nodes, all but "Alerts" fits a
 // screen of 1366 by 768 pixels beside Grafana's docked menu.
 
-import { CLUSTER_SCOPE, expressions } from './expressions.ts';
-import { ALERT, FAULT, ROLES, SEVERITIES } from './labels.ts';
+import { expressions } from './expressions.ts';
+import { ALERT, FAULT, NO_RULES, ROLES, SEVERITIES, SYMPTOM_LABELS } from './labels.ts';
 import { list, type SizedPanel, stat, stateTimeline } from './panels.ts';
-import { problems } from './problems.ts';
-import { SYMPTOM_LABELS } from './symptoms.ts';
+import { health, problemRows, verdictExpressions } from './problems.ts';
+import { CLUSTER_SCOPE, instant } from './promql.ts';
 
+const NOW = instant(CLUSTER_SCOPE);
+const now = { ...expressions(NOW), ...verdictExpressions(NOW) };
 const expr = expressions(CLUSTER_SCOPE);
 const SEVERITY_THRESHOLDS = ['green', [1, 'orange'], [2, 'red']] as const;
 
 export const FIRST_SCREEN: readonly SizedPanel[] = [
   stat({
     title: 'Health',
-    description: 'The state of the worst row in "Problems" below. Anything but "ok" is bad.',
+    description:
+      'The state of the worst row in "Problems" below. Anything but "ok" is bad. "not watched": Prometheus itself has no fresh data.',
     unit: 'none',
     width: 6,
-    queries: [{ expression: `max by (cluster) (${problems(CLUSTER_SCOPE)})`, legend: 'health' }],
+    queries: [{ expression: health(NOW), legend: 'health' }],
     thresholds: SEVERITY_THRESHOLDS,
     valueLabels: SEVERITIES,
     noData: ['no data', 'red'],
@@ -28,7 +31,7 @@ export const FIRST_SCREEN: readonly SizedPanel[] = [
     unit: 'none',
     width: 6,
     show: 'name',
-    queries: [{ expression: expr.leader, legend: '{{node}}' }],
+    queries: [{ expression: now.leader, legend: '{{node}}' }],
     noData: ['no data', 'red'],
     thresholds: ['red', [1, 'green']],
   }),
@@ -38,7 +41,7 @@ export const FIRST_SCREEN: readonly SizedPanel[] = [
       'How many more servers can fail before the cluster loses quorum, allowing for cut links, and for read-only and stalled disks. 0: the next failure stops it. "no quorum": it has stopped.',
     unit: 'none',
     width: 6,
-    queries: [{ expression: expr.tolerance, legend: 'may fail' }],
+    queries: [{ expression: now.tolerance, legend: 'may fail' }],
     thresholds: ['red', [0, 'orange'], [1, 'green']],
     valueLabels: { [-1]: ['no quorum', 'red'] },
     noData: ['no data', 'red'],
@@ -49,7 +52,7 @@ export const FIRST_SCREEN: readonly SizedPanel[] = [
       'Nodes whose server or agent is down, or whose server is unreachable for the others. Any value above 0 is bad; "Problems" below shows which.',
     unit: 'none',
     width: 6,
-    queries: [{ expression: expr.nodesDown, legend: 'down' }],
+    queries: [{ expression: now.nodesDown, legend: 'down' }],
     noData: ['no data', 'red'],
     thresholds: ['green', [1, 'red']],
   }),
@@ -61,14 +64,14 @@ export const FIRST_SCREEN: readonly SizedPanel[] = [
     width: 12,
     height: 9,
     columns: { problem: 'Problem', where: 'Where' },
-    queries: [{ expression: problems(CLUSTER_SCOPE), legend: '' }],
+    queries: [{ expression: problemRows(NOW), legend: '' }],
     thresholds: SEVERITY_THRESHOLDS,
-    valueLabels: SEVERITIES,
+    valueLabels: { ...SEVERITIES, ...NO_RULES },
   }),
   stateTimeline({
     title: 'Problem history',
     description:
-      'The worst problem of each node over time, also after it has ended. Anything but green is bad. A bad link shows at both its ends. "whole cluster" has the problems of no single node, such as stalled writes or a service that failed.',
+      'The worst problem of each node over time, also after it has ended. Anything but green is bad. A bad link shows at both its ends. "whole cluster" has the problems of no single node, such as stalled writes or a service that failed. The row "monitoring" marks the time in which Prometheus was not watching.',
     unit: 'none',
     width: 12,
     height: 7,
@@ -85,7 +88,7 @@ export const FIRST_SCREEN: readonly SizedPanel[] = [
     width: 12,
     height: 4,
     columns: { kind: 'Fault', link: 'Where', hand: 'Injected by' },
-    queries: [{ expression: expr.faultsNow, legend: '' }],
+    queries: [{ expression: now.faultsNow, legend: '' }],
     thresholds: ['green', [1, 'orange']],
     valueLabels: FAULT,
   }),

@@ -1,5 +1,6 @@
 // Value mappings and thresholds that several panels share.
 
+import { SYMPTOMS } from '../problems/history.ts';
 import type { PanelSpec } from './panels.ts';
 
 type ValueLabels = NonNullable<PanelSpec['valueLabels']>;
@@ -22,6 +23,10 @@ export const SEVERITIES: ValueLabels = {
   1: ['warning', 'orange'],
   2: ['failure', 'red'],
 };
+
+export const SYMPTOM_LABELS: ValueLabels = Object.fromEntries(
+  Object.entries(SYMPTOMS).map(([symptom, [code, color]]) => [code, [symptom, color]]),
+);
 
 export const YES_IS_BAD: ValueLabels = { 0: ['no', 'green'], 1: ['yes', 'red'] };
 

@@ -11,8 +11,10 @@ import {
   VariableRefresh,
   VariableSort,
 } from '@grafana/grafana-foundation-sdk/dashboard';
-import { CLUSTER_SCOPE, expressions } from './expressions.ts';
+import { expressions } from './expressions.ts';
 import { DATASOURCE, type SizedPanel } from './panels.ts';
+import { CLUSTER_SCOPE } from './promql.ts';
+import { whileWatched } from './watching.ts';
 
 const COLUMNS = 24;
 
@@ -114,7 +116,7 @@ const FAULT_ANNOTATION: AnnotationQuery = {
   hide: false,
   iconColor: 'orange',
   datasource: DATASOURCE,
-  expr: expressions(CLUSTER_SCOPE).fault,
+  expr: whileWatched(expressions(CLUSTER_SCOPE).fault),
   step: '5s',
   titleFormat: '{{kind}} {{link}}',
   textFormat: 'injected fault',

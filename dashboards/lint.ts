@@ -4,6 +4,7 @@
 import * as grafanaUnits from '@grafana/grafana-foundation-sdk/units';
 import { type DashboardJson, isMatrix, type PanelJson, queryPanels } from './json.ts';
 import { SERIES_NAMES } from './metrics.ts';
+import { RECORDED_AGE_MAX, SCRAPED_AGE_MAX } from './promql.ts';
 
 const COLUMNS = 24;
 /** How many characters of a panel's title fit in one grid column, on a page that is 1280 pixels wide. */
@@ -11,8 +12,14 @@ const TITLE_PER_COLUMN = 5;
 const UNITS: ReadonlySet<unknown> = new Set(Object.values(grafanaUnits));
 /** Panel types whose colours signal health, so they need thresholds or value mappings. */
 const HEALTH_PANELS = ['state-timeline', 'table'];
-/** Grafana's built-in ranges, which adapt to the selected time range. */
-const RANGES: ReadonlySet<string | undefined> = new Set(['$__interval', '$__rate_interval', '$__range']);
+/** Grafana's built-in ranges, which adapt to the selected time range, and the ages from which a sample is old. */
+const RANGES: ReadonlySet<string | undefined> = new Set([
+  '$__interval',
+  '$__rate_interval',
+  '$__range',
+  RECORDED_AGE_MAX,
+  SCRAPED_AGE_MAX,
+]);
 const KEYWORDS = /^(?:and|or|unless|by|without|on|ignoring|group_left|group_right|offset|bool)$/;
 const STRINGS = /"(?:[^"\\]|\\.)*"/g;
 /** Matches a description that says which values indicate a problem. */
@@ -38,9 +45,9 @@ function lintExpression(expression: string, variables: ReadonlySet<string>, isIn
     .map((name) => `unknown metric ${name}`);
   for (const [, range] of expression.replace(STRINGS, '""').matchAll(/\[([^\]]+)\]/g)) {
     // A subquery has a range and a step.
-    if (!isInstant && !range?.split(':').every((part) => RANGES.has(part)))
-      problems.push(`the fixed range [${range}]`);
+    if (!isInstant && !RANGES.has(range?.split(':')[0])) problems.push(`the fixed range [${range}]`);
   }
+  if (!isInstant && expression.includes('timestamp(')) problems.push('timestamp(), which is slow in a graph');
   for (const [, name = ''] of expression.matchAll(/\$(\w+)/g)) {
     if (!name.startsWith('__') && !variables.has(name)) problems.push(`undefined variable $${name}`);
   }

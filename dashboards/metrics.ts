@@ -30,6 +30,10 @@ const NODE_EXPORTER_METRICS = [
 
 type NodeExporterMetric = (typeof NODE_EXPORTER_METRICS)[number];
 
+/** The rules record the list of problems, from which the alerts select. */
+export const RECORDED_PROBLEM = 'cluster:bramble_problem:level';
+/** The worst level among the problems that PromQL decides. */
+export const RECORDED_LEVEL = 'cluster:bramble_promql:level';
 /** The rules record the code of each symptom that a node has, so that a timeline shows even a brief one. */
 export const RECORDED_SYMPTOM = 'node:bramble_symptom:code';
 
@@ -38,6 +42,8 @@ export type SeriesName =
   | 'up'
   | 'ALERTS'
   | typeof RULES_LOADED
+  | typeof RECORDED_PROBLEM
+  | typeof RECORDED_LEVEL
   | typeof RECORDED_SYMPTOM
   | NodeExporterMetric
   | MetricName
@@ -48,6 +54,8 @@ export const SERIES_NAMES: ReadonlySet<string> = new Set([
   'up',
   'ALERTS',
   RULES_LOADED,
+  RECORDED_PROBLEM,
+  RECORDED_LEVEL,
   RECORDED_SYMPTOM,
   ...NODE_EXPORTER_METRICS,
   ...Object.entries(METRICS).flatMap(([name, { type }]) =>

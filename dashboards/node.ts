@@ -1,11 +1,13 @@
 // The "Node" dashboard: one Raspberry Pi, from its power supply to the server's event loop.
 
 import { VariableHide, type VariableModel } from '@grafana/grafana-foundation-sdk/dashboard';
-import { expressions, NODE_SCOPE } from './expressions.ts';
+import { expressions } from './expressions.ts';
 import { TEMPERATURE_THRESHOLDS, YES_IS_BAD } from './labels.ts';
 import { dashboard, NODE_VARIABLES } from './layout.ts';
 import { heatmap, stat, stateTimeline, timeSeries } from './panels.ts';
+import { instant, NODE_SCOPE } from './promql.ts';
 
+const now = expressions(instant(NODE_SCOPE));
 const expr = expressions(NODE_SCOPE);
 
 /** The SD card's rated endurance. High-endurance cards have more, the cheapest less. */
@@ -34,7 +36,7 @@ export const node = dashboard({
           unit: 'celsius',
           width: 4,
           decimals: 0,
-          queries: [{ expression: expr.temperature, legend: 'CPU' }],
+          queries: [{ expression: now.temperature, legend: 'CPU' }],
           thresholds: TEMPERATURE_THRESHOLDS,
           noData: ['no sensor', 'transparent'],
         }),
@@ -43,7 +45,7 @@ export const node = dashboard({
           description: '"yes" is bad: the firmware slows the CPU because of heat or low voltage.',
           unit: 'none',
           width: 4,
-          queries: [{ expression: expr.throttling, legend: 'throttled' }],
+          queries: [{ expression: now.throttling, legend: 'throttled' }],
           valueLabels: YES_IS_BAD,
           thresholds: ['green', [1, 'red']],
           noData: ['unknown', 'transparent'],
@@ -54,7 +56,7 @@ export const node = dashboard({
             '"yes" is bad: the supply drops below 4.63 V, which can corrupt writes. Use the official power supply.',
           unit: 'none',
           width: 4,
-          queries: [{ expression: expr.underVoltage, legend: 'under-voltage' }],
+          queries: [{ expression: now.underVoltage, legend: 'under-voltage' }],
           valueLabels: YES_IS_BAD,
           thresholds: ['green', [1, 'red']],
           noData: ['unknown', 'transparent'],
@@ -64,7 +66,7 @@ export const node = dashboard({
           description: 'Below 1 GB is bad: appends will soon be rejected. Trim logs or use a larger disk.',
           unit: 'bytes',
           width: 4,
-          queries: [{ expression: expr.diskFree, legend: 'free' }],
+          queries: [{ expression: now.diskFree, legend: 'free' }],
           thresholds: ['red', [1e9, 'orange'], [4e9, 'green']],
           noData: ['no data', 'red'],
         }),
@@ -75,7 +77,7 @@ export const node = dashboard({
           unit: 'none',
           width: 4,
           decimals: 1,
-          queries: [{ expression: expr.cardLifeYears, legend: 'years' }],
+          queries: [{ expression: now.cardLifeYears, legend: 'years' }],
           thresholds: ['red', [2, 'orange'], [5, 'green']],
           valueLabels: { [-1]: ['no SD card', 'transparent'], [-2]: ['no writes', 'green'] },
           noData: ['unknown', 'transparent'],
@@ -85,7 +87,7 @@ export const node = dashboard({
           description: 'An uptime shorter than the time since the last upgrade is bad: the server restarted.',
           unit: 's',
           width: 4,
-          queries: [{ expression: expr.serverUptime, legend: 'uptime' }],
+          queries: [{ expression: now.serverUptime, legend: 'uptime' }],
           thresholds: ['orange', [60, 'green']],
           noData: ['no data', 'red'],
         }),
@@ -144,7 +146,7 @@ export const node = dashboard({
           unit: 'none',
           width: 18,
           show: 'name',
-          queries: [{ expression: expr.board, legend: '{{board}}' }],
+          queries: [{ expression: now.board, legend: '{{board}}' }],
           noData: ['no data', 'red'],
           thresholds: ['blue'],
         }),
@@ -154,7 +156,7 @@ export const node = dashboard({
             'Server restarts in the selected range. An unplanned restart is bad: check the server’s journal.',
           unit: 'none',
           width: 6,
-          queries: [{ expression: expr.restarts, legend: 'restarts' }],
+          queries: [{ expression: now.restarts, legend: 'restarts' }],
           noData: ['no data', 'red'],
           thresholds: ['green', [1, 'orange']],
         }),
@@ -282,12 +284,12 @@ export const node = dashboard({
         stateTimeline({
           title: 'Gateway',
           description:
-            'Whether the gateway responds. "down" is bad: HTTP and Python clients must use another node.',
+            'Whether the gateway responds. "down" is bad: HTTP and Python clients must use another node. "unknown": the agent is down.',
           unit: 'none',
           width: 24,
           height: 4,
           queries: [{ expression: expr.gatewayUp, legend: '{{node}}' }],
-          valueLabels: { 0: ['down', 'red'], 1: ['up', 'green'] },
+          valueLabels: { 0: ['down', 'red'], 1: ['up', 'green'], [-1]: ['unknown', 'yellow'] },
         }),
       ],
     },

@@ -21,6 +21,14 @@ import { PanelBuilder as Stat } from '@grafana/grafana-foundation-sdk/stat';
 import { PanelBuilder as StateTimeline } from '@grafana/grafana-foundation-sdk/statetimeline';
 import { PanelBuilder as Table } from '@grafana/grafana-foundation-sdk/table';
 import { PanelBuilder as TimeSeries } from '@grafana/grafana-foundation-sdk/timeseries';
+import {
+  NOT_WATCHED,
+  NOT_WATCHED_ROW,
+  NOT_WATCHED_TEXT,
+  orNotWatched,
+  WATCHER_ROW,
+  whileWatched,
+} from './watching.ts';
 
 /** The datasource that the user selected. */
 export const DATASOURCE = { type: 'prometheus', uid: '$datasource' } as const;
@@ -28,8 +36,8 @@ export const DATASOURCE = { type: 'prometheus', uid: '$datasource' } as const;
 type Hue = 'green' | 'yellow' | 'orange' | 'red' | 'blue' | 'purple';
 /** The shades of Grafana's palette, and some colours of CSS. */
 export type Color =
-  | `${'' | 'dark-' | 'light-' | 'super-light-'}${Hue}`
-  | ('transparent' | 'white' | 'gray' | 'brown' | 'magenta');
+  | `${'' | 'dark-' | 'semi-dark-' | 'light-' | 'super-light-'}${Hue}`
+  | ('transparent' | 'white' | 'gray' | 'dark-gray' | 'pink' | 'brown' | 'magenta');
 
 interface Query {
   readonly expression: string;
@@ -162,6 +170,29 @@ function buildPanel(panel: Panel, spec: PanelSpec, style: PanelStyle): SizedPane
  */
 const INSTANT_DATA_POINTS = 11_000;
 
+const mapQueries = <Spec extends PanelSpec>(spec: Spec, change: (expression: string) => string): Spec => ({
+  ...spec,
+  queries: spec.queries.map((each) => ({ ...each, expression: change(each.expression) })),
+});
+
+/** A tile or a table says so while nothing is watching. `labels` has the texts that it shows besides the value. */
+function current<Spec extends PanelSpec>(spec: Spec, labels: Readonly<Record<string, string>>): Spec {
+  return {
+    ...mapQueries(spec, (expression) => orNotWatched(expression, labels)),
+    valueLabels: { ...spec.valueLabels, [NOT_WATCHED]: [NOT_WATCHED_TEXT, 'red'] },
+  };
+}
+
+/** A graph has a gap for such a time. */
+const withGaps = (spec: PanelSpec): PanelSpec => mapQueries(spec, whileWatched);
+
+/** A timeline also marks it in a row of its own, because a gap can be too short to see. */
+const withMarkedGaps = (spec: PanelSpec): PanelSpec => ({
+  ...spec,
+  queries: [...withGaps(spec).queries, { expression: NOT_WATCHED_ROW, legend: WATCHER_ROW }],
+  valueLabels: { ...spec.valueLabels, [NOT_WATCHED]: [NOT_WATCHED_TEXT, 'gray'] },
+});
+
 const AXIS_WIDTH = 72;
 const LEGEND = { displayMode: 'list', placement: 'bottom', showLegend: true, calcs: [] };
 
@@ -191,7 +222,7 @@ export function timeSeries(
     axisWidth: spec.axisWidth ?? AXIS_WIDTH,
     ...(spec.softMax === undefined ? {} : { axisSoftMax: spec.softMax }),
   };
-  return buildPanel(new TimeSeries().build(), spec, {
+  return buildPanel(new TimeSeries().build(), withGaps(spec), {
     options: { legend: LEGEND, tooltip: { mode: 'multi', sort: 'desc' } },
     custom,
     colorMode: 'palette-classic',
@@ -209,24 +240,29 @@ export function timeSeries(
 export function stat(
   spec: PanelSpec & Required<Pick<PanelSpec, 'noData'>> & { readonly show?: 'value' | 'name' },
 ): SizedPanel {
-  return buildPanel(new Stat().build(), spec, {
-    options: {
-      colorMode: 'background',
-      graphMode: 'none',
-      justifyMode: 'center',
-      textMode: spec.show ?? 'value',
-      reduceOptions: { calcs: ['lastNotNull'], fields: '', values: false },
+  const name = spec.show === 'name' ? /\w+/.exec(spec.queries[0]?.legend ?? '')?.[0] : undefined;
+  return buildPanel(
+    new Stat().build(),
+    current(spec, name === undefined ? {} : { [name]: NOT_WATCHED_TEXT }),
+    {
+      options: {
+        colorMode: 'background',
+        graphMode: 'none',
+        justifyMode: 'center',
+        textMode: spec.show ?? 'value',
+        reduceOptions: { calcs: ['lastNotNull'], fields: '', values: false },
+      },
+      colorMode: 'thresholds',
+      height: 3,
+      // Show only the current value, so that a resolved problem disappears.
+      instant: true,
     },
-    colorMode: 'thresholds',
-    height: 3,
-    // Show only the current value, so that a resolved problem disappears.
-    instant: true,
-  });
+  );
 }
 
 /** A row for each series, coloured by its state over time. A legend names the states that are too brief for their text. */
 export function stateTimeline(spec: PanelSpec & { readonly hasLegend?: boolean }): SizedPanel {
-  return buildPanel(new StateTimeline().build(), spec, {
+  return buildPanel(new StateTimeline().build(), withMarkedGaps(spec), {
     options: {
       legend: { ...LEGEND, showLegend: spec.hasLegend ?? false },
       showValue: 'auto',
@@ -269,7 +305,9 @@ const COLUMN_WIDTH_MIN = 50;
  * A row for each series: its newest value as a coloured state, highest first, and then its labels. `columns` gives the
  * title of each label.
  */
-export function list(spec: PanelSpec & { readonly columns: Readonly<Record<string, string>> }): SizedPanel {
+export function list(given: PanelSpec & { readonly columns: Readonly<Record<string, string>> }): SizedPanel {
+  const [what = '', where = ''] = Object.keys(given.columns);
+  const spec = current(given, { [what]: 'Nothing is watching', [where]: 'Prometheus' });
   const renameByName = { Value: 'State', ...spec.columns };
   const names = Object.keys(renameByName);
   const indexByName = Object.fromEntries(names.map((name, index) => [name, index]));
@@ -305,7 +343,7 @@ export function matrix(spec: PanelSpec & { readonly row: string; readonly column
   // A missing pair gets an empty, uncoloured cell.
   return buildPanel(
     new Table().build(),
-    { noData: ['', 'transparent'], ...spec },
+    current({ noData: ['', 'transparent'], ...spec }, { [row]: 'any', [column]: 'any' }),
     {
       options: { cellHeight: 'sm' },
       custom: { align: 'center', minWidth: COLUMN_WIDTH_MIN, cellOptions: COLOURED_CELLS },

@@ -1,157 +1,176 @@
-// What is wrong and where, in words: the list of current problems on the Cluster dashboard, and the rules that record
-// them for its timeline. Unlike an alert, a problem appears within a few scrapes.
+// The list of problems in Prometheus: what the agents report in `bramble_problem`, and the few rows of problems/table.ts
+// that no agent can decide. The first screen evaluates the list itself, so that it works without the rules. The rules
+// record it for the alerts and for the timeline.
 
+import { METRICS, RULES_LOADED } from '../agent/metrics/table.ts';
+import { SYMPTOMS } from '../problems/history.ts';
+import { LIMITS } from '../problems/limits.ts';
+import { CODES, type Code, LEVEL_VALUES, PROBLEMS } from '../problems/table.ts';
 import { expressions, WHOLE_CLUSTER } from './expressions.ts';
-import { endsOf, linkFaults } from './link-faults.ts';
-import { RECORDED_SYMPTOM } from './metrics.ts';
-import { promqlFor, type Scope } from './promql.ts';
-import { SEVERITY, SYMPTOMS, type Symptom, severityOf } from './symptoms.ts';
+import { RECORDED_LEVEL, RECORDED_PROBLEM, RECORDED_SYMPTOM } from './metrics.ts';
+import { ALERT_SCOPE, labelled, promqlFor, SCRAPED_AGE_MAX, type Scope } from './promql.ts';
 
-/** The labels that say where a problem is, and the text between their values. */
-type Place = readonly [separator: string, ...labels: string[]];
+/** A server that runs, but does not take part. */
+const CUT_OFF: readonly Code[] = ['node-cut-off', 'node-unreachable', 'wrong-key'];
+const STALLED: Code = 'writes-stalled';
+const UNREACHABLE: Code = 'node-unreachable';
+/** The labels on which the agents that report one problem agree. */
+const REPORTED_LABELS = (METRICS.bramble_problem.labels ?? []).filter(
+  (name) => !['own', 'has_leader'].includes(name),
+);
 
-const CLUSTER: Place = ['', 'cluster'];
-const NODE: Place = ['', 'node'];
-const LINK: Place = [' → ', 'node', 'peer'];
-const SERVICE: Place = ['', 'title'];
-const SERVICE_ON_NODE: Place = [' on ', 'title', 'node'];
+const withCodes = (codes: readonly Code[], operator = '=~'): string => `code${operator}"${codes.join('|')}"`;
 
-/** `found` has a series for each occurrence. */
-type Problem = readonly [symptom: Symptom, text: string, found: string, place: Place];
-
-function rows([symptom, text, found, [separator, ...labels]]: Problem): string {
-  const names = labels.map((label) => `"${label}"`).join(', ');
-  const placed = `group by (cluster, where) (label_join(${found}, "where", "${separator}", ${names}))`;
-  return `label_replace(${severityOf(symptom)} * ${placed}, "problem", "${text}", "", "")`;
+/**
+ * An agent is believed about its own node. About the rest, it is believed if its server has a leader, or if none has.
+ * A node that is cut off therefore cannot accuse the others.
+ */
+function believed(scope: Scope, matchers = ''): string {
+  const { raw, series, outdated } = promqlFor(scope);
+  const reported = (more = ''): string => raw('bramble_problem', [matchers, more].filter(Boolean).join(','));
+  const leaderless = `${reported()} unless on (cluster) ${series('bramble_has_leader')} == 1`;
+  return `((${reported('own="1"')} or ${reported('has_leader="1"')} or ${leaderless}) unless ${outdated('bramble_problem', matchers)})`;
 }
 
-/** A row such as "election: failing" for each verdict of `bramble status` that no other row of the list already gives. */
-function serviceRows(scope: Scope): string {
-  const expr = expressions(scope);
-  const unlessListed = (states: string, listed: string): string =>
-    `(${expr.serviceLevel(`state=~"${states}"`)} unless on (cluster, kind, name) ${expr.asAddressRow(listed)})`;
-  const misplaced = [`${expr.vipHolders} == 0`, expr.vipConflict, expr.vipPinned, expr.vipLastResort];
-  const placeStates = 'no holder|conflict|pinned|last resort';
-  const found = [
-    expr.serviceLevel(`state!~"${placeStates}|no standby|degraded|overdue|not saved|disk failing|rescued"`),
-    `${expr.serviceLevel('state="disk failing"')} == ${SEVERITY.failure}`,
-    unlessListed(placeStates, misplaced.join(' or ')),
-    unlessListed('no standby', expr.vipWithoutStandby),
-    `(${unlessListed('degraded', ['failed', 'stopped', 'unhealthy'].map(expr.vipNodes).join(' or '))} unless on (cluster) ${expr.nodeUp} == 0)`,
-  ].join(' or ');
-  const named = `label_join(label_join(${expr.titled(`(${found}) > 0`, 'row')}, "problem", ": ", "kind", "state"), "where", "", "title")`;
-  return `max by (cluster, problem, where) (${named})`;
+/** The nodes with each state that only Prometheus can tell. */
+function nodeStates(scope: Scope) {
+  const { series, agentUp, byNode } = promqlFor(scope);
+  const { withoutAgent, nodeUp } = expressions(scope);
+  const outdated = `(${byNode('max', agentUp)} == 1 unless on (cluster, node) ${series('bramble_problem')})`;
+  const down = `(${nodeUp} == 0 unless ${withoutAgent})`;
+  return { outdated, down, unreported: `${down} unless on (cluster, node) ${series('bramble_problem')}` };
 }
 
-/** What clients notice, whatever the cause. */
-function clientProblems(scope: Scope): Problem[] {
+/** What the agents report. `node` is the node that has the problem. */
+function reportedProblems(scope: Scope): string {
+  const { raw } = promqlFor(scope);
+  const asMember = `label_join(${nodeStates(scope).down}, "member", "", "node")`;
+  // An agent cannot tell a node that is down from one that is cut off, unless that node's agent responds.
+  const knownDown = `${raw('bramble_problem', `code="${UNREACHABLE}"`)} and on (cluster, member) ${asMember}`;
+  const merged = `max by (cluster, ${REPORTED_LABELS.join(', ')}) (${believed(scope, 'code!="none"')} unless (${knownDown}))`;
+  return `label_join(${merged}, "node", "", "member")`;
+}
+
+/** For each row that PromQL decides, a series for each place. */
+function decisions(scope: Scope): [Code, string][] {
+  const { agentUp, exporterUp, byNode } = promqlFor(scope);
   const expr = expressions(scope);
+  const { outdated, unreported } = nodeStates(scope);
   return [
-    ['no leader', 'No leader', `${expr.knowsLeader} == 0`, CLUSTER],
-    ['writes stalled', 'Writes have stalled', expr.writesStalled, CLUSTER],
-    ['writes stalled', 'Writes time out', `${expr.writesLate} unless ${expr.writesStalled}`, CLUSTER],
-    ['lost responses', 'Clients miss responses', expr.missedResponses, NODE],
+    ['two-leaders', `${expr.leadersInTerm} > 1`],
+    ['majority-lost', expr.majorityMissing],
+    ['node-down', unreported],
+    ['agent-down', expr.withoutAgent],
+    ['agent-outdated', outdated],
+    ['exporter-down', `${byNode('max', exporterUp)} == 0 and ${byNode('max', agentUp)} == 1`],
+    ['disk-nearly-full', `${expr.storageFree} < ${LIMITS.freeShare}`],
+    ['under-voltage', `${expr.voltageAlarm} > 0`],
+    ['hot-board', `${expr.boardTemperature} > ${LIMITS.celsius}`],
+    ['clock-unsynchronised', `${expr.clockSynchronised} == 0`],
+    ['backup-too-old', `${expr.backupTooOld} == 1`],
   ];
 }
 
-function nodeProblems(scope: Scope): Problem[] {
+/** Gives the places of a row its level as their value, and the label `where`. */
+function placed(scope: Scope, code: Code, found: string): string {
+  const { level, where, alert } = PROBLEMS[code];
+  const places = `group without () (${found})`;
+  // Every board starts with such a clock, so it has no level until its alert fires.
+  const firing = promqlFor(scope).recorded('ALERTS', `alertname="${alert?.name}",alertstate="firing"`);
+  const valued =
+    code === 'clock-unsynchronised'
+      ? `${LEVEL_VALUES[level]} * (${places} and on (cluster, node) ${firing}) or 0 * ${places}`
+      : `${LEVEL_VALUES[level]} * ${places}`;
+  return `label_join(${valued}, "where", "", "${where.slice(1, -1)}")`;
+}
+
+/** The rows of the panel "Problems", with the labels `problem` and `where`, and the level as their value. */
+export function problemRows(scope: Scope): string {
+  const { raw, zero } = promqlFor(scope);
+  const decided = decisions(scope).map(
+    ([code, found]) => `${labelled(placed(scope, code, found), { problem: PROBLEMS[code].title })} > 0`,
+  );
+  const all = [`${reportedProblems(scope)} > 0`, ...decided].join(' or ');
+  const none = labelled(`label_join(${zero}, "where", "", "cluster")`, { problem: 'No problem' });
+  const notices = believed(scope, withCodes(CODES.filter((code) => PROBLEMS[code].level === 'ok')));
+  const noRules = labelled(`${zero} - 1 unless ${raw(RULES_LOADED)}`, {
+    problem: 'Alert rules are not loaded',
+    where: 'Prometheus',
+  });
+  return `max by (cluster, problem, where) (((${all}) or on (cluster) ${none}) or ${notices} or ${noRules})`;
+}
+
+/**
+ * The level of the worst row. Without the rules, it omits what node_exporter measures, and two leaders. An agent that
+ * is outdated or does not respond is at least a warning, and it is a failure if none responds.
+ */
+export function health(scope: Scope): string {
+  const { raw, agentUp } = promqlFor(scope);
+  const unresponsive = `2 - max(${agentUp}) - min(${agentUp})`;
+  const outdated = `${agentUp} unless on (node) ${raw('bramble_problem')}`;
+  return `max(${believed(scope)} or ${unresponsive} or ${outdated} or ${raw(RECORDED_LEVEL)})`;
+}
+
+/** The tiles that depend on the list. */
+export function verdictExpressions(scope: Scope) {
+  const { series, byCluster, zero } = promqlFor(scope);
   const expr = expressions(scope);
-  const paused = promqlFor(scope).series('bramble_fault_expires_seconds', 'kind="pause"');
-  const down = `${expr.nodeUp} == 0 unless on (cluster, node) (${paused} or ${expr.withoutAgent})`;
+  const cutOff = `label_join(group by (cluster, member) (${believed(scope, withCodes(CUT_OFF))}), "node", "", "member")`;
+  const hasLeader = `${series('bramble_has_leader')} == 1`;
+  return {
+    nodesDown: `${byCluster('count', `${expr.nodeUp} == 0 or on (cluster, node) ${cutOff}`)} or ${zero}`,
+    /** How many more voters can fail; -1 without a quorum. If no agent knows that, Prometheus counts the voters. */
+    tolerance: [
+      `(${expr.knowsLeader} == 0) - 1`,
+      byCluster('min', `${series('bramble_fault_tolerance')} and on (cluster, node) ${hasLeader}`),
+      `clamp_min(${expr.spareVoters}, -1)`,
+    ].join(' or '),
+    /** -3 while writes have stalled. */
+    requestP99Now: `-3 * ${byCluster('group', believed(scope, withCodes([STALLED])))} or ${expr.requestP99Now}`,
+  };
+}
+
+/** The code of each symptom that a row of the timeline has. A problem shows at each node that its place names. */
+function symptoms(): string {
+  const { agentUp, recorded, zero, byNode } = promqlFor(ALERT_SCOPE);
+  const naming = (field: string): Code[] => CODES.filter((code) => PROBLEMS[code].where.includes(field));
+  const [nodes, peers] = [naming('{node}'), naming('{peer}')];
+  const listed = (labels: string, codes: string): string =>
+    `group by (cluster, symptom${labels}) (${recorded(RECORDED_PROBLEM, codes)} > 0)`;
+  const rows = [
+    listed(', node', withCodes(nodes)),
+    `label_join(${listed(', peer', withCodes(peers))}, "node", "", "peer")`,
+    labelled(listed('', withCodes([...new Set([...nodes, ...peers])], '!~')), { node: WHOLE_CLUSTER }),
+    labelled(`${byNode('group', agentUp)} or ${labelled(zero, { node: WHOLE_CLUSTER })}`, { symptom: 'ok' }),
+  ];
+  const codes = Object.entries(SYMPTOMS).map(([symptom, [code]]) => labelled(`vector(${code})`, { symptom }));
+  return `group by (cluster, node, symptom) (${rows.join(' or ')}) * on (symptom) group_left () (${codes.join(' or ')})`;
+}
+
+/** The recording rules. Each reads those before it. */
+export function recordingRules() {
+  const { agentUp, recorded, byCluster, zero } = promqlFor(ALERT_SCOPE);
+  const watched = (expression: string): string =>
+    `(${expression}) and on (cluster) ${recorded(RULES_LOADED)}`;
   return [
-    ['second cluster', 'Second cluster runs', `label_join(${expr.otherServers}, "node", "", "peer")`, NODE],
-    ['down', 'Node is down', down, NODE],
-    ['down', 'Server is paused', paused, NODE],
-    ['agent down', 'Agent is down', expr.withoutAgent, NODE],
-    ['read-only disk', 'Disk is read-only', expr.diskReadOnly, NODE],
-    ['full disk', 'Disk is full', `${expr.diskFull} > 0`, NODE],
-    ['stalled disk', 'Disk has stalled', expr.stalledDisks, NODE],
-    ['slow disk', 'Disk is slow', `${expr.slowDisks} unless ${expr.stalledDisks}`, NODE],
-    ['gateway down', 'Gateway is down', `${expr.gatewayUp} == 0`, NODE],
-    ['under-voltage', 'Under-voltage', `${expr.underVoltage} > 0`, NODE],
-    ['hot board', 'Board is too hot', `${expr.boardTemperature} > 80`, NODE],
+    {
+      record: RULES_LOADED,
+      expr: byCluster('group', `${agentUp} and last_over_time(${agentUp}[${SCRAPED_AGE_MAX}])`),
+    },
+    // If two rules wrote the same series, one could end it while the other still finds it.
+    { record: RECORDED_PROBLEM, expr: watched(reportedProblems(ALERT_SCOPE)), labels: { source: 'agent' } },
+    ...decisions(ALERT_SCOPE).map(([code, found]) => {
+      const { title, history, alert } = PROBLEMS[code];
+      return {
+        record: RECORDED_PROBLEM,
+        expr: watched(placed(ALERT_SCOPE, code, found)),
+        labels: { source: 'promql', code, problem: title, symptom: history, alert: alert?.name ?? '' },
+      };
+    }),
+    {
+      record: RECORDED_LEVEL,
+      expr: `${byCluster('max', recorded(RECORDED_PROBLEM, 'source="promql"'))} or ${zero}`,
+    },
+    { record: RECORDED_SYMPTOM, expr: watched(symptoms()) },
   ];
-}
-
-function networkProblems(scope: Scope): Problem[] {
-  const { cut, slow, lossy } = linkFaults(promqlFor(scope));
-  return [
-    ['cut off', 'Node is cut off', cut.nodes, NODE],
-    ['cut link', 'Link is cut', cut.links, LINK],
-    ['slow node', 'Node has slow links', slow.nodes, NODE],
-    ['slow link', 'Link is slow', slow.links, LINK],
-    ['lossy node', 'Node loses packets', lossy.nodes, NODE],
-    ['lossy link', 'Link loses packets', lossy.links, LINK],
-  ];
-}
-
-function serviceProblems(scope: Scope): Problem[] {
-  const expr = expressions(scope);
-  const address = (found: string): string => expr.titled(found, 'address');
-  const row = (found: string): string => expr.titled(found, 'row');
-  const [failure, warning] = ['service failure', 'service warning'] as const;
-  return [
-    [failure, 'Address has no holder', address(`${expr.vipHolders} == 0`), SERVICE],
-    [failure, 'Two machines have address', address(expr.vipConflict), SERVICE],
-    [warning, 'Address cannot move', address(expr.vipPinned), SERVICE_ON_NODE],
-    [warning, 'Address has no standby', address(expr.vipWithoutStandby), SERVICE],
-    [warning, 'Unhealthy last resort', address(expr.vipLastResort), SERVICE_ON_NODE],
-    [warning, 'Unit has failed', address(expr.vipNodes('failed')), SERVICE_ON_NODE],
-    [warning, 'Unit is stopped', address(expr.vipNodes('stopped')), SERVICE_ON_NODE],
-    [warning, 'Health check fails', address(expr.vipNodes('unhealthy')), SERVICE_ON_NODE],
-    [failure, 'Job is overdue', `${expr.jobOverdue} == 1`, ['', 'name']],
-    [warning, 'Folder is not saved', expr.titled(`${expr.folderUnsaved} == 1`, 'lock'), SERVICE],
-    [warning, 'Service is rescued', row(expr.rescueAge), SERVICE_ON_NODE],
-    [warning, 'Service is still starting', row(expr.serviceStillStarting), [' on ', 'title', 'holder']],
-    [warning, 'Disk of folder fails', row(expr.serviceDiskFailing), SERVICE_ON_NODE],
-    ['backup', 'Backup is too old', `(${expr.backupTooOld}) == 1`, ['', 'location']],
-    ['backup', 'No node copies backups', expr.copiesEnded, CLUSTER],
-  ];
-}
-
-const knownProblems = (scope: Scope): Problem[] =>
-  [clientProblems, nodeProblems, networkProblems, serviceProblems].flatMap((list) => list(scope));
-
-/** The result has the labels `problem` and `where`, and the severity as its value. It is empty without any agent. */
-export function problems(scope: Scope): string {
-  const expr = expressions(scope);
-  const { series, byCluster } = promqlFor(scope);
-  const known = [...knownProblems(scope).map(rows), serviceRows(scope)].join(' or ');
-  // Most alerts repeat a row above. The others must at least keep the list from saying that all is well.
-  const firing = series('ALERTS', 'alertstate="firing"');
-  const reporting = `${byCluster('max', series('up', 'job="bramble"'))} == 1`;
-  const otherwise = [
-    rows(['alert', 'Alert is firing', firing, [' ', 'alertname', 'node']]),
-    rows(['ok', 'No problem', `${reporting} unless on (cluster) ${firing}`, CLUSTER]),
-  ].join(' or ');
-  const stops = rows(['ok', 'Stopped by its owner', expr.titled(expr.stopAge, 'row'), SERVICE]);
-  return `${known} or on (cluster) (${otherwise}) or ${stops}`;
-}
-
-/** The rows of the timeline on which a problem appears: its node, both ends of its link, or else the whole cluster. */
-function timelineRows(found: string, place: Place): string {
-  if (place === LINK) return endsOf(found);
-  if (place.includes('node')) return `group by (cluster, node) (${found})`;
-  return `label_replace(group by (cluster) (${found}), "node", "${WHOLE_CLUSTER}", "", "")`;
-}
-
-/** One recording rule for each symptom. They must follow the alerts in their group. */
-export function symptomRules(scope: Scope) {
-  const { series } = promqlFor(scope);
-  const targets = series('up', 'job="bramble"');
-  const causes = series(RECORDED_SYMPTOM, 'symptom!~"ok|alert"');
-  const unexplained = `${series('ALERTS', 'alertstate="firing"')} unless on (cluster) ${causes}`;
-  const all: Problem[] = [
-    ['ok', '', targets, NODE],
-    ['ok', '', targets, CLUSTER],
-    ...knownProblems(scope),
-    ['service warning', '', `${serviceRows(scope)} == ${SEVERITY.warning}`, SERVICE],
-    ['service failure', '', `${serviceRows(scope)} == ${SEVERITY.failure}`, SERVICE],
-    ['alert', '', unexplained, CLUSTER],
-  ];
-  return [...Map.groupBy(all, ([symptom]) => symptom)].map(([symptom, list]) => ({
-    record: RECORDED_SYMPTOM,
-    expr: `${SYMPTOMS[symptom][0]} * (${list.map(([, , found, place]) => timelineRows(found, place)).join(' or ')})`,
-    labels: { symptom },
-  }));
 }

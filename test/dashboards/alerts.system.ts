@@ -1,82 +1,134 @@
-// Uses promtool to check every alert on series that must make it fire and on series that must not.
+// Every row of the table of problems fires its alert, after its wait and with its text.
 
 import { execFile } from 'node:child_process';
-import { mkdtemp, readFile, rm, writeFile } from 'node:fs/promises';
-import { tmpdir } from 'node:os';
+import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
-import test from 'ava';
-import { parse, stringify } from 'yaml';
-import { ALERTS } from '../../dashboards/alerts.ts';
-import { type AlertCase, ALERT_CASES as NODE_CASES, SECONDS_BETWEEN_SCRAPES } from './alert-cases.ts';
-import { HOME_ALERT_CASES } from './home-alert-cases.ts';
-import { LINK_ALERT_CASES } from './link-alert-cases.ts';
-import { STALL_ALERT_CASES } from './stall-alert-cases.ts';
+import test, { type ExecutionContext } from 'ava';
+import { ALERTS, ruleGroups } from '../../dashboards/alerts.ts';
+import { CODES, type Code, fill, PROBLEMS } from '../../problems/table.ts';
+import { temporaryFolder } from '../support/processes.ts';
+import { agent, type Scrape, type State, scraped } from './made-up-cluster.ts';
+import { type Query, simulate } from './simulated-prometheus.ts';
 
-const ALERT_CASES = [...NODE_CASES, ...LINK_ALERT_CASES, ...STALL_ALERT_CASES, ...HOME_ALERT_CASES];
-const rules = join(import.meta.dirname, '..', '..', 'dashboards', 'prometheus', 'rules', 'bramble.yml');
-const interval = `${SECONDS_BETWEEN_SCRAPES}s`;
+const PLACE = {
+  ...{ node: 'n3', peer: 'n2', kind: 'election', name: 'web', address: '10.0.0.53', table: 'keys' },
+  ...{ location: 'remote', title: 'app (web)', state: 'failing' },
+};
+const DISK = '{fstype="ext4",mountpoint="/"}';
 
-function promtoolTest({ alert, when, series, at, expectedAlerts }: AlertCase): object {
-  const severity = ALERTS.find(({ name }) => name === alert)?.severity;
+const onN3 =
+  (scrape: Scrape | 'down'): State =>
+  (node) =>
+    node === 'n3' ? scrape : {};
+
+/** What the agents and node_exporter say of each problem that PromQL decides. */
+const DECIDED: Partial<Record<Code, { readonly agents?: State; readonly exporters?: State }>> = {
+  'two-leaders': { agents: (node) => agent(node, { leader: node === 'n3' ? 'n3' : 'n1' }) },
+  'majority-lost': { agents: () => 'down' },
+  'agent-down': { agents: (node) => (node === 'n3' ? 'down' : agent(node)) },
+  'agent-outdated': { agents: (node) => agent(node, { problems: node === 'n3' ? null : [] }) },
+  'exporter-down': { exporters: onN3('down') },
+  'disk-nearly-full': {
+    exporters: onN3({
+      [`node_filesystem_avail_bytes${DISK}`]: 9,
+      [`node_filesystem_size_bytes${DISK}`]: 100,
+    }),
+  },
+  'hot-board': { exporters: onN3({ 'node_thermal_zone_temp{type="cpu-thermal"}': 83 }) },
+  'clock-unsynchronised': { exporters: onN3({ node_timex_sync_status: 0 }) },
+  'backup-too-old': {
+    exporters: onN3({
+      'bramble_backup_last_success_timestamp_seconds{location="remote"}': -61,
+      bramble_backup_max_age_seconds: 60,
+    }),
+  },
+};
+
+const ALERTING = CODES.filter((code) => PROBLEMS[code].alert !== null);
+const alertOf = (code: Code) => PROBLEMS[code].alert!;
+
+/** A cluster that is named after its problem, and has it from the start. */
+function clusterWith(code: Code, seconds: number, scrapeSeconds: number): Record<string, string> {
+  const problems = PROBLEMS[code].decidedBy === 'agent' ? [{ code, ...PLACE }] : [];
+  const { agents = (node: string) => agent(node, { problems }), exporters = () => ({}) } =
+    DECIDED[code] ?? {};
   return {
-    name: `${alert}: ${when}`,
-    interval,
-    input_series: Object.entries(series).map(([name, values]) => ({ series: name, values })),
-    alert_rule_test: [
-      {
-        eval_time: at,
-        alertname: alert,
-        exp_alerts: expectedAlerts.map(({ labels, summary }) => ({
-          exp_labels: { ...labels, severity },
-          exp_annotations: { summary, runbook: `docs/operations/runbook.md#${alert.toLowerCase()}` },
-        })),
-      },
-    ],
+    ...scraped(code, agents, { seconds, scrapeSeconds }),
+    ...scraped(code, exporters, { seconds, scrapeSeconds, job: 'node' }),
   };
 }
 
-/** promtool's error output for the cases, or an empty string. */
-async function promtoolErrors(cases: readonly AlertCase[]): Promise<string> {
-  const folder = await mkdtemp(join(tmpdir(), 'bramble-alerts-'));
-  try {
-    const file = join(folder, 'alerts.yml');
-    // promtool evaluates every rule for every case, so it gets only the rules that these cases test.
-    const [group] = parse(await readFile(rules, 'utf8')).groups as [{ rules: { alert?: string }[] }];
-    const tested = group.rules.filter((rule) => cases.some(({ alert }) => alert === rule.alert));
-    await writeFile(join(folder, 'rules.yml'), stringify({ groups: [{ ...group, rules: tested }] }));
-    const content = {
-      rule_files: ['rules.yml'],
-      evaluation_interval: interval,
-      tests: cases.map(promtoolTest),
-    };
-    await writeFile(file, stringify(content, { lineWidth: 0, aliasDuplicateObjects: false }));
-    await promisify(execFile)('promtool', ['test', 'rules', file]);
-    return '';
-  } catch (error) {
-    const { stdout = '', stderr = '' } = error as { stdout?: string; stderr?: string };
-    return `${stdout}${stderr}` || String(error);
-  } finally {
-    await rm(folder, { recursive: true });
+function labelsOf(code: Code): Record<string, string> {
+  const { severity, labels } = alertOf(code);
+  const place = { ...PLACE, term: '5' };
+  return { cluster: code, severity, ...Object.fromEntries(labels.map((label) => [label, place[label]])) };
+}
+
+/** Every wait is a multiple of this. */
+const RULE_SECONDS = 15;
+
+async function checkWaits(t: ExecutionContext, codes: readonly Code[], scrapeSeconds: number): Promise<void> {
+  const clusters = codes.map((code) => clusterWith(code, alertOf(code).forSeconds, scrapeSeconds));
+  const queries = codes.flatMap((code): Query[] => {
+    const { name, forSeconds } = alertOf(code);
+    const firing = `ALERTS{cluster="${code}",alertname="${name}",alertstate="firing"}`;
+    return [
+      [`${firing} offset 5s`, forSeconds],
+      [firing, forSeconds],
+    ];
+  });
+  const results = await simulate(
+    t,
+    { series: Object.assign({}, ...clusters), ruleSeconds: RULE_SECONDS },
+    queries,
+  );
+  for (const [index, code] of codes.entries()) {
+    const labels = { ...labelsOf(code), alertname: alertOf(code).name, alertstate: 'firing' };
+    t.deepEqual(results.slice(2 * index, 2 * index + 2), [[], [{ labels, value: 1 }]], code);
   }
 }
 
-test('alerts: each fires when it must and is quiet when it must', async (t) => {
-  for (const { name } of ALERTS) {
-    const cases = ALERT_CASES.filter(({ alert }) => alert === name);
-    t.true(
-      cases.some(({ expectedAlerts }) => expectedAlerts.length > 0) &&
-        cases.some(({ expectedAlerts }) => expectedAlerts.length === 0),
-      name,
-    );
-    t.is(await promtoolErrors(cases), '');
-  }
-  t.log(`${ALERT_CASES.length} tests of ${ALERTS.length} alerts`);
-});
+for (const scrapeSeconds of [5, 60]) {
+  test(`alerts: each fires after its wait, and not before, if the scrapes are ${scrapeSeconds} s apart`, async (t) => {
+    // Only a few clusters are simulated for long.
+    for (const codes of Map.groupBy(ALERTING, (code) => alertOf(code).forSeconds > 120).values())
+      await checkWaits(t, codes, scrapeSeconds);
+  });
+}
 
-test('alerts: the check itself notices an alert that does not fire, and one that should not', async (t) => {
-  const firing = ALERT_CASES.find(({ expectedAlerts }) => expectedAlerts.length > 0)!;
-  t.regex(await promtoolErrors([{ ...firing, expectedAlerts: [] }]), /exp:\[\s*\]/);
-  const quiet = ALERT_CASES.find(({ expectedAlerts }) => expectedAlerts.length === 0)!;
-  t.regex(await promtoolErrors([{ ...quiet, expectedAlerts: firing.expectedAlerts }]), /got:\[\s*\]/);
+test('alerts: the summary has the sentence and the remedy of the row that fires', async (t) => {
+  const folder = temporaryFolder(t);
+  const summaryOf = (code: Code): string => {
+    const { sentence, remedy } = PROBLEMS[code];
+    const values = { ...PLACE, term: '5', cluster: code };
+    return fill(`{cluster}: ${sentence}; ${remedy.replace(/\s+/g, ' ')}`, (field) => values[field]);
+  };
+  // Without any agent, each node would have an alert too.
+  const series = {
+    ...Object.assign(
+      {},
+      ...ALERTING.filter((code) => code !== 'majority-lost').map((code) => clusterWith(code, 5, 5)),
+    ),
+    ...scraped('majority-lost', () => ({ ...agent('n1', { leader: null }) }), { seconds: 5, nodes: ['n1'] }),
+  };
+  const walk = {
+    interval: '5s',
+    input_series: Object.entries(series).map(([name, values]) => ({ series: name, values })),
+    alert_rule_test: ALERTS.map(({ name, codes }) => ({
+      eval_time: '5s',
+      alertname: name,
+      exp_alerts: codes.map((code) => ({
+        exp_labels: labelsOf(code),
+        exp_annotations: {
+          summary: summaryOf(code),
+          runbook: `docs/operations/runbook.md#${name.toLowerCase()}`,
+        },
+      })),
+    })),
+  };
+  writeFileSync(join(folder, 'rules.yml'), JSON.stringify(ruleGroups({ forSecondsMax: 0 })));
+  const file = { rule_files: ['rules.yml'], evaluation_interval: '5s', tests: [walk] };
+  writeFileSync(join(folder, 'walk.yml'), JSON.stringify(file));
+  await t.notThrowsAsync(promisify(execFile)('promtool', ['test', 'rules', join(folder, 'walk.yml')]));
 });

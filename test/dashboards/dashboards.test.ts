@@ -4,11 +4,12 @@ import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import test from 'ava';
 import { parse } from 'yaml';
-import { ALERTS } from '../../dashboards/alerts.ts';
+import { ALERTS, ruleGroups } from '../../dashboards/alerts.ts';
 import { DASHBOARDS, outdatedFiles } from '../../dashboards/build.ts';
 import { type DashboardJson, isMatrix, type PanelJson, queryPanels } from '../../dashboards/json.ts';
 import { lintDashboard, seriesIn } from '../../dashboards/lint.ts';
 import { SERIES_NAMES } from '../../dashboards/metrics.ts';
+import { PROBLEMS } from '../../problems/table.ts';
 import { CAUSES, NODE_CAUSES } from './failure-causes.ts';
 import { FAILURES } from './failure-table.ts';
 
@@ -103,6 +104,7 @@ test('lintDashboard: reports each injected defect', (t) => {
     [{ targets: [{ ...target!, legendFormat: '' }] }, /query A: no legend/],
     [querying(`rate(bramble_term_total${where}[$__rate_interval])`), /unknown metric bramble_term_total/],
     [querying(`rate(bramble_lease_expiries_total${where}[5m])`), /the fixed range \[5m\]/],
+    [querying(`timestamp(bramble_term${where})`), /slow in a graph/],
     [querying('bramble_term'), /no cluster selector/],
     [querying(`bramble_term${where} > $limit`), /undefined variable \$limit/],
   ];
@@ -121,22 +123,43 @@ test('seriesIn: finds the names of series, and skips functions, labels and keywo
   t.deepEqual(seriesIn(expression), ['a_bucket', 'e', 'f:g']);
 });
 
-test('alerts: query only known metrics, and each has its section in the runbook', (t) => {
-  const runbook = read('..', 'docs', 'operations', 'runbook.md');
-  const sections = [...runbook.matchAll(/^## (\w+)\n([\s\S]*?)(?=^## |(?![\s\S]))/gm)];
+test('rules: query only known metrics', (t) => {
+  const names = ruleGroups().groups.flatMap(({ rules }) => rules.flatMap(({ expr }) => seriesIn(expr)));
   t.deepEqual(
-    sections.map(([, name]) => name),
-    ALERTS.map(({ name }) => name),
+    names.filter((name) => !SERIES_NAMES.has(name)),
+    [],
   );
-  for (const [, name, text] of sections)
-    t.regex(text!, /\*\*Means\*\*[\s\S]+\*\*Look at\*\*[\s\S]+\*\*Do\*\*/, name);
-  for (const { name, expression } of ALERTS) {
-    t.deepEqual(
-      seriesIn(expression).filter((series) => !SERIES_NAMES.has(series)),
-      [],
-      name,
+});
+
+test('rules: the rows that share an alert agree on it, and the runbook has no advice for another', (t) => {
+  for (const { name, severity, forSeconds, labels, codes } of ALERTS)
+    for (const code of codes) t.like(PROBLEMS[code].alert, { name, severity, forSeconds, labels });
+  for (const advised of Object.keys(parse(read('..', 'docs', 'tools', 'reference', 'runbook.yml'))))
+    t.true(
+      ALERTS.some(({ name }) => name === advised),
+      advised,
     );
-  }
+});
+
+test('the agents decide the problems, so that the query of Health and the rule file stay small', (t) => {
+  const health = committed('cluster').panels.find(({ title }) => title === 'Health')!;
+  t.true(health.targets!.map(({ expr }) => expr).join('').length < 1_000);
+  t.true(Buffer.byteLength(read('prometheus', 'rules', 'bramble.yml')) < 70_000);
+});
+
+test('Problem history: still names the codes that a Prometheus has stored', (t) => {
+  const stored = `0 ok, 10 alert, 15 backup, 20 service warning, 25 gateway down, 30 agent down, 35 hot board,
+    40 under-voltage, 45 lost responses, 50 slow link, 55 lossy link, 60 slow node, 65 lossy node, 70 slow disk,
+    100 service failure, 105 cut link, 110 full disk, 115 stalled disk, 120 cut off, 125 down, 130 read-only disk,
+    135 second cluster, 140 writes stalled, 145 no leader`;
+  const history = committed('cluster').panels.find(({ title }) => title === 'Problem history')!;
+  const named = Object.entries(history.fieldConfig!.defaults.mappings![0]!.options).map(
+    ([code, { text }]) => `${code} ${text}`,
+  );
+  t.deepEqual(
+    stored.split(/,\s+/).filter((pair) => !named.includes(pair)),
+    [],
+  );
 });
 
 test('provisioning: Grafana knows how often Prometheus scrapes, and both files fit into an existing installation', (t) => {

@@ -6,13 +6,32 @@ import { join } from 'node:path';
 import { promisify } from 'node:util';
 import test, { type ExecutionContext } from 'ava';
 import { stringify } from 'yaml';
-import { ALERT_SCOPE, expressions, withMissingNodes } from '../../dashboards/expressions.ts';
-import { problems } from '../../dashboards/problems.ts';
+import { expressions, withMissingNodes } from '../../dashboards/expressions.ts';
+import { verdictExpressions } from '../../dashboards/problems.ts';
+import { ALERT_SCOPE } from '../../dashboards/promql.ts';
 import { temporaryFolder } from '../support/processes.ts';
-import { fiveServers } from './link-alert-cases.ts';
-import { indexes } from './stall-alert-cases.ts';
 
-const expr = expressions(ALERT_SCOPE);
+const SCOPE = { ...ALERT_SCOPE, interval: '5s' };
+const expr = expressions(SCOPE);
+const now = expressions(ALERT_SCOPE);
+
+/** Five servers, led by n1. `broken` matches the directions in which nothing arrives, such as `n1>n5`. */
+function fiveServers(broken: RegExp, down: readonly string[] = []): Record<string, string> {
+  const nodes = ['n1', 'n2', 'n3', 'n4', 'n5'];
+  const series: Record<string, string> = {};
+  for (const node of nodes) {
+    const put = (name: string, value: boolean, more = ''): void => {
+      series[`${name}{job="bramble",cluster="c",node="${node}"${more}}`] = `${Number(value)}x60`;
+    };
+    put('up', true);
+    put('bramble_server_up', !down.includes(node));
+    if (down.includes(node)) continue;
+    put('bramble_server_role', node === 'n1', ',role="leader"');
+    for (const peer of nodes.filter((other) => other !== node))
+      put('bramble_peer_reachable', !broken.test(`${peer}>${node}`), `,peer="${peer}"`);
+  }
+  return series;
+}
 
 interface Case {
   /** By name and labels, scraped every five seconds, in promtool's notation. */
@@ -65,7 +84,7 @@ test('board: shows the model of a Raspberry Pi, and “no Raspberry Pi” or “
       [`up{${other},job="bramble"}`]: '1+0x9',
       [`up{${silent},job="bramble"}`]: '0+0x9',
     },
-    expression: expr.board,
+    expression: now.board,
     expected: {
       '10s': {
         [`{${pi},model="Pi 5",data="usb",board="Pi 5, data on usb"}`]: 1,
@@ -88,11 +107,11 @@ for (const step of [5, 20, 900]) {
       [`bramble_server_up{${labels}}`]: '1+0x19 0+0x7 1+0x170',
       [`bramble_server_role{${labels},role="follower"}`]: '1+0x200',
       [`bramble_fault_requested_state{${labels},target="n1",${fault}}`]: '_x20 1+0x7 0+0x1 stale',
-      [`ALERTS{alertname="A",${labels},alertstate="firing"}`]: '_x20 1+0x7 stale',
+      [`ALERTS{alertname="BrambleA",${labels},alertstate="firing"}`]: '_x20 1+0x7 stale',
     };
     const link = `{${labels},${fault},arrow="→",link="n1 → n2"}`;
     await check(t, { series, expression: asked.fault, expected: { [at]: { [link]: 1 } } });
-    const alert = `{alertname="A",${labels}}`;
+    const alert = `{alertname="BrambleA",${labels}}`;
     await check(t, { series, expression: asked.alerts, expected: { [at]: { [alert]: 1 } } });
     await check(t, { series, expression: asked.role, expected: { [at]: { [`{${labels}}`]: 0 } } });
   });
@@ -149,37 +168,6 @@ for (const step of [5, 20, 900]) {
   });
 }
 
-/** A disk with so many syncs below 100 ms, so many in all, their sum, and the age of its current operation. */
-function disk(id: string, { fast = '0x200', all = '0x200', seconds = '0x200', inFlight = '0x200' }) {
-  const node = `cluster="c",node="${id}"`;
-  return {
-    [`bramble_fsync_duration_seconds_bucket{${node},le="0.1"}`]: fast,
-    [`bramble_fsync_duration_seconds_bucket{${node},le="+Inf"}`]: all,
-    [`bramble_fsync_duration_seconds_count{${node}}`]: all,
-    [`bramble_fsync_duration_seconds_sum{${node}}`]: seconds,
-    [`bramble_disk_stalled_seconds{${node}}`]: inFlight,
-  };
-}
-
-test('disks, alertsNow: the first screen shows a full disk, a slow disk and alerts immediately', async (t) => {
-  const node = 'cluster="c",node="n1"';
-  const series = {
-    [`up{${node},job="bramble"}`]: '1+0x200',
-    'cluster:bramble_rules:loaded{cluster="c"}': '_x10 1+0x190',
-    [`bramble_disk_space_state{${node}}`]: '0+0x149 1+0x50',
-    ...disk('n1', { fast: '0+10x60 600+0x139', all: '0+10x200', seconds: '0x60 5+5x139' }),
-    [`ALERTS{alertname="A",${node},alertstate="firing"}`]: '_x150 1+0x50',
-  };
-  const cluster = (value: number) => ({ '{cluster="c"}': value });
-  const disks = { '300s': cluster(0), '600s': cluster(1), '750s': cluster(2) };
-  await check(t, { series, expression: expr.disks, expected: disks });
-  await check(t, {
-    series,
-    expression: expr.alertsNow,
-    expected: { '10s': cluster(-1), '745s': cluster(0), '750s': cluster(1) },
-  });
-});
-
 test('leaderless: one server that was cut off does not make the cluster count as leaderless', async (t) => {
   const series = (node: string, sum: string, count: string) => ({
     [`bramble_election_duration_seconds_sum{cluster="c",node="${node}"}`]: sum,
@@ -196,7 +184,7 @@ test('leaderless: one server that was cut off does not make the cluster count as
 
 test('leaderlessOverPeriod: one outage without a quorum does not make elections look slow', async (t) => {
   const metric = (part: string) => `bramble_election_duration_seconds_${part}{cluster="c",node="n1"}`;
-  const { leaderlessOverPeriod } = expressions({ ...ALERT_SCOPE, window: '20s' });
+  const { leaderlessOverPeriod } = expressions({ ...SCOPE, window: '20s' });
   await check(t, {
     series: { [metric('sum')]: '0x9 0.25x9 0.5x9 24x9', [metric('count')]: '0x9 1x9 2x9 3x9' },
     expression: `round(${leaderlessOverPeriod}, 0.25)`,
@@ -217,7 +205,7 @@ test('cardLifeYears: counts only the writes to an SD card', async (t) => {
       ...machine('n2', 'vda', 5e7),
       ...machine('n3', 'mmcblk0', 0),
     },
-    expression: `round(${expr.cardLifeYears.replace('$endurance', '30')}, 0.5)`,
+    expression: `round(${now.cardLifeYears.replace('$endurance', '30')}, 0.5)`,
     expected: { '1000s': { [node('n1')]: 9.5, [node('n2')]: -1, [node('n3')]: -2 } },
   });
 });
@@ -244,7 +232,7 @@ test('requestP99Now: without a leader it gives -1 instead of the latency that wa
       [bucket('+Inf')]: '0+10x60',
       'bramble_has_leader{cluster="c",node="n1"}': '1+0x20 0+0x40',
     },
-    expression: `round(${expr.requestP99Now}, 0.01)`,
+    expression: `round(${verdictExpressions(ALERT_SCOPE).requestP99Now}, 0.01)`,
     expected: { '60s': { '{cluster="c"}': 0.01 }, '200s': { '{cluster="c"}': -1 } },
   });
 });
@@ -261,10 +249,9 @@ test('alerts: an alert shows while it fires, and not while it is pending', async
   });
 });
 
-test('nodesDown, roundTrip: a server that receives nothing counts once, and all its links are unreachable', async (t) => {
+test('roundTrip: all links of a server that receives nothing are unreachable', async (t) => {
   const series = fiveServers(/>n5|n4>/, ['n4']);
-  await check(t, { series, expression: expr.nodesDown, expected: { '10s': { '{cluster="c"}': 2 } } });
-  await check(t, { series, expression: `sum(${expr.roundTrip})`, expected: { '10s': { '{}': -14 } } });
+  await check(t, { series, expression: `sum(${now.roundTrip})`, expected: { '10s': { '{}': -14 } } });
 });
 
 test('role: tells a paused server, and one whose agent is down, from one that is down', async (t) => {
@@ -281,29 +268,19 @@ test('role: tells a paused server, and one whose agent is down, from one that is
   });
 });
 
-test('first screen: without enough scrapes for a rate, or without any agent, no value looks healthy', async (t) => {
-  const { commitRate, requestP99Now, disks, faultRows } = expressions({
-    ...ALERT_SCOPE,
-    window: '20s',
-  });
-  const problemsBelowFailure = `(${problems(ALERT_SCOPE)}) < 2`;
+test('tiles: without enough scrapes for a rate, or without any agent, no value looks healthy', async (t) => {
+  const { commitRate, requestP99Now, faultsNow } = expressions({ ...ALERT_SCOPE, window: '20s' });
   const labels = '{cluster="c",node="n1",job="bramble",le="+Inf"}';
-  const names = [
-    'server_up',
-    'has_leader',
-    'commit_index',
-    'request_duration_seconds_count',
-    'fsync_duration_seconds_bucket',
-  ];
+  const names = ['server_up', 'has_leader', 'commit_index', 'request_duration_seconds_count'];
   const rarely = Object.fromEntries(names.map((name) => [`bramble_${name}${labels}`, '1 _x5 1']));
   await check(t, {
-    series: { ...rarely, [`up${labels}`]: '1 _x5 1', [`bramble_disk_space_state${labels}`]: '0 _x5 0' },
-    expression: `${commitRate} or ${requestP99Now} or ${disks}`,
+    series: { ...rarely, [`up${labels}`]: '1 _x5 1' },
+    expression: `${commitRate} or ${requestP99Now}`,
     expected: { '30s': {} },
   });
   await check(t, {
     series: { [`up${labels}`]: '0x9' },
-    expression: `${commitRate} or ${disks} or ${faultRows} or ${problemsBelowFailure}`,
+    expression: `${commitRate} or ${faultsNow}`,
     expected: { '30s': {} },
   });
 });
@@ -315,7 +292,7 @@ test('faultsNow: lists a fault only while it is active', async (t) => {
       'bramble_fault_requested_state{cluster="c",node="n1",target="n1",kind="pause",peer="none"}':
         '_x2 0 1 0 0',
     },
-    expression: `sum(${expr.faultsNow})`,
+    expression: `sum(${now.faultsNow})`,
     expected: { '12s': { '{}': 0 }, '17s': { '{}': 1 }, '22s': { '{}': 0 } },
   });
 });
@@ -333,7 +310,7 @@ test('faults: the parts of a fault give one row and one line', async (t) => {
   }
   const whole = '{node="n3",link="n3 ↔ all"}';
   const rows = { '12s': { [whole]: 1 }, '42s': { [whole]: 2 } };
-  for (const expression of [expr.faultRows, expr.faultsNow])
+  for (const expression of [expr.faultRows, now.faultsNow])
     await check(t, { series, expression: `sum by (node, link) (${expression})`, expected: rows });
   await check(t, {
     series,
@@ -357,8 +334,6 @@ const vip = (node: string, state: string): Record<string, string> => ({
   [`bramble_vip_held{cluster="c",address="a",node="${node}"}`]: `${Number(state === 'holder')}x9`,
   [`bramble_vip_state{cluster="c",address="a",node="${node}",state="${state}"}`]: '1x9',
 });
-const HEALTHY = fiveServers(/none/);
-const N2_N3 = '{cluster="c",node="n2",peer="n3"}';
 
 /** The round trips and losses of five servers. Each function gets a direction, such as `n1>n5`. */
 function links(roundTrip: (link: string) => string, lost = (_link: string) => '0x9'): Record<string, string> {
@@ -379,106 +354,6 @@ function links(roundTrip: (link: string) => string, lost = (_link: string) => '0
 const slowAt = (pattern: RegExp) => (link: string) => (pattern.test(link) ? '0.2x9' : '0.001x9');
 const lossyAt = (pattern: RegExp, lost = '0+5x9') =>
   links(slowAt(/none/), (link) => (pattern.test(link) ? lost : '0x9'));
-const repeating = (answered: string): Record<string, string> => ({
-  'bramble_repeated_requests_total{cluster="c",node="n1",state="answered"}': answered,
-  'bramble_repeated_requests_total{cluster="c",node="n1",state="pending"}': '0+500x9',
-  'bramble_request_duration_seconds_count{cluster="c",node="n1"}': '0+50x9',
-});
-const NO_PROBLEM = '0|No problem|c';
-
-/** Each situation with its series, and the rows that it must give: severity, problem and place. */
-const PROBLEMS: Readonly<Record<string, readonly [Record<string, string>, ...string[]]>> = {
-  'a healthy cluster': [{ ...vip('n1', 'holder'), ...vip('n2', 'standby') }, '0|No problem|c'],
-  'a dead node': [fiveServers(/n5>/, ['n5']), '2|Node is down|n5'],
-  'a node that hears nothing': [fiveServers(/>n5/), '2|Node is cut off|n5'],
-  'a cut link of the leader': [fiveServers(/n1>n4|n4>n1/), '2|Link is cut|n1 → n4', '2|Link is cut|n4 → n1'],
-  'one cut direction': [fiveServers(/n3>n2/), '2|Link is cut|n3 → n2'],
-  'a slow link': [{ [`bramble_peer_round_trip_seconds${N2_N3}`]: '0.2x9' }, '1|Link is slow|n2 → n3'],
-  'a lossy link': [
-    {
-      [`bramble_peer_datagrams_lost_total${N2_N3}`]: '0+5x9',
-      [`bramble_peer_datagrams_received_total${N2_N3}`]: '0+45x9',
-    },
-    '1|Link loses packets|n3 → n2',
-  ],
-  'a slow node': [links(slowAt(/n3/)), '1|Node has slow links|n3'],
-  'a slow node and a slow link': [
-    links(slowAt(/n3|n1>n2/)),
-    '1|Node has slow links|n3',
-    '1|Link is slow|n1 → n2',
-  ],
-  'a slow node that has recovered, which one agent has not reported yet': [
-    links((link) => (link === 'n1>n3' ? '0.2x9' : link.includes('n3') ? '0.2x5 0.001x3' : '0.001x9')),
-    '1|Node has slow links|n3',
-  ],
-  'a single slow round trip': [links((link) => (link === 'n1>n3' ? '0x5 0.2' : '0x9')), NO_PROBLEM],
-  'a node whose datagrams get lost': [lossyAt(/n3>/), '1|Node loses packets|n3'],
-  'a node that misses datagrams': [lossyAt(/>n3/), '1|Node loses packets|n3'],
-  'one burst of lost datagrams': [lossyAt(/n3/, '0x4 90x4'), NO_PROBLEM],
-  'a minority that is cut off': [
-    fiveServers(/n[123]>n[45]|n[45]>n[123]/),
-    '2|Node is cut off|n4',
-    '2|Node is cut off|n5',
-  ],
-  'stalled writes without a known cause': [indexes('n1', '8x9', '7x9'), '2|Writes have stalled|c'],
-  'a stalled disk': [disk('n2', { inFlight: '0+5x9' }), '2|Disk has stalled|n2'],
-  'a slow disk': [disk('n2', { all: '0+9x9', seconds: '0+2x9' }), '1|Disk is slow|n2'],
-  'one slow sync in flight': [disk('n2', { inFlight: '0x4 3 8' }), NO_PROBLEM],
-  'one slow sync that has ended': [disk('n2', { all: '0x4 1x4', seconds: '0x4 8x4' }), NO_PROBLEM],
-  'lost responses': [repeating('0+20x9'), '1|Clients miss responses|n1'],
-  'waiters that retransmit, and few lost responses': [repeating('0+1x9'), NO_PROBLEM],
-  'a few retries in an almost idle cluster': [
-    { ...repeating('0x3 1 1 2'), 'bramble_request_duration_seconds_count{cluster="c",node="n1"}': '0+1x9' },
-    NO_PROBLEM,
-  ],
-  'the retries after a failover': [repeating('0x4 90x4'), NO_PROBLEM],
-  'a failed unit': [
-    { ...vip('n1', 'holder'), ...vip('n2', 'failed') },
-    '1|Address has no standby|a',
-    '1|Unit has failed|a on n2',
-  ],
-  'a standby': [{ ...vip('n1', 'holder'), ...vip('n2', 'standby') }, '0|No problem|c'],
-  'an unheld address': [vip('n1', 'unhealthy'), '2|Address has no holder|a', '1|Health check fails|a on n1'],
-  'a last resort': [
-    { ...vip('n1', 'holder'), 'bramble_vip_unhealthy{cluster="c",address="a",node="n1"}': '1x9' },
-    '1|Address has no standby|a',
-    '1|Unhealthy last resort|a on n1',
-  ],
-  'an overdue job': [{ 'bramble_job_overdue{cluster="c",name="j"}': '1x9' }, '2|Job is overdue|j'],
-  'a verdict that repeats another row, and one that does not': [
-    {
-      ...vip('n1', 'holder'),
-      'bramble_service_level{cluster="c",kind="address",name="a",state="no standby"}': '1x9',
-      'bramble_service_level{cluster="c",kind="election",name="a",state="failing"}': '2x9',
-    },
-    '1|Address has no standby|a',
-    '2|election: failing|a',
-  ],
-  'another alert': [
-    { 'ALERTS{cluster="c",alertname="A",node="n1",alertstate="firing"}': '1x9' },
-    '1|Alert is firing|A n1',
-  ],
-};
-
-for (const [situation, [series, ...rows]] of Object.entries(PROBLEMS)) {
-  test(`problems: names what is wrong and where for ${situation}`, async (t) => {
-    const samples = rows
-      .map((row) => row.split('|'))
-      .map(([severity, problem, where]) => [
-        `{cluster="c",problem="${problem}",where="${where}"}`,
-        Number(severity),
-      ]);
-    await check(t, {
-      series: {
-        ...('up{job="bramble",cluster="c",node="n1"}' in series ? {} : HEALTHY),
-        'bramble_has_leader{job="bramble",cluster="c",node="n1"}': '1x9',
-        ...series,
-      },
-      expression: problems(ALERT_SCOPE),
-      expected: { '30s': Object.fromEntries(samples) },
-    });
-  });
-}
 
 test('vipRole: tells a standby from a failed unit, and marks all nodes while none holds the address', async (t) => {
   const codes = (...values: number[]) =>
@@ -491,63 +366,6 @@ test('vipRole: tells a standby from a failed unit, and marks all nodes while non
     const series = { ...vip('n1', first), ...others };
     await check(t, { series, expression: expr.vipRole, expected: { '10s': expected } });
   }
-});
-
-test('tolerance: counts the failures after which a server still has links to a majority', async (t) => {
-  for (const [broken, reachable, tolerance] of [
-    [/^$/, 5, 2],
-    [/n2>n3/, 5, 2],
-    [/n2>n3|n4>n5/, 5, 1],
-    [/n[2-5]>n[2-5]/, 5, 0],
-    [/n5/, 4, 1],
-  ] as const) {
-    const leader = '{job="bramble",cluster="c",node="n1"}';
-    const series = { ...fiveServers(broken), [`bramble_voters_reachable${leader}`]: `${reachable}x60` };
-    await check(t, {
-      series,
-      expression: expr.tolerance,
-      expected: { '60s': { '{cluster="c"}': tolerance } },
-    });
-  }
-});
-
-test('tolerance: a voter whose disk has stalled does not count', async (t) => {
-  const series = {
-    ...HEALTHY,
-    ...indexes('n2', '7x9', '7x9'),
-    ...disk('n2', { inFlight: '0+5x9' }),
-    'bramble_voters_reachable{job="bramble",cluster="c",node="n1"}': '5x9',
-  };
-  const expected = { '10s': { '{cluster="c"}': 2 }, '15s': { '{cluster="c"}': 1 } };
-  await check(t, { series, expression: expr.tolerance, expected });
-});
-
-test('tolerance: a stalled voter is subtracted once, whether or not it has replied to the leader', async (t) => {
-  for (const [servers, reachable, tolerance] of [
-    [HEALTHY, 4, 1],
-    [fiveServers(/n5>/, ['n5']), 4, 0],
-    [fiveServers(/n5>/, ['n5']), 3, 0],
-  ] as const) {
-    const series = {
-      ...servers,
-      ...indexes('n2', '7x9', '7x9'),
-      ...disk('n2', { inFlight: '0+5x9' }),
-      'bramble_voters_reachable{job="bramble",cluster="c",node="n1"}': `${reachable}x9`,
-    };
-    const expected = { '15s': { '{cluster="c"}': tolerance } };
-    await check(t, { series, expression: expr.tolerance, expected });
-  }
-});
-
-test('tolerance: the followers stand in for the leader’s agent while they have a leader', async (t) => {
-  const series = fiveServers(/n5>/, ['n1', 'n5']);
-  series['up{job="bramble",cluster="c",node="n1"}'] = '0x9';
-  for (const node of ['n2', 'n3', 'n4']) {
-    series[`bramble_server_role{job="bramble",cluster="c",node="${node}",role="follower"}`] = '1x9';
-    series[`bramble_has_leader{job="bramble",cluster="c",node="${node}"}`] = '1x4 0x4';
-  }
-  const expected = { '10s': { '{cluster="c"}': 1 }, '40s': { '{cluster="c"}': -1 } };
-  await check(t, { series, expression: expr.tolerance, expected });
 });
 
 test('roundTripOfNode, lossOfNode: only the line of a bad node rises, and none for a bad link', async (t) => {

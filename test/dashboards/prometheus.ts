@@ -10,7 +10,7 @@ import { freePort, startProgram, type Teardown, temporaryFolder } from '../suppo
 /** Prometheus' scrape_interval, which the provisioned datasource tells Grafana. */
 const SCRAPE_SECONDS = 5;
 /** Grafana requests one point per pixel of a panel, and 100 points for annotations. */
-export const PANEL_COLUMN_PIXELS = 56;
+export const PANEL_COLUMN_PIXELS = 43;
 const ANNOTATION_POINTS = 100;
 /** How Grafana rounds a step, in seconds: 1.5 s and more become 2 s, 3.5 s and more become 5 s, and so on. */
 const STEPS: readonly (readonly [number, number])[] = [

@@ -1,9 +1,11 @@
 // Synthetic clusters in the states that an operator may encounter, each with a day of history, for the screenshots of
 // the first screen. Each cluster is named after its state.
 
+import { RULES_LOADED } from '../../agent/metrics/table.ts';
 import { WHOLE_CLUSTER } from '../../dashboards/expressions.ts';
 import { RECORDED_SYMPTOM } from '../../dashboards/metrics.ts';
-import { SYMPTOMS, type Symptom } from '../../dashboards/symptoms.ts';
+import { SYMPTOMS, type Symptom } from '../../problems/history.ts';
+import { problemSeries, type Reported } from './made-up-cluster.ts';
 
 /** One cluster at one moment, node by node. */
 interface Moment {
@@ -29,14 +31,14 @@ export interface State {
   readonly knownForSeconds: number;
   /** What has changed since the trouble began. */
   readonly trouble: Partial<Moment>;
+  /** What the agents report since then. */
+  readonly problems: readonly Reported[];
   /** Alerts that fire since then, by node. */
   readonly alerts: Readonly<Record<string, string>>;
   /** What the rules have recorded since then, by row of the timeline. */
   readonly symptoms: Readonly<Record<string, Symptom>>;
   /** A fault that has been active since then. */
   readonly fault: string | null;
-  /** Further series since then, with their values. */
-  readonly series?: Readonly<Record<string, number>>;
 }
 
 const DAY_SECONDS = 86_400;
@@ -59,6 +61,7 @@ const state = (name: string, more: Partial<State> = {}): State => ({
   nodes: 3,
   knownForSeconds: DAY_SECONDS,
   trouble: {},
+  problems: [],
   alerts: {},
   symptoms: {},
   fault: null,
@@ -69,32 +72,46 @@ export const STATES: readonly State[] = [
   state('healthy'),
   state('one-down', {
     trouble: { down: ['n3'] },
+    problems: [{ code: 'node-down', node: 'n3' }, { code: 'no-tolerance' }],
     alerts: { n3: 'BrambleNodeDown' },
     symptoms: { n3: 'down' },
   }),
   state('majority-lost', {
     trouble: { down: ['n2', 'n3'], leader: null },
+    problems: [{ code: 'no-leader' }, { code: 'node-down', node: 'n2' }, { code: 'node-down', node: 'n3' }],
     alerts: { n2: 'BrambleNodeDown', n3: 'BrambleNodeDown', '': 'BrambleMajorityLost' },
     symptoms: { n2: 'down', n3: 'down', [WHOLE_CLUSTER]: 'no leader' },
   }),
   state('one-way-cut', {
     trouble: { unheard: 'n1', leader: 'n2' },
+    problems: [{ code: 'node-cut-off', node: 'n1' }, { code: 'no-tolerance' }],
     symptoms: { n1: 'cut off' },
     fault: 'kind="partition",node="n1",target="n1",peer="all",direction="out",hand="transport"',
   }),
   state('disk-full', {
     trouble: { isDiskFull: true },
+    problems: [{ code: 'disk-full', node: 'n1' }],
     alerts: { n1: 'BrambleStorageNearlyFull' },
     symptoms: { n1: 'full disk' },
   }),
   state('card-read-only', {
     trouble: { readOnly: 'n3' },
+    problems: [{ code: 'disk-read-only', node: 'n3' }, { code: 'no-tolerance' }],
     alerts: { n3: 'BrambleDiskReadOnly' },
     symptoms: { n3: 'read-only disk' },
   }),
-  state('link-cut', { trouble: { cut: ['n2', 'n3'] }, symptoms: { n2: 'cut link', n3: 'cut link' } }),
+  state('link-cut', {
+    trouble: { cut: ['n2', 'n3'] },
+    problems: [
+      { code: 'link-cut', node: 'n2', peer: 'n3' },
+      { code: 'link-cut', node: 'n3', peer: 'n2' },
+      { code: 'no-tolerance' },
+    ],
+    symptoms: { n2: 'cut link', n3: 'cut link' },
+  }),
   state('card-slow', {
     trouble: { fsyncSeconds: 0.7 },
+    problems: ['n1', 'n2', 'n3'].map((node) => ({ code: 'disk-slow', node })),
     alerts: { n1: 'BrambleFsyncSlow' },
     symptoms: { n1: 'slow disk', n2: 'slow disk', n3: 'slow disk' },
   }),
@@ -102,19 +119,19 @@ export const STATES: readonly State[] = [
     knownForSeconds: 1_800,
     alerts: { '': 'BrambleServiceCrashing', n3: 'BrambleFolderDiskFailing' },
     symptoms: { n3: 'service warning', [WHOLE_CLUSTER]: 'service failure' },
-    series: {
-      'bramble_service_level{kind="election",name="nodered",state="crashing",holder="n1"}': 1,
-      'bramble_service_level{kind="election",name="homebridge",state="probe failing",holder="n1"}': 2,
-      'bramble_service_level{kind="address",name="192.168.1.83",state="starting",holder="n2"}': 0,
-      'bramble_service_info{kind="address",name="192.168.1.83",title="mosquitto (192.168.1.83)"}': 1,
-      'bramble_service_disk_failing{kind="election",name="nodered",member="n3"}': 1,
-    },
+    problems: [
+      { code: 'service-failure', kind: 'election', title: 'homebridge', state: 'probe failing' },
+      { code: 'service-crashing', kind: 'election', title: 'nodered' },
+      { code: 'service-starting', title: 'mosquitto (192.168.1.83)', node: 'n2' },
+      { code: 'folder-disk-failing', title: 'nodered', node: 'n3' },
+    ],
   }),
   state('fresh', { knownForSeconds: 60 }),
   state('nine-nodes', {
     nodes: 9,
     knownForSeconds: 1_800,
     trouble: { down: ['n4'] },
+    problems: [{ code: 'node-down', node: 'n4' }],
     symptoms: { n4: 'down' },
   }),
 ];
@@ -222,14 +239,21 @@ function putCluster(into: Series, counters: Counters, one: State, ago: number, s
   const now: Moment = { ...seen, index: counters.add('index', writtenIn(seen, seconds)) };
   const all = Array.from({ length: one.nodes }, (_, index) => `n${index + 1}`);
   for (const node of all) putNode(into, counters, node, seconds, now, all);
-  into.set('cluster:bramble_rules:loaded{job="bramble"}', 1);
+  const problems = isTrouble ? one.problems : [];
+  for (const node of all) {
+    const hasLeader = now.leader !== null && !now.down.includes(node);
+    const reported = problems.map((problem) => problemSeries(node, hasLeader, problem, one.name));
+    for (const [name, value] of [...reported, ['bramble_problem{code="none"}', 0] as const])
+      into.set(name.replace('{', `{node="${node}",`), value);
+    if (problems.some(({ code }) => code === 'no-tolerance'))
+      into.set(`bramble_fault_tolerance{node="${node}"}`, 0);
+  }
   const symptoms: State['symptoms'] = isTrouble ? one.symptoms : isPaused ? { n1: 'down' } : {};
   for (const node of [...all, WHOLE_CLUSTER])
     into.set(`${RECORDED_SYMPTOM}{node="${node}"}`, SYMPTOMS[symptoms[node] ?? 'ok'][0]);
   const pause = 'kind="pause",node="n1",target="n1",peer="none",direction="both",hand="process"';
   if (isPaused) into.set(`bramble_fault_requested_state{${pause}}`, 1);
   if (!isTrouble) return;
-  for (const [name, value] of Object.entries(one.series ?? {})) into.set(name, value);
   if (one.fault !== null) into.set(`bramble_fault_requested_state{${one.fault}}`, 1);
   for (const [node, name] of Object.entries(one.alerts)) {
     into.set(`ALERTS{alertname="${name}",alertstate="firing"${node === '' ? '' : `,node="${node}"`}}`, 1);
@@ -261,6 +285,8 @@ export function* openMetrics(states: readonly State[], end: number): Generator<s
         return `${family}{cluster="${one.name}",${labels} ${value} ${end - ago}\n`;
       });
       yield samples.join('');
+      for (let later = 0; later < seconds && later <= ago; later += 10)
+        yield `${RULES_LOADED}{cluster="${one.name}"} 1 ${end - ago + later}\n`;
     }
   }
   yield '# EOF\n';

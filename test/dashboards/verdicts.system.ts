@@ -1,10 +1,6 @@
 // Walks through every bad state of every kind of row of `bramble status`. None may stay green in `doctor`, on the
 // console's first page, in the metric or in the Health tile, and each must fire exactly one alert.
 
-import { execFile } from 'node:child_process';
-import { writeFileSync } from 'node:fs';
-import { join } from 'node:path';
-import { promisify } from 'node:util';
 import test from 'ava';
 import { assessServices } from '#node-manager/doctor/services.ts';
 import type { Facts, RecipeFacts } from '#service-manager/status/facts.ts';
@@ -12,12 +8,6 @@ import { NO_RECIPES } from '#service-manager/status/facts.ts';
 import { RECIPES, SERVICES } from '#service-manager/status/ranking.ts';
 import { serviceRows } from '#service-manager/status/rows.ts';
 import { publicFacts, verdicts } from '#service-manager/status/verdicts.ts';
-import { Pi } from '../../agent/collectors/pi.ts';
-import { buildSample, type SampleInput } from '../../agent/metrics/sample.ts';
-import { ruleGroups } from '../../dashboards/alerts.ts';
-import { ALERT_SCOPE } from '../../dashboards/expressions.ts';
-import { problems } from '../../dashboards/problems.ts';
-import { temporaryFolder } from '../support/processes.ts';
 
 type Situation = Facts & { recipes: RecipeFacts };
 const SECRET = 'private text';
@@ -162,74 +152,4 @@ test('doctor, the agent and the console repeat each row, and the agent learns no
     t.like(verdictsOf(facts), { length: 1, 0: { kind, name, level, state } });
     t.false(JSON.stringify(publicFacts(facts.recipes, [])).includes(SECRET));
   }
-});
-
-/** What the agents of one cluster export. */
-function seriesOf(facts: Situation, cluster: string) {
-  const folders = (facts.recipes.folders ?? []).map((folder) => ({
-    ...folder,
-    isUnsaved: folder.problem !== null,
-  }));
-  const recipes = {
-    jobs: facts.recipes.jobs,
-    consumers: [],
-    folders,
-    queues: [],
-    omitted: { consumers: 0, jobs: 0, queues: 0 },
-  };
-  return ['n1', 'n2', 'n3'].flatMap((node, at) => {
-    const input = {
-      isResponsive: true,
-      status: null,
-      faults: [],
-      scenario: null,
-      pi: new Pi('/').health,
-      recipes,
-      units: facts.nodes[at]?.units,
-      verdicts: verdictsOf(facts),
-    };
-    const sample = buildSample(input as unknown as SampleInput);
-    sample.put('bramble_has_leader', 1);
-    return [...sample.values].flatMap(([name, values]) =>
-      values.map(({ labels, value }) => {
-        const pairs = Object.entries({ cluster, node, ...labels }).map(([key, text]) => `${key}="${text}"`);
-        return { series: `${name}{${pairs}}`, values: `${value}x20` };
-      }),
-    );
-  });
-}
-
-test('the Health tile has the level of each row, and one alert fires', async (t) => {
-  const folder = temporaryFolder(t);
-  const clusters = SITUATIONS.map(([state, facts], at) => ({ name: `${at} ${state}`, facts }));
-  const expect = (expr: string, of: (facts: Situation) => number) => ({
-    expr,
-    eval_time: '8m',
-    exp_samples: clusters.map(({ name, facts }) => ({ labels: `{cluster="${name}"}`, value: of(facts) })),
-  });
-  const walk = {
-    interval: '30s',
-    input_series: clusters.flatMap(({ name, facts }) => seriesOf(facts, name)),
-    promql_expr_test: [
-      expect(`max by (cluster) (${problems(ALERT_SCOPE)})`, (facts) =>
-        serviceRows(facts)[0]!.level === 'failure' ? 2 : 1,
-      ),
-      // Every problem of an address or an election names its unit.
-      {
-        expr: `group by (cluster, alias) (label_replace(${problems(ALERT_SCOPE)}, "alias", "app", "where", "app [(].+[)].*"))`,
-        eval_time: '8m',
-        exp_samples: clusters.map(({ name, facts }) => ({
-          labels: `{cluster="${name}"${facts.nodes[0]?.units.length ? ',alias="app"' : ''}}`,
-          value: 1,
-        })),
-      },
-      expect('count by (cluster) (max_over_time(ALERTS{alertstate="firing"}[8m]))', () => 1),
-    ],
-  };
-  writeFileSync(join(folder, 'rules.yml'), JSON.stringify(ruleGroups()));
-  writeFileSync(
-    join(folder, 'walk.yml'),
-    JSON.stringify({ rule_files: ['rules.yml'], evaluation_interval: '30s', tests: [walk] }),
-  );
-  await t.notThrowsAsync(promisify(execFile)('promtool', ['test', 'rules', join(folder, 'walk.yml')]));
 });

@@ -48,7 +48,11 @@ function runTests(t: ExecutionContext, folder: string, files: readonly string[])
 
 /** Resolves to the version of the promtool in `folder`. */
 async function testRules(t: ExecutionContext, folder: string): Promise<string | undefined> {
-  await runTests(t, folder, ['test/dashboards/alerts.system.ts', 'test/dashboards/expressions.system.ts']);
+  await runTests(
+    t,
+    folder,
+    ['alerts', 'expressions', 'problems', 'watching'].map((name) => `test/dashboards/${name}.system.ts`),
+  );
   return /version (\d+\.\d+)/.exec(await run(t, join(folder, 'promtool'), ['--version']))?.[1];
 }
 
