@@ -3,6 +3,7 @@
  * CMD`.
  */
 
+import { CODES } from '../core/base/codes.ts';
 import { RefusedError } from '../core/base/errors.ts';
 import type { Client, OnceOptions, WriteOptions } from '../core/index.ts';
 import type { Context, Flag } from '../host/parsing/command.ts';
@@ -90,6 +91,25 @@ export async function withFence<T>(
       context.output.message(`The lock was not released: ${error.message}`),
     );
   }
+}
+
+/**
+ * Like `withFence`, for a change that cannot carry a fencing token. The token, which may be a shared one, is checked
+ * just before.
+ */
+export function withCheckedFence<T>(
+  context: Context,
+  client: Client,
+  fence: FenceArguments | null,
+  change: () => Promise<T>,
+): Promise<T> {
+  return withFence(context, client, fence, async ({ token }) => {
+    if (token === undefined) return change();
+    const lock = await client.locks.find(token.lock);
+    if (lock?.grants.some((grant) => grant.token === token.token)) return change();
+    const message = `The fencing token ${token.token} of lock "${token.lock}" is not current, so nothing was changed`;
+    throw new RefusedError(message, CODES.notHolder, 'token-not-current');
+  });
 }
 
 /**

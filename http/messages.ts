@@ -41,13 +41,19 @@ export function readBody(
   truncationError: (why: string) => Error,
 ): Promise<Buffer> {
   return new Promise((resolve, reject) => {
-    const parts: Buffer[] = [];
+    // One buffer that doubles, because a list of chunks of one byte would take a hundred times the body's size.
+    let body: Buffer = Buffer.alloc(0);
+    let size = 0;
     const onData = (part: Buffer): void => {
       const refusal = checkChunk(part.length);
-      if (refusal === null) return void parts.push(part);
-      request.off('data', onData).pause();
-      parts.length = 0;
-      reject(refusal);
+      if (refusal !== null) {
+        request.off('data', onData).pause();
+        body = Buffer.alloc(0);
+        return reject(refusal);
+      }
+      if (size + part.length > body.length)
+        body = Buffer.concat([body], Math.max(2 * size, size + part.length));
+      size += part.copy(body, size);
     };
     const onClose = (): void => {
       if (request.readableEnded) return;
@@ -55,7 +61,10 @@ export function readBody(
     };
     if (request.destroyed) return onClose();
     request.on('data', onData).on('close', onClose);
-    request.on('end', () => resolve(Buffer.concat(parts.splice(0))));
+    request.on('end', () => {
+      resolve(body.subarray(0, size));
+      body = Buffer.alloc(0);
+    });
   });
 }
 

@@ -17,6 +17,7 @@ import {
   TIME_LIMIT_FLAG,
   WAIT_FLAG,
 } from '../../service-manager/supervisor/hold-flags.ts';
+import { FENCE_FLAGS, FENCE_HELP, readFence, withCheckedFence } from '../fence.ts';
 import { CMD_EXIT_NOTES } from './lock.ts';
 
 const NAME_FLAG: Flag = {
@@ -121,17 +122,30 @@ export const CONSUME_LIST: Command = {
   words: ['consume', 'list'],
   summary: 'List the consumers of all logs or of LOG, with their lag',
   details: [
-    'NEXT is the offset of the next record to consume, and LAG the number of unconsumed records. A state other than ok is a gap: trimmed, log-replaced or log-deleted.',
-    'With --json, each line is {"log","consumer","lock","offset","lag","state"}.',
+    'NEXT is the offset of the next record to consume, and LAG the number of unconsumed records. STATE is ok while an instance runs. Otherwise it is not running if records wait, or else idle, as in bramble status. The other states are gaps: trimmed, log-replaced and log-deleted.',
+    'With --json, each line is {"log","consumer","lock","offset","lag","state","running"}. There, state is ok or a gap, whether or not an instance runs.',
   ],
   positionals: [{ name: 'LOG', optional: true }],
   examples: ['bramble consume list orders'],
   async run(context) {
     const [logFilter] = context.positionals;
     return withClient(context, async (client) => {
-      await printList(context, await client.consumers.list(logFilter), {
+      const consumers = await client.consumers.list(logFilter);
+      const locks = await client.locks.findMany(consumers.map(({ lock }) => lock));
+      const held = new Set(locks.filter(({ grants }) => grants.length > 0).map(({ name }) => name));
+      const items = consumers.map((consumer) => ({ ...consumer, running: held.has(consumer.lock) }));
+      // Imported lazily, because the wrapper process also loads this file.
+      const { stoppedConsumer } = await import('../../service-manager/status/recipe-rows.ts');
+      const { judge } = await import('../../service-manager/status/ranking.ts');
+      await printList(context, items, {
         header: ['LOG', 'CONSUMER', 'NEXT', 'LAG', 'STATE'],
-        row: ({ log, name, offset, lag, state }) => [log, name, String(offset), String(lag), state],
+        row: ({ log, name, offset, lag, state, running }) => [
+          log,
+          name,
+          String(offset),
+          String(lag),
+          state !== 'ok' || running ? state : judge([stoppedConsumer(lag)]).state,
+        ],
         json: ({ log, name, ...rest }) => ({ log, consumer: name, ...rest }),
         empty: logFilter === undefined ? 'No log has consumers.' : `Log "${logFilter}" has no consumers.`,
       });
@@ -143,9 +157,13 @@ export const CONSUME_SEEK: Command = {
   ...CLIENT_COMMAND,
   words: ['consume', 'seek'],
   summary: 'Set a stopped consumer’s position to an offset, start or end',
-  details: ['POSITION is the next record to consume. The consumer is created if it does not exist.'],
+  details: [
+    'POSITION is the next record to consume. The consumer is created if it does not exist.',
+    FENCE_HELP,
+  ],
   positionals: [{ name: 'LOG' }, { name: 'POSITION' }],
-  flags: [NAME_FLAG, ...CLIENT_FLAGS],
+  flags: [NAME_FLAG, ...FENCE_FLAGS, ...CLIENT_FLAGS],
+  exits: [...CONNECTION_EXITS, EXIT.lockLost],
   examples: ['bramble consume seek orders 42 --name mailer', 'bramble consume seek orders end --name mailer'],
   async run(context) {
     const { log, name } = readConsumer(context);
@@ -156,8 +174,9 @@ export const CONSUME_SEEK: Command = {
       );
     }
     const position = text === 'start' || text === 'end' ? text : Number(text);
+    const fence = readFence(context);
     return withClient(context, async (client) => {
-      await client.consumers.seek(log, name, position);
+      await withCheckedFence(context, client, fence, () => client.consumers.seek(log, name, position));
       const target = typeof position === 'number' ? `offset ${position}` : `the ${position}`;
       await confirm(
         context,
@@ -172,13 +191,16 @@ export const CONSUME_DELETE: Command = {
   ...CLIENT_COMMAND,
   words: ['consume', 'delete'],
   summary: 'Delete a stopped consumer’s position',
+  details: [FENCE_HELP],
   positionals: [{ name: 'LOG' }],
-  flags: [NAME_FLAG, ...CLIENT_FLAGS],
+  flags: [NAME_FLAG, ...FENCE_FLAGS, ...CLIENT_FLAGS],
+  exits: [...CONNECTION_EXITS, EXIT.lockLost],
   examples: ['bramble consume delete orders --name mailer'],
   async run(context) {
     const { log, name } = readConsumer(context);
+    const fence = readFence(context);
     return withClient(context, async (client) => {
-      await client.consumers.delete(log, name);
+      await withCheckedFence(context, client, fence, () => client.consumers.delete(log, name));
       await confirm(
         context,
         { log, consumer: name, deleted: true },

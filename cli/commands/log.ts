@@ -13,6 +13,7 @@ import {
   IDEMPOTENCY_KEY_FLAG,
   idempotencyOptions,
   readFence,
+  withCheckedFence,
   withFence,
 } from '../fence.ts';
 
@@ -124,7 +125,7 @@ function readRetention({ command, settings }: Context): KeepOptions | null {
   return { ...(size === null ? {} : { bytes }), ...(days === null ? {} : { ageMs: days * DAY_MS }) };
 }
 
-/** The commands that delete records need no lock, but are refused under one that is lost. */
+/** The commands that change a log need no lock, but are refused under one that is lost. */
 const FENCED_COMMAND = { ...CLIENT_COMMAND, exits: [...CONNECTION_EXITS, EXIT.lockLost] };
 const FENCED_FLAGS = [...FENCE_FLAGS, IDEMPOTENCY_KEY_FLAG, ...CLIENT_FLAGS];
 
@@ -170,9 +171,10 @@ export const LOG_KEEP: Command = {
 };
 
 export const LOG_CREATE: Command = {
-  ...CLIENT_COMMAND,
+  ...FENCED_COMMAND,
   words: ['log', 'create'],
   summary: 'Create a log',
+  details: [FENCE_HELP],
   positionals: [{ name: 'NAME' }],
   flags: [
     {
@@ -182,8 +184,7 @@ export const LOG_CREATE: Command = {
       help: 'allow only the holder of this lock to append (default: any client)',
     },
     ...RETENTION_FLAGS,
-    IDEMPOTENCY_KEY_FLAG,
-    ...CLIENT_FLAGS,
+    ...FENCED_FLAGS,
   ],
   examples: ['bramble log create audit --guard audit', 'bramble log create readings --keep-days 30'],
   async run(context) {
@@ -191,12 +192,14 @@ export const LOG_CREATE: Command = {
     const name = positionals[0] as string;
     const guard = settings.text('guard');
     const keep = readRetention(context);
+    const fence = readFence(context);
     return withClient(context, async (client) => {
-      await client.logs.create(name, {
+      const options = {
         ...idempotencyOptions(context),
         ...(guard === null ? {} : { guard }),
         ...(keep === null ? {} : { keep }),
-      });
+      };
+      await withCheckedFence(context, client, fence, () => client.logs.create(name, options));
       await confirm(
         context,
         { log: name, guard },

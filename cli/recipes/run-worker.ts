@@ -27,8 +27,8 @@ import type { Context } from '../../host/parsing/command.ts';
 import { CommandError, EXIT } from '../../host/process/exit.ts';
 import type { JobEnd } from '../../service-manager/job/job.ts';
 import { type RunResult, type Supervisor, supervise } from '../../service-manager/supervisor/supervisor.ts';
+import { TaggedCommits } from './result-origin.ts';
 import { findResultsConflict } from './results-log.ts';
-import { tagResult } from './tagged-results.ts';
 
 /** The rest of a transaction's size is for the job's key, its tag and the log's name. */
 const RESULT_BYTES_MAX = RECORD_BYTES_MAX - 1_024;
@@ -82,6 +82,7 @@ class CommandWorker {
   #stdoutExit: number | null = null;
   /** The outcome of the check of --results, which runs once each time the worker joins. */
   readonly #conflicts = new WeakMap<LockHandle, Promise<Error | null>>();
+  #taggedCommits: TaggedCommits | undefined;
 
   constructor(context: Context, plan: WorkerPlan, client: Client, main: Supervisor) {
     this.#context = context;
@@ -170,7 +171,8 @@ class CommandWorker {
       .catch((error: unknown) => isRefusal(error, 'log-exists') || Promise.reject(error));
   }
 
-  async #handle(record: LogRecord, { attempt, lock, commit }: WorkContext): Promise<void> {
+  async #handle(record: LogRecord, work: WorkContext): Promise<void> {
+    const { attempt, lock, commit } = work;
     const { settings, output } = this.#context;
     const { log, name, results } = this.#plan;
     const { offset } = record;
@@ -182,9 +184,11 @@ class CommandWorker {
     const stdout = await this.#runCommand(supervisor, record, attempt, lock).finally(() =>
       this.#free.push(supervisor),
     );
-    const data = this.#plan.isTagged ? tagResult(this.#plan, offset, stdout) : stdout;
     try {
-      await commit(results === null || data.length === 0 ? [] : [{ append: results, data }]);
+      if (results !== null && this.#plan.isTagged) {
+        this.#taggedCommits ??= new TaggedCommits(this.#client, { log, name, results });
+        await this.#taggedCommits.commit(record, stdout, work);
+      } else await commit(results === null || stdout.length === 0 ? [] : [{ append: results, data: stdout }]);
     } catch (error) {
       // The log of results is gone or guarded, which is no fault of this job.
       if (error instanceof RefusedError && error.reason !== 'token-not-current') this.#stop.abort(error);

@@ -1,44 +1,34 @@
-/** Results that name their jobs: each record is `LOG/QUEUE/OFFSET`, a tab, and the job's output. */
+/** Prints the tagged results of a batch of jobs. */
 
+import { cursorAt } from '../../core/client/data/log-record.ts';
+import { parseCursor } from '../../core/client/recipes/consumer-position.ts';
 import { queueOf, readView } from '../../core/client/recipes/queue/layout.ts';
 import { parkedJobs, parkedRange } from '../../core/client/recipes/queue/parked-log.ts';
 import type { BatchProgress, Client } from '../../core/index.ts';
 import { recordJson } from '../../host/io/record-text.ts';
 import type { Context } from '../../host/parsing/command.ts';
+import { firstCurrentResult } from './result-origin.ts';
+import { type QueueName, untag } from './result-tag.ts';
 
 /** Results beyond this size are read a second time when it is their turn, so a batch need not fit in memory. */
 const BUFFERED_BYTES_MAX = 32 * 1_048_576;
-const TAG_BYTES_MAX = 128;
 
-interface QueueName {
-  readonly log: string;
-  readonly name: string;
-}
-
-export const tagResult = ({ log, name }: QueueName, offset: number, output: Uint8Array): Buffer =>
-  Buffer.concat([Buffer.from(`${log}/${name}/${offset}\t`), output]);
-
-/** Null if the record is not a tagged result of this queue. */
-function untag({ log, name }: QueueName, data: Uint8Array): { offset: number; output: Uint8Array } | null {
-  const head = Buffer.from(data.subarray(0, TAG_BYTES_MAX)).toString('latin1');
-  const [tag = '', queue, offset] = /^([^\t]+)\/(\d+)\t/.exec(head) ?? [];
-  return queue === `${log}/${name}` ? { offset: Number(offset), output: data.subarray(tag.length) } : null;
-}
-
-/** For each job of the batch, its last result or the offset of that. A queue that was created again has several. */
+/** For each job of the batch, its last result or the cursor before that. A queue that was created again has several. */
 async function findResults(
   client: Client,
   queue: QueueName,
   results: string,
   { from, to }: BatchProgress,
-): Promise<Map<number, Uint8Array | number>> {
-  const found = new Map<number, Uint8Array | number>();
+): Promise<Map<number, Uint8Array | string>> {
+  const found = new Map<number, Uint8Array | string>();
+  const first = await firstCurrentResult(client, { ...queue, results });
   let bytes = 0;
   for await (const record of client.tail(results)) {
-    const result = untag(queue, record.data);
+    const result = record.offset < first ? null : untag(queue, record.data);
     if (result === null || result.offset < from || result.offset >= to) continue;
     bytes += record.data.length;
-    found.set(result.offset, bytes > BUFFERED_BYTES_MAX ? record.offset : new Uint8Array(result.output));
+    const before = cursorAt(record.offset, parseCursor(record.cursor).identity);
+    found.set(result.offset, bytes > BUFFERED_BYTES_MAX ? before : new Uint8Array(result.output));
   }
   return found;
 }
@@ -69,7 +59,7 @@ export async function printResults(
   const missing: number[] = [];
   for (let offset = batch.from; offset < batch.to; offset++) {
     let data = found.get(offset);
-    if (typeof data === 'number') {
+    if (typeof data === 'string') {
       const [record] = (await client.read(results, { from: data, limit: 1 })).records;
       data = record && untag(queue, record.data)?.output;
     }

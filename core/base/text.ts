@@ -10,8 +10,14 @@ export function encodingOf(bytes: Uint8Array): 'utf-8' | 'utf-16le' | 'utf-16be'
 
 /** The line and the column of `text[index]`, both counted from 1. */
 export function positionIn(text: string, index: number): { line: number; column: number } {
-  const lines = text.slice(0, index).split(/\r\n?|\n/);
-  return { line: lines.length, column: (lines.at(-1) as string).length + 1 };
+  let [line, lineStart] = [1, 0];
+  for (let at = 0; at < index; at++) {
+    const endsLine = text[at] === '\n' || (text[at] === '\r' && (at + 1 === index || text[at + 1] !== '\n'));
+    if (!endsLine) continue;
+    line += 1;
+    lineStart = at + 1;
+  }
+  return { line, column: Math.min(index, text.length) - lineStart + 1 };
 }
 
 /**

@@ -40,7 +40,7 @@ import {
   withinLeaseLimits,
 } from './parameters.ts';
 import { namesOf, Parked, QUEUE, QUEUE_PATH, WAIT_MS_MAX } from './queues.ts';
-import { keysWritten, parseWrite, WRITES_BYTES_MAX } from './transactions.ts';
+import { keysWritten, parseWrites, WRITES_BYTES_MAX } from './transactions.ts';
 
 const TTL_DEFAULT_MS = 10_000;
 const WORKER_PATH = `${QUEUE_PATH}/workers/{lease}`;
@@ -101,7 +101,7 @@ const Claimed = z
   .meta({ id: 'Claim' });
 
 const Completion = options('Completion', { writes: z.array(Write) });
-/** `parseWrite` validates each write, with a clearer message. */
+/** `parseWrites` validates each write, with a clearer message. */
 const CompletionOutline = z.strictObject(
   { writes: z.array(z.unknown(), 'an array').optional() },
   'an object',
@@ -210,7 +210,7 @@ async function claim(call: Call): Promise<Reply> {
 
 async function complete(call: Call): Promise<Reply> {
   const { writes = [] } = readOptions(call, CompletionOutline);
-  const parsed = writes.map((write, index) => parseWrite(call, write, index));
+  const parsed = parseWrites(call, writes, 0);
   const once = idempotencyOptions(call);
   await call.withinLimit('keys', keysWritten(parsed), () =>
     stepsOf(call).complete(call.required(CLAIM), parsed, once),

@@ -20,7 +20,7 @@ import { ownerOf, WRITE_PARAMETERS, writeOptionsOf } from './parameters.ts';
 export const WRITES_BYTES_MAX = 7 * 1_048_576;
 
 /** Selects the schema by the operation's kind, so that an error names a field and not every alternative. */
-export function parseWrite(call: Call, input: unknown, index: number): Write {
+function parseWrite(call: Call, input: unknown, index: number): Write {
   const label = `Write ${index + 1}`;
   const fields = typeof input === 'object' && input !== null ? withoutUnsetFields(input) : {};
   const [kind] = verbsAmong((name) => name in fields);
@@ -36,6 +36,13 @@ export function parseWrite(call: Call, input: unknown, index: number): Write {
   return { ...rest, data: encoding === undefined ? data : fromBase64(data as string, label) };
 }
 
+/** Counts the writes before it validates them. */
+export function parseWrites(call: Call, input: readonly unknown[], countMin: 0 | 1): Write[] {
+  if (input.length < countMin || input.length > BATCH_WRITES_MAX)
+    throw sizeRefusal(`A transaction has 1 to ${BATCH_WRITES_MAX} writes, not ${input.length}`);
+  return input.map((item, index) => parseWrite(call, item, index));
+}
+
 /**
  * A `bad-size` refusal with status 400. The default for that reason, 413, applies only to content that is too large.
  */
@@ -46,12 +53,12 @@ export const sizeRefusal = (detail: string) => refused(CODES.badRequest, 'bad-si
  */
 function fromBase64(text: string, label: string): Buffer {
   const bytes = Buffer.from(text, 'base64');
-  const digits = text
-    .replace(/\s/g, '')
-    .replace(/={1,2}$/, '')
-    .replaceAll('+', '-')
-    .replaceAll('/', '_');
-  if (bytes.length > 0 && bytes.toString('base64url') === digits) return bytes;
+  const digits = text.replace(/\s/g, '').replace(/={1,2}$/, '');
+  const expected = bytes.toString('base64url');
+  // Only an incomplete last group can have stray bits. Its valid digits are the same in both alphabets.
+  const isExact =
+    digits.length === expected.length && (digits.length % 4 === 0 || digits.at(-1) === expected.at(-1));
+  if (bytes.length > 0 && isExact && !/[^\w+/-]/.test(digits)) return bytes;
   throw badRequest(`${label}: data is not valid base64`);
 }
 
@@ -63,10 +70,7 @@ export function keysWritten(writes: readonly Write[]): string[] {
 async function runTransaction(call: Call): Promise<Reply> {
   const input = parseJsonBody(call);
   if (!Array.isArray(input)) throw badRequest('The body must be a JSON array of writes');
-  if (input.length === 0 || input.length > BATCH_WRITES_MAX) {
-    throw sizeRefusal(`A transaction has 1 to ${BATCH_WRITES_MAX} writes, not ${input.length}`);
-  }
-  const writes = input.map((item, index) => parseWrite(call, item, index));
+  const writes = parseWrites(call, input, 1);
   const options = writeOptionsOf(call);
   const { results } = await call.withinLimit('keys', keysWritten(writes), () =>
     call.client.write(writes, options),

@@ -11,10 +11,13 @@
  */
 
 const BUFFER_BYTES_MAX = 1_048_576;
+/** What an item counts besides its payload, for its objects and its cached encoding. */
+const ITEM_OVERHEAD_BYTES = 256;
 
 export interface Source<Item> {
   /** The item's offset or revision. It must increase strictly from item to item. */
   position(item: Item): number;
+  /** The size of the item's payload. */
   bytes(item: Item): number;
   /** Iterates over new items until the signal aborts. An error ends the feed. Calls `onGap` if items were missed. */
   newItems(signal: AbortSignal, onGap: () => void): AsyncIterable<Item>;
@@ -25,7 +28,9 @@ export class Feed<Item> {
   readonly #stopped = new AbortController();
   readonly #gap = new AbortController();
   readonly #waiters = new Set<() => void>();
-  #items: Item[] = [];
+  /** The buffer begins at `#oldest`. The places before it are empty. */
+  #items: (Item | undefined)[] = [];
+  #oldest = 0;
   #bytes = 0;
   #followerCount = 0;
   #hasEnded = false;
@@ -85,17 +90,22 @@ export class Feed<Item> {
     }
     this.#hasEnded = true;
     this.#items = [];
+    this.#oldest = 0;
     this.#wake();
   }
 
   #add(item: Item): void {
     this.#items.push(item);
-    this.#bytes += this.#source.bytes(item);
-    let droppedCount = 0;
-    while (this.#bytes > BUFFER_BYTES_MAX && droppedCount < this.#items.length - 1) {
-      this.#bytes -= this.#source.bytes(this.#items[droppedCount++] as Item);
+    this.#bytes += this.#source.bytes(item) + ITEM_OVERHEAD_BYTES;
+    while (this.#bytes > BUFFER_BYTES_MAX && this.#oldest < this.#items.length - 1) {
+      this.#bytes -= this.#source.bytes(this.#items[this.#oldest] as Item) + ITEM_OVERHEAD_BYTES;
+      this.#items[this.#oldest++] = undefined;
     }
-    if (droppedCount > 0) this.#items.splice(0, droppedCount);
+    // The items move only once half of the places are empty, so that each costs constant time.
+    if (2 * this.#oldest >= this.#items.length) {
+      this.#items = this.#items.slice(this.#oldest);
+      this.#oldest = 0;
+    }
     this.#wake();
   }
 
@@ -105,14 +115,14 @@ export class Feed<Item> {
 
   /** Whether the buffer reaches back to this item, and therefore contains all later ones. */
   #isBuffered(item: Item): boolean {
-    const [oldest] = this.#items;
+    const oldest = this.#items[this.#oldest];
     return oldest !== undefined && this.#source.position(oldest) <= this.#source.position(item);
   }
 
   #after(item: Item): Item | null {
     const position = this.#source.position(item);
     // Binary search for the first item after the position.
-    for (let low = 0, high = this.#items.length; ; ) {
+    for (let low = this.#oldest, high = this.#items.length; ; ) {
       if (low === high) return this.#items[low] ?? null;
       const middle = (low + high) >>> 1;
       if (this.#source.position(this.#items[middle] as Item) > position) high = middle;

@@ -45,6 +45,9 @@ function jobRow(facts: Facts, job: JobFacts): ServiceRow {
   return { ...BLANK, kind: 'job', name, ...judge(findings), on: [node] };
 }
 
+/** The finding for a consumer whose lock nobody holds. */
+export const stoppedConsumer = (lag: number): Finding => ({ code: lag > 0 ? 'not-running' : 'idle' });
+
 function consumerRow(
   { nodes, locks }: Facts,
   { log, name, lag, state }: RecipeFacts['consumers'][number],
@@ -55,7 +58,7 @@ function consumerRow(
   const findings = [note(`lag ${lag.toLocaleString('en')}`)];
   if (state !== 'ok') findings.push(findingOf(state, POSITIONS));
   if (locks === null) findings.push({ code: 'consumer-unknown' });
-  if (on.length === 0) findings.push({ code: lag > 0 ? 'not-running' : 'idle' });
+  if (on.length === 0) findings.push(stoppedConsumer(lag));
   return { ...BLANK, kind: 'consumer', name: `${name} of ${log}`, ...judge(findings), on, standbys };
 }
 

@@ -6,7 +6,7 @@
 import { BrambleError, UsageError } from '../../core/base/errors.ts';
 import type { Prng } from '../../core/base/prng.ts';
 import type { Client } from '../../core/client/client.ts';
-import type { RecordHandler } from '../../core/client/recipes/consumer-run.ts';
+import type { BatchHandler, ConsumeOptions } from '../../core/client/recipes/consumer-run.ts';
 import type { WorkOptions } from '../../core/client/recipes/queue/worker.ts';
 import { QUEUE, QUEUE_ATTEMPTS, resultKey } from '../checks/queue-guarantees.ts';
 import {
@@ -50,7 +50,7 @@ export class RecipeUser {
       () => this.#observe(),
       () => this.#produce(),
       () => this.#runJob(),
-      () => client.consumers.consume(LOG, CONSUMER, this.#handler(), { signal }),
+      () => this.#consume({ signal }),
       () => this.#work({ signal }),
       () => this.#retryParked(),
       async () => void (isStopping() && this.#stop.abort()),
@@ -58,7 +58,7 @@ export class RecipeUser {
     await Promise.all(tasks.map((task) => this.#repeat(task, () => signal.aborted)));
     let isDrained = false;
     const drain = async (): Promise<void> => {
-      await client.consumers.consume(LOG, CONSUMER, this.#handler(), { follow: false });
+      await this.#consume({ follow: false });
       await this.#work({ follow: false });
       await guarantees.queue.recordParked(client.queues.parked(LOG, QUEUE));
       isDrained = true;
@@ -116,14 +116,18 @@ export class RecipeUser {
     guarantees.onAppended((await client.append(LOG, 'record')).offset);
   }
 
-  #handler(): RecordHandler {
-    const { life, guarantees } = this.#options;
+  /** Instances with and without batches share the position. */
+  #consume(options: ConsumeOptions): Promise<void> {
+    const { client, life, prng, guarantees } = this.#options;
     const sleeps = life.sleeps.length;
-    return ({ offset }, { lock, commit }) => {
+    const handle: BatchHandler = (records, { lock, commit }) => {
       guarantees.onActive('consumers', { lock, life, sleeps });
       this.#mayTriggerFault(0.2);
-      return commit([{ add: counterKey(offset) }]);
+      return commit(records.map(({ offset }) => ({ add: counterKey(offset) })));
     };
+    return prng.chance(0.5)
+      ? client.consumers.consume(LOG, CONSUMER, handle, { ...options, batch: prng.between(1, 8) })
+      : client.consumers.consume(LOG, CONSUMER, (record, context) => handle([record], context), options);
   }
 
   /** Some jobs always fail, and others sometimes. Now and then the worker stops gracefully. */

@@ -295,8 +295,12 @@ export async function read(user: User, fixedLog?: string): Promise<Call<unknown>
 export async function tail(user: User): Promise<void> {
   const { prng } = user;
   const { log, startOptions: position, cursor } = drawStartPosition(user);
-  const startOptions = { ...position, ...user.maybe(0.2, { stale: true }) };
   const follow = prng.chance(0.6);
+  const startOptions: ReadOptions = {
+    ...position,
+    ...user.maybe(0.2, { stale: true }),
+    ...user.maybe(0.2, { limit: prng.between(0, 5) }),
+  };
   const following = {
     follow,
     signal: user.abortAfter(prng.pick([30, 300, 1_500])),
@@ -307,12 +311,14 @@ export async function tail(user: User): Promise<void> {
   const run = () =>
     collect(user.client.tail(log, follow ? { ...startOptions, ...following } : startOptions), records, limit);
   const call = await user.call(['tail', log, { ...startOptions, follow }], run, READ_REFUSALS);
+  const wanted = startOptions.limit ?? Number.POSITIVE_INFINITY;
+  user.check(call, records.length > wanted ? `${records.length} records exceed the limit` : null);
   checkRead(user, call, {
     log,
     options: startOptions,
     cursor,
     records,
-    reachesEnd: call.type === 'ok' && !follow,
+    reachesEnd: call.type === 'ok' && !follow && records.length < wanted,
   });
 }
 
