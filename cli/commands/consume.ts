@@ -132,7 +132,7 @@ export const CONSUME_LIST: Command = {
     return withClient(context, async (client) => {
       const consumers = await client.consumers.list(logFilter);
       const locks = await client.locks.findMany(consumers.map(({ lock }) => lock));
-      const held = new Set(locks.filter(({ grants }) => grants.length > 0).map(({ name }) => name));
+      const held = new Set(locks.filter(({ grants }) => grants.length > 0).map(({ lock }) => lock));
       const items = consumers.map((consumer) => ({ ...consumer, running: held.has(consumer.lock) }));
       // Imported lazily, because the wrapper process also loads this file.
       const { stoppedConsumer } = await import('../../service-manager/status/recipe-rows.ts');

@@ -48,6 +48,21 @@ const skip = (title: string): Edit => [
 export const DIFFERENCES: readonly Difference[] = [
   {
     kind: 'corrected',
+    reason: 'consume list shows a stopped consumer as status does.',
+    edits: [[/(?<= \+c \+\d \+\d \+)ok/g, 'not running']],
+  },
+  {
+    kind: 'corrected',
+    reason: 'The id of a record from Python’s read identifies the log.',
+    edits: [
+      [
+        'client.read("jobs", 0, 1) == [bramble.Record("jobs", 0, b"one", "0")]',
+        '[one[:3] for one in client.read("jobs", 0, 1)] == [("jobs", 0, b"one")]',
+      ],
+    ],
+  },
+  {
+    kind: 'corrected',
     reason: 'folder restore exits with 6 if the service then does not start.',
     edits: [
       ['^Warning: "c" has not started', '^The files are restored, but "c" has not started'],

@@ -91,6 +91,35 @@ test('Feed: a follower that is too slow for the feed reads on by itself', async 
   await follower.return();
 });
 
+test('Feed: small items count more than their payload, and a follower that keeps up stays with the feed', async (t) => {
+  const numbers = new Numbers();
+  const feed = new Feed(sourceOf(numbers));
+  const { signal } = new AbortController();
+  const restarts: number[] = [];
+  const follow = () =>
+    feed.follow((after) => {
+      if (after !== null) restarts.push(after);
+      return numbers.from((after ?? 0) + 1, signal);
+    }, signal);
+  const [fast, slow] = [follow(), follow()];
+  const firsts = Promise.all([fast.next(), slow.next()]);
+  await settled();
+  numbers.add();
+  await firsts;
+  numbers.add();
+  await Promise.all([fast.next(), slow.next()]);
+  const received: number[] = [];
+  for (let round = 0; round < 10; round++) {
+    numbers.add(1_000);
+    for (let count = 0; count < 1_000; count++) received.push((await fast.next()).value as number);
+  }
+  t.true(received.every((one, at) => one === at + 3));
+  t.deepEqual(restarts, []);
+  t.is((await slow.next()).value, 3);
+  t.deepEqual(restarts, [2]);
+  await Promise.all([fast.return(), slow.return()]);
+});
+
 test('Feeds: keeps one feed for each name, and makes a new one after all followers have left', async (t) => {
   const numbers = new Numbers();
   numbers.add();

@@ -69,7 +69,7 @@ with positional.lock("pool", 1, False, 2, 5) as first, client.lock("pool", slots
     revision = positional.put("p", b"bytes", first, 0, True)
     positional.delete("p", first, revision)
     assert not first.lost and first.name == "pool"
-assert client.read("jobs", 0, 1) == [bramble.Record("jobs", 0, b"one", "0")]
+assert client.read("jobs", 0, 1) == [next(client.follow("jobs"))]
 assert issubclass(bramble.LockLost, bramble.Error) and issubclass(bramble.OutcomeUnknown, bramble.Error)
 changes.close()
 print("fine")

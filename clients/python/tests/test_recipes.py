@@ -5,6 +5,7 @@ from __future__ import annotations
 import asyncio
 import contextlib
 import functools
+import json
 import re
 import subprocess
 import sys
@@ -132,6 +133,46 @@ def test_a_consumer_commits_its_writes_with_its_position(client: Client, name: s
     with pytest.raises(bramble.NotFound, match=r'consumer "reader" .* does not exist'):
         client.delete_consumer(name, "reader")
     assert drain(client, name, start="end") == ""
+
+
+def test_a_batch_has_the_available_records_and_a_failure_repeats_it(
+    client: Client, name: str, caplog: pytest.LogCaptureFixture
+) -> None:
+    seen, stop = [], threading.Event()
+
+    def handle(records: list[Record], context: ConsumerContext) -> None:
+        seen.append("".join(record.text for record in records))
+        context.commit([Add(name, len(records))])
+        if seen[-1] == "e":
+            client.append(name, "f")
+        if seen[-1] == "f":
+            stop.set()
+
+    fill(client, name, "abcde")
+    with pytest.raises(ZeroDivisionError):
+        client.consume(name, "reader", lambda *_: 1 / 0, batch=3)
+    assert "the batch of records 0 to 2 failed" in caplog.text
+    client.consume(name, "reader", handle, batch=2, stop=stop)
+    assert (seen, client.get(name)) == (["ab", "cd", "e", "f"], "6")
+    with pytest.raises(ValueError, match="batch"):
+        client.consume(name, "reader", handle, batch=0)
+
+
+def test_a_batch_ends_at_4_mib_and_stores_what_single_records_store(client: Client, url: str, name: str) -> None:
+    sizes = []
+
+    async def consume() -> None:
+        async with bramble.AsyncClient(url) as other:
+            await other.consume(name, "batches", lambda records, _: sizes.append(len(records)), batch=9, follow=False)
+
+    fill(client, name, "ab")
+    for _ in range(5):
+        client.append(name, b"x" * 1_048_576)
+    asyncio.run(consume())
+    drain(client, name)
+    batched, single = (json.loads(text) for text in client.keys(f"_bramble/consumers/{name}@").values())
+    assert sizes == [6, 1]
+    assert {**batched, "token": 0} == {**single, "token": 0}
 
 
 def test_a_consumer_that_loses_its_lock_repeats_the_record_but_not_its_writes(client: Client, name: str) -> None:

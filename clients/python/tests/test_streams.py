@@ -39,6 +39,21 @@ def test_a_follower_starts_where_it_is_told(client: bramble.Client, name: str) -
     assert [next(records).text for records in [*starts, client.follow(name, start=1)]] == ["b"] * 4
 
 
+def test_no_id_outlasts_its_log(client: bramble.Client, name: str) -> None:
+    client.create_log(name)
+    client.append(name, "old")
+    records = [*client.read(name), next(client.follow(name, last=1))]
+    client.work(name, "q", lambda record, _: records.append(record), follow=False)
+    assert len(records) == 3
+    client.delete_log(name)
+    client.create_log(name)
+    client.transaction(bramble.Append(name, text) for text in "ab")
+    for record in records:
+        with pytest.raises(bramble.NotFound):
+            next(client.follow(name, record.id))
+    assert next(client.follow(name, 0)).text == next(client.follow(name, client.read(name)[0].id)).text == "b"
+
+
 def test_followers_and_watchers_resume_after_each_break(client: bramble.Client, relay: Relay, name: str) -> None:
     client.create_log(name)
     through = bramble.Client(relay.url)

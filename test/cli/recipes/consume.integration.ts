@@ -1,7 +1,7 @@
 // `bramble consume` against a real server.
 
 import test from 'ava';
-import { isRunning, sharedServer } from '../../support/processes.ts';
+import { connectTo, isRunning, sharedServer } from '../../support/processes.ts';
 
 const server = sharedServer(test);
 
@@ -24,7 +24,7 @@ test('a failure leaves the position at its record, seek skips it, and delete sta
   const first = await consume('a', script).ended;
   t.like(first, { code: 9, stderr: 'sh failed with exit code 9 at record 1 of "a"\n' });
   t.is(first.stdout.toString(), 'one');
-  t.regex(await positions('a'), /\na +c +1 +2 +ok\n$/);
+  t.regex(await positions('a'), /\na +c +1 +2 +not running\n$/);
   await server().run(['consume', 'seek', 'a', '2', '--name', 'c']);
   t.like(await consume('a', script, '--no-follow').ended, { code: 0, stdout: binary });
   await server().run(['consume', 'delete', 'a', '--name', 'c']);
@@ -49,7 +49,7 @@ test('a lost lock stops CMD and redelivers its record; SIGTERM leaves the positi
   consumer.kill('SIGTERM');
   t.is((await consumer.ended).code, 0);
   t.notRegex(consumer.stdout, /^1 /m);
-  t.regex(await positions('b'), /\nb +c +0 +2 +ok\n$/);
+  t.regex(await positions('b'), /\nb +c +0 +2 +not running\n$/);
 });
 
 test('with --finishes-work, a record whose CMD exits with 0 after SIGTERM is done, and no other starts', async (t) => {
@@ -63,7 +63,7 @@ test('with --finishes-work, a record whose CMD exits with 0 after SIGTERM is don
   consumer.kill('SIGTERM');
   t.is((await consumer.ended).code, 0);
   t.is(consumer.stdout, '0\n');
-  t.regex(await positions('f'), /\nf +c +1 +1 +ok\n$/);
+  t.regex(await positions('f'), /\nf +c +1 +1 +not running\n$/);
 });
 
 test('a second instance waits, and takes over at the committed position', async (t) => {
@@ -83,5 +83,36 @@ test('with --json, a closed stdout ends the consumer after the current record', 
   const consumer = consume('d', 'true', '--json');
   consumer.child.stdout?.destroy();
   t.like(await consumer.ended, { code: 0, stderr: '' });
-  t.regex(await positions('d'), /\nd +c +1 +1 +ok\n$/);
+  t.regex(await positions('d'), /\nd +c +1 +1 +not running\n$/);
+});
+
+test('--batch passes JSON lines, and a failure names and repeats the batch', async (t) => {
+  await createLog('batch', 'a\nb\nc\nd\ne\n', '--lines');
+  const lines = (await server().run(['read', 'batch', '--json'])).stdout.toString().split(/(?<=\n)/);
+  const first = await consume('batch', '[ $BRAMBLE_OFFSET = 0 ] || exit 9; cat', '--batch', '2').ended;
+  t.like(first, { code: 9, stderr: 'sh failed with exit code 9 at records 2 to 3 of "batch"\n' });
+  t.is(first.stdout.toString(), lines.slice(0, 2).join(''));
+  const second = consume('batch', 'cat', '--batch', '1000', '--json');
+  await second.line(/"count"/);
+  t.regex(await positions('batch'), /\nbatch +c +5 +0 +ok\n$/);
+  second.kill('SIGTERM');
+  const committed = '{"log":"batch","consumer":"c","offset":2,"count":3}\n';
+  t.is((await second.ended).stdout.toString(), lines.slice(2).join('') + committed);
+  t.regex(await positions('batch'), /\nbatch +c +5 +0 +idle\n$/);
+});
+
+test('consume seek, consume delete and log create need the token that they inherit to be current', async (t) => {
+  await createLog('fenced', 'a');
+  const client = await connectTo(t, server());
+  const lock = await client.lock('fence', { shared: true, ttlMs: 60_000 });
+  const run = async (line: string) => {
+    const environment = { BRAMBLE_LOCK: 'fence', BRAMBLE_TOKEN: String(lock.token) };
+    return (await server().run(line.split(' '), { environment })).code;
+  };
+  t.is(await run('consume seek fenced 1 --name c'), 0);
+  await lock.release({ durable: true });
+  for (const line of ['consume seek fenced 0 --name c', 'consume delete fenced --name c', 'log create late'])
+    t.is(await run(line), 4, line);
+  t.like(await client.consumers.list('fenced'), [{ offset: 1 }]);
+  t.false((await client.logs.list()).some(({ name }) => name === 'late'));
 });
