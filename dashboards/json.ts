@@ -56,7 +56,11 @@ export interface PanelJson {
     readonly id: string;
     readonly options: Readonly<Record<string, unknown>>;
   }[];
-  readonly options?: { readonly legend?: { readonly showLegend?: boolean }; readonly textMode?: string };
+  readonly options?: {
+    readonly legend?: { readonly showLegend?: boolean };
+    readonly textMode?: string;
+    readonly showHeader?: boolean;
+  };
   readonly fieldConfig?: {
     readonly defaults: FieldDefaultsJson;
     readonly overrides?: readonly OverrideJson[];

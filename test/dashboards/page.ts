@@ -1,57 +1,32 @@
-// Renders a dashboard from its JSON and real Prometheus data. Texts, colours and tables come from Grafana's library.
-// The drawing only approximates Grafana, with the sizes of its grid, toolbars and table rows.
+// A dashboard as a page, from its JSON and Prometheus data; grafana-ui.ts shows it. Grafana's own components draw the
+// frames, tiles and tables. Its graphs and timelines are in no library, so plots.ts approximates them.
 
 import type { DashboardJson } from '../../dashboards/json.ts';
-import { type Column, displayValue, lineStyles, tableOf } from './grafana-data.ts';
+import { displayValue, lineStyles } from './grafana-data.ts';
+import type { PlacedPanel } from './grafana-panels.ts';
 import { escapeText, type Frame, heatChart, lineChart, stateChart } from './plots.ts';
 import { type PanelData, panelStep, type Region, type TimeWindow } from './prometheus.ts';
 
-export const PAGE_WIDTH = 1_366;
-export const SCREEN_HEIGHT = 768;
-const MARGIN = 12;
+export const SCREEN = { width: 1_366, height: 768 };
+/** What Grafana's docked menu leaves of the screen. */
+export const PAGE_WIDTH = SCREEN.width - 300;
+const MARGIN = 16;
 /** The height of a cell in Grafana's grid. */
 const CELL_HEIGHT = 30;
 const GAP = 8;
-const TITLE_HEIGHT = 28;
-const LEGEND_HEIGHT = 20;
-/** Grafana's two toolbars, and its line of variables. */
-const HEADER_HEIGHT = 144;
+/** What a panel's title, border and padding take from a graph. */
+const FRAME = { width: 18, height: 50 };
+const LEGEND_LINE_HEIGHT = 20;
+const CAPTION_HEIGHT = 48;
 
-const STYLE = `
-body { margin: 0; background: #111217; color: #ccccdc; font: 13px system-ui, sans-serif; position: relative; }
-header { position: absolute; left: 16px; top: 100px; font-size: 17px; }
-header small { color: #8e8e9a; font-size: 12px; margin-left: 12px; }
-section { position: absolute; box-sizing: border-box; background: #181b1f; border: 1px solid #24272d; border-radius: 3px; overflow: hidden; }
-section.row { background: none; border: none; font-size: 15px; padding: 5px 4px; }
-h2 { font-size: 13px; font-weight: 500; margin: 0; padding: 6px 8px 0; height: 22px; white-space: nowrap; }
-svg { display: block; } svg text { fill: #9a9aa8; font-size: 11px; } svg text[fill] { fill: #111; }
-.legend { font-size: 11px; padding: 0 10px; white-space: nowrap; overflow: hidden; height: 18px; }
-.legend i { display: inline-block; width: 12px; height: 3px; margin: 0 5px 3px 10px; }
-.stat { position: absolute; inset: 28px 8px 8px; display: flex; align-items: center; justify-content: center; border-radius: 3px; text-align: center; }
-table { width: calc(100% - 16px); margin: 4px 8px; border-collapse: collapse; table-layout: fixed; } td, th { text-align: left; height: 35px; padding: 0 6px; white-space: nowrap; overflow: hidden; border: 1px solid #24272d; font-weight: 400; }
-.none { padding: 30px; text-align: center; color: #8e8e9a; }`;
-
-const fill = (color: string): string =>
-  /^(transparent|#\w{6}00)$/.test(color) ? '' : `background:${color};color:#111`;
-
-function statBody({ panel, series }: PanelData, width: number, height: number): string {
-  const { textMode } = panel.options ?? {};
-  const value = series[0]?.points.findLast(([, one]) => !Number.isNaN(one))?.[1];
-  const { text, color } = displayValue(panel, value ?? null);
-  const shown = value !== undefined && textMode === 'name' ? series.map(({ name }) => name).join(', ') : text;
-  const size = Math.min(34, height / 2.6, (1.7 * width) / shown.length);
-  return `<div class="stat" style="font-size:${size.toFixed(0)}px;${fill(color)}">${escapeText(shown)}</div>`;
-}
-
-function tableBody(columns: readonly Column[]): string {
-  const head = columns.map(
-    ({ title, width }) => `<th${width === undefined ? '' : ` width="${width}"`}>${escapeText(title)}</th>`,
-  );
-  const rows = columns[0]!.cells.map((_, at) =>
-    columns.map(({ cells }) => `<td style="${fill(cells[at]!.color)}">${escapeText(cells[at]!.text)}</td>`),
-  );
-  return `<table>${[head, ...rows].map((cells) => `<tr>${cells.join('')}</tr>`).join('')}</table>`;
-}
+export const STYLE = `
+.heading { position: absolute; font-size: 18px; }
+.heading small { color: #8e8e9a; font-size: 12px; margin-left: 12px; }
+.plot { display: block; } .plot text { fill: #ccccdc; font-size: 12px; } .plot text[fill] { fill: #111; }
+.legend { font-size: 12px; line-height: ${LEGEND_LINE_HEIGHT}px; }
+.legend span { display: inline-block; margin-right: 10px; }
+.legend i { display: inline-block; width: 14px; height: 4px; margin: 0 6px 2px 0; }
+.none { padding: 20px; text-align: center; color: #8e8e9a; }`;
 
 /** A graph's legend names its lines, and a timeline's the states that occur in it. */
 function legendItems(data: PanelData): (readonly [string, string])[] {
@@ -62,20 +37,24 @@ function legendItems(data: PanelData): (readonly [string, string])[] {
   return [...values].map((value) => displayValue(panel, value)).map(({ text, color }) => [text, color]);
 }
 
-async function body(frame: Frame): Promise<string> {
+/** The content of a panel, unless Grafana's library draws it. */
+function drawingOf(frame: Frame): string | null {
   const { data, window, width, height } = frame;
-  const { type } = data.panel;
-  if (type === 'stat') return statBody(data, width, height);
-  if (data.series.length === 0) return '<div class="none">No data</div>';
-  if (type === 'table') return tableBody(await tableOf(data));
-  const hasLegend = data.panel.options?.legend?.showLegend === true;
-  const inner = { ...frame, height: height - (hasLegend ? LEGEND_HEIGHT : 4) };
+  const { type, options } = data.panel;
+  if (type !== 'stat' && data.series.length === 0) return '<div class="none">No data</div>';
+  if (type === 'stat' || type === 'table') return null;
   const draw = { timeseries: lineChart, 'state-timeline': stateChart, heatmap: heatChart }[type];
   if (draw === undefined) throw new Error(`Cannot draw a panel of type ${type}`);
-  const legend = (hasLegend ? legendItems(data) : [])
-    .map(([name, color]) => `<i style="background:${color}"></i>${escapeText(name)}`)
-    .join('');
-  return `<svg width="${width}" height="${inner.height}">${draw(inner, panelStep(data.panel, window))}</svg>${hasLegend ? `<div class="legend">${legend}</div>` : ''}`;
+  const items = options?.legend?.showLegend === true ? legendItems(data) : [];
+  const legendWidth = items.reduce((sum, [name]) => sum + 30 + 6.5 * name.length, 0);
+  // As in Grafana, a legend wraps, and takes at most a third of the panel.
+  const legendHeight = Math.min(Math.ceil(legendWidth / width) * LEGEND_LINE_HEIGHT, height / 3);
+  const inner = { ...frame, height: height - legendHeight };
+  const legend = items.map(
+    ([name, color]) => `<span><i style="background:${color}"></i>${escapeText(name)}</span>`,
+  );
+  const plot = draw(inner, panelStep(data.panel, window));
+  return `<svg class="plot" width="${width}" height="${inner.height}">${plot}</svg><div class="legend">${legend.join('')}</div>`;
 }
 
 export interface PageInput {
@@ -85,29 +64,32 @@ export interface PageInput {
   readonly window: TimeWindow;
 }
 
-export async function page({ dashboard, data, regions, window }: PageInput): Promise<string> {
+export function page({ dashboard, data, regions, window }: PageInput): string {
   const column = (PAGE_WIDTH - 2 * MARGIN + GAP) / 24;
   const byId = new Map(data.map((one) => [one.panel.id, one]));
+  const heading = (top: number, html: string): string =>
+    `<div class="heading" style="left:${MARGIN}px;top:${top}px">${html}</div>`;
+  const caption = "Tiles and tables by Grafana's library; timelines and graphs are bramble's own drawing";
+  const headings = [heading(10, `${escapeText(dashboard.title ?? '')}<small>${caption}</small>`)];
+  const panels: PlacedPanel[] = [];
   let bottom = 0;
-  const sections = dashboard.panels.map(async (panel) => {
-    const { x, y, w, h } = panel.gridPos!;
-    const width = w * column - GAP;
-    const height = h * (CELL_HEIGHT + GAP) - GAP;
-    const top = HEADER_HEIGHT + y * (CELL_HEIGHT + GAP);
-    bottom = Math.max(bottom, top + height);
-    const place = `left:${MARGIN + x * column}px;top:${top}px;width:${width}px;height:${height}px`;
-    if (panel.type === 'row')
-      return `<section class="row" style="${place}">${panel.collapsed ? '›' : '⌄'} ${escapeText(panel.title ?? '')}</section>`;
-    const frame = {
-      data: byId.get(panel.id)!,
-      window,
-      regions,
-      width: width - 2,
-      height: height - TITLE_HEIGHT,
-    };
-    return `<section style="${place}"><h2>${escapeText(panel.title ?? '')}</h2>${await body(frame)}</section>`;
-  });
-  const drawn = await Promise.all(sections);
-  const title = `<header>${escapeText(dashboard.title ?? '')}<small>drawn by bramble's own test page, not by Grafana</small></header>`;
-  return `<!doctype html><meta charset="utf-8"><style>${STYLE}</style><body style="width:${PAGE_WIDTH}px;height:${bottom + MARGIN}px">${title}${drawn.join('')}`;
+  for (const { id, type, title = '', collapsed, gridPos } of dashboard.panels) {
+    const { x, y, w, h } = gridPos!;
+    const [left, top] = [MARGIN + x * column, CAPTION_HEIGHT + y * (CELL_HEIGHT + GAP)];
+    const box = { left, top, width: w * column - GAP, height: h * (CELL_HEIGHT + GAP) - GAP };
+    bottom = Math.max(bottom, top + box.height);
+    if (type === 'row') headings.push(heading(top, `${collapsed ? '›' : '⌄'} ${escapeText(title)}`));
+    else {
+      const size = { width: box.width - FRAME.width, height: box.height - FRAME.height };
+      panels.push({
+        data: byId.get(id)!,
+        box,
+        drawing: drawingOf({ data: byId.get(id)!, window, regions, ...size }),
+      });
+    }
+  }
+  // JSON has no NaN, and Grafana treats null alike.
+  const json = escapeText(JSON.stringify(panels));
+  const size = `position:relative;width:${PAGE_WIDTH}px;height:${bottom + MARGIN}px`;
+  return `<div style="${size}">${headings.join('')}<div data-panels="${json}"></div></div>`;
 }

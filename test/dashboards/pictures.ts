@@ -5,7 +5,8 @@ import { join } from 'node:path';
 import { type DashboardJson, type PanelJson, queryPanels } from '../../dashboards/json.ts';
 import { openBrowser, webpOf } from '../support/browser.ts';
 import { Scope } from '../support/processes.ts';
-import { PAGE_WIDTH, page } from './page.ts';
+import { show } from './grafana-ui.ts';
+import { page, SCREEN } from './page.ts';
 import {
   annotationRegions,
   type PanelData,
@@ -16,15 +17,12 @@ import {
 
 export const DASHBOARD_NAMES = ['cluster', 'node', 'chaos'] as const;
 
-/** Small enough to commit, large enough to read. */
-const SCALE = 0.8;
-
 const folder = join(import.meta.dirname, '..', '..', 'dashboards', 'grafana', 'dashboards', 'bramble');
 
 export const committedDashboard = (name: string): DashboardJson =>
   JSON.parse(readFileSync(join(folder, `${name}.json`), 'utf8'));
 
-/** The dashboard up to its second heading. */
+/** The dashboard up to the heading of its second section. */
 export function firstScreen(dashboard: DashboardJson): DashboardJson {
   const { panels } = dashboard;
   const end = panels.findIndex(({ type }, at) => type === 'row' && at > 0);
@@ -48,7 +46,7 @@ export async function drawn(
     data.push(await prometheus.panelData(panel, variables(panel), window));
   }
   const regions = await annotationRegions(prometheus, dashboard, variables(dashboard.panels[0]!), window);
-  return { html: await page({ dashboard, data, regions, window }), data };
+  return { html: page({ dashboard, data, regions, window }), data };
 }
 
 /** Takes a screenshot of each page in its full height. */
@@ -58,17 +56,10 @@ export async function screenshots(pages: ReadonlyMap<string, string>, target: st
   try {
     const browser = await openBrowser(scope);
     const tab = await browser.newPage({
-      viewport: { width: PAGE_WIDTH, height: 800 },
+      viewport: SCREEN,
     });
     for (const [name, html] of pages) {
-      await tab.setContent(html);
-      const size = await tab.evaluate(
-        '({ width: document.body.offsetWidth, height: document.body.offsetHeight })',
-      );
-      const picture = await webpOf(tab, {
-        ...(size as { width: number; height: number }),
-        scale: SCALE,
-      });
+      const picture = await webpOf(tab, await show(tab, html));
       writeFileSync(join(target, `${name}.webp`), picture);
     }
   } finally {

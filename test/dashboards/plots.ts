@@ -13,7 +13,7 @@ export interface Frame {
 }
 
 const AXIS_WIDTH = 72;
-const AXIS_HEIGHT = 18;
+const AXIS_HEIGHT = 22;
 const TOP = 6;
 
 export const escapeText = (text: string): string =>
@@ -158,7 +158,7 @@ export function stateChart(frame: Frame, step: number): string {
   const parts = [axis.svg];
   for (const [row, { name, points }] of series.entries()) {
     const top = TOP + row * rowHeight + rowHeight * 0.1;
-    parts.push(text(axis.left - 6, top + rowHeight * 0.4 + 4, name, 'text-anchor="end"'));
+    parts.push(text(axis.left - 6, top + rowHeight * 0.4 + 4, name, 'class="row" text-anchor="end"'));
     const runs: { from: number; to: number; value: number }[] = [];
     for (const [at, value] of points) {
       const run = runs.at(-1);

@@ -6,8 +6,9 @@ import test from 'ava';
 import { artifactPath, openBrowser } from '../support/browser.ts';
 import { eventually } from '../support/processes.ts';
 import { tableOf } from './grafana-data.ts';
+import { show } from './grafana-ui.ts';
 import { API_TOKEN, SITUATIONS, type Situation, startHomeSite } from './home-site.ts';
-import { PAGE_WIDTH, SCREEN_HEIGHT } from './page.ts';
+import { SCREEN } from './page.ts';
 import { committedDashboard, drawn } from './pictures.ts';
 
 const TIMEOUT_MS = 90_000;
@@ -16,7 +17,7 @@ test('the dashboard and the console name what is wrong and where', async (t) => 
   t.timeout(15 * 60_000);
   const site = await startHomeSite(t);
   const browser = await openBrowser(t);
-  const viewport = { width: PAGE_WIDTH, height: SCREEN_HEIGHT };
+  const viewport = SCREEN;
   const [page, grafana] = [await browser.newPage({ viewport }), await browser.newPage({ viewport })];
   await page.goto(`http://${site.network.agentAddressOf(1)}/services`);
   await page.getByLabel('API token').fill(API_TOKEN);
@@ -63,7 +64,7 @@ test('the dashboard and the console name what is wrong and where', async (t) => 
       variables: () => variables,
       window: window(),
     });
-    await grafana.setContent(html);
+    await show(grafana, html);
     await grafana.screenshot({ path: artifactPath(`dashboard-${file}.png`) });
     await repair();
   }

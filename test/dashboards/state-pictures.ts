@@ -10,24 +10,11 @@ import { Readable } from 'node:stream';
 import { pipeline } from 'node:stream/promises';
 import { freePorts } from '../../lab/local/ports.ts';
 import { eventually } from '../support/processes.ts';
-import { PAGE_WIDTH, SCREEN_HEIGHT } from './page.ts';
-import { committedDashboard, drawn, screenshots } from './pictures.ts';
+import { committedDashboard, drawn, firstScreen, screenshots } from './pictures.ts';
 import { Prometheus, type Variables } from './prometheus.ts';
 import { openMetrics, STATES } from './states.ts';
 
 const RANGES = { '5 minutes': 300, '30 minutes': 1_800, '24 hours': 86_400 } as const;
-
-/** Three pages below each other, each as far as a screen shows it. */
-function together(state: string, pages: readonly (readonly [string, string])[]): string {
-  const height = SCREEN_HEIGHT + 40;
-  const frames = pages.map(
-    ([range, html]) =>
-      `<h1>${state}, ${range}</h1><iframe srcdoc="${html.replaceAll('&', '&amp;').replaceAll('"', '&quot;')}"></iframe>`,
-  );
-  const style = `body{margin:0;background:#000;color:#fff;font:16px system-ui;width:${PAGE_WIDTH}px;height:${height * pages.length}px}h1{font-size:18px;margin:0;padding:8px;height:24px}iframe{border:0;width:${PAGE_WIDTH}px;height:${SCREEN_HEIGHT}px}`;
-  return `<!doctype html><meta charset="utf-8"><style>${style}</style><body>${frames.join('')}`;
-}
-
 const [target = '.', ...names] = process.argv.slice(2);
 const isMeant = (name: string): boolean => names.length === 0 || names.includes(name);
 const states = STATES.filter(({ name }) => isMeant(name));
@@ -63,16 +50,17 @@ for (const name of ['SIGINT', 'SIGTERM'] as const) process.on(name, () => proces
 const isReady = async (): Promise<boolean> => (await fetch(`${url}/-/ready`).catch(() => null))?.ok === true;
 await eventually(isReady, 'Prometheus is ready');
 const prometheus = new Prometheus(url);
-const dashboard = committedDashboard('cluster');
+const dashboard = firstScreen(committedDashboard('cluster'));
 const pictures = new Map<string, string>();
 for (const state of [...states.map(({ name }) => name), 'no-data'].filter(isMeant)) {
   const variables = (): Variables => ({ cluster: state });
-  const pages: [string, string][] = [];
+  const pages: string[] = [];
   for (const [range, seconds] of Object.entries(RANGES)) {
+    const titled = { ...dashboard, title: `${state}, ${range}` };
     const window = { from: end - seconds, to: end };
-    pages.push([range, (await drawn(prometheus, { dashboard, variables, window })).html]);
+    pages.push((await drawn(prometheus, { dashboard: titled, variables, window })).html);
   }
-  pictures.set(state, together(state, pages));
+  pictures.set(state, pages.join(''));
 }
 await screenshots(pictures, target);
 server.kill();
