@@ -108,7 +108,7 @@ export const INVENTORY: Command = {
   words: ['inventory'],
   summary: 'Print this node’s cluster as an Ansible inventory',
   details: [
-    'Run it on any node; it needs no root. With this inventory, site.yml adopts the cluster, and installs Prometheus and Grafana on that node. Run as root, it also has this node’s addresses, services and workers, with any password in their settings; otherwise it has no secrets. With --json, it is printed as JSON, which Ansible also reads.',
+    'Run it on any node; it needs no root. With this inventory, site.yml adopts the cluster, and installs Prometheus and Grafana on that node and one other, so that each reports the other’s failure. Run as root, it also has this node’s addresses, services and workers, with any password in their settings; otherwise it has no secrets. With --json, it is printed as JSON, which Ansible also reads.',
   ],
   flags: [JSON_FLAG, QUIET_FLAG],
   exits: [EXIT.no],

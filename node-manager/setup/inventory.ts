@@ -48,7 +48,7 @@ export async function inventory(context: Context): Promise<number> {
   const services = await readAgentView(localAddress(agent), AGENT_TIMEOUT_MS, undefined, '/api/services');
   const units = await describeUnits(context, server.node, services?.nodes ?? view.nodes);
   const result = describeCluster(view.nodes, server.node, vars, units);
-  const header = '# Prometheus and Grafana run on the hosts of the group monitoring.';
+  const header = '# Prometheus and Grafana run on the hosts of the group monitoring, which need 2 GB each.';
   await print(context, result, [header, ...yamlLines(result)].join('\n'));
   notice(
     context,
@@ -57,7 +57,7 @@ export async function inventory(context: Context): Promise<number> {
   return EXIT.fine;
 }
 
-/** `monitor` is the node for Prometheus and Grafana. */
+/** Prometheus and Grafana go on `monitor` and on one more node, because a host cannot report its own failure. */
 export function describeCluster(
   nodes: readonly { readonly id: string; readonly address: string }[],
   monitor: string,
@@ -68,9 +68,10 @@ export function describeCluster(
     const port = portOf(address) === SERVER_PORT ? {} : { bramble_port: portOf(address) };
     return [id, { ansible_host: hostOf(address), ...port, ...units.get(id) }];
   });
+  const monitors = [...new Set([monitor, ...nodes.map(({ id }) => id)])].slice(0, 2);
   const children = {
     bramble: { hosts: Object.fromEntries(hosts) },
-    monitoring: { hosts: { [monitor]: {} } },
+    monitoring: { hosts: Object.fromEntries(monitors.map((id) => [id, {}])) },
   };
   return { all: { children, vars } };
 }

@@ -120,8 +120,23 @@ for (const [name, text] of Object.entries(CONFIGS)) {
     ]);
     t.is(edit(changed, '--alertmanager', 'here:9093'), changed);
     t.is(edit(changed, '--remove'), text);
+    const heartbeat = ['--alertmanager', 'elsewhere:9093', '--heartbeat'];
+    const beating = edit(changed, ...heartbeat);
+    t.deepEqual(parse(beating).rule_files, [
+      '/b/rules.yml',
+      '/b/heartbeat.yml',
+      ...(before.rule_files ?? []),
+    ]);
+    t.is(edit(beating, '--alertmanager', 'here:9093'), changed);
   });
 }
+
+test('prometheus_config.py adds the heartbeat only if no other Alertmanager would receive it', (t) => {
+  const add = (text: string) => edit(text, '--alertmanager', '127.0.0.1:9093', '--heartbeat');
+  t.regex(add(DEBIAN.replace('elsewhere', 'localhost')), /heartbeat\.yml/);
+  for (const text of [DEBIAN, 'alerting:\n  alertmanagers:\n  - dns_sd_configs: [{names: [a]}]\n'])
+    t.throws(() => add(text), { message: /another Alertmanager/ });
+});
 
 test('prometheus_config.py names what it cannot extend', (t) => {
   t.throws(() => edit('scrape_configs: []\n'), {
@@ -129,6 +144,44 @@ test('prometheus_config.py names what it cannot extend', (t) => {
   });
   t.throws(() => edit('- a\n- b\n'), { message: /top level is not a mapping/ });
   t.throws(() => edit('a: [\n'), { message: /not valid YAML/ });
+});
+
+test('the heartbeat fires while scrapes are fresh, whatever their result, and has no label of a cluster', (t) => {
+  const cases = { '1x60': true, '0x60': true, '1x30': false, _x60: false };
+  const tests = Object.entries(cases).map(([values, fires]) => ({
+    interval: '5s',
+    input_series: [{ series: 'up{job="bramble",cluster="c",node="n1"}', values }],
+    alert_rule_test: [
+      {
+        eval_time: '5m',
+        alertname: 'MonitoringHeartbeat',
+        exp_alerts: fires
+          ? [{ exp_annotations: { summary: "Prometheus is scraping bramble's agents" } }]
+          : [],
+      },
+    ],
+  }));
+  const root = temporaryFolder(t);
+  put(
+    root,
+    'test.yml',
+    JSON.stringify({ rule_files: [scriptOf('monitoring', 'heartbeat-rule.yml')], tests }),
+  );
+  const { status, stdout, stderr } = spawnSync('promtool', ['test', 'rules', join(root, 'test.yml')]);
+  t.is(status, 0, `${stdout}${stderr}`);
+});
+
+test('as many alerts as a message for ntfy may have fit into its 32 KiB, whichever rule they come from', (t) => {
+  const template = readFileSync(join(PLAYBOOKS, 'roles/monitoring/templates/alertmanager.yml.j2'), 'utf8');
+  const count = Number(/max_alerts: (\d+)/.exec(template)![1]);
+  // The labels, annotations and times of an alert, and likewise the common fields of the message.
+  const otherBytes = 1_024;
+  const { groups } = parse(readFileSync(scriptOf('monitoring', 'prometheus/rules/bramble.yml'), 'utf8'));
+  for (const { alert, expr } of groups.flatMap(({ rules }: { rules: object[] }) => rules)) {
+    // Each alert links to its rule's query.
+    const linkBytes = String(new URLSearchParams({ 'g0.expr': expr })).length;
+    if (alert !== undefined) t.true(count * (linkBytes + otherBytes) + otherBytes <= 32 * 1_024, alert);
+  }
 });
 
 test('datasource.py migrates only a datasource that bramble created', (t) => {

@@ -50,6 +50,7 @@ const CASES: Readonly<Record<string, readonly [string, RegExp]>> = {
   source: ['bramble_open_firewall: true\nbramble_firewall_sources: 10.0.0.300', /has \\"10\.0\.0\.300/],
   url: ['monitoring_alerts: https://ntfy.example/secret', /must be a dictionary/],
   key: ['monitoring_alerts: { nfty: "https://ntfy.example/secret" }', /key nfty is unknown/],
+  heartbeat: ['monitoring_alerts: { heartbeat: hc.example/secret }', /heartbeat must be a URL/],
   octal: [email('password: 01234567'), /password must be a string/],
   tls: [email('require_tls: '), /require_tls must be true or false/],
   several: [

@@ -195,8 +195,18 @@ test('the inventory keeps names that YAML would read as other types, and each no
         'pi-1': { ansible_host: '10.0.0.2', bramble_port: 7_702 },
       },
     },
-    monitoring: { hosts: { no: null } },
+    monitoring: { hosts: { no: null, '010': null } },
   });
+});
+
+test('the inventory monitors from this node and one other, if there is one', (t) => {
+  const monitors = (...ids: string[]) => {
+    const nodes = ids.map((id) => ({ id, address: '10.0.0.1:7700' }));
+    const { all } = parse(yamlLines(describeCluster(nodes, 'pi3', {})).join('\n'));
+    return Object.keys(all.children.monitoring.hosts);
+  };
+  t.deepEqual(monitors('pi1', 'pi2', 'pi3'), ['pi3', 'pi1']);
+  t.deepEqual(monitors('pi3'), ['pi3']);
 });
 
 test('a taken name or address, a later version, a blocked member or no leader prevents a join', (t) => {

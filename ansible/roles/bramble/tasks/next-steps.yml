@@ -1,10 +1,10 @@
 ---
 # The end of site.yml: where to look, and how to inject a first fault. Runs on one node, and changes nothing.
 
-- name: Find Grafana
+- name: Summarize the monitoring
   ansible.builtin.include_role:
     name: monitoring
-    tasks_from: addresses
+    tasks_from: summary
 
 - name: Show the next steps
   ansible.builtin.debug:
@@ -14,8 +14,7 @@
       {{ ['The cluster "' ~ bramble_cluster ~ '" is running.', ''] + bramble_places + ['']
          + (bramble_tour if bramble_nodes | length > 2 else []) + (bramble_by_hand if bramble_nodes | length > 1 else bramble_alone) }}
     bramble_places: >-
-      {{ (['Grafana: ' ~ monitoring_in_use.grafana, '  Sign in with ' ~ monitoring_in_use.grafana_login]
-          if monitoring_in_use.grafana else ['Grafana: none. It needs a host in the group monitoring, and monitoring_grafana: true.'])
+      {{ monitoring_summary
          + ['Console: http://' ~ bramble_agents.split(',')[0],
             '  To inject faults there, enter the token in ' ~ bramble_keys_path ~ '/agent.token',
             'Keep a copy of ' ~ bramble_keys_path ~ ', since no client can connect without it.'] }}

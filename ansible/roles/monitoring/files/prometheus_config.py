@@ -34,16 +34,27 @@ def job(name: str, targets: str) -> list[str]:
 
 def without_bramble(text: str, folder: str) -> str:
     marked = rf"^[ \t]*{re.escape(BEGIN)}\r?\n.*?{re.escape(END)}\r?\n"
-    return re.sub(marked, "", text, flags=re.MULTILINE | re.DOTALL).replace(f"{folder}/rules.yml, ", "")
+    return re.sub(rf"{marked}|{re.escape(folder)}/(rules|heartbeat)\.yml, ", "", text, flags=re.MULTILINE | re.DOTALL)
 
 
-def with_bramble(text: str, folder: str, alertmanager: str) -> str:
+def with_bramble(text: str, folder: str, alertmanager: str, has_heartbeat: bool) -> str:
     text = without_bramble(text, folder)
-    text = insert(text, ["rule_files"], [f"- {folder}/rules.yml"])
+    text = insert(text, ["rule_files"], [f"- {folder}/rules.yml", *([f"- {folder}/heartbeat.yml"] if has_heartbeat else [])])
+    if has_heartbeat:
+        refuse_other_alertmanagers(text, alertmanager)
     text = insert(text, ["scrape_configs"], job("bramble", f"{folder}/agents") + job("bramble-nodes", f"{folder}/nodes"))
     if alertmanager:
         text = insert(text, ["alerting", "alertmanagers"], ["- static_configs:", f'    - targets: ["{alertmanager}"]'])
     return text
+
+
+def refuse_other_alertmanagers(text: str, ours: str) -> None:
+    """Prometheus sends each alert to all its Alertmanagers, and another would deliver the heartbeat as an alert that never ends."""
+    local = {ours, ours.replace("127.0.0.1", "localhost")}
+    for entry in (yaml.safe_load(text).get("alerting") or {}).get("alertmanagers") or []:
+        targets = {target for group in entry.get("static_configs") or [] for target in group.get("targets") or []}
+        if targets - local or any(key.endswith("_sd_configs") for key in entry):
+            raise ConfigError("it names another Alertmanager, which would also receive the heartbeat. Remove heartbeat from monitoring_alerts")
 
 
 def insert(text: str, path: list[str], items: list[str]) -> str:
@@ -73,8 +84,8 @@ def insert(text: str, path: list[str], items: list[str]) -> str:
     if isinstance(node, yaml.MappingNode if path else yaml.SequenceNode):
         if not node.flow_style:
             return block_at(start.index - start.column, start.column)
-        if len(lines) == 1:
-            return f"{text[: start.index + 1]}{lines[0][2:]}, {text[start.index + 1 :]}"
+        if all(line.startswith("- ") for line in lines):
+            return text[: start.index + 1] + "".join(f"{line[2:]}, " for line in lines) + text[start.index + 1 :]
     if key is None:
         raise ConfigError("its top level is not a mapping with one key per line")
     line_end = text.find("\n", key.end_mark.index)
@@ -88,12 +99,16 @@ def main() -> None:
     parser = argparse.ArgumentParser(description=__doc__)
     parser.add_argument("--folder", required=True, help="the folder with the rules and targets on Prometheus's host")
     parser.add_argument("--alertmanager", default="", help="HOST:PORT of an Alertmanager to add")
+    parser.add_argument("--heartbeat", action="store_true", help="add the heartbeat's rule")
     parser.add_argument("--remove", action="store_true", help="remove bramble's lines")
     options = parser.parse_args()
     whole = sys.stdin.buffer.read().decode()
     text = whole.removeprefix("\ufeff")
     try:
-        result = without_bramble(text, options.folder) if options.remove else with_bramble(text, options.folder, options.alertmanager)
+        if options.remove:
+            result = without_bramble(text, options.folder)
+        else:
+            result = with_bramble(text, options.folder, options.alertmanager, options.heartbeat)
     except ConfigError as error:
         sys.exit(f"Cannot add bramble to prometheus.yml: {error}")
     sys.stdout.buffer.write((whole[: len(whole) - len(text)] + result).encode())

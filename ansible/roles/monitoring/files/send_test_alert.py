@@ -11,15 +11,17 @@ import re
 import sys
 import time
 from collections import Counter
-from contextlib import closing
+from collections.abc import Iterator
+from contextlib import closing, contextmanager
+from datetime import datetime, timedelta, timezone
 
 # Each Alertmanager of a cluster waits 15 seconds for every peer before it.
 TIMEOUT_SECONDS = 90
 
 
-def request(port: str, path: str, body: str | None = None) -> str:
+def request(port: str, path: str, body: str | None = None, method: str = "GET") -> str:
     with closing(http.client.HTTPConnection("127.0.0.1", int(port), timeout=10)) as connection:
-        connection.request("GET" if body is None else "POST", path, body, {"Content-Type": "application/json"})
+        connection.request(method, path, body, {"Content-Type": "application/json"})
         response = connection.getresponse()
         if response.status != 200:
             sys.exit(f"Alertmanager returned {response.status} for {path}.")
@@ -36,12 +38,30 @@ def requests_so_far(port: str) -> tuple[Counter[str], Counter[str]]:
     return total - failed, failed
 
 
-def main(port: str, cluster: str, host: str, *integrations: str) -> None:
+@contextmanager
+def heartbeat_paused(port: str) -> Iterator[None]:
+    """The counters do not tell receivers apart, so a heartbeat could pass for the test's notification."""
+    now = datetime.now(timezone.utc)
+    silence = {
+        "matchers": [{"name": "alertname", "value": "MonitoringHeartbeat", "isRegex": False}],
+        "startsAt": now.isoformat(),
+        "endsAt": (now + timedelta(seconds=2 * TIMEOUT_SECONDS)).isoformat(),
+        "createdBy": "bramble",
+        "comment": "test-alert.yml",
+    }
+    silence_id = json.loads(request(port, "/api/v2/silences", json.dumps(silence), "POST"))["silenceID"]
+    try:
+        yield
+    finally:
+        request(port, f"/api/v2/silence/{silence_id}", method="DELETE")
+
+
+def send(port: str, cluster: str, host: str, *integrations: str) -> None:
     succeeded_before, failed_before = requests_so_far(port)
     # A new `test` label each time keeps Alertmanager from suppressing a repeated test as a duplicate.
     labels = {"alertname": "BrambleTestAlert", "severity": "info", "cluster": cluster, "node": host, "test": str(time.time_ns())}
     summary = f"Test alert from {host}: alerts about cluster {cluster} arrive here"
-    request(port, "/api/v2/alerts", json.dumps([{"labels": labels, "annotations": {"summary": summary}}]))
+    request(port, "/api/v2/alerts", json.dumps([{"labels": labels, "annotations": {"summary": summary}}]), "POST")
     for _ in range(TIMEOUT_SECONDS):
         time.sleep(1)
         succeeded, failed = requests_so_far(port)
@@ -53,6 +73,7 @@ def main(port: str, cluster: str, host: str, *integrations: str) -> None:
 
 
 try:
-    main(*sys.argv[1:])
+    with heartbeat_paused(sys.argv[1]):
+        send(*sys.argv[1:])
 except OSError as error:
     sys.exit(f"Cannot reach Alertmanager ({error}). Run site.yml first.")

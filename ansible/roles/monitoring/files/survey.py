@@ -131,6 +131,7 @@ def main() -> None:
         "privileged": privileged,
         "ports": ports,
         "packages": packages,
+        "memory_mib": int(read(Path("/proc/meminfo")).split("MemTotal:")[1].split()[0]) // 1024,
         "has_ufw": Path("/etc/ufw").is_dir(),
         "has_prometheus_config": Path("/etc/prometheus/prometheus.yml").is_file(),
         "has_grafana_service": subprocess.run(["systemctl", "cat", "grafana-server"], capture_output=True, check=False).returncode == 0,

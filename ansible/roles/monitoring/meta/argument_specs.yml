@@ -34,8 +34,9 @@ argument_specs:
         type: str
       monitoring_alerts:
         description: >-
-          Where Alertmanager sends alerts: a dictionary with any of `ntfy` (a topic's URL) and `ntfy_token`, `webhook` (a URL), and
-          `email` (`to`, `smarthost`, and optionally `from`, `username`, `password` and `require_tls`). Empty installs no Alertmanager.
+          Where Alertmanager sends alerts: a dictionary with any of `ntfy` (a topic's URL) and `ntfy_token`, `webhook` (a URL),
+          `email` (`to`, `smarthost`, and optionally `from`, `username`, `password` and `require_tls`), and `heartbeat` (a URL that is
+          called every minute while the monitoring works). Empty installs no Alertmanager.
         type: raw
       monitoring_alertmanager_port:
         description: Alertmanager's TCP port. It listens on 127.0.0.1 only.

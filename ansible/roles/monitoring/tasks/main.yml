@@ -61,6 +61,14 @@
   ansible.builtin.include_tasks: grafana.yml
   when: "'grafana' in monitoring_wanted"
 
+- name: Record the URLs that this host serves
+  ansible.builtin.set_fact:
+    monitoring_serves:
+      prometheus: "{{ monitoring_url ~ monitoring_state.ports.prometheus if 'prometheus' in monitoring_wanted else '' }}"
+      grafana: "{{ monitoring_url ~ monitoring_state.ports.grafana if 'grafana' in monitoring_wanted else '' }}"
+  vars:
+    monitoring_url: "http://{{ monitoring_address }}:"
+
 # These go in a file of their own, because the role bramble writes the agent's configuration.
 - name: Give the console the URLs of Prometheus and Grafana
   ansible.builtin.copy:
@@ -97,3 +105,11 @@
   ansible.builtin.include_role:
     name: base
     tasks_from: sync
+
+- name: Restart what has changed
+  ansible.builtin.meta: flush_handlers
+
+# This comes last, so that a broken Grafana holds nothing else up.
+- name: Check Grafana's datasource
+  ansible.builtin.include_tasks: grafana-health.yml
+  when: "'grafana' in monitoring_wanted and not ansible_check_mode"

@@ -36,6 +36,15 @@
   vars:
     monitoring_parts: "{{ monitoring_wanted }}"
 
+# The firmware and the kernel keep some memory, so a board with 2 GB reports about 1,850 MiB.
+- name: Warn of a monitoring host with less than 2 GB
+  ansible.builtin.include_tasks: warn.yml
+  vars:
+    monitoring_warning: >-
+      {{ inventory_hostname }} has {{ monitoring_state.memory_mib }} MiB of memory, but a monitoring host should have 2 GB, because
+      Prometheus and Grafana need about 1 GB. Put a larger host in the group monitoring instead.
+  when: monitoring_state.memory_mib < 1600 and monitoring_wanted | intersect(['prometheus', 'grafana']) | length > 0
+
 - name: Check that the owner's prometheus.yml can be extended
   ansible.builtin.include_tasks: prometheus-edit.yml
   when: "'prometheus' in monitoring_wanted and monitoring_found.prometheus == 'owner'"

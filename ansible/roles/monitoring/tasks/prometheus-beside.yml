@@ -39,6 +39,9 @@
         mode: "0644"
       notify: Reload Prometheus
 
+    - name: Install or remove the heartbeat's rule
+      ansible.builtin.include_tasks: heartbeat.yml
+
     - name: List the targets
       ansible.builtin.include_tasks: targets.yml
       vars:

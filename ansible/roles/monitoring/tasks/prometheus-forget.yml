@@ -18,6 +18,6 @@
     path: "{{ item }}"
     state: absent
   loop: >-
-    {{ [monitoring_beside] + ([] if monitoring_found.prometheus == 'owner' else ['/etc/prometheus/rules/bramble.yml',
+    {{ [monitoring_beside] + ([] if monitoring_found.prometheus == 'owner' else ['/etc/prometheus/rules/bramble.yml', monitoring_heartbeat_rule,
        '/etc/prometheus/targets/agents-' ~ monitoring_cluster ~ '.yml', '/etc/prometheus/targets/nodes-' ~ monitoring_cluster ~ '.yml']) }}
   notify: Reload Prometheus

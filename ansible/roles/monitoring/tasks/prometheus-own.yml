@@ -34,6 +34,9 @@
         validate: promtool check rules %s
       register: monitoring_rules
 
+    - name: Install or remove the heartbeat's rule
+      ansible.builtin.include_tasks: heartbeat.yml
+
     - name: Write Prometheus's configuration
       ansible.builtin.copy:
         content: |
@@ -52,11 +55,14 @@
         validate: promtool check config --syntax-only %s
       register: monitoring_prometheus_config
 
+    # Prometheus deletes whole blocks, which without a retention time grow to 31 days. A retention time would limit them too, but
+    # would also delete history that still fits the size.
     - name: Set Prometheus's port and retention
       ansible.builtin.copy:
         content: |
           # Written by Ansible, role monitoring.
-          ARGS="--storage.tsdb.retention.size={{ monitoring_retention_size }} --web.listen-address=:{{ monitoring_prometheus_port | int }}"
+          ARGS="--storage.tsdb.retention.size={{ monitoring_retention_size }} --storage.tsdb.max-block-duration=3d {{
+            '--web.listen-address=:' ~ monitoring_prometheus_port | int }}"
         dest: /etc/default/prometheus
         owner: root
         group: root
@@ -68,4 +74,5 @@
         name: prometheus
         state: >-
           {{ 'restarted' if monitoring_prometheus_settings.changed
-             else 'reloaded' if monitoring_rules.changed or monitoring_prometheus_config.changed else 'started' }}
+             else 'reloaded' if monitoring_rules.changed or monitoring_prometheus_config.changed
+             or monitoring_heartbeat_added.changed or monitoring_heartbeat_removed.changed else 'started' }}

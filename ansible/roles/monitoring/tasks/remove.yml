@@ -26,7 +26,7 @@
     cmd: |
       {% if 'prometheus' in monitoring_installed %}
       rm -rf /etc/prometheus/rules/bramble.yml /etc/prometheus/targets/agents-*.yml /etc/prometheus/targets/nodes-*.yml \
-        /var/lib/prometheus/metrics2
+        {{ monitoring_heartbeat_rule }} /var/lib/prometheus/metrics2
       rmdir /etc/prometheus/rules /etc/prometheus/targets 2>/dev/null
       {% endif %}
       {% if 'alertmanager' in monitoring_installed %}

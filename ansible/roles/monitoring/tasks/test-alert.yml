@@ -12,7 +12,7 @@
       ansible.builtin.command:
         argv: >-
           {{ ['python3', '-', monitoring_alertmanager_port | string, monitoring_cluster, inventory_hostname]
-             + monitoring_receivers.keys() | reject('eq', 'ntfy_token') | map('replace', 'ntfy', 'webhook') | list }}
+             + monitoring_receivers.keys() | reject('eq', 'ntfy_token') | map('regex_replace', 'ntfy|heartbeat', 'webhook') | list }}
         stdin: "{{ lookup('ansible.builtin.file', 'send_test_alert.py') }}"
       register: monitoring_test_alert
       changed_when: true

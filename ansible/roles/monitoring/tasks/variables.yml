@@ -11,7 +11,7 @@
     monitoring_to: "{{ monitoring_receivers if monitoring_receivers is mapping else {} }}"
     monitoring_email: "{{ monitoring_to.email if monitoring_to.email | default('') is mapping else {} }}"
     monitoring_unknown: >-
-      {{ monitoring_to | reject('in', ['ntfy', 'ntfy_token', 'webhook', 'email']) | list
+      {{ monitoring_to | reject('in', ['ntfy', 'ntfy_token', 'webhook', 'email', 'heartbeat']) | list
          + monitoring_email | reject('in', ['to', 'smarthost', 'from', 'username', 'password', 'require_tls']) | list }}
     # YAML has already lost the spelling of a number: 01234567 arrives as 342391.
     monitoring_not_strings: >-
@@ -24,7 +24,7 @@
       - ok: "{{ monitoring_unknown | length == 0 }}"
         otherwise: >-
           The key {{ monitoring_unknown | join(', ') | regex_replace(':[^ ]*', ':...') }} is unknown or misplaced. The keys are ntfy,
-          ntfy_token, webhook and email, and within email: to, smarthost, from, username, password and require_tls.
+          ntfy_token, webhook, heartbeat and email, and within email: to, smarthost, from, username, password and require_tls.
       - ok: "{{ monitoring_not_strings | length == 0 }}"
         otherwise: "{{ monitoring_not_strings | join(', ') }} must be a string. Put the value in quotes, or remove the key."
       - ok: "{{ 'ntfy_token' not in monitoring_to or 'ntfy' in monitoring_to }}"
@@ -33,6 +33,8 @@
         otherwise: ntfy must be the URL of a topic, such as https://ntfy.sh/TOPIC.
       - ok: "{{ monitoring_to.webhook | default('http://a') | trim is match('https?://[^/ ]') }}"
         otherwise: webhook must be a URL that starts with http:// or https://.
+      - ok: "{{ monitoring_to.heartbeat | default('http://a') | trim is match('https?://[^/ ]') }}"
+        otherwise: heartbeat must be a URL that starts with http:// or https://.
       - ok: "{{ 'email' not in monitoring_to or monitoring_email.to | default('') | string is search('@') }}"
         otherwise: "email must be a dictionary with an address in to, such as {to: me@example.org, smarthost: smtp.example.org}."
       - ok: "{{ 'email' not in monitoring_to or monitoring_email.smarthost | default('') | trim is match('([^:/ ]+|.[0-9a-fA-F:]+])(:[0-9]+)?$') }}"

@@ -6,6 +6,7 @@ monitoring_here: "{{ inventory_hostname in monitoring_hosts }}"
 monitoring_other_prometheus: "{{ monitoring_prometheus_url | default('', true) | trim }}"
 monitoring_other_grafana: "{{ monitoring_grafana_url | default('', true) | trim }}"
 monitoring_receivers: "{{ monitoring_alerts | default({}, true) }}"
+monitoring_has_heartbeat: "{{ 'heartbeat' in monitoring_receivers }}"
 # The parts that this host needs.
 monitoring_wanted: >-
   {{ ['exporter']
@@ -19,6 +20,8 @@ monitoring_host_addresses: "{{ monitoring_hosts | map('extract', hostvars, 'moni
 monitoring_marks: /var/lib/bramble-site
 # Holds bramble's rules and targets in an owner's Prometheus.
 monitoring_beside: /etc/prometheus/bramble
+monitoring_heartbeat_rule: >-
+  {{ monitoring_beside ~ '/heartbeat.yml' if monitoring_found.prometheus == 'owner' else '/etc/prometheus/rules/bramble-heartbeat.yml' }}
 monitoring_dashboards: "{{ '/usr/local/share/bramble-dashboards' if monitoring_found.grafana == 'owner' else '/var/lib/grafana/dashboards' }}"
 monitoring_editor: ["{{ ansible_playbook_python }}", "{{ role_path }}/files/prometheus_config.py", --folder, "{{ monitoring_beside }}"]
 
