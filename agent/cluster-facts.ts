@@ -71,12 +71,17 @@ export class ClusterFacts {
   of(view: ClusterView): Facts {
     const { watch, verdicts } = this.#options;
     const { cluster, leader, writeStallMs, backups, otherServers } = view;
+    const nodes = watch.nodeFacts(view);
+    const { services = [], unsavedFolders } = verdicts.facts(leader === null);
+    // The gateway finds a job overdue by this node's clock.
+    const isAhead = nodes.some(({ id, clock }) => id === view.node && (clock?.aheadMs ?? 0) > 0);
     return {
       cluster,
       leader,
       writeStallMs,
-      nodes: watch.nodeFacts(view),
-      ...verdicts.facts(leader === null),
+      nodes,
+      services: services.filter(({ state }) => !(isAhead && state === 'overdue')),
+      unsavedFolders,
       backups,
       otherServers,
       faults: view.faults.map((fault) => ({
