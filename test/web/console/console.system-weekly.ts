@@ -143,7 +143,7 @@ test.serial(
     await page.screenshot({ path: artifactPath('leader-cut-off.png') });
     await replayElection(page);
     for (const other of others) {
-      await activeFaults.getByRole('button', { name: new RegExp(`^Heal: .*${other}`) }).click();
+      await activeFaults.getByRole('button', { name: new RegExp(`^Heal: .*${other}`) }).press('Enter');
     }
     await page.getByText('No active faults.').waitFor();
     await page.getByText(/^all 3 servers are up/).waitFor();

@@ -100,6 +100,11 @@ export async function visit(
   return page;
 }
 
+export const button = (page: Page, name: string) => page.getByRole('button', { name, exact: true });
+export const link = (page: Page, name: string) => page.getByRole('link', { name, exact: true });
+export const row = (page: Page, table: string, hasText: string | RegExp) =>
+  page.getByRole('table', { name: table, exact: true }).getByRole('row').filter({ hasText });
+
 export const openPage = (page: Page, name: string): Promise<void> =>
   page.getByRole('navigation', { name: 'Pages' }).getByRole('link', { name }).click();
 

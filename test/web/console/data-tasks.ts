@@ -6,10 +6,13 @@ import type { Page } from 'playwright-core';
 import type { NodesView } from '../../../agent/console-api.ts';
 import { eventually } from '../../support/processes.ts';
 import {
+  button,
   type DataLab,
   type Device,
   HOME_TOKEN,
+  link,
   openPage,
+  row,
   shareDataLab,
   usabilityProblems,
   visit,
@@ -23,10 +26,6 @@ interface Task extends DataLab {
   open(url?: string): Promise<Page>;
 }
 
-const button = (page: Page, name: string) => page.getByRole('button', { name, exact: true });
-const link = (page: Page, name: string) => page.getByRole('link', { name, exact: true });
-const row = (page: Page, table: string, hasText: string | RegExp) =>
-  page.getByRole('table', { name: table, exact: true }).getByRole('row').filter({ hasText });
 const confirm = (page: Page, name: string) => page.getByRole('dialog').getByRole('button', { name }).click();
 const setHidden = (page: Page, isHidden: boolean) =>
   page.evaluate(
@@ -257,7 +256,10 @@ async function access(task: Task): Promise<void> {
     await page.keyboard.press('Enter');
   };
   await signIn(readFileSync(lab.tokenFile, 'utf8').trim());
-  await page.getByRole('alert').filter({ hasText: 'API token' }).waitFor();
+  await page
+    .getByRole('alert')
+    .filter({ hasText: /does not know the API token\.$/ })
+    .waitFor();
   await assertUsable(task, page);
   await signIn(HOME_TOKEN);
   await link(page, 'home/').click();
@@ -287,7 +289,11 @@ const TASKS = {
   'no token and the agent token show no data, and a limited token only its prefixes': access,
 };
 
-export function testDataTasks(test: TestFn, looks: readonly (readonly [Device, 'light' | 'dark'])[]): void {
+/** Returns the lab that the tasks share. */
+export function testDataTasks(
+  test: TestFn,
+  looks: readonly (readonly [Device, 'light' | 'dark'])[],
+): () => DataLab {
   const shared = shareDataLab(test);
   for (const [device, scheme] of looks) {
     for (const [title, task] of Object.entries(TASKS)) {
@@ -298,4 +304,5 @@ export function testDataTasks(test: TestFn, looks: readonly (readonly [Device, '
       });
     }
   }
+  return shared;
 }

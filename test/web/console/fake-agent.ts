@@ -71,8 +71,6 @@ export async function startFakeAgent(t: Teardown, options: FakeAgentOptions): Pr
       return void response.end(JSON.stringify(options.recording ?? { servers: [] }));
     if (request.url?.startsWith('/api/history'))
       return void response.end(JSON.stringify({ samples: options.history ?? [] }));
-    if (request.url?.startsWith('/api/services?verdicts'))
-      return void response.end(JSON.stringify({ nodes: [], locks: [], verdicts: [] }));
     if (request.url !== '/') return follow(response);
     response.writeHead(200, page.headers).end(page.body);
   });

@@ -3,9 +3,11 @@
 import test from 'ava';
 import type { Browser } from 'playwright-core';
 import type { ClusterView } from '../../../agent/api.ts';
+import { NO_VIOLATIONS } from '../../../lab/chaos/summary.ts';
 import { artifactPath, holds, openBrowser } from '../../support/browser.ts';
-import { clusterView, delayParts, faultView, nodeView } from '../../support/cluster-view.ts';
+import { clusterView, delayParts, faultView, nodeView, problemView } from '../../support/cluster-view.ts';
 import { serveConsole, startFakeAgent } from './fake-agent.ts';
+import { fiveServers } from './fixtures.ts';
 
 const MARKUP = '<img src=x onerror="document.title=1">';
 
@@ -17,7 +19,8 @@ function crowded(servers: number): ClusterView {
     node: leader,
     cluster: MARKUP,
     leader,
-    nodes: ids.map((id) => nodeView(id, { role: id === leader ? 'leader' : 'follower', health: MARKUP })),
+    nodes: ids.map((id) => nodeView(id, { role: id === leader ? 'leader' : 'follower' })),
+    problems: ids.map((node) => ({ ...problemView('disk-slow', { node }), title: MARKUP, text: MARKUP })),
     links: ids.flatMap((from) =>
       ids
         .filter((to) => to !== from)
@@ -83,7 +86,7 @@ for (const servers of [1, 3, 9]) {
   );
 }
 
-for (const servers of [3, 4, 5, 9]) {
+for (const servers of [3, 4, 5, 7, 9]) {
   test.serial(
     `console, ${servers} servers on a phone: no label overlaps another label or a server`,
     async (t) => {
@@ -94,21 +97,25 @@ for (const servers of [3, 4, 5, 9]) {
         faultView({ id: 'slow', kind: 'slow-disk', delayMs: 1_000, node: 'n2', peer: null }),
       ];
       const nodes = ids.map((id) => nodeView(id));
+      const problems = ids.slice(2).map((node) => problemView('node-unreachable', { node }));
       const page = await browser.newPage({ viewport: { width: 390, height: 844 } });
-      await page.goto(await serveConsole(t, clusterView({ nodes, faults })));
-      await page.locator('#ring').getByText('disk +1000 ms').waitFor();
+      await page.goto(await serveConsole(t, clusterView({ nodes, faults, problems })));
+      await page
+        .locator('#ring')
+        .getByRole('button', { name: /disk \+1000.ms/ })
+        .waitFor();
       // Measure everything at once, since the picture moves while the page settles on its width.
       const [words, others] = (await page.evaluate(
-        `['#ring .labels g', '#ring .server .body, #ring .server .first'].map((selector) =>
+        `['#ring .labels g, #ring .server .first', '#ring .server .body'].map((selector) =>
           [...document.querySelectorAll(selector)]
             .map((one) => one.getBoundingClientRect().toJSON())
             .filter(({ width }) => width > 0))`,
       )) as [Box[], Box[]];
-      t.true(servers > 3 || words.length === 3);
+      t.true(servers > 3 || words.length === 6);
+      await page.screenshot({ path: artifactPath(`phone-faults-${servers}.png`) });
       for (const [at, one] of words.entries()) {
         t.false([...words.slice(at + 1), ...others].some((other) => touch(one, other)));
       }
-      await page.screenshot({ path: artifactPath(`phone-faults-${servers}.png`) });
       await page.close();
     },
   );
@@ -138,31 +145,33 @@ test.serial(
 );
 
 test.serial('console: a leader whose agent is unresponsive is drawn as the leader', async (t) => {
-  const silent = nodeView('n1', { role: 'unknown', health: 'its agent is silent' });
+  const silent = nodeView('n1', { role: 'unknown' });
+  const problems = [problemView('agent-down', { node: 'n1' })];
   const page = await browser.newPage();
-  await page.goto(await serveConsole(t, clusterView({ nodes: [silent, nodeView('n2'), nodeView('n3')] })));
-  await page.getByRole('button', { name: 'Server n1: leader, its agent is silent, term 3' }).waitFor();
+  await page.goto(
+    await serveConsole(t, clusterView({ nodes: [silent, nodeView('n2'), nodeView('n3')], problems })),
+  );
+  await page.getByRole('button', { name: 'Server n1: leader, Agent is down, term 3' }).waitFor();
   await page.close();
   t.pass();
 });
 
 test.serial(
-  'console: a second cluster and an address conflict show on every page, once, with their commands',
+  'console: a second cluster and a failed backup show on every page, once, with their commands',
   async (t) => {
     const page = await browser.newPage();
-    const unit = { kind: 'address', name: '10.0.0.53', state: 'running', reason: null, hasAddress: true };
-    const nodes = [
-      { id: 'n1', address: 'n1:7700', isDown: false, units: [{ ...unit, conflict: '02:00:00:00:00:0a' }] },
-    ];
-    await page.route('**/api/services*', (route) => route.fulfill({ json: { nodes, locks: [] } }));
+    await page.route('**/api/services*', (route) => route.fulfill({ json: { nodes: [], locks: [] } }));
     await page.route('**/gateway/**', (route) => route.fulfill({ status: 401, json: {} }));
     await page.route('**/api/{nodes,locks}*', (route) => route.fulfill({ status: 503, json: {} }));
-    const otherServers = [{ node: 'n4', address: '10.0.0.4:7700', relation: 'outdated' }] as const;
-    await page.goto(await serveConsole(t, clusterView({ otherServers, hasUnits: true })));
+    const problems = [
+      { ...problemView('second-cluster', { peer: 'n4' }), remedy: 'stop it:\n  sudo systemctl stop bramble' },
+      problemView('backup-failed', { node: 'n1' }),
+    ];
+    await page.goto(await serveConsole(t, clusterView({ problems })));
     for (const name of ['Services', 'Nodes', 'Keys', 'Logs', 'Locks', 'Cluster']) {
       await page.getByRole('navigation').getByRole('link', { name }).click();
       await holds(page, `document.querySelector('#attention').hasChildNodes() === ${name !== 'Services'}`);
-      for (const command of ['sudo systemctl disable --now bramble-vip@10.0.0.53', 'sudo systemctl stop'])
+      for (const command of ['journalctl -u bramble-backup', 'sudo systemctl stop'])
         await page.getByText(command).waitFor();
     }
     for (const width of [320, 1280]) {
@@ -237,6 +246,52 @@ test.serial('console: after the token was confirmed by Enter, the focus is on th
   await page.getByLabel('Token').press('Enter');
   await page.getByText('n1 cut off from n2, for 20 s.').waitFor();
   t.is(await page.locator(':focus').textContent(), 'Cut n1 ↔ n2 for 20 s');
+  await page.close();
+});
+
+/** Whether an element, or one in it, has more content than it shows. */
+const clips = (selector: string): string =>
+  `[...document.querySelectorAll('${selector}, ${selector} > *')]
+    .some((one) => one.scrollHeight > one.clientHeight + 1 || one.scrollWidth > one.clientWidth + 1)`;
+
+test.serial(
+  'console: neither the lecture view nor a phone cuts off the verdict or the status line',
+  async (t) => {
+    const page = await browser.newPage({ viewport: { width: 1280, height: 720 } });
+    const scenario = { ...fiveServers().scenario!, text: `${NO_VIOLATIONS} (123456 operations checked)` };
+    const problems = [problemView('node-down', { node: 'n3' }), problemView('no-tolerance')];
+    await page.route(/\/(gateway|api\/nodes)/, (route) => route.fulfill({ status: 401, json: {} }));
+    await page.goto(`${await serveConsole(t, fiveServers({ scenario, problems }))}#lecture`);
+    await page.locator('#scenario.passed').waitFor();
+    await page.screenshot({ path: artifactPath('lecture-720.png') });
+    t.false(await page.evaluate(clips('#scenario')));
+    await page.keyboard.press('l');
+    await page.setViewportSize({ width: 390, height: 844 });
+    await page.getByRole('link', { name: 'Nodes' }).click();
+    await page.locator('.health').getByText('n3 is down').waitFor();
+    await page.screenshot({ path: artifactPath('nodes-390.png') });
+    t.false(await page.evaluate(clips('.health')));
+    await page.close();
+  },
+);
+
+test.serial('console: the fault form takes any amount in the agent’s range', async (t) => {
+  const page = await browser.newPage({ viewport: { width: 1280, height: 800 } });
+  const agent = await startFakeAgent(t, { view: clusterView() });
+  await page.goto(`${agent.address}#token=secret`);
+  await page.locator('#composer').getByText('Packet loss').click();
+  const amount = page.getByLabel('Other amount in %');
+  for (const text of ['101', '30']) {
+    await amount.clear();
+    await amount.pressSequentially(text);
+    await amount.press('Enter');
+  }
+  await page.getByText(/loses 30.%, for 20 s/).waitFor();
+  t.deepEqual(
+    agent.requests.map((request) => /"percent":(\d+)/.exec(request)?.[1]),
+    ['30'],
+  );
+  await page.screenshot({ path: artifactPath('amount.png') });
   await page.close();
 });
 

@@ -6,7 +6,7 @@ import { requestedFaults } from '../../../agent/faults/as-requested.ts';
 import { LIMITS } from '../../../problems/limits.ts';
 import { byId, html, keyedList, setAttributes, setText, svg } from '../../shared/dom.ts';
 import { affectsLink, describeEffect, isNetworkFault, sortBySeverity } from '../faults/fault-kinds.ts';
-import { countdown, formatDuration, percent, shortName, truncate } from '../format.ts';
+import { countdown, formatDuration, percent, shortName } from '../format.ts';
 import { allPairs, type FaultTarget, type Frame, isServerSelected, targetKey } from '../frame.ts';
 import { isStopped, serverState } from '../panels/server-state.ts';
 import { describeLastSeen, problemOfNode } from '../problems.ts';
@@ -22,7 +22,7 @@ import {
   type Point,
   type Ring,
   segmentBetween,
-  serverLabelOffset,
+  serverLabel,
   type TextBlock,
 } from './ring.ts';
 import { TrafficAnimation } from './traffic-animation.ts';
@@ -245,26 +245,19 @@ function describeProblem({ health, faults }: ServerState, elapsedMs: number): st
   // The label has no room for the remaining time as well.
   if (fault.clients) return health ?? `clients: ${describeEffect(fault)}`;
   const timeLeft = countdown(fault.expiresInMs - elapsedMs);
-  if (fault.kind === 'kill' || fault.kind === 'pause')
-    return `${fault.kind === 'kill' ? 'restarts' : 'resumes'} in ${timeLeft}`;
+  if (fault.kind === 'kill' || fault.kind === 'pause') return `back in ${timeLeft}`;
   return `${describeEffect(fault)} · ${timeLeft}`;
 }
 
-function serverLabel(state: ServerState, { ring, elapsedMs }: RenderContext): TextBlock {
-  const { node, ringIndex, at } = state;
-  const line = truncate(describeProblem(state, elapsedMs) ?? `term ${node.term}`, 24);
-  return clampInside(
-    { lines: [line], x: at.x, y: at.y + serverLabelOffset(ring, ringIndex), anchor: 'middle' },
-    ring,
-  );
-}
+const labelOf = (state: ServerState, { ring, elapsedMs }: RenderContext): TextBlock =>
+  serverLabel(ring, state.ringIndex, describeProblem(state, elapsedMs) ?? `term ${state.node.term}`);
 
 function updateServer(element: SVGGElement, state: ServerState, context: RenderContext): void {
   const { node, at, faults, shownRole } = state;
   const [halo, body, name, role, first] = element.children as unknown as SVGElement[];
   const { radius } = context.ring;
   const problem = describeProblem(state, context.elapsedMs);
-  const label = serverLabel(state, context);
+  const label = labelOf(state, context);
   setAttributes(halo!, { r: radius + 5 });
   setAttributes(body!, { r: radius });
   setText(name!, shortName(node.id));
@@ -312,7 +305,7 @@ function fittingLabels(
   const occupied = states.flatMap((state) => {
     const { x, y } = state.at;
     const body = { left: x - radius, right: x + radius, top: y - radius, bottom: y + radius };
-    return [body, boundingBox(serverLabel(state, context))];
+    return [body, boundingBox(labelOf(state, context))];
   });
   const labels = pairs.map((pair) => linkLabel(pair, context)).filter(({ lines }) => lines.length > 0);
   // Faults take priority over measurements, and short links over long ones: their labels are outside the ring, where
@@ -428,6 +421,6 @@ function serverStates(view: ClusterView, ring: Ring, elapsedMs: number): ServerS
     shownRole: serverState(view, node, elapsedMs),
     health: isStopped(serverState(view, node, elapsedMs))
       ? describeLastSeen(node, elapsedMs)
-      : (problemOfNode(view, node.id)?.title ?? null),
+      : (problemOfNode(view, node.id)?.title.replace(/^Node is /, '') ?? null),
   }));
 }

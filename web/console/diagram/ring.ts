@@ -1,6 +1,8 @@
 // The geometry of the cluster diagram: servers, links, labels and traffic dots. Lengths are in pixels; y grows
 // downwards.
 
+import { truncate } from '../format.ts';
+
 export interface Point {
   readonly x: number;
   readonly y: number;
@@ -133,6 +135,7 @@ export interface Box {
 }
 
 export const LINE_HEIGHT = 14;
+const LABEL_LETTERS = { min: 7, max: 24 };
 /** The average width of a letter. */
 const LETTER_WIDTH = 7;
 /** How far text may overflow the diagram horizontally. */
@@ -149,6 +152,27 @@ export function clampInside(block: TextBlock, { width }: Ring): TextBlock {
   const { left, right } = boundingBox(block);
   const shiftX = Math.max(0, -OVERFLOW_MAX - left) - Math.max(0, right - width - OVERFLOW_MAX);
   return { ...block, x: block.x + shiftX };
+}
+
+/**
+ * The label of a server, in as many letters as its neighbours leave room for. Labels beside each other share the room
+ * between their servers.
+ */
+export function serverLabel(ring: Ring, index: number, text: string): TextBlock {
+  const { centers, radius } = ring;
+  const blockOf = (at: number, line: string): TextBlock => {
+    const { x, y } = centers[at] as Point;
+    return clampInside({ lines: [line], x, y: y + serverLabelOffset(ring, at), anchor: 'middle' }, ring);
+  };
+  const fits = (line: string): boolean =>
+    centers.every(({ x, y }, at) => {
+      const body = { left: x - radius, right: x + radius, top: y - radius, bottom: y + radius };
+      const own = boundingBox(blockOf(index, line));
+      return at === index || (areDisjoint(own, body) && areDisjoint(own, boundingBox(blockOf(at, line))));
+    });
+  let length = LABEL_LETTERS.max;
+  while (length > LABEL_LETTERS.min && !fits(truncate(text, length))) length--;
+  return blockOf(index, truncate(text, length));
 }
 
 export function areDisjoint(a: Box, b: Box): boolean {

@@ -1,0 +1,134 @@
+// What the console says during real outages of a lab: no old state as current, and no success that did not happen.
+
+import test, { type ExecutionContext } from 'ava';
+import type { Page } from 'playwright-core';
+import type { ClusterView, FaultRequest } from '../../../agent/api.ts';
+import { artifactPath } from '../../support/browser.ts';
+import { bramble, eventually, shared } from '../../support/processes.ts';
+import { button, openPage, row, startDataLab, visit } from './data-lab.ts';
+
+const site = shared(test, (scope) => startDataLab(scope, ['--queue']));
+
+const picture = (page: Page, name: string) => page.screenshot({ path: artifactPath(`outages-${name}.png`) });
+const status = async () => (await (await fetch(`${site().origin}/api/status`)).json()) as ClusterView;
+
+async function changeFaults(method: 'POST' | 'DELETE', body?: FaultRequest): Promise<void> {
+  const headers = { authorization: `Bearer ${site().lab.console.split('#token=')[1]}` };
+  const response = await fetch(`${site().origin}/api/faults`, {
+    method,
+    headers,
+    body: JSON.stringify(body ?? null),
+  });
+  if (!response.ok) throw new Error(await response.text());
+}
+
+const cutOff = (node: string) => changeFaults('POST', { kind: 'partition', node, ttlSeconds: 600 });
+
+/** Returns the function that resumes the agent. */
+function stopAgent(t: ExecutionContext, index: number): () => void {
+  const { pid } = site().lab.agents[index]!;
+  const resume = (): void => void process.kill(pid, 'SIGCONT');
+  t.teardown(resume);
+  process.kill(pid, 'SIGSTOP');
+  return resume;
+}
+
+async function open(t: ExecutionContext): Promise<Page> {
+  const isWhole = ({ leader, nodes }: ClusterView) =>
+    leader !== null && nodes.every(({ role }) => role !== 'unknown');
+  await eventually(async () => isWhole(await status()), 'all nodes report');
+  await changeFaults('DELETE');
+  return visit(t, site(), site().lab.console, 'laptop');
+}
+
+test.serial(
+  'Nodes shows no lag of a node without its agent, and no state without its own agent',
+  async (t) => {
+    const page = await open(t);
+    await openPage(page, 'Nodes');
+    await row(page, 'Nodes', /n3.*healthy/).waitFor();
+    stopAgent(t, 2);
+    await row(page, 'Nodes', /^n3.*Agent is down/).waitFor();
+    t.is(await row(page, 'Nodes', /^n3/).locator('[data-title="Lag, entries"]').textContent(), '–');
+    await picture(page, 'other-agent');
+    const resume = stopAgent(t, 0);
+    await page.locator('.health').getByText('Cannot reach the agent of n1').waitFor();
+    await page.getByText(/Cannot refresh.* This is the state from \d+.s ago/).waitFor();
+    await row(page, 'Nodes', /healthy|leader|follower/)
+      .first()
+      .waitFor({ state: 'detached' });
+    await picture(page, 'own-agent');
+    resume();
+    await row(page, 'Nodes', /n1.*healthy/).waitFor();
+  },
+);
+
+test.serial('without a quorum, no queue is ok, no log is followed, and no holder is paused', async (t) => {
+  const [cluster, services, log] = [await open(t), await open(t), await open(t)];
+  await openPage(services, 'Services');
+  await row(services, 'Services', /^okrender/).waitFor();
+  await openPage(log, 'Logs');
+  await log.getByRole('link', { name: 'demo-frames' }).click();
+  await log.getByText('following').waitFor();
+  const pause = cluster.getByRole('button', { name: 'Pause the holder', disabled: false }).first();
+  await pause.click();
+  await cluster.locator('#answer').getByText('is paused for longer').waitFor();
+  await cluster.locator('#lock-list').getByText('was rejected').first().waitFor();
+
+  for (const node of ['n2', 'n3']) await cutOff(node);
+  await row(services, 'Services', /^unknownrender.*last read \d+.s ago/).waitFor();
+  await services.getByText('Cannot refresh. The cluster has no leader.').waitFor();
+  await log.getByText('interrupted').waitFor();
+  await pause.click();
+  await cluster.locator('.refused #answer').getByText('the cluster has no leader').waitFor();
+  for (const [name, page] of Object.entries({ cluster, services, log }))
+    await picture(page, `no-quorum-${name}`);
+
+  await button(cluster, 'Heal all').click();
+  await cluster.getByText('All faults healed.').waitFor();
+  await row(services, 'Services', /^okrender/).waitFor();
+  await log.getByText('following').waitFor();
+  t.pass();
+});
+
+test.serial(
+  'Heal all and fault clear name an unresponsive agent, and fail only if its fault remains',
+  async (t) => {
+    const page = await open(t);
+    const { agents, tokenFile } = site().lab;
+    const hosts = agents.map(({ url }) => new URL(url).host).join();
+    const clear = () => bramble(t, ['fault', 'clear', '--agents', hosts, '--token-file', tokenFile]);
+    const answer = page.locator('#answer');
+    await cutOff('n3');
+    await page.getByRole('button', { name: /^Heal: n3/ }).waitFor();
+    const resume = stopAgent(t, 2);
+    await button(page, 'Heal all').click();
+    await answer.getByText(/^Cannot clear all faults.*n3 cut off.*agent of n3/).waitFor();
+    await picture(page, 'heal-fails');
+    const failed = await clear();
+    t.true(failed.code !== 0 && /n3 cut off.*agent of n3/.test(failed.stderr), failed.stderr);
+    resume();
+    await eventually(async () => (await clear()).stderr === 'Cleared all faults.\n', 'n3 is reached again');
+
+    await page.getByText('No active faults.').waitFor();
+    await changeFaults('POST', { kind: 'delay', node: 'n1', delayMs: 1, ttlSeconds: 600 });
+    stopAgent(t, 2);
+    await page.getByRole('button', { name: /^Server n3: .*Agent is down/ }).waitFor();
+    await button(page, 'Heal all').click();
+    await answer.getByText('Cleared all known faults, but the agent of n3 did not respond.').waitFor();
+    t.like(await clear(), { code: 0 });
+  },
+);
+
+test.serial('the lab reports the stall after two servers are killed by hand', async (t) => {
+  const page = await open(t);
+  for (const { pid } of site().lab.servers.slice(1)) process.kill(pid, 'SIGKILL');
+  await page
+    .locator('#event-list')
+    .getByText(/Writes stalled for .*not responding/)
+    .first()
+    .waitFor();
+  await page.locator('#scenario').getByText('At the last fault, writes stalled for').waitFor();
+  await picture(page, 'killed');
+  t.pass();
+});
