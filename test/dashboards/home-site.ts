@@ -134,7 +134,7 @@ export const SITUATIONS: Readonly<Record<string, Situation>> = {
   'a slow link': {
     cause: fault({ kind: 'delay', node: 'n1', peer: 'n3', delayMs: 60 }),
     problems: ['Link is slow: n1 → n3', 'Link is slow: n3 → n1'],
-    page: /Link n1 ↔ n3 is slow/,
+    page: /The link from n1 to n3 is slow/,
   },
   'an overdue job': {
     async cause({ client }) {
@@ -160,6 +160,6 @@ export const SITUATIONS: Readonly<Record<string, Situation>> = {
       return () => {};
     },
     problems: ['Node is down: n3'],
-    page: /Node n3 is down.* degraded 192\S+ virtual address n[12] n3 is down/,
+    page: /failure n3 is down.* degraded 192\S+ virtual address n[12] n3 is down/,
   },
 };

@@ -256,7 +256,8 @@ test.serial('lab: after a restart, a gateway port that is taken during the start
   const folder = temporaryFolder(t);
   const args = ['lab', '--nodes', '1', '--dir', 'lab', '--no-workload', '--json', ...(await ownPorts())];
   const first = startBramble(t, args, { folder });
-  const { servers } = await labJson(first);
+  const { servers, gateway } = await labJson(first);
+  t.true(Number(new URL(gateway.url).port) >= Number(args.at(-1)) + 70, '--port moves the gateway too');
   first.kill('SIGTERM');
   await first.ended;
   const preload = join(folder, 'preload.mjs');

@@ -46,6 +46,8 @@ export function summarize(view: ClusterView, elapsedMs = 0): Summary {
   const details = [
     ...(texts.length === 0 ? [describeServers(view, elapsedMs)] : texts.slice(0, IN_SUMMARY_MAX)),
     ...(texts.length > IN_SUMMARY_MAX ? [`${texts.length - IN_SUMMARY_MAX} more`] : []),
+    // No list has this row, because it only follows from the others.
+    ...(view.problems ?? []).flatMap(({ code, text }) => (code === 'no-tolerance' ? text : [])),
     ...(faultCount === 0 ? [] : [pluralize(faultCount, 'active fault')]),
   ];
   const committed = Math.max(0, ...view.nodes.map((node) => node.commitIndex));

@@ -41,7 +41,7 @@ async function oldData({ t, page, client }: Mishap): Promise<void> {
     await page.unrouteAll();
   }
   await notice(page).first().waitFor({ state: 'detached' });
-  t.is(await row(page, 'Periodic jobs', /aging.*succeeded/).count(), 1);
+  await t.notThrowsAsync(row(page, 'Periodic jobs', /aging.*succeeded/).waitFor());
 }
 
 async function logPages({ t, page, client, lab }: Mishap): Promise<void> {

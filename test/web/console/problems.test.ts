@@ -16,6 +16,8 @@ const SLOW = problemView('disk-slow', { node: 'n2' });
 
 test('summarize: has the level of the worst problem, and names the leader unless the whole cluster fails', (t) => {
   t.is(summary({}), 'good: n1 is leader. all 3 servers are up');
+  const atRisk = problemView('no-tolerance');
+  t.is(summary({ problems: [DOWN, atRisk] }), `bad: n1 is leader. ${DOWN.text} · ${atRisk.text}`);
   t.is(summary({ problems: [SLOW] }), `warning: n1 is leader. ${SLOW.text}`);
   t.is(summary({ problems: [DOWN, SLOW] }), `bad: n1 is leader. ${DOWN.text} · ${SLOW.text}`);
   t.is(

@@ -138,6 +138,7 @@ export const LINE_HEIGHT = 14;
 const LABEL_LETTERS = { min: 7, max: 24 };
 /** The average width of a letter. */
 const LETTER_WIDTH = 7;
+const BOLD_LETTER_WIDTH = 7.8;
 /** How far text may overflow the diagram horizontally. */
 const OVERFLOW_MAX = 10;
 
@@ -167,8 +168,8 @@ export function serverLabel(ring: Ring, index: number, text: string): TextBlock 
   const fits = (line: string): boolean =>
     centers.every(({ x, y }, at) => {
       const body = { left: x - radius, right: x + radius, top: y - radius, bottom: y + radius };
-      const own = boundingBox(blockOf(index, line));
-      return at === index || (areDisjoint(own, body) && areDisjoint(own, boundingBox(blockOf(at, line))));
+      const boxOf = (server: number): Box => boundingBox(blockOf(server, line), BOLD_LETTER_WIDTH);
+      return at === index || (areDisjoint(boxOf(index), body) && areDisjoint(boxOf(index), boxOf(at)));
     });
   let length = LABEL_LETTERS.max;
   while (length > LABEL_LETTERS.min && !fits(truncate(text, length))) length--;

@@ -35,7 +35,9 @@ export function NewKey({ prefix, onChange }: { readonly prefix: string; readonly
         autocapitalize="off"
         spellcheck={false}
         value={draft.key}
-        onInput={(event) => changeDraft(NEW_KEY, { key: event.currentTarget.value, isChanged: true })}
+        onInput={(event) =>
+          changeDraft(NEW_KEY, { key: event.currentTarget.value, isChanged: true, unconfirmed: [] })
+        }
       />
       <Editor id={NEW_KEY} draft={draft} onEnd={onEnd} />
     </Detail>
@@ -83,15 +85,19 @@ export function KeyDetail({
   readonly scope: TokenScope;
   readonly onChange: () => void;
 }) {
-  const { value: entry, refresh } = usePolled<KeyEntry | null>(name, POLL_INTERVAL_MS, (signal, previous) =>
-    readKey(name, signal, previous),
+  // A save discards the entry, so that the next edit cannot begin with the revision before it.
+  const [saves, setSaves] = useState(0);
+  const { value: entry } = usePolled<KeyEntry | null>(
+    `${saves} ${name}`,
+    POLL_INTERVAL_MS,
+    (signal, previous) => readKey(name, signal, previous),
   );
   const draft = useCell(drafts).get(name);
   const [deleting, setDeleting] = useState<KeyEntry | null>(null);
   const isDisabled = !entry || !allows(scope, 'write', name);
   const closeUrl = linkTo({ key: null });
   const onEnd = (isSaved: boolean): void => {
-    refresh();
+    if (isSaved) setSaves((count) => count + 1);
     onChange();
     const isOpen = currentRoute.value.parameters.get('key') === name;
     if (isOpen && !(isSaved && drafts.value.has(name))) document.getElementById('detail-title')?.focus();

@@ -19,7 +19,7 @@ const SHOWN_MAX = 3;
 const DRAWN: readonly (Symptom | Code)[] = [
   ...(['no leader', 'writes stalled', 'down', 'cut off', 'lost responses'] as const),
   ...(['cut link', 'slow link', 'lossy link', 'slow node', 'lossy node'] as const),
-  ...(['no-tolerance', 'leader-flapping', 'follower-lagging'] as const),
+  ...(['leader-flapping', 'follower-lagging'] as const),
 ];
 
 const isDrawn = ({ faults }: ClusterView, { code, place }: Problem): boolean =>
