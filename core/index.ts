@@ -10,7 +10,7 @@
 
 import process from 'node:process';
 import { UsageError } from './base/errors.ts';
-import { FULL_TABLE_CODE, type Logger, WORKER_CODE } from './base/ports.ts';
+import { FULL_TABLE_CODE, type Logger, UNTIMED_CODE, WORKER_CODE } from './base/ports.ts';
 import { Client } from './client/client.ts';
 import { knownOptions } from './client/options/validate-names.ts';
 import { openClientEndpoint } from './node/client-endpoint.ts';
@@ -42,6 +42,7 @@ export {
 } from './base/faults.ts';
 export type { OtherServer } from './base/other-cluster.ts';
 export type { Clock, LogFields, Logger, LogLevel, Timer } from './base/ports.ts';
+export type { TimedRecord } from './base/record-page.ts';
 export type { ClusterStatus, Pinged, ServerView } from './client/admin/status.ts';
 export type {
   AppendAllOptions,
@@ -65,8 +66,10 @@ export type {
   HolderOptions,
   KeepOptions,
   LeaseOptions,
+  ListLogsOptions,
   LockOptions,
   OnceOptions,
+  PeriodOptions,
   PutOptions,
   ReadOptions,
   RenewOptions,
@@ -198,7 +201,8 @@ const checkOptions = knownOptions<ConnectOptions>('{ servers: ["10.0.0.11:7700"]
 const DEFAULT_LOGGER: Logger = {
   log(_level, message, fields) {
     const code = fields?.code;
-    if (code === FULL_TABLE_CODE || code === WORKER_CODE) process.emitWarning(message, { code });
+    if (code === FULL_TABLE_CODE || code === UNTIMED_CODE || code === WORKER_CODE)
+      process.emitWarning(message, { code });
   },
 };
 

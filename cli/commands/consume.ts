@@ -18,6 +18,7 @@ import {
   WAIT_FLAG,
 } from '../../service-manager/supervisor/hold-flags.ts';
 import { FENCE_FLAGS, FENCE_HELP, readFence, withCheckedFence } from '../fence.ts';
+import { localTime, parseRecordTime, TIME_EXAMPLES } from '../times.ts';
 import { CMD_EXIT_NOTES } from './lock.ts';
 
 const NAME_FLAG: Flag = {
@@ -35,12 +36,15 @@ function readConsumer({ command, settings, positionals }: Context): { log: strin
   return { log: positionals[0] as string, name };
 }
 
+const parseStart = (text: string): 'start' | 'end' | Date | null =>
+  text === 'start' || text === 'end' ? text : parseRecordTime(text, Date.now());
+
 export const CONSUME: Command = {
   ...CLIENT_COMMAND,
   words: ['consume'],
   summary: 'Run CMD for each record of a log, resuming where it left off',
   details: [
-    'CMD receives the record on stdin, and BRAMBLE_LOG, BRAMBLE_OFFSET, BRAMBLE_CONSUMER, BRAMBLE_LOCK and BRAMBLE_TOKEN. When it exits with 0, bramble commits the position; with --json it then prints {"log","consumer","offset"}. Delivery is at least once: after a crash, CMD can receive a record again.',
+    'CMD receives the record on stdin, and BRAMBLE_LOG, BRAMBLE_OFFSET, BRAMBLE_RECORD_TIME (in UTC; empty if the record has none), BRAMBLE_CONSUMER, BRAMBLE_LOCK and BRAMBLE_TOKEN. When it exits with 0, bramble commits the position; with --json it then prints {"log","consumer","offset"}. Delivery is at least once: after a crash, CMD can receive a record again.',
     'If CMD fails, bramble exits with its code, and the next start receives the same record. bramble consume seek skips it.',
     'With --batch, CMD runs once for up to N records, and receives them as the lines of read --json. A batch has the records that are available, up to about 4 MiB, and never waits for more. BRAMBLE_OFFSET is its first offset, and --json adds "count". If CMD fails, bramble names the offsets, and the next start receives all those records again.',
     'One instance of a consumer runs at a time, and the others wait to take over. If the consumer’s lock is lost, bramble terminates CMD and waits for the lock again. A termination signal is passed to CMD, and its record is delivered again at the next start, even if CMD exits with 0, unless you pass --finishes-work.',
@@ -53,8 +57,8 @@ export const CONSUME: Command = {
     {
       name: 'from',
       type: 'text',
-      placeholder: 'start|end',
-      help: 'where a new consumer begins (default: start)',
+      placeholder: 'start|end|TIME',
+      help: 'where a new consumer begins, as for consume seek (default: start)',
       isFlagOnly: true,
     },
     {
@@ -91,10 +95,11 @@ export const CONSUME: Command = {
   ],
   async run(context) {
     const { settings } = context;
-    const from = settings.text('from') ?? 'start';
-    if (from !== 'start' && from !== 'end') {
+    const fromText = settings.text('from') ?? 'start';
+    const from = parseStart(fromText);
+    if (from === null) {
       throw wrongUsage(
-        `bramble consume: --from must be start or end, not ${JSON.stringify(from)}; bramble consume seek sets an offset`,
+        `bramble consume: --from must be start, end or a time such as ${TIME_EXAMPLES}, not ${JSON.stringify(fromText)}; bramble consume seek sets an offset`,
       );
     }
     const batch = settings.number('batch');
@@ -156,28 +161,34 @@ export const CONSUME_LIST: Command = {
 export const CONSUME_SEEK: Command = {
   ...CLIENT_COMMAND,
   words: ['consume', 'seek'],
-  summary: 'Set a stopped consumer’s position to an offset, start or end',
+  summary: 'Set a stopped consumer’s position to an offset, a time, start or end',
   details: [
     'POSITION is the next record to consume. The consumer is created if it does not exist.',
+    `A time, such as ${TIME_EXAMPLES}, stands for the first record with at least that time, or for the end. The consumer then receives every later record, whatever its time. Records from the future are passed over if an older one follows them, and records without a time with a warning.`,
     FENCE_HELP,
   ],
   positionals: [{ name: 'LOG' }, { name: 'POSITION' }],
   flags: [NAME_FLAG, ...FENCE_FLAGS, ...CLIENT_FLAGS],
   exits: [...CONNECTION_EXITS, EXIT.lockLost],
-  examples: ['bramble consume seek orders 42 --name mailer', 'bramble consume seek orders end --name mailer'],
+  examples: [
+    'bramble consume seek orders 42 --name mailer',
+    'bramble consume seek orders yesterday --name mailer',
+    'bramble consume seek orders end --name mailer',
+  ],
   async run(context) {
     const { log, name } = readConsumer(context);
     const text = context.positionals[1] as string;
-    if (!/^(start|end|\d{1,15})$/.test(text)) {
+    const position = /^\d{1,15}$/.test(text) ? Number(text) : parseStart(text);
+    if (position === null) {
       throw wrongUsage(
-        `bramble consume seek: POSITION must be an offset, start or end, not ${JSON.stringify(text)}`,
+        `bramble consume seek: POSITION must be an offset, start, end or a time such as ${TIME_EXAMPLES}, not ${JSON.stringify(text)}`,
       );
     }
-    const position = text === 'start' || text === 'end' ? text : Number(text);
     const fence = readFence(context);
     return withClient(context, async (client) => {
       await withCheckedFence(context, client, fence, () => client.consumers.seek(log, name, position));
-      const target = typeof position === 'number' ? `offset ${position}` : `the ${position}`;
+      const place = position instanceof Date ? `time ${localTime(+position)}` : position;
+      const target = typeof place === 'number' ? `offset ${place}` : `the ${place}`;
       await confirm(
         context,
         { log, consumer: name, position },

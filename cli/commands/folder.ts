@@ -9,11 +9,11 @@ import { fromFolder } from '../../host/parsing/paths.ts';
 import { EXIT } from '../../host/process/exit.ts';
 import { labelOf } from '../folder/label.ts';
 import type { Lookup } from '../folder/service-name.ts';
-import { parseTime, TIME_EXAMPLES } from '../folder/times.ts';
+import { parseSaveTime, TIME_EXAMPLES } from '../times.ts';
 import { showingOwnRescues } from './by-hand.ts';
 
 const NAME_HELP = 'NAME is the virtual address, the election, or the unit or container that it runs.';
-const TIME_HELP = `A time, such as ${TIME_EXAMPLES}, means the cluster’s last save up to then.`;
+const TIME_HELP = `A time, such as ${TIME_EXAMPLES}, means the cluster’s last save up to then. A day without a time of day means its start.`;
 
 const PLACE_FLAGS: readonly Flag[] = [
   {
@@ -38,7 +38,7 @@ const findLock = async (context: Context, lookup: Lookup): Promise<string> =>
 
 function exportsFromCluster(settings: Context['settings']): boolean {
   const version = settings.text('from') ?? 'last-save';
-  const isTime = parseTime(version, Date.now()) !== null && !existsSync(version);
+  const isTime = parseSaveTime(version, Date.now()) !== null && !existsSync(version);
   return settings.text('backup') === null && (isTime || /^(last-save|save-\w+)$/.test(version));
 }
 

@@ -1,6 +1,8 @@
 /** `bramble log list | create | delete | trim`. */
 
+import { CODES } from '../../core/base/codes.ts';
 import { RefusedError } from '../../core/base/errors.ts';
+import { refusal } from '../../core/client/request/outcome.ts';
 import type { Client, ConsumerInfo, KeepOptions } from '../../core/index.ts';
 import { CLIENT_COMMAND, CONNECTION_EXITS, withClient } from '../../host/connection/client.ts';
 import { confirm, printList } from '../../host/io/report.ts';
@@ -16,25 +18,41 @@ import {
   withCheckedFence,
   withFence,
 } from '../fence.ts';
+import { localTime } from '../times.ts';
 
 export const LOG_LIST: Command = {
   ...CLIENT_COMMAND,
   words: ['log', 'list'],
-  summary: 'List the logs with their guards, retention and consumers',
+  summary: 'List all logs or LOG, with their records, guards, retention and consumers',
   details: [
+    'RECORDS is the number of retained records, from the offset FIRST up to NEXT. OLDEST and NEWEST are the times of the first and the last of them, in this machine’s time zone. A record from before cluster version 6 has none.',
     'BYTES counts all records ever appended, including trimmed ones; after a restore, each record trimmed before the backup counts as one byte. On a server, DIR/files/NAME holds all retained records, unless the server warns that a full disk has made it partial. It may still begin with trimmed records.',
     'On a terminal, more than three logs that never had a record or a consumer are folded into one line. A pipe gets all.',
-    'With --json, each line is {"log","guard","start","count","bytes","keep"}. count is the next offset. keep is the retention policy, and is absent if retention is unlimited.',
+    'With --json, each line is {"log","guard","start","count","bytes","keep","firstTime","lastTime"}. count is the next offset. A time is in UTC, and is absent if there is none. keep is the retention policy, and is absent if retention is unlimited.',
     'If a log has consumers, the table gets a column with their lag: the number of records that each has not consumed. With --json, the log gets "consumers":[{"name","offset","lag","state"}]. An observer key cannot see consumers.',
   ],
-  examples: ['bramble log list'],
+  positionals: [{ name: 'LOG', optional: true }],
+  examples: ['bramble log list', 'bramble log list readings'],
   async run(context) {
+    const [wanted] = context.positionals;
     return withClient(context, async (client) => {
-      const logs = await client.logs.list();
-      const consumersByLog = await listConsumers(client);
+      const logs = await client.logs.list({ name: wanted, times: true });
+      if (wanted !== undefined && logs.length === 0)
+        throw refusal({ action: `Cannot list log "${wanted}"`, log: wanted }, CODES.notFound, 'no-such-log');
+      const consumersByLog = await listConsumers(client, wanted);
       const hasConsumers = logs.some(({ name }) => consumersByLog.has(name));
-      const items = logs.map(({ name, guard, start, count, bytes, keep }) => {
-        return { log: name, guard, start, count, bytes, keep, consumers: consumersByLog.get(name) };
+      const items = logs.map(({ name, guard, start, count, bytes, keep, firstTime, lastTime }) => {
+        return {
+          log: name,
+          guard,
+          start,
+          count,
+          bytes,
+          keep,
+          firstTime,
+          lastTime,
+          consumers: consumersByLog.get(name),
+        };
       });
       const unused = items.filter(({ count, consumers }) => count === 0 && consumers === undefined);
       const isFolded =
@@ -44,9 +62,22 @@ export const LOG_LIST: Command = {
         context,
         items.filter((item) => !hidden.has(item)),
         {
-          header: ['LOG', 'GUARD', 'FIRST', 'NEXT', 'BYTES', 'KEEPS', ...(hasConsumers ? ['CONSUMERS'] : [])],
-          row: ({ log, guard, start, count, bytes, keep, consumers }) => [
-            ...[log, guard ?? '-', start, count, bytes, formatRetention(keep)].map(String),
+          header: [
+            'LOG',
+            'GUARD',
+            'FIRST',
+            'NEXT',
+            'BYTES',
+            'RECORDS',
+            'OLDEST',
+            'NEWEST',
+            'KEEPS',
+            ...(hasConsumers ? ['CONSUMERS'] : []),
+          ],
+          row: ({ log, guard, start, count, bytes, keep, firstTime, lastTime, consumers }) => [
+            ...[log, guard ?? '-', start, count, bytes, count - start].map(String),
+            ...[firstTime, lastTime].map((time) => (time === undefined ? '-' : localTime(+time))),
+            formatRetention(keep),
             ...(hasConsumers ? [consumers?.map(formatConsumer).join(', ') ?? '-'] : []),
           ],
           json: (item) => item,
@@ -67,8 +98,8 @@ const UNFOLDED_MAX = 3;
 type Consumer = Omit<ConsumerInfo, 'log' | 'lock'>;
 
 /** Consumer positions are keys, which an observer may not read. The logs are listed without them if that is refused. */
-async function listConsumers(client: Client): Promise<Map<string, Consumer[]>> {
-  const consumers = await client.consumers.list().catch((error: unknown) => {
+async function listConsumers(client: Client, log: string | undefined): Promise<Map<string, Consumer[]>> {
+  const consumers = await client.consumers.list(log).catch((error: unknown) => {
     if (error instanceof RefusedError && error.reason === 'not-allowed-for-this-key') return [];
     throw error;
   });

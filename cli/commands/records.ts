@@ -1,10 +1,13 @@
 /** `bramble read` and `bramble tail`. */
 
+import { describeUntimed } from '../../core/client/data/period.ts';
+import type { LogRecord, PeriodOptions } from '../../core/index.ts';
 import { CLIENT_COMMAND, outageReporter, withClient } from '../../host/connection/client.ts';
 import { recordJson, recordLine } from '../../host/io/record-text.ts';
 import type { Command, Context, Flag } from '../../host/parsing/command.ts';
 import { CLIENT_FLAGS, RAW_FLAG, readRaw, STALE_FLAG } from '../../host/parsing/flags.ts';
 import { wrongUsage } from '../../host/process/exit.ts';
+import { localTime, localTimestamp, parseRecordTime, TIME_EXAMPLES } from '../times.ts';
 
 const FROM_FLAG: Flag = {
   name: 'from',
@@ -26,19 +29,39 @@ const LIMIT_FLAG: Flag = {
   help: 'print at most N records',
 };
 
+const TIME_FLAGS: readonly Flag[] = [
+  {
+    name: 'since',
+    type: 'text',
+    placeholder: 'TIME',
+    help: 'only the records from TIME on',
+    isFlagOnly: true,
+  },
+  {
+    name: 'until',
+    type: 'text',
+    placeholder: 'TIME',
+    help: 'only the records before TIME',
+    isFlagOnly: true,
+  },
+  { name: 'time', type: 'switch', help: 'print the time of its append before each record', isFlagOnly: true },
+];
+
+const TIME_HELP = `A record has the time of its append, by the leader’s clock. --since and --until select the records with since ≤ time < until, in the order of their offsets, even if a clock was wrong. TIME is written like ${TIME_EXAMPLES}, in this machine’s time zone unless it ends in Z or an offset. Omitted digits are zero, and a time without a day is its latest occurrence. Records from before cluster version 6 have no time: --time prints - for them, and a read by time skips them, with a warning if they may be in its period.`;
 const RECORD_HELP =
-  'Prints each record verbatim, adding a newline if it lacks one. With --raw, the records are concatenated unchanged. With --json, each line is {"log","offset","data"}, plus "encoding":"base64" if the data is not UTF-8.';
+  'Prints each record verbatim, adding a newline if it lacks one. With --raw, the records are concatenated unchanged. With --json, each line is {"log","offset","data","time"} with the time in UTC, plus "encoding":"base64" if the data is not UTF-8.';
 
 export const READ: Command = {
   ...CLIENT_COMMAND,
   words: ['read'],
   summary: 'Print the records of a log in order',
-  details: [RECORD_HELP],
+  details: [RECORD_HELP, TIME_HELP],
   positionals: [{ name: 'LOG' }],
-  flags: [FROM_FLAG, LAST_FLAG, LIMIT_FLAG, STALE_FLAG, RAW_FLAG, ...CLIENT_FLAGS],
+  flags: [FROM_FLAG, LAST_FLAG, LIMIT_FLAG, ...TIME_FLAGS, STALE_FLAG, RAW_FLAG, ...CLIENT_FLAGS],
   examples: [
     'bramble read file_7 --from 10 --limit 5',
     'bramble read file_7 --last 5',
+    'bramble read file_7 --since yesterday --until today --time',
     'bramble read file_7 --json',
   ],
   async run(context) {
@@ -46,24 +69,57 @@ export const READ: Command = {
     const log = positionals[0] as string;
     const limit = settings.number('limit') ?? Number.POSITIVE_INFINITY;
     const stale = settings.switch('stale');
-    const start = readStart(context);
-    const isRaw = readRaw(context);
+    const period = readPeriod(context);
+    const start = readStart(context, period);
+    const print = recordPrinter(context);
     return withClient(context, async (client) => {
       // The first read fixes the end of the log, so records appended later are not printed.
-      const first = await client.read(log, { ...start, limit: Math.min(1, limit), stale });
-      for (const record of first.records) await printRecord(context, record, isRaw);
+      const first = await client.read(log, { ...start, ...period, limit: Math.min(1, limit), stale });
+      if (first.untimed !== undefined) context.output.message(describeUntimed(log, first.untimed));
+      for (const record of first.records) await print(record);
       const wanted = Math.min(limit, start.last ?? limit) - first.records.length;
       const remaining = Math.min(wanted, first.count - first.next);
       if (remaining <= 0) return;
-      for await (const record of client.tail(log, { from: first.cursor, limit: remaining, stale }))
-        await printRecord(context, record, isRaw);
+      for await (const record of client.tail(log, {
+        from: first.cursor,
+        ...period,
+        limit: remaining,
+        stale,
+      })) {
+        if (record.offset >= first.count) return;
+        await print(record);
+      }
     });
   },
 };
 
+function readPeriod({ settings, command }: Context): PeriodOptions {
+  const nowMs = Date.now();
+  const [since, until] = ['since', 'until'].map((flag) => {
+    const text = settings.text(flag);
+    const time = text === null ? undefined : parseRecordTime(text, nowMs);
+    if (time !== null) return time;
+    throw wrongUsage(
+      `bramble ${command.words[0]}: --${flag} must be a time such as ${TIME_EXAMPLES}, not ${JSON.stringify(text)}`,
+    );
+  });
+  if (since !== undefined && until !== undefined && since > until)
+    throw wrongUsage(
+      `bramble ${command.words[0]}: --since is ${localTime(+since)}, which is after --until, ${localTime(+until)}`,
+    );
+  return { since, until };
+}
+
 /** Returns where to start reading. If both --from and --last are set, the source with higher precedence wins. */
-function readStart({ settings, command }: Context): { readonly from?: number; readonly last?: number } {
+function readStart(
+  { settings, command }: Context,
+  { since, until }: PeriodOptions,
+): { readonly from?: number; readonly last?: number } {
   const [from, last] = [settings.number('from'), settings.number('last')];
+  if (since !== undefined || until !== undefined) {
+    if (settings.source('last') !== 'flag') return from === null ? {} : { from };
+    throw wrongUsage(`bramble ${command.words[0]}: --last cannot be combined with --since or --until`);
+  }
   if (from === null && last === null) return {};
   if (from === null || (last !== null && settings.outranks('last', 'from'))) return { last: last as number };
   if (last === null || settings.outranks('from', 'last')) return { from };
@@ -76,7 +132,8 @@ export const TAIL: Command = {
   summary: 'Print the records of a log and, with --follow, wait for new ones',
   details: [
     RECORD_HELP,
-    '--last 0 --follow prints only new records.',
+    TIME_HELP,
+    '--last 0 --follow prints only new records. With --until, --follow ends once that time has passed.',
     'When piped to head -1, the command exits at the second record, because it detects a closed pipe only when it writes.',
   ],
   positionals: [{ name: 'LOG' }],
@@ -84,39 +141,46 @@ export const TAIL: Command = {
     FROM_FLAG,
     LAST_FLAG,
     { name: 'follow', short: 'f', type: 'switch', help: 'wait for new records, until Ctrl-C' },
+    ...TIME_FLAGS,
     RAW_FLAG,
     ...CLIENT_FLAGS,
   ],
-  examples: ['bramble tail file_7 -n 10 -f', 'bramble tail file_7 --from 100 --follow --json'],
+  examples: [
+    'bramble tail file_7 -n 10 -f',
+    'bramble tail file_7 --since "10 minutes ago" --time -f',
+    'bramble tail file_7 --from 100 --follow --json',
+  ],
   async run(context) {
     const { settings, positionals } = context;
     const log = positionals[0] as string;
     const follow = settings.switch('follow');
-    const start = readStart(context);
-    const isRaw = readRaw(context);
+    const period = readPeriod(context);
+    const start = readStart(context, period);
+    const print = recordPrinter(context);
     return withClient(
       context,
       async (client) => {
         // An outage does not end the command; Ctrl-C does.
         const onOutage = outageReporter(context);
-        for await (const record of client.tail(log, { ...start, follow, onOutage }))
-          await printRecord(context, record, isRaw);
+        for await (const record of client.tail(log, { ...start, ...period, follow, onOutage }))
+          await print(record);
       },
       follow ? { endless: true, startWait: {} } : {},
     );
   },
 };
 
-async function printRecord(
-  context: Context,
-  record: { readonly log: string; readonly offset: number; readonly data: Uint8Array },
-  isRaw: boolean,
-): Promise<void> {
-  if (isRaw) {
-    await context.output.write(record.data);
-  } else if (context.settings.switch('json')) {
-    await context.output.json(recordJson(record.log, record.offset, record.data));
-  } else {
-    await context.output.write(recordLine(record.data));
-  }
+function recordPrinter(context: Context): (record: LogRecord) => Promise<void> {
+  const { output, settings, command } = context;
+  const [isRaw, hasTime] = [readRaw(context), settings.switch('time')];
+  if (isRaw && hasTime)
+    throw wrongUsage(`bramble ${command.words[0]}: --raw and --time are mutually exclusive`);
+  if (isRaw) return ({ data }) => output.write(data);
+  if (settings.switch('json'))
+    return ({ log, offset, data, time }) => output.json(recordJson(log, offset, data, time));
+  if (!hasTime) return ({ data }) => output.write(recordLine(data));
+  return ({ time, data }) =>
+    output.write(
+      Buffer.concat([Buffer.from(`${time === null ? '-' : localTimestamp(time)} `), recordLine(data)]),
+    );
 }

@@ -22,9 +22,9 @@ import type { Summary } from '../../service-manager/folder/summaries.ts';
 import { formatSize } from '../../service-manager/folder/survey.ts';
 import { measure, Totals } from '../../service-manager/folder/walk.ts';
 import { saveName } from '../../service-manager/records/folders.ts';
+import { localTime } from '../times.ts';
 import { labelOf } from './label.ts';
 import { notableSaves } from './notable-saves.ts';
-import { localTime } from './times.ts';
 import { describeError, findPlace, isIncomplete, LAST_SAVE, openPlace, THIS_NODE } from './versions.ts';
 
 const NAMES_SHOWN_MAX = 3;

@@ -28,10 +28,10 @@ import type { Entries } from '../../service-manager/folder/replay.ts';
 import { countFiles } from '../../service-manager/folder/survey.ts';
 import { whileExclusive } from '../../service-manager/folder/takeover.ts';
 import { Totals } from '../../service-manager/folder/walk.ts';
+import { localTime } from '../times.ts';
 import { labelOf } from './label.ts';
 import { replaceSave } from './replace-save.ts';
 import { takeSnapshot } from './snapshot.ts';
-import { localTime } from './times.ts';
 import {
   type Choice,
   choose,

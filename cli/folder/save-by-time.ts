@@ -4,7 +4,7 @@ import type { Client } from '../../core/index.ts';
 import { listSaves, readListedSave, type Source } from '../../service-manager/folder/sources.ts';
 import type { Summary } from '../../service-manager/folder/summaries.ts';
 import { saveName } from '../../service-manager/records/folders.ts';
-import { localTime } from './times.ts';
+import { localTime } from '../times.ts';
 
 /** Clocks that differ by less count as agreeing. */
 const SKEW_MS_MAX = 5_000;

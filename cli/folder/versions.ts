@@ -26,8 +26,8 @@ import {
 } from '../../service-manager/folder/sources.ts';
 import { STAGING } from '../../service-manager/folder/staging.ts';
 import { findUnitFolder } from '../../service-manager/units/installed.ts';
+import { localTime, parseSaveTime, TIME_EXAMPLES } from '../times.ts';
 import { saveAtTime } from './save-by-time.ts';
-import { localTime, parseTime, TIME_EXAMPLES } from './times.ts';
 
 export const LAST_SAVE = 'last-save';
 export const THIS_NODE = 'this-node';
@@ -112,7 +112,7 @@ export function backupSource(context: Context, path: string, name: string): Sour
 /** Null if `version` is no time. */
 function chooseTime({ output }: Context, name: string, version: string): Choice | null {
   const now = Date.now();
-  const timeMs = parseTime(version, now);
+  const timeMs = parseSaveTime(version, now);
   if (timeMs === null) return null;
   if (timeMs > now + 1_000)
     throw new Error(`${localTime(timeMs)} is in the future; this node’s clock shows ${localTime(now)}`);

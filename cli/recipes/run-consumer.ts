@@ -42,7 +42,9 @@ async function reportStandby(context: Context, client: Client, { log, name }: Co
 /** The lines of `read --json`. */
 const jsonLines = (records: readonly LogRecord[]): Buffer =>
   Buffer.from(
-    records.map(({ log, offset, data }) => `${JSON.stringify(recordJson(log, offset, data))}\n`).join(''),
+    records
+      .map(({ log, offset, data, time }) => `${JSON.stringify(recordJson(log, offset, data, time))}\n`)
+      .join(''),
   );
 
 export function runConsumer(context: Context, plan: ConsumerPlan): Promise<number> {
@@ -55,12 +57,17 @@ export function runConsumer(context: Context, plan: ConsumerPlan): Promise<numbe
       stdoutExit = failed ? EXIT.unknown : EXIT.fine;
     });
     const handle: BatchHandler = async (records, { lock, commit }) => {
-      const { offset, data } = records[0] as LogRecord;
+      const { offset, time, data } = records[0] as LogRecord;
       const subject = `${describeRecords(records)} of "${log}"`;
       // After a suspend, the wrapper may not have reported the end of the previous run yet.
       await job.whenIdle();
       interrupted.throwIfAborted();
-      const variables = { BRAMBLE_LOG: log, BRAMBLE_CONSUMER: name, BRAMBLE_OFFSET: String(offset) };
+      const variables = {
+        BRAMBLE_LOG: log,
+        BRAMBLE_CONSUMER: name,
+        BRAMBLE_OFFSET: String(offset),
+        BRAMBLE_RECORD_TIME: time?.toISOString() ?? '',
+      };
       const input = batch === null ? data : jsonLines(records);
       const result = await supervisor.run(client, lock, { variables, input, graceMs, timeLimitMs });
       const exit = result.exitCode();

@@ -28,10 +28,10 @@ export function keyLineFormat(source: string): JsonLines<KeyWrite> {
   };
 }
 
-/** The lines of `read --json`. `log` and `offset` describe the record's origin. */
+/** The lines of `read --json`. `log`, `offset` and `time` describe the record's origin. */
 export const RECORD_LINE_FORMAT: JsonLines<Uint8Array> = {
   source: 'stdin',
-  fields: ['data', 'encoding', 'log', 'offset'],
+  fields: ['data', 'encoding', 'log', 'offset', 'time'],
   parse(object) {
     const { encoding = 'utf8' } = object;
     if (encoding !== 'base64' && encoding !== 'utf8')

@@ -16,7 +16,8 @@
  *       retention keeps the ages of its records; logs are stored in segments; a force-release can spare later
  *       holders; `/` and `:` in lock names; one renewal for all locks of a session
  *   6   fenced trims, deletions and retention changes of logs; a change of one retention limit; writes that keep a
- *       key's TTL and owner; a step that appends many records
+ *       key's TTL and owner; a step that appends many records; the time of each record, in entries, snapshots, record
+ *       indexes and backups
  *
  * The limits that the state machine reads are also part of a version (test/state-machine/format-limits.test.ts).
  *
@@ -30,9 +31,12 @@ export const CLUSTER_VERSION: number = 6;
 /** The lowest version at which a leader serves. */
 export const CLUSTER_VERSION_MIN = 5;
 
+/** From this version on, records have a time. */
+export const RECORD_TIMES_VERSION = 6;
+
 /** The user-visible features of each version above CLUSTER_VERSION_MIN. */
 export const VERSION_FEATURES: Readonly<Record<number, string>> = {
-  6: 'trims and deletions of logs that check their fencing token atomically, counters and writes that keep a key’s lifetime',
+  6: 'the time of each record, trims and deletions of logs that check their fencing token atomically, counters and writes that keep a key’s lifetime',
 };
 
 /** The cluster's data has a version that this release does not support. */

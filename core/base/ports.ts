@@ -48,6 +48,7 @@ export interface Logger {
 
 // The `code` fields of the warnings that reach the user even if nothing else is logged.
 export const FULL_TABLE_CODE = 'BRAMBLE_FULL_TABLE';
+export const UNTIMED_CODE = 'BRAMBLE_UNTIMED';
 export const WORKER_CODE = 'BRAMBLE_WORKER';
 
 export const SILENT_LOGGER: Logger = { log: () => {} };

@@ -37,7 +37,7 @@ export interface ServerNetwork {
   withNames?(socket: DatagramSocket): DatagramSocket;
 }
 
-export interface ServerPorts extends Pick<ServerOptions, 'processMetrics' | 'onFatal'> {
+export interface ServerPorts extends Pick<ServerOptions, 'wallClock' | 'processMetrics' | 'onFatal'> {
   readonly clock: Clock;
   readonly entropy: Entropy;
   readonly crypto: Crypto;

@@ -41,6 +41,8 @@ export interface ServerOptions {
   readonly replayed?: Replayed | null;
   readonly endpoint: Endpoint;
   readonly clock: RealTime;
+  /** Milliseconds since 1970, by a clock that may be wrong and may jump. It gives records their time, and decides nothing. */
+  readonly wallClock: () => number;
   readonly entropy: Entropy;
   readonly crypto: Pick<Crypto, 'digest'>;
   readonly logger: Logger;

@@ -247,6 +247,11 @@ export type Command =
        * depends on it, and in entries that only advance the time, whose session is 0.
        */
       readonly timeMs?: number;
+      /**
+       * The leader's wall clock, in milliseconds since 1970. It becomes the time of the records that the entry appends,
+       * and decides nothing else. Needs cluster version 6, from which on the leader sets it in every entry that appends.
+       */
+      readonly wallMs?: number;
     } & RequestNumber)
   /** The leader proposes this when a session has timed out and all of its leases have expired. */
   | {
@@ -308,6 +313,8 @@ export type FileEffect =
       readonly data: Uint8Array;
       /** The log's chain value, including this record. */
       readonly chain: number;
+      /** The record's time. Once a record of a log has one, all later ones do. */
+      readonly timeMs?: number | undefined;
     }
   | { readonly type: 'delete'; readonly id: number; readonly name: string }
   /** Removes the records below `before`. */

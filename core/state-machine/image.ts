@@ -62,6 +62,20 @@ export interface RetentionImage {
   readonly marks: readonly AgeMark[];
 }
 
+/** The records of a log from the offset `from` up to the next span, and the bounds of their times (record-times.ts). */
+export interface TimeSpan {
+  readonly from: number;
+  readonly minMs: number;
+  readonly maxMs: number;
+  /** True if no record has an earlier time than the one before it. */
+  readonly isSorted: boolean;
+}
+
+export interface RecordTimesImage {
+  readonly log: string;
+  readonly spans: readonly TimeSpan[];
+}
+
 /** The cached result for an idempotency key, and the time of its log entry. */
 export interface CachedResultImage {
   readonly key: string;
@@ -114,6 +128,8 @@ export interface MachineImage {
   readonly clientIds: readonly ClientIdImage[];
   /** Sorted by expiry time, then by key. */
   readonly keyExpiries: readonly KeyExpiryImage[];
+  /** The logs that have records with a time, sorted by name. */
+  readonly recordTimes: readonly RecordTimesImage[];
 }
 
 /** An image whose largest tables are read from the machine on demand. It is valid until the machine changes. */

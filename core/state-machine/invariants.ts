@@ -238,6 +238,21 @@ function* checkLogs(image: MachineImage): Steps {
     checkLog(log);
   });
   checkRetention(image);
+  yield* checkRecordTimes(image);
+}
+
+function* checkRecordTimes({ recordTimes, logs }: MachineImage): Steps {
+  const counts = new Map(logs.map(({ name, count }) => [name, count]));
+  let previous = '';
+  yield* each(recordTimes, ({ log, spans }) => {
+    assert(log > previous, () => `the times of log ${log} are out of order`);
+    assert(spans.at(-1)?.isSorted === true, () => `the times of log ${log} do not end with a sorted span`);
+    for (const [at, { from, minMs, maxMs }] of spans.entries()) {
+      const end = spans[at + 1]?.from ?? counts.get(log) ?? 0;
+      assert(from < end && minMs <= maxMs, () => `log ${log} has an empty span of times at ${from}`);
+    }
+    previous = log;
+  });
 }
 
 function checkRetention({ keeps, logs, timeMs }: MachineImage): void {

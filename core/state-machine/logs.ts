@@ -15,6 +15,7 @@ import { COUNTER_MAX, LOGS_MAX } from '../base/limits.ts';
 import type { LogInfo, OperationResult, Retention } from './commands.ts';
 import { done, type EffectsDraft, refused } from './effects.ts';
 import type { RetentionImage } from './image.ts';
+import { RecordTimes } from './record-times.ts';
 import { RetentionTable } from './retention.ts';
 import { SortedNames } from './sorted-names.ts';
 
@@ -28,6 +29,9 @@ export class Logs {
   readonly retention = new RetentionTable();
   /** The cluster time (total time with a leader), as of the last entry that carried it. */
   timeMs = 0;
+  readonly times = new RecordTimes();
+  /** The leader's wall clock in the entry that is being applied. It is not part of the state. */
+  wallMs: number | undefined;
 
   get nextId(): number {
     return this.#nextId;
@@ -66,6 +70,7 @@ export class Logs {
     this.#byId.delete(log.id);
     this.#names.remove(name);
     this.retention.delete(name);
+    this.times.delete(name);
     draft.files.push({ type: 'delete', id: log.id, name });
     draft.changedLogs.push(name);
     return done();
@@ -96,6 +101,7 @@ export class Logs {
     if (before > log.count) return refused(CODES.badRequest, 'bad-range');
     if (before > log.start) {
       log.start = before;
+      this.times.trim(name, before);
       draft.files.push({ type: 'trim', id: log.id, before });
       draft.changedLogs.push(name);
     }
@@ -110,7 +116,14 @@ export class Logs {
     const offset = log.count++;
     log.bytes += data.length;
     log.chain = crc32c(data, log.chain);
-    draft.files.push({ type: 'append', id: log.id, offset, data, chain: log.chain });
+    // No leader omits the time once the log has one, but the files rely on it for any entry.
+    const timeMs = this.wallMs ?? this.times.lastMs(name);
+    const { id, chain } = log;
+    if (timeMs === undefined) draft.files.push({ type: 'append', id, offset, data, chain });
+    else {
+      draft.files.push({ type: 'append', id, offset, data, chain, timeMs });
+      this.times.recordAppend(name, offset, timeMs);
+    }
     draft.changedLogs.push(name);
     this.retention.recordAppend(name, log.count, this.timeMs);
     return done(offset);

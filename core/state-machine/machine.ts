@@ -45,6 +45,7 @@ import { Kv } from './kv.ts';
 import { groupByLock, type UnresponsiveByLock } from './lock-records.ts';
 import { type LockState, Locks } from './locks.ts';
 import { Logs } from './logs.ts';
+import type { RecordTimes } from './record-times.ts';
 import { replayCostOf } from './replay-cost.ts';
 import type { RetentionTable } from './retention.ts';
 import { Sessions } from './sessions.ts';
@@ -123,6 +124,7 @@ export class Machine {
     yield* machine.#locks.load(image.nextToken, drain(image.locks as LockImage[]));
     machine.#logs.load(image.nextLog, image.logs, image.keeps);
     machine.#logs.timeMs = timeMs;
+    machine.#logs.times.load(image.recordTimes);
     yield* eachBatch(image.entries, (entries) => machine.#kv.load({ ...keys, entries }), WEIGHTS.value);
     yield* eachBatch(image.ephemeralKeys, (ephemeralKeys) => machine.#kv.load({ ...keys, ephemeralKeys }));
     machine.#kv.load({ ...keys, changes: image.changes });
@@ -158,6 +160,7 @@ export class Machine {
       cachedResults: this.#idempotencyTable.image(),
       clientIds: this.#clientIds.image(),
       keyExpiries: this.#expiries.image(),
+      recordTimes: this.#logs.times.image(),
     };
   }
 
@@ -334,6 +337,11 @@ export class Machine {
     return this.#logs.retention;
   }
 
+  /** Read access to the index of the records' times. */
+  get recordTimes(): Pick<RecordTimes, 'spans' | 'lastMs'> {
+    return this.#logs.times;
+  }
+
   /** Read access to the keys and values. */
   get kv(): Pick<
     Kv,
@@ -454,6 +462,7 @@ export class Machine {
     if (this.#sessions.requestState(session, request).type !== 'unseen') return;
     this.#sessions.begin(session, request);
     draft.executed = true;
+    this.#logs.wallMs = request.wallMs;
     const invalidReason = validateOperation(request.operation);
     const answer =
       invalidReason === null

@@ -9,8 +9,8 @@
  *   revision reports only keys with a higher one.
  * - The change history is compacted, so such a watch lists the keys again.
  * - Sessions, locks, leases, client ids and ephemeral keys end. Other keys keep the rest of their TTL.
- * - Record offsets stay, because they are positions in a log. A cursor names the cluster and the log id, so it detects
- *   the restore.
+ * - Records keep their times, and their offsets, which are positions in a log. A cursor names the cluster and the log
+ *   id, so it detects the restore.
  * - Idempotency keys stay, so a retry of a write that the backup contains is not executed twice. It returns the original
  *   response, whose revision or log id no longer matches anything.
  */
@@ -52,6 +52,7 @@ export function restoredImage(image: MachineImage, floor: number): MachineImage 
     entries: entries.map((entry) => ({ ...entry, revision: renumbered.get(entry.revision) as number })),
     changes: [],
     keeps: image.keeps,
+    recordTimes: image.recordTimes,
     ephemeralKeys: [],
     timeMs: image.timeMs,
     cachedResults: image.cachedResults,

@@ -17,6 +17,7 @@
 import { assert } from '../base/assert.ts';
 import { FILE_BUFFER_BYTES_MAX, LOGS_CHECKED_AT_OPEN_MAX, SEGMENT_BYTES } from '../base/limits.ts';
 import type { Clock, Entropy, Logger } from '../base/ports.ts';
+import type { RecordPage } from '../base/record-page.ts';
 import type { HardState, LogEntry } from '../raft/types.ts';
 import type { FileEffect } from '../state-machine/commands.ts';
 import { readContents } from './directory/contents.ts';
@@ -43,7 +44,13 @@ import { DamageError, withoutContent } from './interface.ts';
 import { fileNames } from './records/file-names.ts';
 import { FILES_DIRECTORY, STORE_DIRECTORY } from './records/format.ts';
 import { RecordStore } from './records/store.ts';
-import { removeSnapshot, SNAPSHOT_DIRECTORY, type StoredSnapshot, writeSnapshot } from './snapshot-file.ts';
+import {
+  type ManifestFiles,
+  removeSnapshot,
+  SNAPSHOT_DIRECTORY,
+  type StoredSnapshot,
+  writeSnapshot,
+} from './snapshot-file.ts';
 import { ClosingError, Space } from './space.ts';
 import { SpoolFile } from './spool.ts';
 import { segmentName, WAL_DIRECTORY } from './wal/format.ts';
@@ -198,8 +205,16 @@ class DiskStorage implements Storage {
   readRecords(
     id: number,
     range: { readonly from: number; readonly to: number; readonly bytesMax: number },
-  ): Promise<Uint8Array[]> {
+  ): Promise<RecordPage> {
     return this.#records.read(id, range);
+  }
+
+  readTimes(id: number, range: { readonly from: number; readonly to: number }): Promise<readonly number[]> {
+    return this.#records.readTimes(id, range);
+  }
+
+  firstTime(id: number): Promise<number | null> {
+    return this.#records.firstTime(id);
   }
 
   filesWritten(): Promise<void> {
@@ -292,15 +307,15 @@ class DiskStorage implements Storage {
 
   async #makeDurable(
     snapshot: NewSnapshot,
-    options: { readonly filesSynced: Promise<Map<number, number> | null>; readonly waitsForSpace: boolean },
+    options: { readonly filesSynced: Promise<ManifestFiles | null>; readonly waitsForSpace: boolean },
   ): Promise<boolean> {
     // Once the WAL has rolled over to a new segment, every write before the snapshot is durable.
     if (!options.waitsForSpace && !(await this.#wal.rotate())) {
       await options.filesSynced;
       return false;
     }
-    const generations = await options.filesSynced;
-    if (generations === null) {
+    const files = await options.filesSynced;
+    if (files === null) {
       if (!options.waitsForSpace) return false;
       this.#assertOpen();
       throw new Error('cannot save the snapshot from another server: the disk has failed');
@@ -313,7 +328,7 @@ class DiskStorage implements Storage {
         (await this.#tryWriting({
           snapshot: { ...snapshot, machine },
           segment: this.#wal.segment,
-          generations,
+          ...files,
         }))
       )
         return true;

@@ -11,11 +11,16 @@
  */
 
 import type { ByteSource } from '../base/byte-streams.ts';
+import type { RecordPage } from '../base/record-page.ts';
 import type { HardState, LogEntry } from '../raft/types.ts';
 import type { FileEffect, LogInfo, Retention } from '../state-machine/commands.ts';
 
 export { DamageError } from '../base/errors.ts';
 export type { EntryType, HardState, LogEntry } from '../raft/types.ts';
+
+/** The disk space that a record takes besides its bytes, without a time and with one (records/format.ts). */
+export const INDEX_ENTRY_BYTES = 12;
+export const TIMED_ENTRY_BYTES = 20;
 
 export interface Snapshot {
   /** The last entry that the snapshot includes, and its term. */
@@ -196,7 +201,11 @@ export interface Storage {
   readRecords(
     id: number,
     range: { readonly from: number; readonly to: number; readonly bytesMax: number },
-  ): Promise<Uint8Array[]>;
+  ): Promise<RecordPage>;
+  /** Reads only the times of records [from, to), which must exist and have one. Throws like `readRecords`. */
+  readTimes(id: number, range: { readonly from: number; readonly to: number }): Promise<readonly number[]>;
+  /** The time of a log's first retained record, or null if there is none. Reads the disk only after a trim or a restart. */
+  firstTime(id: number): Promise<number | null>;
   /**
    * True if startup found so many logs that their files are repaired in the background, while the server serves
    * clients.
@@ -232,7 +241,12 @@ export interface Storage {
           readonly bytes: number;
           readonly chain: number;
         }
-      | { readonly type: 'record'; readonly id: number; readonly data: Uint8Array }
+      | {
+          readonly type: 'record';
+          readonly id: number;
+          readonly data: Uint8Array;
+          readonly timeMs?: number | undefined;
+        }
     )[],
   ): void;
   /**

@@ -5,7 +5,10 @@
  *     magic "brmblsnp" | manifest size u32 | machine size u64 | CRC-32C of manifest and machine u32 | CRC-32C of the
  *     bytes before it u32 | manifest | machine
  *     manifest: version u16 | storage id 16 | index u64 | term u64 | segment of the log u64 | configuration (bytes) |
- *               logs (list: id, generation of its files, name, optional guard, start, count, bytes, chain)
+ *               logs (list: id, generation of its files, name, optional guard, start, count, bytes, chain) |
+ *               in version 2: logs with times (list: id, offset of the first record whose index entry has a time)
+ *
+ * A manifest has version 2 only if a record has a time, which needs cluster version 6.
  *
  * The record files that the manifest names are synced first. Then the snapshot is written under a temporary name,
  * synced and renamed, and the directory is synced. Older snapshots are removed last.
@@ -35,22 +38,35 @@ import {
 import { DamageError, type Snapshot, type StateSource } from './interface.ts';
 
 export const SNAPSHOT_DIRECTORY = 'snapshots';
-/** A directory that releases up to 0.15.0 created with a log's first additional segment. It is not a snapshot. */
-const DOWNGRADE_GUARD_NAME = '9999999999999999.snapshot';
+/**
+ * This directory is created before a manifest of version 2. A program that supports only version 1 would call that
+ * manifest corrupt, and quarantine the whole data directory. It mistakes this directory for the newest snapshot instead,
+ * and refuses to start. The inner directory gives it a nonzero size on every file system, so that reading it fails.
+ */
+const DOWNGRADE_GUARD_NAME = '9999999999999998.snapshot';
+const DOWNGRADE_GUARD = `${SNAPSHOT_DIRECTORY}/${DOWNGRADE_GUARD_NAME}/needs-cluster-version-6`;
+/** Releases up to 0.15.0 created such a directory with a log's first additional segment. */
+const SEGMENTS_GUARD_NAME = '9999999999999999.snapshot';
 const MAGIC = utf8('brmblsnp');
-const VERSION = 1;
+const VERSIONS = { first: 1, withTimes: 2 } as const;
 const PREFIX_BYTES = MAGIC.length + 4 + 8 + 4 + 4;
 const NAME_BYTES_MAX = 64;
 const CONFIGURATION_BYTES_MAX = 1_048_576;
 /** A state is encoded and written in chunks of this size, so that none blocks the event loop for long. */
 const CHUNK_BYTES = 262_144;
 
+/** What a manifest says about this server's record files, by log id. */
+export interface ManifestFiles {
+  /** The generation of each log's files. */
+  readonly generations: ReadonlyMap<number, number>;
+  /** The offset from which on a log's index entries have a time. Only for the logs that have such an entry. */
+  readonly timedFrom: ReadonlyMap<number, number>;
+}
+
 /** A snapshot with its on-disk metadata. */
-export interface StoredSnapshot<Machine = Uint8Array> {
+export interface StoredSnapshot<Machine = Uint8Array> extends ManifestFiles {
   readonly snapshot: Omit<Snapshot, 'machine'> & { readonly machine: Machine };
   readonly segment: number;
-  /** The generation of each log's files that the manifest names, by log id. */
-  readonly generations: ReadonlyMap<number, number>;
 }
 
 function snapshotPath(index: number): string {
@@ -58,11 +74,11 @@ function snapshotPath(index: number): string {
 }
 
 function encodeManifest(stored: StoredSnapshot<StateSource>, storageId: string): Uint8Array {
-  const { snapshot } = stored;
+  const { snapshot, timedFrom } = stored;
   const identity = unhex(storageId);
   assert(identity !== null && identity.length === 16, () => `invalid storage id "${storageId}"`);
   const writer = new Writer(1_024)
-    .u16(VERSION)
+    .u16(timedFrom.size === 0 ? VERSIONS.first : VERSIONS.withTimes)
     .raw(identity)
     .u64(snapshot.index)
     .u64(snapshot.term)
@@ -75,6 +91,7 @@ function encodeManifest(stored: StoredSnapshot<StateSource>, storageId: string):
     writer.optional(log.guard, (guard) => writer.text(guard));
     writer.varint(log.start).varint(log.count).varint(log.bytes).u32(log.chain);
   });
+  if (timedFrom.size > 0) writer.list([...timedFrom], ([id, offset]) => writer.varint(id).varint(offset));
   return writer.finish();
 }
 
@@ -85,7 +102,8 @@ interface Manifest extends Omit<StoredSnapshot, 'snapshot'> {
 
 function readManifest(reader: Reader): Manifest {
   const version = reader.u16();
-  if (version !== VERSION) reader.fail(`format version ${version} is not supported by this release`);
+  if (version !== VERSIONS.first && version !== VERSIONS.withTimes)
+    reader.fail(`format version ${version} is not supported by this release`);
   const storageId = hex(reader.raw(16));
   const index = reader.u64();
   const term = reader.u64();
@@ -102,7 +120,9 @@ function readManifest(reader: Reader): Manifest {
     const bytes = reader.varint();
     return { id, name, guard, start, count, bytes, chain: reader.u32() };
   });
-  return { storageId, segment, generations, snapshot: { index, term, configuration, logs } };
+  const readTimed = (): [number, number] => [reader.varint(), reader.varint()];
+  const timedFrom = new Map(version === VERSIONS.withTimes ? reader.list(LOGS_MAX, readTimed) : []);
+  return { storageId, segment, generations, timedFrom, snapshot: { index, term, configuration, logs } };
 }
 
 /**
@@ -117,6 +137,8 @@ export async function writeSnapshot(
   const { machine, index } = stored.snapshot;
   const manifest = encodeManifest(stored, storageId);
   const path = snapshotPath(index).slice(SNAPSHOT_DIRECTORY.length + 1);
+  if (stored.timedFrom.size > 0 && (await fileSystem.status(DOWNGRADE_GUARD)) === null)
+    await fileSystem.makeDirectory(DOWNGRADE_GUARD);
   await writeAtomically(fileSystem, { directory: SNAPSHOT_DIRECTORY, name: path }, async (file) => {
     await file.write(manifest, PREFIX_BYTES);
     let checksum = crc32c(manifest);
@@ -201,11 +223,12 @@ async function loadSnapshot(
     }
     if (actualChecksum !== checksum)
       throw new DamageError('the contents do not match their checksum', path, PREFIX_BYTES);
-    const { snapshot, segment, generations } = decodeManifest(path, manifest, storageId);
+    const { snapshot, segment, generations, timedFrom } = decodeManifest(path, manifest, storageId);
     return {
       snapshot: { ...snapshot, machine },
       segment,
       generations,
+      timedFrom,
       stateBytes,
       readState: (onData) =>
         withFile(fileSystem, path, 'read', (reopened) => readChunks(reopened, range, onData)),
@@ -242,7 +265,7 @@ export async function readSnapshot(
   const names: string[] = [];
   const leftovers: string[] = [];
   for (const name of await fileSystem.list(SNAPSHOT_DIRECTORY)) {
-    if (name === DOWNGRADE_GUARD_NAME) continue;
+    if (name === DOWNGRADE_GUARD_NAME || name === SEGMENTS_GUARD_NAME) continue;
     if (/^[0-9]{16}\.snapshot$/.test(name)) names.push(name);
     // A directory written by 0.2.0 caches the start of trimmed logs in `.trimmed` files.
     else if (name.endsWith(TEMPORARY_SUFFIX) || /^[0-9]{16}\.trimmed$/.test(name)) {

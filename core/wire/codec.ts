@@ -9,7 +9,13 @@
 
 import { assert } from '../base/assert.ts';
 import type { Reader, Writer } from '../base/bytes.ts';
-import { DECODED_NAME_BYTES_MAX, DECODED_VALUE_BYTES_MAX, MESSAGE_BYTES_MAX } from '../base/limits.ts';
+import {
+  DECODED_NAME_BYTES_MAX,
+  DECODED_VALUE_BYTES_MAX,
+  MESSAGE_BYTES_MAX,
+  PAGE_RECORDS_MAX,
+  RECORD_TIME_MS_MAX,
+} from '../base/limits.ts';
 
 /** The first byte of every message is its family. The sender's key class determines which families it may send. */
 export const MESSAGE_FAMILIES = { clientRequest: 1, clientResponse: 2, raft: 3, peer: 4 } as const;
@@ -131,6 +137,32 @@ export function list<T>(countMax: number, codec: Codec<T>): Codec<readonly T[]> 
     read: (reader) => reader.list(countMax, () => codec.read(reader)),
   };
 }
+
+/**
+ * The times of a page of records: a count, and each time's difference from the one before. A difference d is the varint
+ * 2d, or -2d - 1 if it is negative, so most take one byte.
+ */
+export const PAGE_TIMES: Codec<readonly number[]> = {
+  write(writer, times) {
+    writer.varint(times.length);
+    for (let at = 0; at < times.length; at++) {
+      const difference = (times[at] as number) - (at === 0 ? 0 : (times[at - 1] as number));
+      writer.varint(difference < 0 ? -2 * difference - 1 : 2 * difference);
+    }
+  },
+  read(reader) {
+    const count = reader.varint();
+    if (count > Math.min(PAGE_RECORDS_MAX, reader.remaining)) reader.fail(`${count} times are too many`);
+    const times = new Array<number>(count);
+    for (let at = 0, timeMs = 0; at < count; at++) {
+      const code = reader.varint();
+      if (code !== 0) timeMs += code % 2 === 0 ? code / 2 : -(code + 1) / 2;
+      if (timeMs < 0 || timeMs > RECORD_TIME_MS_MAX) reader.fail('a time is out of range');
+      times[at] = timeMs;
+    }
+    return times;
+  },
+};
 
 export type Fields<T> = { readonly [Name in keyof T]: Codec<T[Name]> };
 

@@ -10,8 +10,8 @@
  */
 
 import { assert } from '../base/assert.ts';
-import { type Decoded, decode, Writer } from '../base/bytes.ts';
-import { COMMAND_LIST_MAX } from '../base/limits.ts';
+import { type Decoded, decode, type Reader, Writer } from '../base/bytes.ts';
+import { COMMAND_LIST_MAX, RECORD_TIME_MS_MAX } from '../base/limits.ts';
 import type { Command } from '../state-machine/commands.ts';
 import { type Codec, implied, list, NAME, struct, union, VARINT } from './codec.ts';
 import { FENCE, OPERATION, PROFILE } from './operation-codec.ts';
@@ -69,7 +69,8 @@ const COMMAND = union<Command>('command', {
   compact: [12, {}],
 });
 
-/** Precedes the tag of a request that has a timestamp. Field: timeMs varint. */
+/** These precede the tag of a request that has the field, in this order. Each is followed by its varint. */
+const WALL_TAG = 13;
 const TIME_TAG = 9;
 
 function usesTable(command: Command): boolean {
@@ -79,18 +80,29 @@ function usesTable(command: Command): boolean {
 
 export function encodeCommand(command: Command): Uint8Array {
   const writer = new Writer();
+  if (command.type === 'request' && command.wallMs !== undefined) writer.u8(WALL_TAG).varint(command.wallMs);
   if (command.type === 'request' && command.timeMs !== undefined) writer.u8(TIME_TAG).varint(command.timeMs);
   COMMAND.write(writer, command);
   return writer.finish();
 }
 
 export function decodeCommand(bytes: Uint8Array): Decoded<Command> {
-  return decode(bytes, (reader) => {
-    const tag = reader.u8();
-    if (tag !== TIME_TAG) return COMMAND.read(reader, tag);
-    const timeMs = reader.varint();
-    const command = COMMAND.read(reader);
-    if (command.type !== 'request') return reader.fail(`${command.type} cannot have a timestamp`);
-    return { ...command, timeMs };
-  });
+  return decode(bytes, readCommand);
+}
+
+function readCommand(reader: Reader): Command {
+  let tag = reader.u8();
+  const wallMs = tag === WALL_TAG ? reader.varint() : undefined;
+  if (wallMs !== undefined) tag = reader.u8();
+  const timeMs = tag === TIME_TAG ? reader.varint() : undefined;
+  if (timeMs !== undefined) tag = reader.u8();
+  const command = COMMAND.read(reader, tag);
+  if (wallMs === undefined && timeMs === undefined) return command;
+  if (command.type !== 'request') return reader.fail(`${command.type} cannot have a timestamp`);
+  if ((wallMs ?? 0) > RECORD_TIME_MS_MAX) return reader.fail(`the time ${wallMs} is out of range`);
+  // The command is new, and a copy of it would slow every append.
+  const stamped: { wallMs?: number; timeMs?: number } = command;
+  if (wallMs !== undefined) stamped.wallMs = wallMs;
+  if (timeMs !== undefined) stamped.timeMs = timeMs;
+  return command;
 }

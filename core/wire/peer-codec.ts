@@ -11,6 +11,7 @@ import {
   type Codec,
   list,
   MESSAGE_FAMILIES,
+  PAGE_TIMES,
   struct,
   text,
   trailing,
@@ -43,7 +44,14 @@ const PEER_MESSAGE = union<PeerMessage>('message', {
   'records-fetch': [7, { ...RECORDS, chain: U32, any: BOOL }],
   'records-part': [
     8,
-    { ...RECORDS, agrees: BOOL, chain: U32, bytes: VARINT, records: list(PAGE_RECORDS_MAX, COPIED_BYTES) },
+    {
+      ...RECORDS,
+      agrees: BOOL,
+      chain: U32,
+      bytes: VARINT,
+      records: list(PAGE_RECORDS_MAX, COPIED_BYTES),
+      times: trailing(PAGE_TIMES),
+    },
   ],
   'snapshot-result': [9, { from: SERVER, index: VARINT, installed: BOOL }],
   'no-member': [10, { from: SERVER, seenAt: ADDRESS }],

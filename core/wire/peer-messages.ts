@@ -111,6 +111,8 @@ type PeerBody =
       readonly chain: number;
       readonly bytes: number;
       readonly records: readonly Uint8Array[];
+      /** The times of the last records. Absent if no record has one, as below cluster version 6. */
+      readonly times?: readonly number[];
     }
   /**
    * A follower reports that it has installed the snapshot or abandoned the fetch. In the latter case, the leader offers

@@ -17,6 +17,7 @@
  *   section 3: semaphore limits  := waits flag, token or place varint, slots varint (of semaphore grants and waiters)
  *   section 4: log retention     := log text, keep, newest mark, marks (each mark: before varint, timeMs varint)
  *   section 5: client ids, section 6: key expiries, as in CLIENT_ID and KEY_EXPIRY below
+ *   section 7: the index of the records' times, as in RECORD_TIMES below; only from cluster version 6
  *
  * A state that needs nothing from version 2 is written as version 1, since equal states must have equal bytes in
  * every release.
@@ -49,6 +50,7 @@ import {
   SESSION_SLOTS_MAX,
   SESSION_WINDOW,
   SESSIONS_MAX,
+  TIME_SPANS_MAX,
   VALUE_BYTES_MAX,
   WAITERS_PER_LOCK_MAX,
 } from '../base/limits.ts';
@@ -64,8 +66,10 @@ import type {
   LockImage,
   MachineImage,
   MachineView,
+  RecordTimesImage,
   RetentionImage,
   SessionImage,
+  TimeSpan,
 } from '../state-machine/image.ts';
 import { BOOL, type Codec, list, nullable, struct, text, VARINT } from './codec.ts';
 import { DIGEST, LOCK_MODE, LOG, PROFILE, RETENTION } from './operation-codec.ts';
@@ -80,6 +84,7 @@ const SECTIONS = {
   keeps: 4,
   clientIds: 5,
   keyExpiries: 6,
+  recordTimes: 7,
 } as const;
 const CACHED_RESULTS_MAX = Math.ceil(IDEMPOTENCY_TABLE_BYTES_MAX / CACHED_RESULT_BYTES);
 const NONCE_BYTES = 16;
@@ -131,6 +136,13 @@ const CLIENT_ID = struct<ClientIdImage>({
   responses: list(SEQUENCE_WINDOW, struct({ sequence: VARINT, digest: DIGEST, answer: RESULT })),
 });
 const KEY_EXPIRY = struct<KeyExpiryImage>({ key: KEY, revision: VARINT, atMs: VARINT });
+const RECORD_TIMES = struct<RecordTimesImage>({
+  log: text(NAME_BYTES_MAX),
+  spans: list(
+    TIME_SPANS_MAX,
+    struct<TimeSpan>({ from: VARINT, minMs: VARINT, maxMs: VARINT, isSorted: BOOL }),
+  ),
+});
 
 export function encodeMachine(image: MachineImage): Uint8Array {
   const source = atOnce(atOnce(captureMachine(image)));
@@ -159,6 +171,7 @@ export function* captureMachine(image: MachineView): Steps<Steps<ByteSource>> {
   out.listLazily(image.changes, CHANGE.write);
   const hasSections =
     image.timeMs > 0 ||
+    image.recordTimes.length > 0 ||
     [image.cachedResults, image.ephemeralKeys, image.keeps, slots, image.clientIds, image.keyExpiries].some(
       (items) => items.length > 0,
     );
@@ -179,6 +192,7 @@ export function* captureMachine(image: MachineView): Steps<Steps<ByteSource>> {
     out.writer.u8(SECTIONS.keyExpiries);
     yield* out.list(image.keyExpiries, KEY_EXPIRY.write);
   }
+  section(SECTIONS.recordTimes, image.recordTimes, RECORD_TIMES.write);
   out.writer.u8(SECTIONS.end);
   return out.finish(Uint8Array.of(VERSIONS.withSections));
 }
@@ -253,7 +267,7 @@ function* addSlots(locks: LockImage[], limits: readonly SemaphoreLimit[]): Steps
 interface Sections
   extends Pick<
     MachineImage,
-    'timeMs' | 'cachedResults' | 'ephemeralKeys' | 'keeps' | 'clientIds' | 'keyExpiries'
+    'timeMs' | 'cachedResults' | 'ephemeralKeys' | 'keeps' | 'clientIds' | 'keyExpiries' | 'recordTimes'
   > {
   readonly slots: readonly SemaphoreLimit[];
 }
@@ -267,6 +281,7 @@ function* readSections(input: StreamReader, hasSections: boolean): Steps<Section
     keeps: [],
     clientIds: [],
     keyExpiries: [],
+    recordTimes: [],
   };
   let previousTag: number = SECTIONS.end;
   while (hasSections) {
@@ -292,6 +307,9 @@ function* readSections(input: StreamReader, hasSections: boolean): Steps<Section
         break;
       case SECTIONS.keyExpiries:
         sections.keyExpiries = yield* input.list(KEYS_MAX, KEY_EXPIRY.read);
+        break;
+      case SECTIONS.recordTimes:
+        sections.recordTimes = yield* input.list(LOGS_MAX, RECORD_TIMES.read);
         break;
       default:
         input.fail(`unknown section ${tag}`);

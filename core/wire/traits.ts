@@ -8,6 +8,7 @@
  *   decode and execute the item. test/compatibility/released-decoders.test.ts checks that with its own code.
  */
 
+import { RECORD_TIMES_VERSION } from '../base/cluster-version.ts';
 import type {
   Command,
   Fence,
@@ -168,7 +169,8 @@ export const COMMAND_TRAITS: Table<Command, 'version' | 'grows'> = {
   // A client needs a session before it can delete anything.
   'open-session': { version: 5, grows: false },
   request: {
-    version: ({ operation }) => operationVersion(operation),
+    version: ({ operation, wallMs }) =>
+      Math.max(operationVersion(operation), wallMs === undefined ? 5 : RECORD_TIMES_VERSION),
     grows: ({ operation }) => growthOf(operation),
   },
   'end-session': { version: 5, grows: false },
@@ -248,6 +250,15 @@ export function senderOf(operation: Operation): 'writer' | 'operator' {
 export function needsTime(operation: Operation, hasAgeLimit: HasAgeLimit): boolean {
   return readTime(operationRow(operation), operation, hasAgeLimit);
 }
+
+/** Whether an operation may append a record. If so, the leader records its wall clock in the entry. */
+export function appends(operation: Operation): boolean {
+  if (operation.type === 'once') return appends(operation.operation);
+  return operation.type === 'batch' ? operation.writes.some(isAppend) : isAppend(operation);
+}
+
+const isAppend = ({ type }: Operation | TransactionWrite): boolean =>
+  type === 'append' || type === 'append-many';
 
 export function lockOf(operation: Operation): string | null {
   return read(operationRow(operation).lock, operation);

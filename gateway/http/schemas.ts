@@ -92,6 +92,13 @@ export const Switch = z.preprocess((text) => {
   return /^(0|false|no)$/i.test(String(text)) ? false : text;
 }, Flag);
 
+const INSTANT_FORM = 'a time with its zone, such as 2027-01-31T14:05:00Z; write + as %2B';
+/** A time in RFC 3339, as milliseconds since 1970. Records have whole milliseconds, so rounding up changes no result. */
+export const Instant = z.iso
+  .datetime({ offset: true, error: INSTANT_FORM })
+  .meta({ examples: ['2027-01-31T14:05:00Z'] })
+  .transform((text) => Date.parse(text) + (/\.\d{3}\d*[1-9]/.test(text) ? 1 : 0));
+
 const timeSpan = (units: string, form: string, parse: (text: string) => number | null) =>
   stringMatching(new RegExp(`^[0-9]{1,16}(\\.[0-9]{1,6})?(${units})$`), form)
     .meta({ examples: ['10s'] })
@@ -198,6 +205,7 @@ const guard = text.nullable();
 export const CreatedLog = namedObject('CreatedLog', { log: text, guard });
 export const DeletedLog = namedObject('DeletedLog', { log: text, before: int64.optional() });
 export const Appended = namedObject('Appended', { log: text, offset: int64 });
+const time = text.meta({ format: 'date-time' }).optional();
 export const Log = namedObject('Log', {
   log: text,
   guard,
@@ -205,10 +213,15 @@ export const Log = namedObject('Log', {
   count: int64.describe('The offset of the next record.'),
   bytes: int64,
   keep: namedObject('Retention', { bytes: int64.optional(), ageMs: int64.optional() }).optional(),
+  firstTime: time.describe('The time of the oldest retained record, if it has one.'),
+  lastTime: time.describe('The time of the last record, if it has one.'),
 });
 export const LogEntry = namedObject('LogRecord', {
   log: text,
   offset: int64,
+  time: time.describe(
+    'When it was appended, by the leader’s clock. Absent if that was before cluster version 6.',
+  ),
   data: text,
   encoding: text.optional().describe('`base64` if the record is not UTF-8.'),
 });

@@ -6,7 +6,7 @@ import { recordJson, recordLine } from '../../host/io/record-text.ts';
 import { jsonArray, jsonLine, mapAsync } from '../http/collections.ts';
 import type { Outcome, Stream } from '../http/messages.ts';
 import { badRequest, refused } from '../http/problem.ts';
-import { decimal, LogEntry, NonNegativeInteger, RecordEventId, Switch } from '../http/schemas.ts';
+import { decimal, Instant, LogEntry, NonNegativeInteger, RecordEventId, Switch } from '../http/schemas.ts';
 import type { StreamWriter } from '../http/stream-writer.ts';
 import type { Call } from '../routing/call.ts';
 import { contentTypeOf } from '../routing/negotiation.ts';
@@ -22,6 +22,12 @@ const LAST = inQuery(
   'last',
   decimal(NonNegativeInteger),
   'Begin this many records before the end; 0: only new ones.',
+);
+const SINCE = inQuery('since', Instant, 'Only the records with at least this time. Needs cluster version 6.');
+const UNTIL = inQuery(
+  'until',
+  Instant,
+  'Only the records before this time. A read that follows the log ends once the gateway’s clock has passed it, for events with the event `end`.',
 );
 const LAST_EVENT_ID = lastEventId(RecordEventId);
 const LIMIT = inQuery('limit', decimal(NonNegativeInteger), 'At most this many records.');
@@ -45,7 +51,9 @@ const ARRAY: Form = {
   losesTies: true,
 };
 
-const entryOf = ({ log, offset, data }: LogRecord) => recordJson(log, offset, data);
+const entryOf = ({ log, offset, data, time }: LogRecord) => recordJson(log, offset, data, time);
+
+const periodOf = (call: Call) => ({ since: call.get(SINCE), until: call.get(UNTIL) });
 
 /**
  * A cursor has the form `OFFSET@IDENTITY`: the offset of the next record, and the identity of the log. An event id has
@@ -69,8 +77,11 @@ interface ReadStart {
   readonly first: readonly LogRecord[];
   /** The position after `first`. */
   readonly cursor: string;
-  /** The number of records that followed `first` when it was read. */
+  /** The number of records that followed `first` when it was read, and the log's end then. */
   readonly remaining: number;
+  readonly count: number;
+  /** The number of records that a read by time has skipped, although they may be in its period. */
+  readonly untimed: number | undefined;
 }
 
 /** Returns the position after `Last-Event-ID`, or undefined if the request has none. */
@@ -88,37 +99,44 @@ async function startOf(call: Call): Promise<ReadStart> {
   const last = resumed === undefined ? call.get(LAST) : undefined;
   const from = resumed?.from ?? call.get(FROM);
   const limit = Math.min(1, call.get(LIMIT) ?? 1);
-  const { records, cursor, next, count } = await call.client.read(log, { from, last, limit, stale });
+  const options = { from, last, limit, stale, ...periodOf(call) };
+  const { records, cursor, next, count, untimed } = await call.client.read(log, options);
   // The client has seen a record that this log does not have. Waiting for that offset would skip the records before it.
   if (resumed !== undefined && resumed.offset > count && !stale) {
     const detail = `Cannot resume log "${log}" at ${resumed.offset}: it has ${count} records, so it is another log`;
     throw refused(CODES.notFound, 'no-such-log', detail);
   }
-  return { first: records, cursor, remaining: Math.max(0, count - next) };
+  return { first: records, cursor, remaining: Math.max(0, count - next), count, untimed };
 }
 
-/** Yields all records after a cursor, including future ones. */
-function followLog(
-  { client, parts }: Call,
-  log: string,
-  cursor: string,
-  signal: AbortSignal,
-): AsyncIterable<LogRecord> {
-  async function* tail(start: string, stopSignal: AbortSignal): AsyncGenerator<LogRecord> {
+/** Yields the records after a cursor, including future ones. It may include some before `since`. */
+function followLog(call: Call, log: string, cursor: string, signal: AbortSignal): AsyncIterable<LogRecord> {
+  const { client, parts } = call;
+  async function* tail(start: string, stopSignal: AbortSignal, period = {}): AsyncGenerator<LogRecord> {
     for (let from = start; ; ) {
       const records = (): AsyncGenerator<LogRecord, void> =>
-        client.tail(log, { from, follow: true, signal: stopSignal, onOutage: () => {} });
+        client.tail(log, {
+          from,
+          ...period,
+          follow: true,
+          signal: stopSignal,
+          onOutage() {},
+          onUntimed() {},
+        });
       try {
         for await (const record of records()) {
           yield record;
           from = record.cursor;
         }
+        return;
       } catch (error) {
         if (!(error instanceof UnavailableError)) throw error;
         await retryDuringOutage(parts.clock, stopSignal, () => client.read(log, { from, limit: 0 }));
       }
     }
   }
+  // The feed has no end.
+  if (call.get(UNTIL) !== undefined) return tail(cursor, signal, periodOf(call));
   const identity = identityOf(cursor);
   const feed = parts.feeds.getOrCreate<LogRecord>(`log ${log}${identity}`, {
     position: ({ offset }) => offset,
@@ -128,7 +146,7 @@ function followLog(
       yield* tail(`${count}${identity}`, feedSignal);
     },
   });
-  return feed.follow((after) => tail(after?.cursor ?? cursor, signal), signal);
+  return feed.follow((after) => tail(after?.cursor ?? cursor, signal, periodOf(call)), signal);
 }
 
 async function* recordsOf(
@@ -138,18 +156,29 @@ async function* recordsOf(
   signal: AbortSignal,
 ): AsyncGenerator<LogRecord> {
   const log = call.required(LOG);
-  const { first, cursor, remaining } = start;
+  const { first, cursor, remaining, count } = start;
+  const period = periodOf(call);
   const limit = (call.get(LIMIT) ?? Number.POSITIVE_INFINITY) - first.length;
   let remainingCount = follow ? limit : Math.min(limit, remaining);
   yield* first;
   if (remainingCount === 0) return;
   const records = follow
     ? followLog(call, log, cursor, signal)
-    : call.client.tail(log, { from: cursor, limit: remainingCount, signal, stale: call.get(STALE) });
+    : call.client.tail(log, {
+        from: cursor,
+        ...period,
+        limit: remainingCount,
+        signal,
+        stale: call.get(STALE),
+      });
   for await (const record of records) {
+    if (!follow && record.offset >= count) return;
+    if (period.since !== undefined && (record.time?.getTime() ?? Number.NEGATIVE_INFINITY) < period.since)
+      continue;
     yield record;
     if (--remainingCount === 0) return;
   }
+  if (period.since !== undefined || period.until !== undefined) return;
   throw new RefusedError(`Cannot read "${log}": it ended early`, CODES.unavailable, 'none');
 }
 
@@ -171,7 +200,11 @@ async function readEvents(call: Call): Promise<Stream> {
     // Without an id, a client that reconnects before its first record would count `last` from a later end.
     const isRelative = call.get(LAST) !== undefined && resumePosition(call) === undefined;
     if (isRelative && start.first.length === 0) await writer.write(eventText({ id: idBefore(start.cursor) }));
+    if (start.untimed !== undefined)
+      await writer.write(eventText({ name: 'untimed', data: { count: start.untimed } }));
     await send(call, EVENTS, start, writer);
+    // An EventSource reconnects when a stream ends, unless its program closes it.
+    if (call.get(UNTIL) !== undefined) await writer.write(eventText({ name: 'end', data: {} }));
   });
 }
 
@@ -180,12 +213,18 @@ async function read(call: Call): Promise<Outcome> {
   const follow = call.get(FOLLOW) === true;
   if (call.get(FROM) !== undefined && call.get(LAST) !== undefined)
     throw badRequest('Give from or last, not both');
+  if (call.get(LAST) !== undefined && (call.get(SINCE) ?? call.get(UNTIL)) !== undefined)
+    throw badRequest('Give last or a period with since and until, not both');
   if (form === ARRAY && follow)
     throw badRequest('A JSON array has an end; follow a log with as=jsonl or as=events');
   if (form === EVENTS) return readEvents(call);
   const start = await startOf(call);
   const after = `${(start.first[0]?.offset ?? Number.parseInt(start.cursor, 10)) - 1}${identityOf(start.cursor)}`;
-  const headers = { 'content-type': contentTypeOf(form), 'bramble-after': after };
+  const headers = {
+    'content-type': contentTypeOf(form),
+    'bramble-after': after,
+    ...(start.untimed !== undefined && { 'bramble-untimed': String(start.untimed) }),
+  };
   if (follow) return { headers, stream: (writer) => send(call, form, start, writer) };
   const records = () => recordsOf(call, start, false, call.request.signal);
   const encode = ENCODERS.get(form);
@@ -204,7 +243,7 @@ export const LOG_READ_ROUTES: readonly Route[] = [
     details:
       'Starts at the oldest retained record by default. The id of an event is the record’s offset, `@` and the identity of the log. An offset alone also works as `Last-Event-ID`, which overrides `from` and `last`.',
     right: 'read',
-    parameters: [LOG, FROM, LAST, LIMIT, FOLLOW, LAST_EVENT_ID, STALE],
+    parameters: [LOG, FROM, LAST, SINCE, UNTIL, LIMIT, FOLLOW, LAST_EVENT_ID, STALE],
     forms: [TEXT, BYTES, LINES, EVENTS, ARRAY],
     responses: {
       200: {
@@ -212,6 +251,8 @@ export const LOG_READ_ROUTES: readonly Route[] = [
         headers: {
           'Bramble-After':
             'The `Last-Event-ID` with which events begin at the same record. Not sent with events.',
+          'Bramble-Untimed':
+            'The number of records that a read by time has skipped although they may be in its period, because they have no time. Absent if there are none. Events begin with the event `untimed` instead, whose data is `{"count":N}`.',
         },
       },
     },

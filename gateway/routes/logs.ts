@@ -48,17 +48,19 @@ const BEFORE = inQuery('before', decimal(NonNegativeInteger), 'Delete only the r
 const Logs = z.array(Log);
 
 async function list(call: Call): Promise<Reply> {
-  const logs = await call.client.logs.list({ stale: call.get(STALE) });
+  const logs = await call.client.logs.list({ stale: call.get(STALE), times: true });
   const visible = logs.filter(({ name }) => isInScope(call.principal, name));
   return json(
     Logs,
-    visible.map(({ name, guard, start, count, bytes, keep }) => ({
+    visible.map(({ name, guard, start, count, bytes, keep, firstTime, lastTime }) => ({
       log: name,
       guard,
       start,
       count,
       bytes,
       keep,
+      firstTime: firstTime?.toISOString(),
+      lastTime: lastTime?.toISOString(),
     })),
   );
 }

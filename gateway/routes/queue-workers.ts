@@ -202,7 +202,7 @@ async function claim(call: Call): Promise<Reply> {
     state: 'claimed',
     claim: outcome.claim,
     attempt,
-    record: recordJson(record.log, record.offset, record.data),
+    record: recordJson(record.log, record.offset, record.data, record.time),
     recordId: idBefore(record.cursor),
     ...events,
   });

@@ -1,7 +1,7 @@
 /** Creates a client from a command's flags, and closes it however the command ends. */
 
 import { UnreachableError } from '../../core/base/errors.ts';
-import { FULL_TABLE_CODE, type Logger } from '../../core/base/ports.ts';
+import { FULL_TABLE_CODE, type Logger, UNTIMED_CODE } from '../../core/base/ports.ts';
 import { type OutageWait, outlastOutage } from '../../core/client/request/retry.ts';
 import type { Client } from '../../core/index.ts';
 import { nodeClock } from '../../core/node/clock.ts';
@@ -150,11 +150,12 @@ export async function openClient(context: Context, name: string): Promise<Client
   if (timeoutMs < 1) throw invalidValueError(context, 'timeout', '--timeout must be at least 1ms');
   const servers = readServers(context);
   const security = readSecurity(context);
-  // Show only the warnings logged while connecting. Later problems surface as errors, except for a full table.
+  // Show only the warnings logged while connecting. Later problems surface as errors, except for these two.
   let isConnected = false;
   const logger: Logger = {
     log(_level, message, fields) {
-      if (!isConnected || fields?.code === FULL_TABLE_CODE) context.output.message(message);
+      if (!isConnected || fields?.code === FULL_TABLE_CODE || fields?.code === UNTIMED_CODE)
+        context.output.message(message);
     },
   };
   // Imported lazily, so that commands without a client start faster.

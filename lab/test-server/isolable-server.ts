@@ -13,7 +13,13 @@ import { createEndpoint } from '../../core/transport/endpoint.ts';
 import type { Address, DatagramSocket } from '../../core/transport/interface.ts';
 import { openUdpSocket } from '../../core/transport/udp.ts';
 
-const PORTS = { clock: nodeClock, entropy: nodeEntropy, crypto: nodeCrypto, logger: SILENT_LOGGER };
+const PORTS = {
+  clock: nodeClock,
+  wallClock: Date.now,
+  entropy: nodeEntropy,
+  crypto: nodeCrypto,
+  logger: SILENT_LOGGER,
+};
 const FREE_PORT = { host: '127.0.0.1', port: 0 };
 /** The default of `bramble server --files`, so that a test finds the same logs as in a new cluster. */
 const FILES = 100;

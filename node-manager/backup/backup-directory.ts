@@ -12,6 +12,7 @@ import { assert } from '../../core/base/assert.ts';
 import type { ByteSource } from '../../core/base/byte-streams.ts';
 import { FILE_CHUNK_BYTES, LOGS_MAX } from '../../core/base/limits.ts';
 import { SILENT_LOGGER } from '../../core/base/ports.ts';
+import { type TimedRecord, timedRecords } from '../../core/base/record-page.ts';
 import { atOnce } from '../../core/base/steps.ts';
 import { type Configuration, encodeConfiguration } from '../../core/raft/configuration.ts';
 import type { LogEntry } from '../../core/raft/types.ts';
@@ -39,7 +40,7 @@ export interface StoppedServer {
   /** The state after the last entry of the server's log. */
   readonly payload: SnapshotHead & { readonly machine: ByteSource };
   /** The records of the payload's logs, in log order. */
-  records(): AsyncGenerator<Uint8Array>;
+  records(): AsyncGenerator<TimedRecord>;
   close(): Promise<void>;
 }
 
@@ -157,14 +158,14 @@ export async function* readAllRecords(
   logs: readonly LogInfo[],
   contents: Contents,
   walRecords: WalRecords,
-): AsyncGenerator<Uint8Array> {
+): AsyncGenerator<TimedRecord> {
   const storedLogs = new Map(contents.records.logs.map((log) => [log.id, log]));
   for (const { id, start, count } of logs) {
     const storedCount = count - walRecords.count(id);
     const log = storedLogs.get(id);
     for (let from = start; log !== undefined && from < storedCount; ) {
       const range = { from, to: Math.min(storedCount, from + PAGE_RECORDS_MAX), bytesMax: FILE_CHUNK_BYTES };
-      const records = await readLog(contents.handles, log, range);
+      const records = timedRecords(await readLog(contents.handles, log, range));
       yield* records;
       from += records.length;
     }

@@ -6,6 +6,9 @@
  *   for each log of the manifest, in its order, for each record: block
  *   block of 0 bytes: the end
  *   block := length u32 | bytes | CRC-32C of the bytes u32
+ *   the block of a record with a time := 2^31 + length u32 | time u48 | bytes | CRC-32C of the time and the bytes u32
+ *
+ * Only the backup of a cluster at version 6 or above has records with a time.
  *
  * The file is created atomically: written under a temporary name, synced, then renamed. A truncated file lacks the
  * final empty block.
@@ -21,6 +24,7 @@ import { buffer as readAll } from 'node:stream/consumers';
 import { StreamReader } from '../../core/base/byte-streams.ts';
 import { Reader, Writer } from '../../core/base/bytes.ts';
 import { crc32c } from '../../core/base/crc32c.ts';
+import type { TimedRecord } from '../../core/base/record-page.ts';
 import type { Steps } from '../../core/base/steps.ts';
 import { commitDraft, removeFile } from '../../core/node/durable-files.ts';
 import { writeAll } from '../../core/storage/fs/descriptors.ts';
@@ -32,6 +36,8 @@ const CHUNK_BYTES = 1_048_576;
 const BLOCK_OVERHEAD_BYTES = 8;
 /** Large enough for a state machine in which every table (keys, locks, sessions and so on) is at its size limit. */
 const BLOCK_BYTES_MAX = 1_073_741_824;
+const HAS_TIME = 0x8000_0000;
+const TIME_BYTES = 6;
 const TERMINATION_SIGNALS = ['SIGINT', 'SIGTERM', 'SIGHUP'] as const;
 
 /**
@@ -78,7 +84,7 @@ async function moveAside(path: string, draft: string): Promise<string | null> {
 export async function writeBackup(
   path: string,
   writeBlocks: (
-    block: (bytes: Uint8Array | SnapshotBytes) => Promise<void>,
+    block: (bytes: Uint8Array | SnapshotBytes, timeMs?: number) => Promise<void>,
     restart: () => Promise<void>,
   ) => Promise<void>,
 ): Promise<string | null> {
@@ -113,9 +119,8 @@ export async function writeBackup(
     // Batch small blocks, because one write per record would dominate the run time.
     const buffer = new Writer();
     const flush = (): Promise<void> => buffer.lend(append);
-    const block = async (bytes: Uint8Array | SnapshotBytes): Promise<void> => {
-      buffer.u32(bytes.length);
-      let checksum = 0;
+    const block = async (bytes: Uint8Array | SnapshotBytes, timeMs?: number): Promise<void> => {
+      let checksum = writeBlockHead(buffer, bytes.length, timeMs);
       // The state may fill much of the memory, so copy it one chunk at a time.
       for (let offset = 0; offset < bytes.length; offset += CHUNK_BYTES) {
         const end = offset + CHUNK_BYTES;
@@ -151,6 +156,17 @@ export async function writeBackup(
     for (const signal of TERMINATION_SIGNALS) process.off(signal, onSignal);
     await file.close();
   }
+}
+
+const timeBytes = Buffer.alloc(TIME_BYTES);
+
+/** Returns the checksum so far. */
+function writeBlockHead(buffer: Writer, length: number, timeMs: number | undefined): number {
+  buffer.u32(timeMs === undefined ? length : HAS_TIME + length);
+  if (timeMs === undefined) return 0;
+  timeBytes.writeUIntLE(timeMs, 0, TIME_BYTES);
+  buffer.raw(timeBytes);
+  return crc32c(timeBytes);
 }
 
 /** Reads the blocks of a backup sequentially. */
@@ -210,16 +226,25 @@ export class BackupReader {
     return bytesRead;
   }
 
-  /** Returns the next block. An empty block marks the end of the file. */
+  /** Returns the bytes of the next block. An empty block marks the end of the file. */
   async block(): Promise<Uint8Array> {
-    const bytes = await this.#readExactly(await this.#readLength());
+    return (await this.record()).data;
+  }
+
+  /** Returns the next block with its time. */
+  async record(): Promise<TimedRecord> {
+    const { size, hasTime } = await this.#readHead();
+    const bytes = await this.#readExactly(hasTime ? TIME_BYTES + size : size);
     await this.#verify(crc32c(bytes));
-    return bytes;
+    if (!hasTime) return { data: bytes, timeMs: undefined };
+    const reader = new Reader(bytes);
+    return { timeMs: reader.u32() + reader.u16() * 0x1_0000_0000, data: bytes.subarray(TIME_BYTES) };
   }
 
   /** Decodes the next block while it is read, since the state does not fit in memory beside its encoding. */
   async decodeBlock<T>(decode: (input: StreamReader) => Steps<T>): Promise<T> {
-    const size = await this.#readLength();
+    const { size, hasTime } = await this.#readHead();
+    if (hasTime) throw this.#corruptionError('a block length is corrupt');
     const input = new StreamReader(size);
     const steps = decode(input);
     let step: IteratorResult<void, T> | undefined;
@@ -242,10 +267,11 @@ export class BackupReader {
     throw new CommandError(`Cannot decode the state: ${problem ?? 'it is empty'}`, EXIT.refused);
   }
 
-  async #readLength(): Promise<number> {
-    const size = new Reader(await this.#readExactly(BLOCK_OVERHEAD_BYTES / 2)).u32();
+  async #readHead(): Promise<{ readonly size: number; readonly hasTime: boolean }> {
+    const head = new Reader(await this.#readExactly(BLOCK_OVERHEAD_BYTES / 2)).u32();
+    const size = head % HAS_TIME;
     if (size > BLOCK_BYTES_MAX) throw this.#corruptionError('a block length is corrupt');
-    return size;
+    return { size, hasTime: head >= HAS_TIME };
   }
 
   async #verify(checksum: number): Promise<void> {

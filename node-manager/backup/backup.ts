@@ -3,6 +3,7 @@
 import type { Reason } from '../../core/base/codes.ts';
 import { crc32c } from '../../core/base/crc32c.ts';
 import { RefusedError } from '../../core/base/errors.ts';
+import type { TimedRecord } from '../../core/base/record-page.ts';
 import { retry } from '../../core/client/request/retry.ts';
 import type { Client } from '../../core/index.ts';
 import type { LogInfo } from '../../core/state-machine/commands.ts';
@@ -50,9 +51,9 @@ export async function backUp(context: Context): Promise<number> {
     const aside = await writeBackup(path, async (write, restart) => {
       const copy = async (): Promise<void> => {
         const countBytes = progressCounter(output, 'Copied');
-        const writeBlock = (bytes: Uint8Array): Promise<void> => {
+        const writeBlock: WriteBlock = (bytes, timeMs) => {
           countBytes(bytes);
-          return write(bytes);
+          return write(bytes, timeMs);
         };
         const state = await client.state();
         const payload = readPayload(state);
@@ -83,9 +84,9 @@ async function backUpStopped({ folder, settings, output }: Context, path: string
     const aside = await writeBackup(path, async (writeBlock) => {
       const countBytes = progressCounter(output, 'Copied');
       await writeBlock(new SnapshotBytes(server.payload));
-      for await (const record of server.records()) {
-        countBytes(record);
-        await writeBlock(record);
+      for await (const { data, timeMs } of server.records()) {
+        countBytes(data);
+        await writeBlock(data, timeMs);
         records += 1;
       }
     });
@@ -156,14 +157,14 @@ export async function retryUntilComplete(
  * A trimmed log's chain cannot be verified from its start, so its id is compared instead.
  */
 export async function copyLogs(
-  client: Pick<Client, 'read' | 'recordsOf' | 'logs'>,
+  client: Pick<Client, 'read' | 'timedRecordsOf' | 'logs'>,
   { index, logs }: Pick<SnapshotPayload, 'index' | 'logs'>,
-  writeBlock: (bytes: Uint8Array) => Promise<void>,
+  writeBlock: WriteBlock,
 ): Promise<number> {
   let isPinned = true;
   const read: ReadPage = async ({ id, name, count }, from) => {
     try {
-      if (isPinned) return await client.recordsOf(index, { id, from });
+      if (isPinned) return await client.timedRecordsOf(index, { id, from });
     } catch (error) {
       // A new leader has not pinned the records.
       if (!(error instanceof RefusedError && error.reason === 'history-trimmed')) throw error;
@@ -173,7 +174,7 @@ export async function copyLogs(
       from,
       limit: Math.min(READ_PAGE_RECORDS_MAX, count - from),
     });
-    return records.map(({ data }) => data);
+    return records.map(({ data, time }) => ({ data, timeMs: time?.getTime() }));
   };
   let records = 0;
   for (const log of logs) records += await copyLog(read, log, writeBlock);
@@ -185,13 +186,10 @@ export async function copyLogs(
   return records;
 }
 
-type ReadPage = (log: LogInfo, from: number) => Promise<readonly Uint8Array[]>;
+type ReadPage = (log: LogInfo, from: number) => Promise<readonly TimedRecord[]>;
+type WriteBlock = (bytes: Uint8Array, timeMs?: number) => Promise<void>;
 
-async function copyLog(
-  read: ReadPage,
-  log: LogInfo,
-  writeBlock: (bytes: Uint8Array) => Promise<void>,
-): Promise<number> {
+async function copyLog(read: ReadPage, log: LogInfo, writeBlock: WriteBlock): Promise<number> {
   const { name, start, count } = log;
   let chainChecksum = 0;
   let nextPage = start < count ? read(log, start) : null;
@@ -202,9 +200,9 @@ async function copyLog(
     // The next page travels while this one is written. Its failure is handled when it is awaited.
     nextPage = from < count ? read(log, from) : null;
     nextPage?.catch(() => {});
-    for (const data of records) {
+    for (const { data, timeMs } of records) {
       chainChecksum = crc32c(data, chainChecksum);
-      await writeBlock(data);
+      await writeBlock(data, timeMs);
     }
   }
   if (start === 0 && chainChecksum !== log.chain) throw logReplacedError(name);

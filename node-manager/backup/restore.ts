@@ -8,8 +8,9 @@ import { hex } from '../../core/base/bytes.ts';
 import { CLUSTER_VERSION_MIN } from '../../core/base/cluster-version.ts';
 import { crc32c } from '../../core/base/crc32c.ts';
 import { DamageError } from '../../core/base/errors.ts';
-import { SPACE_CHECK_MS } from '../../core/base/limits.ts';
+import { RECORD_TIME_MS_MAX, SPACE_CHECK_MS } from '../../core/base/limits.ts';
 import { escapeControls } from '../../core/base/printable.ts';
+import type { TimedRecord } from '../../core/base/record-page.ts';
 import { atOnce, type Steps } from '../../core/base/steps.ts';
 import { nodeClock } from '../../core/node/clock.ts';
 import { nodeEntropy } from '../../core/node/crypto.ts';
@@ -19,6 +20,7 @@ import { createLogger } from '../../core/node/logger.ts';
 import { decodeConfiguration, encodeConfiguration } from '../../core/raft/configuration.ts';
 import type { LogInfo } from '../../core/state-machine/commands.ts';
 import type { MachineImage } from '../../core/state-machine/image.ts';
+import { RecordTimes } from '../../core/state-machine/record-times.ts';
 import { highestIssued, restoredImage } from '../../core/state-machine/restore.ts';
 import { isName } from '../../core/state-machine/validate.ts';
 import { DirectoryInUseError } from '../../core/storage/directory/directory-lock.ts';
@@ -51,6 +53,9 @@ const PACKAGED_UNIT = '/usr/lib/systemd/system/bramble.service';
 const KEY_FILE = 'cluster.key';
 
 const KEY_HINT = `Copy the cluster’s existing key to ${KEY_FILE} first, so that clients keep their keys. Only if it is lost, run \`bramble key new ${KEY_FILE}\` and derive new client keys.`;
+
+const NO_TIMES_WARNING =
+  'Warning: the program that wrote this backup did not copy the times of the records, so the restored records have none.';
 
 interface RestoreTarget extends ReturnType<typeof readIdentity> {
   /** The backup file. */
@@ -114,22 +119,24 @@ export async function restoreInto(
     const logs: LogInfo[] = [];
     const countBytes = progressCounter(output, 'Restored');
     let stagedBytes = 0;
-    const readRecord = async (): Promise<Uint8Array> => {
+    const readRecord = async (): Promise<TimedRecord> => {
       if (stagedBytes > STAGED_BYTES_MAX) {
         await storage.filesWritten();
         stagedBytes = 0;
       }
-      const data = await file.block();
-      stagedBytes += data.length + RECORD_OVERHEAD_BYTES;
-      countBytes(data);
-      return data;
+      const record = await file.record();
+      stagedBytes += record.data.length + RECORD_OVERHEAD_BYTES;
+      countBytes(record.data);
+      return record;
     };
-    for (const log of image.logs) logs.push(await restoreLog(storage, log, readRecord));
+    const times = new RecordTimes();
+    for (const log of image.logs) logs.push(await restoreLog({ storage, times }, log, readRecord));
     if ((await file.block()).length > 0)
       throw new CommandError('The backup file has more records than its manifest lists', EXIT.refused);
-    const machine = atOnce(atOnce(captureMachine({ ...image, logs })));
+    const machine = atOnce(atOnce(captureMachine({ ...image, logs, recordTimes: times.image() })));
     await writeSnapshot(storage, { ...payload, configuration, machine, logs });
     isComplete = true;
+    if (lacksTimes(image, times)) output.message(NO_TIMES_WARNING);
     const { clusterId = '', members = [] } = oldConfiguration.ok ? oldConfiguration.value : {};
     const others = members.flatMap((each) =>
       each.address === address ? [] : { id: each.node, address: each.address },
@@ -199,14 +206,22 @@ function checkLogNames({ logs }: SnapshotHead): void {
   );
 }
 
+/** Whether a retained record had a time in the cluster, but has none in the backup. */
+function lacksTimes({ logs, recordTimes }: MachineImage, restored: RecordTimes): boolean {
+  const timedLogs = new Set(recordTimes.map(({ log }) => log));
+  return logs.some(
+    ({ name, start, count }) => start < count && timedLogs.has(name) && restored.lastMs(name) === undefined,
+  );
+}
+
 /**
- * Writes the records of one log, and returns its updated metadata. For records trimmed before the backup, only the
- * count is known.
+ * Writes the records of one log, indexes their times, and returns its updated metadata. For records trimmed before the
+ * backup, only the count is known.
  */
 async function restoreLog(
-  storage: Storage,
+  { storage, times }: { readonly storage: Storage; readonly times: RecordTimes },
   log: LogInfo,
-  readRecord: () => Promise<Uint8Array>,
+  readRecord: () => Promise<TimedRecord>,
 ): Promise<LogInfo> {
   const { id, name, start, count } = log;
   // A trimmed log's checksum chain restarts, because the trimmed records are unavailable. Their sizes are also unknown,
@@ -215,10 +230,13 @@ async function restoreLog(
   let bytes = start;
   storage.stage([{ type: 'begin', id, name, start, bytes, chain }]);
   for (let ordinal = start; ordinal < count; ordinal++) {
-    const data = await readRecord();
+    const { data, timeMs } = await readRecord();
+    if (timeMs === undefined ? times.lastMs(name) !== undefined : timeMs > RECORD_TIME_MS_MAX)
+      throw new CommandError(`The backup's record ${ordinal} of log ${name} has no valid time`, EXIT.refused);
+    if (timeMs !== undefined) times.recordAppend(name, ordinal, timeMs);
     chain = crc32c(data, chain);
     bytes += data.length;
-    storage.stage([{ type: 'record', id, data }]);
+    storage.stage([{ type: 'record', id, data, timeMs }]);
   }
   if (start === 0 && (chain !== log.chain || bytes !== log.bytes)) {
     throw new CommandError(`The backup's records of log ${name} do not match its manifest`, EXIT.refused);

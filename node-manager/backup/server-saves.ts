@@ -54,7 +54,7 @@ async function openSave(directory: string, name: string): Promise<OpenSave> {
       async *tail(_, { from }) {
         if (log === null || from < log.start) return;
         let offset = from;
-        for await (const data of readAllRecords([{ ...log, start: from }], contents, walRecords))
+        for await (const { data } of readAllRecords([{ ...log, start: from }], contents, walRecords))
           yield { offset: offset++, data };
       },
     };

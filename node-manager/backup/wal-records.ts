@@ -6,6 +6,7 @@
 import { randomUUID } from 'node:crypto';
 import { Reader, Writer } from '../../core/base/bytes.ts';
 import { RECORD_BYTES_MAX } from '../../core/base/limits.ts';
+import type { TimedRecord } from '../../core/base/record-page.ts';
 import type { FileEffect } from '../../core/state-machine/commands.ts';
 import type { OpenFile } from '../../core/storage/fs/file-system.ts';
 import { realFileSystem } from '../../core/storage/fs/real-file-system.ts';
@@ -40,8 +41,10 @@ export class WalRecords {
     this.#tails.set(effect.id, tail);
     tail.count += 1;
     tail.buffer ??= new Writer();
-    tail.buffer.bytes(effect.data);
-    this.#bufferedBytes += effect.data.length + 1;
+    const sizeBefore = tail.buffer.size;
+    // 0 stands for a record without a time.
+    tail.buffer.bytes(effect.data).varint((effect.timeMs ?? -1) + 1);
+    this.#bufferedBytes += tail.buffer.size - sizeBefore;
   }
 
   async spillIfDue(): Promise<void> {
@@ -67,7 +70,7 @@ export class WalRecords {
     return this.#tails.get(id)?.count ?? 0;
   }
 
-  async *read(id: number): AsyncGenerator<Uint8Array> {
+  async *read(id: number): AsyncGenerator<TimedRecord> {
     const tail = this.#tails.get(id);
     for (const { at, size } of tail?.extents ?? []) {
       const bytes = new Uint8Array(size);
@@ -84,6 +87,9 @@ export class WalRecords {
   }
 }
 
-function* recordsIn(bytes: Uint8Array): Generator<Uint8Array> {
-  for (const reader = new Reader(bytes); reader.remaining > 0; ) yield reader.bytes(RECORD_BYTES_MAX);
+function* recordsIn(bytes: Uint8Array): Generator<TimedRecord> {
+  for (const reader = new Reader(bytes); reader.remaining > 0; ) {
+    const [data, time] = [reader.bytes(RECORD_BYTES_MAX), reader.varint()];
+    yield { data, timeMs: time === 0 ? undefined : time - 1 };
+  }
 }

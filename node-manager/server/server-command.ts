@@ -45,7 +45,7 @@ import { checkServer } from './self-check.ts';
 import type { ServerConfig } from './server-config.ts';
 import { listen, UdpNetwork } from './udp-network.ts';
 
-const NODE_PORTS = { clock: nodeClock, entropy: nodeEntropy, crypto: nodeCrypto };
+const NODE_PORTS = { clock: nodeClock, wallClock: Date.now, entropy: nodeEntropy, crypto: nodeCrypto };
 
 /** Runs the server until shutdown is requested or its disk fails. Resolves to the exit code. */
 export async function runServer(config: ServerConfig, context: Context): Promise<number> {

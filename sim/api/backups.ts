@@ -3,6 +3,7 @@
 import { hex, utf8Text } from '../../core/base/bytes.ts';
 import { crc32c } from '../../core/base/crc32c.ts';
 import { SILENT_LOGGER } from '../../core/base/ports.ts';
+import type { TimedRecord } from '../../core/base/record-page.ts';
 import type { Client } from '../../core/client/client.ts';
 import { decodeConfiguration, encodeConfiguration } from '../../core/raft/configuration.ts';
 import type { LogInfo } from '../../core/state-machine/commands.ts';
@@ -12,7 +13,7 @@ import { openStorage } from '../../core/storage/disk-storage.ts';
 import { decodeSnapshotPayload } from '../../core/wire/peer-codec.ts';
 import { decodeMachine, encodeMachine } from '../../core/wire/snapshot-codec.ts';
 import { mount } from '../world/mounted.ts';
-import { DATA, type ServerProcess } from '../world/server-process.ts';
+import { DATA, EPOCH_MS, type ServerProcess } from '../world/server-process.ts';
 import { mismatch, NEVER } from './history.ts';
 import { latestStart, Model } from './model.ts';
 import { entriesDiffer, modelEntries } from './operations/reads.ts';
@@ -20,16 +21,13 @@ import { recordExpiry } from './operations/writes.ts';
 import type { User } from './user.ts';
 import type { Workload } from './workload.ts';
 
-/** The simulated wall-clock time at the start of a run, in microseconds. */
-const EPOCH_US = 1_800_000_000_000_000;
-
 export interface Backup {
   readonly index: number;
   readonly term: number;
   readonly version: number;
   readonly image: MachineImage;
   /** For each log in `image.logs`, its records from the log's start offset on. */
-  readonly records: readonly (readonly Uint8Array[])[];
+  readonly records: readonly (readonly TimedRecord[])[];
 }
 
 export async function downloadBackup(client: Client): Promise<Backup> {
@@ -41,15 +39,21 @@ export async function downloadBackup(client: Client): Promise<Backup> {
     decodeConfiguration(payload.value.configuration),
   ];
   if (!image.ok || !configuration.ok) throw new Error('the state in a backup cannot be read');
-  const records: Uint8Array[][] = [];
+  const records: TimedRecord[][] = [];
   for (const { id, name, start, count } of logs) {
-    const logRecords: Uint8Array[] = [];
+    const logRecords: TimedRecord[] = [];
     while (start + logRecords.length < count) {
-      const page = await client.recordsOf(index, { id, from: start + logRecords.length });
+      const page = await client.timedRecordsOf(index, { id, from: start + logRecords.length });
       if (page.length === 0) throw new Error(`a backup lacks records of log ${name}`);
       logRecords.push(...page);
     }
     records.push(logRecords);
+    const [last] = start < count ? await client.recordsOf(index, { id, from: count - 1 }) : [];
+    if (last?.length !== logRecords.at(-1)?.data.length)
+      throw new Error(`the last record of log ${name} differs`);
+    const lastMs = image.value.recordTimes.find(({ log }) => log === name)?.spans.at(-1)?.maxMs;
+    if (start < count && logRecords.at(-1)?.timeMs !== lastMs)
+      throw new Error(`a backup lacks times of log ${name}`);
   }
   return { index, term, version: configuration.value.version, image: image.value, records };
 }
@@ -83,7 +87,7 @@ export async function takeBackup(user: User): Promise<Backup | null> {
       const log = model.logs.get(name)!;
       if (count !== log.records.length || start < log.startMin || start > latestStart(log, call.toMs))
         return `log ${name} cannot have the offsets ${start} to ${count}`;
-      if (records[at]!.some((data, from) => utf8Text(data) !== log.records[start + from]?.text))
+      if (records[at]!.some(({ data }, from) => utf8Text(data) !== log.records[start + from]?.text))
         return `log ${name} has unexpected records`;
     }
     return null;
@@ -106,14 +110,14 @@ export async function restore(workload: Workload, backup: Backup): Promise<Model
     fileSystem,
     reserveBytes: 16_384,
   });
-  const image = restoredImage(backup.image, EPOCH_US + Math.floor(1_000 * runner.events.now));
+  const image = restoredImage(backup.image, 1_000 * EPOCH_MS + Math.floor(1_000 * runner.events.now));
   const logs = image.logs.map((log, at): LogInfo => {
     const { id, name, start } = log;
     let [bytes, chain] = [start, 0];
     storage.stage([{ type: 'begin', id, name, start, bytes, chain }]);
-    for (const data of records[at] ?? []) {
+    for (const { data, timeMs } of records[at] ?? []) {
       [bytes, chain] = [bytes + data.length, crc32c(data, chain)];
-      storage.stage([{ type: 'record', id, data }]);
+      storage.stage([{ type: 'record', id, data, timeMs }]);
     }
     return { ...log, bytes, chain };
   });
@@ -150,7 +154,10 @@ function restoredModel({ image, records }: Backup, restored: MachineImage): Mode
       model.keys.set(key, { value, revision, token: 0, ...expiry });
   }
   for (const [at, { name, guard, start }] of image.logs.entries()) {
-    const texts = [...Array<string>(start).fill(''), ...records[at]!.map((data) => utf8Text(data) as string)];
+    const texts = [
+      ...Array<string>(start).fill(''),
+      ...records[at]!.map(({ data }) => utf8Text(data) as string),
+    ];
     const keep = image.keeps.find(({ log }) => log === name)?.keep ?? {};
     const all = texts.map((text) => ({ text, atMs: Number.NEGATIVE_INFINITY }));
     model.logs.set(name, { guard, keep: {}, records: all, startMin: start, startMax: start });

@@ -3,6 +3,8 @@
  */
 
 import { CLIENT_BOOTS_MAX, RESERVE_BYTES_MAX } from '../../core/base/limits.ts';
+import { Prng } from '../../core/base/prng.ts';
+import { makeClockWrong } from '../checks/record-times.ts';
 import type { Observer, Runner } from '../runner.ts';
 import { DriftingClock } from '../world/clock.ts';
 import { type ClientPorts, SimulatedCluster, type SocketOptions } from '../world/cluster.ts';
@@ -42,6 +44,8 @@ export class Incarnation extends SimulatedCluster {
     this.#observer = runner.observer;
     this.#version = plan.version;
     this.clock = new DriftingClock(this.events, this.newLife('simulation'));
+    for (const [at, server] of this.servers.entries())
+      makeClockWrong(server, new Prng(runner.seed + at).fork());
     if (plan.upgrade !== 'done') for (const server of this.servers) server.versionMax = plan.version;
   }
 

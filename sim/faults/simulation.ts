@@ -8,6 +8,7 @@
 import { checkHistory, readHistory } from '../../checker/index.ts';
 import { SEGMENT_BYTES, SPACE_CHECK_MS } from '../../core/base/limits.ts';
 import type { Raft } from '../../core/raft/raft.ts';
+import type { Storage } from '../../core/storage/interface.ts';
 import type { Endpoint } from '../../core/transport/interface.ts';
 import { newClusterKey } from '../../core/wire/keys.ts';
 import { ClientGuarantees } from '../checks/client-guarantees.ts';
@@ -15,6 +16,7 @@ import { Invariants } from '../checks/invariants.ts';
 import { LeaderStability } from '../checks/leader-stability.ts';
 import { awaitConvergence, checkLiveness, createLogs, HEALING_MS_MAX } from '../checks/progress.ts';
 import { RecipeGuarantees } from '../checks/recipe-guarantees.ts';
+import { RecordTimes } from '../checks/record-times.ts';
 import { drawProfile } from '../clients/client-profile.ts';
 import { Recorder } from '../clients/recorder.ts';
 import { Semaphore } from '../clients/semaphore.ts';
@@ -76,6 +78,7 @@ export class Simulation {
   readonly #guarantees: ClientGuarantees;
   readonly #leaderStability: LeaderStability;
   readonly #recipes: RecipeGuarantees | null;
+  readonly #times: RecordTimes;
   readonly #recorder: Recorder;
   readonly #clients: ClientProcess[] = [];
   readonly #hasClockDrift: boolean;
@@ -95,6 +98,7 @@ export class Simulation {
     this.#invariants = new Invariants(fail);
     this.#guarantees = new ClientGuarantees(events, this.#invariants, fail);
     this.#leaderStability = new LeaderStability(fail);
+    this.#times = new RecordTimes(seed, fail);
     this.#scenarios = chooseScenarios(seed, options.scenarios ?? []);
     const hasRecipes = options.scenarios?.includes('recipes') === true && options.releasesOnly !== true;
     this.#recipes = hasRecipes ? new RecipeGuarantees(events, fail) : null;
@@ -120,14 +124,14 @@ export class Simulation {
         [1, 10],
       ] as const),
       drawClockRate: () => this.#drawClockRate(),
-      onRecovered: (server, storage) =>
-        watchDisk(server.node, storage, this.#invariants, () => this.#nemesis?.onSnapshotSave(server)),
+      onRecovered: (server, storage) => this.#watchStorage(server, storage),
       onEndpoint: (server, endpoint) => this.#watchEndpoint(server, endpoint),
       onOpened: (server, raft) => this.#watchRaft(server, raft),
       afterEvent: (server) => this.#checkServer(server),
     });
     for (const server of this.cluster.servers)
       server.disk.onSync = () => this.#nemesis?.onTrigger('write', server);
+    this.#times.makeClocksWrong(this.cluster.servers);
     this.#makeClients();
     this.#context = scenarioContext(this.#runner, this.cluster, this.#clients[0]!, snapshotAfterEntries);
     this.#extras = new Extras({
@@ -152,6 +156,11 @@ export class Simulation {
   /** Draws a clock rate within the drift that the service tolerates between two clocks. */
   #drawClockRate(): number {
     return this.#hasClockDrift ? 1 + (this.#runner.prng.fraction() - 0.5) * 0.005 : 1;
+  }
+
+  #watchStorage(server: ServerProcess, storage: Storage): void {
+    watchDisk(server.node, storage, this.#invariants, () => this.#nemesis?.onSnapshotSave(server));
+    this.#times.watchStorage(server.node, storage);
   }
 
   #watchEndpoint(server: ServerProcess, endpoint: Endpoint): void {
@@ -183,6 +192,7 @@ export class Simulation {
       areOthersCut,
     });
     this.#extras.watch(server.node, raft);
+    this.#times.watchProposals(server, raft);
   }
 
   #checkServer(server: ServerProcess): void {
@@ -340,7 +350,7 @@ export class Simulation {
     const unobserved = (): string | null => this.#extras.unobserved(machine);
     if (!(yield* this.#runner.advance(WATCH_DELAY_MS_MAX, () => unobserved() === null)))
       throw new RunAborted(`a watcher has still not observed ${unobserved()}`);
-    if (yield* runConvergedScenarios({ extra: this.#scenarios.extra, members }, this.#context))
-      yield* awaitConvergence(this.#context);
+    const isChanged = yield* runConvergedScenarios({ extra: this.#scenarios.extra, members }, this.#context);
+    yield* this.#times.check(isChanged ? yield* awaitConvergence(this.#context) : members, this.#context);
   }
 }

@@ -28,6 +28,8 @@ import { mount } from './mounted.ts';
 import type { Network } from './network.ts';
 
 export const DATA = '/data';
+/** The true wall-clock time at the start of a run. */
+export const EPOCH_MS = 1_800_000_000_000;
 /**
  * The number of client boot ids that a server remembers. It is enough for all concurrent clients, but low enough that
  * every run evicts some.
@@ -113,6 +115,9 @@ export class ServerProcess {
   diskId: string | null = null;
   /** Observes the messages that today's server receives. A change takes effect at the next start. */
   onMessage: ((message: Uint8Array) => void) | null = null;
+  /** How wrong the wall clock is at each reading, and its last reading. */
+  wallClockErrorMs = (): number => 0;
+  lastWallMs = 0;
   readonly #options: ServerProcessOptions;
   readonly #keys: KeyRing;
   #life: Life | null = null;
@@ -223,6 +228,7 @@ export class ServerProcess {
         ...ports,
         ...(await this.#openStorage(life, ports)),
         crypto: simulatedCrypto,
+        wallClock: () => (this.lastWallMs = EPOCH_MS + events.now + this.wallClockErrorMs()),
         network: {
           listen: async () => world.network.bind(this.address, node, life),
           ownAddress: () => this.address,

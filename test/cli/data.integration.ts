@@ -154,7 +154,7 @@ test.serial('tail --follow prints new records', async (t) => {
   const tail = server().start(['tail', 'followed', '--follow', '--json']);
   await tail.line(/"before"/);
   await ok(t, ['append', 'followed', 'after']);
-  t.deepEqual(JSON.parse(await tail.line(/"after"/)), { log: 'followed', offset: 1, data: 'after' });
+  t.like(JSON.parse(await tail.line(/"after"/)), { log: 'followed', offset: 1, data: 'after' });
 });
 
 test.serial('read and tail take --last; --last 0 --follow prints only new records', async (t) => {

@@ -47,6 +47,14 @@ const skip = (title: string): Edit => [
 
 export const DIFFERENCES: readonly Difference[] = [
   {
+    kind: 'internals',
+    reason: 'These tests compare all fields of a record in JSON, which now also has its time.',
+    edits: [
+      ['t.deepEqual(JSON.parse(await tail.line(/"after"/))', 't.like(JSON.parse(await tail.line(/"after"/))'],
+      ["t.deepEqual(JSON.parse(await text('/logs/shown'", "t.like(JSON.parse(await text('/logs/shown'"],
+    ],
+  },
+  {
     kind: 'corrected',
     reason: 'consume list shows a stopped consumer as status does.',
     edits: [[/(?<= \+c \+\d \+\d \+)ok/g, 'not running']],

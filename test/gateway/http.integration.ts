@@ -131,7 +131,7 @@ test('keys and logs come as JSON only to a client that prefers it', async (t) =>
   const location = (await send('POST', '/logs/shown', {}, 'one')).headers.get('location');
   const json = { accept: 'application/json' };
   t.is(await text('/kv/shown', json), `{"key":"shown","value":"on\\u202e","revision":${revision}}\n`);
-  t.deepEqual(JSON.parse(await text('/logs/shown', json)), [{ log: 'shown', offset: 0, data: 'one' }]);
+  t.like(JSON.parse(await text('/logs/shown', json)), [{ log: 'shown', offset: 0, data: 'one' }]);
   const either = { accept: 'application/json, text/plain, */*' };
   t.deepEqual([await text('/kv/shown', either), await text('/logs/shown', either)], ['on\u202e', 'one\n']);
   t.is(await text('/kv/shown', { accept: 'image/png' }), 'on\u202e');

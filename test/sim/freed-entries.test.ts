@@ -49,7 +49,9 @@ test('a read of a record that is not written yet returns a copy, which outlives 
     const { id } = await a.logs.create('early');
     await a.append('early', record(0));
     const entry = newestEntry(cluster.leader!);
-    const [copy] = await cluster.leader!.storage!.readRecords(id, { from: 0, to: 1, bytesMax: RECORD_BYTES });
+    const [copy] = (
+      await cluster.leader!.storage!.readRecords(id, { from: 0, to: 1, bytesMax: RECORD_BYTES })
+    ).records;
     await appendAll(scene);
     await until(() => isFreed(entry));
     t.deepEqual(copy, record(0));

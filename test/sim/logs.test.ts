@@ -23,7 +23,11 @@ test('a follower that was down receives a log in a snapshot, while retention kee
     t.true(logged.some((message) => message.includes('installed a snapshot')));
     const { id, start, count } = away.server!.inside.machine.log('l')!;
     t.true(start >= 50);
-    const records = await away.storage!.readRecords(id, { from: start, to: count, bytesMax: 2 * KEPT_BYTES });
+    const { records } = await away.storage!.readRecords(id, {
+      from: start,
+      to: count,
+      bytesMax: 2 * KEPT_BYTES,
+    });
     t.deepEqual(
       records.map((record) => record[0]),
       Array.from({ length: 70 - start }, (_, at) => start + at),

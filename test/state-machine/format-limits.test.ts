@@ -51,7 +51,7 @@ const FORMAT = {
     LOCK_NAME_PATTERN: /^[A-Za-z0-9_:/-][A-Za-z0-9._:/-]{0,63}$/,
     SEQUENCE_WINDOW: 8,
   },
-  6: { BATCH_RECORDS_MAX: 1_024 },
+  6: { TIME_SPANS_MAX: 32, BATCH_RECORDS_MAX: 1_024 },
 };
 
 /** These only shape the response to a read. */

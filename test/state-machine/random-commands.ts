@@ -134,7 +134,16 @@ export class RandomCommands {
       ? { type: 'administer', change: { type: 'member-remove', node: 'n9' } }
       : this.#operation(machine, session);
     const unresponsive = this.#unresponsive(machine);
-    const request = { type: 'request', session, sequence, answeredBelow: 0, slot, unresponsive } as const;
+    const wall = sequence % 3 === 0 ? { wallMs: (sequence * 7_919) % 1_000 } : {};
+    const request = {
+      type: 'request',
+      session,
+      sequence,
+      answeredBelow: 0,
+      slot,
+      unresponsive,
+      ...wall,
+    } as const;
     if (rng.chance(0.05)) return { ...request, operation: this.#batch(machine), timeMs: this.#timeMs };
     if (rng.chance(0.03))
       return { ...request, operation: { type: 'new-client-id', sender: 1 }, timeMs: this.#timeMs };

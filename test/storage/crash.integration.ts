@@ -54,7 +54,7 @@ async function check(t: ExecutionContext, disk: FaultyFileSystem, plan: Plan): P
   const expected = modelAfter(steps, count);
   for (const [id, { info, records }] of expected.logs) {
     const range = { from: info.start, to: info.count, bytesMax: 10_000 };
-    const found = await storage.readRecords(id, range);
+    const { records: found } = await storage.readRecords(id, range);
     same(t, found.map(utf8Text), records.slice(info.start).map(utf8Text), `${about}: log ${id}`);
   }
   // With a snapshot, the leftovers are removed and the next start depends on the segments alone.
@@ -245,7 +245,7 @@ test('saveSnapshot: keeps the files that a snapshot needs, even if their log is 
   encoded(utf8('machine'));
   t.true(await saved);
   const again = await openOn(fileSystem.reboot());
-  const records = await again.readRecords(1, { from: 0, to: 2, bytesMax: 100 });
+  const { records } = await again.readRecords(1, { from: 0, to: 2, bytesMax: 100 });
   same(t, records.map(utf8Text), ['one', 'two']);
 });
 

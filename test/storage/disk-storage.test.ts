@@ -129,7 +129,7 @@ for (const [name, options] of Object.entries({
       model.append(1, 'zzz'),
     ]);
     const read = async (range: { from: number; to: number; bytesMax: number }) =>
-      (await storage.readRecords(1, range)).map(utf8Text);
+      (await storage.readRecords(1, range)).records.map(utf8Text);
     t.deepEqual(await read({ from: 0, to: 3, bytesMax: 100 }), ['x', 'yy', 'zzz']);
     t.true(await storage.saveSnapshot(await written(storage, model)));
     t.deepEqual(await read({ from: 0, to: 3, bytesMax: 100 }), ['x', 'yy', 'zzz']);
@@ -161,7 +161,7 @@ for (const [name, options] of Object.entries({
       message: /first record is 1/,
     });
     await t.throwsAsync(storage.readRecords(2, range), { instanceOf: RangeError, message: /log 2/ });
-    t.deepEqual((await storage.readRecords(1, { ...range, from: 1 })).map(utf8Text), ['y']);
+    t.deepEqual((await storage.readRecords(1, { ...range, from: 1 })).records.map(utf8Text), ['y']);
     storage.applyFiles([model.delete(1)]);
     await t.throwsAsync(storage.readRecords(1, { ...range, from: 1 }), { instanceOf: RangeError });
     await storage.close();
@@ -185,7 +185,7 @@ for (const [name, options] of Object.entries({
     t.deepEqual(again.recovered.entries, [entry(5)]);
     t.deepEqual(again.recovered.hardState, { term: 1, votedFor: 'n1', commitIndex: 0 });
     t.deepEqual(
-      await again.readRecords(1, { from: 1, to: 2, bytesMax: 10 }),
+      (await again.readRecords(1, { from: 1, to: 2, bytesMax: 10 })).records,
       [utf8('y')].map((bytes) => bytes),
     );
     await again.close();
@@ -207,13 +207,13 @@ for (const [name, options] of Object.entries({
     const begun = model.create(2, 'b');
     storage.applyFiles([begun]);
     t.is(storage.fileStates().length, 2);
-    t.deepEqual((await storage.readRecords(1, { from: 2, to: 9, bytesMax: 9 })).map(utf8Text), ['z']);
+    t.deepEqual((await storage.readRecords(1, { from: 2, to: 9, bytesMax: 9 })).records.map(utf8Text), ['z']);
     model.trim(1, 2);
     t.true(await storage.saveSnapshot(model.snapshot(40, 7)));
     await storage.close();
     const again = await reopen();
     t.is(again.recovered.snapshot?.index, 40);
-    t.deepEqual((await again.readRecords(1, { from: 2, to: 9, bytesMax: 9 })).map(utf8Text), ['z']);
+    t.deepEqual((await again.readRecords(1, { from: 2, to: 9, bytesMax: 9 })).records.map(utf8Text), ['z']);
     await again.close();
   });
 
@@ -234,12 +234,12 @@ for (const [name, options] of Object.entries({
     await storage.close();
     const again = await reopen();
     const all = { from: 0, to: 100, bytesMax: 100 };
-    t.deepEqual((await again.readRecords(1, all)).map(utf8Text), ['x']);
-    t.deepEqual((await again.readRecords(2, all)).map(utf8Text), ['q']);
+    t.deepEqual((await again.readRecords(1, all)).records.map(utf8Text), ['x']);
+    t.deepEqual((await again.readRecords(2, all)).records.map(utf8Text), ['q']);
     await t.throwsAsync(again.readRecords(3, all), { instanceOf: RangeError });
     again.applyFiles(later);
-    t.deepEqual((await again.readRecords(1, { ...all, from: 1 })).map(utf8Text), ['y', 'z']);
-    t.deepEqual((await again.readRecords(3, all)).map(utf8Text), ['new']);
+    t.deepEqual((await again.readRecords(1, { ...all, from: 1 })).records.map(utf8Text), ['y', 'z']);
+    t.deepEqual((await again.readRecords(3, all)).records.map(utf8Text), ['new']);
     await again.close();
   });
 
@@ -251,7 +251,7 @@ for (const [name, options] of Object.entries({
     storage.applyFiles([model.append(1, 'y'), model.delete(1)]);
     await storage.filesWritten();
     const read = () => storage.readRecords(1, { from: 0, to: 9, bytesMax: 9 });
-    t.deepEqual((await read()).map(utf8Text), ['x', 'y']);
+    t.deepEqual((await read()).records.map(utf8Text), ['x', 'y']);
     t.is((await storage.recordsBefore(1, 1)).bytes, 1);
     t.deepEqual(storage.fileStates(), []);
     release();
@@ -265,7 +265,7 @@ for (const [name, options] of Object.entries({
     storage.applyFiles([model.trim(1, 1)]);
     await storage.filesWritten();
     const read = async (from: number) =>
-      (await storage.readRecords(1, { from, to: from + 1, bytesMax: 9 })).map(utf8Text);
+      (await storage.readRecords(1, { from, to: from + 1, bytesMax: 9 })).records.map(utf8Text);
     const release = storage.holdRecords();
     // The first trim keeps some of the held records. The later trims go past all of them.
     for (const [text, before] of [

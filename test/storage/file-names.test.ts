@@ -82,7 +82,7 @@ test('openStorage: renames the files of a directory that was written as if case 
     logger,
   });
   t.deepEqual(
-    await storage.readRecords(1, { from: 0, to: 1, bytesMax: 9 }),
+    (await storage.readRecords(1, { from: 0, to: 1, bytesMax: 9 })).records,
     [Buffer.from('one')].map((b) => new Uint8Array(b)),
   );
   await storage.close();

@@ -28,7 +28,7 @@ async function readSome(storage: Storage, logs: readonly LogInfo[], records: Rec
   const before = concatBytes(all.slice(0, from));
   const wanted = all.slice(from, range.to).map(utf8Text);
   const place = storage.recordsBefore(id, from);
-  const found = (await storage.readRecords(id, range)).map(utf8Text);
+  const found = (await storage.readRecords(id, range)).records.map(utf8Text);
   assert(found.length > 0);
   assert.deepEqual(found, wanted.slice(0, found.length));
   assert.deepEqual(await place, { bytes: before.length, chain: crc32c(before) });

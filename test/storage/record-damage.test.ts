@@ -92,7 +92,7 @@ test('openStorage: data beyond the startup verification limit is scrubbed later,
   t.is(error?.file, 'store/1-1.data');
   t.is(error?.offset, 300_000);
   t.is(
-    (await storage.readRecords(1, { from: 2, to: 3, bytesMax: 10 })).length,
+    (await storage.readRecords(1, { from: 2, to: 3, bytesMax: 10 })).records.length,
     1,
     'other records are intact',
   );
@@ -256,7 +256,7 @@ test("readRecords: detects that another program wrote into a log's file", async 
   const range = { from: 0, to: 2, bytesMax: 100 };
   const error = await t.throwsAsync(storage.readRecords(1, range), { instanceOf: DamageError });
   t.is(error?.offset, 3);
-  t.is((await storage.readRecords(1, { ...range, to: 1 })).length, 1);
+  t.is((await storage.readRecords(1, { ...range, to: 1 })).records.length, 1);
   await storage.close();
   await writeFile(`${directory}/files/a`, 'abcdef', { flag: 'r+' });
   await appendFile(`${directory}/files/a`, 'more');
@@ -298,7 +298,9 @@ test('openStorage: if a log is trimmed to its end before its damaged index is ch
   const storage = await openAt(disk, {}, { ...TINY, logsCheckedMax: 0 });
   storage.applyFiles([model.trim(1, 2), model.append(1, 'gamma')]);
   await save(storage, model, 2);
-  t.deepEqual((await storage.readRecords(1, { from: 2, to: 3, bytesMax: 99 })).map(utf8Text), ['gamma']);
+  t.deepEqual((await storage.readRecords(1, { from: 2, to: 3, bytesMax: 99 })).records.map(utf8Text), [
+    'gamma',
+  ]);
   await storage.close();
 });
 

@@ -10,7 +10,7 @@ import type { Storage } from '#core/storage/interface.ts';
 import { CRASH_STATES, FaultyFileSystem } from '../support/faulty-file-system.ts';
 import { ManualClock } from '../support/manual-clock.ts';
 import { scale } from '../support/scale.ts';
-import { entry, LogModel, TestLogger } from '../support/storage-kit.ts';
+import { entry, LogModel, type ModelLog, modelTime, TestLogger } from '../support/storage-kit.ts';
 import { assertRecords, DIRECTORY, dataFiles, openAt } from './record-kit.ts';
 
 const SEEDS = scale(10) < 10 ? 20 : 1_000;
@@ -19,7 +19,7 @@ const RETENTIONS: readonly Retention[] = [{}, { bytes: 1_000 }, { bytes: 30_000 
 
 function copyOf(model: LogModel): LogModel {
   const copy = new LogModel();
-  for (const [id, { info, records }] of model.logs) copy.logs.set(id, { info, records: [...records] });
+  for (const [id, log] of model.logs) copy.logs.set(id, { ...log, records: [...log.records] });
   return copy;
 }
 
@@ -105,7 +105,9 @@ class Run {
     const dice = prng.between(0, 60);
     if (logs.length === 0 || dice === 0) {
       const name = `log-${prng.between(0, 3)}`;
-      if (logs.every((log) => log.name !== name)) storage.applyFiles([model.create(this.#nextId++, name)]);
+      const timedFrom = prng.pick([0, 3, 20, Number.POSITIVE_INFINITY]);
+      if (logs.every((log) => log.name !== name))
+        storage.applyFiles([model.create(this.#nextId++, name, timedFrom)]);
     } else if (dice < 2) this.#holds.push(storage.holdRecords());
     else if (dice < 4) this.#holds.pop()?.();
     else if (dice < 8) void (this.#isSaving || this.#save().catch(note));
@@ -129,10 +131,15 @@ class Run {
     const dice = prng.between(0, 38);
     if (dice === 0) storage.applyFiles([model.delete(id)]);
     else if (dice === 1) {
-      const records = model.logs.get(id)?.records ?? [];
+      const log = model.logs.get(id) as ModelLog;
+      const { records } = log;
       const before = Buffer.concat(records.slice(0, start));
       storage.stage([{ type: 'begin', id, name, start, bytes: before.length, chain: crc32c(before) }]);
-      storage.stage(records.slice(start).map((data) => ({ type: 'record', id, data })));
+      storage.stage(
+        records
+          .slice(start)
+          .map((data, at) => ({ type: 'record', id, data, timeMs: modelTime(log, start + at) })),
+      );
     } else if (dice === 2) storage.applyFiles([model.trim(id, count)]);
     else if (dice < 8) storage.applyFiles([model.trim(id, prng.between(start, count + 1))]);
     else storage.applyFiles([model.append(id, prng.bytes(prng.between(1, prng.pick([20, 400]))))]);
@@ -152,7 +159,7 @@ class Run {
 }
 
 /** A model with one log, so that its read starts immediately. */
-function singleLogModel([id, log]: [number, { info: LogInfo; records: Uint8Array[] }]): LogModel {
+function singleLogModel([id, log]: [number, ModelLog]): LogModel {
   const model = new LogModel();
   model.logs.set(id, log);
   return model;

@@ -9,6 +9,7 @@ import {
   DIRECTORY,
   entry,
   type LogModel,
+  modelTime,
   newStorage,
   openTest,
   writeDurably,
@@ -57,9 +58,17 @@ export function dataFiles(disk: FaultyFileSystem): Record<string, number> {
 
 /** Throws unless the storage returns exactly the records that the model retains. */
 export async function assertRecords(storage: Storage, model: LogModel): Promise<void> {
-  for (const [id, { info, records }] of model.logs) {
+  for (const [id, log] of model.logs) {
+    const { info, records } = log;
+    const from = Math.min(info.count, Math.max(info.start, log.timedFrom));
+    const expected = Array.from({ length: info.count - from }, (_, at) => modelTime(log, from + at)).join();
     const range = { from: info.start, to: info.count, bytesMax: Number.MAX_SAFE_INTEGER };
-    const found = await storage.readRecords(id, range);
+    const [{ records: found, times }, indexed] = await Promise.all([
+      storage.readRecords(id, range),
+      from < info.count ? storage.readTimes(id, { from, to: info.count }) : [],
+    ]);
+    if (times.join() !== expected || indexed.join() !== expected)
+      throw new Error(`log ${id} has other times`);
     const isSame = found.length === info.count - info.start && Buffer.concat(found).equals(model.plain(id));
     if (!isSame) throw new Error(`log ${id} has ${found.length} records, or others than ${records.length}`);
   }

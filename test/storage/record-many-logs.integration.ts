@@ -60,7 +60,7 @@ test('HandleCache: with 100 logs the open files stay within their limit', async 
     const reads = Array.from({ length: 100 }, (_, at) =>
       storage.readRecords(at + 1, { from: 0, to: 10, bytesMax: 100 }),
     );
-    for (const [at, records] of (await Promise.all(reads)).entries()) {
+    for (const [at, { records }] of (await Promise.all(reads)).entries()) {
       t.is(records.length, round + 1, `log ${at + 1}`);
     }
   }
@@ -102,7 +102,7 @@ test('openStorage: with many logs, a start opens none of their files, and a stop
   await third.filesWritten();
   t.is(counts.written, 0, 'the files already hold the replayed records');
   third.applyFiles([model.append(7, 'new')], 3);
-  t.deepEqual((await third.readRecords(7, { from: 1, to: 9, bytesMax: 99 })).map(utf8Text), [
+  t.deepEqual((await third.readRecords(7, { from: 1, to: 9, bytesMax: 99 })).records.map(utf8Text), [
     ...['kept', 'late', 'new'],
   ]);
   await third.close();
@@ -161,7 +161,7 @@ test('openStorage: a log takes over files that a power cut has torn at any byte,
       await save(storage, model, 2);
       await storage.close();
       const again = await openOn(torn.reboot());
-      const records = await again.readRecords(2, { from: 0, to: 9, bytesMax: 99 });
+      const { records } = await again.readRecords(2, { from: 0, to: 9, bytesMax: 99 });
       t.deepEqual(records.map(utf8Text), texts, `${path} with ${size} bytes`);
       await again.close();
     }

@@ -180,7 +180,7 @@ test('records that are held for a reader are released when disk space runs low',
   storage.applyFiles([model.delete(1)]);
   await save(storage, model, 2);
   const range = { from: 0, to: 1, bytesMax: 1 };
-  t.is((await storage.readRecords(1, range)).length, 1);
+  t.is((await storage.readRecords(1, range)).records.length, 1);
   await fill();
   t.is(storedBytes(disk), 0);
   await t.throwsAsync(storage.readRecords(1, range), { instanceOf: RangeError });

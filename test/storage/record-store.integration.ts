@@ -27,7 +27,7 @@ test('readRecords: reads any range of 10,000 small records', async (t) => {
   const texts = Array.from({ length: 10_000 }, (_, at) => `record ${at}\n`);
   storage.applyFiles([model.create(1, 'many'), ...texts.map((text) => model.append(1, text))]);
   const read = async (from: number, to: number, bytesMax = 1_000_000) =>
-    (await storage.readRecords(1, { from, to, bytesMax })).map(utf8Text);
+    (await storage.readRecords(1, { from, to, bytesMax })).records.map(utf8Text);
   // This read happens while the records are still being written to the file.
   // Compared as one string each, since comparing long lists takes ava seconds.
   const whole = texts.join('|');
@@ -55,14 +55,14 @@ test('readRecords: records of 1 MiB, one byte, and both mixed', async (t) => {
   storage.applyFiles([model.create(1, 'large'), ...records.map((record) => model.append(1, record))]);
   for (const round of ['from memory', 'from the disk']) {
     const read = async (from: number, bytesMax: number) =>
-      (await storage.readRecords(1, { from, to: 5, bytesMax })).length;
+      (await storage.readRecords(1, { from, to: 5, bytesMax })).records.length;
     t.is(await read(0, 1), 1, `${round}: the first record is returned even above the limit`);
     t.is(await read(0, 1_048_576), 1, round);
     t.is(await read(0, 1_048_577), 2, round);
     t.is(await read(0, 2_097_151), 2, round);
     t.is(await read(0, 2_097_152), 3, round);
     t.is(await read(1, 10_000_000), 4, round);
-    const all = await storage.readRecords(1, { from: 0, to: 5, bytesMax: 10_000_000 });
+    const { records: all } = await storage.readRecords(1, { from: 0, to: 5, bytesMax: 10_000_000 });
     t.true(Buffer.concat(all).equals(Buffer.concat(records)), round);
     if (round === 'from memory') await save(storage, model, 1);
   }
@@ -79,7 +79,7 @@ test('readRecords: a trimmed log keeps its record numbers, and after a small tri
   storage.applyFiles([model.create(1, 'a'), ...texts.map((text) => model.append(1, text))]);
   storage.applyFiles([model.trim(1, 40), model.append(1, '<100>'), model.trim(1, 60)]);
   const read = async (from: number) =>
-    (await storage.readRecords(1, { from, to: 200, bytesMax: 10_000 })).map(utf8Text);
+    (await storage.readRecords(1, { from, to: 200, bytesMax: 10_000 })).records.map(utf8Text);
   t.deepEqual(await read(60), [...texts.slice(60), '<100>'], 'at the start');
   await t.throwsAsync(read(59), { instanceOf: RangeError }, 'below the start');
   await save(storage, model, 1);
@@ -92,7 +92,9 @@ test('readRecords: a trimmed log keeps its record numbers, and after a small tri
   t.deepEqual(await read(101), ['next']);
   await storage.close();
   const again = await open();
-  t.deepEqual((await again.readRecords(1, { from: 101, to: 200, bytesMax: 10 })).map(utf8Text), ['next']);
+  t.deepEqual((await again.readRecords(1, { from: 101, to: 200, bytesMax: 10 })).records.map(utf8Text), [
+    'next',
+  ]);
   again.applyFiles([model.append(1, 'last')]);
   await again.close();
   const before = `${texts.join('')}<100>`;
@@ -114,8 +116,8 @@ test('readRecords: an in-flight read survives the trim, the deletion and the sna
   const second = storage.readRecords(1, { ...range, from: 2 });
   storage.applyFiles([model.delete(1)]);
   await save(storage, model, 2);
-  t.deepEqual((await first).map(utf8Text), ['one', 'two', 'three']);
-  t.deepEqual((await second).map(utf8Text), ['three']);
+  t.deepEqual((await first).records.map(utf8Text), ['one', 'two', 'three']);
+  t.deepEqual((await second).records.map(utf8Text), ['three']);
   await save(storage, model, 3);
   t.deepEqual(disk.paths('/store/'), [], 'and then the files are gone');
 });
@@ -236,7 +238,7 @@ test('Storage.stage: a log that is staged, deleted and created again keeps its n
   release();
   storage.applyFiles([model.create(2, 'b'), model.delete(2)]);
   await storage.filesWritten();
-  const records = await storage.readRecords(1, { from: 0, to: 1, bytesMax: 10 });
+  const { records } = await storage.readRecords(1, { from: 0, to: 1, bytesMax: 10 });
   t.deepEqual(records.map(utf8Text), ['x']);
   await save(storage, model, 1);
   await storage.close();

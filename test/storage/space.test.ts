@@ -170,7 +170,7 @@ test('applyFiles: records wait in memory while the disk is full, are readable, a
   storage.applyFiles(records.map((record) => model.append(1, record)));
   await eventually(() => storage.space === 'full', 'the files wait for room');
   t.false(await storage.saveSnapshot(model.snapshot(1)), 'a snapshot is refused instead of waiting');
-  const found = await storage.readRecords(1, { from: 0, to: 6, bytesMax: 1_000_000 });
+  const { records: found } = await storage.readRecords(1, { from: 0, to: 6, bytesMax: 1_000_000 });
   t.deepEqual(
     found.map((bytes) => Buffer.from(bytes).toString()),
     records,

@@ -115,7 +115,7 @@ async function compare(
   for (let turn = 0; turn < 1_000 && !isRight(); turn++) await new Promise((done) => setImmediate(done));
   for (const [id, { info, records }] of model.logs) {
     const range = { from: info.start, to: info.count, bytesMax: 10_000 };
-    const texts = (await storage.readRecords(id, range)).map(utf8Text);
+    const texts = (await storage.readRecords(id, range)).records.map(utf8Text);
     same(t, texts, records.slice(info.start).map(utf8Text), `${about}: log ${id}`);
     same(t, disk.get(`${DIRECTORY}/files/${info.name}`), fileOf(id), `${about}: ${info.name}`);
   }

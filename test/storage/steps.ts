@@ -70,7 +70,7 @@ export function recover(storage: Storage): { model: LogModel; count: number } {
   const { snapshot, entries } = storage.recovered;
   const model = new LogModel();
   for (const info of snapshot?.logs ?? []) {
-    model.logs.set(info.id, { info, records: [] });
+    model.logs.set(info.id, { info, records: [], timedFrom: Number.POSITIVE_INFINITY });
   }
   for (const { data } of entries) storage.applyFiles([toEffect(model, JSON.parse(utf8Text(data) ?? ''))]);
   return { model, count: (snapshot?.index ?? 0) + entries.length };

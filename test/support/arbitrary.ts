@@ -132,6 +132,7 @@ function commandFields(prng: Prng, type: Command['type']): EveryField<Command> {
         operation: operation(prng),
         unresponsive,
         timeMs: optional(prng, counter(prng)),
+        wallMs: optional(prng, counter(prng) % 2 ** 47),
       };
     }
     case 'end-session':

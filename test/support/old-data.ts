@@ -10,6 +10,7 @@ import { gunzipSync, gzipSync } from 'node:zlib';
 import { CLUSTER_VERSION } from '#core/base/cluster-version.ts';
 import { crc32c } from '#core/base/crc32c.ts';
 import { Prng } from '#core/base/prng.ts';
+import { timedRecords } from '#core/base/record-page.ts';
 import { nodeClock } from '#core/node/clock.ts';
 import { nodeEntropy } from '#core/node/crypto.ts';
 import { foundingEntry } from '#core/server/replica/initial-state.ts';
@@ -167,8 +168,10 @@ async function make(folder: string): Promise<OldData> {
   await writeBackup(join(folder, 'backup'), async (block) => {
     await block(encodeSnapshotPayload(last));
     for (const { id, start: from, count: to } of last.logs)
-      for (const record of await storage.readRecords(id, { from, to, bytesMax: 2 ** 20 }))
-        await block(record);
+      for (const { data, timeMs } of timedRecords(
+        await storage.readRecords(id, { from, to, bytesMax: 2 ** 20 }),
+      ))
+        await block(data, timeMs);
   });
   const names = readdirSync(folder, { recursive: true, withFileTypes: true })
     .filter(

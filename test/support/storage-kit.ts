@@ -121,13 +121,24 @@ export class DurableWatch {
   }
 }
 
+export interface ModelLog {
+  info: LogInfo;
+  records: Uint8Array[];
+  /** The offset of the first record with a time. */
+  readonly timedFrom: number;
+}
+
+/** The time of a record in the model. The times do not increase. */
+export const modelTime = ({ timedFrom }: ModelLog, offset: number): number | undefined =>
+  offset < timedFrom ? undefined : 1_800_000_000_000 + ((offset * 7_919) % 1_000);
+
 /** A model of the state machine's logs, which produces file effects and the matching manifest. */
 export class LogModel {
-  readonly logs = new Map<number, { info: LogInfo; records: Uint8Array[] }>();
+  readonly logs = new Map<number, ModelLog>();
 
-  create(id: number, name: string): FileEffect {
+  create(id: number, name: string, timedFrom = Number.POSITIVE_INFINITY): FileEffect {
     const info = { id, name, guard: null, start: 0, count: 0, bytes: 0, chain: 0 };
-    this.logs.set(id, { info, records: [] });
+    this.logs.set(id, { info, records: [], timedFrom });
     return { type: 'create', id, name };
   }
 
@@ -138,7 +149,7 @@ export class LogModel {
     const offset = log.info.count;
     log.info = { ...log.info, count: offset + 1, bytes: log.info.bytes + data.length, chain };
     log.records.push(data);
-    return { type: 'append', id, offset, data, chain };
+    return { type: 'append', id, offset, data, chain, timeMs: modelTime(log, offset) };
   }
 
   trim(id: number, before: number): FileEffect {
@@ -153,7 +164,7 @@ export class LogModel {
     return { type: 'delete', id, name };
   }
 
-  #log(id: number): { info: LogInfo; records: Uint8Array[] } {
+  #log(id: number): ModelLog {
     const log = this.logs.get(id);
     if (log === undefined) throw new Error(`no log ${id}`);
     return log;

@@ -6,6 +6,7 @@ import inspect
 import multiprocessing
 import pickle
 import subprocess
+import time
 from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 
@@ -190,3 +191,30 @@ def test_keys_come_in_pages_with_whole_values(client: bramble.Client, name: str)
     assert (len(first), {**first, **rest}) == (1050, client.entries(name))
     assert list(client.keys(name, limit=4).values()) == values[:4]
     assert client.keys(name, after=list(rest)[-1]) == {}
+
+
+def test_records_have_times_by_which_reads_followers_and_consumers_select(client: bramble.Client, name: str) -> None:
+    client.create_log(name)
+    for text in "abc":
+        client.append(name, text)
+        time.sleep(0.002)
+    records = client.read(name)
+    _log, _offset, data, _id = records[0]
+    first, second, third = (record.time for record in records)
+    assert data == b"a"
+    assert first
+    assert second
+    assert third
+    assert first < second < third
+    assert pickle.loads(pickle.dumps(records[0])).time == first
+    assert client.read(name, since=second, until=third) == [records[1]]
+    assert client.read(name, since=second.astimezone().replace(tzinfo=None)) == records[1:]
+    assert list(client.follow(name, since=second, until=third)) == [records[1]]
+    assert [(log.first_time, log.last_time) for log in client.logs() if log.name == name] == [(first, third)]
+    seen: list[object] = []
+    client.consume(name, "c", lambda record, _: seen.append(record.time), start=third, follow=False)
+    client.seek_consumer(name, "c", second)
+    client.consume(name, "c", lambda record, _: seen.append(record.time), follow=False)
+    assert seen == [third, second, third]
+    with pytest.raises(TypeError, match="since must be a datetime"):
+        client.read(name, since="yesterday")  # type: ignore[arg-type]

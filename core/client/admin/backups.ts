@@ -1,5 +1,6 @@
 /** Reads a point-in-time snapshot of the cluster's state and its records. `bramble backup` writes both to files. */
 
+import { type TimedRecord, timedRecords } from '../../base/record-page.ts';
 import type { Reader } from '../request/reader.ts';
 
 const ERROR_CONTEXT = { action: 'Cannot back up the state' };
@@ -21,8 +22,9 @@ export async function readRecords(
   reader: Reader,
   index: number,
   { id, from }: { readonly id: number; readonly from: number },
-): Promise<readonly Uint8Array[]> {
+): Promise<TimedRecord[]> {
   const errorContext = { action: `Cannot back up the records of log ${id} from ${from}` };
-  const response = await reader.read(errorContext, { type: 'backup-records', index, log: id, from });
-  return response.records;
+  const body = { type: 'backup-records', index, log: id, from, times: true } as const;
+  const { records, times = [] } = await reader.read(errorContext, body);
+  return timedRecords({ records, times });
 }

@@ -3,7 +3,9 @@
 import { CODES } from '../../base/codes.ts';
 import { RefusedError, UnreachableError, UsageError } from '../../base/errors.ts';
 import { COUNTER_MAX, LOGS_MAX, LONG_POLL_MS_DEFAULT, READ_RECORDS_DEFAULT } from '../../base/limits.ts';
+import { UNTIMED_CODE } from '../../base/ports.ts';
 import type { LogInfo, Retention } from '../../state-machine/commands.ts';
+import type { RequestBody } from '../../wire/client-messages.ts';
 import { awaitNotification } from '../callbacks.ts';
 import {
   checkFunction,
@@ -18,7 +20,7 @@ import { CHECK_OPTIONS } from '../options/schemas.ts';
 import type {
   CreateLogOptions,
   KeepOptions,
-  ListOptions,
+  ListLogsOptions,
   ReadOptions,
   RetentionChange,
   TailOptions,
@@ -32,8 +34,9 @@ import { cancellableIterator } from './cancellable-iterator.ts';
 import { checkWriteOptions, performFenced, performMaintenance } from './fence.ts';
 import { makeIdempotent } from './idempotent-writes.ts';
 import { listAll } from './listing.ts';
-import { LogPages } from './log-pages.ts';
+import { LogPages, precedingName } from './log-pages.ts';
 import { type LogRecord, memoryOf } from './log-record.ts';
+import { describeUntimed, type Period, parsePeriod } from './period.ts';
 
 /** The result of `client.read`. */
 export interface ReadResult {
@@ -45,12 +48,21 @@ export interface ReadResult {
   readonly cursor: string;
   /** The log's next offset at the time of the last read. */
   readonly count: number;
+  /**
+   * Present if a read by time has skipped this many records that may be in its period. They have no time, because they
+   * are from before cluster version 6.
+   */
+  readonly untimed?: number;
 }
 
 /** A log and its retention policy. */
 export interface ListedLog extends LogInfo {
   /** Absent if the log retains everything. */
   readonly keep?: KeepOptions;
+  /** With `times`: the time of the first retained record. Absent if there is none, or it has no time. */
+  readonly firstTime?: Date;
+  /** Likewise, the time of the last record. */
+  readonly lastTime?: Date;
 }
 
 /** A batch ends with the record that brings it to this size. */
@@ -62,11 +74,14 @@ export class AppendLogs {
   readonly #sessions: Sessions;
   readonly #reader: Reader;
   readonly #startup: Startup;
+  /** The machine's wall clock, in milliseconds since 1970. */
+  readonly wallClock: () => number;
 
-  constructor(sessions: Sessions, reader: Reader, startup: Startup) {
+  constructor(sessions: Sessions, reader: Reader, startup: Startup, wallClock: () => number) {
     this.#sessions = sessions;
     this.#reader = reader;
     this.#startup = startup;
+    this.wallClock = wallClock;
   }
 
   async append(
@@ -100,23 +115,24 @@ export class AppendLogs {
         `${action}: last is ${last}, but read returns at most ${limit} records by default; use tail, or pass a limit`,
         'bad-range',
       );
-    const pages = await this.#pages(log, options, { stale });
+    const pages = await this.#pages(log, options, parsePeriod(options, action), { stale });
     const records: LogRecord[] = [];
     for (;;) {
       const page = await pages.page({ limit: limit - records.length, stale });
       records.push(...page);
-      const { next, count, cursor } = pages;
+      const { next, count, cursor, untimed } = pages;
       if (page.length === 0 || records.length >= limit || next >= count)
-        return { records, next, cursor, count };
+        return { records, next, cursor, count, ...(untimed > 0 && { untimed }) };
     }
   }
 
   async #pages(
     log: string,
     { from, last }: Pick<ReadOptions, 'from' | 'last'>,
+    period: Period | null,
     options: { readonly stale: boolean; readonly signal?: AbortSignal },
   ): Promise<LogPages> {
-    if (last === undefined) return new LogPages(this.#reader, log, from);
+    if (last === undefined) return new LogPages(this.#reader, log, from, period);
     const action = `Cannot read "${log}"`;
     checkNonNegativeInteger(last, 'last', action);
     if (from === undefined) return LogPages.fromLast(this.#reader, log, last, options);
@@ -177,18 +193,22 @@ export class AppendLogs {
     let limit = options.limit ?? Number.POSITIVE_INFINITY;
     checkSignal(options.signal, action);
     checkFunction(onOutage, 'onOutage', action);
+    checkFunction(options.onUntimed, 'onUntimed', action);
     checkLogName(log, action);
+    const period = parsePeriod(options, action);
     const outlastsOutages = follow && onOutage !== undefined;
     const start = <T>(read: () => Promise<T>): Promise<T> =>
       outlastsOutages ? this.#startup.run(read, { signal, onOutage }) : read();
-    const pages = await start(() => this.#pages(log, options, { stale, signal }));
+    const pages = await start(() => this.#pages(log, options, period, { stale, signal }));
     let hasResponded = options.last !== undefined;
     let isInOutage = false;
     for (;;) {
       // With `onOutage` the first request is not a long poll, so that a wrong address or encryption key is reported
       // quickly.
       const mayWait = follow && limit > 0 && (hasResponded || onOutage === undefined);
-      const read = () => pages.page({ limit, stale, waitMs: mayWait ? LONG_POLL_MS_DEFAULT : 0, signal });
+      const remainingMs = Math.max(0, (period?.untilMs ?? Number.POSITIVE_INFINITY) - this.wallClock());
+      const waitMs = mayWait ? Math.min(LONG_POLL_MS_DEFAULT, Math.ceil(remainingMs)) : 0;
+      const read = () => pages.page({ limit, stale, waitMs, signal });
       let records: LogRecord[];
       try {
         records = await (hasResponded ? read() : start(read));
@@ -200,24 +220,62 @@ export class AppendLogs {
       }
       hasResponded = true;
       isInOutage = false;
+      if (pages.untimed > 0) await this.#reportUntimed(log, pages, options);
       limit -= records.length;
       const isLast = limit === 0 || pages.next >= pages.count;
       yield { records, isLast };
-      if (limit === 0 || (isLast && !follow)) return;
+      if (limit === 0 || (isLast && (!follow || remainingMs === 0))) return;
     }
+  }
+
+  async #reportUntimed(log: string, pages: LogPages, { onUntimed }: TailOptions): Promise<void> {
+    const count = pages.untimed;
+    pages.untimed = 0;
+    if (onUntimed === undefined) this.warnOfUntimed(log, count);
+    else await awaitNotification(onUntimed(count), this.#reader.clock);
+  }
+
+  warnOfUntimed(log: string, count: number): void {
+    this.#startup.logger.log('warn', describeUntimed(log, count), { code: UNTIMED_CODE });
   }
 
   // --- log management ------------------------------------------------------------------------------------------------
 
-  async list(options: ListOptions = {}): Promise<ListedLog[]> {
-    CHECK_OPTIONS.get(options, LIST_CONTEXT.action);
-    const stale = options.stale === true ? { stale: true } : {};
-    return listAll<ListedLog>(this.#reader, LIST_CONTEXT, Number.POSITIVE_INFINITY, async (listing, last) => {
-      const body = { type: 'log-list', after: last?.name ?? '', limit: LOGS_MAX, ...stale } as const;
-      const { logs, keeps, more } = await this.#reader.read(LIST_CONTEXT, { ...body, keeps: true, listing });
-      const retentionByLog = new Map(keeps?.map(({ log, keep }) => [log, { keep }]));
-      return { items: logs.map((log) => ({ ...log, ...retentionByLog.get(log.name) })), more };
-    });
+  async list(options: ListLogsOptions = {}): Promise<ListedLog[]> {
+    CHECK_OPTIONS.listLogs(options, LIST_CONTEXT.action);
+    const { name } = options;
+    const fields = {
+      ...(options.stale === true && { stale: true }),
+      ...(options.times && { times: true as const }),
+    };
+    if (name !== undefined) {
+      checkLogName(name, LIST_CONTEXT.action);
+      const { items } = await this.#listPage({ after: precedingName(name), limit: 1, ...fields });
+      return items.filter((log) => log.name === name);
+    }
+    return listAll<ListedLog>(this.#reader, LIST_CONTEXT, Number.POSITIVE_INFINITY, (listing, last) =>
+      this.#listPage({ after: last?.name ?? '', limit: LOGS_MAX, listing, ...fields }),
+    );
+  }
+
+  async #listPage(
+    fields: Omit<Extract<RequestBody, { type: 'log-list' }>, 'type'>,
+  ): Promise<{ items: ListedLog[]; more: boolean }> {
+    const body = { type: 'log-list', ...fields, keeps: true } as const;
+    const { logs, keeps, times, more } = await this.#reader.read(LIST_CONTEXT, body);
+    const retentionByLog = new Map(keeps?.map(({ log, keep }) => [log, { keep }]));
+    const timesByLog = new Map(
+      times?.map(({ log, firstMs, lastMs }) => [
+        log,
+        { ...(firstMs !== null && { firstTime: new Date(firstMs) }), lastTime: new Date(lastMs) },
+      ]),
+    );
+    const items = logs.map((log) => ({
+      ...log,
+      ...retentionByLog.get(log.name),
+      ...timesByLog.get(log.name),
+    }));
+    return { items, more };
   }
 
   async create(log: string, options: CreateLogOptions = {}): Promise<{ readonly id: number }> {
@@ -254,7 +312,7 @@ export class AppendLogs {
     const stays = bytes === undefined ? 'bytes' : 'ageMs';
     // Below cluster version 6 the servers replace both limits, so the request repeats the one that stays.
     const withBothLimits = async () => {
-      const present = (await this.list()).find(({ name }) => name === log)?.keep;
+      const present = (await this.list({ name: log }))[0]?.keep;
       return { ...operation, keep: parseRetention({ ...keep, [stays]: present?.[stays] }, action) };
     };
     const withOneLimit = { ...operation, keepsAges: true, stays } as const;

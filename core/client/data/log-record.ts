@@ -12,6 +12,16 @@ export const RECORD_OVERHEAD_BYTES = 128;
 
 export const memoryOf = ({ data }: LogRecord): number => data.length + RECORD_OVERHEAD_BYTES;
 
+/** What the records of one page share, so that a time costs a record no memory of its own. */
+interface RecordOrigin {
+  readonly identity: string;
+  /** The times of the records just before the offset `end`. */
+  readonly times: readonly number[];
+  readonly end: number;
+}
+
+const UNKNOWN_ORIGIN: RecordOrigin = { identity: '', times: [], end: 0 };
+
 /** One record of a log, as returned by `client.read` and `client.tail`. */
 export class LogRecord {
   /** The name of the log. */
@@ -20,13 +30,23 @@ export class LogRecord {
   readonly offset: number;
   /** The record's content. */
   readonly data: Uint8Array;
-  readonly #identity: string;
+  readonly #origin: RecordOrigin;
 
-  constructor(log: string, offset: number, data: Uint8Array, identity = '') {
+  constructor(log: string, offset: number, data: Uint8Array, origin = UNKNOWN_ORIGIN) {
     this.log = log;
     this.offset = offset;
     this.data = data;
-    this.#identity = identity;
+    this.#origin = origin;
+  }
+
+  /**
+   * When the record was appended, by the leader's clock. That clock may have been wrong, so a later record can have an
+   * earlier time. Null for a record from before cluster version 6.
+   */
+  get time(): Date | null {
+    const { times, end } = this.#origin;
+    const timeMs = times[times.length - (end - this.offset)];
+    return timeMs === undefined ? null : new Date(timeMs);
   }
 
   /** The data as a string, or null if it is not UTF-8. */
@@ -38,6 +58,6 @@ export class LogRecord {
    * The position after this record. Pass it as `from` to continue; the read fails if the log was deleted and recreated.
    */
   get cursor(): string {
-    return cursorAt(this.offset + 1, this.#identity);
+    return cursorAt(this.offset + 1, this.#origin.identity);
   }
 }

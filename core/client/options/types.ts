@@ -188,8 +188,20 @@ export interface WatchOptions {
  */
 export type From = number | string;
 
+/**
+ * Limits a read to the records with `since` ≤ time < `until`. They are returned in the order of their offsets, which may
+ * have gaps. Each bound is a Date, or milliseconds since 1970. Needs cluster version 6, and cannot be combined with
+ * `last`.
+ */
+export interface PeriodOptions {
+  /** The earliest time. */
+  readonly since?: Date | number | undefined;
+  /** The first time that is excluded. With `follow`, the iteration ends once this machine's clock has passed it. */
+  readonly until?: Date | number | undefined;
+}
+
 /** The options of `client.read`. */
-export interface ReadOptions {
+export interface ReadOptions extends PeriodOptions {
   /** The first offset to read, or a `cursor`. Defaults to the oldest retained record. */
   readonly from?: From | undefined;
   /** Reads the last `last` records. More than 4,096 need a `limit`. Cannot be combined with `from`. */
@@ -201,7 +213,7 @@ export interface ReadOptions {
 }
 
 /** The options of `client.tail`. */
-export interface TailOptions {
+export interface TailOptions extends PeriodOptions {
   /** The first offset to read, or a `cursor`. Defaults to the oldest retained record. */
   readonly from?: From | undefined;
   /**
@@ -217,6 +229,11 @@ export interface TailOptions {
   /** If true, the iteration waits for new records at the end of the log. By default it ends there. */
   readonly follow?: boolean | undefined;
   /**
+   * Called before the first record, if a read by time skips `count` records that have no time and may be in its period.
+   * Without this callback, the client emits a warning.
+   */
+  readonly onUntimed?: ((count: number) => void) | undefined;
+  /**
    * With `follow`: called once per outage, when no server responds within the timeout. The iteration resumes after the
    * outage. Without this callback, it rejects with the UnreachableError. It also does if its first read exceeds a
    * `timeoutMs` that was passed to `connect`.
@@ -228,6 +245,14 @@ export interface TailOptions {
 export interface ListOptions {
   /** If true, any server may respond from its local state, which may be out of date. */
   readonly stale?: boolean | undefined;
+}
+
+/** The options of `logs.list`. */
+export interface ListLogsOptions extends ListOptions {
+  /** Lists only the log of this name, or nothing if there is none. */
+  readonly name?: string | undefined;
+  /** If true, adds `firstTime` and `lastTime`. The server may have to read each log's index for that. */
+  readonly times?: boolean | undefined;
 }
 
 /** The retention policy of a log. */

@@ -2,6 +2,7 @@
 
 import { crc32c } from '../../base/crc32c.ts';
 import type { KvEntry } from '../../wire/client-messages.ts';
+import type { AppendLogs } from '../data/append-log.ts';
 import { cursorAt, type LogRecord } from '../data/log-record.ts';
 import {
   extendHistory,
@@ -74,6 +75,23 @@ export async function withHistory(client: Primitives, log: string, position: Pos
 export async function positionAt(client: Primitives, log: string, where: 'start' | 'end'): Promise<Position> {
   const { cursor } = await client.read(log, where === 'start' ? { limit: 0 } : { last: 0 });
   return { cursor, checksum: null, history: [] };
+}
+
+/**
+ * The position of the first record with at least this time, or the log's end if there is none.
+ *
+ * A leader whose clock was in the future must not send every later consumer back to its records. So records that are in
+ * the future by this machine's clock are passed over if the next record that is not has a time before `since`.
+ */
+export async function positionAtTime(logs: AppendLogs, log: string, since: Date): Promise<Position> {
+  const until = Math.max(logs.wallClock(), since.getTime()) + 1;
+  for (let from: string | undefined; ; ) {
+    const { cursor, untimed } = await logs.read(log, { from, since, limit: 0 });
+    if (untimed !== undefined) logs.warnOfUntimed(log, untimed);
+    const [next] = (await logs.read(log, { from: cursor, until, limit: 1 })).records;
+    if (next === undefined || (next.time as Date) >= since) return { cursor, checksum: null, history: [] };
+    from = next.cursor;
+  }
 }
 
 export interface LocatedPosition {

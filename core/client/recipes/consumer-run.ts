@@ -26,6 +26,7 @@ import {
   parsePosition,
   positionAfter,
   positionAt,
+  positionAtTime,
   positionForms,
   withHistory,
 } from './consumer-position.ts';
@@ -35,7 +36,7 @@ import { linkedController, type Primitives } from './steps.ts';
 import { runWithLimit, TimeLimitError } from './time-limit.ts';
 
 /** The options of `consumers.consume`. `ttlMs`, `holder` and `onQueued` are as for `client.lock`. */
-export interface ConsumeOptions<Batch extends number | undefined = undefined>
+export interface ConsumeOptions<Batch = undefined>
   extends Pick<LockOptions, 'ttlMs' | 'holder' | 'onQueued'> {
   /**
    * A number. The handler then receives an array of up to this many records, and one commit covers them. A batch has
@@ -43,8 +44,8 @@ export interface ConsumeOptions<Batch extends number | undefined = undefined>
    * reports with the offsets, the next batch begins at the same record, but may end at another.
    */
   readonly batch?: Batch;
-  /** Where a consumer without a stored position begins; 'start' by default. */
-  readonly from?: 'start' | 'end' | undefined;
+  /** Where a consumer without a stored position begins; 'start' by default. A Date is as for `consumers.seek`. */
+  readonly from?: 'start' | 'end' | Date | undefined;
   /** If false, the call returns at the end of the log. By default it waits for new records. */
   readonly follow?: boolean | undefined;
   /**
@@ -95,7 +96,7 @@ export function describeRecords(records: readonly LogRecord[]): string {
 
 export interface Consumer {
   readonly client: Primitives;
-  readonly logs: Pick<AppendLogs, 'batches'>;
+  readonly logs: AppendLogs;
   readonly logger: Logger;
   readonly log: string;
   readonly key: string;
@@ -150,13 +151,16 @@ export class ConsumerRun {
 
   /** Reads the stored position, and replaces it if it is absent or not valid in the current log. */
   async #resume(signal: AbortSignal): Promise<Position> {
-    const { client, log, key, action, options } = this.#consumer;
+    const { client, logs, log, key, action, options } = this.#consumer;
     const entry = await client.kv.get(key);
     this.#revision = entry?.revision ?? 0;
-    if (entry === null)
-      return this.#store(
-        await withHistory(client, log, await positionAt(client, log, options.from ?? 'start')),
-      );
+    if (entry === null) {
+      const { from = 'start' } = options;
+      const first = await (from instanceof Date
+        ? positionAtTime(logs, log, from)
+        : positionAt(client, log, from));
+      return this.#store(await withHistory(client, log, first));
+    }
     const stored = parsePosition(entry);
     if (stored === null) throw unexpectedValueError(entry, action);
     const located = await locatePosition(client, log, stored, THOROUGH_BYTES);

@@ -7,6 +7,7 @@ import type { LogInfo } from '../../state-machine/commands.ts';
 import { awaitNotification } from '../callbacks.ts';
 import type { AppendLogs } from '../data/append-log.ts';
 import { cursorAt } from '../data/log-record.ts';
+import { parseBound } from '../data/period.ts';
 import type { LockHandle } from '../lock/lock-handle.ts';
 import {
   checkFunction,
@@ -27,6 +28,7 @@ import {
   parseCursor,
   parsePosition,
   positionAt,
+  positionAtTime,
   positionForms,
   withHistory,
 } from './consumer-position.ts';
@@ -86,7 +88,7 @@ export function checkConsumeArguments(handler: unknown, options: Consumer['optio
   checkTimeLimit(options.timeLimitMs, action);
   checkFunction(options.onGap, 'onGap', action);
   checkFunction(options.onOutage, 'onOutage', action);
-  if (![undefined, 'start', 'end'].includes(options.from))
+  if (![undefined, 'start', 'end'].includes(options.from as string))
     throw new UsageError(`${action}: from is ${formatValue(options.from)}, neither "start" nor "end"`);
 }
 
@@ -136,7 +138,9 @@ export class Consumers {
     const action = `Cannot consume "${log}" as "${name}"`;
     const { key, lock: consumerLock } = lockAndKey(log, name, action);
     checkOptions(options, action);
-    checkConsumeArguments(handler, options, action);
+    const isFromTime = options.from instanceof Date;
+    if (isFromTime) parseBound(options.from as Date, 'from', action);
+    checkConsumeArguments(handler, isFromTime ? { ...options, from: undefined } : options, action);
     const batch: number = options.batch === undefined ? 1 : options.batch;
     if (!Number.isSafeInteger(batch) || batch < 1)
       throw new UsageError(`${action}: batch is ${formatValue(batch)}, not a positive integer`, 'bad-range');
@@ -220,15 +224,32 @@ export class Consumers {
   /**
    * Sets the offset of the next record to consume, creating the consumer if necessary.
    *
+   * A Date stands for the first record with at least that time, or for the log's end. The consumer then receives every
+   * later record, whatever its time. Records from the future are passed over if an older one follows them, and records
+   * without a time with a warning.
+   *
    * @throws RefusedError with reason lock-is-held if an instance is running, or bad-range if the log has no such offset
    */
-  async seek(log: string, name: string, to: number | 'start' | 'end'): Promise<void> {
+  async seek(log: string, name: string, to: number | 'start' | 'end' | Date): Promise<void> {
     const action = `Cannot seek consumer "${name}" of "${log}" to ${formatValue(to)}`;
     checkNoOptions(arguments[3], action);
     const { key, lock: consumerLock } = lockAndKey(log, name, action);
-    if (to !== 'start' && to !== 'end') checkNonNegativeInteger(to, 'the offset', action);
+    if (to instanceof Date) parseBound(to, 'the time', action);
+    else if (to !== 'start' && to !== 'end') checkNonNegativeInteger(to, 'the offset', action);
     const client = this.#client;
-    const { cursor, next: start, count } = await client.read(log, { limit: 0 });
+    const target = await (to instanceof Date
+      ? positionAtTime(this.#logs, log, to)
+      : this.#positionOf(log, to, action));
+    const position = await withHistory(client, log, target);
+    await withTryLock(client, consumerLock, action, (lock) => {
+      const put = { put: key, value: formatPosition(position, lock.token) };
+      const shorten = (bytes: number) => firstWithin(bytes, positionForms(position, lock.token));
+      return writeState(client, [put], { action, lock }, { shorten, warn: this.#warning(log, name) });
+    });
+  }
+
+  async #positionOf(log: string, to: number | 'start' | 'end', action: string): Promise<Position> {
+    const { cursor, next: start, count } = await this.#client.read(log, { limit: 0 });
     const offset = to === 'start' ? start : to === 'end' ? count : to;
     if (offset < start || offset > count)
       throw new RefusedError(
@@ -236,16 +257,7 @@ export class Consumers {
         CODES.badRequest,
         'bad-range',
       );
-    const position = await withHistory(client, log, {
-      cursor: cursorAt(offset, parseCursor(cursor).identity),
-      checksum: null,
-      history: [],
-    });
-    await withTryLock(client, consumerLock, action, (lock) => {
-      const put = { put: key, value: formatPosition(position, lock.token) };
-      const shorten = (bytes: number) => firstWithin(bytes, positionForms(position, lock.token));
-      return writeState(client, [put], { action, lock }, { shorten, warn: this.#warning(log, name) });
-    });
+    return { cursor: cursorAt(offset, parseCursor(cursor).identity), checksum: null, history: [] };
   }
 
   /**

@@ -172,6 +172,7 @@ export class Service implements ReplicaListener {
         quotas: new Quotas(replica, clock),
         trimmer: this.#trimmer,
         time: this.#time,
+        wallClock: server.wallClock,
         clock,
         crypto,
         counters,

@@ -53,12 +53,12 @@ export async function readContents(
             await recoverLog(fileSystem, { ...source, onSkipped, skipsTo: skipped.last.index });
         },
       };
-  const generations = stored?.generations ?? new Map<number, number>();
+  const { generations = new Map(), timedFrom = new Map() } = stored ?? {};
   const handles = new HandleCache(fileSystem, {
     onError: (error) => logger.log('warn', 'a file could not be closed', { problem: asError(error).message }),
   });
   try {
-    const manifest = { logs: snapshot?.logs ?? [], generations };
+    const manifest = { logs: snapshot?.logs ?? [], generations, timedFrom };
     const records = await recoverRecords({ fileSystem, handles }, manifest, limits);
     return { snapshot, backlog, log, records, handles, leftovers: [...leftovers, ...log.leftovers] };
   } catch (error) {

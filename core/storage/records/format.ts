@@ -8,12 +8,17 @@
  *                                              header so far u32 | zeros
  *                                              then 12 bytes for each record: bytes of all records up to and
  *                                              including it u64 | chain u32
+ *                                              and 8 more for a record with a time: milliseconds since 1970 u48 | the
+ *                                              low half of their CRC-32C, which continues from the ordinal, u16
  *   store/<log id>-<generation>-<first>.data   a later segment, named by the ordinal of its first record; it ends
  *   store/<log id>-<generation>-<first>.index  where the next one begins
  *   files/<name>                               a hard link to the data file of the last segment
  *
  * `chain` is the CRC-32C over all records since the log was created. `generation` changes when all of a log's files are
  * replaced, by a rewrite or a received snapshot, so that the old files stay valid until the next manifest is durable.
+ *
+ * Records have a time from cluster version 6. An index that was begun earlier continues with the longer entries, so a
+ * raise converts nothing. The manifest gives the first record with a time. If it comes later, the replay finds it.
  *
  * Records are appended to the last segment. A trim moves the log's start, and segments below the start are deleted. A
  * log has one segment unless a full disk has split it. Release 0.9.0 also wrote logs with retention in segments.
@@ -37,9 +42,10 @@
 import { decode, equalBytes, utf8, Writer } from '../../base/bytes.ts';
 import { crc32c } from '../../base/crc32c.ts';
 import { FILE_CHUNK_BYTES, RECORDS_SYNC_BYTES } from '../../base/limits.ts';
+import type { RecordPage } from '../../base/record-page.ts';
 import { type FileSystem, isMissing, type OpenFile, writeAtomically } from '../fs/file-system.ts';
 import type { HandleCache } from '../fs/handle-cache.ts';
-import { DamageError } from '../interface.ts';
+import { DamageError, INDEX_ENTRY_BYTES, TIMED_ENTRY_BYTES } from '../interface.ts';
 
 export const STORE_DIRECTORY = 'store';
 export const FILES_DIRECTORY = 'files';
@@ -47,7 +53,7 @@ const MAGIC = utf8('brmblidx');
 const VERSION = 1;
 const HEADER_BYTES = 64;
 const HEADER_CHECKSUMMED_BYTES = 52;
-const INDEX_ENTRY_BYTES = 12;
+const TIME_BYTES = 6;
 /** How many index entries are read at once. */
 const INDEX_ENTRIES_PER_READ = 4_096;
 
@@ -66,9 +72,24 @@ export type Offsets = Omit<Position, 'chain'>;
 
 export const ORIGIN: Position = { ordinal: 0, bytes: 0, chain: 0 };
 
-/** The disk space that the records between two positions take, including their index entries. */
-export function diskBytes(from: Offsets, to: Offsets): number {
-  return to.bytes - from.bytes + (to.ordinal - from.ordinal) * INDEX_ENTRY_BYTES;
+/**
+ * Which index entries of a log have a time. The log and all its segments share this object. It changes once, to the
+ * log's end, so no existing entry moves.
+ */
+export interface Timing {
+  /** The ordinal of the first record with a time; Infinity until there is one. */
+  from: number;
+}
+
+/** The size of the index entries of records [from, to). */
+function indexBytes(timing: Timing, from: number, to: number): number {
+  const timedCount = Math.max(0, to - timing.from) - Math.max(0, from - timing.from);
+  return (to - from) * INDEX_ENTRY_BYTES + timedCount * (TIMED_ENTRY_BYTES - INDEX_ENTRY_BYTES);
+}
+
+/** The disk space that a log's records between two positions take, including their index entries. */
+export function diskBytes({ timing }: Pick<Segment, 'timing'>, from: Offsets, to: Offsets): number {
+  return to.bytes - from.bytes + indexBytes(timing, from.ordinal, to.ordinal);
 }
 
 export interface SegmentName {
@@ -79,6 +100,7 @@ export interface SegmentName {
 }
 
 export interface Segment extends SegmentName {
+  readonly timing: Timing;
   /** Where the segment begins. Null until its header is read. */
   base: Position | null;
   /** False until the files are created. */
@@ -91,11 +113,16 @@ export interface Segment extends SegmentName {
 }
 
 /** A segment whose files are still to be created. */
-export function newSegment({ id, generation, first }: SegmentName, base: Position | null): Segment {
+export function newSegment(
+  { id, generation, first }: SegmentName,
+  timing: Timing,
+  base: Position | null,
+): Segment {
   return {
     id,
     generation,
     first,
+    timing,
     base,
     exists: false,
     isInherited: false,
@@ -122,8 +149,8 @@ export function parseIndexName(name: string): SegmentName | null {
   return match && { id: Number(match[1]), generation: Number(match[2]), first: Number(match[3] ?? 0) };
 }
 
-function indexOffset(base: Position, ordinal: number): number {
-  return HEADER_BYTES + (ordinal - base.ordinal) * INDEX_ENTRY_BYTES;
+function indexOffset({ timing }: Segment, base: Position, ordinal: number): number {
+  return HEADER_BYTES + indexBytes(timing, base.ordinal, ordinal);
 }
 
 function encodeHeader({ id, generation }: SegmentName, base: Position): Uint8Array {
@@ -204,35 +231,93 @@ async function readExactly(
   }
 }
 
-/** Returns the positions from `from` to `to`, both included. */
-export async function readIndex(
+interface Ordinals {
+  readonly from: number;
+  readonly to: number;
+}
+
+/** The index entries of the records from `from` on, and their position in the file. */
+interface Entries {
+  readonly bytes: Uint8Array;
+  readonly view: DataView;
+  readonly from: number;
+  readonly offset: number;
+}
+
+async function readEntries(handles: HandleCache, segment: Segment, { from, to }: Ordinals): Promise<Entries> {
+  const offset = indexOffset(segment, await loadBase(handles, segment), from);
+  const bytes = await readExactly(handles, indexPath(segment), offset, indexBytes(segment.timing, from, to));
+  return { bytes, view: new DataView(bytes.buffer), from, offset };
+}
+
+/** Returns the positions from `from` to `to`, both included, and the entries that hold them. */
+async function readPositions(
   handles: HandleCache,
   segment: Segment,
-  { from, to }: { readonly from: number; readonly to: number },
-): Promise<[Position, ...Position[]]> {
+  { from, to }: Ordinals,
+): Promise<{ readonly positions: [Position, ...Position[]]; readonly entries: Entries }> {
   const base = await loadBase(handles, segment);
   const path = indexPath(segment);
   if (from < base.ordinal)
     throw new DamageError(`it begins with record ${base.ordinal}, not ${from}`, path, 0);
   const low = Math.max(from - 1, base.ordinal);
-  const offset = indexOffset(base, low);
-  const view = new DataView(
-    (await readExactly(handles, path, offset, (to - low) * INDEX_ENTRY_BYTES)).buffer,
-  );
+  const entries = await readEntries(handles, segment, { from: low, to });
+  const { view } = entries;
   const positions = low < from ? [] : [base];
-  for (let at = 0, ordinal = low + 1; ordinal <= to; at += INDEX_ENTRY_BYTES, ordinal++) {
+  for (let at = 0, ordinal = low + 1; ordinal <= to; ordinal++) {
     const bytes = view.getUint32(at, true) + view.getUint32(at + 4, true) * 0x1_0000_0000;
     const previous = (positions.at(-1) ?? base).bytes;
     if (!Number.isSafeInteger(bytes) || bytes <= previous) {
       throw new DamageError(
         `a record ends at byte ${bytes}, the one before at ${previous}`,
         path,
-        offset + at,
+        entries.offset + at,
       );
     }
     positions.push({ ordinal, bytes, chain: view.getUint32(at + 8, true) });
+    at += ordinal > segment.timing.from ? TIMED_ENTRY_BYTES : INDEX_ENTRY_BYTES;
   }
-  return positions as [Position, ...Position[]];
+  return { positions: positions as [Position, ...Position[]], entries };
+}
+
+/** Returns the position before the record `ordinal`. */
+export async function readPosition(
+  handles: HandleCache,
+  segment: Segment,
+  ordinal: number,
+): Promise<Position> {
+  return (await readPositions(handles, segment, { from: ordinal, to: ordinal })).positions[0];
+}
+
+/** The checksum of the time at `at`. It depends on the ordinal, so that an entry in the wrong place fails too. */
+function timeChecksum(bytes: Uint8Array, at: number, ordinal: number): number {
+  return crc32c(bytes, ordinal % 0x4000_0000, at, at + TIME_BYTES) & 0xffff;
+}
+
+/** Returns the verified times of those records in [from, to) that have one. `entries` must hold them. */
+function decodeTimes(segment: Segment, entries: Entries, { from, to }: Ordinals): number[] {
+  const first = Math.max(from, segment.timing.from);
+  if (first >= to) return [];
+  const { view } = entries;
+  const times = new Array<number>(to - first);
+  let at = indexBytes(segment.timing, entries.from, first) + INDEX_ENTRY_BYTES;
+  for (let ordinal = first; ordinal < to; ordinal++, at += TIMED_ENTRY_BYTES) {
+    if (timeChecksum(entries.bytes, at, ordinal) !== view.getUint16(at + TIME_BYTES, true)) {
+      const problem = `the time of record ${ordinal} does not match its checksum`;
+      throw new DamageError(problem, indexPath(segment), entries.offset + at);
+    }
+    times[ordinal - first] = view.getUint32(at, true) + view.getUint16(at + 4, true) * 0x1_0000_0000;
+  }
+  return times;
+}
+
+/** Reads the times of records [from, to), without the records. Throws a DamageError if one does not match. */
+export async function readSegmentTimes(
+  handles: HandleCache,
+  segment: Segment,
+  range: Ordinals,
+): Promise<number[]> {
+  return decodeTimes(segment, await readEntries(handles, segment, range), range);
 }
 
 /**
@@ -242,44 +327,55 @@ export async function readIndex(
 export async function readSegment(
   handles: HandleCache,
   segment: Segment,
-  range: { readonly from: number; readonly to: number; readonly bytesMax: number },
-): Promise<Uint8Array[]> {
+  range: Ordinals & { readonly bytesMax: number },
+): Promise<RecordPage> {
   const base = await loadBase(handles, segment);
   const path = dataPath(segment);
   const records: Uint8Array[] = [];
+  let times: readonly number[] = [];
   for (
     let { from, bytesMax: remainingBytes } = range;
     from < range.to && (remainingBytes > 0 || records.length === 0);
   ) {
-    const [start, ...ends] = await readIndex(handles, segment, {
-      from,
-      to: Math.min(range.to, from + INDEX_ENTRIES_PER_READ),
-    });
-    if (records.length > 0 && (ends[0] as Position).bytes - start.bytes > remainingBytes) break;
+    const to = Math.min(range.to, from + INDEX_ENTRIES_PER_READ);
+    const { positions, entries } = await readPositions(handles, segment, { from, to });
+    const [start, firstEnd] = positions as [Position, Position];
+    if (records.length > 0 && firstEnd.bytes - start.bytes > remainingBytes) break;
     // Read in chunks, so that no single read or checksum pass blocks the event loop for long.
     const limit = start.bytes + Math.min(remainingBytes, FILE_CHUNK_BYTES);
-    const chunkEnds = ends.filter(({ bytes }, at) => at === 0 || bytes <= limit);
-    const size = (chunkEnds.at(-1) as Position).bytes - start.bytes;
+    const count = Math.max(
+      1,
+      positions.findLastIndex(({ bytes }) => bytes <= limit),
+    );
+    const size = (positions[count] as Position).bytes - start.bytes;
     const bytes = await readExactly(handles, path, start.bytes - base.bytes, size);
-    let previous = start;
-    for (const end of chunkEnds) {
+    for (let at = 0; at < count; at++) {
+      const previous = positions[at] as Position;
+      const end = positions[at + 1] as Position;
       const record = bytes.subarray(previous.bytes - start.bytes, end.bytes - start.bytes);
       if (crc32c(record, previous.chain) !== end.chain) {
         const problem = `record ${previous.ordinal} does not match its checksum`;
         throw new DamageError(problem, path, previous.bytes - base.bytes);
       }
       records.push(record);
-      previous = end;
     }
+    times = joinTimes(times, decodeTimes(segment, entries, { from, to: from + count }));
     remainingBytes -= size;
-    from += chunkEnds.length;
+    from += count;
   }
-  return records;
+  return { records, times };
+}
+
+/** Most reads have one part, which needs no copy. */
+export function joinTimes(first: readonly number[], second: readonly number[]): readonly number[] {
+  if (second.length === 0) return first;
+  return first.length === 0 ? second : first.concat(second);
 }
 
 /** A record that is not in the files yet, and the position after it. */
 export interface PendingRecord extends Position {
   readonly data: Uint8Array;
+  readonly timeMs: number | undefined;
 }
 
 /**
@@ -294,8 +390,11 @@ export async function writeRecords(
   const { batch, from, writer } = write;
   if (batch.length === 0) return;
   const base = await loadBase(handles, segment);
-  const [dataAt, indexAt] = [from.bytes - base.bytes, indexOffset(base, from.ordinal)];
-  const entries = encodeIndexEntries(batch);
+  const [dataAt, indexAt] = [from.bytes - base.bytes, indexOffset(segment, base, from.ordinal)];
+  const entries = encodeIndexEntries(
+    batch,
+    indexBytes(segment.timing, from.ordinal, from.ordinal + batch.length),
+  );
   segment.isSynced = false;
   for (const { data } of batch) writer.raw(data);
   const { size } = writer;
@@ -334,7 +433,7 @@ async function fileSizesAt(
   const base = await loadBase(handles, segment);
   return [
     [dataPath(segment), end.bytes - base.bytes],
-    [indexPath(segment), indexOffset(base, end.ordinal)],
+    [indexPath(segment), indexOffset(segment, base, end.ordinal)],
   ];
 }
 
@@ -389,7 +488,10 @@ export async function copySegment(
     { directory: STORE_DIRECTORY, name: `${stem(piece)}.index` },
     async (file) => {
       await file.write(encodeHeader(piece, from), 0);
-      const range = [indexOffset(base, from.ordinal), indexOffset(base, end.ordinal)] as const;
+      const range = [
+        indexOffset(source, base, from.ordinal),
+        indexOffset(source, base, end.ordinal),
+      ] as const;
       await copy(indexPath(source), range, file, HEADER_BYTES);
     },
   );
@@ -403,12 +505,12 @@ export async function copyRecords(
 ): Promise<Offsets> {
   const { source, target, from, end } = copy;
   const bytes = Math.min(end.bytes - from.bytes, FILE_CHUNK_BYTES);
-  const count = Math.min(end.ordinal - from.ordinal, Math.floor(FILE_CHUNK_BYTES / INDEX_ENTRY_BYTES));
+  const count = Math.min(end.ordinal - from.ordinal, Math.floor(FILE_CHUNK_BYTES / TIMED_ENTRY_BYTES));
   const [sources, targets] = [
     await fileSizesAt(handles, source, from),
     await fileSizesAt(handles, target, from),
   ];
-  for (const [at, size] of [bytes, count * INDEX_ENTRY_BYTES].entries()) {
+  for (const [at, size] of [bytes, indexBytes(source.timing, from.ordinal, from.ordinal + count)].entries()) {
     if (size <= 0) continue;
     const chunk = await readExactly(handles, ...(sources[at] as [string, number]), size);
     const [path, offset] = targets[at] as [string, number];
@@ -446,14 +548,20 @@ export async function removeFile({ fileSystem, handles }: Files, path: string): 
   if (status !== null && status.type !== 'directory') await fileSystem.remove(path);
 }
 
-function encodeIndexEntries(records: readonly PendingRecord[]): Uint8Array {
-  const bytes = new Uint8Array(records.length * INDEX_ENTRY_BYTES);
+function encodeIndexEntries(records: readonly PendingRecord[], size: number): Uint8Array {
+  const bytes = new Uint8Array(size);
   const view = new DataView(bytes.buffer);
-  for (const [position, record] of records.entries()) {
-    const at = position * INDEX_ENTRY_BYTES;
+  let at = 0;
+  for (const record of records) {
     view.setUint32(at, record.bytes % 0x1_0000_0000, true);
     view.setUint32(at + 4, Math.floor(record.bytes / 0x1_0000_0000), true);
     view.setUint32(at + 8, record.chain, true);
+    at += INDEX_ENTRY_BYTES;
+    if (record.timeMs === undefined) continue;
+    view.setUint32(at, record.timeMs % 0x1_0000_0000, true);
+    view.setUint16(at + 4, Math.floor(record.timeMs / 0x1_0000_0000), true);
+    view.setUint16(at + TIME_BYTES, timeChecksum(bytes, at, record.ordinal - 1), true);
+    at += TIMED_ENTRY_BYTES - INDEX_ENTRY_BYTES;
   }
   return bytes;
 }

@@ -118,8 +118,8 @@ export class LogFiles {
   }
 
   /** The first segment of a new generation. As the log's last segment, it replaces all the others. */
-  replacementFrom({ id }: Log, base: Position): Segment {
-    return newSegment({ id, generation: this.nextGeneration(), first: 0 }, base);
+  replacementFrom({ id, timing }: Log, base: Position): Segment {
+    return newSegment({ id, generation: this.nextGeneration(), first: 0 }, timing, base);
   }
 
   /** Adds a segment whose files are complete to the log. */

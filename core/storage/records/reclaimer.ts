@@ -67,7 +67,7 @@ export class Reclaimer {
 
   #plan(log: Log, trimmed: Measured): 'rewrite' | 'rewrite-on-budget' | 'split' | 'wait' {
     const { clock, layout, space } = this.#parts;
-    const retainedBytes = diskBytes(trimmed.end, log.end);
+    const retainedBytes = diskBytes(log, trimmed.end, log.end);
     if (!this.#hasRoomFor(retainedBytes)) {
       const isPressed = space.isShort || trimmed.bytes >= space.freeBytes;
       return isPressed && this.#splitter.isWorthwhile(log, trimmed) ? 'split' : 'wait';
@@ -118,12 +118,12 @@ export class Reclaimer {
     if (from === base.ordinal && !isPartial(log)) return;
     const end = await positionAt(handles, log, from);
     const since = previous?.end.ordinal === from ? previous.since : clock.now();
-    const trimmed = { bytes: diskBytes(base, end), end, since };
+    const trimmed = { bytes: diskBytes(log, base, end), end, since };
     const isWritten = source.exists && from <= log.written.ordinal;
     const plan = isWritten && !log.isDeleted ? this.#plan(log, trimmed) : 'wait';
     // Creating and replacing the files wears the disk too, however small they are.
     if (plan === 'rewrite-on-budget')
-      this.#spentBytes += Math.max(layout.segmentBytesMin, diskBytes(end, log.end));
+      this.#spentBytes += Math.max(layout.segmentBytesMin, diskBytes(log, end, log.end));
     if (plan === 'rewrite' || plan === 'rewrite-on-budget')
       this.#rewrites.set(log, new Rewrite(this.#parts, this.#files, log, end));
     else if (plan === 'wait' || !(await this.#splitter.split(log, source, trimmed)))

@@ -11,6 +11,7 @@ import type { LogInfo } from '../../state-machine/commands.ts';
 import { forEachConcurrently } from '../fs/concurrency.ts';
 import type { HandleCache } from '../fs/handle-cache.ts';
 import { DamageError } from '../interface.ts';
+import type { ManifestFiles } from '../snapshot-file.ts';
 import {
   dataPath,
   type Files,
@@ -21,7 +22,7 @@ import {
   type Position,
   parseIndexName,
   readHeader,
-  readIndex,
+  readPosition,
   type Segment,
   type SegmentName,
   STORE_DIRECTORY,
@@ -53,7 +54,7 @@ export interface RecoveredRecords {
 /** Changes nothing. Throws a DamageError that names the file and the offset. */
 export async function recoverRecords(
   { fileSystem, handles }: Files,
-  manifest: { readonly logs: readonly LogInfo[]; readonly generations: ReadonlyMap<number, number> },
+  manifest: { readonly logs: readonly LogInfo[] } & ManifestFiles,
   limits: { readonly verifyBytesMax?: number; readonly logsMax?: number },
 ): Promise<RecoveredRecords> {
   const names = await fileSystem.list(STORE_DIRECTORY);
@@ -73,15 +74,16 @@ export async function recoverRecords(
       ({ generation }) => generation === firstSegment.generation,
     );
     const end = { ordinal: info.count, bytes: info.bytes, chain: info.chain };
+    const timing = { from: manifest.timedFrom.get(info.id) ?? Number.POSITIVE_INFINITY };
     const segments = neededSegments(info, [firstSegment, ...candidates.filter(({ first }) => first > 0)]).map(
       (name) => {
         const missing = [dataPath(name), indexPath(name)].filter((path) => !unusedPaths.delete(path));
         // An empty segment may be torn, but its header can be rebuilt from the manifest.
         if (name.first > 0 && name.first === info.count)
-          return { ...newSegment(name, end), isInherited: isTrusted };
+          return { ...newSegment(name, timing, end), isInherited: isTrusted };
         if (missing[0] !== undefined) throw new DamageError('it is missing', missing[0], 0);
         const base = name.first === 0 && info.start === 0 ? ORIGIN : null;
-        return { ...newSegment(name, base), exists: true, isInherited: true, isSynced: true };
+        return { ...newSegment(name, timing, base), exists: true, isInherited: true, isSynced: true };
       },
     );
     // A follower that was short of disk space may have saved records that its state machine has not applied yet.
@@ -115,7 +117,8 @@ async function verify(handles: HandleCache, logs: readonly Log[], bytesMax: numb
     else from = (await tailStart(handles, log, { from, end, bytesMax: FILE_CHUNK_BYTES })).ordinal;
     if (from > start) unverified.push({ log, from: start, to: from });
     while (from < end.ordinal) {
-      from += (await readLog(handles, log, { from, to: end.ordinal, bytesMax: FILE_CHUNK_BYTES })).length;
+      from += (await readLog(handles, log, { from, to: end.ordinal, bytesMax: FILE_CHUNK_BYTES })).records
+        .length;
     }
   });
   return unverified;
@@ -138,7 +141,7 @@ export async function checkSegments(handles: HandleCache, log: Log, end: Positio
     }
     segment.base = base;
     const { ordinal } = expected;
-    const [{ bytes, chain }] = await readIndex(handles, segment, { from: ordinal, to: ordinal });
+    const { bytes, chain } = await readPosition(handles, segment, ordinal);
     if (bytes !== expected.bytes || chain !== expected.chain) {
       const found = `record ${ordinal} begins at byte ${bytes} with chain value ${chain}`;
       throw new DamageError(`${found}, not at byte ${expected.bytes} with ${expected.chain}`, path, 0);

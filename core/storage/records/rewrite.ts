@@ -45,7 +45,7 @@ export class Rewrite {
   }
 
   get remainingBytes(): number {
-    return diskBytes(this.#copied, this.#log.end);
+    return diskBytes(this.#log, this.#copied, this.#log.end);
   }
 
   /** True if a deletion or a later trim has dropped the segment that is being read. */
@@ -59,7 +59,7 @@ export class Rewrite {
   async step(): Promise<boolean> {
     const { fileSystem, handles } = this.#parts;
     const [log, target] = [this.#log, this.#target];
-    for (const from = this.#copied; diskBytes(from, this.#copied) < STEP_BYTES; ) {
+    for (const from = this.#copied; diskBytes(log, from, this.#copied) < STEP_BYTES; ) {
       const source = this.#source;
       const next = log.segments[log.segments.indexOf(source) + 1];
       const end = next === undefined ? log.written : await loadBase(handles, next);
@@ -70,7 +70,7 @@ export class Rewrite {
       }
       this.#copied = await copyRecords(handles, { source, target, from: this.#copied, end });
       await syncIfDue(handles, target);
-      if (diskBytes(this.#copied, end) > 0) continue;
+      if (diskBytes(log, this.#copied, end) > 0) continue;
       if (next === undefined) {
         // A link that outlasted the file's own name in a power cut would look like an operator's file.
         await fileSystem.syncDirectory(STORE_DIRECTORY);

@@ -64,7 +64,7 @@ export class Scrubber {
     if (end !== undefined) await checkSegments(handles, log, end);
     const from = Math.max(range.from, log.start);
     if (log.isDeleted || from >= to) return 0;
-    const records = await readLog(handles, log, { from, to, bytesMax });
+    const { records } = await readLog(handles, log, { from, to, bytesMax });
     if (from + records.length < to) this.#ranges.push({ log, from: from + records.length, to });
     return records.reduce((sum, { length }) => sum + length, 0);
   }

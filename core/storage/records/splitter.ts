@@ -43,13 +43,16 @@ export class RecordSplitter {
 
   isWorthwhile(log: Log, trimmed: TrimmedPrefix): boolean {
     const { layout } = this.#parts;
-    const retainedBytes = diskBytes(trimmed.end, log.end);
+    const retainedBytes = diskBytes(log, trimmed.end, log.end);
     if (retainedBytes === 0) return trimmed.bytes >= layout.segmentBytesMin / 4;
     return trimmed.bytes >= this.#pieceBytes(log, trimmed) / 4;
   }
 
   #pieceBytes(log: Log, trimmed: TrimmedPrefix): number {
-    return Math.min(PIECE_BYTES_MAX, this.#parts.layout.segmentBytes(log, diskBytes(trimmed.end, log.end)));
+    return Math.min(
+      PIECE_BYTES_MAX,
+      this.#parts.layout.segmentBytes(log, diskBytes(log, trimmed.end, log.end)),
+    );
   }
 
   /** Splits off one piece. Returns false if the disk has no space for it. */
@@ -61,7 +64,7 @@ export class RecordSplitter {
     const from = await this.#pieceStart(log, trimmed, end);
     // Verify the record at the split position, because the source is truncated according to its index entry.
     await readSegment(handles, source, { from: from.ordinal, to: end.ordinal, bytesMax: 1 });
-    const bytes = diskBytes(from, end);
+    const bytes = diskBytes(log, from, end);
     if (bytes > space.freeBytes && !(await space.makeRoom(bytes - space.freeBytes))) return false;
     const piece = segmentFrom(log, from);
     try {
@@ -89,7 +92,7 @@ export class RecordSplitter {
     const { handles, space } = this.#parts;
     // Each piece leaves two file system blocks partly empty, so pieces must be large. Borrow the space from the reserve
     // file.
-    const wantedBytes = Math.min(this.#pieceBytes(log, trimmed), diskBytes(trimmed.end, end));
+    const wantedBytes = Math.min(this.#pieceBytes(log, trimmed), diskBytes(log, trimmed.end, end));
     const missingBytes = 0.75 * wantedBytes - space.freeBytes;
     if (missingBytes > 0) await space.makeRoom(missingBytes);
     const bytesMax = Math.min(wantedBytes, 0.875 * space.freeBytes);

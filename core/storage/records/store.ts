@@ -9,9 +9,11 @@
 import { assert, unreachable } from '../../base/assert.ts';
 import { crc32c } from '../../base/crc32c.ts';
 import { CONCURRENT_FILE_OPERATIONS_MAX } from '../../base/limits.ts';
+import type { RecordPage } from '../../base/record-page.ts';
 import type { FileEffect, LogInfo } from '../../state-machine/commands.ts';
 import { forEachConcurrently } from '../fs/concurrency.ts';
 import type { RecordsState, RetentionSource, Storage } from '../interface.ts';
+import type { ManifestFiles } from '../snapshot-file.ts';
 import { newSegment, ORIGIN, type Position, STORE_DIRECTORY } from './format.ts';
 import { Layout } from './layout.ts';
 import {
@@ -24,6 +26,7 @@ import {
   type Range,
   Reads,
   readLog,
+  readLogTimes,
 } from './log.ts';
 import type { RecordParts } from './log-files.ts';
 import { type RecoveredRecords, truncateInherited } from './recovery.ts';
@@ -50,6 +53,8 @@ export class RecordStore {
   readonly #setsDamageAside: boolean;
   readonly #logs: Map<number, Log>;
   readonly #worker: RecordWorker;
+  /** The last result of `firstTime`, since a listing of the logs may be polled. */
+  readonly #firstTimes = new WeakMap<Log, { readonly start: number; readonly timeMs: number }>();
   #scrubber: Scrubber | null = null;
   #holdCount = 0;
 
@@ -150,9 +155,30 @@ export class RecordStore {
     return log;
   }
 
-  async read(id: number, range: Range): Promise<Uint8Array[]> {
+  async read(id: number, range: Range): Promise<RecordPage> {
     const { handles, reads } = this.#parts;
     return reads.track(readLog(handles, this.#readableLog(id, range.from), range));
+  }
+
+  async readTimes(id: number, range: Omit<Range, 'bytesMax'>): Promise<readonly number[]> {
+    const { handles, reads } = this.#parts;
+    const log = this.#readableLog(id, range.from);
+    if (range.from < log.timing.from || range.to > log.end.ordinal)
+      throw new RangeError(
+        `Cannot read the times of log ${id} from ${range.from} to ${range.to}: it lacks some`,
+      );
+    return reads.track(readLogTimes(handles, log, range));
+  }
+
+  async firstTime(id: number): Promise<number | null> {
+    const log = this.#logs.get(id);
+    if (log === undefined || log.start < log.timing.from || log.start >= log.end.ordinal) return null;
+    const { start } = log;
+    const cached = this.#firstTimes.get(log);
+    if (cached?.start === start) return cached.timeMs;
+    const [timeMs] = (await this.readTimes(id, { from: start, to: start + 1 })) as [number];
+    this.#firstTimes.set(log, { start, timeMs });
+    return timeMs;
   }
 
   /** The bytes of all records before `ordinal`, and the chain value there. Rejects if the log lacks that position. */
@@ -184,15 +210,15 @@ export class RecordStore {
     return this.#create({ id, name }, this.#worker.files.nextGeneration(), { ordinal: start, bytes, chain });
   }
 
-  #stageRecord({ id, data }: Extract<StagedEffect, { type: 'record' }>): Log {
+  #stageRecord({ id, data, timeMs }: Extract<StagedEffect, { type: 'record' }>): Log {
     const { ordinal, chain } = this.#log(id).end;
-    return this.#apply({ type: 'append', id, offset: ordinal, data, chain: crc32c(data, chain) });
+    return this.#apply({ type: 'append', id, offset: ordinal, data, chain: crc32c(data, chain), timeMs });
   }
 
   #create({ id, name }: Pick<Log, 'id' | 'name'>, generation: number, base: Position): Log {
     const log = newLog(
       { id, name, start: base.ordinal },
-      [newSegment({ id, generation, first: 0 }, base)],
+      [newSegment({ id, generation, first: 0 }, { from: Number.POSITIVE_INFINITY }, base)],
       base,
     );
     this.#logs.set(id, log);
@@ -259,15 +285,16 @@ export class RecordStore {
   }
 
   /**
-   * Makes every record and link that was applied before this call durable. Returns the generation of each log's files
-   * for the manifest; these files stay until the next manifest. If the disk is full, waits if `waitsForSpace` is set,
+   * Makes every record and link that was applied before this call durable. Returns what the manifest must say about
+   * the files, which stay until the next manifest. If the disk is full, waits if `waitsForSpace` is set,
    * and otherwise returns null.
    */
   sync(
     manifest: readonly LogInfo[],
     { waitsForSpace }: { readonly waitsForSpace: boolean },
-  ): Promise<Map<number, number> | null> {
+  ): Promise<ManifestFiles | null> {
     const logs = new Map<Log, number>();
+    const timedFrom = new Map<number, number>();
     for (const { id, start, count, bytes, chain } of manifest) {
       const log = this.#log(id);
       const { end } = log;
@@ -276,6 +303,7 @@ export class RecordStore {
         () => `log ${id} does not match the snapshot's manifest`,
       );
       logs.set(log, count);
+      if (log.timing.from < count) timedFrom.set(id, log.timing.from);
     }
     assert(logs.size === this.#logs.size, () => `the manifest has ${logs.size} of ${this.#logs.size} logs`);
     const generations = () =>
@@ -284,7 +312,7 @@ export class RecordStore {
       this.#worker.sync({
         logs,
         waitsForSpace,
-        done: (isDurable) => resolve(isDurable ? generations() : null),
+        done: (isDurable) => resolve(isDurable ? { generations: generations(), timedFrom } : null),
       });
     });
   }

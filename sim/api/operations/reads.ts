@@ -6,6 +6,7 @@ import type { LogRecord } from '../../../core/client/data/log-record.ts';
 import type { ReadOptions, SnapshotOptions } from '../../../core/client/options/types.ts';
 import type { KvChange } from '../../../core/state-machine/commands.ts';
 import type { KvEntry } from '../../../core/wire/client-messages.ts';
+import { drawPeriod, periodProblem } from '../../checks/record-times.ts';
 import { abbreviate, mismatch } from '../history.ts';
 import { latestStart, type Model } from '../model.ts';
 import { type Call, collect, type User } from '../user.ts';
@@ -320,6 +321,36 @@ export async function tail(user: User): Promise<void> {
     records,
     reachesEnd: call.type === 'ok' && !follow && records.length < wanted,
   });
+}
+
+/** Compares a read by time and a listing with a plain read of the same log. */
+export async function readByTime(user: User): Promise<void> {
+  const { prng, client } = user;
+  const log = prng.pick(LOGS);
+  const run = async (): Promise<string | null> => {
+    const { cursor: from } = await client.read(log, { limit: 0 });
+    const { records, count } = await client.read(log, { from });
+    const period = drawPeriod(
+      prng,
+      records.flatMap(({ time }) => time?.getTime() ?? []),
+    );
+    const [listed] = await client.logs.list({ name: log, times: true });
+    const tailed = await collect(client.tail(log, { from, ...period, onUntimed: () => {} }));
+    // This read also fails if the log was recreated before the listing.
+    const found = await client.read(log, { from, ...period, limit: prng.pick([1, 3, 4_096]) });
+    const first = records.find(({ offset }) => offset === listed?.start);
+    const isUnchanged = first !== undefined && listed?.count === count && first === records[0];
+    // A listing omits the times of a log that is emptied meanwhile, and a trim changes the first.
+    const times = isUnchanged && listed.lastTime ? mismatch(records.at(-1)?.time, listed.lastTime) : null;
+    return (
+      periodProblem(records, period, found) ??
+      periodProblem(records, period, { records: tailed, next: count }) ??
+      times
+    );
+  };
+  const refusals = [...READ_REFUSALS.refusals, 'version-too-low'] as const;
+  const call = await user.call(['read by time', log], run, { refusals });
+  if (call.type === 'ok') user.check(call, call.value);
 }
 
 function checkRead(

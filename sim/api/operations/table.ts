@@ -18,7 +18,7 @@ import {
   removeDuringOutage,
   useRestrictedKey,
 } from './operator.ts';
-import { get, list, listLogs, page, read, snapshot, tail, watch } from './reads.ts';
+import { get, list, listLogs, page, read, readByTime, snapshot, tail, watch } from './reads.ts';
 import * as requests from './requests.ts';
 import * as writes from './writes.ts';
 
@@ -55,6 +55,7 @@ const OPERATIONS: readonly (readonly [Feature, number, Operation])[] = [
   ['logs', 2, writeOperation(drawTrim)],
   ['logs', 3, read],
   ['logs', 1, tail],
+  ['logs', 1, readByTime],
   ['logs', 1, listLogs],
   ['retention', 1, writeOperation((user) => requests.keepLog(user.prng.pick(LOGS), requests.drawKeep(user)))],
   ['idempotency', 3, writes.retry],

@@ -14,7 +14,7 @@ test('invalid arguments are usage errors that name the flag', async (t) => {
     ['once a --every 1d --attempts 2 --at-most-once -- true', /mutually exclusive/],
     ['once a --every 1d --grace 1m -- true', /does not fit/],
     ['consume a -- true', /--name NAME is required/],
-    ['consume a --name c --from 3 -- true', /must be start or end/],
+    ['consume a --name c --from 3 -- true', /must be start, end or a time/],
     ['consume seek a -1 --name c', /must be an offset/],
     ['work a -- true', /--name NAME is required/],
     ['work a --name q --concurrency 0 -- true', /--concurrency must be 1 to 256/],

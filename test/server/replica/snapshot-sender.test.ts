@@ -64,7 +64,7 @@ test('SnapshotSender: a follower that refuses a snapshot is offered the next one
 test('SnapshotSender: does not resend records that are in flight, however often the follower requests them', async (t) => {
   const { sender, sent } = await offered({
     recordsBefore: async () => ({ bytes: 0, chain: 0 }),
-    readRecords: async () => [new Uint8Array(9)],
+    readRecords: async () => ({ records: [new Uint8Array(9)], times: [] }),
   });
   const fetch = {
     type: 'records-fetch',
@@ -95,7 +95,7 @@ test('SnapshotSender: reads the next records while the previous ones are in flig
     recordsBefore: async () => ({ bytes: 0, chain: 7 }),
     readRecords: async (_log: number, { from }: { from: number }) => {
       read.push(from);
-      return [new Uint8Array(9), new Uint8Array(9)];
+      return { records: [new Uint8Array(9), new Uint8Array(9)], times: [] };
     },
   });
   const fetch = { type: 'records-fetch', from: FROM, index: 10, log: 1, chain: 7, any: false } as const;

@@ -72,7 +72,7 @@ test('Backups: the server holds the records until the backup has been idle for 3
         holders -= 1;
       };
     },
-    readRecords: async () => [new Uint8Array(1)],
+    readRecords: async () => ({ records: [new Uint8Array(1)], times: [] }),
   };
   const log = { id: 7, name: 'a', guard: null, start: 0, count: 1, bytes: 1, chain: 0 };
   const parts = { configuration: new Uint8Array(), machine: new Uint8Array(9), logs: [log] };

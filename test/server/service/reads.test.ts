@@ -152,7 +152,9 @@ function slowFiles() {
   const log = { id: 1, name: 'log', start: 0, count: 100, bytes: 100 * RECORD_BYTES_MAX };
   const reading: (() => void)[] = [];
   const reads = newReads({
-    storage: { readRecords: () => new Promise((resolve) => reading.push(() => resolve([]))) },
+    storage: {
+      readRecords: () => new Promise((resolve) => reading.push(() => resolve({ records: [], times: [] }))),
+    },
     replica: { machine: { log: () => log } },
   });
   const responses: ResponseBody[] = [];

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import os
 from collections.abc import Callable, Iterable
+from datetime import datetime
 from typing import Any, Literal, overload
 
 from ._base._async_stream import AsyncStream
@@ -13,6 +14,7 @@ from ._base._results import Change, Record
 from ._base._runtime import AsyncioRuntime
 from ._base._settings import DEFAULT_URL, Settings
 from ._data._followers import KeyWatcher, LogFollower
+from ._data._operations import period_of
 from ._http._gateways import Gateways
 from ._locks._lock import AsyncLock
 from ._locks._semaphore import AsyncSemaphore
@@ -58,10 +60,12 @@ class AsyncClient(Recipes):
         last: int | None = None,
         *,
         start: int | None = None,
+        since: datetime | None = None,
+        until: datetime | None = None,
         stop: StopSignal | None = None,
     ) -> AsyncStream[Record]:
         """Like `Client.follow`, for `async for`."""
-        follower = LogFollower(self, log, after, last, start)
+        follower = LogFollower(self, log, after, last, start, period_of(since, until))
         return AsyncStream(follower.next, follower.stream.close, stop)
 
     def lock(
@@ -130,7 +134,7 @@ class AsyncClient(Recipes):
         handler: Callable[[Record, AsyncConsumerContext], object],
         *,
         batch: None = None,
-        start: Literal["start", "end"] = "start",
+        start: Literal["start", "end"] | datetime = "start",
         follow: bool = True,
         ttl: float = 10,
         stop: StopSignal | None = None,
@@ -147,7 +151,7 @@ class AsyncClient(Recipes):
         handler: Callable[[list[Record], AsyncConsumerContext], object],
         *,
         batch: int,
-        start: Literal["start", "end"] = "start",
+        start: Literal["start", "end"] | datetime = "start",
         follow: bool = True,
         ttl: float = 10,
         stop: StopSignal | None = None,
@@ -163,7 +167,7 @@ class AsyncClient(Recipes):
         handler: Callable[[Any, AsyncConsumerContext], object],
         *,
         batch: int | None = None,
-        start: Literal["start", "end"] = "start",
+        start: Literal["start", "end"] | datetime = "start",
         follow: bool = True,
         ttl: float = 10,
         stop: StopSignal | None = None,

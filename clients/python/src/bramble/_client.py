@@ -6,6 +6,7 @@ import contextlib
 import functools
 import os
 from collections.abc import Callable, Coroutine, Generator, Iterable
+from datetime import datetime
 from typing import TYPE_CHECKING, Any, Literal, overload
 
 from ._base._errors import Error, Stopped
@@ -14,6 +15,7 @@ from ._base._results import Change, Record
 from ._base._runtime import BlockingRuntime, T, run_blocking
 from ._base._settings import DEFAULT_URL, Settings
 from ._data._followers import KeyWatcher, LogFollower
+from ._data._operations import period_of
 from ._http._gateways import Gateways
 from ._locks._lock import Lock
 from ._locks._semaphore import Semaphore
@@ -143,14 +145,18 @@ class Client:
         last: int | None = None,
         *,
         start: int | None = None,
+        since: datetime | None = None,
+        until: datetime | None = None,
         stop: StopSignal | None = None,
     ) -> Generator[Record, None, None]:
         """Yields the records of a log, and then each new one.
 
         It begins after the record whose `id` or offset is `after`. Without that, it begins `last` records before the
         end, at the offset `start`, or with the oldest record. `stop` is as for `watch`.
+
+        `since` and `until` are as for `read`. The iteration ends once the gateway's clock has passed `until`.
         """
-        follower = LogFollower(self._operations, log, after, last, start)
+        follower = LogFollower(self._operations, log, after, last, start, period_of(since, until))
         try:
             yield from _iterate(follower.next, stop)
         finally:
@@ -247,7 +253,7 @@ class Client:
         handler: Callable[[Record, ConsumerContext], object],
         *,
         batch: None = None,
-        start: Literal["start", "end"] = "start",
+        start: Literal["start", "end"] | datetime = "start",
         follow: bool = True,
         ttl: float = 10,
         stop: StopSignal | None = None,
@@ -264,7 +270,7 @@ class Client:
         handler: Callable[[list[Record], ConsumerContext], object],
         *,
         batch: int,
-        start: Literal["start", "end"] = "start",
+        start: Literal["start", "end"] | datetime = "start",
         follow: bool = True,
         ttl: float = 10,
         stop: StopSignal | None = None,
@@ -280,7 +286,7 @@ class Client:
         handler: Callable[[Any, ConsumerContext], object],
         *,
         batch: int | None = None,
-        start: Literal["start", "end"] = "start",
+        start: Literal["start", "end"] | datetime = "start",
         follow: bool = True,
         ttl: float = 10,
         stop: StopSignal | None = None,
@@ -298,7 +304,7 @@ class Client:
         batch: the handler gets a list of up to this many records, and one commit covers them. A batch has the records
         that are available, up to about 4 MiB, and never waits for more. After a failure, which a warning reports with
         the offsets, the next batch begins at the same record.
-        start: where a consumer without a stored position begins.
+        start: where a consumer without a stored position begins. A datetime is as for `seek_consumer`.
         follow: if False, the call returns at the end of the log.
         stop: a threading.Event or asyncio.Event. Once it is set, the call returns after the current record.
         on_gap: called with the error if unread records were trimmed or the log was recreated. The consumer then

@@ -23,7 +23,9 @@ import { ClaimEndedError, type QueueSteps, WORKER_TTL_MS_DEFAULT } from './steps
 const FULL_RETRY_DELAY_MS = 2_000;
 
 /** The options of `queues.work`. `holder` is as for `client.lock`, `from` and `waitMs` as for consumers. */
-export interface WorkOptions extends Pick<LockOptions, 'holder'>, Pick<ConsumeOptions, 'from' | 'waitMs'> {
+export interface WorkOptions extends Pick<LockOptions, 'holder'>, Pick<ConsumeOptions, 'waitMs'> {
+  /** Where a queue without a stored position begins; 'start' by default. */
+  readonly from?: 'start' | 'end' | undefined;
   /** How long after its last renewal a dead or blocked worker loses its jobs; 10,000 ms by default. */
   readonly ttlMs?: number | undefined;
   /** How many jobs this worker runs at once, up to 256; 1 by default. */

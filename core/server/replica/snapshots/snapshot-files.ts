@@ -1,10 +1,7 @@
 /** Compares a server's record files with a snapshot's manifest, and reconciles them. */
 
 import type { LogInfo } from '../../../state-machine/commands.ts';
-import type { Storage } from '../../../storage/interface.ts';
-
-/** The size of a record's index entry. */
-const INDEX_ENTRY_BYTES = 12;
+import { INDEX_ENTRY_BYTES, type Storage, TIMED_ENTRY_BYTES } from '../../../storage/interface.ts';
 
 /**
  * Returns a manifest that describes this server's record files. It may differ from `logs`, because a follower may trim
@@ -52,13 +49,15 @@ export function trimAhead(storage: Storage, manifest: readonly LogInfo[]): boole
 export function bytesFrom(
   log: LogInfo,
   position: { readonly count: number; readonly bytes: number },
+  hasTimes: boolean,
 ): number {
-  return Math.max(0, log.bytes - position.bytes + (log.count - position.count) * INDEX_ENTRY_BYTES);
+  const entryBytes = hasTimes ? TIMED_ENTRY_BYTES : INDEX_ENTRY_BYTES;
+  return Math.max(0, log.bytes - position.bytes + (log.count - position.count) * entryBytes);
 }
 
 /**
  * Bounds the disk space that the missing records need. The exact size is unknown, because a manifest does not give the
- * size of a log's trimmed part.
+ * size of a log's trimmed part, nor which records have a time.
  */
 export function missingBytes(
   storage: Storage,
@@ -67,9 +66,9 @@ export function missingBytes(
   const missing = { bytesMin: 0, bytesMax: 0 };
   for (const log of manifest) {
     const current = storage.fileState(log.id) ?? { count: 0, bytes: 0 };
-    const bytes = log.start === log.count ? 0 : bytesFrom(log, current);
-    missing.bytesMax += bytes;
-    if (current.count >= log.start) missing.bytesMin += bytes;
+    if (log.start === log.count) continue;
+    missing.bytesMax += bytesFrom(log, current, true);
+    if (current.count >= log.start) missing.bytesMin += bytesFrom(log, current, false);
   }
   return missing;
 }

@@ -17,6 +17,7 @@
 import type { StreamReader } from '../../../base/byte-streams.ts';
 import { UNPERSISTED_BYTES_MAX } from '../../../base/limits.ts';
 import type { Logger } from '../../../base/ports.ts';
+import { timedRecords } from '../../../base/record-page.ts';
 import type { Steps } from '../../../base/steps.ts';
 import { SNAPSHOT_RETRY_MS } from '../../../base/timeouts.ts';
 import type { ServerId } from '../../../raft/types.ts';
@@ -333,7 +334,8 @@ export class SnapshotReceiver<State> {
     }
     const missing = this.#firstMissing(manifestLog, fetching.refetch);
     if (missing === null || missing.start !== part.start) return;
-    if (!target.hasRoom(bytesFrom(manifestLog, { count: part.start, bytes: part.bytes })))
+    const { times = [] } = part;
+    if (!target.hasRoom(bytesFrom(manifestLog, { count: part.start, bytes: part.bytes }, times.length > 0)))
       return this.#end(fetching, false);
     if (missing.any) {
       const { id, name } = manifestLog;
@@ -341,9 +343,9 @@ export class SnapshotReceiver<State> {
       fetching.refetch = false;
     } else if (part.chain !== missing.chain) return;
     // The leader may have more records by now. The manifest says where this snapshot ends.
-    const records = part.records.slice(0, manifestLog.count - part.start);
-    storage.stage(records.map((data) => ({ type: 'record', id: manifestLog.id, data })));
-    for (const record of records) fetching.receivedBytes += record.length;
+    const records = timedRecords({ records: part.records, times }).slice(0, manifestLog.count - part.start);
+    storage.stage(records.map(({ data, timeMs }) => ({ type: 'record', id: manifestLog.id, data, timeMs })));
+    for (const { data } of records) fetching.receivedBytes += data.length;
     if (fetching.receivedBytes - fetching.reportedBytes >= PROGRESS_LOG_EVERY_BYTES) {
       fetching.reportedBytes = fetching.receivedBytes;
       logger.log('info', 'fetching records', {

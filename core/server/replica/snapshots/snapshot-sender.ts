@@ -14,6 +14,7 @@ import {
   SNAPSHOT_PART_BYTES,
 } from '../../../base/limits.ts';
 import type { Logger } from '../../../base/ports.ts';
+import type { RecordPage } from '../../../base/record-page.ts';
 import { SNAPSHOT_BACKOFF_MS_MAX, SNAPSHOT_OFFER_EVERY_MS } from '../../../base/timeouts.ts';
 import type { ServerId } from '../../../raft/types.ts';
 import type { Storage } from '../../../storage/interface.ts';
@@ -30,10 +31,9 @@ const STATE_KEPT_BYTES_MAX = 16 * 1_048_576;
  * The records of one response, from a given offset. `bytes` and `chain` are the log's size and checksum before that
  * offset.
  */
-interface Records {
+interface Records extends RecordPage {
   readonly bytes: number;
   readonly chain: number;
-  readonly records: readonly Uint8Array[];
 }
 
 interface Offer {
@@ -212,10 +212,13 @@ export class SnapshotSender {
     const { readAhead } = offer;
     const isReadAhead = readAhead?.log === log && readAhead.start === start;
     try {
-      const { bytes, chain, records } = await (isReadAhead ? readAhead.result : this.#read(log, start));
+      const { bytes, chain, records, times } = await (isReadAhead
+        ? readAhead.result
+        : this.#read(log, start));
       const agrees = any || chain === fetch.chain;
       const reply = { type: 'records-part', from: this.#options.self, index, log, start } as const;
-      this.#send(offer, position, { ...reply, agrees, chain, bytes, records: agrees ? records : [] });
+      const page = agrees ? { records, ...(times.length > 0 && { times }) } : { records: [] };
+      this.#send(offer, position, { ...reply, agrees, chain, bytes, ...page });
       const next = start + records.length;
       const result = this.#read(log, next);
       // An error is handled when the follower requests these records.
@@ -237,9 +240,8 @@ export class SnapshotSender {
   async #read(log: number, start: number): Promise<Records> {
     const { storage } = this.#options;
     const { bytes, chain } = await storage.recordsBefore(log, start);
-    const range = { from: start, to: Number.MAX_SAFE_INTEGER, bytesMax: RECORD_BYTES_MAX };
-    const result = await storage.readRecords(log, range);
-    return { bytes, chain, records: result.slice(0, PAGE_RECORDS_MAX) };
+    const range = { from: start, to: start + PAGE_RECORDS_MAX, bytesMax: RECORD_BYTES_MAX };
+    return { bytes, chain, ...(await storage.readRecords(log, range)) };
   }
 
   /** Withdraws all offers. Called on loss of leadership. */

@@ -10,14 +10,15 @@
 
 import { assert, critical } from '../../../base/assert.ts';
 import type { AuditLog } from '../../../base/audit.ts';
+import { RECORD_TIMES_VERSION } from '../../../base/cluster-version.ts';
 import { CODES, type Code, type Reason } from '../../../base/codes.ts';
-import { HOLDERS_MAX } from '../../../base/limits.ts';
+import { HOLDERS_MAX, RECORD_TIME_MS_MAX } from '../../../base/limits.ts';
 import type { Command, Effects, Operation, OperationResult } from '../../../state-machine/commands.ts';
 import type { Machine } from '../../../state-machine/machine.ts';
 import { auditedAction } from '../../../wire/audited.ts';
 import type { ClientRequest, RequestBody } from '../../../wire/client-messages.ts';
 import type { Crypto } from '../../../wire/seal.ts';
-import { locksFreedBy, needsTime } from '../../../wire/traits.ts';
+import { appends, locksFreedBy, needsTime } from '../../../wire/traits.ts';
 import type { Counters } from '../../counters.ts';
 import type { PauseAwareTime } from '../../pause-aware-clock.ts';
 import type { Proposer, ReplicatedState } from '../../replica/interface.ts';
@@ -53,6 +54,7 @@ export interface OperationsOptions {
   readonly quotas: Quotas;
   readonly trimmer: Pick<Trimmer, 'proposed'>;
   readonly time: ClusterTime;
+  readonly wallClock: () => number;
   readonly clock: PauseAwareTime;
   readonly crypto: Pick<Crypto, 'digest'>;
   readonly counters: Counters;
@@ -206,6 +208,7 @@ export class Operations {
       unresponsive,
       ...(slot === undefined ? {} : { slot }),
       ...(needsTime(operation, hasAgeLimit) ? { timeMs: this.#options.time.now() } : {}),
+      ...(appends(operation) ? this.#wallTime() : {}),
     };
     // Record this attempt first: it must precede the entry that may grant the lock.
     this.#recordAttempt(caller, request, slot);
@@ -227,6 +230,13 @@ export class Operations {
     trimmer.proposed(command, proposed.index);
     critical(() => this.#proposed(session, operation));
     return null;
+  }
+
+  /** The clock is not adjusted to earlier records, or one leader in the future would spoil all later times. */
+  #wallTime(): { readonly wallMs?: number } {
+    const { replica, wallClock } = this.#options;
+    if (replica.version < RECORD_TIMES_VERSION) return {};
+    return { wallMs: Math.min(Math.max(0, Math.floor(wallClock())), RECORD_TIME_MS_MAX) };
   }
 
   /** Charges a proposed operation to its quota, and marks the grants and the session that it will end. */

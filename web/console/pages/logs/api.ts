@@ -4,6 +4,8 @@ import { gateway, linesOf } from '../session.ts';
 
 export interface LogRecord {
   readonly offset: number;
+  /** In RFC 3339. Absent if the record is from before cluster version 6. */
+  readonly time?: string;
   readonly data: string;
   /** `base64` if the record is not UTF-8. */
   readonly encoding?: string;

@@ -22,6 +22,8 @@ const PAGE_RECORDS_MAX = 50;
 /** The target size of a page. If the records are large, a page has fewer than PAGE_RECORDS_MAX. */
 const PAGE_BYTES = 2_000_000;
 const PREVIEW_LENGTH = 256;
+/** In the browser's time zone. This locale writes `2027-01-31 14:05:30`, as the commands do. */
+const TIME_FORMAT = new Intl.DateTimeFormat('sv-SE', { dateStyle: 'short', timeStyle: 'medium' });
 
 export interface RecordText {
   readonly text: string;
@@ -80,6 +82,11 @@ function RecordRow({ record, mark }: { readonly record: LogRecord; readonly mark
         {isTruncated && ' …'}
       </pre>
       <small>
+        {record.time !== undefined && (
+          <time dateTime={record.time} title={record.time}>
+            {TIME_FORMAT.format(new Date(record.time))} ·
+          </time>
+        )}
         {isBinary && <Badge>hex</Badge>} {formatBytes(bytes)}
         {(isTruncated || isExpanded) && (
           <Button onClick={() => setExpanded(!isExpanded)}>{isExpanded ? 'Show less' : 'Show all'}</Button>

@@ -5,6 +5,7 @@ from __future__ import annotations
 import math
 import operator
 from collections.abc import Mapping
+from datetime import datetime, timezone
 from urllib.parse import quote
 
 from ._errors import Error, own_problem
@@ -34,6 +35,15 @@ def milliseconds_of(seconds: float, name: str) -> int:
 
 def duration_of(seconds: float | None, name: str) -> str | None:
     return None if seconds is None else f"{milliseconds_of(seconds, name)}ms"
+
+
+def instant_of(time: datetime | None, name: str) -> str | None:
+    """A datetime without a time zone is in local time, as for `datetime.timestamp`."""
+    if time is None:
+        return None
+    if not isinstance(time, datetime):
+        raise TypeError(f"{name} must be a datetime, not {type(time).__name__}")
+    return time.astimezone(timezone.utc).isoformat()
 
 
 def condition_of(revision: int | None) -> dict[str, str]:

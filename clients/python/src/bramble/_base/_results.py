@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import base64
 from collections.abc import Mapping
+from datetime import datetime
 from typing import Any, NamedTuple
 
 
@@ -22,13 +23,26 @@ class Change(NamedTuple):
     revision: int | None
 
 
-class Record(NamedTuple):
-    """A record of a log. To resume after it, pass `id` to `follow` as `after`, which fails if the log was recreated."""
-
+class _RecordFields(NamedTuple):
     log: str
     offset: int
     data: bytes
     id: str
+
+
+class Record(_RecordFields):
+    """A record of a log. To resume after it, pass `id` to `follow` as `after`, which fails if the log was recreated.
+
+    `time` is when it was appended, in UTC by the leader's clock, or None for a record from before cluster version 6.
+    It is an attribute, and not an item of the tuple.
+    """
+
+    time: datetime | None = None
+
+    def __new__(cls, log: str, offset: int, data: bytes, id: str, time: datetime | None = None) -> Record:
+        record = super().__new__(cls, log, offset, data, id)
+        record.time = time
+        return record
 
     @property
     def text(self) -> str:
@@ -36,9 +50,7 @@ class Record(NamedTuple):
         return self.data.decode("utf-8")
 
 
-class LogInfo(NamedTuple):
-    """A log. It retains the offsets from `start` up to, but not including, `end`. `keep_age` is in seconds."""
-
+class _LogFields(NamedTuple):
     name: str
     guard: str | None
     start: int
@@ -46,6 +58,16 @@ class LogInfo(NamedTuple):
     bytes: int
     keep_bytes: int | None
     keep_age: float | None
+
+
+class LogInfo(_LogFields):
+    """A log. It retains the offsets from `start` up to, but not including, `end`. `keep_age` is in seconds.
+
+    The attributes `first_time` and `last_time` are the `time` of its first and its last record, or None.
+    """
+
+    first_time: datetime | None = None
+    last_time: datetime | None = None
 
 
 class Holder(NamedTuple):
@@ -82,13 +104,20 @@ class Fence(NamedTuple):
 
 def record_from(json: Mapping[str, Any], event_id: str | None) -> Record:
     data = base64.b64decode(json["data"]) if json.get("encoding") == "base64" else json["data"].encode("utf-8")
-    return Record(json["log"], json["offset"], data, event_id or str(json["offset"]))
+    return Record(json["log"], json["offset"], data, event_id or str(json["offset"]), _time_from(json.get("time")))
 
 
 def log_info_from(json: Mapping[str, Any]) -> LogInfo:
     keep = json.get("keep") or {}
     keep_age = seconds_of(keep.get("ageMs"))
-    return LogInfo(json["log"], json["guard"], json["start"], json["count"], json["bytes"], keep.get("bytes"), keep_age)
+    info = LogInfo(json["log"], json["guard"], json["start"], json["count"], json["bytes"], keep.get("bytes"), keep_age)
+    info.first_time, info.last_time = _time_from(json.get("firstTime")), _time_from(json.get("lastTime"))
+    return info
+
+
+def _time_from(text: str | None) -> datetime | None:
+    # Python accepts the "Z" only from 3.11.
+    return None if text is None else datetime.fromisoformat(text.replace("Z", "+00:00"))
 
 
 def lock_info_from(json: Mapping[str, Any]) -> LockInfo:

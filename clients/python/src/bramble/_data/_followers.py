@@ -6,28 +6,36 @@ import collections
 import contextlib
 import functools
 import json
-from collections.abc import Iterable
+from collections.abc import Iterable, Mapping
 
 from .._base._arguments import path_of, with_query
-from .._base._errors import Error, Unavailable, own_problem
+from .._base._errors import Error, Stopped, Unavailable, own_problem
 from .._base._results import Change, Record, record_from
 from .._http._events import EventStream
 from .._http._gateways import Request, Response, logger
-from ._operations import Operations
+from ._operations import Operations, warn_of_untimed
 
 _READY_S = 5.0
 
 
 class LogFollower:
     def __init__(
-        self, operations: Operations, log: str, after: str | int | None, last: int | None, start: int | None
+        self,
+        operations: Operations,
+        log: str,
+        after: str | int | None,
+        last: int | None,
+        start: int | None,
+        period: Mapping[str, str | None] | None = None,
     ) -> None:
         if last is not None and start is not None:
             raise ValueError("give last or start, not both")
+        if last is not None and period and any(period.values()):
+            raise ValueError("last cannot be combined with since or until")
         self._operations = operations
         self._log = log
         self._last = last if after is None else None
-        path = path_of("logs", log)
+        path = with_query(path_of("logs", log), period or {})
         self.stream = EventStream(operations._gateways, path, None if after is None else str(after))
         self.stream.first_target = with_query(path, {"from": start, "last": last})
 
@@ -41,6 +49,10 @@ class LogFollower:
             event = await self.stream.next()
             if event.name == "message" and event.data:
                 return record_from(json.loads(event.data), event.id)
+            if event.name == "untimed":
+                warn_of_untimed(self._log, json.loads(event.data)["count"])
+            elif event.name == "end":
+                raise Stopped(own_problem("wait-cancelled", "The period has ended"))
 
 
 class KeyWatcher:

@@ -7,9 +7,10 @@ import json
 import math
 import operator
 from collections.abc import Mapping
+from datetime import datetime
 from typing import Any
 
-from .._base._arguments import body_of, duration_of, has_dot_segment, path_of, with_query
+from .._base._arguments import body_of, duration_of, has_dot_segment, instant_of, path_of, with_query
 from .._base._errors import NotFound, own_problem
 from .._base._results import (
     Entry,
@@ -22,7 +23,7 @@ from .._base._results import (
     record_from,
     seconds_of,
 )
-from .._http._gateways import Request, Response
+from .._http._gateways import Request, Response, logger
 from .._locks._lock import BaseLock
 from ._transaction import KeyWrites
 
@@ -154,19 +155,34 @@ class Operations(KeyWrites):
         limit: int | None = None,
         *,
         last: int | None = None,
+        since: datetime | None = None,
+        until: datetime | None = None,
         stale: bool = False,
     ) -> list[Record]:
         """Up to `limit` records: from the oldest, from the offset `start`, or from `last` records before the end.
 
         The list holds them all, so pass `limit` for a large log, or use `follow`, which holds only a few.
+
+        since, until: only the records with since ≤ time < until, in the order of their offsets. A datetime without a
+        time zone is in local time. They need cluster version 6, and cannot be combined with `last`. A warning reports
+        skipped records that have no time and may be in the period.
         """
         query = {"as": "jsonl", "from": start, "limit": limit, "last": last, "stale": stale}
-        return await self._gateways.send(Request("GET", with_query(path_of("logs", log), query)), _records_of)
+        return (await self._read_page(log, {**query, **period_of(since, until)}))[1]
+
+    async def _read_page(self, log: str, query: Mapping[str, object]) -> tuple[str, list[Record]]:
+        """The id after which the records follow, and the records."""
+
+        def parse(response: Response) -> tuple[str, list[Record]]:
+            if "bramble-untimed" in response.headers:
+                warn_of_untimed(log, int(response.headers["bramble-untimed"]))
+            return response.headers["bramble-after"], _records_of(response)
+
+        return await self._gateways.send(Request("GET", with_query(path_of("logs", log), query)), parse)
 
     async def _id_before(self, log: str, last: int | None = None) -> str:
         """The id after which the oldest record follows, or the one that is `last` records before the end."""
-        target = with_query(path_of("logs", log), {"as": "jsonl", "limit": 0, "last": last})
-        return await self._gateways.send(Request("GET", target), lambda response: response.headers["bramble-after"])
+        return (await self._read_page(log, {"as": "jsonl", "limit": 0, "last": last}))[0]
 
     async def logs(self, *, stale: bool = False) -> list[LogInfo]:
         """All logs that the API token may see."""
@@ -199,6 +215,15 @@ class Operations(KeyWrites):
 
     async def _list(self, path: str, deadline: float | None = None, **query: object) -> list[Mapping[str, Any]]:
         return await self._gateways.send(Request("GET", with_query(path, query)), _objects_of, deadline)
+
+
+def period_of(since: datetime | None, until: datetime | None) -> dict[str, str | None]:
+    return {"since": instant_of(since, "since"), "until": instant_of(until, "until")}
+
+
+def warn_of_untimed(log: str, count: int) -> None:
+    message = 'Skipped older records of "%s" that may be in this period (%d): %s'
+    logger.warning(message, log, count, "records from before cluster version 6 have no time, and are read by offset")
 
 
 def _entry_of(response: Response) -> Entry:

@@ -5,10 +5,11 @@ from __future__ import annotations
 import functools
 import re
 from collections.abc import Sequence
+from datetime import datetime, timedelta, timezone
 from typing import NamedTuple
 
 from .._base._results import Record
-from .._data._operations import Operations
+from .._data._operations import Operations, period_of
 from ._consumer_history import Marks, extend_history, matches_history, parse_history, read_history
 from ._recipe_layout import OPTIONAL_NUMBER, parse_value, to_json
 
@@ -64,9 +65,33 @@ def checksum_of(data: bytes) -> int:
     return crc ^ 0xFFFFFFFF
 
 
-async def position_at(operations: Operations, log: str, where: str) -> Position:
-    """The position of the oldest retained record ("start"), or of the next record to be appended ("end")."""
-    after = await operations._id_before(log, 0 if where == "end" else None)
+async def position_at(operations: Operations, log: str, where: str | datetime) -> Position:
+    """The position of the oldest retained record ("start"), of the next record to be appended ("end"), or at a time."""
+    if isinstance(where, datetime):
+        return await _position_at_time(operations, log, where.astimezone(timezone.utc))
+    return _position_after(await operations._id_before(log, 0 if where == "end" else None))
+
+
+async def _position_at_time(operations: Operations, log: str, since: datetime) -> Position:
+    """The first record with at least this time, or the end.
+
+    A leader whose clock was in the future must not send every later consumer back to its records. So records that are
+    in the future by this machine's clock are passed over if the next record that is not has a time before `since`.
+    """
+    until = max(datetime.now(timezone.utc), since) + timedelta(milliseconds=1)
+    start = None
+    while True:
+        after, _ = await operations._read_page(
+            log, {"as": "jsonl", "from": start, "limit": 0, **period_of(since, None)}
+        )
+        position = _position_after(after)
+        following = await operations.read(log, position.offset, 1, until=until)
+        if not following or (following[0].time or since) >= since:
+            return position
+        start = following[0].offset + 1
+
+
+def _position_after(after: str) -> Position:
     offset, _, identity = after.partition("@")
     return Position(int(offset) + 1, identity)
 

@@ -8,6 +8,7 @@ from __future__ import annotations
 
 import functools
 from collections.abc import Callable, Iterable, Sequence
+from datetime import datetime
 from typing import Any, NamedTuple, cast
 
 from .._base._errors import Error, own_problem, refusal
@@ -32,7 +33,7 @@ class ConsumerOptions(NamedTuple):
     log: str
     name: str
     handler: Callable[[Any, Any], object]
-    start: str
+    start: str | datetime
     follow: bool
     ttl: float
     stop: StopSignal | None

@@ -6,6 +6,7 @@ import functools
 import math
 import operator
 from collections.abc import Awaitable, Callable
+from datetime import datetime
 from typing import Literal, NamedTuple
 
 from .._base._errors import Error, NotFound, OutcomeUnknown, Stopped, TimeLimitExceeded, Unavailable, own_problem
@@ -47,7 +48,9 @@ class Consumers(RecipeSteps):
         own_lock, key = _consumer_names(options.log, options.name)
         if options.batch is not None and (isinstance(options.batch, bool) or operator.index(options.batch) < 1):
             raise ValueError(f"batch must be a positive integer, not {options.batch}")
-        await self._follow_log(options, lambda: self._consume_through_outages(options, own_lock, key))
+        # Only a consumer can start at a time.
+        checked = options._replace(start="start") if isinstance(options.start, datetime) else options
+        await self._follow_log(checked, lambda: self._consume_through_outages(options, own_lock, key))
 
     async def _follow_log(self, options: ConsumerOptions, run: Callable[[], Awaitable[None]]) -> None:
         """Checks the options of a consumer or a queue's worker, waits for the cluster, and runs it until it stops."""
@@ -106,10 +109,17 @@ class Consumers(RecipeSteps):
             found.append(ConsumerInfo(log_name, name, stored.offset, lag, state))
         return found
 
-    async def seek_consumer(self, log: str, name: str, to: int | Literal["start", "end"]) -> None:
-        """Sets a consumer's next offset, creating it if necessary. Fails with `lock-is-held` while an instance runs."""
+    async def seek_consumer(self, log: str, name: str, to: int | Literal["start", "end"] | datetime) -> None:
+        """Sets a consumer's next offset, creating it if necessary. Fails with `lock-is-held` while an instance runs.
+
+        A datetime stands for the first record with at least that time, or for the log's end. The consumer then receives
+        every later record, whatever its time. Records from the future are passed over if an older one follows them, and
+        records without a time with a warning.
+        """
         own_lock, key = _consumer_names(log, name)
         action = f'Cannot seek consumer "{name}" of "{log}" to {to!r}'
+        if isinstance(to, datetime):
+            to = (await position_at(self, log, to)).offset
         start, end = await position_at(self, log, "start"), await position_at(self, log, "end")
         offset = start.offset if to == "start" else end.offset if to == "end" else operator.index(to)
         if not start.offset <= offset <= end.offset:

@@ -1,0 +1,33 @@
+/** Records with their times, as the storage, the wire and backups pass them. */
+
+/** Consecutive records of a log. */
+export interface RecordPage {
+  readonly records: readonly Uint8Array[];
+  /** The times of the last records. Those before them were appended below cluster version 6, and have none. */
+  readonly times: readonly number[];
+}
+
+/** One record of a log. */
+export interface TimedRecord {
+  /** The record's content. */
+  readonly data: Uint8Array;
+  /** When it was appended, in milliseconds since 1970. Undefined if that was below cluster version 6. */
+  readonly timeMs: number | undefined;
+}
+
+export function timeAt({ records, times }: RecordPage, index: number): number | undefined {
+  const at = index - (records.length - times.length);
+  return at < 0 ? undefined : times[at];
+}
+
+/** The first `count` records of a page. */
+export function pageHead(page: RecordPage, count: number): RecordPage {
+  const { records, times } = page;
+  if (count >= records.length) return page;
+  const timedCount = Math.max(0, times.length - (records.length - count));
+  return { records: records.slice(0, count), times: times.slice(0, timedCount) };
+}
+
+export function timedRecords(page: RecordPage): TimedRecord[] {
+  return page.records.map((data, index) => ({ data, timeMs: timeAt(page, index) }));
+}

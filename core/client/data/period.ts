@@ -1,0 +1,41 @@
+/** The period of a read by time. */
+
+import { UsageError } from '../../base/errors.ts';
+import { RECORD_TIME_MS_MAX } from '../../base/limits.ts';
+import { formatValue } from '../options/arguments.ts';
+import type { PeriodOptions } from '../options/types.ts';
+
+/** The times [sinceMs, untilMs), as the request carries them. */
+export interface Period {
+  readonly sinceMs?: number;
+  readonly untilMs?: number;
+}
+
+/** Returns null if the options have no bound. */
+export function parsePeriod(
+  { since, until, last }: PeriodOptions & { readonly last?: number | undefined },
+  action: string,
+): Period | null {
+  if (since === undefined && until === undefined) return null;
+  if (last !== undefined) throw new UsageError(`${action}: last cannot be combined with since or until`);
+  return {
+    ...(since !== undefined && { sinceMs: parseBound(since, 'since', action) }),
+    ...(until !== undefined && { untilMs: parseBound(until, 'until', action) }),
+  };
+}
+
+/** The times of records are whole milliseconds in a limited range, so this rounding changes no result. */
+export function parseBound(time: Date | number, label: string, action: string): number {
+  const timeMs = time instanceof Date ? time.getTime() : time;
+  if (typeof timeMs !== 'number' || Number.isNaN(timeMs))
+    throw new UsageError(
+      `${action}: ${label} is ${formatValue(time)}, neither a valid Date nor milliseconds since 1970`,
+      'bad-range',
+    );
+  return Math.min(Math.max(0, Math.ceil(timeMs)), RECORD_TIME_MS_MAX + 1);
+}
+
+export function describeUntimed(log: string, count: number): string {
+  const records = count === 1 ? '1 older record' : `${count} older records`;
+  return `Skipped ${records} of "${log}" that may be in this period: records from before cluster version 6 have no time, and are read by offset`;
+}

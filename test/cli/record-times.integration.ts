@@ -1,0 +1,121 @@
+// The times of records in the commands, the gateway and backups, through an upgrade from the previous release.
+
+import { join } from 'node:path';
+import test from 'ava';
+import { Reading, startGateway } from '../support/gateways.ts';
+import {
+  bramble,
+  connectTo,
+  eventually,
+  jsonLines,
+  startServer,
+  type TestServer,
+  temporaryFolder,
+} from '../support/processes.ts';
+import { previousRelease } from '../support/releases.ts';
+
+interface Line {
+  readonly offset: number;
+  readonly time?: string;
+}
+
+async function stop(server: TestServer): Promise<void> {
+  server.running.kill('SIGTERM');
+  await server.running.ended;
+}
+
+test('records get times at the raise, which commands, HTTP and backups keep, and the previous release ignores', async (t) => {
+  const { entry } = await previousRelease();
+  const folder = temporaryFolder(t);
+  const dataDir = join(folder, 'data');
+  const text = async (server: TestServer, ...args: string[]): Promise<string> => {
+    const { code, stdout, stderr } = await server.run(args);
+    t.is(code, 0, stderr);
+    return stdout.toString();
+  };
+
+  const old = await startServer(t, { dataDir, entry });
+  const early = await connectTo(t, old);
+  await early.logs.create('a');
+  await early.append('a', 'old');
+  t.is((await early.read('a')).records[0]?.time, null);
+  t.regex((await old.run(['read', 'a', '--since', 'yesterday'])).stderr, /by time: .* cluster-version raise/);
+  await stop(old);
+
+  const server = await startServer(t, { dataDir });
+  const client = await connectTo(t, server);
+  await client.members.raiseVersion();
+  for (const record of ['one', 'two', 'three']) {
+    await client.append('a', record);
+    const appendedAt = Date.now();
+    await eventually(() => Date.now() > appendedAt, 'the clock advances');
+  }
+  const json = await text(server, 'read', 'a', '--json');
+  const [none, one, two, three] = jsonLines<Line>(json).map(({ time }) => time) as string[];
+  t.is(none, undefined);
+  t.is((await server.run(['read', 'a'], { entry })).stdout.toString(), 'old\none\ntwo\nthree\n');
+
+  const period = await server.run(['read', 'a', '--since', two!, '--until', three!, '--time'], {
+    environment: { TZ: 'Asia/Kolkata' },
+  });
+  const [printed, record] = period.stdout.toString().split(' ');
+  t.deepEqual(
+    [new Date(printed!).toJSON(), printed?.slice(-6), record, period.stderr],
+    [two, '+05:30', 'two\n', ''],
+  );
+  for (const command of ['read', 'tail']) {
+    const { stdout, stderr } = await server.run([command, 'a', '--since', 'yesterday']);
+    t.is(stdout.toString(), 'one\ntwo\nthree\n');
+    t.regex(stderr, /^Skipped 1 older record of "a"/);
+  }
+  t.like(jsonLines(await text(server, 'log', 'list', 'a', '--json')), [{ log: 'a', lastTime: three }]);
+  t.regex((await server.run(['log', 'list', 'absent'])).stderr, /no log "absent"|no such log/);
+  const script = ['sh', '-c', 'echo $BRAMBLE_RECORD_TIME'];
+  t.is(
+    await text(server, 'consume', 'a', '--name', 'c', '--from', three!, '--no-follow', '--', ...script),
+    `${three}\n`,
+  );
+  await client.logs.create('copy');
+  t.is((await server.run(['append', 'copy', '--from-json'], { input: json })).code, 0);
+
+  const gateway = await startGateway(t, [server.address]);
+  const response = await gateway.ask(`/logs/a?as=jsonl&until=${three}`);
+  t.is(response.headers.get('bramble-untimed'), '1');
+  t.deepEqual(
+    jsonLines<Line>(await response.text()).map(({ time }) => time),
+    [one, two],
+  );
+  const events = new Reading(await gateway.ask(`/logs/a?as=events&since=${one}&until=${two}`));
+  t.regex(await events.until(/event: end/), /event: untimed\n.*\n\nid: 1@.*\n.*"one".*\n\nevent: end/);
+  t.is((await gateway.ask('/logs/a?since=yesterday')).status, 400);
+
+  const [online, offline, timeless] = ['online', 'offline', 'timeless'].map((name) => join(folder, name)) as [
+    string,
+    string,
+    string,
+  ];
+  await text(server, 'backup', online);
+  t.is((await server.run(['backup', timeless], { entry })).code, 0);
+  await stop(server);
+  t.is((await bramble(t, ['backup', offline, '--data', dataDir])).code, 0);
+  for (const file of [online, offline, timeless]) {
+    const restored = `${file}.data`;
+    const { code, stderr } = await bramble(t, ['restore', file, '--data', restored]);
+    t.deepEqual([code, /did not copy the times/.test(stderr)], [0, file === timeless], stderr);
+    const again = await startServer(t, { dataDir: restored });
+    const { records } = await (await connectTo(t, again)).read('a', { since: new Date(two!) });
+    t.deepEqual(
+      records.map(({ time }) => time?.toJSON()),
+      file === timeless ? [] : [two, three],
+    );
+    await stop(again);
+  }
+
+  // A server with peers would set a directory aside that it takes for corrupt.
+  const rollback = await bramble(
+    t,
+    ['server', '--insecure', '--data', `${online}.data`, '--listen', '127.0.0.1:0'],
+    { entry },
+  );
+  t.regex(rollback.stderr, /EISDIR/);
+});

@@ -1,0 +1,36 @@
+import test from 'ava';
+import { DamageError } from '#core/storage/interface.ts';
+import { newStorage, openOn } from '../support/storage-kit.ts';
+import { assertRecords, DIRECTORY, save } from './record-kit.ts';
+
+const INDEX = `${DIRECTORY}/store/1-1.index`;
+const GUARD = `${DIRECTORY}/snapshots/9999999999999998.snapshot`;
+
+test('an index continues with times, and only a snapshot that has such a record locks out older programs', async (t) => {
+  const { fileSystem, storage, model } = await newStorage();
+  storage.applyFiles([model.create(1, 'a', 2), model.append(1, 'x'), model.append(1, 'y')]);
+  await save(storage, model, 1);
+  t.is(await fileSystem.status(GUARD), null);
+  t.is(await storage.firstTime(1), null);
+  storage.applyFiles([model.append(1, 'z')]);
+  await save(storage, model, 2);
+  await storage.close();
+  t.is((await fileSystem.status(GUARD))?.type, 'directory');
+  t.is(fileSystem.get(INDEX).length, 64 + 2 * 12 + 20);
+  t.is(Buffer.from(fileSystem.get(`${DIRECTORY}/files/a`)).toString(), 'xyz');
+  await t.notThrowsAsync(assertRecords(await openOn(fileSystem.reboot()), model));
+});
+
+test('any flipped bit in a time is found at the start', async (t) => {
+  const { fileSystem, storage, model } = await newStorage();
+  storage.applyFiles([model.create(1, 'a', 0), model.append(1, 'x')]);
+  await save(storage, model, 1);
+  await storage.close();
+  for (let bit = 0; bit < 64; bit++) {
+    const disk = fileSystem.reboot();
+    const bytes = Uint8Array.from(disk.get(INDEX));
+    bytes[64 + 12 + (bit >> 3)]! ^= 1 << (bit & 7);
+    disk.put(INDEX, bytes);
+    await t.throwsAsync(openOn(disk), { instanceOf: DamageError, message: /time of record 0/ });
+  }
+});
