@@ -6,6 +6,7 @@ import process from 'node:process';
 import { readKeyFile } from '../../core/node/keys-file.ts';
 import { readServers } from '../../host/connection/client.ts';
 import { DATA_FOLDER, SERVER_CONFIG } from '../../host/installation/paths.ts';
+import type { Output } from '../../host/io/output.ts';
 import type { Command, Context } from '../../host/parsing/command.ts';
 import { findDefaultConfig } from '../../host/parsing/default-config.ts';
 import { JSON_FLAG } from '../../host/parsing/flags.ts';
@@ -14,7 +15,6 @@ import { fromFolder } from '../../host/parsing/paths.ts';
 import { readSettings } from '../../host/parsing/read-settings.ts';
 import { CommandError, EXIT } from '../../host/process/exit.ts';
 import { type Finding, ok, warning, wrong } from '../../node-manager/doctor/finding.ts';
-import { connectableAddress } from '../../node-manager/server/self-check.ts';
 import { readServerConfig, type ServerConfig } from '../../node-manager/server/server-config.ts';
 import { STATUS } from './cluster.ts';
 import { SERVER } from './server.ts';
@@ -38,12 +38,15 @@ export const DOCTOR: Command = {
   details: [
     `CONFIG is the server’s configuration file; the default is ${INSTALLED_PATHS.config}, if it exists. Variables such as BRAMBLE_DATA apply as they do to the server.`,
     'On a machine without a server, doctor checks the cluster that bramble join has saved, or the one in BRAMBLE_SERVERS with BRAMBLE_KEY_FILE or BRAMBLE_INSECURE.',
-    'Checks the configuration, the encryption keys, the disk (with a few small writes), the backups, the clock, system limits, the server, the other members, and the units’ .env files for lines without effect. It also reports a bramble unit that has failed or still runs the program from before an upgrade, a port that ufw blocks, a cloned disk, an injected fault, a service whose nodes differ in its settings, package, image or files in /etc, and a virtual address that lacks a holder or standby or that two machines have. With --json, each line is {"about","state","text","remedy"}.',
+    'Checks the configuration, the encryption keys, the disk (with a few small writes), the backups, the clock, system limits, the server, and the units’ .env files for lines without effect. It also reports a bramble unit that has failed or still runs the program from before an upgrade, a port that ufw blocks, a cloned disk, and a service whose nodes differ in its settings, package, image or files in /etc.',
+    'The cluster’s problems follow, as in bramble status; a failure has the state wrong. With --json, each line is {"about","state","text","remedy"}, and a problem also has "code" and "where".',
   ],
   positionals: [{ name: 'CONFIG', optional: true }],
   flags: [JSON_FLAG],
   exits: [EXIT.no],
-  exitNotes: ['1 a check failed; warnings alone exit with 0.'],
+  exitNotes: [
+    '1 a check of this machine failed, writes have stalled, or no leader serves. Warnings exit with 0, and so do the cluster’s other failures, such as another node that is down or a failing service.',
+  ],
   examples: ['sudo bramble doctor', 'bramble doctor n1.json --json'],
   run: (context) => runDoctor(context),
 };
@@ -51,60 +54,63 @@ export const DOCTOR: Command = {
 /** `installedPaths`: the default paths of a server installed on this machine. */
 export async function runDoctor(context: Context, installedPaths = INSTALLED_PATHS): Promise<number> {
   const { output, settings } = context;
-  let hasFailure = false;
-  for await (const finding of runChecks(context, installedPaths)) {
-    hasFailure ||= finding.state === 'wrong';
-    if (settings.switch('json')) {
-      await output.json(finding);
-      continue;
-    }
-    // Scripts know only three states, so in a pipe a check without a result stays "ok".
-    const isUnknown = output.isTerminal && finding.state === 'ok' && UNDETERMINED.test(finding.text);
-    const state = isUnknown
-      ? output.colour('dim', 'unknown')
-      : output.colour(COLOURS[finding.state], finding.state.padEnd(7));
-    await output.line(`${state}  ${finding.about}: ${finding.text}`);
-    if (finding.remedy !== null)
-      await output.line(`         → ${finding.remedy.replaceAll('\n', '\n           ')}`);
+  const checks = runChecks(context, installedPaths);
+  let hasFailedCheck = false;
+  for (;;) {
+    const { done, value } = await checks.next();
+    if (done) return value && !hasFailedCheck ? EXIT.fine : EXIT.no;
+    hasFailedCheck ||= value.state === 'wrong' && value.code === undefined;
+    await (settings.switch('json') ? output.json(value) : printFinding(output, value));
   }
-  return hasFailure ? EXIT.no : EXIT.fine;
 }
 
-/** Yields each finding as soon as it is available, so that output appears while slow checks run. */
-async function* runChecks(context: Context, installedPaths: InstalledPaths): AsyncGenerator<Finding> {
-  yield ok('program', `bramble ${context.version}, Node ${process.version}`);
-  const [{ checkDisk }, { checkMachine }, { checkCluster, checkServers }] = await Promise.all([
+async function printFinding(output: Output, { about, state, text, remedy }: Finding): Promise<void> {
+  // Scripts know only three states, so in a pipe a check without a result stays "ok".
+  const isUnknown = output.isTerminal && state === 'ok' && (about === 'agents' || UNDETERMINED.test(text));
+  const label = isUnknown ? output.colour('dim', 'unknown') : output.colour(COLOURS[state], state.padEnd(7));
+  await output.line(`${label}  ${about}: ${text}`);
+  if (remedy !== null) await output.line(`         → ${remedy.replaceAll('\n', '\n           ')}`);
+}
+
+/**
+ * Yields each finding as soon as it is available, so that output appears while slow checks run. Returns whether the
+ * cluster can write.
+ */
+async function* runChecks(
+  context: Context,
+  installedPaths: InstalledPaths,
+): AsyncGenerator<Finding, boolean> {
+  const { version, environment, output, settings } = context;
+  yield ok('program', `bramble ${version}, Node ${process.version}`);
+  const [{ checkDisk }, { checkMachine }, { checkOwnServer, checkServers }] = await Promise.all([
     import('../../node-manager/doctor/disk.ts'),
     import('../../node-manager/doctor/machine.ts'),
-    import('../../node-manager/doctor/cluster.ts'),
+    import('../../node-manager/doctor/servers.ts'),
   ]);
   const { checkUnitSettings } = await import('../../node-manager/doctor/unit-settings.ts');
   const { NodeConfig } = await import('../../host/installation/node-config.ts');
   yield* checkUnitSettings(new NodeConfig(dirname(installedPaths.config)), context.commands);
-  const { checkServices } = await import('../../node-manager/doctor/services.ts');
-  const { checkFaults } = await import('../../node-manager/doctor/faults.ts');
-  const agents = context.environment.BRAMBLE_AGENTS;
-  const servers = serversFromEnvironment(context, installedPaths);
-  const showsAliases = context.output.isTerminal && !context.settings.switch('json');
-  if (servers !== null) {
-    yield* await checkMachine();
-    yield* await checkFaults(servers.servers, agents);
-    yield* await checkServices(await checkServers(servers, context.version), servers, { showsAliases });
-    return;
-  }
-  const config = readConfig(context, installedPaths);
-  if ('about' in config) yield config;
-  else {
-    yield ok('configuration', `server ${config.node} of cluster ${config.cluster}`);
-    yield await checkKey(config, context);
-    yield* await checkDisk(config.dataDir);
-    if (config.dataDir === INSTALLED_PATHS.data) yield* checkInstallation(config);
+  const { assessUnits } = await import('../../node-manager/doctor/services.ts');
+  const { showUnits } = await import('../../service-manager/status/units.ts');
+  const showsAliases = output.isTerminal && !settings.switch('json');
+  const options = { version, agents: environment.BRAMBLE_AGENTS, showsAliases };
+  const target = serversFromEnvironment(context, installedPaths) ?? readConfig(context, installedPaths);
+  if ('about' in target) yield target;
+  else if ('node' in target) {
+    yield ok('configuration', `server ${target.node} of cluster ${target.cluster}`);
+    yield await checkKey(target, context);
+    yield* await checkDisk(target.dataDir);
+    if (target.dataDir === INSTALLED_PATHS.data) yield* checkInstallation(target);
   }
   yield* await checkMachine();
-  if ('about' in config) return;
-  const local = { servers: [connectableAddress(config.listen)], keyFile: config.keyFile };
-  yield* await checkFaults(local.servers, agents);
-  yield* await checkServices(await checkCluster(config, context.version), local, { showsAliases });
+  if ('about' in target) return false;
+  yield* assessUnits(await showUnits(['bramble*']));
+  const check =
+    'node' in target ? await checkOwnServer(target, options) : await checkServers(target, options);
+  // `checkInstallation` has reported this node's own backup, with the cause.
+  const own = 'node' in target ? target.node : null;
+  yield* check.findings.filter(({ code, where }) => code !== 'backup-failed' || where !== own);
+  return check.isAvailable;
 }
 
 /** The checks of a node with the Debian package. */

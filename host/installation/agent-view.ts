@@ -2,7 +2,7 @@
 
 import { connect, type NetConnectOpts, type Socket } from 'node:net';
 import type { OtherServer } from '../../core/base/other-cluster.ts';
-import { agentOf, hostOf, localAddress, portOf } from './addresses.ts';
+import { AGENT_PORT, hostOf, localAddress, portOf } from './addresses.ts';
 import { thisNode } from './node-config.ts';
 
 /** The commands work without the response. */
@@ -58,35 +58,79 @@ export async function readAgentView<View extends AgentView = AgentView>(
   return Array.isArray((view as View | null)?.nodes) ? (view as View) : null;
 }
 
-/** The view of the first member's agent that responds for this cluster, or null. Also works on a client's machine. */
-export async function readClusterAgent<View extends AgentView = AgentView>(
-  cluster: {
+export interface AgentSearch {
+  /** The value of BRAMBLE_AGENTS. */
+  readonly agents?: string | undefined;
+  readonly handshakeMs?: number;
+}
+
+/** The view of the first agent that responds for this cluster, or null. Also works on a client's machine. */
+export function readClusterAgent<View extends AgentView = AgentView>(
+  {
+    clusterId,
+    members,
+  }: {
     readonly clusterId: string;
     readonly members: readonly { readonly address: string; readonly reachable: boolean }[];
   },
-  path?: '/api/services',
-  handshakeMs?: number,
+  path?: string,
+  search: AgentSearch = {},
+): Promise<View | null> {
+  const servers = members.flatMap(({ address, reachable }) => (reachable ? address : []));
+  return readFirst<View>(servers, path, search, (view) => view.clusterId === clusterId);
+}
+
+/** The same for a cluster of which only the addresses of some `servers` are known. */
+export function readAgentBeside(
+  servers: readonly string[],
+  path: string,
+  search: AgentSearch,
+): Promise<AgentView | null> {
+  // Several clusters can share a host only on its loopback interface. Elsewhere, `servers` may have host names.
+  const isShared = servers.every((server) => /^(127\.|\[::1\]|localhost:)/.test(server));
+  const hasServer = ({ nodes }: AgentView) =>
+    nodes.some((node) => servers.includes(localAddress(`${node?.address}`)));
+  return readFirst(servers, path, search, (view) => !isShared || hasServer(view));
+}
+
+function readFirst<View extends AgentView>(
+  servers: readonly string[],
+  path: string | undefined,
+  { agents, handshakeMs }: AgentSearch,
+  isWanted: (view: View) => boolean,
 ): Promise<View | null> {
   const done = new AbortController();
-  const views = agentAddresses(cluster.members.filter(({ reachable }) => reachable)).map(async (address) => {
+  const views = agentAddresses(servers, agents).map(async (address) => {
     const view = await readAgentView<View>(address, CLUSTER_AGENT_TIMEOUT_MS, done.signal, path, handshakeMs);
-    return view?.clusterId === cluster.clusterId ? view : Promise.reject();
+    return view !== null && isWanted(view) ? view : Promise.reject();
   });
   return Promise.any(views)
     .catch(() => null)
     .finally(() => done.abort());
 }
 
-/** A member knows the port of the agents. Servers on the loopback interface share a host, and have no usual port. */
-function agentAddresses(members: readonly { readonly address: string }[]): string[] {
-  let port = 0;
+/** This node's agent, if its server is one of `servers`. */
+export function ownAgent(
+  servers: readonly string[],
+): { readonly node: string; readonly port: number } | null {
   try {
-    const own = thisNode.read('agent', () => {});
-    if (members.some(({ address }) => address === own?.server)) port = portOf(own?.listen ?? '');
+    const { node = '', server = '', listen = '' } = thisNode.read('agent', () => {}) ?? {};
+    const isOwn = servers.some((address) => localAddress(address) === localAddress(server));
+    return isOwn ? { node, port: portOf(listen) || AGENT_PORT } : null;
   } catch {
     // `doctor` reports a damaged file.
+    return null;
   }
-  return members
-    .filter(({ address }) => !/^(127\.|\[::1\]|localhost:)/.test(localAddress(address)))
-    .map(({ address }) => (port > 0 ? `${hostOf(address)}:${port}` : agentOf(address)));
+}
+
+/** The listed agents, and one beside each server. A member knows the port of the agents. */
+function agentAddresses(servers: readonly string[], variable = ''): string[] {
+  const port = ownAgent(servers)?.port ?? AGENT_PORT;
+  const listed = variable.split(',').flatMap((text) => text.trim() || []);
+  return [
+    ...new Set([
+      ...listed.map((text) => (/:\d+$/.test(text) ? text : `${text}:${AGENT_PORT}`)),
+      ...servers.map((address) => `${hostOf(localAddress(address))}:${port}`),
+    ]),
+  ];
 }

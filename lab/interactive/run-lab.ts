@@ -4,6 +4,7 @@
 
 import { dirname } from 'node:path';
 import process from 'node:process';
+import { labExports } from '../../host/installation/running-labs.ts';
 import type { Context } from '../../host/parsing/command.ts';
 import { shellWord } from '../../host/parsing/paths.ts';
 import { CommandError, EXIT, wrongUsage } from '../../host/process/exit.ts';
@@ -75,7 +76,6 @@ function introduction(
   cluster: LabCluster,
   { dir, entry, workload }: { dir: string | null; entry: string | null; workload: boolean },
 ): string[] {
-  const agents = cluster.describe().agents.map(({ url }) => new URL(url).host);
   const folder = dirname(cluster.keyFile);
   return [
     '',
@@ -87,8 +87,7 @@ function introduction(
     '',
     // A new terminal starts in the home directory, and may not have `bramble` on its PATH.
     `    bramble() { ${[process.execPath, ...(entry === null ? [] : [entry])].map(shellWord).join(' ')} "$@"; }`,
-    `    export BRAMBLE_SERVERS=${cluster.addresses.join(',')} BRAMBLE_KEY_FILE=${shellWord(cluster.keyFile)}`,
-    `    export BRAMBLE_AGENTS=${agents.join(',')} BRAMBLE_AGENT_TOKEN_FILE=${shellWord(cluster.tokenFile)}`,
+    ...labExports(cluster.describe()).map((line) => `    ${line}`),
     '    bramble status; bramble chaos leader-killed',
     '',
     ...(workload

@@ -4,10 +4,11 @@
  */
 
 import { spawn } from 'node:child_process';
-import { mkdtempSync } from 'node:fs';
+import { mkdtempSync, rmSync, symlinkSync } from 'node:fs';
 import type { Socket } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
+import { LAB_FOLDER_PREFIX } from '../../host/installation/running-labs.ts';
 import { badConfiguration } from '../../host/process/exit.ts';
 
 /**
@@ -34,7 +35,7 @@ export function makeTemporary(prefix: string): string {
 }
 
 export function makeFolder(): TemporaryFolder {
-  const directory = makeTemporary('bramble-lab-');
+  const directory = makeTemporary(LAB_FOLDER_PREFIX);
   // Detach the shell, so that Ctrl-C in a terminal does not reach it.
   const cleaner = spawn('/bin/sh', ['-c', CLEANUP_SCRIPT, directory], {
     env: { PATH: '/usr/bin:/bin' },
@@ -50,4 +51,19 @@ export function makeFolder(): TemporaryFolder {
   folderPipe.on('error', () => {});
   folderPipe.unref();
   return { directory, hold: folderPipe };
+}
+
+/** Lets `bramble status` find a lab whose `directory` is not temporary. Returns a function that undoes it. */
+export function advertise(directory: string): () => void {
+  try {
+    const { directory: temporary, hold } = makeFolder();
+    symlinkSync(join(directory, 'lab.json'), join(temporary, 'lab.json'));
+    return () => {
+      rmSync(temporary, { recursive: true, force: true });
+      hold?.destroy();
+    };
+  } catch {
+    // Such a lab needs no temporary folder otherwise.
+    return () => {};
+  }
 }

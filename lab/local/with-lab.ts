@@ -16,7 +16,7 @@ import { rotateHistory } from '../clients/history.ts';
 import { StartError } from './child.ts';
 import { LabCluster } from './cluster.ts';
 import { EventPrinter } from './event-printer.ts';
-import { makeFolder } from './folder.ts';
+import { advertise, makeFolder } from './folder.ts';
 import { isFree, loadPorts, untilFree } from './ports.ts';
 import { type Stop, untilAborted } from './stop.ts';
 
@@ -57,7 +57,9 @@ export async function withLab(
   const temporary = permanent === null ? makeFolder() : null;
   const directory = permanent ?? (temporary?.directory as string);
   await makeUsable(directory);
+  const withdraw = temporary === null ? advertise(directory) : () => {};
   const cleanUp = (): void => {
+    withdraw();
     if (temporary === null) return;
     rmSync(directory, { recursive: true, force: true, maxRetries: 5 });
     temporary.hold?.destroy();

@@ -16,9 +16,9 @@ import { thisNode } from '../../host/installation/node-config.ts';
 import { CommandError } from '../../host/process/exit.ts';
 import { tryTool } from '../../host/process/system-tool.ts';
 import type { ServerConfig } from '../server/server-config.ts';
-import { localClusterId } from './cluster.ts';
 import { type Finding, ok, warning } from './finding.ts';
 import { listOtherBackups } from './other-backups.ts';
+import { localClusterId } from './servers.ts';
 
 export interface BackupState extends NodeBackups {
   readonly isEnabled: boolean;

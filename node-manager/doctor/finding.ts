@@ -3,11 +3,14 @@
 export interface Finding {
   /** The subject of the check, in a word or two. */
   readonly about: string;
-  /** `wrong`: the server cannot work. `warning`: it works, but is degraded or at risk. */
+  /** `wrong`: this server cannot work, or the cluster has a failure. `warning`: it is degraded or at risk. */
   readonly state: 'ok' | 'warning' | 'wrong';
   readonly text: string;
   /** Null if and only if the state is ok. */
   readonly remedy: string | null;
+  /** Only of a problem of the cluster: its code in problems/table.ts, and its place. */
+  readonly code?: string;
+  readonly where?: string;
 }
 
 export function ok(about: string, text: string): Finding {

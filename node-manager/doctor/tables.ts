@@ -1,8 +1,7 @@
-/** Warns of the servers' tables that are nearly full, and names the prefix that fills each. */
+/** Names the prefix that fills a table, and how to free it. */
 
 import type { Client } from '../../core/index.ts';
-import { isNearlyFull, type TableUsage } from '../../host/io/tables.ts';
-import { type Finding, warning } from './finding.ts';
+import type { Finding } from './finding.ts';
 
 const DOMINANT_FRACTION = 0.8;
 
@@ -54,28 +53,13 @@ export function heaviestPrefix(
   }
 }
 
-/** For each table that is nearly full, a clause that names the prefix with the largest share. */
-export async function findCulprits(
-  client: Client,
-  usage: readonly TableUsage[],
-): Promise<Map<string, string>> {
-  const culprits = new Map<string, string>();
-  for (const { table } of usage.filter(isNearlyFull)) {
-    // An observer's key cannot read keys, and the cluster may have no leader. The warning is useful anyway.
-    const weights = await weighNames(client, table).catch(() => null);
-    const [prefix, weight] = heaviestPrefix(weights ?? new Map());
-    if (weight > 0) culprits.set(table, `, ${weight} of them under the prefix ${JSON.stringify(prefix)}`);
-  }
-  return culprits;
-}
-
-export function assessTables(
-  usage: readonly TableUsage[],
-  culprits?: ReadonlyMap<string, string>,
-): Finding[] {
-  return usage.filter(isNearlyFull).map(({ table, used, limit, unit }) => {
-    const state = used < limit ? 'nearly full' : 'full';
-    const text = `the table of ${table} is ${state}: ${used} of ${limit} ${unit}${culprits?.get(table) ?? ''}`;
-    return warning('tables', text, REMEDIES[table] ?? 'see bramble status');
-  });
+/** Adds to the finding about a table the prefix with the largest share, and that table's remedy. */
+export async function withCulprit(client: Client, finding: Finding): Promise<Finding> {
+  const { about, where: table = '', text } = finding;
+  if (about !== 'tables') return finding;
+  // An observer's key cannot read keys, and the cluster may have no leader. The finding is useful anyway.
+  const weights = await weighNames(client, table).catch(() => null);
+  const [prefix, weight] = heaviestPrefix(weights ?? new Map());
+  const culprit = weight > 0 ? `, ${weight} of them under the prefix ${JSON.stringify(prefix)}` : '';
+  return { ...finding, text: text + culprit, remedy: REMEDIES[table] ?? 'see bramble status' };
 }

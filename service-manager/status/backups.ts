@@ -1,7 +1,5 @@
 /** Derives the state of a cluster's backups from those of its nodes, for `status`, `doctor` and the console. No IO. */
 
-import type { Advice } from './facts.ts';
-
 /** A backup or a copy, and the node that has made it. */
 export interface Made {
   readonly node: string;
@@ -94,29 +92,4 @@ export function describeClusterBackups(backups: ClusterBackups, span: FormatSpan
     ? `its newest copy on another machine is ${span(newestCopy.ageMs)} old, from ${newestCopy.node}`
     : 'none has been copied to another machine';
   return newest === null && newestCopy === null ? backup : `${backup}; ${copy}`;
-}
-
-export function backupProblems(backups: ClusterBackups, span: FormatSpan): Advice[] {
-  const retry = (node: string): string =>
-    `on ${node}, journalctl -u bramble-backup shows the cause; retry with sudo systemctl start bramble-backup`;
-  const problems = backups.failures.map(({ node, step }) => ({
-    text: `the last ${step === 'local' ? 'backup' : 'copy of a backup'} on ${node} failed`,
-    remedy: retry(node),
-  }));
-  for (const step of backups.overdue) {
-    const { node, ageMs } = (step === 'local' ? backups.newest : backups.newestCopy) as Made;
-    const subject = step === 'local' ? 'backup' : 'copy on another machine';
-    problems.push({
-      text: `the newest ${subject} is overdue: it is ${span(ageMs)} old`,
-      remedy: retry(node),
-    });
-  }
-  if (!backups.haveCopiesEnded) return problems;
-  const { node, ageMs } = backups.newestCopy as Made;
-  const ended = {
-    text: `no node copies backups to another machine any more; ${node} made the last copy ${span(ageMs)} ago`,
-    remedy:
-      'on one node, run sudo bramble auto-backup enable --copy-to USER@HOST:FOLDER, or with --no-copy if you want no copies',
-  };
-  return [ended, ...problems];
 }

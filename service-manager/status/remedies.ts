@@ -3,13 +3,9 @@
  * further lines are commands.
  */
 
-import type { ClusterStatus } from '../../core/client/admin/status.ts';
 import { remedyForPowerCut } from '../records/kept-files.ts';
 import { serviceWord } from '../records/names.ts';
 import type { Advice, NewerFilesFacts, Unit } from './facts.ts';
-
-/** Servers probe each other several times in this time. */
-const HEARD_MS_MAX = 1_500;
 
 /** An owner pastes these commands into a root shell, and their parts come from agents that are not authenticated. */
 const word = (text: string | undefined, otherwise: string): string =>
@@ -22,19 +18,8 @@ const onInterface = (address: string, device: string | undefined): string =>
 export const remedyForReadOnlyDisk = (node: string): string =>
   `read the disk’s errors with sudo dmesg, and reboot ${node}, which repairs its file system. If it turns read-only again, replace the disk`;
 
-export const adviseOnReadOnlyNode = (node: string): Advice => ({
-  text: `the server of ${node} has stopped, because its disk is read-only`,
-  remedy: remedyForReadOnlyDisk(node),
-});
-
 export const remedyForFullDisk = (node: string): string =>
   `delete files on ${node}, or free bramble’s own data with bramble log trim. To see what takes the space, run there:\n  sudo du -xh /var | sort -h | tail`;
-
-/** Null for a health without a specific remedy. A server reports its health only as a sentence (core/server/status.ts). */
-export function remedyForHealth(node: string, health: string): string | null {
-  if (health.startsWith('disk read-only')) return remedyForReadOnlyDisk(node);
-  return /^disk (nearly )?full/.test(health) ? remedyForFullDisk(node) : null;
-}
 
 export const adviseOnConflict = (address: string, mac: string): Advice => ({
   text: `the machine with the MAC address ${word(mac, 'unknown')} also has ${address}`,
@@ -212,22 +197,6 @@ export const remedyForMissingWorkers = (queue: string): string =>
 export function remedyForLoneHolder(address: string, holder: string): string {
   const name = word(address, 'ADDRESS');
   return `set up the service on a second node, such as one that you have replaced. To print the commands for that node, run on ${word(holder, 'the holder')}:\n  sudo bramble vip show ${name}`;
-}
-
-/** For a server that has not responded to this machine. */
-export function remedyForUnresponsive({ leader, members, servers }: ClusterStatus, address: string): string {
-  const id = members.find((member) => member.address === address)?.id;
-  if (id === undefined)
-    return 'check that its server is running, belongs to this cluster, and is reachable on its UDP port. If it has moved or was removed, correct this machine’s list of servers, for example with bramble join and a new invitation';
-  // Only the leader reports who is reachable, and it may be behind a firewall too.
-  const isUp = servers.some(({ status }) =>
-    status?.metrics.some(({ name, value }) => name === `peer_silent_ms.${id}` && value < HEARD_MS_MAX),
-  );
-  // A node with an empty disk cannot join without a leader.
-  const replace = leader === null ? '' : '. If it is dead, join a new node with its name and address';
-  return isUp
-    ? `the other servers reach ${id}, so a firewall probably blocks its UDP port for this machine, unless ${id} has only just failed. Run sudo bramble doctor on ${id}`
-    : `switch ${id} on, or run sudo bramble doctor there, which finds a stopped server, a firewall or a new address${replace}`;
 }
 
 export function remedyForHeldQueue(queue: string, problem: string): string {

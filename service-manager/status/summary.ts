@@ -5,7 +5,7 @@ import { BrambleError } from '../../core/base/errors.ts';
 import { escapeControls } from '../../core/base/printable.ts';
 import { STALL_MS } from '../../core/client/recipes/queue/describe.ts';
 import type { Client, ClusterStatus } from '../../core/index.ts';
-import { readClusterAgent } from '../../host/installation/agent-view.ts';
+import { type AgentSearch, readClusterAgent } from '../../host/installation/agent-view.ts';
 import type { Output } from '../../host/io/output.ts';
 import { columns } from '../../host/io/record-text.ts';
 import { compactDuration } from '../../host/parsing/durations.ts';
@@ -96,11 +96,11 @@ async function readRecipesAndStalls(client: Client): Promise<RecipeFacts | null>
 /** `hasAgent`: whether the other nodes' units are known. */
 export async function readNodes(
   status: ClusterStatus,
-  handshakeMs?: number,
+  search?: AgentSearch,
 ): Promise<{ nodes: NodeFacts[]; hasAgent: boolean }> {
   const [units, agent] = await Promise.all([
     readNodeUnits(),
-    readClusterAgent(status, '/api/services', handshakeMs),
+    readClusterAgent(status, '/api/services', search),
   ]);
   return { nodes: nodeFacts(status, units, agent?.nodes ?? []), hasAgent: agent !== null };
 }
@@ -108,14 +108,14 @@ export async function readNodes(
 export async function readServiceFacts(
   client: Client,
   status: ClusterStatus,
-  handshakeMs?: number,
+  search?: AgentSearch,
 ): Promise<Facts> {
   const hasLeader = status.leader !== null;
   const [locks, recipes, formerAddresses, { nodes, hasAgent }] = await Promise.all([
     hasLeader ? attempt(client.locks.list()) : null,
     hasLeader ? readRecipesAndStalls(client) : null,
     hasLeader ? attempt(readFormerAddresses(client)) : null,
-    readNodes(status, handshakeMs),
+    readNodes(status, search),
   ]);
   return {
     nodes,
@@ -127,12 +127,8 @@ export async function readServiceFacts(
   };
 }
 
-export async function readServices(
-  client: Client,
-  status: ClusterStatus,
-  handshakeMs?: number,
-): Promise<ServiceRow[]> {
-  return serviceRows(await readServiceFacts(client, status, handshakeMs));
+export async function readServices(client: Client, status: ClusterStatus): Promise<ServiceRow[]> {
+  return serviceRows(await readServiceFacts(client, status));
 }
 
 /** The rows of this machine's rescues, for when not even its own server responds. */

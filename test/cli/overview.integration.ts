@@ -50,10 +50,11 @@ test('status and doctor name what runs where and write nothing, and only a termi
   t.regex(screen, /\n\nMEMBER.*\n\nTABLE.*\nvalues +[\d.]+ k?B +205 MB .*\n\nKIND/s);
   t.regex(screen, /^Needs attention: /);
   t.notRegex(text, /Needs attention/);
+  t.regex((await bramble(t, ['status'], { environment })).stderr, /^Needs attention: /);
   t.like(JSON.parse(await piped('status', '--json')).services, [{ kind: 'address', level: 'warning' }]);
 
   const doctor = await bramble(t, ['doctor'], { environment });
-  t.regex(String(doctor.stdout), /^warning +address: n1 holds 192\.0\.2\.53 without a standby/m);
+  t.regex(String(doctor.stdout), /^warning +address: address 192\.0\.2\.53: no standby/m);
   t.is(doctor.code, 0);
   t.notRegex(await onTerminal(t, server, 'doctor'), /^ok .*unknown/m);
 

@@ -1,7 +1,7 @@
 import test from 'ava';
 import { connect } from '#core/index.ts';
 import type { TableUsage } from '#host/io/tables.ts';
-import { startServer } from '../support/processes.ts';
+import { connectTo, eventually, freePort, startServer } from '../support/processes.ts';
 
 test('bramble status: shows the usage and limit of every table, as text and as JSON', async (t) => {
   const server = await startServer(t, { flags: ['--files', '3'] });
@@ -18,4 +18,35 @@ test('bramble status: shows the usage and limit of every table, as text and as J
   t.true((used['idempotency-keys'] ?? 0) > 0);
   t.true(tables.every(({ used, limit }) => limit > used));
   t.regex((await server.run(['status'])).stdout.toString(), /^values \(bytes\) +4 +205000000 +0%$/m);
+});
+
+test('bramble status and doctor: exit with 1 without a leader, and still print everything', async (t) => {
+  const addresses = [`127.0.0.1:${await freePort()}`, `127.0.0.1:${await freePort()}`];
+  const peers = addresses.map((address, at) => `n${at + 1}=${address}`).join();
+  const start = (at: number) =>
+    startServer(t, {
+      listen: addresses[at] as string,
+      flags: ['--node', `n${at + 1}`, '--peers', peers],
+      environment: { BRAMBLE_NEW_CLUSTER: '0' },
+    });
+  const [lonely, other] = await Promise.all([start(0), start(1)]);
+  const client = await connectTo(t, lonely);
+  await eventually(async () => (await client.status()).leader !== null, 'the cluster has formed');
+  await other.kill();
+  await eventually(async () => (await client.status()).leader === null, 'the leader is gone');
+  const [text, json, doctor] = await Promise.all(
+    [['status'], ['status', '--json'], ['doctor']].map((words) => lonely.run(words)),
+  );
+  t.deepEqual([text?.code, json?.code, doctor?.code], [1, 1, 1]);
+  t.regex(text?.stderr ?? '', /^Needs attention: the cluster has no leader/);
+  t.regex(
+    `${text?.stdout}`,
+    /^cluster .* leader none.*\nMEMBER.*\nno agent responds.*\nfailure: the cluster has no/s,
+  );
+  t.like(JSON.parse(`${json?.stdout}`), {
+    leader: null,
+    problems: { 0: { code: 'no-leader' } },
+    hasAgent: false,
+  });
+  t.regex(`${doctor?.stdout}`, /^wrong +leader: the cluster has no leader/m);
 });

@@ -71,6 +71,15 @@ export const DIFFERENCES: readonly Difference[] = [
   },
   {
     kind: 'corrected',
+    reason: 'doctor words and rates the problems as the dashboard does, for which a full table is a failure.',
+    edits: [
+      ['^warning.*the table of keys is full: ', '^wrong.*the table of keys is full.*'],
+      ['is full: .* under the prefix', 'is full.* under the prefix'],
+      ['n1 holds 192\\.0\\.2\\.53 without a standby', 'address 192\\.0\\.2\\.53: no standby'],
+    ],
+  },
+  {
+    kind: 'corrected',
     reason: 'folder restore exits with 6 if the service then does not start.',
     edits: [
       ['^Warning: "c" has not started', '^The files are restored, but "c" has not started'],

@@ -104,7 +104,7 @@ async function injectFault(home: Home): Promise<void> {
   await until(home, 'pi1', `test $(grep -c :7710 /etc/bramble/agent.json) = 4 && bramble fault list`);
   const [partition] = manualSteps('tutorial.md', 'fault add');
   t.regex(await laptop.type(partition!.replace('pi3', 'pi1')), /nft.*pi1/);
-  await until(home, 'pi1', 'bramble doctor | grep -q "pi1 reports: no leader"');
+  await until(home, 'pi1', 'bramble doctor | grep -q "pi1 is cut off"');
   t.regex(await on(home, 'pi2', 'bramble fault list'), /pi1/);
   await on(home, 'pi2', 'bramble fault clear');
   t.not((await laptop.run(`bramble fault clear --agents ${host(home, 'pi1').address}`)).code, 0);
@@ -139,7 +139,7 @@ async function move(home: Home): Promise<void> {
   // The units restart now at a higher priority, and can stall a login for longer than the default TTL.
   t.regex(
     await on(home, 'pi3', 'bramble lock door --ttl 30s -- bramble doctor 2>&1; true'),
-    /switch pi1 on, or run sudo bramble doctor/,
+    /switch pi1 on.* run sudo bramble doctor/,
   );
   await boot(home, 'pi1');
   t.true(

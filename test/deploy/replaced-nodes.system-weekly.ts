@@ -68,7 +68,7 @@ test.serial('doctor names ufw on both sides, and its commands or the manual’s 
     .replaceAll('192.168.1.', subnet);
   for (const followsManual of [false, true]) {
     await run(pi3, 'ufw --force reset && ufw allow 22/tcp && ufw --force enable');
-    await shows(pi2, 'bramble doctor', /firewall probably blocks .* doctor on pi3/);
+    await shows(pi2, 'bramble doctor', /^(wrong|warning) +members: pi3 .*\n.*(firewall|doctor on pi3)/m);
     const found = await shows(
       pi3,
       'bramble doctor',
@@ -113,7 +113,7 @@ test.serial('a failed copy shows on every node, and is retried without a new bac
   t.is(await run(pi1, 'ls /var/backups/bramble'), backups);
   await shows(pi1, 'systemctl is-active bramble-backup-retry', /^inactive/);
   t.log(
-    await shows(pi2, 'bramble status', /newest backup is \S+ old, on pi1; its newest copy .* from pi1\n$/),
+    await shows(pi2, 'bramble status', /newest backup is \S+ old, on pi1; its newest copy .* from pi1$/m),
   );
 });
 
@@ -153,7 +153,7 @@ test.serial(
     await shows(pi2, 'grep -c :7700 /etc/bramble/client.json', /^1$/m);
 
     await Promise.all([pi1, pi3].map((node) => bed.start(node)));
-    const old = /two clusters: the old one.* on pi1 \(.*\), pi3 \(/;
+    const old = /two clusters: the old one.* on pi1 \(.*two clusters: the old one.* on pi3 \(/s;
     for (const node of [pi2, pi1]) {
       t.regex(await shows(node, 'bramble status', old), /leader pi2/);
       t.log(await shows(node, 'bramble doctor', old));
@@ -173,6 +173,6 @@ test.serial(
       await run(node, await joinVia(pi2));
       t.is(await run(node, 'bramble kv get greeting'), 'hello\n');
     }
-    await shows(pi2, 'bramble doctor | grep -c "^warning  members"', /^0$/m);
+    await shows(pi2, 'bramble doctor | grep -Ec "^(warning|wrong) +members"', /^0$/m);
   },
 );

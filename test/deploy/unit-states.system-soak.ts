@@ -20,13 +20,13 @@ test('the metrics, status and doctor follow the state of an address’s unit', a
       `bramble vip enable ${address} --check '! cat /etc/broken'`,
       'holder',
       / no standby +pi1$/m,
-      /^warning +address: pi1 holds \S+ without a standby/m,
+      /^warning +address: no node can take over /m,
     ],
     [
       'echo secret >/etc/broken',
       'unhealthy',
       / no holder +– +pi1 is unhealthy: the check exited with 1$/m,
-      /^warning +address: nobody holds /m,
+      /^wrong +address: no node holds /m,
     ],
     [
       `echo BRAMBLE_TTL=soon >>/etc/bramble/vip/${address}.env; systemctl restart ${unit}`,
@@ -34,7 +34,7 @@ test('the metrics, status and doctor follow the state of an address’s unit', a
       / no holder +– +pi1 has a failed unit: exited with 2 /,
       /^warning +unit: bramble-vip@\S+ has failed: exited with 2 /m,
     ],
-    [`systemctl reset-failed ${unit}`, 'stopped', /pi1 has a stopped unit/, /nobody holds /],
+    [`systemctl reset-failed ${unit}`, 'stopped', /pi1 has a stopped unit/, /no node holds /],
   ] as const) {
     await bed.on(node, command);
     const metric = new RegExp(`^bramble_vip_state.*state="${state}".* 1$`, 'm');

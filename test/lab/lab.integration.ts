@@ -57,6 +57,7 @@ test.serial(
       BRAMBLE_KEY_FILE: description.keyFile,
     };
     await eventually(async () => (await bramble(t, ['status'], { environment })).code === 0, 'it is healthy');
+    t.regex((await bramble(t, ['status'])).stderr, /A lab is running.*\n +export BRAMBLE_SERVERS=/);
     await eventually(
       () =>
         existsSync(description.historyFile) &&

@@ -19,7 +19,7 @@ test.serial(
       await client.write(Array.from({ length }, (_, index) => ({ put: String(low + index), value: '' })));
     }
     const doctor = await server.run(['doctor']);
-    t.regex(doctor.stdout.toString(), /^warning.*the table of keys is full: 100000 of 100000/m);
+    t.regex(doctor.stdout.toString(), /^wrong.*the table of keys is full.*100000 of 100000/m);
     const folder = await pythonFolder(t, gateway);
     for (const [subject, command, call] of [
       ['job "backup"', 'once backup --every 1d -- true', 'once("backup", id, every=86400)'],
@@ -95,7 +95,7 @@ for (const table of ['keys', 'values'] as const) {
       const leadership = await client.elections.campaign('moving', 'old', { ttlMs: 60_000 });
       await fill();
       const doctor = await server.run(['doctor']);
-      t.regex(doctor.stdout.toString(), new RegExp(`table of ${table} is full: .* under the prefix "home/"`));
+      t.regex(doctor.stdout.toString(), new RegExp(`table of ${table} is full.* under the prefix "home/"`));
 
       for (let run = 0; run < 2; run++) {
         await runJob('library', 'a-node-with-a-longer-name', async () => {

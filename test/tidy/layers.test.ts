@@ -70,8 +70,14 @@ const ORDERS: Readonly<Record<string, readonly string[]>> = {
     'units',
     'vip',
   ],
-  'node-manager/': ['server', 'backup', 'doctor setup'],
-  'cli/': ['fence.ts outages.ts', 'benchmark folder manual recipes rescue.ts transfer', 'commands', '*'],
+  'node-manager/': ['server', 'backup diagnosis', 'doctor setup'],
+  'cli/': [
+    'fence.ts',
+    'problem-lines.ts',
+    'benchmark folder manual recipes rescue.ts status-report.ts transfer',
+    'commands',
+    '*',
+  ],
   'core/server/service/': [
     'responses',
     'proposals',

@@ -5,8 +5,9 @@ import { dirname, join } from 'node:path';
 import test, { type ExecutionContext } from 'ava';
 import { NodeConfig } from '#host/installation/node-config.ts';
 import { compactDuration } from '#host/parsing/durations.ts';
-import { backupProblems, clusterBackups, describeClusterBackups } from '#service-manager/status/backups.ts';
+import { clusterBackups, describeClusterBackups } from '#service-manager/status/backups.ts';
 import { Backups } from '../../../agent/collectors/backups.ts';
+import { findProblems } from '../../../problems/find.ts';
 import { temporaryFolder } from '../../support/processes.ts';
 
 const HOUR_MS = 3_600_000;
@@ -39,7 +40,7 @@ function report(...members: (Machine | string)[]): string {
   for (let round = 0; round < 3; round++)
     for (const each of members) if (typeof each !== 'string') each.agent.poll(reports());
   const backups = clusterBackups(reports())!;
-  const problems = backupProblems(backups, compactDuration).map(({ text }) => text);
+  const problems = findProblems({ cluster: 'c', leader: 'n1', nodes: [], backups }).map(({ text }) => text);
   return [describeClusterBackups(backups, compactDuration), ...problems].join('\n');
 }
 
@@ -58,7 +59,7 @@ test('the agents report that copies have ended with the node that made them, unt
   t.is(report('n1', n2), fine);
 
   n2.agent = n2.open();
-  const ended = `${fine}\nno node copies backups to another machine any more; n1 made the last copy 5h ago`;
+  const ended = `${fine}\nno node copies backups to another machine any more: n1 made the last copy 5h ago`;
   t.is(report(n2), ended);
   t.is(report(replacement, n2), ended);
   replacement.config.setBackupSettings({ copy_to: 'me@nas:b' });
@@ -73,14 +74,11 @@ test('the agents report failed and overdue backups and copies', (t) => {
   n1.config.setBackupSettings({ copy_to: 'me@nas:b' });
   for (const name of ['local', 'remote']) n1.put(`${STATE}/${name}`, 40);
   n1.put(`${STATE}/local.failed`, 1);
-  t.regex(
-    report(n1),
-    /\nthe last backup on n1 failed\nthe newest backup is overdue.*\nthe newest copy .* overdue/,
-  );
+  t.regex(report(n1), /no recent local backup.*\n.*no recent remote backup.*\nthe last backup on n1 failed$/);
   n1.put(`${STATE}/local`, 0.5);
   n1.put(`${STATE}/remote.failed`);
   t.regex(
     report(n1),
-    /from n1\nthe last copy of a backup on n1 failed\nthe newest copy .* overdue: it is 1d16h old$/,
+    /from n1\n.*no recent remote backup.* is 1d16h old\nthe last copy of a backup on n1 failed$/,
   );
 });

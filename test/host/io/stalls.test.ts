@@ -1,10 +1,9 @@
-// Stalled writes and disks, as a command's error and the headline of `bramble status` name them.
+// Stalled writes and disks, as a command's error names them.
 
 import test from 'ava';
 import { WriteStall } from '../../../core/base/write-stall.ts';
 import type { ClusterStatus } from '../../../core/index.ts';
 import { describeStall, stallOf } from '../../../host/io/stalls.ts';
-import { headline } from '../../../service-manager/status/headline.ts';
 
 type Metrics = Readonly<Record<string, number>>;
 
@@ -46,12 +45,4 @@ test('describeStall: names the stalled writes and disks, and nothing in a busy, 
     told({ ...PENDING, write_stall_ms: 9_000 }, disk(9_000), disk(30_000)),
     'writes have stalled for 9 s; the disks of n2 and n3 have stalled',
   );
-});
-
-test('headline: stalled writes are a failure from 15 s on', (t) => {
-  const facts = { backups: null, otherServers: [], faults: null, readOnlyNodes: [] };
-  const shown = (leader: Metrics): string =>
-    headline(cluster(leader), [], facts, { colour: (colour, text) => `${colour} ${text}` });
-  t.is(shown({ ...PENDING, write_stall_ms: 8_000 }), 'green No problem found.');
-  t.is(shown({ ...PENDING, write_stall_ms: 15_000 }), 'red Needs attention: writes have stalled for 15 s');
 });

@@ -1,8 +1,9 @@
 import test from 'ava';
-import type { ServerStatus } from '#core/index.ts';
+import type { Client, ServerStatus } from '#core/index.ts';
 import { Machine } from '#core/state-machine/machine.ts';
 import { tableRows, tableUsage } from '#host/io/tables.ts';
-import { assessTables, heaviestPrefix } from '#node-manager/doctor/tables.ts';
+import { warning } from '#node-manager/doctor/finding.ts';
+import { heaviestPrefix, withCulprit } from '#node-manager/doctor/tables.ts';
 
 function server(numbers: Record<string, number> | null) {
   const metrics = Object.entries(numbers ?? {}).map(([name, value]) => ({ name, value }));
@@ -39,18 +40,11 @@ test('tableRows: marks a table that is full or nearly full', (t) => {
   t.is(rows(10)[0]?.[3], '100%, full');
 });
 
-test('assessTables: warns of every table above 80 %, with its own remedy', (t) => {
-  const usage = (fraction: number) =>
-    new Machine().usage.map(({ table, limit }) => ({
-      table,
-      limit,
-      used: fraction * limit,
-      unit: 'entries' as const,
-    }));
-  t.deepEqual(assessTables(usage(0.8)), []);
-  const findings = assessTables(usage(0.9));
-  t.is(findings.length, usage(0).length);
-  for (const { text, remedy } of findings) t.not(remedy, 'see bramble status', text);
+test('withCulprit: gives every table its own remedy, also if its names cannot be read', async (t) => {
+  for (const { table } of new Machine().usage) {
+    const { remedy } = await withCulprit({} as Client, { ...warning('tables', 'full', 'any'), where: table });
+    t.notRegex(remedy ?? '', /^(any|see bramble status)$/, table);
+  }
 });
 
 test('heaviestPrefix: names the longest prefix that has most of the heaviest first part', (t) => {

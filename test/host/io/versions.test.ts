@@ -1,7 +1,7 @@
 import test from 'ava';
 import type { ClusterStatus } from '#core/index.ts';
 import { describeAvailableRaise } from '#host/io/versions.ts';
-import { assessCluster } from '#node-manager/doctor/cluster.ts';
+import { assessServers } from '#node-manager/doctor/servers.ts';
 
 /** A cluster at version 5, led by n1. `supported` has each server's highest version, or null for an unresponsive server. */
 function cluster(supported: readonly (number | null)[]): ClusterStatus {
@@ -32,9 +32,11 @@ test('describeAvailableRaise: offers a raise only when every server responds and
   );
 });
 
-test('assessCluster: warns that the cluster version can be raised, and names the command', (t) => {
+test('assessServers: warns that the cluster version can be raised, and names the command', (t) => {
   const about = (status: ClusterStatus) =>
-    assessCluster(status, null, '1').filter((finding) => finding.about === 'formats');
+    assessServers({ status, problems: [], isAvailable: true }, null, '1').filter(
+      (finding) => finding.about === 'formats',
+    );
   const [due] = about(cluster([6, 6, 6]));
   t.is(due?.state, 'warning');
   t.regex(due?.remedy ?? '', /bramble cluster-version raise/);

@@ -51,10 +51,8 @@ test('commands work, and name the old cluster, while members that have missed a 
     const { stdout } = await run(command);
     t.log(stdout);
     t.regex(stdout, /leader:? n2/);
-    t.regex(
-      stdout,
-      /two clusters: the old one.* on n1 \(.*\), n3 \(.*\n.*→ .*bramble\.old.*\n +sudo systemctl stop/,
-    );
+    t.regex(stdout, /two clusters: the old one.* on n1 \(.*\n.*→ .*bramble\.old.*\n +sudo systemctl stop/);
+    t.regex(stdout, /two clusters: the old one.* on n3 \(/);
     t.regex(stdout, /may have newer writes\. If the restore was a trial/);
     t.notRegex(stdout, /UDP port/);
   }

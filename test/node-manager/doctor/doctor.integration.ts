@@ -5,9 +5,7 @@ import { join } from 'node:path';
 import test from 'ava';
 import { DOCTOR, runDoctor } from '#cli/commands/doctor.ts';
 import { COMMANDS } from '#cli/table.ts';
-import type { ClusterStatus } from '#core/index.ts';
 import type { Context } from '#host/parsing/command.ts';
-import { assessCluster } from '#node-manager/doctor/cluster.ts';
 import { assessMedium, assessSpace, assessSyncLatency, checkDisk } from '#node-manager/doctor/disk.ts';
 import type { Finding } from '#node-manager/doctor/finding.ts';
 import { assessBuffers, assessClock, assessPower } from '#node-manager/doctor/machine.ts';
@@ -121,34 +119,4 @@ test('doctor: rates the host’s disk, clock, buffers and power', (t) => {
     'warning',
   ]);
   t.deepEqual(states(assessPower(0), assessPower(0x5_0000), assessPower(null)), ['ok', 'warning']);
-});
-
-test('doctor: reports an unresponsive member, a version mismatch and a missing leader', (t) => {
-  const metrics = [
-    { name: 'peer_datagram_bytes.n2', value: 1_232 },
-    { name: 'peer_datagram_lost_bytes.n2', value: 1_372 },
-  ];
-  const server = { node: 'n1', version: '2', health: 'ok', metrics };
-  const status = {
-    leader: null,
-    members: [
-      { id: 'n2', address: 'b:1', reachable: true },
-      { id: 'n3', address: 'c:1' },
-    ],
-    servers: [
-      { address: 'a:1', status: server, problem: null },
-      { address: 'b:1', status: { ...server, node: 'n2', version: '1', metrics: [] }, problem: null },
-      { address: 'c:1', status: null, problem: 'no answer' },
-    ],
-  } as unknown as ClusterStatus;
-  const lines = assessCluster(status, 'n1', '2').map((finding) => `${finding.state} ${finding.text}`);
-  t.deepEqual(lines, [
-    'ok n1 is healthy',
-    'wrong no leader, so writes are unavailable',
-    'warning n3 (c:1): no answer',
-    'ok datagrams of 1232 bytes arrive, those of 1372 bytes are lost: n1 → n2 (a tunnel or DSL link lowers the path MTU; the servers adapt)',
-    'warning n2 runs 1, this program is 2',
-  ]);
-  const removed = assessCluster({ ...status, leader: 'n2' }, 'n4', '1').map(({ text }) => text);
-  t.true(removed.includes('n4 is not a member of the cluster'));
 });

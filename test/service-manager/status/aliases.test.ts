@@ -1,7 +1,6 @@
 // The name of a service's unit or container: where it comes from, what it means, and where it shows.
 
 import test from 'ava';
-import { assessServices } from '#node-manager/doctor/services.ts';
 import { lockOf, type NamedService, serviceOfLock } from '#service-manager/records/names.ts';
 import { resolveService } from '#service-manager/status/aliases.ts';
 import type { NodeFacts } from '#service-manager/status/facts.ts';
@@ -9,6 +8,7 @@ import { serviceRows } from '#service-manager/status/rows.ts';
 import { serviceLines } from '#service-manager/status/summary.ts';
 import { readUnitNames, readUnits, readWorkers } from '#service-manager/status/units.ts';
 import { writeFiles } from '../../cli/folder/support.ts';
+import { findingsOfRows } from '../../support/doctor-findings.ts';
 import { temporaryFolder } from '../../support/processes.ts';
 
 const BROKER = { kind: 'address', name: '10.0.0.83', alias: 'mosquitto' } as const;
@@ -83,6 +83,5 @@ test('a terminal, doctor and the console show the alias, and a pipe does not', (
     serviceLines(rows, { colour: (_, text) => text, columns: null, isTerminal })[1];
   t.is(line(true), 'address  mosquitto (10.0.0.83)  no standby  n2');
   t.is(line(false), 'address  10.0.0.83  no standby  n2');
-  t.regex(assessServices(rows)[0]!.text, /^n2 holds mosquitto \(10.0.0.83\) without/);
-  t.regex(assessServices(rows)[0]!.remedy!, /bramble-vip@10.0.0.83 /);
+  t.regex(findingsOfRows(rows)[0]!.text, /mosquitto \(10.0.0.83\)/);
 });

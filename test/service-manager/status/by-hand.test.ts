@@ -1,13 +1,13 @@
 // How `status` and `doctor` show a stop, a rescue and a standby's edited files.
 
 import test from 'ava';
-import { assessServices } from '#node-manager/doctor/services.ts';
 import { rescuePath } from '#service-manager/records/by-hand.ts';
 import type { CandidateFacts, Unit } from '#service-manager/status/facts.ts';
 import { NO_RECIPES } from '#service-manager/status/facts.ts';
 import { serviceRows } from '#service-manager/status/rows.ts';
 import { readUnits } from '#service-manager/status/units.ts';
 import { writeFiles } from '../../cli/folder/support.ts';
+import { findingsOfRows } from '../../support/doctor-findings.ts';
 import { temporaryFolder } from '../../support/processes.ts';
 
 const formatSpan = (ms: number): string => `${Math.round(ms / 3_600_000)} h`;
@@ -31,9 +31,9 @@ test('a stop is intended, unless its node is away or it has run by hand for an h
   const failures = [{ node: 'n1', count: 3, exitCode: 1 }];
   const rows = rowsWith(['n1', 'n2'], { byHand: 'running' }, { ...STOP, failures });
   t.like(rows, [{ level: 'ok', state: 'stopped', on: ['n1'], problems: { length: 0 } }]);
-  t.like(assessServices(rows), [{ state: 'ok' }]);
+  t.like(findingsOfRows(rows), [{ state: 'ok' }]);
   t.regex(
-    JSON.stringify(assessServices(rows)),
+    JSON.stringify(findingsOfRows(rows)),
     /2 h ago, with its files on n1; runs by hand.*failover start web/,
   );
   t.like(rowsWith(['n1'], { byHand: 'overdue' }, STOP), [{ level: 'warning', state: 'run by hand' }]);
@@ -85,10 +85,10 @@ for (const [template, name, lock] of [
       [`etc/bramble/vip/${name}.env`]: 'VIP_COMMAND="mosquitto -v"\n',
     });
     t.deepEqual(before[0]?.remedy?.split('\n').slice(1), [`  sudo bramble failover rescue ${name}`]);
-    t.regex(JSON.stringify(assessServices(before)), /failover rescue/);
+    t.regex(JSON.stringify(findingsOfRows(before)), /failover rescue/);
     const record = JSON.stringify({ startedAt: Date.now() - 3_600_000, source: null });
     t.like(await rowsAfter({ [rescuePath(lock)]: record }), [{ level: 'failure', state: 'rescued' }]);
     const rows = await rowsAfter({ [`run/bramble-${template}/${name}/state`]: 'rescuing\n' });
     t.like(rows, [{ level: 'warning', state: 'rescued', on: ['n3'], problems: { length: 1 } }]);
-    t.regex(JSON.stringify(assessServices(rows)), /rescue on n3 began 1 h ago/);
+    t.regex(JSON.stringify(findingsOfRows(rows)), /rescue on n3 began 1 h ago/);
   });

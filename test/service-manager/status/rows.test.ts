@@ -1,8 +1,7 @@
 // The rows that `status`, `doctor` and the console's Services page derive from locks, keys and units.
 
 import test from 'ava';
-import type { ClusterStatus } from '#core/index.ts';
-import { assessAddresses, assessUnits } from '#node-manager/doctor/services.ts';
+import { assessUnits } from '#node-manager/doctor/services.ts';
 import type {
   Facts,
   JobFacts,
@@ -14,11 +13,11 @@ import type {
 } from '#service-manager/status/facts.ts';
 import { NO_RECIPES } from '#service-manager/status/facts.ts';
 import { describeFaults } from '#service-manager/status/faults.ts';
-import { remedyForUnresponsive } from '#service-manager/status/remedies.ts';
 import { serviceRows } from '#service-manager/status/rows.ts';
 import { serviceLines } from '#service-manager/status/summary.ts';
 import { parseUnits } from '#service-manager/status/units.ts';
 import { delayParts } from '../../support/cluster-view.ts';
+import { findingsOfRows } from '../../support/doctor-findings.ts';
 
 const VIP = '10.0.0.53';
 const HELD = { hasAddress: true };
@@ -67,7 +66,7 @@ const ADDRESSES: Readonly<Record<string, readonly [NodeFacts[], number[] | null,
 };
 
 for (const [situation, [nodes, parties, expected]] of Object.entries(ADDRESSES)) {
-  test(`serviceRows, assessAddresses: an address with ${situation}`, (t) => {
+  test(`serviceRows, doctor: an address with ${situation}`, (t) => {
     const [holder, ...waiters] = parties ?? [];
     const locks = parties && (holder === undefined ? [] : [lock(`vip-${VIP}`, holder, ...waiters)]);
     const rows = rowsOf({ nodes, locks });
@@ -75,7 +74,7 @@ for (const [situation, [nodes, parties, expected]] of Object.entries(ADDRESSES))
       rows.map(({ state, on, standbys, problems }) => [state, on, standbys, problems].join('|')),
       [expected],
     );
-    t.like(assessAddresses(rows), [{ state: expected.startsWith('ok') ? 'ok' : 'warning' }]);
+    t.like(findingsOfRows(rows), [{ state: rows[0]?.level.replace('failure', 'wrong') }]);
   });
 }
 
@@ -146,7 +145,7 @@ for (const [situation, [facts, state, command]] of Object.entries(REMEDIES)) {
     const rows = rowsOf(facts);
     t.like(rows, [{ state }]);
     t.is(serviceLines(rows, { colour: (_, text) => text, columns: null })[3], `  ${command}`);
-    t.true(assessAddresses(rows)[0]?.remedy?.includes(`\n  ${command}`));
+    t.true(findingsOfRows(rows)[0]?.remedy?.includes(`\n  ${command}`));
   });
 }
 
@@ -158,18 +157,6 @@ test('serviceRows: names the machine of a clone that holds an address under a me
 
 test('serviceRows: an address that may have been given up is a warning, not a failure', (t) => {
   t.like(rowsOf({ formerAddresses: [VIP] }), [{ level: 'warning', state: 'no holder' }]);
-});
-
-test('remedyForUnresponsive: tells a firewall from a node that is off, and replaces none without a leader', (t) => {
-  const remedy = (leader: string | null, silentMs: number, address = 'c:1'): string => {
-    const status = { node: 'n2', metrics: [{ name: 'peer_silent_ms.n3', value: silentMs }] };
-    const cluster = { leader, members: [{ id: 'n3', address: 'c:1' }], servers: [{ status }] };
-    return remedyForUnresponsive(cluster as unknown as ClusterStatus, address);
-  };
-  t.regex(remedy('n1', 200), /firewall probably .* doctor on n3$/);
-  t.regex(remedy('n1', 9_000), /^switch n3 on.*join a new node/);
-  t.notRegex(remedy(null, 9_000), /join/);
-  t.regex(remedy('n1', 200, 'former:1'), /If it has moved or was removed/);
 });
 
 test('describeFaults: names each fault, and accepts anything from an agent', (t) => {

@@ -1,16 +1,10 @@
-// Walks through every bad state of every kind of row of `bramble status`. None may stay green in `doctor`, on the
-// console's first page, in the metric or in the Health tile, and each must fire exactly one alert.
+// Every bad state of every kind of row of `bramble status`.
 
-import test from 'ava';
-import { assessServices } from '#node-manager/doctor/services.ts';
-import type { Facts, RecipeFacts } from '#service-manager/status/facts.ts';
-import { NO_RECIPES } from '#service-manager/status/facts.ts';
-import { RECIPES, SERVICES } from '#service-manager/status/ranking.ts';
-import { serviceRows } from '#service-manager/status/rows.ts';
+import { type Facts, NO_RECIPES, type RecipeFacts } from '#service-manager/status/facts.ts';
 import { publicFacts, verdicts } from '#service-manager/status/verdicts.ts';
 
-type Situation = Facts & { recipes: RecipeFacts };
-const SECRET = 'private text';
+export type Situation = Facts & { recipes: RecipeFacts };
+export const SECRET = 'private text';
 
 const withRecipes = (recipes: object, more: object = {}): Situation => ({
   nodes: [],
@@ -91,7 +85,7 @@ const queue = (more: object) =>
     ],
   });
 
-const SITUATIONS: readonly (readonly [string, Situation])[] = [
+export const SITUATIONS: readonly (readonly [string, Situation])[] = [
   ...['address', 'election'].flatMap((kind): [string, Situation][] => [
     [kind === 'address' ? 'no holder' : 'no leader', contest(kind, { queue: [] })],
     ['no standby', contest(kind, { queue: ['n1'] })],
@@ -131,25 +125,5 @@ const SITUATIONS: readonly (readonly [string, Situation])[] = [
   ['of a later release', queue({ state: 'of-a-later-release' })],
 ];
 
-const verdictsOf = (facts: Situation) => verdicts(facts, publicFacts(facts.recipes, facts.locks ?? []));
-
-test('the situations have every state that is a warning or a failure', (t) => {
-  const lines = [...SERVICES, ...RECIPES].filter(({ level }) => level !== 'ok');
-  // An unreadable cluster and a slow start have alerts of their own.
-  const listed = lines.map(({ state }) => state).filter((state) => !['unknown', 'starting'].includes(state));
-  t.deepEqual(
-    listed.filter((state) => !SITUATIONS.some(([name]) => name === state)),
-    [],
-  );
-});
-
-test('doctor, the agent and the console repeat each row, and the agent learns no private text', (t) => {
-  for (const [state, facts] of SITUATIONS) {
-    const rows = serviceRows(facts);
-    const { kind, name, level } = rows[0]!;
-    t.like(rows, { length: 1, 0: { state } });
-    t.like(assessServices(rows), { length: 1, 0: { state: 'warning' } }, state);
-    t.like(verdictsOf(facts), { length: 1, 0: { kind, name, level, state } });
-    t.false(JSON.stringify(publicFacts(facts.recipes, [])).includes(SECRET));
-  }
-});
+export const verdictsOf = (facts: Situation) =>
+  verdicts(facts, publicFacts(facts.recipes, facts.locks ?? []));
