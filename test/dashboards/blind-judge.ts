@@ -1,6 +1,7 @@
 // Judges what the first screen has shown during and after a situation of the blind test. No IO.
 
 import type { FaultKind } from '#core/base/fault-kinds.ts';
+import type { Expectation } from './blind-incidents.ts';
 import { excuseFor, type Fault } from './blind-situations.ts';
 
 export interface Row {
@@ -99,11 +100,51 @@ export function mistakes(observed: Observed): string[] {
   ];
 }
 
+/** `during` begins once the incident has happened, and `after` is empty if nothing repairs it. */
+export interface ObservedIncident extends Pick<Observed, 'during' | 'after' | 'history'> {
+  /** All that have fired. */
+  readonly alerts: readonly string[];
+}
+
+export const shows = ({ row, health }: Expectation, look: Look): boolean =>
+  look.health === health && look.rows.some(({ problem, where }) => problem === row?.[0] && where === row[1]);
+
+export const rowsIn = (looks: readonly Look[]): string[] => [
+  ...new Set(looks.flatMap((look) => look.rows.map(describe))),
+];
+
+export function incidentMistakes(
+  expected: Expectation,
+  { during, after, history, alerts }: ObservedIncident,
+): string[] {
+  const { row, health, nodes, alert, never } = expected;
+  const rows = rowsIn([...during, ...after]);
+  const states = Object.values(history).flat();
+  const isNamed = during.some((look) => look.seconds <= NAMED_WITHIN_SECONDS && shows(expected, look));
+  const isKept =
+    expected.history === undefined ? row === null || states.length > 0 : states.includes(expected.history);
+  const blamed = [...rows, ...Object.keys(history)].filter((text) =>
+    nodesIn(text).some((node) => !nodes.includes(node)),
+  );
+  return [
+    ...(row === null || isNamed
+      ? []
+      : [`no ${health} "${row[0]}" (${row[1]}) within ${NAMED_WITHIN_SECONDS} s`]),
+    ...(isKept ? [] : ['the timeline has not kept it']),
+    ...(alert === undefined || alerts.includes(alert) ? [] : [`${alert} has not fired`]),
+    ...blamed.map((text) => `the screen blames ${text}`),
+    ...[...rows, ...states, ...alerts]
+      .filter((text) => never?.test(text))
+      .map((text) => `it reports ${text}`),
+    ...(after.length === 0 || after.at(-1)?.health === 'ok' ? [] : [`Health stays ${after.at(-1)?.health}`]),
+  ];
+}
+
 /** One line for a report. */
 export function summary(observed: Observed): string {
   const { faults, isBusy, during, after } = observed;
   const named = firstNaming(observed);
-  const rows = [...new Set(during.flatMap((look) => look.rows.map(describe)))].join(', ');
+  const rows = rowsIn(during).join(', ');
   const excuses = faults.map((fault) => excuseFor(fault, isBusy));
   const failing = Math.max(...during.map(({ failingSeconds }) => failingSeconds));
   return [

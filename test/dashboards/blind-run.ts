@@ -1,4 +1,4 @@
-// Runs one situation of the blind test in a lab of its own, and reads the first screen's queries from a real Prometheus
+// Runs one situation of the blind test in a cluster of its own, and reads the first screen's queries from a real Prometheus
 // that drops the series about injected faults.
 
 import { writeFileSync } from 'node:fs';
@@ -7,8 +7,18 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { connect } from 'bramble';
 import type { PanelJson } from '../../dashboards/json.ts';
 import { eventually, startBramble, type Teardown, temporaryFolder } from '../support/processes.ts';
-import type { Look, Observed } from './blind-judge.ts';
-import type { Situation } from './blind-situations.ts';
+import { causeIncident } from './blind-incidents.ts';
+import {
+  incidentMistakes,
+  type Look,
+  mistakes,
+  type Observed,
+  rowsIn,
+  shows,
+  summary,
+} from './blind-judge.ts';
+import { Site } from './blind-site.ts';
+import type { FaultSituation, IncidentSituation, Situation } from './blind-situations.ts';
 import { memoryFolder } from './memory-folder.ts';
 import { committedDashboard, firstScreen } from './pictures.ts';
 import { type Prometheus, startPrometheus, type TimeWindow } from './prometheus.ts';
@@ -85,34 +95,66 @@ async function keepWriting(t: Teardown, { servers, keyFile }: LabJson): Promise<
   return succeededAt;
 }
 
-/** `window` is the time from shortly before the faults until the recovery, and `endedAt` is when the faults ended. */
-export async function runSituation(t: Teardown, { size, isBusy, faults: faultsFor }: Situation) {
-  const { testbed, lab } = await startLab(t, size);
+/** Resolves to the nodes, the leader first. */
+async function untilHealthy(testbed: Testbed): Promise<string[]> {
   const { prometheus, nodes } = testbed;
-  const succeededAt = isBusy ? await keepWriting(t, lab) : null;
-  const hasRates = `count(count_over_time(bramble_commit_index[1m]) > 3) == ${size}`;
+  const hasRates = `count(count_over_time(bramble_commit_index[1m]) > 3) == ${nodes.length}`;
   await eventually(
     async () => {
       await sleep(1_000);
       const scraped = await prometheus.query(hasRates, { from: 0, to: now() }, null);
       return scraped.length > 0 && (await read(prometheus, now())).health === 'ok';
     },
-    'the lab is healthy',
+    'the cluster is healthy',
     120_000,
   );
   const leader = (await testbed.leader())!;
-  const faults = faultsFor([leader, ...nodes.filter((node) => node !== leader)]);
-  for (const fault of faults) await testbed.inject({ ...fault, ttlSeconds: FAULT_SECONDS });
+  return [leader, ...nodes.filter((node) => node !== leader)];
+}
+
+/** Looks at the first screen until `isDone`, or for `secondsMax`. */
+async function watch(
+  prometheus: Prometheus,
+  secondsMax: number,
+  isDone: (looks: readonly Look[]) => boolean,
+  succeededAt: readonly number[] | null = null,
+): Promise<Look[]> {
   const startedAt = now();
   const looks: Look[] = [];
-  const isCalm = (): boolean => looks.slice(-CALM_LOOKS).every(({ health }) => health === 'ok');
-  for (let seconds = 0; seconds <= FAULT_SECONDS + RECOVERY_SECONDS_MAX; seconds += LOOK_EVERY_SECONDS) {
+  for (let seconds = 0; seconds <= secondsMax && !isDone(looks); seconds += LOOK_EVERY_SECONDS) {
     const at = startedAt + seconds;
     await sleep(Math.max(0, 1_000 * (at - now())));
     const failingSeconds = succeededAt === null ? 0 : at - (succeededAt.findLast((time) => time <= at) ?? 0);
     looks.push({ seconds, failingSeconds, ...(await read(prometheus, at)) });
-    if (seconds > FAULT_SECONDS + LOOK_EVERY_SECONDS && isCalm()) break;
   }
+  return looks;
+}
+
+const isCalm = (looks: readonly Look[]): boolean =>
+  looks.length >= CALM_LOOKS && looks.slice(-CALM_LOOKS).every(({ health }) => health === 'ok');
+
+export interface Outcome {
+  readonly mistakes: readonly string[];
+  /** One line about the situation, and what the screen has shown. */
+  readonly report: string;
+  readonly prometheus: Prometheus;
+  /** From shortly before the trouble until the recovery. */
+  readonly window: TimeWindow;
+  /** When the trouble ended. */
+  readonly endedAt: number;
+}
+
+async function runFaults(t: Teardown, { size, isBusy, faults: faultsFor }: FaultSituation): Promise<Outcome> {
+  const { testbed, lab } = await startLab(t, size);
+  const { prometheus } = testbed;
+  const succeededAt = isBusy ? await keepWriting(t, lab) : null;
+  const nodes = await untilHealthy(testbed);
+  const faults = faultsFor(nodes);
+  for (const fault of faults) await testbed.inject({ ...fault, ttlSeconds: FAULT_SECONDS });
+  const startedAt = now();
+  const isOver = (looks: readonly Look[]): boolean =>
+    (looks.at(-1)?.seconds ?? 0) > FAULT_SECONDS + LOOK_EVERY_SECONDS && isCalm(looks);
+  const looks = await watch(prometheus, FAULT_SECONDS + RECOVERY_SECONDS_MAX, isOver, succeededAt);
   const observed: Observed = {
     faults,
     isBusy,
@@ -120,6 +162,55 @@ export async function runSituation(t: Teardown, { size, isBusy, faults: faultsFo
     after: looks.filter(({ seconds }) => seconds > FAULT_SECONDS),
     history: await readHistory(prometheus, { from: startedAt + 5, to: now() }),
   };
-  const window = { from: startedAt - 15, to: now() };
-  return { observed, leader, prometheus, window, endedAt: startedAt + FAULT_SECONDS };
+  return {
+    mistakes: mistakes(observed),
+    report: `${size} nodes, ${isBusy ? 'busy' : 'idle'}, ${nodes[0]} leads; ${JSON.stringify(faults)}; ${summary(observed)}`,
+    prometheus,
+    window: { from: startedAt - 15, to: now() },
+    endedAt: startedAt + FAULT_SECONDS,
+  };
 }
+
+async function runIncident(t: Teardown, { incident, nodeIndex }: IncidentSituation): Promise<Outcome> {
+  const site = new Site(t);
+  const { testbed, prometheus } = await site.open(3);
+  await keepWriting(t, site.description);
+  const nodes = await untilHealthy(testbed);
+  const from = now();
+  const stage = {
+    site,
+    testbed,
+    prometheus: prometheus.running,
+    node: nodes[nodeIndex]!,
+    followers: nodes.slice(1),
+  };
+  const { repair, ...expected } = await causeIncident(incident, stage);
+  const isShown = (looks: readonly Look[]): boolean =>
+    looks.filter((look) => shows(expected, look)).length >= CALM_LOOKS;
+  const during = await watch(prometheus, FAULT_SECONDS, isShown);
+  const endedAt = now();
+  await repair?.();
+  const after = repair === undefined ? [] : await watch(prometheus, RECOVERY_SECONDS_MAX, isCalm);
+  const window = { from: from + 5, to: now() };
+  const fired = await prometheus.query('ALERTS{alertstate="firing"}', window, 5);
+  const alerts = [...new Set(fired.map(({ labels }) => labels.alertname!))];
+  const history = await readHistory(prometheus, window);
+  const named = during.find((look) => shows(expected, look));
+  return {
+    mistakes: incidentMistakes(expected, { during, after, history, alerts }),
+    report: [
+      `${incident}, ${nodes[0]} leads`,
+      named && `named after ${named.seconds} s`,
+      rowsIn(during).join(', '),
+      alerts.join(', '),
+    ]
+      .filter(Boolean)
+      .join('; '),
+    prometheus,
+    window: { ...window, from: from - 15 },
+    endedAt,
+  };
+}
+
+export const runSituation = (t: Teardown, situation: Situation): Promise<Outcome> =>
+  'incident' in situation ? runIncident(t, situation) : runFaults(t, situation);

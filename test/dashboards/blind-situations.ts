@@ -3,10 +3,19 @@
 import { FAULT_KINDS, type FaultKind } from '#core/base/fault-kinds.ts';
 import { Prng } from '#core/base/prng.ts';
 import type { FaultRequest } from '../../agent/api.ts';
+import { INCIDENTS, type IncidentName } from './blind-incidents.ts';
 
 export type Fault = FaultRequest & { readonly node: string };
 
-export interface Situation {
+export type Situation = FaultSituation | IncidentSituation;
+
+/** An incident in a busy cluster of three. Index 0 is the leader. */
+export interface IncidentSituation {
+  readonly incident: IncidentName;
+  readonly nodeIndex: number;
+}
+
+export interface FaultSituation {
   readonly size: number;
   readonly isBusy: boolean;
   /** `nodes` begins with the leader, so that a seed hits the same roles in every run. */
@@ -46,6 +55,12 @@ function drawFault(prng: Prng, kind: FaultKind, node: string, nodes: readonly st
 }
 
 export function drawSituation(seed: number): Situation {
+  const prng = new Prng(new Prng(seed).u32());
+  if (prng.chance(0.5)) return drawFaults(seed);
+  return { incident: prng.pick(Object.keys(INCIDENTS) as IncidentName[]), nodeIndex: prng.pick([0, 1, 2]) };
+}
+
+export function drawFaults(seed: number): FaultSituation {
   const prng = new Prng(seed);
   const size = prng.pick([3, 3, 5, 7]);
   const isBusy = prng.chance(0.6);

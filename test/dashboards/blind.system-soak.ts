@@ -2,22 +2,23 @@
 // and symptom, blames nothing else, and keeps it in its timeline. blind.ts runs other seeds.
 
 import test from 'ava';
-import { mistakes, summary } from './blind-judge.ts';
 import { runSituation } from './blind-run.ts';
-import { drawSituation } from './blind-situations.ts';
+import { drawFaults, type Situation } from './blind-situations.ts';
 
-const SEEDS = {
-  'the disks of both followers hang': 13_778,
-  'one of seven nodes is slow': 12,
-  'one direction of an idle link loses packets': 14,
-  'a link of the leader is cut': 48,
+const SITUATIONS: Readonly<Record<string, Situation>> = {
+  'the disks of both followers hang': drawFaults(13_778),
+  'one of seven nodes is slow': drawFaults(12),
+  'one direction of an idle link loses packets': drawFaults(14),
+  'a link of the leader is cut': drawFaults(48),
+  'a follower keeps crashing': { incident: 'a server crashes five times', nodeIndex: 1 },
+  'a rolling restart is no crash': { incident: 'every node is restarted three times', nodeIndex: 0 },
 };
 
-for (const [situation, seed] of Object.entries(SEEDS)) {
-  test(`the first screen says what is wrong, and where, if ${situation}`, async (t) => {
-    t.timeout(6 * 60_000);
-    const { observed } = await runSituation(t, drawSituation(seed));
-    t.log(`${JSON.stringify(observed.faults)}: ${summary(observed)}`);
-    t.deepEqual(mistakes(observed), []);
+for (const [title, situation] of Object.entries(SITUATIONS)) {
+  test(`the first screen says what is wrong, and where: ${title}`, async (t) => {
+    t.timeout(8 * 60_000);
+    const { mistakes, report } = await runSituation(t, situation);
+    t.log(report);
+    t.deepEqual(mistakes, []);
   });
 }

@@ -5,7 +5,13 @@ import { join } from 'node:path';
 import { parse } from 'yaml';
 import { rulesFile } from '../../dashboards/build.ts';
 import type { DashboardJson, PanelJson } from '../../dashboards/json.ts';
-import { freePort, startProgram, type Teardown, temporaryFolder } from '../support/processes.ts';
+import {
+  freePort,
+  type Running,
+  startProgram,
+  type Teardown,
+  temporaryFolder,
+} from '../support/processes.ts';
 
 /** Prometheus' scrape_interval, which the provisioned datasource tells Grafana. */
 const SCRAPE_SECONDS = 5;
@@ -148,7 +154,7 @@ export async function startPrometheus(
   t: Teardown,
   targets: string,
   { isBlind = false } = {},
-): Promise<Prometheus> {
+): Promise<Prometheus & { readonly running: Running }> {
   const folder = temporaryFolder(t);
   mkdirSync(join(folder, 'rules'));
   symlinkSync(targets, join(folder, 'targets'));
@@ -166,8 +172,9 @@ export async function startPrometheus(
     '--storage.tsdb.path=data',
     `--web.listen-address=${address}`,
   ];
-  await startProgram(t, 'prometheus', flags, { folder }).errorLine(/ready to receive/);
-  return new Prometheus(`http://${address}`);
+  const running = startProgram(t, 'prometheus', flags, { folder });
+  await running.errorLine(/ready to receive/);
+  return Object.assign(new Prometheus(`http://${address}`), { running });
 }
 
 export function legend(format: string, labels: Readonly<Record<string, string>>): string {

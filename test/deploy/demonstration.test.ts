@@ -5,6 +5,7 @@ import { join } from 'node:path';
 import test from 'ava';
 import { parse } from 'yaml';
 import { ROOT } from '../../deploy/build/places.ts';
+import { PROBLEMS } from '../../problems/table.ts';
 
 interface Step {
   readonly title: string;
@@ -29,7 +30,7 @@ for (const { title, look, expect, alerts = '' } of parse(
     for (const panel of look.panels) t.truthy(panelNamed(panel), panel);
     for (const problem of expect.match(/(?<=")[A-Z][^"]+(?=")/g) ?? []) {
       t.true(look.panels.includes('Problems'));
-      t.true(JSON.stringify(panelNamed('Problems')).includes(problem), problem);
+      t.true(['No problem', ...Object.values(PROBLEMS).map((row) => row.title)].includes(problem), problem);
     }
     for (const alert of alerts.match(/Bramble\w+/g) ?? []) t.true(RULES.includes(`alert: ${alert}\n`), alert);
   });

@@ -150,10 +150,10 @@ test.serial(
   'ntfy receives an alert when a server is killed, and when the first monitoring node dies',
   async (t) => {
     await bed.on(nodes[2], 'systemctl kill --signal=KILL bramble; systemctl stop bramble');
-    await notified(/^BrambleNodeDown: (.*\n)*Node pi3 /);
+    await notified(/^BrambleNodeDown: (.*\n)*\S+: pi3 is down/);
     await bed.on(nodes[2], 'systemctl start bramble');
     await bed.cutPower(nodes[0]);
-    await notified(/^BrambleNodeDown: (.*\n)*Node pi1 /);
+    await notified(/^BrambleNodeDown: (.*\n)*\S+: pi1 is down/);
     await bed.start(nodes[0]);
     deployment.disconnect();
     t.log((await receivers.ntfy.messages()).join('\n'));
