@@ -113,11 +113,11 @@ export function checkRight({ name, may }: Principal, right: Right, why = ''): vo
 }
 
 /** The folders below `_bramble/` in which a token may write the keys of its own recipes. */
-export const RECIPE_KINDS = ['elections', 'services', 'consumers', 'jobs', 'queues'];
+export const RECIPE_KINDS = ['elections', 'services', 'consumers', 'jobs', 'queues', 'imports'];
 
 /**
  * Matches a key that a recipe stores. The group captures the name that decides the key's scope: the recipe's name, or the
- * log of a consumer or a queue (docs/internals/recipes.md).
+ * log of a consumer, a queue or an import (docs/internals/recipes.md).
  */
 const RECIPE_KEY = new RegExp(`^_bramble/(?:${RECIPE_KINDS.join('|')})/([^@]+)`);
 

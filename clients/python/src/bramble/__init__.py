@@ -33,6 +33,7 @@ from ._client import Client
 from ._data._transaction import Add, Append, CompareAndSwap, Delete, KeepLifetime, Put, Touch, WithOptions, Write
 from ._locks._lock import AsyncLock, Lock
 from ._locks._semaphore import AsyncSemaphore, Semaphore
+from ._recipes._bulk_writer import AppendAllResult, AppendedBatch, RecordsInDoubt
 from ._recipes._consumer_run import AsyncConsumerContext, ConsumerContext
 from ._recipes._consumers import ConsumerInfo
 from ._recipes._elections import AsyncLeadership, ElectionState, Leader, Leadership
@@ -48,6 +49,8 @@ __all__ = [
     "AccessDenied",
     "Add",
     "Append",
+    "AppendAllResult",
+    "AppendedBatch",
     "AsyncClient",
     "AsyncConsumerContext",
     "AsyncLeadership",
@@ -89,6 +92,7 @@ __all__ = [
     "Put",
     "QueueInfo",
     "Record",
+    "RecordsInDoubt",
     "Registration",
     "RunningJob",
     "Semaphore",

@@ -90,6 +90,7 @@ class Client:
     create_log = _blocking(Recipes.create_log)
     set_retention = _blocking(Recipes.set_retention)
     append = _blocking(Recipes.append)
+    append_all = _blocking(Recipes.append_all)
     read = _blocking(Recipes.read)
     logs = _blocking(Recipes.logs)
     trim_log = _blocking(Recipes.trim_log)

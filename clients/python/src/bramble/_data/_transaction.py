@@ -15,7 +15,7 @@ from .._base._errors import Error, LockLost
 from .._base._results import Fence
 from .._http._gateways import Gateways, Request
 from .._locks._lock import BaseLock
-from ._writer import Writer
+from ._writer import Writer, numbered
 
 
 class Put(NamedTuple):
@@ -86,6 +86,10 @@ Write = Union[Put, Delete, CompareAndSwap, Add, Touch, Append, WithOptions, Keep
 
 def transaction_body(writes: Iterable[Write]) -> bytes:
     return json.dumps([_write_json(write) for write in writes], ensure_ascii=False).encode("utf-8")
+
+
+def transaction_request(writes: Iterable[Write]) -> Request:
+    return Request("POST", "/v1/writes", {"Content-Type": "application/json"}, transaction_body(writes))
 
 
 def _write_json(write: Write) -> dict[str, object]:
@@ -240,20 +244,26 @@ class KeyWrites:
         self, writes: Iterable[Write], lock: BaseLock | Fence | None = None, *, idempotency_key: str | None = None
     ) -> list[int]:
         """Executes all writes or none. Returns for each the offset (Append), the sum (Add) or the revision."""
-        request = Request("POST", "/v1/writes", {"Content-Type": "application/json"}, transaction_body(writes))
-        return list(await self._write(request, "results", lock, idempotency_key))
+        return list(await self._write(transaction_request(writes), "results", lock, idempotency_key))
 
     async def _write(
-        self, request: Request, field: str, lock: BaseLock | Fence | None = None, idempotency_key: str | None = None
+        self,
+        request: Request,
+        field: str,
+        lock: BaseLock | Fence | None = None,
+        idempotency_key: str | None = None,
+        number: tuple[str, int] | None = None,
     ) -> Any:
-        """Returns one field of the response."""
+        """Returns one field of the response. `number` is a client id and a sequence number that the caller manages."""
         if lock is not None and not isinstance(lock, (BaseLock, Fence)):
             raise TypeError(f"lock must be a Lock, an AsyncLock or a Fence, not {type(lock).__name__}")
         fence = lock.fence if isinstance(lock, BaseLock) else lock
         headers = {**request.headers, "Bramble-Token": f"{fence.name}:{fence.token}"} if fence else request.headers
         request = request._replace(headers=headers, is_write=True)
         try:
-            return await self._writer.send(request, lambda response: response.json()[field], idempotency_key)
+            if number is None:
+                return await self._writer.send(request, lambda response: response.json()[field], idempotency_key)
+            return await self._gateways.send(numbered(request, *number), lambda response: response.json()[field])
         except Error as error:
             if fence is None or error.reason != "token-not-current":
                 raise

@@ -20,11 +20,15 @@ from .._base._runtime import PerProcess, T, now
 from .._http._gateways import Gateways, Request, Response, is_transient
 
 # The cluster keeps an unused id, and the response to an idempotency key, for ten minutes.
-_ID_IDLE_MAX_S = 240.0
+ID_IDLE_MAX_S = 240.0
 _RETRY_MAX_S = 540.0
 # After the cluster refuses to issue an id, writes use idempotency keys for this long.
 _WITHOUT_IDS_S = 10.0
-_ID_ENDED = ("client-id-unknown", "sequence-too-old")
+ID_ENDED = ("client-id-unknown", "sequence-too-old")
+
+
+def numbered(request: Request, client_id: str, sequence: int) -> Request:
+    return request._replace(target=with_query(request.target, {"client-id": client_id, "sequence": sequence}))
 
 
 class _ClientId:
@@ -46,14 +50,15 @@ class Writer:
             is_new = client_id.sequence == 0
             is_valid = True
             client_id.sequence += 1
-            target = with_query(request.target, {"client-id": client_id.name, "sequence": client_id.sequence})
             began = now()
             try:
-                result = await self._gateways.send(request._replace(target=target), parse, deadline)
+                result = await self._gateways.send(
+                    numbered(request, client_id.name, client_id.sequence), parse, deadline
+                )
                 client_id.used_at = began
                 return result
             except Error as error:
-                is_valid = error.reason not in _ID_ENDED
+                is_valid = error.reason not in ID_ENDED
                 if error.may_have_happened or is_valid:
                     raise
                 if is_new:
@@ -74,7 +79,7 @@ class Writer:
                 client_id = idle.pop()
             except IndexError:
                 break
-            if now() - client_id.used_at < _ID_IDLE_MAX_S:
+            if now() - client_id.used_at < ID_IDLE_MAX_S:
                 return client_id
         try:
             request = Request("POST", "/v1/clients", is_transient=_is_outage)

@@ -2,11 +2,12 @@
 
 from __future__ import annotations
 
+from ._bulk_writer import BulkAppends
 from ._elections import Elections
 from ._jobs import Jobs
 from ._queues import Queues
 from ._services import Services
 
 
-class Recipes(Queues, Services, Elections, Jobs):
+class Recipes(Queues, Services, Elections, Jobs, BulkAppends):
     pass

@@ -1,0 +1,127 @@
+"""The position of a bulk append with an idempotency key: how many records are in the log, and their checksum.
+
+Each batch's transaction stores it in a key, on the condition that no other run has changed that key. A record that
+leaves no room for it is announced first, with the number under which it will be sent. The library has the same format
+(docs/internals/recipes.md).
+"""
+
+from __future__ import annotations
+
+import contextlib
+import json
+import zlib
+from collections.abc import Sequence
+from typing import Any
+
+from .._base._errors import Error, NotFound, own_problem
+from .._base._runtime import Flag
+from .._data._transaction import Put
+from ._bulk_buffer import RECORD_BYTES_MAX
+from ._bulk_requests import BulkRequests, WriteNumber
+
+POSITION_STEPS = 3
+RECORD_BYTES_MAX_WITH_POSITION = RECORD_BYTES_MAX - 2048
+# A run renews its key at this interval, so that the key outlives it by the ten minutes of any idempotency key.
+_POSITION_RENEWAL_S = 30.0
+_POSITION_TTL_S = 600 + 2 * _POSITION_RENEWAL_S
+
+
+class ImportPosition:
+    def __init__(self, requests: BulkRequests, identity: str, idempotency_key: str) -> None:
+        self._requests = requests
+        self._run = {"key": idempotency_key, "log": identity}
+        self._key = f"_bramble/imports/{requests.log}@{zlib.crc32(idempotency_key.encode())}"
+        #: How far this run has come in its input.
+        self._own = {"count": 0, "checksum": 0}
+        self._stored: dict[str, Any] = {**self._run, **self._own}
+        #: 0 while the key is absent.
+        self.revision = 0
+
+    @property
+    def skip_count(self) -> int:
+        """How many more records of the input another run has appended. Negative if this run is ahead of the key."""
+        return int(self._stored["count"] - self._own["count"])
+
+    @property
+    def announced(self) -> WriteNumber | None:
+        announced = self._stored.get("next")
+        return None if announced is None else WriteNumber(announced["clientId"], announced["sequence"])
+
+    async def load(self) -> None:
+        value, self.revision = await self._requests.send(lambda: self._requests.steps.entry(self._key))
+        # The key expires if this client is cut off for long. The next batch then stores it again.
+        stored = None if value is None else await self._position_in(value)
+        self._stored = stored or {**self._run, **self._own}
+        if self._stored["key"] != self._run["key"] or self.skip_count < 0:
+            raise self._other_input_error()
+        self.pass_records([])
+
+    async def _position_in(self, value: str) -> dict[str, Any] | None:
+        """Returns None if the position belongs to an earlier log of this name."""
+        try:
+            stored = json.loads(value)
+            is_valid = [type(stored[name]) for name in ("key", "log", "count", "checksum")] == [str, str, int, int]
+            is_valid = is_valid and ("next" not in stored or {"clientId", "sequence", "checksum"} <= {*stored["next"]})
+        except (ValueError, LookupError, TypeError):
+            is_valid = False
+        if not is_valid:
+            detail = f'{self._requests.action}: key "{self._key}" has a value that no recipe wrote; delete it'
+            raise Error(own_problem("bad-value", detail, 400))
+        if stored["log"] == self._run["log"]:
+            return dict(stored)
+        # A backup has the key and the log as of one moment, but a restore changes the log's identity.
+        is_restored = stored["log"].partition(".")[0] != self._run["log"].partition(".")[0]
+        return dict(stored) if is_restored and stored["count"] <= (await self._requests.log_end()).offset else None
+
+    async def renew(self, ended: Flag) -> None:
+        while not self._requests.halt.is_set():
+            with contextlib.suppress(Error):  # The next renewal or the next batch makes up for it.
+                if self.revision != 0:
+                    await self._requests.steps.touch(self._key, _POSITION_TTL_S)
+            await ended.wait(_POSITION_RENEWAL_S)
+
+    async def check_log(self) -> None:
+        """The position belongs to one incarnation of the log, so a rerun would not find what goes to another."""
+        if (await self._requests.log_end()).identity != self._run["log"]:
+            detail = "the log was recreated or restored; a rerun appends the records that it lacks"
+            raise NotFound(own_problem("no-such-log", f"{self._requests.action}: {detail}", 404))
+
+    def pass_records(self, records: Sequence[bytes]) -> None:
+        """Passes records that are in the log, and refuses them if another run has stored different ones."""
+        self._own = self._after(records)
+        if self.skip_count == 0 and self._own["checksum"] != self._stored["checksum"]:
+            raise self._other_input_error()
+
+    def check_announced(self, record: bytes) -> None:
+        if self._after([record])["checksum"] != self._stored["next"]["checksum"]:
+            raise self._other_input_error()
+
+    def check_end_of_input(self) -> None:
+        if self.skip_count > 0 or self.announced is not None:
+            raise self._other_input_error()
+
+    def advance(self, records: Sequence[bytes]) -> Put:
+        return self._put(self._after(records))
+
+    def announce(self, record: bytes, number: WriteNumber) -> Put:
+        checksum = self._after([record])["checksum"]
+        announced = {"clientId": number.client_id, "sequence": number.sequence, "checksum": checksum}
+        return self._put({**self._own, "next": announced})
+
+    def committed(self, put: Put, revision: int) -> None:
+        self._stored, self.revision = json.loads(put.value), revision
+        self._own = {name: self._stored[name] for name in self._own}
+
+    def _put(self, fields: dict[str, Any]) -> Put:
+        return Put(self._key, json.dumps({**self._run, **fields}), self.revision, ttl=_POSITION_TTL_S)
+
+    def _after(self, records: Sequence[bytes]) -> dict[str, int]:
+        checksum = self._own["checksum"]
+        for record in records:
+            checksum = zlib.crc32(record, zlib.crc32(len(record).to_bytes(4, "big"), checksum))
+        return {"count": self._own["count"] + len(records), "checksum": checksum}
+
+    def _other_input_error(self) -> Error:
+        detail = "the input differs from that of an earlier run with this idempotency key"
+        advice = "repeat that input, or use a new key"
+        return Error(own_problem("key-of-another-request", f"{self._requests.action}: {detail}; {advice}", 422))
