@@ -5,7 +5,6 @@ import { loadavg, tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { PREVIOUS_RELEASE } from '#sim/release-list.ts';
-import { identityOfCheckout } from '../deploy/build/identity.ts';
 import { readOptions } from '../deploy/options.ts';
 import { allocationTable } from './allocations.ts';
 import { type Baseline, build, ETCD, NATS } from './baselines.ts';
@@ -16,6 +15,7 @@ import { describeConditions, RESULTS_FILE, writeReport } from './report.ts';
 import type { Results, SystemName } from './results.ts';
 import { Run } from './run.ts';
 import { comparisonSuite, headlineSuite, idleSuite, WITHOUT_TLS } from './suites.ts';
+import { buildBinary } from './systems.ts';
 import { comparisonTable } from './table.ts';
 
 const USAGE = `Usage: npm run bench                      the headline workloads, in about three minutes
@@ -69,14 +69,6 @@ function fail(message: string): never {
 function positive(flag: 'seconds' | 'rounds' | 'minutes', fallback: number): number {
   const value = Number(values[flag] ?? fallback);
   return value > 0 && Number.isFinite(value) ? value : fail(`--${flag} must be a positive number`);
-}
-
-/** The benchmark measures the program as it is shipped. A server that runs from source needs more memory. */
-async function buildBinary(): Promise<string> {
-  const { builtProgram } = await import('../deploy/build/program.ts');
-  const target = process.arch === 'arm64' ? 'linux-arm64' : 'linux-x64';
-  // Without the commit, the cached binary stays valid until the code changes.
-  return builtProgram(target, { ...identityOfCheckout(), commit: '' });
 }
 
 function printAllocations(revisions: readonly string[]): boolean {

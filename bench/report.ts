@@ -21,7 +21,7 @@ const HEADING = '## Comparison with etcd';
 const QUIET_PERCENT_MAX = 10;
 
 /** The network of a run, and what else ran on its machine. */
-export function describeConditions({ network, rows }: Results): string {
+export function describeConditions({ network, rows }: Pick<Results, 'network' | 'rows'>): string {
   const where =
     network === 'bridge'
       ? `Each server, and the clients together, had a network namespace on a bridge with an MTU of ${formatNumber(BRIDGE_MTU)}.`
@@ -70,7 +70,7 @@ function comparisonSection(results: Results): string {
 }
 
 /** Replaces the text from `first` to the next heading. */
-function replaceSection(text: string, first: string, section: string): string {
+export function replaceSection(text: string, first: string, section: string): string {
   const start = text.indexOf(first);
   if (start < 0) throw new Error(`Cannot write the results: the page has no heading or line "${first}"`);
   const end = text.indexOf('\n## ', start);

@@ -4,6 +4,7 @@ import { execFileSync } from 'node:child_process';
 import { mkdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
+import { identityOfCheckout } from '../deploy/build/identity.ts';
 import { randomFreePorts } from '../lab/local/ports.ts';
 import { localServers, serverArguments } from '../lab/local/servers.ts';
 import { ETCD, NATS } from './baselines.ts';
@@ -28,6 +29,14 @@ export interface SystemOptions {
   readonly servers?: number;
   /** For bramble from source. */
   readonly nodeFlags?: readonly string[];
+}
+
+/** The benchmark measures the program as it is shipped. A server that runs from source needs more memory. */
+export async function buildBinary(): Promise<string> {
+  const { builtProgram } = await import('../deploy/build/program.ts');
+  const target = process.arch === 'arm64' ? 'linux-arm64' : 'linux-x64';
+  // Without the commit, the cached binary stays valid until the code changes.
+  return builtProgram(target, { ...identityOfCheckout(), commit: '' });
 }
 
 export function startSystem(name: SystemName, folder: string, options: SystemOptions = {}): Promise<Cluster> {

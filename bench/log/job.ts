@@ -1,0 +1,27 @@
+// What the log's benchmark asks of a client process. client.py and nats/log.go read the same JSON.
+
+export const CONSUMER_BATCH = 1_000;
+
+export interface Job {
+  /** `consume-singly` commits each record, and stops after CONSUMER_BATCH of them. */
+  readonly type: 'import' | 'read' | 'consume' | 'consume-singly';
+  readonly log: string;
+  /** The lines to import, and their number. */
+  readonly file: string;
+  readonly lines: number;
+  /** The period of a read, in RFC 3339. The client of NATS finds its own. */
+  readonly since: string;
+  readonly until: string;
+  /** The name of a new consumer. */
+  readonly consumer: string;
+  readonly batch: number;
+  readonly gateway: string;
+  readonly servers: readonly string[];
+  readonly keyFile: string | null;
+}
+
+/** A client prints this as its only line. The time excludes the start of its process. */
+export interface JobResult {
+  readonly records: number;
+  readonly seconds: number;
+}
