@@ -76,10 +76,18 @@ export async function importKeys(context: Context, file: string): Promise<number
     for await (const lines of read()) total += lines.length;
   }
   const totalSuffix = total === null ? '' : ` of ${total}`;
+  let reportStop = (): void => {};
   return withClient(
     context,
     (client) =>
       withKeyWriter(context, client, fence, async (writer) => {
+        reportStop = () => {
+          reportStop = () => {};
+          if (writer.appliedCount > 0)
+            output.message(
+              `The import stopped after ${formatKeyCount(writer.appliedCount)}; it is safe to run it again.`,
+            );
+        };
         const showProgress = (): void =>
           output.progress(`Imported ${writer.appliedCount}${totalSuffix} keys`);
         try {
@@ -89,10 +97,7 @@ export async function importKeys(context: Context, file: string): Promise<number
             else await writer.writeProtecting(INTERNAL_PREFIX, writes, showProgress);
           }
         } catch (error) {
-          if (writer.appliedCount > 0)
-            output.message(
-              `The import stopped after ${formatKeyCount(writer.appliedCount)}; it is safe to run it again.`,
-            );
+          reportStop();
           throw error;
         }
         const skipped = [...writer.skippedKeys];
@@ -104,7 +109,7 @@ export async function importKeys(context: Context, file: string): Promise<number
         );
         return EXIT.fine;
       }),
-    NO_WAITING_MESSAGE,
+    { ...NO_WAITING_MESSAGE, onInterrupt: () => reportStop() },
   );
 }
 

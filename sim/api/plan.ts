@@ -47,6 +47,8 @@ const SIZES = ['empty', 'datagram', 'fragments', 'limit'] as const;
 
 /** The fraction of seeds with concurrent appends. It is drawn last, so that the seeds in tests keep their plans. */
 const CONCURRENT_APPENDS_FRACTION = 0.1;
+/** The fraction of seeds with the real limits that end with imports. The small limits have too few client ids. */
+const IMPORTS_FRACTION = 0.4;
 
 export type Feature = keyof typeof FEATURES | 'concurrent-appends';
 export type Fault = (typeof FAULTS)[number];
@@ -78,6 +80,8 @@ export interface Plan {
   /** The number of times that the backup taken during the workload is restored. */
   readonly restores: number;
   readonly restartsAfterTrims: boolean;
+  /** Whether the run ends with the bulk writer, in a new cluster (`forImports`). */
+  readonly hasImports?: boolean;
 }
 
 /** `isSmall` means that the limits are scaled down (small-limits.ts), so that a run can reach them cheaply. */
@@ -111,7 +115,14 @@ export function drawPlan(prng: Prng, isSmall: boolean): Plan {
     restores: disks === 'ample' && prng.chance(0.12) ? prng.between(1, 3) : 0,
     restartsAfterTrims: disks === 'ample' && prng.chance(0.03),
   };
-  return prng.chance(CONCURRENT_APPENDS_FRACTION) ? withConcurrentAppends(plan) : plan;
+  const drawn = prng.chance(CONCURRENT_APPENDS_FRACTION) ? withConcurrentAppends(plan) : plan;
+  return { ...drawn, hasImports: !isSmall && prng.chance(IMPORTS_FRACTION) };
+}
+
+/** Keeps the servers and their versions. Imports make few calls, so they get more kinds of faults. */
+export function forImports(plan: Plan, prng: Prng): Plan {
+  const faults = FAULTS.filter(() => prng.chance(0.3));
+  return { ...plan, features: [], users: 2, callsPerUser: 4, pauseMs: 20, faults, disks: 'ample' };
 }
 
 function withConcurrentAppends(plan: Plan): Plan {

@@ -27,12 +27,13 @@ import {
 } from './liveness.ts';
 import { Model } from './model.ts';
 import { FILE } from './operations/coursework.ts';
+import { checkImports, IMPORT_LOG, Import } from './operations/imports.ts';
 import { close } from './operations/locks.ts';
 import { raiseVersion } from './operations/operator.ts';
 import { createLog, drawCreateLog, singleWrite } from './operations/requests.ts';
 import { weightedOperations } from './operations/table.ts';
 import { perform } from './operations/writes.ts';
-import { drawPlan, forEarlierServers, type Plan } from './plan.ts';
+import { drawPlan, forEarlierServers, forImports, type Plan } from './plan.ts';
 import { User } from './user.ts';
 import { type IssuedValues, LOGS, Workload } from './workload.ts';
 
@@ -98,7 +99,26 @@ async function runIncarnations(runner: Runner, first: Plan, releases: readonly R
     );
     if (problem !== null) throw new Error(problem);
   }
+  if (first.hasImports) await runImports(runner, forImports(first, runner.prng), releases);
   runner.results.verdict = 'linearizable';
+}
+
+async function runImports(runner: Runner, plan: Plan, releases: readonly Release[]): Promise<void> {
+  const issued: IssuedValues = { tokens: [], revision: 0, clientIds: [], cursors: [] };
+  const workload = new Workload(runner, plan, new Incarnation(runner, plan), issued);
+  if (releases.length > 0)
+    for (const server of workload.cluster.servers) server.release = runner.prng.pick(releases);
+  const faults = new Faults(workload);
+  const users = [await prepare(workload), new User(workload, 'user-2')];
+  const auditor = new User(workload, 'auditor');
+  await eventually(auditor, () => perform(auditor, createLog(IMPORT_LOG)));
+  for (const user of users) user.onCall = () => faults.maybeInject(user, false);
+  const imports = users.map((user) => new Import(user));
+  await Promise.all([runOperator(auditor, faults, false), ...imports.map((each) => each.run())]);
+  faults.heal();
+  await checkImports(auditor, imports);
+  addCounts(workload, faults.injected);
+  workload.cluster.end();
 }
 
 function addCounts({ runner, cluster, outcomes }: Workload, faults: Iterable<string>): void {

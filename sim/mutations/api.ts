@@ -101,6 +101,13 @@ const API_MUTATIONS: readonly Mutation[] = [
     to: "'log' in operation",
     within: 1_000,
   },
+  {
+    title: 'the bulk writer retries a batch under a new sequence number',
+    file: 'core/client/bulk/numbered-writes.ts',
+    from: '() => this.#attempt(steps, fence, number)',
+    to: 'async () => this.#attempt(steps, fence, this.#isIndefinite ? await this.reserve() : number)',
+    within: 5_000,
+  },
 ];
 
 export const API: readonly Mutation[] = API_MUTATIONS.map((mutation) => ({ ...mutation, isApi: true }));

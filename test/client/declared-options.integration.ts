@@ -70,6 +70,7 @@ const WITH_OPTIONS: Readonly<Record<string, Call>> = {
   'Client.status': ({ client }, o) => client.status(o),
   'Client.lock': ({ client, name }, o) => client.lock(name, o),
   'Client.append': ({ client, name }, o) => client.append(name, 'x', o),
+  'Client.appendAll': ({ client, name }, o) => client.appendAll(name, ['x'], o),
   'Client.write': ({ client, name }, o) => client.write([{ add: name }], o),
   'Client.newClientId': ({ client }, o) => client.newClientId(o),
   'Client.read': ({ client, name }, o) => client.read(name, o),
@@ -118,7 +119,7 @@ const VALUES: Readonly<Record<string, unknown>> = {
   ...each('last limit batch to slots concurrency attempts everyMonths exitCode failures', 1),
   ...each('since until slot', 0),
   ...each('holder sender node name guard error', 'word'),
-  ...each('onProgress onOutage onGap onQueued onFailure onParked onUntimed', () => {}),
+  ...each('onProgress onOutage onGap onQueued onFailure onParked onBatch onDoubt onUntimed', () => {}),
   ...each('signal stop', new AbortController().signal),
   follow: false,
   mode: 'shared',
@@ -137,6 +138,8 @@ async function optionsWith(option: string, path: string, { client, name, lock }:
   switch (option) {
     case 'lock':
       return { lock };
+    case 'lockPerBatch':
+      return { lock: name, lockPerBatch: true };
     case 'bound':
       return { lock, bound: true };
     case 'token':

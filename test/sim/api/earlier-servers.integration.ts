@@ -1,4 +1,4 @@
-// Today's client gathers concurrent appends on the servers of the previous release, and the model explains every result.
+// Today's client gathers and imports appends on the servers of the previous release, and the model explains every result.
 
 import test from 'ava';
 import { runApiSeed } from '#sim/cli/run-seed.ts';
@@ -10,5 +10,7 @@ test('api simulation: concurrent appends find no violation on earlier servers', 
     const { failure } = await runApiSeed(seed, { observer, scenarios: ['mixed-releases'] });
     t.is(failure, null, `npm run sim -- --api --scenario mixed-releases --seed ${seed}`);
   }
-  t.true(reached.has('operation batch') && reached.has('client.append lock'));
+  t.true(
+    reached.has('operation batch') && reached.has('client.append lock') && reached.has('client.appendAll'),
+  );
 });

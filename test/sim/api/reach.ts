@@ -12,6 +12,7 @@ const PUT = ['WriteOptions', 'PutOptions'];
 /** The interfaces of each call's options. */
 const OPTIONS: Readonly<Record<string, readonly string[]>> = {
   'client.append': WRITE,
+  'client.appendAll': ['AppendAllOptions'],
   'client.write': WRITE,
   'client.read': ['ReadOptions'],
   'client.tail': ['TailOptions'],

@@ -1,0 +1,61 @@
+// What `bramble append --lines` adds to the bulk writer: line numbers, signals, and the choice of a lock.
+
+import { writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import test, { type ExecutionContext } from 'ava';
+import { sharedServer, temporaryFolder } from '../support/processes.ts';
+
+const server = sharedServer(test);
+
+async function ok(t: ExecutionContext, command: string, input = ''): Promise<string> {
+  const { code, stdout, stderr } = await server().run(command.split(' '), { input });
+  t.is(code, 0, stderr);
+  return `${stdout}`;
+}
+
+test.serial('Ctrl-C names the last confirmed line, and a rerun with its key appends the rest', async (t) => {
+  await ok(t, 'log create stopped');
+  const command = 'append stopped --text --idempotency-key run';
+  const append = server().start(command.split(' '), { keepStdin: true });
+  append.child.stdin?.write('a\n\n\nb\n');
+  await append.line(/^1$/);
+  append.child.kill('SIGINT');
+  t.like(await append.ended, {
+    signal: 'SIGINT',
+    stderr: 'Stopped early. The last confirmed line is 4, at offset 1.\n',
+  });
+  const other = await server().run(command.split(' '), { input: 'a\nx\nc\n' });
+  t.is(other.code, 4);
+  t.regex(other.stderr, /No line is confirmed.*input differs/s);
+  t.is(await ok(t, command, 'a\r\nb\r\nc\r\n'), '2\n');
+  t.is(await ok(t, 'read stopped'), 'a\nb\nc\n');
+});
+
+test.serial('with --lock, a pipe lets others write between its lines, and a file does not', async (t) => {
+  await ok(t, 'log create shared --guard turns');
+  const sensor = server().start('append shared --lines --lock turns'.split(' '), { keepStdin: true });
+  sensor.child.stdin?.write('first\n');
+  await sensor.line(/^0$/);
+  const folder = temporaryFolder(t);
+  for (const name of ['a', 'b']) writeFileSync(join(folder, name), `${name}\n`.repeat(5_000));
+  const importFile = (name: string) =>
+    server().script('sh', `"$0" "$1" append shared --lines --lock turns -q < ${name}`, { folder });
+  for (const { code, stderr } of await Promise.all(['a', 'b'].map(importFile))) t.is(code, 0, stderr);
+  sensor.child.stdin?.end('last\n');
+  t.is((await sensor.ended).code, 0);
+  t.regex(
+    await ok(t, 'read shared'),
+    /^first\n(?:(?:a\n){5000}(?:b\n){5000}|(?:b\n){5000}(?:a\n){5000})last\n$/,
+  );
+});
+
+test.serial('lines use the token of an enclosing lock, unless that is shared', async (t) => {
+  await ok(t, 'log create open');
+  await ok(t, 'log create guarded --guard outer');
+  const inside = (flags: string, log: string) =>
+    server().script('sh', `seq 2 | "$0" "$1" lock outer ${flags} -- "$0" "$1" append ${log} --lines`);
+  t.like(await inside('', 'guarded'), { code: 0 });
+  t.like(await inside('--shared', 'open'), { code: 0 });
+  t.regex((await inside('--shared', 'guarded')).stderr, /token-is-shared/);
+  t.deepEqual([await ok(t, 'read guarded'), await ok(t, 'read open')], ['1\n2\n', '1\n2\n']);
+});
