@@ -6,6 +6,7 @@ import { isInScope } from '../access/access.ts';
 import type { Reply } from '../http/messages.ts';
 import { badRequest } from '../http/problem.ts';
 import { decimal, duration, Signed as int64, Name, NonNegativeInteger } from '../http/schemas.ts';
+import { validate } from '../http/validation.ts';
 import type { Call } from '../routing/call.ts';
 import { optionsBody, readOptions } from '../routing/json-body.ts';
 import { json, type Route } from '../routing/route.ts';
@@ -102,6 +103,10 @@ const Selection = z
     'an object',
   )
   .meta({ id: 'JobSelection' });
+/** The offsets are validated one by one, because a schema would collect an issue for each that is invalid. */
+const SelectionOutline = Selection.extend({
+  offsets: z.array(z.unknown(), 'an array of offsets').optional(),
+});
 const Retried = z
   .object({
     count: int64,
@@ -163,9 +168,9 @@ async function listParked(call: Call): Promise<Reply> {
 }
 
 function selectionOf(call: Call): number[] | 'all' {
-  const { offsets, all = false } = readOptions(call, Selection);
+  const { offsets, all = false } = readOptions(call, SelectionOutline);
   if (all === (offsets !== undefined)) throw badRequest('Give "offsets" or "all":true, but not both');
-  return offsets ?? 'all';
+  return offsets?.map((offset) => validate(NonNegativeInteger, offset, 'An offset')) ?? 'all';
 }
 
 async function deleteQueue(call: Call): Promise<Reply> {

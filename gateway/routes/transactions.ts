@@ -53,12 +53,18 @@ export const sizeRefusal = (detail: string) => refused(CODES.badRequest, 'bad-si
  */
 function fromBase64(text: string, label: string): Buffer {
   const bytes = Buffer.from(text, 'base64');
-  const digits = text.replace(/\s/g, '').replace(/={1,2}$/, '');
+  // The digits are only counted, because replacing millions of characters would take many times the text's size.
+  let [count, last] = [0, ''];
+  for (let at = 0; at < text.length; at++) {
+    const character = text.charAt(at);
+    if (character <= ' ' || character === '=') continue;
+    count += 1;
+    last = character;
+  }
   const expected = bytes.toString('base64url');
   // Only an incomplete last group can have stray bits. Its valid digits are the same in both alphabets.
-  const isExact =
-    digits.length === expected.length && (digits.length % 4 === 0 || digits.at(-1) === expected.at(-1));
-  if (bytes.length > 0 && isExact && !/[^\w+/-]/.test(digits)) return bytes;
+  const isExact = count === expected.length && (count % 4 === 0 || last === expected.at(-1));
+  if (bytes.length > 0 && isExact && /^[\w+/\t-\r -]*(=[\t-\r ]*){0,2}$/.test(text)) return bytes;
   throw badRequest(`${label}: data is not valid base64`);
 }
 
