@@ -18,6 +18,9 @@ import {
 /** Reported ages vary with the polls' timing. Only a later copy than this is a new one, and worth a disk write. */
 const SAME_COPY_MS = 60_000;
 
+/** A backup that is dated in the future would otherwise stay the newest, and hide that the others are overdue. */
+const knownAge = (ageMs: number | null): number | null => (ageMs !== null && ageMs >= 0 ? ageMs : null);
+
 export interface BackupsOptions {
   readonly config: NodeConfig;
   /** The folder that holds the machine's /etc and /var. */
@@ -44,11 +47,13 @@ export class Backups {
     }
   }
 
-  /** `members` have the latest reports. */
+  /** `members` have the latest reports. `nowMs` is the time of most nodes, even if this one's clock differs. */
   poll(members: MemberBackups, nowMs = Date.now()): void {
-    const known = this.#known && { node: this.#known.node, ageMs: Math.max(0, nowMs - this.#known.atMs) };
-    const copy = newestCopy(members, known === null ? [] : [known]);
-    this.#remember(copy, nowMs);
+    const known = this.#known && { node: this.#known.node, ageMs: nowMs - this.#known.atMs };
+    const isDated = known !== null && known.ageMs > -SAME_COPY_MS;
+    const copy = newestCopy(members, isDated ? [{ ...known, ageMs: Math.max(0, known.ageMs) }] : []);
+    // A board without a battery starts with its clock behind, and must not forget the copy for that.
+    if (copy !== null || isDated) this.#remember(copy, nowMs);
     try {
       this.latest = this.#read(copy, nowMs);
     } catch {
@@ -63,15 +68,19 @@ export class Backups {
     const state = join(root, settings.state);
     const copies = settings.copy_to !== '';
     const hasDeclined = config.read('backup')?.copy_to === '';
+    const ageMs = fileAgeMs(join(state, 'local'), nowMs);
+    const copyAgeMs = copies ? fileAgeMs(join(state, 'remote'), nowMs) : null;
+    const declinedMsAgo = hasDeclined ? fileAgeMs(config.path('backup.json'), nowMs) : null;
     return {
       isEnabled: existsSync(join(root, 'etc/systemd/system/timers.target.wants', TIMER)),
       copies,
-      ageMs: fileAgeMs(join(state, 'local'), nowMs),
+      ageMs: knownAge(ageMs),
+      ...(Math.min(ageMs ?? 0, copyAgeMs ?? 0) < 0 && { isMisdated: true }),
       ageMsMax: Number(settings.max_age_seconds) * 1_000 || Number.MAX_SAFE_INTEGER,
       failed: readFailure({ ...settings, state })?.step ?? null,
-      copyAgeMs: copies ? fileAgeMs(join(state, 'remote'), nowMs) : null,
+      copyAgeMs: knownAge(copyAgeMs),
       knownCopy,
-      declinedMsAgo: hasDeclined ? fileAgeMs(config.path('backup.json'), nowMs) : null,
+      declinedMsAgo: declinedMsAgo && Math.max(0, declinedMsAgo),
     };
   }
 

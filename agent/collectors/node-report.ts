@@ -166,6 +166,7 @@ const report = z.object({
       copies: z.boolean(),
       ageMs: z.nullable(number),
       ageMsMax: number,
+      isMisdated: flag,
       failed: z.nullable(text),
       copyAgeMs: z.nullable(number),
       knownCopy: z.nullable(z.object({ node: text, ageMs: number })),

@@ -37,10 +37,15 @@ export function readNodeBackups(settings: BackupSettings, nowMs = Date.now()): N
 /** `local` stores a backup, and `remote` copies it. */
 export type BackupStep = 'local' | 'remote';
 
-/** Null if the file does not exist. */
+/** A file may seem this far in the future merely because the clock was corrected. */
+const CLOCK_STEP_MS = 60_000;
+
+/** Null if the file does not exist. Negative if it is dated in the future, so that its age is unknown. */
 export function fileAgeMs(path: string, nowMs = Date.now()): number | null {
   const time = statSync(path, { throwIfNoEntry: false })?.mtimeMs;
-  return time === undefined ? null : Math.max(0, Math.round(nowMs - time));
+  if (time === undefined) return null;
+  const ageMs = Math.round(nowMs - time);
+  return ageMs < -CLOCK_STEP_MS ? ageMs : Math.max(0, ageMs);
 }
 
 /** The step at which the last run has failed, or null. Only root can read the message, which is otherwise empty. */
@@ -87,6 +92,9 @@ export function backupOfNode(
   }
 }
 
+const describeAge = (ageMs: number, word: string): string =>
+  ageMs < 0 ? `${compactDuration(-ageMs)} ahead of this clock` : `${compactDuration(ageMs)} ${word}`;
+
 export function describeBackup({ folder, ageMs, copyTo, copyAgeMs }: NodeBackups): string {
   if (ageMs === null) return `this node has no backup in ${folder}`;
   const copy =
@@ -94,6 +102,6 @@ export function describeBackup({ folder, ageMs, copyTo, copyAgeMs }: NodeBackups
       ? 'not copied to another machine'
       : copyAgeMs === null
         ? `never copied to ${copyTo}`
-        : `last copied to ${copyTo} ${compactDuration(copyAgeMs)} ago`;
-  return `this node’s newest backup is ${compactDuration(ageMs)} old, in ${folder}; ${copy}`;
+        : `last copied to ${copyTo} ${describeAge(copyAgeMs, 'ago')}`;
+  return `this node’s newest backup is ${describeAge(ageMs, 'old')}, in ${folder}; ${copy}`;
 }

@@ -76,6 +76,12 @@ export function assessBackups(state: BackupState): Finding {
       'check that its disk is mounted, and run sudo systemctl start bramble-backup',
     );
   if (ageMs === null) return ok('backups', 'enabled; the first one has not been taken yet');
+  if (Math.min(ageMs, copyAgeMs ?? 0) < 0)
+    return warning(
+      'backups',
+      `their age is unknown: ${describeBackup(state)}`,
+      'check the clock with timedatectl. If it is right, the backup was taken under a wrong one, so delete that file',
+    );
   const isOverdue = ageMs > ageMsMax || (copyTo !== null && (copyAgeMs ?? Infinity) > ageMsMax);
   return isOverdue
     ? warning('backups', `overdue: ${describeBackup(state)}`, remedy)

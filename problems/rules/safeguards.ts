@@ -7,10 +7,18 @@ import { causeAt, type Finding, type Rule, when } from './finding.ts';
 /** What only node_exporter measures. An agent learns it from its Prometheus. */
 export const FROM_EXPORTER: readonly Code[] = ['exporter-down', 'disk-nearly-full', 'clock-unsynchronised'];
 
-export const backups: Rule = ({ backups }) => {
+export const backups: Rule = ({ backups }, earlier) => {
   if (backups === undefined) return [];
-  const { newest, newestCopy, overdue, failures, haveCopiesEnded } = backups;
+  const { newest, newestCopy, overdue, failures, haveCopiesEnded, misdated = [] } = backups;
   return [
+    ...misdated.flatMap((node) =>
+      when(causeAt(earlier, ['clock-wrong'], node) === undefined, {
+        code: 'clock-wrong',
+        node,
+        text: `the newest backup of ${node} is dated in the future, so its clock is or was wrong`,
+        isBelowAlert: true,
+      }),
+    ),
     ...overdue.map((location): Finding => {
       const { node = '', ageMs = 0 } = (location === 'local' ? newest : newestCopy) ?? {};
       return {

@@ -13,6 +13,8 @@ export interface BackupFacts {
   readonly copies: boolean;
   readonly ageMs: number | null;
   readonly ageMsMax: number;
+  /** Present if its newest backup or copy is dated in the future. That one has no age. */
+  readonly isMisdated?: true;
   /** The step at which the last run has failed. */
   readonly failed: 'local' | 'remote' | null;
   /** The age of this node's own newest copy. */
@@ -27,6 +29,8 @@ export interface ClusterBackups {
   readonly newest: Made | null;
   /** Present if no backup is known while some members have not reported, which may have one. */
   readonly isIncomplete?: true;
+  /** The nodes whose backups are dated in the future, if there are any. */
+  readonly misdated?: readonly string[];
   readonly newestCopy: Made | null;
   /** True if a node has made copies, and none is set up to make the next. */
   readonly haveCopiesEnded: boolean;
@@ -66,8 +70,10 @@ export function clusterBackups(members: MemberBackups): ClusterBackups | null {
     members.some(({ node, facts }) => node === copy?.node && facts === undefined);
   const ageMsMax = Math.min(...enabled.map((each) => each.ageMsMax));
   const isOverdue = (made: Made | null): boolean => made !== null && made.ageMs > ageMsMax;
+  const misdated = enabled.flatMap(({ node, isMisdated }) => (isMisdated ? node : []));
   return {
     newest,
+    ...(misdated.length > 0 && { misdated }),
     ...(newest === null && all.length < members.length ? { isIncomplete: true } : {}),
     newestCopy: copy,
     haveCopiesEnded: copy !== null && !mayCopy,
@@ -82,7 +88,8 @@ export function clusterBackups(members: MemberBackups): ClusterBackups | null {
 type FormatSpan = (ms: number) => string;
 
 export function describeClusterBackups(backups: ClusterBackups, span: FormatSpan): string {
-  const { newest, newestCopy, isIncomplete } = backups;
+  const { newest, newestCopy, isIncomplete, misdated } = backups;
+  if (newest === null && misdated) return 'the age of the cluster’s newest backup is unknown';
   const none =
     isIncomplete || newestCopy ? 'no node that has reported has a backup' : 'the cluster has no backup yet';
   const backup = newest

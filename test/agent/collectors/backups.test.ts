@@ -82,3 +82,18 @@ test('the agents report failed and overdue backups and copies', (t) => {
     /from n1\n.*no recent remote backup.* is 1d16h old\nthe last copy of a backup on n1 failed$/,
   );
 });
+
+test('a backup that is dated in the future has no age, and does not hide that the others are overdue', (t) => {
+  const [n1, n2] = [machine(t, 'n1'), machine(t, 'n2')];
+  n1.put(`${STATE}/local`, -70);
+  t.regex(
+    report(n1),
+    /^the age of the cluster’s newest backup is unknown\nthe newest backup of n1 is dated in the future/,
+  );
+  n2.put(`${STATE}/local`, 40);
+  t.regex(report(n1, n2), /is 1d16h old, on n2.*no recent local backup/s);
+  // The other nodes say that the clock of n1 is three days behind.
+  n1.agent.poll([], Date.now() + 72 * HOUR_MS);
+  t.is(Math.round((n1.agent.latest?.ageMs ?? 0) / HOUR_MS), 2);
+  t.is(n1.agent.latest?.isMisdated, undefined);
+});
