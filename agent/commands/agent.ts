@@ -76,7 +76,7 @@ export const AGENT: Command = {
       name: 'prometheus',
       type: 'text',
       placeholder: 'URL',
-      help: 'the Prometheus whose firing alerts the console shows; the URL may include USER:PASSWORD@',
+      help: 'the Prometheus that the agent checks, and whose firing alerts the console shows; the URL may include USER:PASSWORD@',
     },
     {
       name: 'grafana',

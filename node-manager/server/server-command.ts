@@ -29,7 +29,7 @@ import { badConfiguration, EXIT } from '../../host/process/exit.ts';
 import { limitHeapGrowth } from '../../host/process/heap-growth.ts';
 import { processMetrics } from '../../host/process/own-process.ts';
 import { watchParentPipe } from '../../host/process/parent-pipe.ts';
-import { writePidFile } from '../../host/process/pid-file.ts';
+import { hasPidFile, writePidFile } from '../../host/process/pid-file.ts';
 import { serviceManager } from '../../host/process/systemd-notify.ts';
 import {
   isSingleServer,
@@ -65,6 +65,7 @@ export async function runServer(config: ServerConfig, context: Context): Promise
   const manager = serviceManager(logger);
   // The server does not respond to clients while it waits for peers to bootstrap a cluster.
   let isServing = false;
+  const followsUncleanExit = hasPidFile(config.dataDir);
   const removePidFile = await writePidFile(config.dataDir, logger);
   const announceListening = async (): Promise<void> => {
     const { node } = config;
@@ -79,7 +80,7 @@ export async function runServer(config: ServerConfig, context: Context): Promise
   if (!isSingle && stored === null) await announceListening();
   const { promise: failure, resolve: onFatal } = Promise.withResolvers<Error>();
   const disk = watchDisk(config.dataDir, logger);
-  const metrics = () => processAndSocketMetrics(network.socket, disk.isReadOnly);
+  const metrics = () => processAndSocketMetrics(network.socket, disk.isReadOnly, followsUncleanExit);
   const opened = await openServer(
     {
       ...NODE_PORTS,
@@ -207,10 +208,12 @@ async function readKeys(config: ServerConfig, logger: Logger): Promise<KeyRing |
 function processAndSocketMetrics(
   { buffers, errors }: UdpSocket,
   isDiskReadOnly: boolean,
+  followsUncleanExit: boolean,
 ): readonly (readonly [string, number])[] {
   return [
     ...processMetrics(),
     ['disk_read_only', Number(isDiskReadOnly)],
+    ['follows_unclean_exit', Number(followsUncleanExit)],
     ['memory_bytes', process.memoryUsage.rss()],
     ['socket_buffer_in', buffers.receiveBytes],
     ['socket_buffer_out', buffers.sendBytes],

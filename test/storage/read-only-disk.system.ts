@@ -51,6 +51,15 @@ test('server: reports a disk that has turned read-only, without writing to find 
     'the agent misses the server',
   );
   t.true((await agent.view()).nodes[0]?.isDiskReadOnly);
+
+  // This agent has never seen the server run.
+  agent.running.kill('SIGTERM');
+  await agent.running.ended;
+  const later = await startAgent(t, server);
+  const isListed = async () =>
+    (await later.view()).problems?.some(({ code }) => code === 'disk-read-only') === true;
+  t.false(await isListed());
   const restart = await bramble(t, ['server'], { environment });
   t.regex(restart.stderr, /The disk is read-only or has failed/);
+  await eventually(isListed, 'the server has told its agent why it cannot start');
 });
