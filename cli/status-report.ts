@@ -29,6 +29,7 @@ function statusJson(examination: Examination): object {
   const { status, rows, facts, unchecked } = examination;
   const slow = slowness(status);
   const backup = backupOfNode(status);
+  const others = new Map(facts.otherServers?.map((server) => [server.address, server]));
   return {
     ...status,
     tables: tableUsage(status),
@@ -36,7 +37,7 @@ function statusJson(examination: Examination): object {
     ...(slow !== null && { slow }),
     ...(backup !== null && { backup }),
     ...(facts.backups && { clusterBackups: facts.backups }),
-    ...(facts.otherServers?.length && { otherServers: facts.otherServers }),
+    ...(others.size > 0 && { otherServers: [...others.values()] }),
     problems: problemsJson(examination),
     hasAgent: unchecked === null,
   };

@@ -47,6 +47,13 @@ const skip = (title: string): Edit => [
 
 export const DIFFERENCES: readonly Difference[] = [
   {
+    kind: 'corrected',
+    reason: 'In a pipe, status names a problem on stderr, such as a slow response on a busy machine.',
+    edits: [
+      ["run(['status']), { code: 0, stderr: '' }", "run(['status', '--json']), { code: 0, stderr: '' }"],
+    ],
+  },
+  {
     kind: 'internals',
     reason: 'These tests compare all fields of a record in JSON, which now also has its time.',
     edits: [

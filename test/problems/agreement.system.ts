@@ -84,11 +84,11 @@ function seriesOf({ facts, samples = {} }: Observed): [string, string][] {
   });
 }
 
-const screensOf = (t: ExecutionContext, all: readonly Observed[]) =>
+const screensOf = (t: ExecutionContext, all: readonly Observed[], ruleSeconds = STEP_SECONDS) =>
   firstScreen(t, {
     series: Object.fromEntries(all.flatMap(seriesOf)),
     scrapeSeconds: STEP_SECONDS,
-    ruleSeconds: STEP_SECONDS,
+    ruleSeconds,
     at: STEPS * STEP_SECONDS,
   });
 
@@ -127,7 +127,9 @@ test('each problem has one level and place in the first screen, its alert, statu
     facts: named(INCIDENTS[code].facts, code),
   }));
   const healthy = { facts: named(cluster(), 'healthy') };
-  const screens = await screensOf(t, [healthy, ...incidents]);
+  // This row's level follows its alert, which the rules no longer read after a long step.
+  const ofClock = incidents.filter(({ code }) => code === 'clock-unsynchronised');
+  const screens = { ...(await screensOf(t, [healthy, ...incidents])), ...(await screensOf(t, ofClock, 15)) };
   t.like(screens.healthy, { health: 0, alerts: { length: 0 } });
   t.deepEqual(Object.values(listsOf(healthy, screens.healthy!)).flat(), []);
   const faults = incidents.flatMap((incident) => {

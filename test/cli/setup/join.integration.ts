@@ -27,7 +27,7 @@ test('a client joins from stdin or a file, needs no flags afterwards, and keeps 
   t.like(await run(['join', 'invitation.txt']), { code: 0 });
   const foreign = invite(formatKeyFile({ role: 'client', bytes: new Uint8Array(32).fill(1) }));
   t.regex((await run(['join'], foreign)).stderr, /another cluster/);
-  t.like(await run(['status']), { code: 0, stderr: '' });
+  t.like(await run(['status', '--json']), { code: 0, stderr: '' });
 });
 
 test('the firewall test waits for an agent that is restarting', async (t) => {
