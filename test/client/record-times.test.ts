@@ -67,6 +67,39 @@ test('records get a time from the raise on, and a read by time reports the older
     t.deepEqual([listed?.firstTime, listed?.lastTime], [undefined, new Date(EPOCH_MS + 200)]);
   }, 5));
 
+test('a server that catches up from a snapshot and restarts has the same times', (t) =>
+  inCluster(
+    async ({ cluster, a, pause, until, logged }) => {
+      await a.logs.create('a');
+      await appendAt(cluster, a, [1, 2]);
+      await pause(1_000);
+      await a.members.raiseVersion();
+      await appendAt(cluster, a, [3]);
+      const away = cluster.followers[0]!;
+      away.kill();
+      await pause(40_000);
+      await appendAt(
+        cluster,
+        a,
+        Array.from({ length: 60 }, (_, at) => (at * 37) % 50),
+      );
+      await a.logs.trim('a', 1);
+      await pause(40_000);
+      for (let starts = 0; starts < 2; starts++) {
+        away.kill();
+        away.start();
+        await until(() => away.server?.inside.machine.log('a')?.start === 1);
+      }
+      t.true(logged.some((line) => line.includes('installed a snapshot')));
+      const { client } = cluster.connect({ servers: [away.address] });
+      const read = async (from: Client, options: ReadOptions) =>
+        (await from.read('a', options)).records.map(({ offset, time }) => [offset, time]);
+      for (const period of [{}, { since: EPOCH_MS + 10, until: EPOCH_MS + 30 }])
+        t.deepEqual(await read(client, { ...period, stale: true }), await read(a, period));
+    },
+    { version: 5, snapshotAfterEntries: 10 },
+  ));
+
 test('a follower of a period ends at its end, and not at a record from the future', (t) =>
   inCluster(async ({ cluster, a, pause }) => {
     await a.logs.create('a');

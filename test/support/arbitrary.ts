@@ -332,7 +332,7 @@ function requestBody(prng: Prng, type: RequestBody['type']): RequestBody {
     case 'backup':
       return { type, index: counter(prng), offset: counter(prng) };
     case 'backup-records':
-      return { type, index: counter(prng), log: counter(prng), from: counter(prng) };
+      return { type, index: counter(prng), log: counter(prng), from: counter(prng), ...wantsTimes(prng) };
     case 'fault-add':
       return { type, id: text(prng), ttlMs: counter(prng), fault: fault(prng) };
     case 'fault-clear':
@@ -360,7 +360,12 @@ function requestBody(prng: Prng, type: RequestBody['type']): RequestBody {
         limit: counter(prng),
         waitMs: counter(prng),
         stale,
-        ...(prng.chance(0.5) ? { identity: text(prng) } : {}),
+        ...wantsTimes(prng),
+        ...(prng.chance(0.5) && {
+          identity: text(prng),
+          ...(prng.chance(0.5) && { sinceMs: counter(prng) }),
+          ...(prng.chance(0.5) && { untilMs: counter(prng) }),
+        }),
       };
     case 'kv-get':
       return { type, key: text(prng), stale };
@@ -392,11 +397,15 @@ function requestBody(prng: Prng, type: RequestBody['type']): RequestBody {
         limit: counter(prng),
         ...(prng.chance(0.5) && { stale: true }),
         ...(prng.chance(0.5) && { keeps: true }),
+        ...wantsTimes(prng),
       };
   }
 }
 
+const wantsTimes = (prng: Prng): { times?: true } => (prng.chance(0.5) ? { times: true } : {});
+
 function hints(prng: Prng, body: RequestBody): Partial<ClientRequest> {
+  if (['read-log', 'log-list', 'backup-records'].includes(body.type)) return { answeredBelow: 1 };
   if (body.type === 'open-session') return prng.pick([{ wantsTable: true }, { answeredBelow: 1 }]);
   if (body.type === 'lease' && body.action === 'end') return { unlessRenewedWithinMs: counter(prng) };
   if (body.type !== 'operation' || body.slot === undefined) return { answeredBelow: counter(prng) };

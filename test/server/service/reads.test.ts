@@ -132,7 +132,7 @@ test('Reads: each page of a lock list fits into a message, however many holders 
 });
 
 test('Reads: the server reports a read error of the disk as damaged, not as trimmed', async (t) => {
-  const log = { id: 1, name: 'log', start: 0, count: 5 };
+  const log = { id: 1, name: 'log', start: 0, count: 5, bytes: 5 };
   let error = new Error('EIO: i/o error, read');
   const reads = newReads({
     storage: { readRecords: () => Promise.reject(error) },

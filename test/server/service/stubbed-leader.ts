@@ -78,7 +78,15 @@ export function stubbedLeader({
     if (response.ok) responses.push(response.value.body);
   };
   const audit = new AuditLog(SILENT_LOGGER, clock);
-  const parts = { clock, pauseAwareClock, memory, leaseKeeper, audit, names: new ClientNames() };
+  const parts = {
+    clock,
+    pauseAwareClock,
+    memory,
+    leaseKeeper,
+    audit,
+    names: new ClientNames(),
+    wallClock: () => 0,
+  };
   const service = clientService({ ...stubs, ...parts, replica, proposer, serving: state, sender: { reply } });
 
   const apply = (command: Command): Effects => {
