@@ -82,7 +82,7 @@ export const chaos = dashboard({
           description: 'Each server’s Raft role. More than two seconds without a leader (green) is bad.',
           unit: 'none',
           ...FULL_WIDTH,
-          height: 5,
+          height: 6,
           queries: [{ expression: expr.role, legend: '{{node}}' }],
           valueLabels: ROLES,
         }),

@@ -19,7 +19,7 @@ const ROUND_TRIP_GRAPH = { unit: 's', width: 12, min: 0, softMax: 0.01, threshol
 const LOSS_GRAPH = { unit: 'percentunit', width: 12, min: 0, softMax: 0.05, thresholds: LOSS_THRESHOLDS };
 /** Enough for the rows of seven nodes. */
 const MATRIX_HEIGHT = 9;
-const BOARD_PANEL = { width: 5, axisWidth: 56 };
+const BOARD_PANEL = { width: 8, axisWidth: 56 };
 const USED_SHARE = { unit: 'percentunit', min: 0, max: 1, thresholds: ['green', [0.8, 'orange']] } as const;
 
 export const cluster = dashboard({
@@ -37,7 +37,7 @@ export const cluster = dashboard({
           description:
             'Current round-trip time from the node (row) to the peer (column). Above 50 ms on a LAN is bad; one slow row or column identifies the node.',
           unit: 's',
-          width: 12,
+          width: 24,
           height: MATRIX_HEIGHT,
           row: 'node',
           column: 'peer',
@@ -50,7 +50,7 @@ export const cluster = dashboard({
           description:
             'The share of datagrams from the node (row) that never reached the peer (column). Above 1 % is bad: look at the cable, switch or Wi-Fi link. At 100 % the link is cut, or the sender is down.',
           unit: 'percentunit',
-          width: 12,
+          width: 24,
           height: MATRIX_HEIGHT,
           row: 'node',
           column: 'peer',
@@ -104,9 +104,10 @@ export const cluster = dashboard({
             'Anything but green is bad: the firmware slows the CPU, because of heat or a weak power supply. Only a Raspberry Pi reports this.',
           unit: 'none',
           ...BOARD_PANEL,
-          width: 4,
+          width: 16,
           height: 7,
           hasLegend: true,
+          axisWidth: 100,
           queries: [{ expression: expr.firmwareState, legend: '{{node}}' }],
           valueLabels: { 0: ['no', 'green'], 1: ['throttled', 'orange'], 2: ['under-voltage', 'red'] },
         }),

@@ -29,7 +29,7 @@ export const FIRST_SCREEN: readonly SizedPanel[] = [
     description:
       'The current Raft leader. "none" for more than two seconds is bad: the cluster cannot grant locks or accept writes.',
     unit: 'none',
-    width: 6,
+    width: 7,
     show: 'name',
     queries: [{ expression: now.leader, legend: '{{node}}' }],
     noData: ['no data', 'red'],
@@ -51,7 +51,7 @@ export const FIRST_SCREEN: readonly SizedPanel[] = [
     description:
       'Nodes whose server or agent is down, or whose server is unreachable for the others. Any value above 0 is bad; "Problems" below shows which.',
     unit: 'none',
-    width: 6,
+    width: 5,
     queries: [{ expression: now.nodesDown, legend: 'down' }],
     noData: ['no data', 'red'],
     thresholds: ['green', [1, 'red']],
@@ -61,7 +61,7 @@ export const FIRST_SCREEN: readonly SizedPanel[] = [
     description:
       'What is wrong now, and where. Every row but "No problem" is bad. A node is named if all its links are bad. A single link is named by its direction, from the sender to the receiver.',
     unit: 'none',
-    width: 12,
+    width: 13,
     height: 9,
     columns: { problem: 'Problem', where: 'Where' },
     queries: [{ expression: problemRows(NOW), legend: '' }],
@@ -73,7 +73,7 @@ export const FIRST_SCREEN: readonly SizedPanel[] = [
     description:
       'The worst problem of each node over time, also after it has ended. Anything but green is bad. A bad link shows at both its ends. "whole cluster" has the problems of no single node, such as stalled writes or a service that failed. The row "monitoring" marks the time in which Prometheus was not watching.',
     unit: 'none',
-    width: 12,
+    width: 11,
     height: 7,
     axisWidth: 100,
     hasLegend: true,
@@ -83,11 +83,13 @@ export const FIRST_SCREEN: readonly SizedPanel[] = [
   list({
     title: 'Injected faults',
     description:
-      'Faults that were injected on purpose, and may explain the problems above. Outside a test, any is bad: remove them with "bramble fault clear".',
+      'Faults that were injected on purpose, where, and by which backend. They may explain the problems above. Outside a test, any is bad: remove them with "bramble fault clear".',
     unit: 'none',
-    width: 12,
+    width: 13,
     height: 4,
     columns: { kind: 'Fault', link: 'Where', hand: 'Injected by' },
+    columnWidths: { Fault: 150, 'Injected by': 100 },
+    hasHeader: false,
     queries: [{ expression: now.faultsNow, legend: '' }],
     thresholds: ['green', [1, 'orange']],
     valueLabels: FAULT,
@@ -97,8 +99,9 @@ export const FIRST_SCREEN: readonly SizedPanel[] = [
     description:
       'Each server’s Raft role over time. Exactly one row should be green. Red (down or paused) is bad, as is prolonged orange (elections that fail). "unknown": the server runs, but its agent is down.',
     unit: 'none',
-    width: 12,
+    width: 11,
     height: 6,
+    axisWidth: 100,
     queries: [{ expression: expr.role, legend: '{{node}}' }],
     valueLabels: ROLES,
   }),
@@ -108,8 +111,8 @@ export const FIRST_SCREEN: readonly SizedPanel[] = [
       'Which alerts fired, when, and on which node. Red at the right edge is bad: look up the alert in docs/operations/runbook.md.',
     unit: 'none',
     width: 24,
-    height: 5,
-    axisWidth: 260,
+    height: 7,
+    axisWidth: 300,
     queries: [{ expression: expr.alertRows, legend: '{{alertname}} {{node}}' }],
     valueLabels: ALERT,
   }),

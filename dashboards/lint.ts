@@ -7,8 +7,8 @@ import { SERIES_NAMES } from './metrics.ts';
 import { RECORDED_AGE_MAX, SCRAPED_AGE_MAX } from './promql.ts';
 
 const COLUMNS = 24;
-/** How many characters of a panel's title fit in one grid column, on a page that is 1280 pixels wide. */
-const TITLE_PER_COLUMN = 5;
+/** Beside Grafana's docked menu on 1366 pixels, a grid column has 43. A panel's icons and padding take 100, and a letter 7. */
+const titleLengthMax = (columns: number): number => (43 * columns - 100) / 7;
 const UNITS: ReadonlySet<unknown> = new Set(Object.values(grafanaUnits));
 /** Panel types whose colours signal health, so they need thresholds or value mappings. */
 const HEALTH_PANELS = ['state-timeline', 'table'];
@@ -63,7 +63,7 @@ function lintPanel(panel: PanelJson, variables: ReadonlySet<string>): string[] {
   };
   check((panel.title ?? '') !== '', 'no title');
   const { w = COLUMNS } = panel.gridPos ?? {};
-  check((panel.title ?? '').length <= w * TITLE_PER_COLUMN, 'a title that is cut off on a small screen');
+  check((panel.title ?? '').length <= titleLengthMax(w), 'a title that is cut off on a small screen');
   check(
     description.length > 30 && BAD.test(description),
     'a description that does not say what bad looks like',

@@ -305,18 +305,28 @@ const COLUMN_WIDTH_MIN = 50;
  * A row for each series: its newest value as a coloured state, highest first, and then its labels. `columns` gives the
  * title of each label.
  */
-export function list(given: PanelSpec & { readonly columns: Readonly<Record<string, string>> }): SizedPanel {
+export function list(
+  given: PanelSpec & {
+    readonly columns: Readonly<Record<string, string>>;
+    /** In pixels, by title. The other columns share the rest. */
+    readonly columnWidths?: Readonly<Record<string, number>>;
+    readonly hasHeader?: boolean;
+  },
+): SizedPanel {
   const [what = '', where = ''] = Object.keys(given.columns);
   const spec = current(given, { [what]: 'Nothing is watching', [where]: 'Prometheus' });
   const renameByName = { Value: 'State', ...spec.columns };
   const names = Object.keys(renameByName);
   const indexByName = Object.fromEntries(names.map((name, index) => [name, index]));
   const built = buildPanel(new Table().build(), spec, {
-    options: { cellHeight: 'sm' },
-    custom: { align: 'left', minWidth: COLUMN_WIDTH_MIN },
+    options: { cellHeight: 'sm', showHeader: spec.hasHeader ?? true },
+    // Names can be longer than any column.
+    custom: { align: 'left', minWidth: COLUMN_WIDTH_MIN, wrapText: true },
     overrides: [
       override('byName', 'State', 'custom.cellOptions', COLOURED_CELLS),
-      override('byName', 'State', 'custom.width', 80),
+      ...Object.entries({ State: 100, ...spec.columnWidths }).map(([title, width]) =>
+        override('byName', title, 'custom.width', width),
+      ),
       override('byName', 'State', 'mappings', mappings(spec)),
     ],
     colorMode: 'thresholds',

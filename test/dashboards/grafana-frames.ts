@@ -36,6 +36,7 @@ const PROPERTIES = [
 
 export const replaceVariables = (text: string): string => text;
 
+/** Call it once for each copy of the library. */
 export function grafanaFrames(grafana: Library, rxjs: Library) {
   const theme = grafana.createTheme({ colors: { mode: 'dark' } });
   // The application fills these two registries, which the library leaves empty.

@@ -1,6 +1,6 @@
 // Runs in the browser. Draws each panel's frame, and the tiles and tables, with the components of `@grafana/ui`.
 
-import { grafanaFrames, type Library, replaceVariables } from './grafana-frames.ts';
+import { type grafanaFrames, type Library, replaceVariables } from './grafana-frames.ts';
 import type { PanelData } from './prometheus.ts';
 
 export interface PlacedPanel {
@@ -15,13 +15,15 @@ export interface PlacedPanel {
   readonly drawing: string | null;
 }
 
-type Libraries = Readonly<Record<'react' | 'grafana' | 'ui' | 'unstable' | 'rxjs', Library>>;
+interface Libraries extends Readonly<Record<'react' | 'grafana' | 'ui' | 'unstable', Library>> {
+  readonly frames: ReturnType<typeof grafanaFrames>;
+}
 
 /** Resolves to a React element with all panels. */
 export async function panelsElement(libraries: Libraries, panels: readonly PlacedPanel[]): Promise<unknown> {
-  const { react, grafana, ui, unstable, rxjs } = libraries;
+  const { react, grafana, ui, unstable, frames } = libraries;
   const element = react.createElement;
-  const { theme, fieldConfigOf, configured, table } = grafanaFrames(grafana, rxjs);
+  const { theme, fieldConfigOf, configured, table } = frames;
 
   function tiles({ panel, series }: PanelData, width: number, height: number): unknown {
     // Grafana migrates the options of a panel that names no plugin version.

@@ -27,15 +27,17 @@ import * as grafana from '@grafana/data';
 import * as ui from '@grafana/ui';
 import * as unstable from '@grafana/ui/unstable';
 import * as rxjs from 'rxjs';
+import { grafanaFrames } from ${JSON.stringify(join(import.meta.dirname, 'grafana-frames.ts'))};
 import { panelsElement } from ${JSON.stringify(join(import.meta.dirname, 'grafana-panels.ts'))};
 
+const libraries = { react, grafana, ui, unstable, frames: grafanaFrames(grafana, rxjs) };
 const roots = [];
 window.draw = async (html) => {
   await Promise.all([400, 500].map((weight) => document.fonts.load(weight + ' 14px Inter')));
   for (const root of roots.splice(0)) root.unmount();
   pages.innerHTML = html;
   for (const place of pages.querySelectorAll('[data-panels]')) {
-    const all = await panelsElement({ react, grafana, ui, unstable, rxjs }, JSON.parse(place.dataset.panels));
+    const all = await panelsElement(libraries, JSON.parse(place.dataset.panels));
     roots.push(createRoot(place));
     flushSync(() => roots.at(-1).render(all));
   }

@@ -46,7 +46,7 @@ function drawingOf(frame: Frame): string | null {
   const draw = { timeseries: lineChart, 'state-timeline': stateChart, heatmap: heatChart }[type];
   if (draw === undefined) throw new Error(`Cannot draw a panel of type ${type}`);
   const items = options?.legend?.showLegend === true ? legendItems(data) : [];
-  const legendWidth = items.reduce((sum, [name]) => sum + 30 + 6.5 * name.length, 0);
+  const legendWidth = items.reduce((sum, [name]) => sum + 30 + 7 * name.length, 0);
   // As in Grafana, a legend wraps, and takes at most a third of the panel.
   const legendHeight = Math.min(Math.ceil(legendWidth / width) * LEGEND_LINE_HEIGHT, height / 3);
   const inner = { ...frame, height: height - legendHeight };

@@ -42,7 +42,7 @@ test('the dashboard and the console name what is wrong and where', async (t) => 
       const scraped = await site.prometheus.query('count_over_time(up[1m]) > 3', window(), null);
       seen = `${rows.join('; ')}\n${text}`;
       const isLink = name.endsWith('link');
-      const isExplained = hasFault === isLink && text.includes('injected fault') === isLink;
+      const isExplained = hasFault === isLink && text.includes('Injected faults') === isLink;
       return String(rows) === String(problems) && pattern.test(text) && isExplained && scraped.length === 3;
     };
     return eventually(isShown, name, TIMEOUT_MS).catch(({ message }: Error) => {
@@ -50,7 +50,7 @@ test('the dashboard and the console name what is wrong and where', async (t) => 
     });
   };
   for (const [name, situation] of Object.entries(SITUATIONS)) {
-    await waitFor('recovery', { ...SITUATIONS.healthy!, page: /^(?!.*Nodes and links).*Details ok / });
+    await waitFor('recovery', { ...SITUATIONS.healthy!, page: /^(?!.*Show the diagram).*Details ok / });
     const repair = await situation.cause(site);
     await t.notThrowsAsync(waitFor(name, situation));
     if (name === 'healthy') {

@@ -72,7 +72,7 @@ export const STATES: readonly State[] = [
   state('healthy'),
   state('one-down', {
     trouble: { down: ['n3'] },
-    problems: [{ code: 'node-down', node: 'n3' }, { code: 'no-tolerance' }],
+    problems: [{ code: 'node-down', node: 'n3' }],
     alerts: { n3: 'BrambleNodeDown' },
     symptoms: { n3: 'down' },
   }),
@@ -84,7 +84,7 @@ export const STATES: readonly State[] = [
   }),
   state('one-way-cut', {
     trouble: { unheard: 'n1', leader: 'n2' },
-    problems: [{ code: 'node-cut-off', node: 'n1' }, { code: 'no-tolerance' }],
+    problems: [{ code: 'node-cut-off', node: 'n1' }],
     symptoms: { n1: 'cut off' },
     fault: 'kind="partition",node="n1",target="n1",peer="all",direction="out",hand="transport"',
   }),
@@ -96,7 +96,7 @@ export const STATES: readonly State[] = [
   }),
   state('card-read-only', {
     trouble: { readOnly: 'n3' },
-    problems: [{ code: 'disk-read-only', node: 'n3' }, { code: 'no-tolerance' }],
+    problems: [{ code: 'disk-read-only', node: 'n3' }],
     alerts: { n3: 'BrambleDiskReadOnly' },
     symptoms: { n3: 'read-only disk' },
   }),
@@ -105,7 +105,6 @@ export const STATES: readonly State[] = [
     problems: [
       { code: 'link-cut', node: 'n2', peer: 'n3' },
       { code: 'link-cut', node: 'n3', peer: 'n2' },
-      { code: 'no-tolerance' },
     ],
     symptoms: { n2: 'cut link', n3: 'cut link' },
   }),
@@ -245,7 +244,7 @@ function putCluster(into: Series, counters: Counters, one: State, ago: number, s
     const reported = problems.map((problem) => problemSeries(node, hasLeader, problem, one.name));
     for (const [name, value] of [...reported, ['bramble_problem{code="none"}', 0] as const])
       into.set(name.replace('{', `{node="${node}",`), value);
-    if (problems.some(({ code }) => code === 'no-tolerance'))
+    if (now.unheard !== null || now.readOnly !== null || now.cut.length > 0)
       into.set(`bramble_fault_tolerance{node="${node}"}`, 0);
   }
   const symptoms: State['symptoms'] = isTrouble ? one.symptoms : isPaused ? { n1: 'down' } : {};

@@ -8,7 +8,7 @@ import test from 'ava';
 import { parse, stringify } from 'yaml';
 import { queryPanels } from '../../dashboards/json.ts';
 
-const NOT_WATCHED = 999.5;
+import { NOT_WATCHED } from '../../dashboards/watching.ts';
 
 import { identityOfCheckout } from '../../deploy/build/identity.ts';
 import { Prometheus, type Series, type TimeWindow } from '../dashboards/prometheus.ts';

@@ -187,7 +187,7 @@ groups:
         labels:
           severity: warning
         annotations:
-          summary: '{{ $labels.cluster }}: {{ with printf "sort_desc(cluster:bramble_problem:level{alert=%q,cluster=%q,node=%q})" "BrambleNodeDown" $labels.cluster $labels.node | query }}{{ with (first .).Labels }}{{ if eq .code "node-down" }}{{ .node }} is down; switch {{ .node }} on. If it is on, run sudo bramble doctor there{{ end }}{{ if eq .code "server-paused" }}an injected fault has paused the server of {{ .node }}; wait for the fault to end, or run sudo bramble fault clear{{ end }}{{ end }}{{ end }}'
+          summary: '{{ $labels.cluster }}: {{ with printf "sort_desc(cluster:bramble_problem:level{alert=%q,cluster=%q,node=%q})" "BrambleNodeDown" $labels.cluster $labels.node | query }}{{ with (first .).Labels }}{{ if eq .code "node-down" }}{{ .node }} is down; switch {{ .node }} on, or run sudo bramble doctor there, which finds a stopped server, a firewall or a new address{{ end }}{{ if eq .code "server-paused" }}an injected fault has paused the server of {{ .node }}; wait for the fault to end, or run sudo bramble fault clear{{ end }}{{ end }}{{ end }}'
           runbook: docs/operations/runbook.md#bramblenodedown
       - alert: BrambleFsyncSlow
         expr: group by (cluster, node) (cluster:bramble_problem:level{alert="BrambleFsyncSlow"} and last_over_time(cluster:bramble_problem:level{alert="BrambleFsyncSlow"}[20s]))
