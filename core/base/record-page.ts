@@ -1,5 +1,9 @@
 /** Records with their times, as the storage, the wire and backups pass them. */
 
+/** The disk space that a record takes besides its bytes, without a time and with one (storage/records/format.ts). */
+export const INDEX_ENTRY_BYTES = 12;
+export const TIMED_ENTRY_BYTES = 20;
+
 /** Consecutive records of a log. */
 export interface RecordPage {
   readonly records: readonly Uint8Array[];

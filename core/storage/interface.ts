@@ -18,10 +18,6 @@ import type { FileEffect, LogInfo, Retention } from '../state-machine/commands.t
 export { DamageError } from '../base/errors.ts';
 export type { EntryType, HardState, LogEntry } from '../raft/types.ts';
 
-/** The disk space that a record takes besides its bytes, without a time and with one (records/format.ts). */
-export const INDEX_ENTRY_BYTES = 12;
-export const TIMED_ENTRY_BYTES = 20;
-
 export interface Snapshot {
   /** The last entry that the snapshot includes, and its term. */
   readonly index: number;

@@ -72,7 +72,7 @@ const ORDERS: Readonly<Record<string, readonly string[]>> = {
   ],
   'node-manager/': ['server', 'backup diagnosis', 'doctor setup'],
   'cli/': [
-    'fence.ts',
+    'fence.ts times.ts',
     'problem-lines.ts',
     'benchmark folder manual recipes rescue.ts status-report.ts transfer',
     'commands',

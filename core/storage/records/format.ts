@@ -42,10 +42,10 @@
 import { decode, equalBytes, utf8, Writer } from '../../base/bytes.ts';
 import { crc32c } from '../../base/crc32c.ts';
 import { FILE_CHUNK_BYTES, RECORDS_SYNC_BYTES } from '../../base/limits.ts';
-import type { RecordPage } from '../../base/record-page.ts';
+import { INDEX_ENTRY_BYTES, type RecordPage, TIMED_ENTRY_BYTES } from '../../base/record-page.ts';
 import { type FileSystem, isMissing, type OpenFile, writeAtomically } from '../fs/file-system.ts';
 import type { HandleCache } from '../fs/handle-cache.ts';
-import { DamageError, INDEX_ENTRY_BYTES, TIMED_ENTRY_BYTES } from '../interface.ts';
+import { DamageError } from '../interface.ts';
 
 export const STORE_DIRECTORY = 'store';
 export const FILES_DIRECTORY = 'files';

@@ -1,7 +1,8 @@
 /** Compares a server's record files with a snapshot's manifest, and reconciles them. */
 
+import { INDEX_ENTRY_BYTES, TIMED_ENTRY_BYTES } from '../../../base/record-page.ts';
 import type { LogInfo } from '../../../state-machine/commands.ts';
-import { INDEX_ENTRY_BYTES, type Storage, TIMED_ENTRY_BYTES } from '../../../storage/interface.ts';
+import type { Storage } from '../../../storage/interface.ts';
 
 /**
  * Returns a manifest that describes this server's record files. It may differ from `logs`, because a follower may trim
