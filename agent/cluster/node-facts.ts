@@ -32,7 +32,8 @@ export function nodeFacts(
   return members.map(({ id, voter: isVoter }) => {
     const { report, msAgo = Infinity } = reportOf(id) ?? {};
     if (report !== undefined && msAgo < FRESH_MS) {
-      const { facts, node, units = [] } = report;
+      // An agent that has just started has not read its units yet, and reports no `workers` until then.
+      const { facts, node, workers, units = workers && [] } = report;
       const { server = 'silent', agent } = facts ?? {
         server: serverFromView(report),
         agent: { isDiskReadOnly: node.isDiskReadOnly },

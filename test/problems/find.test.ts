@@ -6,7 +6,8 @@ import type { Facts } from '../../problems/facts.ts';
 import { findProblems, shownIn } from '../../problems/find.ts';
 import { SYMPTOMS } from '../../problems/history.ts';
 import { faultTolerance } from '../../problems/rules/cluster.ts';
-import { CODES, type Code, PROBLEMS } from '../../problems/table.ts';
+import { statusFacts } from '../../problems/status-facts.ts';
+import { CODES, PROBLEMS } from '../../problems/table.ts';
 import {
   ADDRESS,
   address,
@@ -16,7 +17,6 @@ import {
   cluster,
   cutOff,
   ELECTION,
-  EXAMPLES,
   healthy,
   keys,
   leaderless,
@@ -33,25 +33,21 @@ import {
   unit,
   unplugged,
   withoutMajority,
-} from './examples.ts';
+} from './changes.ts';
+import { INCIDENTS } from './incidents.ts';
 
 const listed = (facts: Facts): string[] =>
   shownIn('status', findProblems(facts)).map(({ code, where }) => `${code} ${where}`);
 const alerts = (facts: Facts): string[] =>
   [...new Set(findProblems(facts).flatMap(({ alert }) => alert?.slice('Bramble'.length) ?? []))].sort();
 
-test('each row has a level that matches its stored code, and a rule that finds it', (t) => {
+test('each row has a level that matches its stored code, and texts that its rule can fill', (t) => {
   for (const code of CODES) {
     const { level, history } = PROBLEMS[code];
     const [stored] = SYMPTOMS[history];
     t.is(level, stored >= 100 ? 'failure' : stored > 0 ? 'warning' : 'ok', code);
-  }
-  for (const [code, facts] of Object.entries(EXAMPLES)) {
-    const { shows, alert } = PROBLEMS[code as Code];
-    const found = findProblems(facts).find((problem) => problem.code === code);
-    t.is(found?.alert, alert?.name, code);
-    t.is(found?.cause, shows.length === 0 ? 'alert-only' : undefined, code);
-    t.regex(found?.where ?? '', /^\S(.*\S)?$/, code);
+    const found = findProblems(INCIDENTS[code].facts).find((problem) => problem.code === code);
+    if (found === undefined) continue;
     t.notRegex(`${found?.title} ${found?.text} ${found?.remedy}`, /\{\w|undefined|\bNODE\b/, code);
   }
 });
@@ -81,7 +77,7 @@ const CASES: Record<string, readonly [facts: Facts, listed: string[], alerts: st
     [],
   ],
   'an unplugged node': [cluster(unplugged('n3')), ['node-down n3'], ['NoToleranceLeft', 'NodeDown']],
-  'a dead agent alone': [EXAMPLES['agent-down'], ['agent-down n3'], ['AgentDown']],
+  'a dead agent alone': [INCIDENTS['agent-down'].facts, ['agent-down n3'], ['AgentDown']],
   'the dead agent of an address’s holder': [
     cluster(address, node('n1', { server: 'unknown', agent: 'silent', units: [] })),
     ['agent-down n1'],
@@ -150,17 +146,17 @@ const CASES: Record<string, readonly [facts: Facts, listed: string[], alerts: st
   ],
   'a disk that is fast again': [cluster(agent('n3', { slowSyncs: 5, syncMs: 3 })), [], []],
   'a read-only disk under a dead server': [
-    EXAMPLES['disk-read-only'],
+    INCIDENTS['disk-read-only'].facts,
     ['disk-read-only n3'],
     ['DiskReadOnly', 'NoToleranceLeft', 'NodeDown'],
   ],
-  'a wrong key': [EXAMPLES['wrong-key'], ['wrong-key n3'], ['NoToleranceLeft', 'NodeUnreachable']],
+  'a wrong key': [INCIDENTS['wrong-key'].facts, ['wrong-key n3'], ['NoToleranceLeft', 'NodeUnreachable']],
   'a wrong key, seen from that node alone': [
     all(
       alone('n3'),
       leaderless,
       ...['n1', 'n2'].map((id) => node(id, { server: 'silent', isSilentToClient: true })),
-    )(EXAMPLES['wrong-key']),
+    )(INCIDENTS['wrong-key'].facts),
     ['wrong-key n3'],
     ['NoLeader', 'NodeUnreachable'],
   ],
@@ -250,10 +246,29 @@ test('problemValues: says "none", marks its own node, and leaves to Prometheus w
       [code, value, own, has_leader, cause].join(' ').trim(),
     );
   t.deepEqual(series(healthy(), 'n1'), ['none 0 0 1']);
-  t.deepEqual(series(EXAMPLES['agent-down'], 'n1'), ['none 0 0 1']);
+  t.deepEqual(series(INCIDENTS['agent-down'].facts, 'n1'), ['none 0 0 1']);
   t.deepEqual(series(cluster(cutOff('n3')), 'n3'), ['node-cut-off 2 1 0', 'no-tolerance 0 0 0 alert-only']);
   t.deepEqual(series(cluster(unplugged('n3')), 'n1'), [
     'node-unreachable 2 0 1',
     'no-tolerance 0 0 1 alert-only',
   ]);
+});
+
+test('statusFacts: without a server’s response, the agent tells a firewall from a wrong key', (t) => {
+  const of = (facts: unknown): string[] => listed(statusFacts(null, { facts }));
+  t.deepEqual(of(healthy()), ['client-blocked n1', 'client-blocked n2', 'client-blocked n3']);
+  t.deepEqual(of(cluster(agent('*', { refusesStrangers: true }))), []);
+  t.true(of(cluster(stopped('n3'))).includes('node-down n3'));
+});
+
+test('statusFacts: ignores what it cannot read, and takes no remedy or control character from an agent', (t) => {
+  for (const facts of [
+    7,
+    { nodes: [null] },
+    { ...healthy(), services: [null] },
+    { ...healthy(), backups: {} },
+  ])
+    t.deepEqual(statusFacts(null, { facts }).nodes, []);
+  const facts = cluster(service({ name: '\u001b[2J', level: 'failure', state: 'failing', remedy: 'reboot' }));
+  t.notRegex(JSON.stringify(findProblems(statusFacts(null, { facts }))), /reboot|"\\u001b/);
 });

@@ -4,7 +4,7 @@ import test from 'ava';
 import type { ServerStatus } from 'bramble';
 import { ServerHistory } from '../../../agent/collectors/server-history.ts';
 import { findProblems } from '../../../problems/find.ts';
-import { cluster, node } from '../../problems/examples.ts';
+import { cluster, node } from '../../problems/changes.ts';
 
 type Numbers = Readonly<Record<string, number>>;
 
