@@ -120,7 +120,7 @@ async function measure(path: Path, lines: number, round: number): Promise<LogSam
 }
 
 // Round 0 warms up the servers and the gateway.
-for (const path of paths) await measure(path, Math.min(...sizes), 0);
+for (const path of paths) await measure(path, (path === 'library' ? Math.max : Math.min)(...sizes), 0);
 const [startedAt, otherCpuBefore] = [performance.now(), otherCpuSeconds()];
 const samples: LogSample[] = [];
 for (let round = 1; round <= rounds; round++)
