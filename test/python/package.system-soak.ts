@@ -13,7 +13,7 @@ import { pytest, succeeds, tools } from './package-tools.ts';
 test('pytest passes against a server and a gateway of the previous release', async (t) => {
   const { entry } = await previousRelease();
   // That gateway replaces both retention limits, which two tests would notice.
-  const files = ['api', 'locks', 'recipes', 'streams'].map((name) => `tests/test_${name}.py`);
+  const files = ['api', 'bulk_writer', 'locks', 'recipes', 'streams'].map((name) => `tests/test_${name}.py`);
   await pytest(t, [...files, '-k', 'not https and not one_retention_limit and not logs_are_created'], {
     BRAMBLE_TEST_MAIN: entry,
   });
