@@ -87,7 +87,7 @@ test.serial('upgrade.yml takes an unhealthy node first, unless that has nothing 
     ];
     return run(t, status, plays, {
       bramble_build: 'new',
-      bramble_found: { build, outdated: { server: false } },
+      bramble_found: { version: '1.0.0', build, outdated: { server: false } },
     });
   };
   const healthy = await upgrade(statusWith('pi1'), 'old');

@@ -12,9 +12,11 @@
 - name: Check the cluster, and choose the first node
   ansible.builtin.include_tasks: first.yml
   vars:
+    # An upgrade cannot repair a blank node, which needs site.yml.
     bramble_targets: >-
-      {% set hosts = [] %}{% for host in bramble_nodes if hostvars[host].bramble_found.build != hostvars[host].bramble_build
-      or hostvars[host].bramble_found.outdated.server %}{% set _ = hosts.append(host) %}{% endfor %}{{ hosts }}
+      {% set hosts = [] %}{% for host in bramble_nodes %}{% set found = hostvars[host].bramble_found %}{%
+      if found.version and (found.build != hostvars[host].bramble_build or found.outdated.server)
+      %}{% set _ = hosts.append(host) %}{% endif %}{% endfor %}{{ hosts }}
 
 - name: Read the cluster version
   ansible.builtin.include_tasks: cluster-version.yml
