@@ -185,7 +185,12 @@ for (const name of Object.keys(EXAMPLE.bramble.hosts)) {
     const outage = { from: cutAt + 30, to: now() };
     await bed.start(node);
     await untilHealthy();
-    await until(async () => [...new Set(await notified('resolved', skipped))], expected, RECOVERY_MS_MAX);
+    // A message may also list an alert of its group that has resolved recently, such as that of the previous node.
+    const unresolved = async (): Promise<string[]> => {
+      const resolved = await notified('resolved', skipped);
+      return expected.filter((alert) => !resolved.includes(alert));
+    };
+    await until(unresolved, [], RECOVERY_MS_MAX);
     t.deepEqual(await notified('firing', skipped), expected);
     for (const host of monitors) {
       const rows = await shown(host, 'Problem history', outage);

@@ -12,7 +12,7 @@
   what: Datagrams between the leader, {node}, and the other servers are delayed by 50 ms in each direction.
   look: { dashboard: Cluster, panels: [Problems, Latency (p99)] }
   expect: >-
-    "Node has slow links" appears for {node}, and the latency rises above 100 ms, because each write waits for a follower's
+    "Node has slow links" appears for {node}, and the latency, further down under Consensus, rises above 100 ms, because each write waits for a follower's
     acknowledgement. The leader stays.
 
 - title: packet loss
@@ -22,7 +22,7 @@
   what: The links of the follower {node} lose 10 % of their datagrams.
   look: { dashboard: Cluster, panels: [Problems, Commit rate] }
   expect: >-
-    "Node loses packets" appears for {node}. The commit rate stays the same, because the other servers are a majority.
+    "Node loses packets" appears for {node}. The commit rate, further down under Consensus, stays the same, because the other servers are a majority.
   alerts: After two minutes, BramblePacketLoss may fire.
 
 - title: lost responses
