@@ -20,7 +20,7 @@ test('Services shows where a service runs after its node is cut off, and that no
     page.setDefaultTimeout(120_000);
     return page;
   };
-  const enable = `echo '${APP}' >/etc/systemd/system/app.service; systemctl daemon-reload; bramble failover enable app`;
+  const enable = `echo '${APP}' >/etc/systemd/system/app.service; systemctl daemon-reload; bramble failover enable app --unit app`;
   const app = (page: Page, text: RegExp) => row(page, 'Services', text).waitFor();
   const [outside, inside] = [await open(pi3), await open(pi1)];
   await bed.on(pi1, enable);
@@ -32,7 +32,8 @@ test('Services shows where a service runs after its node is cut off, and that no
   await app(outside, /^(no standby|degraded)appelectionpi2.*pi1/);
   await outside
     .getByRole('region', { name: 'Problems' })
-    .getByText(/pi1 is down or cut off/)
+    .getByText(/pi1 is (down|cut off)/)
+    .first()
     .waitFor();
   t.is(await bed.on(pi2, 'systemctl is-active app'), 'active\n');
   await inside.getByText(/Cannot refresh.* This is the state from \d+.s ago/).waitFor();

@@ -5,7 +5,7 @@ import type { Page } from 'playwright-core';
 import type { ClusterView, FaultRequest } from '../../../agent/api.ts';
 import { artifactPath } from '../../support/browser.ts';
 import { bramble, eventually, shared } from '../../support/processes.ts';
-import { button, openPage, row, startDataLab, visit } from './data-lab.ts';
+import { button, row, startDataLab, visit } from './data-lab.ts';
 
 const site = shared(test, (scope) => startDataLab(scope, ['--queue']));
 
@@ -33,19 +33,18 @@ function stopAgent(t: ExecutionContext, index: number): () => void {
   return resume;
 }
 
-async function open(t: ExecutionContext): Promise<Page> {
+async function open(t: ExecutionContext, path = ''): Promise<Page> {
   const isWhole = ({ leader, nodes }: ClusterView) =>
     leader !== null && nodes.every(({ role }) => role !== 'unknown');
   await eventually(async () => isWhole(await status()), 'all nodes report');
   await changeFaults('DELETE');
-  return visit(t, site(), site().lab.console, 'laptop');
+  return visit(t, site(), site().lab.console.replace('#', `${path}#`), 'laptop');
 }
 
 test.serial(
   'Nodes shows no lag of a node without its agent, and no state without its own agent',
   async (t) => {
-    const page = await open(t);
-    await openPage(page, 'Nodes');
+    const page = await open(t, 'nodes');
     await row(page, 'Nodes', /n3.*healthy/).waitFor();
     stopAgent(t, 2);
     await row(page, 'Nodes', /^n3.*Agent is down/).waitFor();
@@ -64,10 +63,8 @@ test.serial(
 );
 
 test.serial('without a quorum, no queue is ok, no log is followed, and no holder is paused', async (t) => {
-  const [cluster, services, log] = [await open(t), await open(t), await open(t)];
-  await openPage(services, 'Services');
+  const [cluster, services, log] = [await open(t), await open(t, 'services'), await open(t, 'logs')];
   await row(services, 'Services', /^okrender/).waitFor();
-  await openPage(log, 'Logs');
   await log.getByRole('link', { name: 'demo-frames' }).click();
   await log.getByText('following').waitFor();
   const pause = cluster.getByRole('button', { name: 'Pause the holder', disabled: false }).first();
