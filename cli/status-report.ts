@@ -105,7 +105,9 @@ export async function explainFailure(
   const diagnosis = await examineThroughAgent(servers, options);
   if (diagnosis === null || !explainsSilence(diagnosis)) throw error;
   const summary = `Cannot get the status: none of the servers (${servers.join(', ')}) responded. An agent reports:`;
-  throw new UnreachableError([summary, ...problemLines(diagnosis, PLAIN)].join('\n'));
+  // The constructor would escape the line breaks.
+  error.message = [summary, ...problemLines(diagnosis, PLAIN)].join('\n');
+  throw error;
 }
 
 function readableTableRows(tables: readonly TableUsage[]): string[][] {
