@@ -5,7 +5,7 @@
 
 import type { ServerStatus } from '../core/index.ts';
 import { tableUsage } from '../host/io/tables.ts';
-import type { LinkFacts, ServerFacts } from './facts.ts';
+import type { LinkFacts, ServerFacts, TableFacts } from './facts.ts';
 import { LIMITS } from './limits.ts';
 
 export type ReadMetric = (name: string) => number | null | undefined;
@@ -16,6 +16,13 @@ export const metricsOf =
   ({ metrics }: ServerStatus): ReadMetric =>
   (wanted) =>
     metrics.find(({ name }) => name === wanted)?.value;
+
+/** An idle agent does this for each report, and indexing all metrics would be most of that work. */
+function tablesOf(status: ServerStatus): TableFacts[] {
+  const metrics = status.metrics.filter(({ name }) => name.startsWith('table_'));
+  const usage = tableUsage({ servers: [{ address: '', status: { ...status, metrics }, problem: null }] });
+  return usage.filter(({ used, limit }) => used > limit / 2);
+}
 
 export function serverFacts(status: ServerStatus, metric = metricsOf(status)): ServerFacts {
   const { node, leader, term, uptimeMs } = status;
@@ -38,8 +45,6 @@ export function serverFacts(status: ServerStatus, metric = metricsOf(status)): S
     isDiskReadOnly: metric('disk_read_only') === 1 || undefined,
     space: SPACES[metric('disk_space_state') ?? 0],
     diskStalledMs: Math.round(metric('disk_stalled_ms') ?? 0) || undefined,
-    tables: tableUsage({ servers: [{ address: '', status, problem: null }] }).filter(
-      ({ used, limit }) => used > limit / 2,
-    ),
+    tables: tablesOf(status),
   };
 }

@@ -35,9 +35,13 @@ export const fetchRecipeMetrics = (url: string): Promise<RecipeMetrics | null> =
 
 function read<T>(url: string, path: string, timeoutMs = RESPONSE_TIMEOUT_MS): Promise<T | null> {
   // The request carries no secret, so any certificate will do.
-  const options = { path, signal: AbortSignal.timeout(timeoutMs), rejectUnauthorized: false };
+  const options = { path, rejectUnauthorized: false };
   return new Promise((resolve) => {
-    requestGateway(url, options)
+    const request = requestGateway(url, options);
+    // An abort signal would fire after the response too, which wakes the process and builds an error.
+    const timer = setTimeout(() => request.destroy(new Error('timed out')), timeoutMs).unref();
+    request
+      .on('close', () => clearTimeout(timer))
       .on('response', async (response) => {
         const body = await json(response).catch(() => null);
         resolve(response.statusCode === 200 ? (body as T) : null);

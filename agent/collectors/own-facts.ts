@@ -14,7 +14,7 @@ import type { StatusMetrics } from './status-metrics.ts';
 import type { UncleanExits } from './unclean-exits.ts';
 
 /** How often a gateway that responds is checked, unless a scrape does it. One that does not is checked at each poll. */
-const GATEWAY_INTERVAL_MS = 15_000;
+const GATEWAY_INTERVAL_MS = 30_000;
 const WINDOW_MS = 300_000;
 
 export interface OwnFactsOptions {
