@@ -181,7 +181,10 @@ test('NodeFaults: reports the jitter that netem can apply', async (t) => {
 
 test('NodeFaults: clearAll ends the local faults, and asks each responsive agent to end its own', async (t) => {
   const msAgo = { n2: 100, n3: 100, n4: 60_000 };
-  const latestReports = Object.entries(msAgo).map(([id, ms]) => ({ report: { node: { id } }, msAgo: ms }));
+  const latestReports = Object.entries(msAgo).map(([id, ms]) => ({
+    report: { node: { id }, members: [], faults: [] },
+    msAgo: ms,
+  }));
   const { nodeFaults, asked, active } = await bench(t, { latestReports });
   await nodeFaults.add({ kind: 'partition' });
   await nodeFaults.clearAll({ here: true });
