@@ -144,6 +144,7 @@ export const node = dashboard({
           description:
             'The model and the data directory’s storage device. Data on "sd-card" is bad in the long run: use an SSD.',
           unit: 'none',
+          fontSize: 22,
           width: 18,
           show: 'name',
           queries: [{ expression: now.board, legend: '{{board}}' }],

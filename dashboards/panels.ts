@@ -238,7 +238,12 @@ export function timeSeries(
 
 /** A single value or name, coloured by health. */
 export function stat(
-  spec: PanelSpec & Required<Pick<PanelSpec, 'noData'>> & { readonly show?: 'value' | 'name' },
+  spec: PanelSpec &
+    Required<Pick<PanelSpec, 'noData'>> & {
+      readonly show?: 'value' | 'name';
+      /** In pixels, for a text of several words. At the size that Grafana chooses, it can wrap and be clipped. */
+      readonly fontSize?: number;
+    },
 ): SizedPanel {
   const name = spec.show === 'name' ? /\w+/.exec(spec.queries[0]?.legend ?? '')?.[0] : undefined;
   return buildPanel(
@@ -250,6 +255,7 @@ export function stat(
         graphMode: 'none',
         justifyMode: 'center',
         textMode: spec.show ?? 'value',
+        ...(spec.fontSize === undefined ? {} : { text: { valueSize: spec.fontSize } }),
         reduceOptions: { calcs: ['lastNotNull'], fields: '', values: false },
       },
       colorMode: 'thresholds',

@@ -62,6 +62,7 @@ function sample(panel: PanelJson, nodes: readonly string[], turn: number): Serie
     points: [[WINDOW.to, value]],
   });
   const [first = '', second = ''] = nodes;
+  if (panel.title === 'Board') return [now(1, {}, 'Raspberry Pi 4 Model B Rev 1.4, data on usb')];
   if (panel.type === 'stat') return [now(state(turn), {}, first)];
   if (isMatrix(panel))
     return nodes.flatMap((node) =>

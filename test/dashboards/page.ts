@@ -20,6 +20,7 @@ const LEGEND_LINE_HEIGHT = 20;
 const CAPTION_HEIGHT = 48;
 
 export const STYLE = `
+body { margin: 0; }
 .heading { position: absolute; font-size: 18px; }
 .heading small { color: #8e8e9a; font-size: 12px; margin-left: 12px; }
 .plot { display: block; } .plot text { fill: #ccccdc; font-size: 12px; } .plot text[fill] { fill: #111; }
