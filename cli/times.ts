@@ -60,8 +60,9 @@ export function parseTime(text: string, nowMs: number, omittedMs = 0): number | 
 /** A time that is copied from the list of saves must include its save, which the list shows without milliseconds. */
 export const parseSaveTime = (text: string, nowMs: number): number | null => parseTime(text, nowMs, 999);
 
-/** Like `parseTime`, for a bound on the times of records, which are whole milliseconds. */
+/** Like `parseTime`, for a bound on the times of records, which are whole milliseconds. It can also be `now`. */
 export function parseRecordTime(text: string, nowMs: number): Date | null {
+  if (text.trim().toLowerCase() === 'now') return new Date(nowMs);
   const time = new Date(Math.ceil(parseTime(text, nowMs) ?? Number.NaN));
   return Number.isNaN(time.getTime()) ? null : time;
 }

@@ -47,7 +47,7 @@ const TIME_FLAGS: readonly Flag[] = [
   { name: 'time', type: 'switch', help: 'print the time of its append before each record', isFlagOnly: true },
 ];
 
-const TIME_HELP = `A record has the time of its append, by the leader’s clock. --since and --until select the records with since ≤ time < until, in the order of their offsets, even if a clock was wrong. TIME is written like ${TIME_EXAMPLES}, in this machine’s time zone unless it ends in Z or an offset. Omitted digits are zero, and a time without a day is its latest occurrence. Records from before cluster version 6 have no time: --time prints - for them, and a read by time skips them, with a warning if they may be in its period.`;
+const TIME_HELP = `A record has the time of its append, by the leader’s clock. --since and --until select the records with since ≤ time < until, in the order of their offsets, even if a clock was wrong. TIME is now, or is written like ${TIME_EXAMPLES}, in this machine’s time zone unless it ends in Z or an offset. Omitted digits are zero, and a time without a day is its latest occurrence. Records from before cluster version 6 have no time: --time prints - for them, and a read by time skips them, with a warning if they may be in its period.`;
 const RECORD_HELP =
   'Prints each record verbatim, adding a newline if it lacks one. With --raw, the records are concatenated unchanged. With --json, each line is {"log","offset","data","time"} with the time in UTC, plus "encoding":"base64" if the data is not UTF-8.';
 

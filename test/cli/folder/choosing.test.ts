@@ -48,6 +48,7 @@ test('omitted digits are zero for records, and include the whole second for save
   t.is(parseRecordTime('9:05:00.007', NOW)?.getTime(), timeMs + 7);
   t.is(parseRecordTime('9:05:00.0071', NOW)?.getTime(), timeMs + 8);
   t.is(parseRecordTime(localTimestamp(new Date(timeMs + 250)), NOW)?.getTime(), timeMs + 250);
+  t.is(parseRecordTime('now', NOW)?.getTime(), NOW);
   t.is(parseRecordTime('9999999999999 days ago', NOW), null);
   t.is(parseSaveTime('9:05', NOW), timeMs + 999);
 });
