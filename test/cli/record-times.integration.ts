@@ -1,0 +1,33 @@
+// The times of records in `read`, `tail` and `log list`. record-times.soak.ts follows them through an upgrade.
+
+import test from 'ava';
+import { connectTo, eventually, jsonLines, startServer } from '../support/processes.ts';
+
+test('read and tail select and print records by time, and log list shows the first and the last', async (t) => {
+  const server = await startServer(t);
+  const client = await connectTo(t, server);
+  const ok = async (...args: string[]): Promise<string> => {
+    const { code, stdout, stderr } = await server.run(args, { environment: { TZ: 'UTC' } });
+    t.deepEqual([code, stderr], [0, '']);
+    return `${stdout}`;
+  };
+  await client.logs.create('a');
+  for (const record of ['one', 'two', 'three']) {
+    await client.append('a', record);
+    const appendedAt = Date.now();
+    await eventually(() => Date.now() > appendedAt, 'the clock advances');
+  }
+  const { records } = await client.read('a');
+  const [one, two, three] = records.map(({ time }) => time?.toJSON()) as [string, string, string];
+
+  t.is(
+    await ok('read', 'a', '--since', two, '--until', three, '--time'),
+    `${two.replace('Z', '+00:00')} two\n`,
+  );
+  t.deepEqual(jsonLines(await ok('tail', 'a', '--since', three, '--until', 'now', '--follow', '--json')), [
+    { log: 'a', offset: 2, data: 'three', time: three },
+  ]);
+  t.deepEqual(jsonLines(await ok('log', 'list', 'a', '--json')), [
+    { log: 'a', guard: null, start: 0, count: 3, bytes: 11, firstTime: one, lastTime: three },
+  ]);
+});
