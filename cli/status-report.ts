@@ -8,7 +8,7 @@ import { exportsOfRunningLab } from '../host/installation/running-labs.ts';
 import { describeDatagramSize, pathSizes } from '../host/io/path-sizes.ts';
 import { columns } from '../host/io/record-text.ts';
 import { slowness } from '../host/io/slowness.ts';
-import { type TableUsage, tableRows, tableUsage } from '../host/io/tables.ts';
+import { type TableUsage, tableUsage } from '../host/io/tables.ts';
 import { describeAvailableRaise } from '../host/io/versions.ts';
 import type { Context } from '../host/parsing/command.ts';
 import { compactDuration } from '../host/parsing/durations.ts';
@@ -19,6 +19,7 @@ import {
   examineThroughAgent,
 } from '../node-manager/diagnosis/examine.ts';
 import { remedyForStray } from '../node-manager/diagnosis/stray-servers.ts';
+import { fullness } from '../problems/rules/cluster.ts';
 import { describeClusterBackups } from '../service-manager/status/backups.ts';
 import { serviceLines } from '../service-manager/status/summary.ts';
 import { headline, problemLines, problemsJson } from './problem-lines.ts';
@@ -108,6 +109,18 @@ export async function explainFailure(
   // The constructor would escape the line breaks.
   error.message = [summary, ...problemLines(diagnosis, PLAIN)].join('\n');
   throw error;
+}
+
+export function tableRows(tables: readonly TableUsage[]): string[][] {
+  if (tables.length === 0) return [];
+  const rows = tables.map((usage) => {
+    const { table, used, limit, unit } = usage;
+    const code = fullness(usage);
+    const note = code === null ? '' : code === 'table-full' ? ', full' : ', nearly full';
+    const name = unit === 'bytes' ? `${table} (bytes)` : table;
+    return [name, String(used), String(limit), `${Math.floor((100 * used) / limit)}%${note}`];
+  });
+  return [['TABLE', 'USED', 'LIMIT', 'USE'], ...rows];
 }
 
 function readableTableRows(tables: readonly TableUsage[]): string[][] {

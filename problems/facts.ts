@@ -61,6 +61,8 @@ export interface AgentFacts {
   readonly isDiskReadOnly?: boolean | undefined;
   /** The lag of the server's event loop that most polls of 30 s have reached. */
   readonly loopLagMs?: number | undefined;
+  /** True if the server has lately missed polls while its process got hardly any CPU time. */
+  readonly isStarved?: boolean | undefined;
   /** The syncs over LIMITS.disk.slowMs in 30 s, and the mean of the recent ones. */
   readonly slowSyncs?: number | undefined;
   readonly syncMs?: number | undefined;

@@ -21,6 +21,8 @@ export const LIMITS = {
   entryBytes: VALUE_BYTES_MAX,
   celsius: 80,
   loopLagMs: 250,
+  /** Of one core, for a server that does not respond. */
+  starvedShare: 0.1,
   leaderChanges: 4,
   socketDropsPerSecond: 1,
   crashes: { count: CRASHES_MIN, withinMs: 3_600_000 },

@@ -92,6 +92,8 @@ const DOCTOR_THERE = 'run sudo bramble doctor on {node}';
 const SEE_STATUS = 'bramble status shows why, and what to do';
 const CHECK_NETWORK = 'check the cable, the switch port and the firewall of {node}';
 const CHECK_LINK = 'check the cables, the switch and the firewalls between {node} and {peer}';
+const CHECK_CPU =
+  'find the busy program with top on {node}, and check there for swapping and for a CPU limit';
 const CHECK_DISK =
   'read the disk’s errors with sudo dmesg on {node}, and look for another program that writes much';
 const MAKE_ROOM =
@@ -239,6 +241,14 @@ const OF_NODES = {
     alert: NODE_DOWN,
     ...EVERYWHERE,
   },
+  'server-starved': {
+    ...failure('down', 'Server is starved of CPU', '{node}'),
+    threshold: `The server does not respond to its agent, and its process gets less than ${100 * LIMITS.starvedShare} % of a core although it has work.`,
+    sentence: 'the server of {node} is so starved of CPU that it does not respond',
+    remedy: CHECK_CPU,
+    alert: NODE_DOWN,
+    ...EVERYWHERE,
+  },
   'disk-stalled': {
     ...failure('stalled disk', 'Disk has stalled', '{node}'),
     threshold: `One disk operation has taken over ${LIMITS.disk.stalledMs / 1_000} s.`,
@@ -275,9 +285,9 @@ const OF_NODES = {
   },
   'cpu-starved': {
     ...warning('starved of CPU', 'Node is starved of CPU', '{node}'),
-    threshold: `At most polls of 30 s, the server’s event loop has run ${LIMITS.loopLagMs} ms late.`,
+    threshold: `At most polls of 30 s, the server’s event loop has run ${LIMITS.loopLagMs} ms late, or it responds only now and then for lack of CPU time.`,
     sentence: 'the server of {node} gets too little CPU time',
-    remedy: 'find the busy program with top on {node}, and check there for swapping and for a CPU limit',
+    remedy: CHECK_CPU,
     alert: null,
     ...EVERYWHERE,
   },

@@ -17,6 +17,7 @@ const facts = z.object({
     reboots: amount,
     isDiskReadOnly: flag,
     loopLagMs: amount,
+    isStarved: flag,
     slowSyncs: amount,
     syncMs: amount,
     syncP99Ms: amount,

@@ -1,7 +1,10 @@
 /** Collects the facts of this node, which its report passes to the other agents. */
 
 import type { Clock, ServerStatus } from 'bramble';
+import { type ProcessStat, readProcessStat } from '../../host/linux/process-stat.ts';
+import { ownPidNamespace } from '../../host/process/own-process.ts';
 import type { AgentFacts } from '../../problems/facts.ts';
+import { LIMITS } from '../../problems/limits.ts';
 import type { FaultView, NodeReport } from '../api.ts';
 import { Counter } from './counter.ts';
 import { fetchGatewayMetrics } from './gateway.ts';
@@ -10,6 +13,7 @@ import type { Pi } from './pi.ts';
 import { isDiskReadOnly } from './read-only-disk.ts';
 import { ServerHistory } from './server-history.ts';
 import { socketDrops } from './socket-drops.ts';
+import { Starvation } from './starvation.ts';
 import type { StatusMetrics } from './status-metrics.ts';
 import type { UncleanExits } from './unclean-exits.ts';
 
@@ -26,9 +30,18 @@ export interface OwnFactsOptions {
   readonly sysRoot: string;
 }
 
+/** Null unless the process that has reported `metrics` still exists, and this agent can see it. */
+function readMainThread(metrics: StatusMetrics): ProcessStat | null {
+  const pid = metrics.get('pid');
+  if (pid === null || metrics.get('pid_namespace') !== ownPidNamespace()) return null;
+  const thread = readProcessStat(`${pid}/task/${pid}`);
+  return thread?.startedAtTicks === metrics.get('process_start_ticks') ? thread : null;
+}
+
 export class OwnFacts {
   readonly #options: OwnFactsOptions;
   readonly #history = new ServerHistory();
+  readonly #starvation = new Starvation();
   readonly #underVoltages = new Counter(WINDOW_MS);
   readonly #socketDrops = new Counter(WINDOW_MS);
   #socketReadAtMs = -Infinity;
@@ -47,9 +60,17 @@ export class OwnFacts {
     const { clock, server, pi, exits } = this.#options;
     const nowMs = clock.now();
     if (!server.isResponsive && faults.some(({ kind }) => kind === 'kill')) exits.excuse();
+    if (faults.some(({ kind }) => kind === 'pause')) this.#starvation.end();
+    else if (!server.isResponsive) this.#starvation.observe(readMainThread(server.recent.latest), nowMs);
+    else if ((server.recent.latest.get('loop_lag_ms') ?? 0) < LIMITS.loopLagMs) this.#starvation.end();
     if (nowMs >= this.#gatewayDueAtMs) void this.readGateway();
     const [underVoltage] = pi.health.throttled;
     if (underVoltage !== undefined) this.#underVoltages.observe(underVoltage.times, nowMs);
+    this.#observeStatus(nowMs);
+  }
+
+  #observeStatus(nowMs: number): void {
+    const { server, exits } = this.#options;
     if (server.status === null || server.status === this.#observed) return;
     this.#observed = server.status;
     this.#hasReadOnlyNotice = false;
@@ -102,10 +123,13 @@ export class OwnFacts {
   read(): Pick<NodeReport, 'facts' | 'wallClockMs'> {
     const { clock, server, pi, exits } = this.#options;
     const nowMs = clock.now();
+    // The first status after a restart arrives between two polls, and must not get the former run's history.
+    this.#observeStatus(nowMs);
     const { info, throttled } = pi.health;
     const agent: AgentFacts = {
       ...this.#history.agent(nowMs),
       ...exits.facts(),
+      isStarved: this.#starvation.isStarved(nowMs) || undefined,
       isDiskReadOnly: this.isDiskReadOnly || undefined,
       socketDropsPerSecond: this.#socketDrops.increase(nowMs - WINDOW_MS) / (WINDOW_MS / 1_000) || undefined,
       hasUnderVoltage: throttled[0]?.now || this.#underVoltages.increase(nowMs - WINDOW_MS) > 0 || undefined,

@@ -11,8 +11,6 @@ export interface TableUsage {
 
 const USED_METRIC_PREFIX = 'table_used.';
 const BYTE_TABLES: readonly string[] = ['values', 'idempotency-keys'];
-/** The same threshold as in the alert BrambleTableNearlyFull. */
-const NEARLY_FULL_FRACTION = 0.8;
 
 /** Returns the usage according to the server with the highest applied index. */
 export function tableUsage({ servers }: Pick<ClusterStatus, 'servers'>): TableUsage[] {
@@ -25,22 +23,4 @@ export function tableUsage({ servers }: Pick<ClusterStatus, 'servers'>): TableUs
     const limit = metrics.get(`table_limit.${table}`) ?? 0;
     return [{ table, used, limit, unit: BYTE_TABLES.includes(table) ? 'bytes' : 'entries' }];
   });
-}
-
-export function isNearlyFull({ used, limit }: Pick<TableUsage, 'used' | 'limit'>): boolean {
-  return used > NEARLY_FULL_FRACTION * limit;
-}
-
-export function tableRows(usage: readonly TableUsage[]): string[][] {
-  if (usage.length === 0) return [];
-  const rows = usage.map(({ table, used, limit, unit }) => {
-    const percentage = `${Math.floor((100 * used) / limit)}%`;
-    return [
-      unit === 'bytes' ? `${table} (bytes)` : table,
-      String(used),
-      String(limit),
-      isNearlyFull({ used, limit }) ? `${percentage}, ${used < limit ? 'nearly full' : 'full'}` : percentage,
-    ];
-  });
-  return [['TABLE', 'USED', 'LIMIT', 'USE'], ...rows];
 }

@@ -8,18 +8,15 @@ import { assertNoForeignFiles, ForeignFilesError } from '../../core/storage/dire
 import { diskSpace } from '../../core/storage/fs/disk-space.ts';
 import { isNoSpace, rootedFileSystem } from '../../core/storage/fs/file-system.ts';
 import { realFileSystem } from '../../core/storage/fs/real-file-system.ts';
+import { LIMITS } from '../../problems/limits.ts';
+import { isDiskSlow } from '../../problems/rules/nodes.ts';
 import { remedyForFullDisk, remedyForReadOnlyDisk } from '../../service-manager/status/remedies.ts';
 import { isDiskFailure } from '../server/read-only-disk.ts';
 import { type Finding, ok, warning, wrong } from './finding.ts';
 import { detectMedium, type Medium } from './medium.ts';
 
-const FREE_BYTES_MIN = 1e9;
 const PROBE_WRITES = 20;
 const PROBE_BYTES = 4_096;
-/** A higher median fsync latency is noticeable in appends. */
-const SYNC_MEDIAN_MS_MAX = 50;
-/** An fsync this slow makes a leader transfer its leadership. */
-const SYNC_MS_MAX = 1_000;
 
 export async function checkDisk(dataDir: string): Promise<readonly Finding[]> {
   const stats = await stat(dataDir).catch((error: NodeJS.ErrnoException) => error);
@@ -78,7 +75,7 @@ function temporaryPath(dataDir: string): string {
 
 export function assessSpace(dataDir: string, freeBytes: number, totalBytes: number): Finding {
   const text = `${gigabytes(freeBytes)} of ${gigabytes(totalBytes)} free at ${dataDir}`;
-  if (freeBytes >= FREE_BYTES_MIN) return ok('space', text);
+  if (freeBytes >= LIMITS.freeShare * totalBytes) return ok('space', text);
   return warning('space', text, `writes fail on a full disk, so ${remedyForFullDisk('this node')}`);
 }
 
@@ -150,7 +147,9 @@ export function assessSyncLatency(timesMs: readonly number[]): Finding {
   const median = sorted[Math.floor(sorted.length / 2)] ?? 0;
   const max = sorted.at(-1) ?? 0;
   const text = `fsync latency: median ${median.toFixed(1)} ms, maximum ${max.toFixed(1)} ms in ${sorted.length} writes`;
-  if (median <= SYNC_MEDIAN_MS_MAX && max <= SYNC_MS_MAX) return ok('writes', text);
+  const slowSyncs = sorted.filter((ms) => ms > LIMITS.disk.slowMs).length;
+  const meanMs = sorted.reduce((sum, ms) => sum + ms, 0) / sorted.length;
+  if (!isDiskSlow(slowSyncs, meanMs) && max <= LIMITS.disk.alertStalledMs) return ok('writes', text);
   return warning(
     'writes',
     text,

@@ -1,7 +1,7 @@
 /** The rules for what clients notice, whatever the cause. */
 
 import { describeOtherServers } from '../../service-manager/status/other-servers.ts';
-import type { Facts, NodeFacts } from '../facts.ts';
+import type { Facts, NodeFacts, TableFacts } from '../facts.ts';
 import { LIMITS } from '../limits.ts';
 import {
   agentOf,
@@ -118,16 +118,19 @@ export const tolerance: Rule = (facts) =>
     cause: 'alert-only',
   });
 
+/** The table's problem, if it has one. */
+export function fullness({ used, limit, unit }: TableFacts): 'table-full' | 'table-nearly-full' | null {
+  if (limit === 0 || used <= LIMITS.tableShare * limit) return null;
+  return limit - used < (unit === 'bytes' ? LIMITS.entryBytes : 1) ? 'table-full' : 'table-nearly-full';
+}
+
 /** A server without a leader may be cut off or removed, with stale tables. */
 export const limits: Rule = ({ nodes }) => {
   const usage = nodes.flatMap((node) => (serverOf(node)?.leader ? (serverOf(node)?.tables ?? []) : []));
   const fullest = new Map(usage.toSorted((a, b) => a.used - b.used).map((each) => [each.table, each]));
-  return [...fullest.values()].flatMap(({ table, used, limit, unit }) => {
-    const isFull = limit - used < (unit === 'bytes' ? LIMITS.entryBytes : 1);
-    return when(limit > 0 && used > LIMITS.tableShare * limit, {
-      code: isFull ? 'table-full' : 'table-nearly-full',
-      table,
-      detail: `${used} of ${limit} ${unit}`,
-    });
+  return [...fullest.values()].flatMap((each) => {
+    const { table, used, limit, unit } = each;
+    const code = fullness(each);
+    return code === null ? [] : { code, table, detail: `${used} of ${limit} ${unit}` };
   });
 };

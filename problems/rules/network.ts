@@ -89,7 +89,12 @@ export const cuts: Rule = (facts, earlier) => {
     ...links.filter(isCut).map((link): Finding => {
       const { node, peer } = link;
       const cause = suspects.some((id) => touches(link, id)) ? 'node-cut-off' : undefined;
-      const ofEnd = causeAt(earlier, ['wrong-key', 'node-down', 'server-paused'], node, peer);
+      const ofEnd = causeAt(
+        earlier,
+        ['wrong-key', 'node-down', 'server-paused', 'server-starved'],
+        node,
+        peer,
+      );
       const isBelowAlert = ofEnd !== undefined || unreachable.some((id) => touches(link, id));
       return { code: 'link-cut', node, peer, cause: ofEnd ?? cause, isBelowAlert };
     }),

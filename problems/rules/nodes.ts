@@ -14,12 +14,16 @@ const onEachNode =
 export const hasDiskStalled = (server: Pick<ServerFacts, 'diskStalledMs'> | undefined): boolean =>
   (server?.diskStalledMs ?? 0) > LIMITS.disk.stalledMs;
 
+/** `slowSyncs` is the number of syncs over LIMITS.disk.slowMs, and `meanMs` the mean of all. */
+export const isDiskSlow = (slowSyncs: number, meanMs: number): boolean =>
+  slowSyncs >= LIMITS.disk.slowSyncs && meanMs > LIMITS.disk.slowMs;
+
 export const disks: Rule = onEachNode((node) => {
   const { isDiskReadOnly, space, diskStalledMs = 0 } = serverOf(node) ?? {};
   const { slowSyncs = 0, syncMs = Infinity, syncP99Ms = 0, ...agent } = agentOf(node) ?? {};
-  const { slowMs, alertMs, alertStalledMs } = LIMITS.disk;
+  const { alertMs, alertStalledMs } = LIMITS.disk;
   const isInFlight = diskStalledMs > 1_000;
-  const isSlow = slowSyncs + Number(isInFlight) >= LIMITS.disk.slowSyncs && (syncMs > slowMs || isInFlight);
+  const isSlow = isDiskSlow(slowSyncs + Number(isInFlight), isInFlight ? diskStalledMs : syncMs);
   const reachesAlert = syncP99Ms > alertMs || diskStalledMs > alertStalledMs;
   const refused = space === 'full' ? 'nothing can be written' : 'appends are refused';
   return [
@@ -43,14 +47,16 @@ export const disks: Rule = onEachNode((node) => {
 export const machines: Rule = onEachNode((node) => {
   const { crashes = 0, reboots = 0, loopLagMs = 0, celsius = 0, ...agent } = agentOf(node) ?? {};
   const { aheadMs = 0, forMs = 0 } = node.clock ?? {};
+  const isLate = loopLagMs >= LIMITS.loopLagMs;
   return [
     ...when(crashes + reboots >= LIMITS.crashes.count, {
       code: reboots > crashes ? 'node-rebooting' : 'server-crashing',
       detail: `${crashes + reboots} unclean exits within an hour`,
     }),
-    ...when(loopLagMs >= LIMITS.loopLagMs, {
+    ...when(isLate || agent.isStarved, {
       code: 'cpu-starved',
-      detail: `it runs ${compactDuration(loopLagMs)} late`,
+      detail: isLate ? `it runs ${compactDuration(loopLagMs)} late` : undefined,
+      cause: agent.isStarved && node.server === 'silent' ? 'server-starved' : undefined,
     }),
     ...when((agent.repeatedShare ?? 0) >= LIMITS.repeats.share, { code: 'missed-responses' }),
     ...when((agent.internalErrors ?? 0) > 0, { code: 'internal-errors' }),
@@ -72,12 +78,18 @@ export const faults: Rule = ({ faults = [], injected }) => [
   ...when(injected !== undefined, { code: 'fault-injected', ...injected }),
 ];
 
-function down({ id }: NodeFacts, facts: Facts, earlier: readonly Finding[]): Finding {
-  if (facts.faults?.some(({ node, kind }) => node === id && kind === 'pause'))
+function down(node: NodeFacts, facts: Facts, earlier: readonly Finding[]): Finding {
+  const { id } = node;
+  const agent = agentOf(node);
+  if (facts.faults?.some((fault) => fault.node === id && fault.kind === 'pause'))
     return { code: 'server-paused' };
+  if (agent?.isStarved) return { code: 'server-starved' };
   return {
     code: 'node-down',
     cause: causeAt(earlier, ['disk-read-only', 'wrong-key'], id),
+    remedy:
+      agent &&
+      'the machine is on, because its agent responds. Run sudo bramble doctor there, which finds a stopped server, a firewall or a new address',
     // A node with an empty disk cannot join without a leader.
     hint: facts.leader === null ? undefined : 'If it is dead, join a new node with its name and address',
   };

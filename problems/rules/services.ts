@@ -136,6 +136,7 @@ const WEAKENED: readonly RowState[] = ['degraded', 'no standby', 'starting'];
 const OUTAGES: readonly Code[] = [
   'node-down',
   'server-paused',
+  'server-starved',
   'node-unreachable',
   'node-cut-off',
   'wrong-key',

@@ -144,6 +144,16 @@ const CASES: Record<string, readonly [facts: Facts, listed: string[], alerts: st
     ['cpu-starved n3'],
     [],
   ],
+  'a server that is too starved to respond': [
+    cluster(stopped('n3'), agent('n3', { isStarved: true }), link('n2', 'n3', slow(400))),
+    ['server-starved n3'],
+    ['NoToleranceLeft', 'NodeDown'],
+  ],
+  'a starved server that responds to its agent now and then, but not to a command': [
+    cluster(agent('n3', { isStarved: true }), node('n3', { isSilentToClient: true })),
+    ['cpu-starved n3'],
+    [],
+  ],
   'a disk that is fast again': [cluster(agent('n3', { slowSyncs: 5, syncMs: 3 })), [], []],
   'a read-only disk under a dead server': [
     INCIDENTS['disk-read-only'].facts,
@@ -231,6 +241,12 @@ test('faultTolerance: counts the voters that are connected and can write', (t) =
   t.is(of(3, node('n1', { server: 'unknown', agent: 'silent' })), 1);
   t.is(of(3, node('n3', { isVoter: false })), 0);
   t.is(of(3, alone('n2')), null);
+});
+
+test('only a node whose agent does not respond may be switched off', (t) => {
+  const remedy = (change: Change) => findProblems(cluster(change))[0]?.remedy ?? '';
+  t.regex(remedy(unplugged('n3')), /^switch n3 on/);
+  t.regex(remedy(stopped('n3')), /^the machine is on/);
 });
 
 test('a remedy has no place that a shell would interpret', (t) => {

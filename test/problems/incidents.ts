@@ -147,6 +147,7 @@ export const INCIDENTS: Readonly<Record<Code, Incident>> = {
     ...STOPPED,
     facts: { faults: [{ node: 'n3', kind: 'pause', peer: '', expiresInMs: 1e6 }] },
   }),
+  'server-starved': onN3({ ...STOPPED, node: { server: 'silent', agent: { isStarved: true } } }),
   'disk-stalled': onN3({ server: { diskStalledMs: 20_000 } }),
   'disk-full': onN3({ server: { space: 'low' } }),
   'server-crashing': onN3({ agent: { crashes: 5 } }),

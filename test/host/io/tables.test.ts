@@ -1,7 +1,8 @@
 import test from 'ava';
+import { tableRows } from '#cli/status-report.ts';
 import type { Client, ServerStatus } from '#core/index.ts';
 import { Machine } from '#core/state-machine/machine.ts';
-import { tableRows, tableUsage } from '#host/io/tables.ts';
+import { tableUsage } from '#host/io/tables.ts';
 import { warning } from '#node-manager/doctor/finding.ts';
 import { heaviestPrefix, withCulprit } from '#node-manager/doctor/tables.ts';
 
@@ -35,8 +36,9 @@ test('tableRows: marks a table that is full or nearly full', (t) => {
   const rows = (sessions: number) => tableRows(tableUsage({ servers: [reporting(1, sessions)] })).slice(1);
   t.deepEqual(rows(8), [
     ['sessions', '8', '10', '80%'],
-    ['values (bytes)', '1999', '2000', '99%, nearly full'],
+    ['values (bytes)', '1999', '2000', '99%, full'],
   ]);
+  t.is(rows(9)[0]?.[3], '90%, nearly full');
   t.is(rows(10)[0]?.[3], '100%, full');
 });
 

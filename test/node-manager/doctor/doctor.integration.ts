@@ -103,14 +103,18 @@ test('doctor: leaves no trace in an empty data directory, and reports one that h
 test('doctor: rates the host’s disk, clock, buffers and power', (t) => {
   const states = (...findings: readonly (Finding | readonly Finding[])[]): string[] =>
     findings.flat().map((finding) => finding.state);
-  t.deepEqual(states(assessSpace('/d', 2e9, 9e9), assessSpace('/d', 1e8, 9e9)), ['ok', 'warning']);
+  t.deepEqual(states(assessSpace('/d', 2e9, 9e9), assessSpace('/d', 2e9, 32e9)), ['ok', 'warning']);
   t.deepEqual(states(assessMedium('SSD'), assessMedium('SD card'), assessMedium('memory')), [
     'ok',
     'warning',
     'wrong',
   ]);
   t.deepEqual(
-    states(assessSyncLatency([1, 2, 400]), assessSyncLatency([60, 70, 1]), assessSyncLatency([1, 1, 7_000])),
+    states(
+      assessSyncLatency([60, 70, 400]),
+      assessSyncLatency([160, 170, 1]),
+      assessSyncLatency([1, 1, 7_000]),
+    ),
     ['ok', 'warning', 'warning'],
   );
   t.deepEqual(states(assessClock('yes'), assessClock('no'), assessClock(null)), ['ok', 'warning', 'ok']);
