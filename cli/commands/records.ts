@@ -1,8 +1,11 @@
 /** `bramble read` and `bramble tail`. */
 
+import type { Client } from '../../core/client/client.ts';
 import { describeUntimed } from '../../core/client/data/period.ts';
 import type { LogRecord, PeriodOptions } from '../../core/index.ts';
 import { CLIENT_COMMAND, outageReporter, withClient } from '../../host/connection/client.ts';
+import { type Write, withGatheredWrites } from '../../host/io/gathered-writes.ts';
+import { jsonLine } from '../../host/io/output.ts';
 import { recordJson, recordLine } from '../../host/io/record-text.ts';
 import type { Command, Context, Flag } from '../../host/parsing/command.ts';
 import { CLIENT_FLAGS, RAW_FLAG, readRaw, STALE_FLAG } from '../../host/parsing/flags.ts';
@@ -71,12 +74,12 @@ export const READ: Command = {
     const stale = settings.switch('stale');
     const period = readPeriod(context);
     const start = readStart(context, period);
-    const print = recordPrinter(context);
-    return withClient(context, async (client) => {
+    const format = recordFormat(context);
+    const printRecords = async (client: Client, write: Write): Promise<void> => {
       // The first read fixes the end of the log, so records appended later are not printed.
       const first = await client.read(log, { ...start, ...period, limit: Math.min(1, limit), stale });
       if (first.untimed !== undefined) context.output.message(describeUntimed(log, first.untimed));
-      for (const record of first.records) await print(record);
+      for (const record of first.records) await write(format(record));
       const wanted = Math.min(limit, start.last ?? limit) - first.records.length;
       const remaining = Math.min(wanted, first.count - first.next);
       if (remaining <= 0) return;
@@ -87,9 +90,12 @@ export const READ: Command = {
         stale,
       })) {
         if (record.offset >= first.count) return;
-        await print(record);
+        await write(format(record));
       }
-    });
+    };
+    return withClient(context, (client) =>
+      withGatheredWrites(context.output, (write) => printRecords(client, write)),
+    );
   },
 };
 
@@ -156,31 +162,30 @@ export const TAIL: Command = {
     const follow = settings.switch('follow');
     const period = readPeriod(context);
     const start = readStart(context, period);
-    const print = recordPrinter(context);
+    const format = recordFormat(context);
     return withClient(
       context,
-      async (client) => {
-        // An outage does not end the command; Ctrl-C does.
-        const onOutage = outageReporter(context);
-        for await (const record of client.tail(log, { ...start, ...period, follow, onOutage }))
-          await print(record);
-      },
+      (client) =>
+        withGatheredWrites(context.output, async (write) => {
+          // An outage does not end the command; Ctrl-C does.
+          const onOutage = outageReporter(context);
+          for await (const record of client.tail(log, { ...start, ...period, follow, onOutage }))
+            await write(format(record));
+        }),
       follow ? { endless: true, startWait: {} } : {},
     );
   },
 };
 
-function recordPrinter(context: Context): (record: LogRecord) => Promise<void> {
-  const { output, settings, command } = context;
+function recordFormat(context: Context): (record: LogRecord) => Uint8Array {
+  const { settings, command } = context;
   const [isRaw, hasTime] = [readRaw(context), settings.switch('time')];
   if (isRaw && hasTime)
     throw wrongUsage(`bramble ${command.words[0]}: --raw and --time are mutually exclusive`);
-  if (isRaw) return ({ data }) => output.write(data);
+  if (isRaw) return ({ data }) => data;
   if (settings.switch('json'))
-    return ({ log, offset, data, time }) => output.json(recordJson(log, offset, data, time));
-  if (!hasTime) return ({ data }) => output.write(recordLine(data));
+    return ({ log, offset, data, time }) => Buffer.from(jsonLine(recordJson(log, offset, data, time)));
+  if (!hasTime) return ({ data }) => recordLine(data);
   return ({ time, data }) =>
-    output.write(
-      Buffer.concat([Buffer.from(`${time === null ? '-' : localTimestamp(time)} `), recordLine(data)]),
-    );
+    Buffer.concat([Buffer.from(`${time === null ? '-' : localTimestamp(time)} `), recordLine(data)]);
 }

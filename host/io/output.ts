@@ -52,6 +52,8 @@ function escapeForTerminal(text: string, verbatimPattern = LAYOUT_PATTERN): stri
     .join('');
 }
 
+export const jsonLine = (value: unknown): string => `${escapeControls(JSON.stringify(value))}\n`;
+
 interface Stream {
   readonly isTTY?: boolean;
   /** The terminal's width in characters; 0 if unknown. */
@@ -107,7 +109,7 @@ export function streamOutput(
     columns: (isTerminal && stdout.columns) || null,
     write,
     line,
-    json: (value) => line(escapeControls(JSON.stringify(value))),
+    json: (value) => write(jsonLine(value)),
     message(text) {
       clearProgress();
       stderr.write(`${escapeForTerminal(text, verbatimPattern)}\n`, () => {});
