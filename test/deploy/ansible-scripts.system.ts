@@ -138,6 +138,25 @@ test('prometheus_config.py adds the heartbeat only if no other Alertmanager woul
     t.throws(() => add(text), { message: /another Alertmanager/ });
 });
 
+test('prometheus_config.py keeps external labels out of the alerts that two hosts must deduplicate', (t) => {
+  const labels = "global:\n  external_labels:\n    monitor: 'pi.1'\n    cluster: bramble\n";
+  const alone = ['--alertmanager', 'here:9093'];
+  const rule = {
+    source_labels: ['alertname', 'monitor'],
+    regex: String.raw`(Bramble.*|MonitoringHeartbeat);pi\.1`,
+    target_label: 'monitor',
+    replacement: '',
+  };
+  for (const text of [labels, `alerting:\n${labels}`, labels + DEBIAN]) {
+    const changed = edit(text, ...alone, '--peers');
+    t.like(parse(changed).alerting.alertmanagers, [{ static_configs: [{ targets: ['here:9093'] }] }]);
+    t.deepEqual(parse(changed).alerting.alert_relabel_configs, [rule]);
+    t.is(edit(changed, '--remove'), text);
+  }
+  t.notRegex(edit(labels, ...alone), /relabel/);
+  t.notRegex(edit(DEBIAN, ...alone, '--peers'), /relabel/);
+});
+
 test('prometheus_config.py names what it cannot extend', (t) => {
   t.throws(() => edit('scrape_configs: []\n'), {
     message: /scrape_configs must have one item per line.*\[\]/,

@@ -6,6 +6,7 @@ Prometheus has no drop-in folder, so the lines go into the file itself, between 
 from __future__ import annotations
 
 import argparse
+import json
 import re
 import sys
 
@@ -37,7 +38,7 @@ def without_bramble(text: str, folder: str) -> str:
     return re.sub(rf"{marked}|{re.escape(folder)}/(rules|heartbeat)\.yml, ", "", text, flags=re.MULTILINE | re.DOTALL)
 
 
-def with_bramble(text: str, folder: str, alertmanager: str, has_heartbeat: bool) -> str:
+def with_bramble(text: str, folder: str, alertmanager: str, has_heartbeat: bool, has_peers: bool) -> str:
     text = without_bramble(text, folder)
     text = insert(text, ["rule_files"], [f"- {folder}/rules.yml", *([f"- {folder}/heartbeat.yml"] if has_heartbeat else [])])
     if has_heartbeat:
@@ -45,7 +46,26 @@ def with_bramble(text: str, folder: str, alertmanager: str, has_heartbeat: bool)
     text = insert(text, ["scrape_configs"], job("bramble", f"{folder}/agents") + job("bramble-nodes", f"{folder}/nodes"))
     if alertmanager:
         text = insert(text, ["alerting", "alertmanagers"], ["- static_configs:", f'    - targets: ["{alertmanager}"]'])
+    if has_peers and (rules := dropping_external_labels(text)):
+        text = insert(text, ["alerting", "alert_relabel_configs"], rules)
     return text
+
+
+def dropping_external_labels(text: str) -> list[str]:
+    """Alertmanagers recognize an alert by its labels. If two hosts' labels differ, they take turns to send it for as long as it fires."""
+    labels = (yaml.load(text, yaml.BaseLoader).get("global") or {}).get("external_labels") or {}
+    return [
+        line
+        for name, value in labels.items()
+        # The alerts have these themselves.
+        if name not in ("cluster", "node")
+        for line in (
+            f"- source_labels: {json.dumps(['alertname', name])}",
+            f"  regex: {json.dumps('(Bramble.*|MonitoringHeartbeat);' + re.escape(value), ensure_ascii=False)}",
+            f"  target_label: {json.dumps(name)}",
+            '  replacement: ""',
+        )
+    ]
 
 
 def refuse_other_alertmanagers(text: str, ours: str) -> None:
@@ -76,7 +96,8 @@ def insert(text: str, path: list[str], items: list[str]) -> str:
         # Marked blocks must not nest.
         if opening := re.search(rf"^ *{re.escape(BEGIN)}\r?\n\Z", text[:index], re.MULTILINE):
             index = opening.start()
-        return text[:index] + "".join(f"{' ' * column}{line}{newline}" for line in [BEGIN, *lines, END]) + text[index:]
+        block = lines if text.count(BEGIN, 0, index) > text.count(END, 0, index) else [BEGIN, *lines, END]
+        return text[:index] + "".join(f"{' ' * column}{line}{newline}" for line in block) + text[index:]
 
     if node is None:
         return block_at(0, 0)
@@ -100,6 +121,7 @@ def main() -> None:
     parser.add_argument("--folder", required=True, help="the folder with the rules and targets on Prometheus's host")
     parser.add_argument("--alertmanager", default="", help="HOST:PORT of an Alertmanager to add")
     parser.add_argument("--heartbeat", action="store_true", help="add the heartbeat's rule")
+    parser.add_argument("--peers", action="store_true", help="the Alertmanager has peers on other hosts")
     parser.add_argument("--remove", action="store_true", help="remove bramble's lines")
     options = parser.parse_args()
     whole = sys.stdin.buffer.read().decode()
@@ -108,7 +130,7 @@ def main() -> None:
         if options.remove:
             result = without_bramble(text, options.folder)
         else:
-            result = with_bramble(text, options.folder, options.alertmanager, options.heartbeat)
+            result = with_bramble(text, options.folder, options.alertmanager, options.heartbeat, options.peers)
     except ConfigError as error:
         sys.exit(f"Cannot add bramble to prometheus.yml: {error}")
     sys.stdout.buffer.write((whole[: len(whole) - len(text)] + result).encode())

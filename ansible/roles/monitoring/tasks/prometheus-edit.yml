@@ -12,7 +12,7 @@
     argv: >-
       {{ monitoring_editor + (['--remove'] if monitoring_removes | default(false)
          else ['--alertmanager', '127.0.0.1:' ~ monitoring_alertmanager_port | int] + (['--heartbeat'] if monitoring_has_heartbeat else [])
-         if 'alertmanager' in monitoring_wanted else []) }}
+         + (['--peers'] if monitoring_gossips else []) if 'alertmanager' in monitoring_wanted else []) }}
     stdin: "{{ monitoring_config.content | b64decode }}"
     stdin_add_newline: false
     strip_empty_ends: false
