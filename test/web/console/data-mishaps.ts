@@ -59,6 +59,9 @@ async function logPages({ t, page, client, lab }: Mishap): Promise<void> {
   await page.getByText('first 69.').waitFor();
   t.is(await page.getByText('Skipped').count(), 0);
 
+  // From here on, the list of logs lags behind: it shows neither the new records nor the deletion.
+  const json = await (await fetch(`${lab.gateway.url}/v1/logs`)).json();
+  await page.route(/\/v1\/logs\?/, (route) => route.fulfill({ json }));
   await append('burst', 120);
   await page.getByText('Skipped 70 records to keep up, beginning at offset 70.').waitFor();
   await picture(page, 'log-skipped');
@@ -74,14 +77,17 @@ async function logPages({ t, page, client, lab }: Mishap): Promise<void> {
     await picture(page, `log-offset-${offset}`);
   }
 
-  // The list of logs must not show the deletion, as when it is quickly followed by the creation.
-  const json = await (await fetch(`${lab.gateway.url}/v1/logs`)).json();
-  await page.route(/\/v1\/logs\?/, (route) => route.fulfill({ json }));
   await client.logs.delete('paged');
   await client.logs.create('paged');
   await append('second', 70);
   await page.getByText('second 0.').waitFor();
   t.is(await page.getByText('first 0.').count(), 0);
+
+  // A paused page may lie far beyond the end of the new log.
+  await page.evaluate("location.hash = 'log=paged&from=5000'");
+  await page.getByText('There are no records here yet.').waitFor();
+  await button(page, 'Older').press('Enter');
+  await page.getByText('second 69.').waitFor();
 }
 
 async function edit(page: Page, key: string, text: string): Promise<void> {

@@ -117,7 +117,8 @@ function Navigation({ log: { start, count }, size, from, to }: NavigationProps) 
   const jump = (event: Event): void => {
     event.preventDefault();
     const at = Number(new FormData(event.currentTarget as HTMLFormElement).get('offset'));
-    show({ from: Math.max(start, Math.min(at, count) - Math.floor(size / 2)), at });
+    // `count` may be seconds old, so it cannot tell whether the log has that offset.
+    show({ from: Math.max(start, at - Math.floor(size / 2)), at });
   };
   // A page of older records ends where this one begins, so that none is repeated.
   const showOlder = (first: number): void => show({ from: first, to: Math.min(from, first + size) });
@@ -188,7 +189,7 @@ export function Records({ log, parameters }: { readonly log: Log; readonly param
       <Navigation
         log={log}
         size={size}
-        from={first ?? records[0]?.offset ?? count}
+        from={records[0]?.offset ?? Math.min(first ?? count, count)}
         to={first === null ? null : first + limit}
       />
       {skipped && <Skipped {...skipped} />}
