@@ -10,6 +10,8 @@ import type { WebAddress } from './web-address.ts';
 const RESPONSE_TIMEOUT_MS = 2_000;
 const RESPONSE_BYTES_MAX = 4 * 1_048_576;
 const ALERTS_MAX = 100;
+/** The alerts end this long after the rules' last stored result, which Prometheus would repeat for five minutes. */
+const RULES_AGE_MAX = '20s';
 
 const strings = z.record(text, text);
 const alertList = z.object({
@@ -40,10 +42,11 @@ export async function fetchAlerts(
 
 const queryResult = z.object({ data: z.object({ result: list(z.unknown()) }) });
 
-/** Whether Prometheus is known to lack the rules, or this cluster's targets. */
+/** Whether Prometheus is known to lack the rules, this cluster's targets, or the disk space to store their results. */
 export async function lacksRules({ url, headers }: WebAddress, cluster: string): Promise<boolean> {
   try {
-    const query = new URLSearchParams({ query: `${RULES_LOADED}{cluster=${JSON.stringify(cluster)}}` });
+    const mark = `${RULES_LOADED}{cluster=${JSON.stringify(cluster)}}`;
+    const query = new URLSearchParams({ query: `last_over_time(${mark}[${RULES_AGE_MAX}])` });
     const response = await get(`${url}/api/v1/query?${query}`, RESPONSE_TIMEOUT_MS, headers);
     return queryResult.parse(await readJson(response, RESPONSE_BYTES_MAX)).data.result.length === 0;
   } catch {

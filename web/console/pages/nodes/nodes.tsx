@@ -148,7 +148,7 @@ function Alerts({ alerts, lacksRules, grafana }: NodesView) {
       )}
       {alerts === 'unreachable' && <Problem text="The agent cannot reach Prometheus." />}
       {lacksRules && (
-        <Problem text="No rules: Prometheus does not evaluate this release’s alert rules for this cluster." />
+        <Problem text="No alert can fire: Prometheus lacks this release’s alert rules for this cluster, or has no fresh data." />
       )}
       {!lacksRules && Array.isArray(alerts) && alerts.length === 0 && (
         <p class="empty">No alert is firing.</p>
