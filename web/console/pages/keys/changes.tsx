@@ -63,6 +63,8 @@ export function Changes({ prefix }: { readonly prefix: string }) {
         } catch {
           // The key list reports the cause.
         }
+        // The next watch skips changes, so those in the list would only seem to be the latest.
+        if (cursor.revision === null) latest = [];
         setLive(false);
       }
     })();
