@@ -3,7 +3,7 @@
 import { readFileSync } from 'node:fs';
 import { Agent, request } from 'node:http';
 import { text } from 'node:stream/consumers';
-import { BATCH_WRITES_MAX } from '#core/base/limits.ts';
+import { BATCH_RECORDS_MAX } from '#core/base/limits.ts';
 import { type Client, connect } from '#core/index.ts';
 import type { Job, JobResult } from './job.ts';
 
@@ -65,7 +65,7 @@ async function withHttp(): Promise<number> {
   if (job.type === 'import') {
     const lines = readFileSync(job.file, 'utf8').split(/(?<=\n)/);
     while (count < lines.length) {
-      const writes = lines.slice(count, count + BATCH_WRITES_MAX).map((data) => ({ append: log, data }));
+      const writes = lines.slice(count, count + BATCH_RECORDS_MAX).map((data) => ({ append: log, data }));
       await send('POST', 'writes', JSON.stringify(writes));
       count += writes.length;
     }

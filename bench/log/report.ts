@@ -93,7 +93,7 @@ export function logSection({
     table(['ratio', ...sizes.map((lines) => `${formatNumber(lines)} lines`), 'target'], ratioRows),
     [
       '- Each job runs in a new process. Only the time of the command includes its start, which weighs most at the smaller size.',
-      '- HTTP imports in transactions of 128 appends, as the Python client does. NATS has 256 messages in flight.',
+      '- HTTP imports in transactions of 1,024 appends, as the bulk writers do. NATS has 256 messages in flight.',
       '- A read by time returns the middle half of the log.',
       '- A consumer commits once for each batch. The command starts `cat` for each, and plain HTTP reads a batch and then stores its position in a key. NATS has a durable pull consumer with one confirmed acknowledgement for each batch.',
     ].join('\n'),

@@ -8,7 +8,7 @@
 
 import * as z from 'zod';
 import {
-  BATCH_WRITES_MAX,
+  BATCH_RECORDS_MAX,
   KEY_CHARACTERS_MAX,
   KEY_PATTERN,
   KEY_TTL_MAX_MS,
@@ -147,7 +147,7 @@ function writeSchema(verb: Verb) {
 export const WRITES = byVerb(VERB_NAMES, writeSchema);
 
 export const Write = z.union(Object.values(WRITES)).meta({ id: 'Write' });
-export const Writes = z.array(Write).min(1).max(BATCH_WRITES_MAX);
+export const Writes = z.array(Write).min(1).max(BATCH_RECORDS_MAX);
 
 // --- responses -------------------------------------------------------------------------------------------------------
 

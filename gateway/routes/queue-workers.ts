@@ -40,7 +40,7 @@ import {
   withinLeaseLimits,
 } from './parameters.ts';
 import { namesOf, Parked, QUEUE, QUEUE_PATH, WAIT_MS_MAX } from './queues.ts';
-import { keysWritten, parseWrites, WRITES_BYTES_MAX } from './transactions.ts';
+import { keysWritten, parseWrites, rethrowCountRefusal, WRITES_BYTES_MAX } from './transactions.ts';
 
 const TTL_DEFAULT_MS = 10_000;
 const WORKER_PATH = `${QUEUE_PATH}/workers/{lease}`;
@@ -213,7 +213,9 @@ async function complete(call: Call): Promise<Reply> {
   const parsed = parseWrites(call, writes, 0);
   const once = idempotencyOptions(call);
   await call.withinLimit('keys', keysWritten(parsed), () =>
-    stepsOf(call).complete(call.required(CLAIM), parsed, once),
+    stepsOf(call)
+      .complete(call.required(CLAIM), parsed, once)
+      .catch((error: unknown) => rethrowCountRefusal(error, parsed)),
   );
   return json(Ended, { claim: call.required(CLAIM) });
 }

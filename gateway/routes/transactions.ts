@@ -1,8 +1,8 @@
 /** Transactions over HTTP, and the client ids that make any write safe to retry. */
 
-import { CODES, type Write } from 'bramble';
+import { CODES, UsageError, type Write } from 'bramble';
 import { keyDeletion } from '../../core/base/audit.ts';
-import { BATCH_WRITES_MAX } from '../../core/base/limits.ts';
+import { BATCH_RECORDS_MAX, BATCH_WRITES_MAX } from '../../core/base/limits.ts';
 import { VERB_NAMES, VERBS, verbsAmong } from '../../core/client/options/verbs.ts';
 import { withoutUnsetFields } from '../../host/io/unset-fields.ts';
 import { checkRight } from '../access/access.ts';
@@ -36,11 +36,20 @@ function parseWrite(call: Call, input: unknown, index: number): Write {
   return { ...rest, data: encoding === undefined ? data : fromBase64(data as string, label) };
 }
 
-/** Counts the writes before it validates them. */
+/** Counts the writes before it validates them. The library applies the exact limit, which depends on their kinds. */
 export function parseWrites(call: Call, input: readonly unknown[], countMin: 0 | 1): Write[] {
-  if (input.length < countMin || input.length > BATCH_WRITES_MAX)
-    throw sizeRefusal(`A transaction has 1 to ${BATCH_WRITES_MAX} writes, not ${input.length}`);
+  if (input.length < countMin || input.length > BATCH_RECORDS_MAX)
+    throw sizeRefusal(
+      `A transaction has 1 to ${BATCH_WRITES_MAX} writes, not ${input.length}; with consecutive appends, up to ${BATCH_RECORDS_MAX}`,
+    );
   return input.map((item, index) => parseWrite(call, item, index));
+}
+
+/** Gives the library's refusal of too many writes the same status as that of `parseWrites`. */
+export function rethrowCountRefusal(error: unknown, writes: readonly Write[]): never {
+  const isTooLong =
+    writes.length > BATCH_WRITES_MAX && error instanceof UsageError && error.reason === 'bad-size';
+  throw isTooLong ? sizeRefusal(error.message) : error;
 }
 
 /**
@@ -79,7 +88,7 @@ async function runTransaction(call: Call): Promise<Reply> {
   const writes = parseWrites(call, input, 1);
   const options = writeOptionsOf(call);
   const { results } = await call.withinLimit('keys', keysWritten(writes), () =>
-    call.client.write(writes, options),
+    call.client.write(writes, options).catch((error: unknown) => rethrowCountRefusal(error, writes)),
   );
   const deleted = writes.flatMap((write) =>
     'delete' in write && write.ifRevision === undefined ? write.delete : [],
@@ -101,7 +110,7 @@ export const TRANSACTION_ROUTES: readonly Route[] = [
     path: '/v1/writes',
     summary: 'Run a transaction: several writes, all or none',
     details:
-      'The writes are applied in order and may total at most 1 MiB. If one is refused, none is applied.',
+      'The writes are applied in order and may total at most 1 MiB. If one is refused, none is applied. There may be 128 of them. From cluster version 6, consecutive appends to one log count as one, up to 1,024 writes in all, which makes an import faster. More are refused with `bad-size`.',
     right: 'write',
     parameters: WRITE_PARAMETERS,
     body: { help: 'The writes', bytesMax: WRITES_BYTES_MAX, content: { 'application/json': Writes } },

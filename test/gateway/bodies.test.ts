@@ -19,7 +19,7 @@ test('a JSON body with too many values is refused unparsed, and marks in strings
 });
 
 test('writes are counted before they are validated', (t) => {
-  t.throws(() => parseWrites(callWith(), Array(129).fill({}), 0), { message: /128 writes, not 129/ });
+  t.throws(() => parseWrites(callWith(), Array(1_025).fill({}), 0), { message: /128 writes, not 1025/ });
   t.deepEqual(parseWrites(callWith(), [], 0), []);
 });
 

@@ -12,11 +12,10 @@ import { pytest, succeeds, tools } from './package-tools.ts';
 
 test('pytest passes against a server and a gateway of the previous release', async (t) => {
   const { entry } = await previousRelease();
-  // That gateway replaces both retention limits, which two tests would notice.
+  // That gateway replaces both retention limits, which two tests would notice, and that server has no cluster version 6.
   const files = ['api', 'bulk_writer', 'locks', 'recipes', 'streams'].map((name) => `tests/test_${name}.py`);
-  await pytest(t, [...files, '-k', 'not https and not one_retention_limit and not logs_are_created'], {
-    BRAMBLE_TEST_MAIN: entry,
-  });
+  const selection = 'not https and not one_retention_limit and not logs_are_created and not 6-1024';
+  await pytest(t, [...files, '-k', selection], { BRAMBLE_TEST_MAIN: entry });
 });
 
 const FIXTURE_TEST = `from bramble import TestServer

@@ -5,18 +5,28 @@ from __future__ import annotations
 import asyncio
 import json
 import queue
+import socket
 import threading
 import zlib
 from collections.abc import AsyncIterator, Iterator
+from pathlib import Path
 
 import pytest
-from support import FakeGateway, Seen, problem, response
+from support import FakeGateway, Seen, Service, free_port, problem, response, start_gateway
 
 import bramble
 from bramble import AppendedBatch, RecordsInDoubt
+from bramble._recipes._bulk_buffer import RecordBuffer
+from bramble._recipes._import_position import POSITION_STEPS
 
 WAIT_S = 60
 APPENDED = response(200, {"results": [7]})
+
+
+async def has_whole_input(buffer: RecordBuffer) -> bool:
+    """Replaces `has_more`, so that the batches do not depend on which thread runs first."""
+    await buffer._wait("writer", lambda: buffer._has_ended)
+    return bool(buffer._records) and not buffer.is_closed
 
 
 def texts(client: bramble.Client, log: str) -> list[str | None]:
@@ -149,3 +159,40 @@ def test_in_an_outage_a_full_buffer_blocks_the_producer_and_a_stop_names_the_dou
         bramble.Client(fake.url).append_all("log", map(str, records), stop=stop, on_doubt=doubts.append)
     assert next(records) <= 2049
     assert [(doubt.start, doubt.is_resent) for doubt in doubts] == [(0, False)]
+
+
+@pytest.mark.parametrize(("version", "size_max"), [(5, 128), (6, 1024)])
+@pytest.mark.parametrize("key", [None, "run"])
+def test_batches_are_as_long_as_the_cluster_version_allows(
+    tmp_path: Path, monkeypatch: pytest.MonkeyPatch, version: int, size_max: int, key: str | None
+) -> None:
+    monkeypatch.setenv("BRAMBLE_CLUSTER_VERSION_MAX", str(version))
+    monkeypatch.setattr(RecordBuffer, "has_more", has_whole_input)
+    listen = f"127.0.0.1:{free_port(socket.SOCK_DGRAM)}"
+    records = [str(number) for number in range(1100)]
+    batches: list[AppendedBatch] = []
+    with Service("server", "--listen", listen, "--data", str(tmp_path)) as server, start_gateway(server) as gateway:
+        client = bramble.Client(gateway.address)
+        client.create_log("log")
+        assert client.append_all("log", records, idempotency_key=key, on_batch=batches.append) == (1100, 0, 0)
+        assert texts(client, "log") == records
+        with pytest.raises(bramble.Error) as refusal:
+            client.transaction([bramble.Append("log", "x"), bramble.Add("sum")] * 65)
+    assert (refusal.value.reason, refusal.value.problem["status"]) == ("bad-size", 400)
+    assert batches[0].size == size_max - (0 if key is None else POSITION_STEPS)
+    assert all(batch.start == batch.offset for batch in batches)
+
+
+def test_a_shorter_batch_keeps_the_number_and_the_doubt_of_the_one_that_it_replaces(
+    fake: FakeGateway, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    monkeypatch.setattr(RecordBuffer, "has_more", has_whole_input)
+    client, too_long = bramble.Client(fake.url), problem(400, "bad-size", 4)
+    doubts: list[RecordsInDoubt] = []
+    fake.script = [b"", too_long, APPENDED]
+    assert client.append_all("log", ["a"] * 200, on_doubt=doubts.append) == (200, 0, 0)
+    assert [seen.target[-1] for seen in fake.seen] == ["1", "1", "1", "2"]
+    fake.script = [b"", too_long, problem(422, "key-of-another-request", 4)]
+    with pytest.raises(bramble.OutcomeUnknown):
+        client.append_all("log", ["a"] * 200, on_doubt=doubts.append)
+    assert doubts == [(0, 200, False)]

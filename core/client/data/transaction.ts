@@ -2,7 +2,13 @@
 
 import { CODES } from '../../base/codes.ts';
 import { UsageError } from '../../base/errors.ts';
-import { BATCH_WRITES_MAX, COUNTER_MAX, KEY_TTL_MAX_MS, RECORD_BYTES_MAX } from '../../base/limits.ts';
+import {
+  BATCH_RECORDS_MAX,
+  BATCH_WRITES_MAX,
+  COUNTER_MAX,
+  KEY_TTL_MAX_MS,
+  RECORD_BYTES_MAX,
+} from '../../base/limits.ts';
 import { stepBytes } from '../../base/step-bytes.ts';
 import type { OperationResult, TransactionWrite } from '../../state-machine/commands.ts';
 import {
@@ -25,7 +31,7 @@ import {
   type Write,
   type WriteFields,
 } from '../options/verbs.ts';
-import type { RequestContext } from '../request/outcome.ts';
+import { needsNextVersion, type RequestContext } from '../request/outcome.ts';
 import type { Sessions } from '../session/sessions.ts';
 import { checkWriteOptions, performFenced } from './fence.ts';
 
@@ -119,6 +125,35 @@ export function performTransaction(
   );
 }
 
+/** Joins each run of appends to one log into one step, which needs cluster version 6. */
+function joinAppends(steps: readonly TransactionWrite[]): TransactionWrite[] {
+  const joined: TransactionWrite[] = [];
+  let records: Uint8Array[] = [];
+  for (const step of steps) {
+    const last = joined.at(-1);
+    if (step.type !== 'append') joined.push(step);
+    else if (last?.type === 'append-many' && last.log === step.log) records.push(step.data);
+    else {
+      records = [step.data];
+      joined.push({ type: 'append-many', log: step.log, records });
+    }
+  }
+  return joined;
+}
+
+/** For each step before `joinAppends`: the index of the step that was sent for it, and its own index in that one. */
+function placesIn(sent: readonly TransactionWrite[]): (readonly [index: number, within: number])[] {
+  return sent.flatMap((step, index) =>
+    step.type === 'append-many' ? step.records.map((_, at) => [index, at] as const) : [[index, 0] as const],
+  );
+}
+
+function sizeError(action: string, count: number): UsageError {
+  const limit = `${BATCH_WRITES_MAX}, where ifRevision, bound and ttlMs count as one more each`;
+  const rule = `From cluster version 6, consecutive appends to one log count as one, up to ${BATCH_RECORDS_MAX} writes in all`;
+  return new UsageError(`${action}: there are ${count} writes, not 1 to ${limit}. ${rule}`, 'bad-size');
+}
+
 /** Applies all writes in order, or none. Resolves to the result of each. */
 export async function commitTransaction(
   sessions: Sessions,
@@ -139,14 +174,23 @@ export async function commitTransaction(
     positions.push({ result: steps.length + expansion.main, end: steps.length + expansion.steps.length });
     steps.push(...expansion.steps);
   }
-  if (steps.length === 0 || steps.length > BATCH_WRITES_MAX) {
-    const limit = `${BATCH_WRITES_MAX}, where ifRevision, bound and ttlMs count as one more each`;
-    throw new UsageError(`${action}: there are ${steps.length} writes, not 1 to ${limit}`, 'bad-size');
-  }
+  // A transaction that fits stays as it is, so that its retry has the same digest through a client of any release.
+  const isJoined = steps.length > BATCH_WRITES_MAX;
+  const sent = isJoined ? joinAppends(steps) : steps;
+  if (steps.length === 0 || steps.length > BATCH_RECORDS_MAX || sent.length > BATCH_WRITES_MAX)
+    throw sizeError(action, steps.length);
   if (steps.reduce((bytes, step) => bytes + stepBytes(step), 0) > RECORD_BYTES_MAX)
     throw new UsageError(`${action}: the writes total more than ${RECORD_BYTES_MAX} bytes`, 'bad-size');
-  const describeFailureAt = (position: number): string =>
-    `${action}: operation ${positions.findIndex(({ end }) => position <= end) + 1} failed`;
-  const { results = [] } = await performTransaction(sessions, { action }, steps, options, describeFailureAt);
-  return positions.map(({ result }) => results[result] as number);
+  const places = isJoined ? placesIn(sent) : null;
+  const describeFailureAt = (position: number): string => {
+    const failed = places?.findIndex(([index]) => index === position - 1) ?? position - 1;
+    return `${action}: operation ${positions.findIndex(({ end }) => failed < end) + 1} failed`;
+  };
+  try {
+    const { results = [] } = await performTransaction(sessions, { action }, sent, options, describeFailureAt);
+    const stepResults = places?.map(([index, within]) => (results[index] as number) + within) ?? results;
+    return positions.map(({ result }) => stepResults[result] as number);
+  } catch (error) {
+    throw isJoined && needsNextVersion(error) ? sizeError(action, steps.length) : error;
+  }
 }
