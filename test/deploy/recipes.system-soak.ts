@@ -141,13 +141,15 @@ test.serial('the template: a stopped unit and a killed wrapper hand the service 
   t.regex(await bed.on(second, `journalctl -u ${UNIT} --output=cat`), /bramble-failover@web.*KILL/);
 });
 
-test.serial('the template: the upgrade page’s drop-in restarts after exit code 2, but not 78', async (t) => {
-  const page = readFileSync(new URL('../../docs/operations/upgrade.md', import.meta.url), 'utf8');
+test.serial('the template: an owner’s drop-in restarts after exit code 2, but not 78', async (t) => {
+  // The changelog of 0.11.0 gives these lines, so nodes may have them.
+  const dropIn =
+    '[Service]\nUnsetEnvironment=BRAMBLE_UNIT\nRestartPreventExitStatus=\nRestartPreventExitStatus=78\n';
   const unit = 'bramble-failover@withdraws.service';
   await bed.on(
     nodes[0]!,
     `set -e; mkdir /etc/systemd/system/${unit}.d
-    echo '${/```ini\n([^`]+)```/.exec(page)![1]}' >/etc/systemd/system/${unit}.d/override.conf
+    echo '${dropIn}' >/etc/systemd/system/${unit}.d/override.conf
     echo 'FAILOVER_COMMAND=sh -c "mkdir ran && exit 2; exit 78"' >/etc/bramble/failover/withdraws.env
     systemctl daemon-reload; systemctl start ${unit}`,
   );
