@@ -13,6 +13,7 @@ export interface Chapter {
 /** The pages about services, from several folders, in the order in which an owner needs them. */
 const SERVICE_PAGES = [
   'docs/recipes/adopt-service.md',
+  'docs/recipes/common-services.md',
   'docs/recipes/container-service.md',
   'docs/recipes/failover-service.md',
   'docs/recipes/virtual-ip.md',

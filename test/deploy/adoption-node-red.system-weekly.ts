@@ -21,7 +21,7 @@ import {
 import { HOLDER_WAIT_MS } from './folders/holder-waits.ts';
 import { addModule, FLOW, installNodeRed, nodeRed, request } from './folders/node-red.ts';
 
-const PAGE = readFileSync(new URL('../../docs/recipes/adopt-service.md', import.meta.url), 'utf8');
+const PAGE = readFileSync(new URL('../../docs/recipes/common-services.md', import.meta.url), 'utf8');
 const [, FLAGS, PROBE] = /^\| Node-RED \| `(.+?)` \| `(.+?)` \|/m.exec(PAGE)!;
 const [, CONTEXT_SETTING] = /`(contextStorage: .+?)`/.exec(PAGE)!;
 const TAKEOVER_MS_MAX = 2 * WAIT_TIMEOUT_MS + HOLDER_WAIT_MS;
