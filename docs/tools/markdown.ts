@@ -16,7 +16,7 @@ export function code(text: string): string {
 }
 
 export function sentence(text: string): string {
-  return text.replace(/^[a-z]/, (letter) => letter.toUpperCase()).replace(/[^.]$/, '$&.');
+  return text.replace(/^(?!bramble |sudo )[a-z]/, (letter) => letter.toUpperCase()).replace(/[^.]$/, '$&.');
 }
 
 export function codeBlock(language: string, text: string): string {

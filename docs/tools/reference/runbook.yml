@@ -88,7 +88,7 @@ BrambleTooHot: |-
   - **Do**: Add a heat sink or a fan.
 
 BrambleClockUnsynchronised: |-
-  - **Means**: Locks and logs do not depend on the time of day, but periodic jobs, timestamps and `bramble restore` do.
+  - **Means**: Locks do not depend on the time of day, but periodic jobs, [the times of records](../concepts/logs.md#times) and `bramble restore` do.
   - **Look at**: `timedatectl` shows whether a time service is active.
   - **Do**: Let the node reach a time server on UDP port 123. During an internet outage, you can wait.
 
@@ -221,7 +221,7 @@ BrambleNodeCrashing: |-
   - **Do**: Remove the cause. The alert ends by itself once the last hour has fewer crashes.
 
 BrambleClockWrong: |-
-  - **Means**: Locks do not depend on the time of day, but periodic jobs, timestamps and the ages of backups do.
+  - **Means**: Locks do not depend on the time of day, but periodic jobs and the ages of backups do. While that node leads, new records get [its wrong time](../concepts/logs.md#times), and keep it.
   - **Look at**: Compare the output of `date -u` on the nodes.
   - **Do**: Let the node reach a time server on UDP port 123.
 
