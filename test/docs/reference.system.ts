@@ -70,12 +70,14 @@ test('the reference has every call of a client', async (t) => {
   const calls = parts.flatMap(([part, value]) => methods(value).map((name) => `${part}.${name}`));
   // The object behind client.logs also implements client.append, client.read and client.tail.
   const isAlias = (call: string): boolean => call.startsWith('logs.') && call.slice(5) in client;
+  // It also serves the consumers, with methods that the type of client.logs omits.
+  const internal = ['logs.batches', 'logs.warnOfUntimed'];
   const text = page('library');
   assertAll(
     t,
     [...methods(client), ...calls],
     30,
-    (call) => section(text, `client.${call}`) !== '' || isAlias(call),
+    (call) => section(text, `client.${call}`) !== '' || isAlias(call) || internal.includes(call),
   );
 });
 
