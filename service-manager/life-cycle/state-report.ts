@@ -7,7 +7,7 @@
 import { isOutage } from '../../core/client/request/retry.ts';
 import type { LockHandle } from '../../core/index.ts';
 import { describeDiskFault } from '../records/disk-faults.ts';
-import type { Condition } from '../records/life-cycles.ts';
+import type { Condition, StateName } from '../records/life-cycles.ts';
 import { type StateRecord, stateKey } from '../records/life-cycles.ts';
 import { companionLock } from './claim.ts';
 import { tolerate } from './errors.ts';
@@ -20,12 +20,12 @@ import { REPORT_DELAY_MS } from './timeouts.ts';
 const REFUSED_RETRY_MS = 30_000;
 const STANDBY_TTL_MS = 10_000;
 /** A node's agent reports its failing check. */
-const REPORTED_BY_STANDBY: readonly string[] = ['waiting', 'not-ready', 'backing-off', 'deferring'];
+const REPORTED_BY_STANDBY: readonly StateName[] = ['waiting', 'not-ready', 'backing-off', 'deferring'];
 
 export class StateReport implements Participant {
   readonly #site: Site;
   readonly #preferred: { readonly isThisNode: boolean } | null;
-  readonly #reportedStates: readonly string[];
+  readonly #reportedStates: readonly StateName[];
   readonly #ended = new AbortController();
   #record: StateRecord;
   /** Why the service is in its condition. */
@@ -47,7 +47,7 @@ export class StateReport implements Participant {
     alias: string | undefined,
     mayCheckOwnService: boolean,
   ) {
-    this.#reportedStates = [...REPORTED_BY_STANDBY, ...(mayCheckOwnService ? ['unhealthy'] : [])];
+    this.#reportedStates = [...REPORTED_BY_STANDBY, ...(mayCheckOwnService ? (['unhealthy'] as const) : [])];
     this.#preferred = preferred;
     this.#site = site;
     this.#record = { node: site.node, alias, state: 'joining', reason: null, warning: null, newer: [] };

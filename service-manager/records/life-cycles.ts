@@ -37,11 +37,24 @@ export const stateKey = (lock: string, token: number): string => statePrefix(loc
 export const CONDITIONS = ['starting', 'working', 'faltering', 'unproven'] as const;
 export type Condition = (typeof CONDITIONS)[number];
 
+/** The names of the states of life-cycle/machine.ts, as they are stored. */
+export const STATE_NAMES = [
+  ...(['joining', 'standby', 'waiting', 'unhealthy', 'not-ready', 'backing-off', 'deferring'] as const),
+  ...(['starting', 'holding', 'stopped', 'rescuing'] as const),
+  ...(['stopping', 'saving', 'unsaved', 'released', 'ended'] as const),
+] as const;
+export type StateName = (typeof STATE_NAMES)[number];
+
+export const isInState = (
+  candidate: { readonly state: StateName | 'unknown' } | null | undefined,
+  ...names: StateName[]
+): boolean => names.some((name) => name === candidate?.state);
+
 /** What a holder, or a standby in trouble, says about itself. */
 export interface CandidateState {
   readonly node: string;
-  /** A state of life-cycle/machine.ts, and why the node is in it. */
-  readonly state: string;
+  readonly state: StateName;
+  /** Why the node is in that state. */
   readonly reason: string | null;
   /** In the state `deferring`, the last holder. */
   readonly awaitedNode?: string | undefined;

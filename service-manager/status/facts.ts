@@ -3,7 +3,7 @@
  * and each node's systemd units. The console receives these types as JSON.
  */
 
-import type { CandidateState, CrashFacts, FailureFacts } from '../records/life-cycles.ts';
+import type { CandidateState, CrashFacts, FailureFacts, StateName } from '../records/life-cycles.ts';
 import type { SetUpFacts } from '../records/parts.ts';
 
 /** The instance of `bramble-vip@` or `bramble-failover@` that is enabled on a node. */
@@ -101,7 +101,10 @@ export interface FolderFacts {
   readonly isUnused?: true | undefined;
 }
 
-export interface CandidateFacts extends CandidateState {
+export interface CandidateFacts extends Omit<CandidateState, 'state'> {
+  readonly state: StateName | 'unknown';
+  /** The stored name of a state that only a later release knows. */
+  readonly unknownState?: string | undefined;
   /** For the holder, the fencing token of the service's lock. */
   readonly token: number;
   /** Whether a standby downloads the folder for a planned move, or has done so. */

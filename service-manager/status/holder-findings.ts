@@ -1,5 +1,6 @@
 /** The rules about who holds an address or an election, and about the nodes that have its unit. No IO. */
 
+import { isInState } from '../records/life-cycles.ts';
 import { lockOfAddress } from '../records/names.ts';
 import { type Contest, isDormant, isWaiting, runsService, UNIT_PROBLEMS, unitOn } from './contest.ts';
 import type { NodeFacts, Unit } from './facts.ts';
@@ -42,6 +43,12 @@ export function holderFindings(contest: Contest): Finding[] {
   return kind === 'address' ? [...adviseOnAddress(contest, findings), ...findings] : findings;
 }
 
+const finds = (contest: Contest, ...codes: Code[]): boolean =>
+  holderFindings(contest).some(({ code }) => codes.includes(code));
+
+export const isVacant = (contest: Contest): boolean => finds(contest, 'no-holder', 'no-leader');
+export const isPinned = (contest: Contest): boolean => finds(contest, 'pinned');
+
 /** The MAC address of another machine that has the address. */
 function conflictOf({ facts, kind, name, units }: Contest): string | undefined {
   if (kind !== 'address') return undefined;
@@ -82,7 +89,7 @@ function lockFindings(contest: Contest): Finding[] {
     if (problem !== null) findings.push({ code: 'node-trouble', problem });
   }
   // The address is removed before the final save.
-  const isSaving = ['saving', 'unsaved'].includes(report?.state ?? '');
+  const isSaving = isInState(report, 'saving', 'unsaved');
   const isWithoutAddress =
     kind === 'address' && !isSaving && holderUnit?.hasAddress === false && holderUnit.state !== 'unknown';
   if (isWithoutAddress)

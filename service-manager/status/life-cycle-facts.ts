@@ -17,6 +17,7 @@ import {
   RECORDS_PREFIX,
   type RunRecord,
   recordKey,
+  STATE_NAMES,
   type StateRecord,
   type UnstartedRecord,
 } from '../records/life-cycles.ts';
@@ -103,13 +104,16 @@ function factsOf(name: string, entries: readonly KvEntry[], isAnnounced: boolean
     if (kind !== 'state') continue;
     newer.push(...newerFiles(record.node, record.newer, record.tooLarge, null));
     const alias = aliasOf(record.alias);
+    const state = STATE_NAMES.find((each) => each === record.state);
+    const unknownState = state === undefined ? textOrNull(record.state) : null;
     const condition = CONDITIONS.find((each) => each === record.condition);
     const diskFault = DISK_FAULTS.find((each) => each === record.diskFault);
     const byHand = BY_HAND.find((each) => each === record.byHand);
     candidates.push({
       node: shorten(record.node),
       token: Number.parseInt(token ?? '', 10) || 0,
-      state: textOrNull(record.state) ?? 'unknown',
+      state: state ?? 'unknown',
+      ...(unknownState !== null && { unknownState }),
       reason: textOrNull(record.reason),
       warning: textOrNull(record.programWarning) ?? textOrNull(record.warning),
       ...(typeof record.awaitedNode === 'string' && { awaitedNode: shorten(record.awaitedNode) }),

@@ -1,6 +1,7 @@
 /** The rules about what the candidates of an address or an election have recorded in the cluster. No IO. */
 
 import { describePowerCut } from '../records/kept-files.ts';
+import { isInState } from '../records/life-cycles.ts';
 import { remedyForMissingFolder } from '../records/missing-folder.ts';
 import { lockOf } from '../records/names.ts';
 import { type Contest, countStarts, isDormant, nameOf, templateOf } from './contest.ts';
@@ -30,7 +31,7 @@ import {
 } from './remedies.ts';
 
 /** The states that are a problem, each with the words between the node and the reason. */
-const TROUBLES: ReadonlyMap<string, string> = new Map([
+const TROUBLES: ReadonlyMap<CandidateFacts['state'], string> = new Map([
   ['waiting', 'is waiting'],
   ['not-ready', 'is not ready'],
   ['deferring', 'waits for the last holder'],
@@ -39,7 +40,7 @@ const TROUBLES: ReadonlyMap<string, string> = new Map([
 ]);
 
 /** The states of a holder that pass by themselves. */
-const TRANSITIONS: ReadonlyMap<string, Code> = new Map([
+const TRANSITIONS: ReadonlyMap<CandidateFacts['state'], Code> = new Map([
   ['starting', 'holder-starting'],
   ['stopping', 'holder-stopping'],
   ['saving', 'holder-saving'],
@@ -116,8 +117,9 @@ export function candidateFindings(contest: Contest): Finding[] {
   const { name, report, on } = contest;
   const candidates = currentCandidates(contest);
   const findings: Finding[] = [];
-  if (report !== undefined && !['holding', 'stopped'].includes(report.state) && !TROUBLES.has(report.state)) {
-    const detail = report.state + (report.reason === null ? '' : `, because ${report.reason}`);
+  if (report !== undefined && !isInState(report, 'holding', 'stopped') && !TROUBLES.has(report.state)) {
+    const detail =
+      (report.unknownState ?? report.state) + (report.reason === null ? '' : `, because ${report.reason}`);
     findings.push({ code: TRANSITIONS.get(report.state) ?? 'note', detail });
   }
   if (report?.state === 'unsaved') findings.push({ code: 'final-save-failed' });

@@ -1,7 +1,6 @@
 /**
- * Chooses a row's level, state and remedy. The rules only report what they find: the first line of RANKING whose code
- * is among the findings decides, and the row shows the texts of all findings. docs/reference/states.md is generated
- * from the table. No IO.
+ * Chooses a row's level, state and remedy. The rules only report what they find, and the first line of RANKING that
+ * applies decides. docs/reference/states.md is generated from the table. No IO.
  */
 
 import type { Advice } from './facts.ts';
@@ -41,6 +40,11 @@ export interface Line extends Pick<ServiceRow, 'level' | 'state'> {
   readonly code: Code;
   /** The line applies only if one of these was found too. */
   readonly along?: readonly Code[];
+  /**
+   * A stop or a rescue explains most other findings. Its line does not apply, and its finding is not shown, if the row
+   * would have one of these codes without such lines. `failure` stands for every line of that level.
+   */
+  readonly yieldsTo?: readonly (Code | 'failure')[];
   /** The findings that may supply the remedy, in this order. By default, only the line's own does. */
   readonly remedies?: readonly Code[];
   /** When a rule reports the code, in the words of the manual. */
@@ -102,37 +106,53 @@ const WEAKNESSES = [
   },
 ] as const;
 
+/** These need the owner even while the service is stopped. The last two leave open whether the stop matters. */
+const OUTLAST_STOP = [
+  'conflict',
+  'pinned',
+  'not-saved',
+  'newer-files',
+  'holder-disk',
+  'standby-disk',
+  'unknown',
+  'disabled',
+] as const;
+
 /** Addresses and elections. */
 export const SERVICES = [
-  // by-hand-findings.ts withholds these where a lower line must win, as OUTLASTS_STOP and their `when` say.
   {
     code: 'rescue-failed',
     level: 'failure',
     state: 'rescued',
+    yieldsTo: ['conflict'],
     when: 'The service is rescued on several nodes, or it does not run although it is rescued and the cluster has no leader.',
   },
   {
     code: 'rescued',
     level: 'warning',
     state: 'rescued',
-    when: 'The owner has rescued the service, so it has no saves and no failover. Only `conflict` outranks a rescue.',
+    yieldsTo: ['conflict'],
+    when: 'The owner has rescued the service, so it has no saves and no failover.',
   },
   {
     code: 'run-by-hand',
     level: 'warning',
     state: 'run by hand',
-    when: 'The owner has stopped the service, and has run it by hand for over an hour. Any failure outranks this.',
+    yieldsTo: ['failure', 'unknown'],
+    when: 'The owner has stopped the service, and has run it by hand for over an hour.',
   },
   {
     code: 'stop-absent',
     level: 'warning',
     state: 'stopped',
+    yieldsTo: OUTLAST_STOP,
     when: 'The owner has stopped the service, but the node of that stop does not hold it.',
   },
   {
     code: 'stopped',
     level: 'ok',
     state: 'stopped',
+    yieldsTo: OUTLAST_STOP,
     when: 'The owner has stopped the service, and the node of that stop holds it.',
   },
 
@@ -387,15 +407,6 @@ export const RECIPES = [
 const RANKING: readonly Line[] = [...SERVICES, ...RECIPES];
 const OTHERWISE: Line = { code: 'note', level: 'ok', state: 'ok', remedies: [], when: 'No line applies.' };
 
-/** These need the owner even while the service is stopped, so they outrank a stop. */
-export const OUTLASTS_STOP: readonly RowState[] = [
-  'conflict',
-  'pinned',
-  'not saved',
-  'newer files',
-  'disk failing',
-];
-
 /** A health check that tests the service itself would explain these, so the remedy first suggests a probe. */
 const EXPLAINED_BY_CHECK: readonly RowState[] = [
   'no holder',
@@ -405,7 +416,7 @@ const EXPLAINED_BY_CHECK: readonly RowState[] = [
   'last resort',
 ];
 
-export type Verdict = Pick<ServiceRow, 'level' | 'state' | 'details' | 'problems' | 'remedy'>;
+type Verdict = Pick<ServiceRow, 'level' | 'state' | 'details' | 'problems' | 'remedy'>;
 
 function chooseRemedy(
   { code, state, remedies = [code] }: Line,
@@ -419,11 +430,17 @@ function chooseRemedy(
   return remedyOf('needs-rescue') ?? (hint && own ? `${hint}. Otherwise, ${own}` : (hint ?? own));
 }
 
-export function judge(findings: readonly Finding[]): Verdict {
-  const found = new Set(findings.map(({ code }) => code));
-  const line =
-    RANKING.find(({ code, along = [code] }) => found.has(code) && along.some((other) => found.has(other))) ??
-    OTHERWISE;
+export function judge(reported: readonly Finding[]): Verdict {
+  const found = new Set(reported.map(({ code }) => code));
+  const lines = RANKING.filter(
+    ({ code, along = [code] }) => found.has(code) && along.some((other) => found.has(other)),
+  );
+  const otherwise = lines.find(({ yieldsTo }) => yieldsTo === undefined) ?? OTHERWISE;
+  const yielding = lines.filter(({ yieldsTo }) =>
+    yieldsTo?.some((other) => other === otherwise.code || other === otherwise.level),
+  );
+  const line = lines.find((each) => !yielding.includes(each)) ?? OTHERWISE;
+  const findings = reported.filter(({ code }) => !yielding.some((each) => each.code === code));
   const remedy = chooseRemedy(line, findings);
   const state = findings.find(({ code }) => code === line.code)?.unknownState ?? line.state;
   return {

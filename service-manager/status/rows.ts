@@ -27,6 +27,8 @@ export type { ServiceRow };
 
 /** Their order is that of a row's texts, and has no effect on its state. */
 const RULES = [
+  rescueFindings,
+  stopFindings,
   failedStartFindings,
   newerFilesFindings,
   candidateFindings,
@@ -42,10 +44,7 @@ const RULES = [
 
 function contestRow(contest: Contest): ServiceRow {
   const { facts, kind, name, alias } = contest;
-  const findings = RULES.flatMap((rule) => rule(contest));
-  findings.unshift(...stopFindings(contest, judge(findings)));
-  findings.unshift(...rescueFindings(contest, judge(findings)));
-  const { level, state, ...texts } = judge(findings);
+  const { level, state, ...texts } = judge(RULES.flatMap((rule) => rule(contest)));
   const isRescued = state === 'rescued';
   const unfit = [
     ...(facts.isRollout ? [] : findGaps(contest).map(({ place }) => place)),

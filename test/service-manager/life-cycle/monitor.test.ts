@@ -133,7 +133,7 @@ test.serial(
 );
 
 test('status points to --probe if a failing check keeps a service from starting', (t) => {
-  const candidates = [{ node: 'pi1', token: 1, state: 'unhealthy', reason: null, warning: null }];
+  const candidates = [{ node: 'pi1', token: 1, state: 'unhealthy' as const, reason: null, warning: null }];
   const lifeCycles = [{ name: 'a', candidates, failures: [], newerFiles: [] }];
   const recipes = { ...NO_RECIPES, lifeCycles };
   t.regex(serviceRows({ nodes: [], locks: [], recipes, formatSpan: String })[0]?.remedy ?? '', /--probe/);

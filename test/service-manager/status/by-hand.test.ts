@@ -17,7 +17,9 @@ const STOP = { stop: { node: 'n1', stoppedMsAgo: 7_200_000 } };
 
 function rowsWith(queue: string[], report: Partial<CandidateFacts>, more = {}, folders = [FOLDER]) {
   const [holder = null, ...waiters] = queue.map((client) => ({ client, token: 1 }));
-  const candidates = [{ node: 'n1', token: 1, state: 'stopped', reason: null, warning: null, ...report }];
+  const candidates: CandidateFacts[] = [
+    { node: 'n1', token: 1, state: 'stopped', reason: null, warning: null, ...report },
+  ];
   const lifeCycles = [{ name: 'web', candidates, failures: [], newerFiles: [], ...more }];
   return serviceRows({
     nodes: ['n1', 'n2'].map((id) => ({ id, address: id, isDown: false, units: [UNIT] })),

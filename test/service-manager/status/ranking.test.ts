@@ -21,6 +21,18 @@ test('judge: the order of the findings changes neither the state nor the remedy'
     }
 });
 
+test('judge: a stop or a rescue yields only to what would decide without it, and then shows no text', (t) => {
+  const stateOf = (...codes: Finding['code'][]): string => judge(codes.map((code) => ({ code }))).state;
+  t.is(stateOf('stopped', 'crashing'), 'stopped');
+  t.is(stateOf('stopped', 'newer-files'), 'newer files');
+  t.is(stateOf('stop-absent', 'no-holder', 'newer-files'), 'stopped');
+  t.is(stateOf('run-by-hand', 'stopped', 'newer-files'), 'run by hand');
+  t.is(stateOf('run-by-hand', 'stopped', 'holder-disk'), 'disk failing');
+  t.is(stateOf('rescued', 'stop-absent', 'no-holder'), 'rescued');
+  t.is(stateOf('rescued', 'stop-absent', 'conflict'), 'conflict');
+  t.deepEqual(judge([{ code: 'stop-absent', problem: 'n1 is away' }, { code: 'unknown' }]).problems, []);
+});
+
 test('judge: a row shows the texts of all findings, but the remedy of a lower one only if its line names that', (t) => {
   const crashing: Finding = { code: 'crashing', problem: 'it crashes', remedy: 'read the journal' };
   const unsaved: Finding = { code: 'not-saved', problem: 'the disk is full' };

@@ -125,7 +125,7 @@ test('a dead holder is a failure with its name, also if it died with the leader'
   const dead = [{ level: 'failure', state: 'no leader', holder: 'n1' }];
   for (const holder of [{ ...party(1), renewedMsAgo: 9_500 }, { renewedMsAgo: 1_000 }])
     t.like(verdictsOf(factsWith({}, { nodes, locks: queue(holder, 2, 3) })), dead);
-  const candidates = [{ node: 'n1', token: 1, state: 'holding', reason: null, warning: null }];
+  const candidates = [{ node: 'n1', token: 1, state: 'holding' as const, reason: null, warning: null }];
   const lifeCycles = [{ name: 'web', candidates, failures: [], newerFiles: [] }];
   t.like(verdictsOf(factsWith({ lifeCycles }, { nodes, locks: queue({}) })), dead);
 });
