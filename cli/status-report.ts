@@ -12,6 +12,7 @@ import { type TableUsage, tableUsage } from '../host/io/tables.ts';
 import { describeAvailableRaise } from '../host/io/versions.ts';
 import type { Context } from '../host/parsing/command.ts';
 import { compactDuration } from '../host/parsing/durations.ts';
+import { formatSize } from '../host/parsing/sizes.ts';
 import { explainsSilence } from '../node-manager/diagnosis/diagnosis.ts';
 import {
   type Examination,
@@ -124,11 +125,8 @@ export function tableRows(tables: readonly TableUsage[]): string[][] {
 }
 
 function readableTableRows(tables: readonly TableUsage[]): string[][] {
-  const amount = (value: number, { unit }: TableUsage): string => {
-    if (unit === 'entries') return value.toLocaleString('en');
-    const [size, name] = value >= 1e6 ? [1e6, 'MB'] : value >= 1e3 ? [1e3, 'kB'] : [1, 'B'];
-    return `${Number((value / size).toFixed(1))} ${name}`;
-  };
+  const amount = (value: number, { unit }: TableUsage): string =>
+    unit === 'entries' ? value.toLocaleString('en') : formatSize(value);
   return tableRows(tables).map((row, at) => {
     const usage = tables[at - 1];
     if (usage === undefined) return row;

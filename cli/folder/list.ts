@@ -10,6 +10,7 @@ import { printList } from '../../host/io/report.ts';
 import type { Context } from '../../host/parsing/command.ts';
 import { compactDuration } from '../../host/parsing/durations.ts';
 import { fromFolder } from '../../host/parsing/paths.ts';
+import { formatSize } from '../../host/parsing/sizes.ts';
 import { CommandError, EXIT } from '../../host/process/exit.ts';
 import { saveInBackup } from '../../node-manager/backup/backup-saves.ts';
 import { ROOT } from '../../service-manager/folder/format.ts';
@@ -19,7 +20,6 @@ import { readMarker } from '../../service-manager/folder/markers.ts';
 import { listCopies } from '../../service-manager/folder/set-aside.ts';
 import { listSaves, NoSaveError, untilUnchanged } from '../../service-manager/folder/sources.ts';
 import type { Summary } from '../../service-manager/folder/summaries.ts';
-import { formatSize } from '../../service-manager/folder/survey.ts';
 import { measure, Totals } from '../../service-manager/folder/walk.ts';
 import { saveName } from '../../service-manager/records/folders.ts';
 import { localTime } from '../times.ts';
@@ -142,7 +142,7 @@ function describeChanges({ changed, changedFiles = 0, changedBytes = 0, isRestor
   if (changed === undefined) return '';
   const names = changed.slice(0, NAMES_SHOWN_MAX).map((path) => escapeControls(path));
   const more = changedFiles > names.length ? ` and ${changedFiles - names.length} more` : '';
-  const size = changedBytes === 0 ? '' : ` (${formatSize(changedBytes)})`;
+  const size = changedBytes === 0 ? '' : ` (${formatSize(changedBytes, 1_024)})`;
   return `${isRestore ? 'restored: ' : ''}${names.join(', ') || 'no change'}${more}${size}`;
 }
 
@@ -180,7 +180,7 @@ export async function listHistory(context: Context, name: string): Promise<numbe
       timeOf(row),
       ageOf(row),
       String(row.files),
-      formatSize(row.bytes),
+      formatSize(row.bytes, 1_024),
       describeChanges(row),
     ],
     json: (row) => row,

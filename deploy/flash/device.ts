@@ -2,6 +2,7 @@
 
 import { spawnSync } from 'node:child_process';
 import { realpathSync } from 'node:fs';
+import { formatSize } from '../../host/parsing/sizes.ts';
 
 /**
  * A larger device needs --yes. The limit is above the usual SD card or small SSD of a Pi, and below most desktop disks.
@@ -89,8 +90,4 @@ function flatten(device: BlockDevice): BlockDevice[] {
 
 export function describe({ path, model }: BlockDevice): string {
   return model ? `${path} (${model.trim()})` : path;
-}
-
-export function formatSize(bytes: number): string {
-  return bytes < 1e9 ? `${(bytes / 1e6).toFixed(1)} MB` : `${(bytes / 1e9).toFixed(1)} GB`;
 }

@@ -7,7 +7,7 @@ import { type FileHandle, open } from 'node:fs/promises';
 import { basename } from 'node:path';
 import { buffer } from 'node:stream/consumers';
 import { readUserText } from '../../core/node/user-file.ts';
-import { formatSize } from './device.ts';
+import { formatSize } from '../../host/parsing/sizes.ts';
 
 /** SD cards are fastest with large writes. */
 export const CHUNK_BYTES = 4 << 20;

@@ -15,7 +15,8 @@ import { type FileHandle, open } from 'node:fs/promises';
 import { basename, dirname, join } from 'node:path';
 import process from 'node:process';
 import { diskSpace } from '#core/storage/fs/disk-space.ts';
-import { describe, formatSize, readDevice, refusal } from './device.ts';
+import { formatSize } from '../../host/parsing/sizes.ts';
+import { describe, readDevice, refusal } from './device.ts';
 
 export interface Target {
   /** Identifies the target in messages. */

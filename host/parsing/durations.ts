@@ -41,22 +41,21 @@ export function formatDuration(durationMs: number): string {
   return `${durationMs}ms`;
 }
 
-/** Formats a duration for display: `1.2 s`, `340 ms`, `2 min 5 s`. */
-export function humanDuration(durationMs: number): string {
-  if (durationMs < 1) return `${durationMs.toFixed(2)} ms`;
-  if (durationMs < 1_000) return `${Math.round(durationMs)} ms`;
-  if (durationMs < 60_000) return `${(durationMs / 1_000).toFixed(1)} s`;
-  const seconds = Math.round(durationMs / 1_000);
-  return `${Math.floor(seconds / 60)} min ${seconds % 60} s`;
+/** Formats a duration for display, in at most two units, and drops the rest: `0.4 ms`, `340 ms`, `1.8 s`, `3 d 4 h`. */
+export function humanDuration(exactMs: number): string {
+  const durationMs = exactMs < 10 ? Math.round(exactMs * 10) / 10 : Math.round(exactMs);
+  if (durationMs < 1_000) return `${durationMs} ms`;
+  if (durationMs < 60_000) return `${Math.floor(durationMs / 100) / 10} s`;
+  const [major, minor, majorMs, minorMs] =
+    durationMs < 3_600_000
+      ? ['min', 's', 60_000, 1_000]
+      : durationMs < 86_400_000
+        ? ['h', 'min', 3_600_000, 60_000]
+        : ['d', 'h', 86_400_000, 3_600_000];
+  const rest = Math.floor((durationMs % majorMs) / minorMs);
+  return `${Math.floor(durationMs / majorMs)} ${major}${rest === 0 ? '' : ` ${rest} ${minor}`}`;
 }
 
-/** Formats a duration for a table cell, rounded down: `340ms`, `1.8s`, `9m58s`, `3d4h`. */
-export function compactDuration(durationMs: number): string {
-  if (durationMs < 1_000) return `${Math.floor(durationMs)}ms`;
-  if (durationMs < 60_000) return `${Math.floor(durationMs / 100) / 10}s`;
-  const [major, minor] =
-    durationMs < 3_600_000 ? ['m', 's'] : durationMs < 86_400_000 ? ['h', 'm'] : ['d', 'h'];
-  const [majorMs, minorMs] = [UNIT_MS[major as string] as number, UNIT_MS[minor as string] as number];
-  const rest = Math.floor((durationMs % majorMs) / minorMs);
-  return `${Math.floor(durationMs / majorMs)}${major}${rest === 0 ? '' : `${rest}${minor}`}`;
-}
+/** The same as one word, spelled as flags take it and never rounded up: `340ms`, `1.8s`, `9m58s`, `3d4h`. */
+export const compactDuration = (durationMs: number): string =>
+  humanDuration(Math.floor(durationMs)).replace('min', 'm').replaceAll(' ', '');

@@ -87,7 +87,7 @@ function plot(
   for (let ms = 1; ms <= slowestMs; ms *= 10) {
     lines.push(
       `<line class="rail" x1="${MARGIN_LEFT}" x2="${WIDTH - MARGIN_RIGHT}" y1="${round(y(ms))}" y2="${round(y(ms))}"/>` +
-        `<text class="soft" text-anchor="end" x="${MARGIN_LEFT - 6}" y="${round(y(ms) + 4)}">${humanDuration(ms).replace('.0 ', ' ')}</text>`,
+        `<text class="soft" text-anchor="end" x="${MARGIN_LEFT - 6}" y="${round(y(ms) + 4)}">${humanDuration(ms)}</text>`,
     );
   }
   const buckets: number[][] = Array.from({ length: BUCKET_COUNT }, () => []);

@@ -144,7 +144,7 @@ export class Stage {
     const { id, hand: backend, node, kind } = await agents.inject(request);
     const what = describeFault({ ...request, kind });
     // Log only after the injection, because the agent may refuse the fault.
-    emit('fault', `${what}, for ${humanDuration(request.ttlSeconds * 1_000).replace('.0', '')}`, {
+    emit('fault', `${what}, for ${humanDuration(request.ttlSeconds * 1_000)}`, {
       fault: request,
     });
     const expiresAtMs = tally.now() + request.ttlSeconds * 1_000;

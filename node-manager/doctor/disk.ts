@@ -8,6 +8,7 @@ import { assertNoForeignFiles, ForeignFilesError } from '../../core/storage/dire
 import { diskSpace } from '../../core/storage/fs/disk-space.ts';
 import { isNoSpace, rootedFileSystem } from '../../core/storage/fs/file-system.ts';
 import { realFileSystem } from '../../core/storage/fs/real-file-system.ts';
+import { formatSize } from '../../host/parsing/sizes.ts';
 import { LIMITS } from '../../problems/limits.ts';
 import { isDiskSlow } from '../../problems/rules/nodes.ts';
 import { remedyForFullDisk, remedyForReadOnlyDisk } from '../../service-manager/status/remedies.ts';
@@ -74,7 +75,7 @@ function temporaryPath(dataDir: string): string {
 }
 
 export function assessSpace(dataDir: string, freeBytes: number, totalBytes: number): Finding {
-  const text = `${gigabytes(freeBytes)} of ${gigabytes(totalBytes)} free at ${dataDir}`;
+  const text = `${formatSize(freeBytes)} of ${formatSize(totalBytes)} free at ${dataDir}`;
   if (freeBytes >= LIMITS.freeShare * totalBytes) return ok('space', text);
   return warning('space', text, `writes fail on a full disk, so ${remedyForFullDisk('this node')}`);
 }
@@ -155,8 +156,4 @@ export function assessSyncLatency(timesMs: readonly number[]): Finding {
     text,
     'every append waits for an fsync: check for other programs that write heavily, or use a faster disk',
   );
-}
-
-function gigabytes(bytes: number): string {
-  return `${(bytes / 1e9).toFixed(1)} GB`;
 }

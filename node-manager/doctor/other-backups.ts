@@ -4,7 +4,7 @@ import { readdirSync, statSync } from 'node:fs';
 import { join } from 'node:path';
 import { readJson } from '../../host/installation/files.ts';
 import type { BackupSettings } from '../../host/installation/schema.ts';
-import { formatSize } from '../../service-manager/folder/survey.ts';
+import { formatSize } from '../../host/parsing/sizes.ts';
 import { readOrigin } from '../backup/backup-origin.ts';
 import { type Finding, ok } from './finding.ts';
 

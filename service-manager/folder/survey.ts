@@ -3,6 +3,7 @@
 import { readlink } from 'node:fs/promises';
 import { basename, resolve } from 'node:path/posix';
 import { shellWord } from '../../host/parsing/paths.ts';
+import { formatSize } from '../../host/parsing/sizes.ts';
 import { compileExclusions, JOURNAL_SUFFIX, NEVER_SAVED } from './exclusions.ts';
 import { FOLDER_BYTES_MAX, FOLDER_ENTRIES_MAX, ROOT } from './format.ts';
 import { findExcess, LocalFolder, type Place, parentOf, showPath, unlessMissing } from './local-folder.ts';
@@ -45,11 +46,6 @@ export interface Survey {
 const count = (value: number): string => value.toLocaleString('en');
 export const countFiles = (files: number): string => `${files} ${files === 1 ? 'file' : 'files'}`;
 
-export function formatSize(bytes: number): string {
-  if (bytes < 1_024) return `${bytes} B`;
-  return bytes < 2 ** 20 ? `${(bytes / 1_024).toFixed(1)} KiB` : `${(bytes / 2 ** 20).toFixed(1)} MiB`;
-}
-
 function some(texts: readonly string[]): string {
   const more = texts.length - PATHS_SHOWN_MAX;
   return texts.slice(0, PATHS_SHOWN_MAX).join(', ') + (more > 0 ? ` and ${count(more)} more` : '');
@@ -82,7 +78,7 @@ export async function surveyFolder({ path, patterns }: Place): Promise<Survey> {
   const size =
     totals.files === 0 && excluded.length === 0
       ? `${path} has no files yet. What the service writes there, also when it stops, will follow it, up to ${bytesMax} and ${entriesMax}.`
-      : `${path} has ${seen > ENTRIES_MAX ? 'at least ' : ''}${formatSize(totals.bytes)} of the ${bytesMax}, and ${count(totals.entries - 1)} of the ${entriesMax}, that can follow a service.`;
+      : `${path} has ${seen > ENTRIES_MAX ? 'at least ' : ''}${formatSize(totals.bytes, 1_024)} of the ${bytesMax}, and ${count(totals.entries - 1)} of the ${entriesMax}, that can follow a service.`;
   return {
     excess: findExcess(totals),
     notes: [

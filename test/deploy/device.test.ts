@@ -64,6 +64,6 @@ test('refusal: an internal disk that is blank or has only Raspberry Pi OS needs 
 
 test('refusal: a device larger than a card needs --yes', (t) => {
   const disk = card({ size: 2e12, model: 'Backup' });
-  t.regex(refusal(disk, IMAGE_BYTES, false) ?? '', /\(Backup\) has 2000.0 GB, more than a card.*--yes/);
+  t.regex(refusal(disk, IMAGE_BYTES, false) ?? '', /\(Backup\) has 2.0 TB, more than a card.*--yes/);
   t.is(refusal(disk, IMAGE_BYTES, true), null);
 });

@@ -209,7 +209,7 @@ test('flash: a defective image or an SD card that is too small is refused before
     'short.gz': /is damaged: gzip failed/,
     'other.img': /has no cmdline\.txt/,
     '32-bit.img': /32-bit system/,
-    'os.img': /has 8\.4 MB, but the image needs 67\.1 MB/,
+    'os.img': /has 8\.4 MB, but the image needs 67 MB/,
   })) {
     const { code, stderr } = await flash(
       t,

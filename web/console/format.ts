@@ -1,5 +1,8 @@
 // Formats numbers, durations and counts for display.
 
+import { humanDuration } from '../../host/parsing/durations.ts';
+import { formatSize } from '../../host/parsing/sizes.ts';
+
 const numberFormat = new Intl.NumberFormat('en');
 
 /** Joins a value and its unit with a non-breaking space. */
@@ -22,48 +25,19 @@ export function pluralize(value: number, noun: string): string {
   return `${formatCount(value)} ${noun}${value === 1 ? '' : 's'}`;
 }
 
-/** A duration in a suitable unit: "0.4 ms", "12 ms", "1.9 s", "42 s", "3 min", "2 h". */
-export function formatDuration(ms: number): string {
-  if (ms < 9.95) return withUnit(ms.toFixed(1), 'ms');
-  if (ms < 999.5) return withUnit(Math.round(ms), 'ms');
-  if (ms < 9_950) return withUnit((ms / 1_000).toFixed(1), 's');
-  return formatCoarseDuration(ms);
-}
+const joinUnits = (text: string): string => text.replace(/(?<=\d) /g, '\u00a0');
 
-/** A duration in whole seconds, minutes or hours. */
+export const formatBytes = (bytes: number): string => joinUnits(formatSize(bytes));
+export const formatDuration = (ms: number): string => joinUnits(humanDuration(ms));
+
+/** For a duration that grows or shrinks while it is shown, so that it changes only once per second. */
+export const formatSpan = (ms: number): string =>
+  formatDuration(ms < 1_000 ? Math.round(ms) : ms - (ms % 1_000));
+
+/** For an age, which is rounded to whole seconds, minutes or hours. */
 export function formatCoarseDuration(ms: number): string {
-  const seconds = Math.max(0, Math.round(ms / 1_000));
-  if (seconds < 100) return withUnit(seconds, 's');
-  const minutes = Math.round(seconds / 60);
-  return minutes < 100 ? withUnit(minutes, 'min') : withUnit(Math.round(minutes / 60), 'h');
-}
-
-const SPAN_UNITS = [
-  ['d', 86_400_000],
-  ['h', 3_600_000],
-  ['min', 60_000],
-  ['s', 1_000],
-] as const;
-
-/** A long duration in its two largest units: "42 s", "3 min 5 s", "12 d 4 h". */
-export function formatSpan(ms: number): string {
-  const at = SPAN_UNITS.findIndex(([, size]) => ms >= size);
-  if (at === -1) return withUnit(Math.round(ms), 'ms');
-  const [unit, size] = SPAN_UNITS[at]!;
-  const [nextUnit, nextSize] = SPAN_UNITS[at + 1] ?? ['', size];
-  const rest = Math.floor((ms % size) / nextSize);
-  return `${withUnit(Math.floor(ms / size), unit)}${rest === 0 ? '' : ` ${withUnit(rest, nextUnit)}`}`;
-}
-
-/** "512 B", "1.5 kB", "203 MB" */
-export function formatBytes(bytes: number): string {
-  const units = ['B', 'kB', 'MB', 'GB', 'TB'];
-  const power = Math.max(
-    0,
-    units.findLastIndex((_, at) => bytes >= 0.9995 * 1_000 ** at),
-  );
-  const value = bytes / 1_000 ** power;
-  return withUnit(value.toFixed(power > 0 && value < 9.95 ? 1 : 0), units[power]!);
+  const unitMs = ms < 60_000 ? 1_000 : ms < 3_600_000 ? 60_000 : 3_600_000;
+  return formatDuration(Math.max(1, Math.round(ms / unitMs)) * unitMs);
 }
 
 /** The time until a deadline, rounded up so that "0 s" never appears early. */

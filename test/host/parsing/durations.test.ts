@@ -33,10 +33,16 @@ test('formatDuration: round-trips through parseDuration', (t) => {
 });
 
 test('humanDuration: rounds to a readable precision', (t) => {
-  t.is(humanDuration(0.25), '0.25 ms');
+  t.is(humanDuration(0.38), '0.4 ms');
   t.is(humanDuration(340.4), '340 ms');
   t.is(humanDuration(1_240), '1.2 s');
   t.is(humanDuration(125_000), '2 min 5 s');
+  t.deepEqual([999.6, 120_000, 3_661_000, 273_700_000].map(humanDuration), [
+    '1 s',
+    '2 min',
+    '1 h 1 min',
+    '3 d 4 h',
+  ]);
 });
 
 test('parseDuration: accepts several units in descending order', (t) => {

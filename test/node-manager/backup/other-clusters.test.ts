@@ -58,7 +58,7 @@ test('doctor lists the backups of other clusters with their sizes, and none of t
   const files = [{ name: 'c-n1-20260101T030000Z.backup', bytes: 3 * 2 ** 20, clusterId: null }];
   writeFileSync(join(folder, 'other-copies.json'), JSON.stringify({ copyTo: 'me@nas:b', files }));
   const [local, remote] = await list(B);
-  t.regex(local!, /^2\.2 KiB .*: c-n1-20270101T030000Z\.backup \(2\.2 KiB, cluster aaaaaaaa\);/);
-  t.regex(remote!, /at me@nas:b, .*: c-n1-20260101T030000Z\.backup \(3\.0 MiB, unknown origin\);/);
+  t.regex(local!, /^2\.3 kB .*: c-n1-20270101T030000Z\.backup \(2\.3 kB, cluster aaaaaaaa\);/);
+  t.regex(remote!, /at me@nas:b, .*: c-n1-20260101T030000Z\.backup \(3\.1 MB, unknown origin\);/);
   t.deepEqual(await list(A, { copy_to: '' }), []);
 });

@@ -13,7 +13,7 @@ interface Mishap extends DataLab {
 
 const KEY_ROUTE = '**/gateway/v1/kv/*';
 const editor = (page: Page) => page.getByLabel('Value', { exact: true });
-const notice = (page: Page) => page.getByText(/Cannot refresh\..* This is the state from \d+.s ago\./);
+const notice = (page: Page) => page.getByText(/Cannot refresh\..* This is the state from \d+.(s|min) ago\./);
 const offsets = (page: Page) => page.locator('.records li > span:first-child').allTextContents();
 const picture = async (page: Page, name: string) =>
   process.env.BRAMBLE_TEST_PICTURES && page.screenshot({ path: artifactPath(`${name}.png`) });

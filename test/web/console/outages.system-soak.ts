@@ -52,7 +52,7 @@ test.serial(
     await picture(page, 'other-agent');
     const resume = stopAgent(t, 0);
     await page.locator('.health').getByText('Cannot reach the agent of n1').waitFor();
-    await page.getByText(/Cannot refresh.* This is the state from \d+.s ago/).waitFor();
+    await page.getByText(/Cannot refresh.* This is the state from \d+.(s|min) ago/).waitFor();
     await row(page, 'Nodes', /healthy|leader|follower/)
       .first()
       .waitFor({ state: 'detached' });
@@ -73,7 +73,7 @@ test.serial('without a quorum, no queue is ok, no log is followed, and no holder
   await cluster.locator('#lock-list').getByText('was rejected').first().waitFor();
 
   for (const node of ['n2', 'n3']) await cutOff(node);
-  await row(services, 'Services', /^unknownrender.*last read \d+.s ago/).waitFor();
+  await row(services, 'Services', /^unknownrender.*last read \d+.(s|min) ago/).waitFor();
   await services.getByText('Cannot refresh. The cluster has no leader.').waitFor();
   await log.getByText('interrupted').waitFor();
   await pause.click();

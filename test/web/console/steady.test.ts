@@ -44,7 +44,7 @@ test('describeStall: an outage in progress replaces the earlier stall', (t) => {
   t.is(text('n1', { recoveredAfterMs: 396 }), 'At the last fault, writes stalled for 396 ms.');
   t.is(text('n1'), 'At the last fault, writes continued.', 'as the event list says of 216 ms');
   t.is(text(null), 'Writes are stalled, for 12 s so far.');
-  t.is(text('n1', { stalledForMs: 4_000 }), 'Writes are stalled, for 4.0 s so far.');
+  t.is(text('n1', { stalledForMs: 4_000 }), 'Writes are stalled, for 4 s so far.');
 });
 
 test('applyTrend: the timeline begins with what the agent recorded before the page was loaded', (t) => {

@@ -19,6 +19,7 @@ import {
   countdown,
   formatCount,
   formatDuration,
+  formatSpan,
   percent,
   pluralize,
   protectUnits,
@@ -34,7 +35,7 @@ test('format: picks the unit that keeps a figure short, and joins the two with a
   t.is(protectUnits('n1 → n2 delayed by 40 ± 5 ms'), 'n1 → n2 delayed by 40 ± 5\u00a0ms');
   t.deepEqual(
     [0.38, 9.99, 42.4, 999.6, 1_900, 12_300, 130_000, 7_200_000].map((ms) => plain(formatDuration(ms))),
-    ['0.4 ms', '10 ms', '42 ms', '1.0 s', '1.9 s', '12 s', '2 min', '2 h'],
+    ['0.4 ms', '10 ms', '42 ms', '1 s', '1.9 s', '12.3 s', '2 min 10 s', '2 h'],
   );
   t.deepEqual(
     [0, 0.004, 0.2, 1].map((share) => plain(percent(share))),
@@ -44,7 +45,11 @@ test('format: picks the unit that keeps a figure short, and joins the two with a
     [formatCount(12_345), pluralize(1, 'server'), pluralize(3, 'server')],
     ['12,345', '1 server', '3 servers'],
   );
-  t.deepEqual([ago(200), plain(ago(4_000))], ['just now', '4 s ago']);
+  t.deepEqual(
+    [200, 4_200, 130_000].map((ms) => plain(ago(ms))),
+    ['just now', '4 s ago', '2 min ago'],
+  );
+  t.deepEqual([340.4, 42_900, 185_000].map(formatSpan).map(plain), ['340 ms', '42 s', '3 min 5 s']);
 });
 
 test('countdown: shows 0 only when the time is over', (t) => {

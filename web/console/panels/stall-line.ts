@@ -1,7 +1,7 @@
 // Describes the write stall in progress, or else that of the last fault.
 
 import { type ScenarioView, STALL_MS_MIN } from '../../../agent/api.ts';
-import { formatDuration } from '../format.ts';
+import { formatDuration, formatSpan } from '../format.ts';
 import type { Frame } from '../frame.ts';
 import { leaderlessForMs } from '../history.ts';
 import { effectiveLeader } from './server-state.ts';
@@ -20,7 +20,7 @@ export function describeStall(
   // Only the lab's clients measure a stall in progress, and only after its first second.
   const ms = stalledForMs ?? leaderlessForMs(history, nowMs);
   return {
-    text: ms === null ? 'Writes are stalled.' : `Writes are stalled, for ${formatDuration(ms)} so far.`,
+    text: ms === null ? 'Writes are stalled.' : `Writes are stalled, for ${formatSpan(ms)} so far.`,
     isOngoing: true,
   };
 }
