@@ -12,12 +12,13 @@ import { requestedFaults } from '../faults/as-requested.ts';
 import { type Clearing, judgeClearing } from '../faults/clearing.ts';
 import { describeClients, describeFault, describeIdle, describeSubstitution } from '../faults/describe.ts';
 import { ownerOf } from '../faults/plan/parts.ts';
+import { readFault, type Terms } from '../faults/plan/request.ts';
 import { mergeSplits } from '../sides.ts';
 
 const EXITS = [EXIT.no, EXIT.unknown, EXIT.refused, EXIT.unreachable];
 const byId = (a: FaultView, b: FaultView): number => (a.id < b.id ? -1 : 1);
 
-/** Maps the API fields in the agents' error messages to the flags that the user typed. */
+/** The flags that set the fields of a request. */
 const FLAG_BY_FIELD: Readonly<Record<string, string>> = {
   delayMs: '--delay',
   jitterMs: '--jitter',
@@ -39,14 +40,10 @@ const UNIT_BY_FIELD: Readonly<Record<string, string>> = {
   kilobitsPerSecond: 'kbit',
 };
 
-export function withFlagNames(error: unknown): unknown {
-  if (!(error instanceof CommandError)) return error;
-  const unit = UNIT_BY_FIELD[/"(\w+)"/.exec(error.message)?.[1] ?? ''] ?? '';
-  const message = error.message
-    .replace(/(?<![\w.-])\d+(?:\.\d+)?(?![\w.])/g, (number) => `${number}${unit}`)
-    .replace(/"(\w+)"/g, (quoted, field) => FLAG_BY_FIELD[field] ?? quoted);
-  return new CommandError(message, error.exit);
-}
+export const FLAG_TERMS: Terms = {
+  field: (name) => FLAG_BY_FIELD[name] ?? name,
+  amount: (name, value) => `${value}${UNIT_BY_FIELD[name] ?? ''}`,
+};
 
 interface Faults {
   readonly faults: readonly FaultView[];
@@ -157,17 +154,22 @@ function kindsTaking(parameter: Parameter): string {
   return listKinds(({ needs, takes }) => [...needs, ...takes].includes(parameter));
 }
 
-async function add(agents: AgentsClient, request: FaultRequest): Promise<FaultView> {
-  const { url } = await agents.agentFor(request.node ?? null);
+/** The agent validates the request too, but it would name fields instead of flags. */
+async function inject(agents: AgentsClient, { node, url }: Agent, request: FaultRequest): Promise<FaultView> {
+  const fault = readFault(request, node, FLAG_TERMS);
+  if (typeof fault === 'string') throw wrongUsage(`${fault} [bad-request]`);
   return agents.request(`${url}/api/faults`, 'POST', request);
+}
+
+async function add(agents: AgentsClient, request: FaultRequest): Promise<FaultView> {
+  return inject(agents, await agents.agentFor(request.node ?? null), request);
 }
 
 /** The default target is the leader, whose agent the first one may not know. */
 async function addForClients(agents: AgentsClient, request: FaultRequest): Promise<FaultView> {
   const findLeader = async (): Promise<string | null> =>
     (await agents.request<ClusterView>(`${(await agents.agentFor(null)).url}/api/status`)).leader;
-  const { url } = await agents.agentFor(request.node ?? (await findLeader()));
-  return agents.request(`${url}/api/faults`, 'POST', request);
+  return inject(agents, await agents.agentFor(request.node ?? (await findLeader())), request);
 }
 
 export const FAULT_ADD: Command = {
@@ -233,10 +235,7 @@ export const FAULT_ADD: Command = {
   async run(context) {
     const request = readRequest(context);
     const agents = openAgents(context);
-    const pending = request.clients ? addForClients(agents, request) : add(agents, request);
-    const fault = await pending.catch((error: unknown) => {
-      throw withFlagNames(error);
-    });
+    const fault = await (request.clients ? addForClients(agents, request) : add(agents, request));
     await print(context, [fault]);
     const note = describeSubstitution(request.kind, fault.kind) ?? describeClients(fault);
     if (note !== null) context.output.message(note);

@@ -91,7 +91,7 @@ export class NodeFaults {
   async #leader(): Promise<string> {
     const leader = await this.#options.findLeader();
     if (leader !== null) return leader;
-    throw conflictProblem('no-leader', 'The cluster has no leader at present; choose a server with "node"');
+    throw conflictProblem('no-leader', 'The cluster has no leader at present; choose the node yourself');
   }
 
   /** Cuts all links between two sides concurrently. If one cut fails, the others are rolled back. */
@@ -148,7 +148,7 @@ export class NodeFaults {
       if (error.code === 'cannot-be-combined')
         return this.#injectInServer(id, fault).catch(() => Promise.reject(error));
       const isPeerMissing = error.code === 'agent-silent' || error.status === 404;
-      const advice = isPeerMissing ? '; set "direction" to out, or choose another link with "peer"' : '';
+      const advice = isPeerMissing ? '; set the direction to out, or choose another peer' : '';
       return this.#fallBackToServer(id, fault, `${reasons}${error.message}${advice}`);
     });
   }

@@ -91,8 +91,7 @@ export class ServerFaults {
       this.#store(await server.client.faults.clear(id));
     } catch (error) {
       if (isNoResponse(error)) return void this.#pendingClears.add(id);
-      const { message } = error as Error;
-      throw conflict('not-possible', message.replace(/^Cannot end a fault/, `Cannot end ${kind} of ${node}`));
+      throw conflict('not-possible', `${kind} of ${node}: ${(error as Error).message}`);
     }
   }
 
@@ -161,7 +160,7 @@ function refusal({ kind, node }: Fault, error: unknown): Error {
   if (isNoResponse(error)) return conflict('server-silent', `${action}: its server is not responding`);
   if (!(error instanceof RefusedError)) return error as Error;
   // The client's message names the action, but not the node.
-  const message = error.message.replace(/^Cannot inject [\w-]+/, action);
+  const message = `${node}: ${error.message}`;
   return error.reason === 'faults-not-allowed'
     ? conflict('faults-not-allowed', `${message} (${HOW_TO_ALLOW})`)
     : badRequest(message);

@@ -8,6 +8,7 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { describeRecords } from '../../core/client/recipes/consumer-run.ts';
 import { startWaitMs } from '../../core/client/recipes/consumers.ts';
+import { describeSkippedGap } from '../../core/client/recipes/gap-errors.ts';
 import type { BatchHandler, Client, ConsumeOptions, LogRecord } from '../../core/index.ts';
 import { outageReporter } from '../../host/connection/client.ts';
 import { recordJson } from '../../host/io/record-text.ts';
@@ -90,8 +91,7 @@ export function runConsumer(context: Context, plan: ConsumerPlan): Promise<numbe
       // Nobody would learn of further records.
       if (stdoutExit !== null) throw new CommandError('stdout is closed', stdoutExit);
     };
-    const onGap = ({ message }: Error): void =>
-      output.message(message.replace(/seek the consumer to continue.*/, 'continuing with the oldest record'));
+    const onGap = (error: Error): void => output.message(describeSkippedGap(error));
     try {
       const consuming = client.consumers.consume(log, name, handle, {
         ...options,

@@ -9,7 +9,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { RefusedError } from '../../core/base/errors.ts';
 import { RECORD_BYTES_MAX } from '../../core/base/limits.ts';
 import { startWaitMs } from '../../core/client/recipes/consumers.ts';
-import { GAP_REMEDY } from '../../core/client/recipes/queue/backlog.ts';
+import { describeSkippedGap, withGapRemedy } from '../../core/client/recipes/gap-errors.ts';
 import { NotStartedError } from '../../core/client/recipes/queue/worker.ts';
 import { isRefusal } from '../../core/client/request/outcome.ts';
 import { outlastOutage } from '../../core/client/request/retry.ts';
@@ -109,11 +109,10 @@ class CommandWorker {
       await ends[0];
     } catch (error) {
       if (this.#stdoutExit !== null) return this.#stdoutExit;
-      if (error instanceof RefusedError)
-        error.message = error.message.replace(GAP_REMEDY, '--skip-gaps continues');
       // A signal is the normal end of a worker that follows its log.
       const isSignal = this.#supervisors.some(({ interrupted }) => interrupted.reason === error);
-      if (!isSignal || this.#plan.options.follow === false) throw error;
+      if (!isSignal || this.#plan.options.follow === false)
+        throw withGapRemedy(error, '--skip-gaps continues');
     } finally {
       for (const { job } of this.#supervisors.slice(1)) await job.close();
     }
@@ -125,10 +124,7 @@ class CommandWorker {
     const { log, name, skipGaps, options } = this.#plan;
     const interrupted = this.#interrupted;
     const onOutage = outageReporter(context);
-    const onGap = ({ message }: Error): void =>
-      context.output.message(
-        message.replace(new RegExp(`${GAP_REMEDY}.*`), 'continuing with the oldest record'),
-      );
+    const onGap = (error: Error): void => context.output.message(describeSkippedGap(error));
     const startWait = {
       waitMs: hasExplicitTimeout(context) ? 0 : startWaitMs(options),
       signal: interrupted,

@@ -65,6 +65,7 @@ export class RefusedError extends BrambleError {
   isLockLost = false;
   constructor(message: string, code: Code, reason: Reason) {
     super(`${message} (code ${code}: ${codeRow(code).meaning})`, { code, reason, definite: true });
+    accounts.set(this, message);
   }
 }
 
@@ -189,6 +190,23 @@ export class UsageError extends BrambleError {
   constructor(message: string, reason: Reason = 'malformed') {
     super(message, { code: 4, reason, definite: true });
   }
+}
+
+/** The messages of definite errors, without their claim that the request had no effect. */
+const accounts = new WeakMap<BrambleError, string>();
+
+/** The part of a message that also holds if an earlier attempt may have taken effect. */
+export const accountOf = (error: BrambleError): string => accounts.get(error) ?? error.message;
+
+/** Creates an error whose message says that the request was not executed. */
+export function notExecuted<Definite extends BrambleError>(
+  create: (message: string) => Definite,
+  account: string,
+  hint = '',
+): Definite {
+  const error = create(`${account}; the request was not executed${hint}`);
+  accounts.set(error, account + hint);
+  return error;
 }
 
 const lateUses = new WeakSet<UsageError>();

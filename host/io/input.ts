@@ -32,6 +32,7 @@ export function interactiveStdin({
 export async function readInput(
   context: Pick<Context, 'stdin' | 'output'>,
   bytesMax: number,
+  subject = 'stdin',
 ): Promise<Uint8Array> {
   const stream = interactiveStdin(context);
   const parts: Buffer[] = [];
@@ -43,7 +44,7 @@ export async function readInput(
       if (size > bytesMax) break;
     }
   } catch (error) {
-    throw wrongUsage(`Cannot read stdin: ${(error as Error).message}`);
+    throw wrongUsage(`Cannot read ${subject}: ${(error as Error).message}`);
   }
   return Buffer.concat(parts);
 }

@@ -32,12 +32,16 @@ export async function readInvitation(context: Context): Promise<Invitation> {
   const stream = file === '-' ? context.stdin() : createReadStream(path);
   if (stream instanceof ReadStream) return decodeInvitation(await prompt(context, stream));
   const timer = setTimeout(notice, WAITING_NOTICE_MS, context, 'Waiting for the invitation on stdin.');
-  const text = await readInput({ ...context, stdin: () => stream }, INVITATION_BYTES_MAX)
-    .then(decodeText)
-    .catch(({ message }: Error) => {
-      throw wrongUsage(`Cannot read the invitation: ${message.replace('Cannot read stdin: ', '')}`);
-    })
-    .finally(() => clearTimeout(timer));
+  const input = { ...context, stdin: () => stream };
+  const bytes = await readInput(input, INVITATION_BYTES_MAX, 'the invitation').finally(() =>
+    clearTimeout(timer),
+  );
+  let text: string;
+  try {
+    text = decodeText(bytes);
+  } catch (error) {
+    throw wrongUsage(`Cannot read the invitation: ${(error as Error).message}`);
+  }
   return decodeInvitation(text);
 }
 

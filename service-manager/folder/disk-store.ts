@@ -10,7 +10,7 @@ import type { LockHandle } from '../../core/index.ts';
 import { hasExplicitTimeout, outageReporter } from '../../host/connection/client.ts';
 import type { Context } from '../../host/parsing/command.ts';
 import { shellWord } from '../../host/parsing/paths.ts';
-import { badConfiguration, CommandError, EXIT } from '../../host/process/exit.ts';
+import { badConfiguration, EXIT } from '../../host/process/exit.ts';
 import { readContainer } from '../container/container-flags.ts';
 import { writeUnitFile } from '../health/health-file.ts';
 import type { SupervisedJob } from '../job/job.ts';
@@ -36,7 +36,7 @@ import { DamageError, FOLDER_BYTES_MAX, ROOT } from './format.ts';
 import { ChangedError, LimitError, LocalFolder } from './local-folder.ts';
 import { readMachineId } from './machine-id.ts';
 import { overruleFirstMark, readFirstMark, readMarker, updateMarker } from './markers.ts';
-import { openFolder } from './open-folder.ts';
+import { openFolder, UnusableFolderError } from './open-folder.ts';
 import { type Owners, readContainerOwners } from './owners.ts';
 import { recordStop } from './power-cut.ts';
 import { Prefetch } from './prefetch.ts';
@@ -146,8 +146,7 @@ export class DiskStore implements FolderStore {
 
   check(): Promise<Impediment | null> {
     return this.#check().catch((error: Error) => {
-      const { message } = error instanceof CommandError ? error : this.#cannotUse(error);
-      return notReady(message.replace(/^Cannot/, 'it cannot'));
+      return notReady((error instanceof UnusableFolderError ? error : this.#cannotUse(error)).clause);
     });
   }
 
@@ -403,13 +402,13 @@ export class DiskStore implements FolderStore {
     return this.#obstacle;
   }
 
-  #cannotUse(error: unknown): CommandError {
+  #cannotUse(error: unknown): UnusableFolderError {
     const { message } = error as Error;
     const cause =
       error instanceof DamageError
         ? `the save of "${this.#site.name}" is damaged: ${message}. The last holder still has its files, and saves them again when it takes over`
         : message;
-    return new CommandError(`Cannot use the folder ${this.#folder.path}: ${cause}`, EXIT.no);
+    return new UnusableFolderError(this.#folder.path, cause, EXIT.no);
   }
 }
 

@@ -5,7 +5,7 @@ import process from 'node:process';
 import { CONFIG_FOLDER, DATA_FOLDER } from '../../host/installation/paths.ts';
 import type { Context } from '../../host/parsing/command.ts';
 import { fromFolder, shellWord } from '../../host/parsing/paths.ts';
-import { badConfiguration } from '../../host/process/exit.ts';
+import { badConfiguration, CommandError, EXIT } from '../../host/process/exit.ts';
 import { codeOf } from './file-calls.ts';
 import { LimitError, LocalFolder, type Place } from './local-folder.ts';
 import { readFirstMark, writeFirstMark } from './markers.ts';
@@ -13,9 +13,18 @@ import type { Owners } from './owners.ts';
 import { surveyFolder } from './survey.ts';
 import { describeOtherOwner, inspect } from './takeover.ts';
 
+export class UnusableFolderError extends CommandError {
+  /** The message as a clause, for the state of a node that is not ready. */
+  readonly clause: string;
+  constructor(path: string, cause: string, exit: number) {
+    super(`Cannot use the folder ${path}: ${cause}`, exit);
+    this.clause = `it cannot use the folder ${path}: ${cause}`;
+  }
+}
+
 /** A missing folder is not created, because it may be on a disk that is not mounted. */
 export function openFolder(context: Context, { path, patterns }: Place, owners?: Owners): LocalFolder {
-  const refuse = (reason: string): Error => badConfiguration(`Cannot use the folder ${path}: ${reason}`);
+  const refuse = (reason: string): Error => new UnusableFolderError(path, reason, EXIT.configuration);
   let folder: LocalFolder;
   try {
     if (!statSync(path).isDirectory()) throw new Error('it is not a folder');

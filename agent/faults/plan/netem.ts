@@ -93,7 +93,7 @@ export function planLeaves(
       exclusive === undefined ? leafPerPeer(together, device) : shareNetem(leafPerPeer(together, device));
     if (planned === null) {
       const others = accepted.map(({ id }) => id).join(', ');
-      const problem = `${exclusive?.kind} cannot be combined with different faults or a rate limit towards another peer or the clients; clear ${others} first, or put all faults on one link with "peer"`;
+      const problem = `${exclusive?.kind} cannot be combined with different faults or a rate limit towards another peer or the clients; clear ${others} first, or put all faults on the link to one peer`;
       refused.push({ faultIds: [fault.id], peers: peersVia(device, fault), problem });
     } else {
       accepted.push(fault);

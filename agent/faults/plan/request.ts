@@ -36,8 +36,19 @@ const FIELDS = [
 /** An internal field of requests between agents. It names the two-sided partition that a link cut belongs to. */
 const SPLIT = 'split';
 
+/** How an error message writes a field and its value. The command line has flags, some of which need a unit. */
+export interface Terms {
+  field(name: keyof FaultRequest): string;
+  amount(name: keyof FaultRequest, value: unknown): string;
+}
+
+const API_TERMS: Terms = { field: (name) => `"${name}"`, amount: (_, value) => JSON.stringify(value) };
+
+const describeRange = (terms: Terms, name: keyof FaultRequest, lowest: number, highest: number): string =>
+  `${terms.amount(name, lowest)} to ${terms.amount(name, highest)}`;
+
 /** `node` is the default target node. Returns an error message if the body is invalid. */
-export function readFault(body: unknown, node: string): Fault | string {
+export function readFault(body: unknown, node: string, terms: Terms = API_TERMS): Fault | string {
   if (typeof body !== 'object' || body === null || Array.isArray(body))
     return 'The body must be a JSON object';
   const fields = body as Partial<Record<keyof FaultRequest, unknown>>;
@@ -48,15 +59,15 @@ export function readFault(body: unknown, node: string): Fault | string {
   const { kind } = fields;
   if (typeof kind !== 'string' || !kinds.includes(kind)) {
     const found = kind === undefined ? 'missing' : JSON.stringify(kind);
-    return `"kind" is ${found}; it must be one of ${kinds.join(', ')}`;
+    return `${terms.field('kind')} is ${found}; it must be one of ${kinds.join(', ')}`;
   }
   const ttlSeconds = fields.ttlSeconds ?? TTL_SECONDS_DEFAULT;
   if (typeof ttlSeconds !== 'number' || !(ttlSeconds >= 1 && ttlSeconds <= TTL_SECONDS_MAX)) {
-    return `"ttlSeconds" is ${JSON.stringify(ttlSeconds)}; it must be 1 to ${TTL_SECONDS_MAX}`;
+    return `${terms.field('ttlSeconds')} is ${terms.amount('ttlSeconds', ttlSeconds)}; it must be ${describeRange(terms, 'ttlSeconds', 1, TTL_SECONDS_MAX)}`;
   }
-  const target = readTarget(fields, kind as FaultKind, node);
+  const target = readTarget(fields, kind as FaultKind, node, terms);
   if (typeof target === 'string') return target;
-  const parameters = readParameters(fields, kind as FaultKind);
+  const parameters = readParameters(fields, kind as FaultKind, terms);
   if (typeof parameters === 'string') return parameters;
   const fault = { kind: kind as FaultKind, ...target, ttlSeconds, ...parameters };
   if (!(SPLIT in fields)) return fault;
@@ -69,23 +80,24 @@ function readTarget(
   fields: Partial<Record<keyof FaultRequest, unknown>>,
   kind: FaultKind,
   defaultNode: string,
+  terms: Terms,
 ): Pick<Fault, 'node' | 'peer' | 'direction' | 'clients'> | string {
   const node = fields.node ?? defaultNode;
   const peer = fields.peer ?? null;
   if (typeof node !== 'string' || !NODE_ID_PATTERN.test(node))
-    return `"node" is ${JSON.stringify(node)}, which is not a node id`;
+    return `${terms.field('node')} is ${JSON.stringify(node)}, which is not a node id`;
   if ((fields.clients ?? false) !== false)
-    return clientsProblem(fields, kind) ?? { node, peer: CLIENTS, direction: 'out', clients: true };
+    return clientsProblem(fields, kind, terms) ?? { node, peer: CLIENTS, direction: 'out', clients: true };
   if (peer !== null && (typeof peer !== 'string' || !NODE_ID_PATTERN.test(peer))) {
-    return `"peer" is ${JSON.stringify(peer)}; it must be a node's id, or null for all`;
+    return `${terms.field('peer')} is ${JSON.stringify(peer)}; it must be a node's id, or null for all`;
   }
-  if (peer === node) return `"peer" is ${node} itself; a link has two ends`;
+  if (peer === node) return `${terms.field('peer')} is ${node} itself; a link has two ends`;
   const direction = fields.direction ?? 'both';
   if (direction !== 'in' && direction !== 'out' && direction !== 'both') {
-    return `"direction" is ${JSON.stringify(direction)}; it must be in, out or both`;
+    return `${terms.field('direction')} is ${JSON.stringify(direction)}; it must be in, out or both`;
   }
   if (FAULT_KINDS[kind].place !== 'network' && (peer !== null || direction !== 'both')) {
-    return `A ${kind} affects the whole node: omit "peer" and "direction"`;
+    return `A ${kind} affects the whole node: omit ${terms.field('peer')} and ${terms.field('direction')}`;
   }
   return { node, peer, direction };
 }
@@ -93,18 +105,24 @@ function readTarget(
 function clientsProblem(
   { clients, peer = null, direction }: Partial<Record<keyof FaultRequest, unknown>>,
   kind: FaultKind,
+  terms: Terms,
 ): string | null {
-  if (clients !== true) return `"clients" is ${JSON.stringify(clients)}; it must be true or false`;
+  if (clients !== true)
+    return `${terms.field('clients')} is ${JSON.stringify(clients)}; it must be true or false`;
   const kinds = kindsWhere(({ canTargetClients }) => canTargetClients === true);
-  if (!kinds.includes(kind)) return `A ${kind} takes no "clients"; these kinds do: ${kinds.join(', ')}`;
-  if (peer !== null) return '"clients" already selects the other end: omit "peer"';
-  if ((direction ?? 'out') !== 'out') return '"clients" affects only what the server sends: omit "direction"';
+  if (!kinds.includes(kind))
+    return `A ${kind} takes no ${terms.field('clients')}; these kinds do: ${kinds.join(', ')}`;
+  if (peer !== null)
+    return `${terms.field('clients')} already selects the other end: omit ${terms.field('peer')}`;
+  if ((direction ?? 'out') !== 'out')
+    return `${terms.field('clients')} affects only what the server sends: omit ${terms.field('direction')}`;
   return null;
 }
 
 function readParameters(
   fields: Partial<Record<keyof FaultRequest, unknown>>,
   kind: FaultKind,
+  terms: Terms,
 ): Partial<Record<Parameter, number>> | string {
   const { needs, takes } = FAULT_KINDS[kind];
   const parameters: Partial<Record<Parameter, number>> = {};
@@ -114,16 +132,18 @@ function readParameters(
   ][]) {
     const value = fields[name];
     if (value === undefined) {
-      if (needs.includes(name)) return `A ${kind} needs "${name}": ${lowest} to ${highest}`;
+      if (needs.includes(name))
+        return `A ${kind} needs ${terms.field(name)}: ${describeRange(terms, name, lowest, highest)}`;
       continue;
     }
-    if (!needs.includes(name) && !takes.includes(name)) return `A ${kind} takes no "${name}"`;
+    if (!needs.includes(name) && !takes.includes(name)) return `A ${kind} takes no ${terms.field(name)}`;
     if (typeof value !== 'number' || !(value >= lowest && value <= highest)) {
-      return `"${name}" is ${JSON.stringify(value)}; it must be ${lowest} to ${highest}`;
+      return `${terms.field(name)} is ${terms.amount(name, value)}; it must be ${describeRange(terms, name, lowest, highest)}`;
     }
     parameters[name] = value;
   }
-  if ((parameters.jitterMs ?? 0) > (parameters.delayMs ?? 0)) return '"jitterMs" is larger than "delayMs"';
+  if ((parameters.jitterMs ?? 0) > (parameters.delayMs ?? 0))
+    return `${terms.field('jitterMs')} is larger than ${terms.field('delayMs')}`;
   return parameters;
 }
 

@@ -5,8 +5,7 @@
  * revision, and contains the handler's writes. So these writes are applied exactly once for each record.
  */
 
-import { CODES } from '../../base/codes.ts';
-import { LockLostError, RefusedError, UsageError } from '../../base/errors.ts';
+import { LockLostError, type RefusedError, UsageError } from '../../base/errors.ts';
 import { type Logger, sleep, WORKER_CODE } from '../../base/ports.ts';
 import { awaitGapCallback, rejectGenerator } from '../callbacks.ts';
 import type { AppendLogs } from '../data/append-log.ts';
@@ -31,6 +30,7 @@ import {
   withHistory,
 } from './consumer-position.ts';
 import { firstWithin, writeState } from './full-tables.ts';
+import { refusalForGap } from './gap-errors.ts';
 import { unexpectedValueError } from './layout.ts';
 import { linkedController, type Primitives } from './steps.ts';
 import { runWithLimit, TimeLimitError } from './time-limit.ts';
@@ -258,13 +258,12 @@ export function gapError(
   if (state === 'log-replaced') {
     const isLocal = parseCursor(position.cursor).cluster === cluster;
     const origin = isLocal ? 'is in' : 'is from another cluster, whose log had other records, or from';
-    const message = `${action}: its offset ${offset} ${origin} an earlier log of this name; ${remedy}`;
-    return new RefusedError(message, CODES.notFound, 'no-such-log');
+    return refusalForGap(
+      `${action}: its offset ${offset} ${origin} an earlier log of this name`,
+      'no-such-log',
+      remedy,
+    );
   }
   const trimmedRange = `records ${offset} to ${parseCursor(position.cursor).offset - 1}`;
-  return new RefusedError(
-    `${action}: ${trimmedRange} were trimmed unread; ${remedy}`,
-    CODES.trimmed,
-    'trimmed-away',
-  );
+  return refusalForGap(`${action}: ${trimmedRange} were trimmed unread`, 'trimmed-away', remedy);
 }

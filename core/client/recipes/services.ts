@@ -130,10 +130,7 @@ export class Services {
         } catch (error) {
           // The arguments were valid the first time, so a UsageError means that the client is closed.
           if (error instanceof UsageError || stop.signal.aborted) return;
-          this.#logger.log(
-            'warn',
-            `${action}; retrying: ${(error as Error).message.replace(`${action}: `, '')}`,
-          );
+          this.#logger.log('warn', `${action}; retrying: ${(error as Error).message}`);
           await sleep(client.clock, RETRY_DELAY_MS);
         }
       }

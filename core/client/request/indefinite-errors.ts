@@ -4,13 +4,10 @@
  */
 
 import type { Reason } from '../../base/codes.ts';
-import { BrambleError, UnknownOutcomeError } from '../../base/errors.ts';
+import { accountOf, BrambleError, UnknownOutcomeError } from '../../base/errors.ts';
 import { CACHED_RESULT_TTL_MS } from '../../base/limits.ts';
 import type { Channel } from './channel.ts';
 import type { RequestContext } from './outcome.ts';
-
-/** The parts of a definite error's message that are true of the last request only. */
-const DEFINITE_SUFFIXES = /; the request was not executed| \(code \d+: [^)]*\)$/g;
 
 /**
  * The error to report for a retry after an attempt with an unknown outcome. A definite BrambleError becomes the `cause`
@@ -18,8 +15,9 @@ const DEFINITE_SUFFIXES = /; the request was not executed| \(code \d+: [^)]*\)$/
  */
 export function afterDoubt(error: unknown): unknown {
   if (!(error instanceof BrambleError) || !error.definite) return error;
-  const message = error.message.replace(DEFINITE_SUFFIXES, '');
-  const indefiniteError = new UnknownOutcomeError(`${message} (an earlier attempt may have taken effect)`);
+  const indefiniteError = new UnknownOutcomeError(
+    `${accountOf(error)} (an earlier attempt may have taken effect)`,
+  );
   indefiniteError.cause = error;
   return indefiniteError;
 }

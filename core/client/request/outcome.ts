@@ -7,6 +7,7 @@ import { CODES, type Code, codeRow, type Reason } from '../../base/codes.ts';
 import {
   type BrambleError,
   lateUseError,
+  notExecuted,
   RefusedError,
   UnavailableError,
   UnknownOutcomeError,
@@ -222,8 +223,10 @@ export function failure(
       const message = `${errorContext.action}: no response${within} (${attempts}${lastRefusal})`;
       return outcome.isIndefinite
         ? new UnknownOutcomeError(`${message}; it may or may not have happened`)
-        : new UnreachableError(
-            `${message}; the request was not executed${outcome.refusal === null ? outcome.hint : ''}`,
+        : notExecuted(
+            (text) => new UnreachableError(text),
+            message,
+            outcome.refusal === null ? outcome.hint : '',
           );
     }
     case 'withdrawn':
@@ -231,12 +234,9 @@ export function failure(
         ? new UnknownOutcomeError(
             `${errorContext.action}: the session ended or was closed before the response arrived; it may or may not have happened`,
           )
-        : new UnavailableError(
-            `${errorContext.action}: the session ended or was closed; the request was not executed`,
-            {
-              code: CODES.sessionEnded,
-              definite: true,
-            },
+        : notExecuted(
+            (text) => new UnavailableError(text, { code: CODES.sessionEnded, definite: true }),
+            `${errorContext.action}: the session ended or was closed`,
           );
   }
 }

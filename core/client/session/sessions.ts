@@ -13,7 +13,13 @@
 
 import { ChurnSet } from '../../base/churn.ts';
 import { CODES } from '../../base/codes.ts';
-import { type BrambleError, lateUseError, RefusedError, UnreachableError } from '../../base/errors.ts';
+import {
+  type BrambleError,
+  lateUseError,
+  notExecuted,
+  RefusedError,
+  UnreachableError,
+} from '../../base/errors.ts';
 import {
   CLIENT_QUEUE_MAX,
   CLOSE_TIMEOUT_MS,
@@ -261,7 +267,7 @@ export class Sessions {
         }
         const hint = this.#session === null && this.#opener.exchange?.refusal === null ? this.#hint() : '';
         const message = `${request.errorContext.action}: not sent within ${timeoutMs} ms, ${this.#explainDelay(request.errorContext)}`;
-        queued.fail(new UnreachableError(`${message}; the request was not executed${hint}`));
+        queued.fail(notExecuted((text) => new UnreachableError(text), message, hint));
       };
       const queued: QueuedRequest = {
         ...request,
@@ -382,9 +388,7 @@ export class Sessions {
     this.#closed = true;
     const isFinished = await this.#inFlight.drain();
     for (const request of [...this.#queue, ...this.#sessionBoundQueue])
-      request.fail(
-        lateUseError(`${request.errorContext.action}: the client is closed; the request was not executed`),
-      );
+      request.fail(notExecuted(lateUseError, `${request.errorContext.action}: the client is closed`));
     const session = this.#session;
     const outcome = isFinished && session !== null ? await this.#sendClose(session, timeoutMs) : null;
     session?.end();

@@ -1,19 +1,16 @@
 // How `bramble fault` turns an agent's refusal into advice that the user can type.
 
 import test, { type ExecutionContext } from 'ava';
-import { CommandError, EXIT } from '#host/process/exit.ts';
+import { EXIT } from '#host/process/exit.ts';
 import type { FaultView } from '../../../agent/api.ts';
-import { withFlagNames } from '../../../agent/commands/fault.ts';
+import { FLAG_TERMS } from '../../../agent/commands/fault.ts';
 import { readFault } from '../../../agent/faults/plan/request.ts';
 import { faultView } from '../../support/cluster-view.ts';
 import { bramble } from '../../support/processes.ts';
 import { serve } from '../serve.ts';
 
-test('withFlagNames: turns field names into flags, and adds the units that the command line needs', (t) => {
-  const errorFor = (body: object): string => {
-    const problem = readFault(body, 'n1');
-    return (withFlagNames(new CommandError(String(problem), EXIT.usage)) as CommandError).message;
-  };
+test('fault add: an invalid request is described with flags, and with the units that the command line needs', (t) => {
+  const errorFor = (body: object): unknown => readFault(body, 'n1', FLAG_TERMS);
   t.is(errorFor({ kind: 'delay' }), 'A delay needs --delay: 1ms to 60000ms');
   t.is(
     errorFor({ kind: 'rate', kilobitsPerSecond: 0.5 }),

@@ -68,7 +68,7 @@ test('planLeaves: all peers share one duplicating netem, and a fault that needs 
   ]) {
     const plan = netem.planLeaves([duplicate, other], 'eth0');
     t.deepEqual(plan.leaves, leaves([duplicate]));
-    t.regex(plan.refused[0]?.problem ?? '', /clear n1-duplicate first, or .* "peer"/);
+    t.regex(plan.refused[0]?.problem ?? '', /clear n1-duplicate first, or .* one peer/);
   }
 });
 

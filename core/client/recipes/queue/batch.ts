@@ -7,6 +7,7 @@ import type { ReadResult } from '../../data/append-log.ts';
 import { cursorAt } from '../../data/log-record.ts';
 import { outlastOutage } from '../../request/retry.ts';
 import { parseCursor } from '../consumer-position.ts';
+import { refusalForGap } from '../gap-errors.ts';
 import { GAP_REMEDY, readBacklog } from './backlog.ts';
 import { QueueChanges } from './changes.ts';
 import { type Queue, type QueueView, readView } from './layout.ts';
@@ -110,10 +111,7 @@ export class Batch {
     if (waiting > 0 && state !== 'ok' && view.workers.size === 0) {
       const isTrimmed = state === 'trimmed';
       const gap = isTrimmed ? 'records were trimmed before they were claimed' : 'the log was recreated';
-      const message = `${queue.action}: ${gap}; ${GAP_REMEDY}`;
-      throw isTrimmed
-        ? new RefusedError(message, CODES.trimmed, 'trimmed-away')
-        : new RefusedError(message, CODES.notFound, 'no-such-log');
+      throw refusalForGap(`${queue.action}: ${gap}`, isTrimmed ? 'trimmed-away' : 'no-such-log', GAP_REMEDY);
     }
     // Only the first and the last count read the log of parked jobs.
     if (this.#parkedElsewhere === null || waiting + running === 0)

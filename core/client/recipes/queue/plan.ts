@@ -5,8 +5,7 @@
  * the backlog. Jobs that another slot has reserved and is about to run come last.
  */
 
-import { CODES } from '../../../base/codes.ts';
-import { RefusedError } from '../../../base/errors.ts';
+import type { RefusedError } from '../../../base/errors.ts';
 import { BATCH_WRITES_MAX } from '../../../base/limits.ts';
 import { awaitGapCallback } from '../../callbacks.ts';
 import { cursorAt, type LogRecord } from '../../data/log-record.ts';
@@ -15,6 +14,7 @@ import { isRefusal } from '../../request/outcome.ts';
 import { THOROUGH_BYTES } from '../consumer-history.ts';
 import { locatePosition, parseCursor, positionAfter } from '../consumer-position.ts';
 import { gapError } from '../consumer-run.ts';
+import { refusalForGap } from '../gap-errors.ts';
 import { type Admission, DELAYED_JOBS_MAX } from './admission.ts';
 import { GAP_REMEDY } from './backlog.ts';
 import {
@@ -289,9 +289,7 @@ export class ClaimPlan<C extends Claimant> {
     const { parkedLog, action } = this.#queue;
     const { pendingRetries, retries } = this.#view;
     const missing = `${pendingRetries} of its retries were removed from "${parkedLog}" before they ran`;
-    await this.#reportGap(
-      new RefusedError(`${action}: ${missing}; ${GAP_REMEDY}`, CODES.trimmed, 'trimmed-away'),
-    );
+    await this.#reportGap(refusalForGap(`${action}: ${missing}`, 'trimmed-away', GAP_REMEDY));
     this.position = { ...this.position, retried: retries.requested };
   }
 

@@ -1,0 +1,29 @@
+/** The errors about records that a consumer or a queue can no longer read. A command gives another remedy than the library. */
+
+import { CODES } from '../../base/codes.ts';
+import { RefusedError } from '../../base/errors.ts';
+import { escapeControls } from '../../base/printable.ts';
+
+type GapReason = 'trimmed-away' | 'no-such-log';
+
+const gaps = new WeakMap<Error, { readonly gap: string; readonly reason: GapReason }>();
+
+export function refusalForGap(gap: string, reason: GapReason, remedy: string): RefusedError {
+  const code = reason === 'trimmed-away' ? CODES.trimmed : CODES.notFound;
+  const error = new RefusedError(`${gap}; ${remedy}`, code, reason);
+  gaps.set(error, { gap, reason });
+  return error;
+}
+
+/** Any error that is not about a gap is returned unchanged. */
+export function withGapRemedy(error: unknown, remedy: string): unknown {
+  const found = error instanceof Error ? gaps.get(error) : undefined;
+  return found === undefined ? error : refusalForGap(found.gap, found.reason, remedy);
+}
+
+export function describeSkippedGap(error: Error): string {
+  const found = gaps.get(error);
+  return found === undefined
+    ? error.message
+    : `${escapeControls(found.gap)}; continuing with the oldest record`;
+}
