@@ -7,6 +7,9 @@ import { BATCH_RECORDS_MAX } from '#core/base/limits.ts';
 import { type Client, connect } from '#core/index.ts';
 import type { Job, JobResult } from './job.ts';
 
+/** Bounds the run on a disk with slow syncs. */
+const SINGLY_MS_MAX = 5_000;
+
 const job = JSON.parse(process.argv[3] as string) as Job;
 const { log, since, until, batch } = job;
 
@@ -30,7 +33,8 @@ async function withLibrary(client: Client): Promise<number> {
     await client.consumers.consume(log, job.consumer, handle, { batch, follow: false });
   } else {
     const stop = new AbortController();
-    const handle = (): void => void (++count === batch && stop.abort());
+    const endsAt = performance.now() + SINGLY_MS_MAX;
+    const handle = (): void => void ((++count === batch || performance.now() > endsAt) && stop.abort());
     await client.consumers
       .consume(log, job.consumer, handle, { follow: false, signal: stop.signal })
       .catch((error: unknown) => (stop.signal.aborted ? null : Promise.reject(error)));
@@ -78,11 +82,11 @@ async function withHttp(): Promise<number> {
   return count;
 }
 
-const startedAt = performance.now();
 const client =
   process.argv[2] === 'library'
     ? await connect({ servers: job.servers, keyFile: job.keyFile as string })
     : null;
+const startedAt = performance.now();
 const records = await (client === null ? withHttp() : withLibrary(client));
 const result: JobResult = { records, seconds: (performance.now() - startedAt) / 1_000 };
 process.stdout.write(`${JSON.stringify(result)}\n`);

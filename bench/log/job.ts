@@ -3,7 +3,7 @@
 export const CONSUMER_BATCH = 1_000;
 
 export interface Job {
-  /** `consume-singly` commits each record, and stops after CONSUMER_BATCH of them. */
+  /** `consume-singly` commits each record, and stops after CONSUMER_BATCH of them or a few seconds. */
   readonly type: 'import' | 'read' | 'consume' | 'consume-singly';
   readonly log: string;
   /** The lines to import, and their number. */
@@ -20,7 +20,7 @@ export interface Job {
   readonly keyFile: string | null;
 }
 
-/** A client prints this as its only line. The time excludes the start of its process. */
+/** A client prints this as its only line. The time excludes the start of its process, and connecting to the servers. */
 export interface JobResult {
   readonly records: number;
   readonly seconds: number;

@@ -19,7 +19,7 @@ import { CONSUMER_BATCH, type Job } from './job.ts';
 import { PATHS, type Path, runJob } from './paths.ts';
 import { LOG_HEADING, type LogSample, logSection } from './report.ts';
 
-const USAGE = `Usage: npm run bench:log      imports, reads by time and batched consumers, in about four minutes
+const USAGE = `Usage: npm run bench:log      imports, reads by time and batched consumers
 
   --report        also write the figures into docs/internals/benchmarks.md
   --rounds N      default 3
@@ -57,6 +57,10 @@ if (values.help || !isValid) {
 const natsProblem = wanted.includes('NATS') ? build(NATS) : null;
 if (natsProblem !== null && !isInNamespaces()) process.stdout.write(`Skipping NATS: ${natsProblem}\n`);
 const paths = PATHS.filter((path) => wanted.includes(path) && (path !== 'NATS' || natsProblem === null));
+if (values.report && paths.length < PATHS.length) {
+  process.stderr.write(`Cannot write the report: it needs all of ${PATHS.join(', ')}\n`);
+  process.exit(2);
+}
 const binary = await buildBinary();
 const network = values.loopback || bridgeUnavailableReason() !== null ? LOOPBACK : enterBridge();
 const folder = mkdtempSync(join(tmpdir(), 'bramble-bench-'));
@@ -114,7 +118,7 @@ async function measure(path: Path, lines: number, round: number): Promise<LogSam
   const period = path === 'NATS' ? undefined : await middleHalf(client, log);
   await run('read', period?.count ?? null, period);
   await run('consume', lines);
-  if (path === 'library') await run('consume-singly', CONSUMER_BATCH);
+  if (path === 'library') await run('consume-singly', null);
   if (path !== 'NATS') await client.logs.delete(log);
   return samples;
 }
