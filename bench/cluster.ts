@@ -4,6 +4,7 @@ import type { ChildProcess } from 'node:child_process';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { fileURLToPath } from 'node:url';
 import { ETCD, NATS } from './baselines.ts';
+import type { Disk } from './disks.ts';
 import { Generator, type OnBoundary } from './generator.ts';
 import type { Network } from './network.ts';
 import { nextLine, type Program, start, stderrTail, stop } from './processes.ts';
@@ -18,6 +19,8 @@ export interface ClusterOptions {
   readonly name: SystemName;
   readonly target: Target;
   readonly network: Network;
+  /** One for each server, or none if they use the machine's disk. They are removed when the cluster stops. */
+  readonly disks: readonly Disk[];
   readonly server: (index: number) => Program;
   /** Builds a `bramble` command line. Null for the other systems. */
   readonly command: ((...args: string[]) => Program) | null;
@@ -31,6 +34,7 @@ export class Cluster {
   readonly name: SystemName;
   readonly target: Target;
   readonly network: Network;
+  readonly disks: readonly Disk[];
   readonly members: ChildProcess[];
   /** The library that encrypted the load generator's datagrams in the last round; null for the other systems. */
   cipher: string | null = null;
@@ -56,6 +60,7 @@ export class Cluster {
     this.name = options.name;
     this.target = options.target;
     this.network = options.network;
+    this.disks = options.disks;
     this.#options = options;
     this.members = options.target.servers.map((_, index) => this.#startServer(index));
   }
@@ -170,6 +175,7 @@ export class Cluster {
     await Promise.all([...this.#generators.values()].map((generator) => generator.kill()));
     if (this.#gateway !== null) await stop(this.#gateway.child);
     await Promise.all(this.members.map((member) => stop(member, signal)));
+    await Promise.all(this.disks.map((disk) => disk.remove()));
   }
 }
 

@@ -198,6 +198,7 @@ async function runRound({ workload, seconds, warmUpSeconds, gateway }: RoundRequ
   await Promise.all(Array.from({ length: workload.clients }, (_, index) => operation(index)));
   const datagramsSent = (): number => connections.reduce((sum, each) => sum + each.datagrams(), 0);
   const latenciesMs: number[] = [];
+  let allOperations = workload.clients;
   const firstSample = Promise.withResolvers<void>();
   let phase: 'warm-up' | 'measuring' | 'done' = 'warm-up';
   const loops = Promise.all(
@@ -205,8 +206,10 @@ async function runRound({ workload, seconds, warmUpSeconds, gateway }: RoundRequ
       // A worker is in the middle of a job by now, and the rest of that job would count as a whole one.
       if (workload.jobMs) await operation(index);
       while (phase !== 'done') {
+        if (workload.pauseMs) await sleep(workload.pauseMs);
         const startedAt = performance.now();
         await operation(index);
+        allOperations += 1;
         if (phase !== 'measuring') continue;
         latenciesMs.push(performance.now() - startedAt);
         firstSample.resolve();
@@ -230,6 +233,7 @@ async function runRound({ workload, seconds, warmUpSeconds, gateway }: RoundRequ
   latenciesMs.sort((a, b) => a - b);
   return {
     operations: latenciesMs.length,
+    allOperations,
     perSecond: latenciesMs.length / elapsedSeconds,
     meanMs: latenciesMs.reduce((sum, each) => sum + each, 0) / latenciesMs.length,
     p50Ms: quantile(latenciesMs, 0.5),

@@ -11,7 +11,7 @@ import { type Baseline, build, ETCD, NATS } from './baselines.ts';
 import { describeMachine, softwareVersions } from './machine.ts';
 import { bridgeUnavailableReason, enterBridge, isInNamespaces, LOOPBACK } from './network.ts';
 import { stopAll } from './processes.ts';
-import { describeConditions, RESULTS_FILE, writeReport } from './report.ts';
+import { describeConditions, RESULTS_FILE, storeRows, writeReport } from './report.ts';
 import type { Results, SystemName } from './results.ts';
 import { Run } from './run.ts';
 import { comparisonSuite, headlineSuite, idleSuite, WITHOUT_TLS } from './suites.ts';
@@ -22,6 +22,7 @@ const USAGE = `Usage: npm run bench                      the headline workloads,
        npm run bench -- --comparison      the manual's whole table, in about 45 minutes
        npm run bench -- --full            the same
        npm run bench -- --report [FILE]   write saved results into the manual and the README, without measuring
+       npm run bench -- --merge FILE      store the rows of a partial run, marked as a run of their own, and then --report
        npm run bench -- --allocations [REVISION…]
                                           only the bytes that an operation allocates, beside the previous release or REVISIONs
 
@@ -46,6 +47,7 @@ const { values, positionals } = readOptions(USAGE, {
     full: { type: 'boolean', default: false },
     report: { type: 'boolean', default: false },
     allocations: { type: 'boolean', default: false },
+    merge: { type: 'string' },
     json: { type: 'string' },
     seconds: { type: 'string' },
     rounds: { type: 'string' },
@@ -85,7 +87,14 @@ if (values.help) {
   process.stdout.write(USAGE);
   process.exit(0);
 }
-if (values.report) {
+if (values.merge !== undefined) {
+  try {
+    storeRows(values.merge);
+  } catch (error) {
+    fail(`Cannot merge ${values.merge}: ${(error as Error).message}`);
+  }
+}
+if (values.report || values.merge !== undefined) {
   const file = positionals[0] ?? RESULTS_FILE;
   if (!existsSync(file)) fail(`Cannot read ${file}: no such file`);
   process.stdout.write(writeReport(file));
@@ -163,7 +172,8 @@ const run = new Run({
   small,
 });
 const idleRun = new Run({ ...run.options, folder: join(folder, 'idle') });
-if (isComparison && only === '') await idleRun.startClusters(WITHOUT_TLS);
+const hasIdleRows = only === '' ? isComparison : run.options.only.some((part) => part.startsWith('idle'));
+if (hasIdleRows) await idleRun.startClusters(WITHOUT_TLS);
 await headlineSuite(run);
 // --only may name any row of the table.
 if (isComparison || only !== '') {

@@ -169,21 +169,32 @@ export function measureStartup(
   return { durationMs: brambleMs, timesNode: brambleMs / median(pairs.map(({ node }) => node)) };
 }
 
-/** Runs `measure` while another process holds state in the cluster. hold.ts lists the commands. */
-export async function whileHolding<T>(
-  cluster: Cluster,
-  command: string,
-  measure: () => Promise<T>,
-): Promise<T> {
-  const holder = cluster.startClient('hold');
-  try {
-    holder.stdin?.write(`${command}\n`);
-    await nextLine(holder, `the holder of ${command}`, 120);
-    await sleep(2_000);
-    const result = await measure();
-    if (holder.exitCode !== null) throw new Error(`the holder process exited: ${stderrTail(holder)}`);
-    return result;
-  } finally {
-    await stop(holder);
+/** Another process, which holds state in the cluster. hold.ts lists the commands. */
+export class Holder {
+  readonly #child: ChildProcess;
+  readonly #ready: Promise<void>;
+
+  constructor(cluster: Cluster, command: string, settleMs = 2_000) {
+    this.#child = cluster.startClient('hold');
+    this.#child.stdin?.write(`${command}\n`);
+    this.#ready = nextLine(this.#child, `the holder of ${command}`, 120).then(() => sleep(settleMs));
   }
+
+  /** Runs `measure` once the state is held. */
+  async during<T>(measure: () => Promise<T>): Promise<T> {
+    await this.#ready;
+    const result = await measure();
+    if (this.#child.exitCode !== null)
+      throw new Error(`the holder process exited: ${stderrTail(this.#child)}`);
+    return result;
+  }
+
+  stop(): Promise<void> {
+    return stop(this.#child);
+  }
+}
+
+export function whileHolding<T>(cluster: Cluster, command: string, measure: () => Promise<T>): Promise<T> {
+  const holder = new Holder(cluster, command);
+  return holder.during(measure).finally(() => holder.stop());
 }

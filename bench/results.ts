@@ -18,8 +18,9 @@ export type Metric =
   | 'clientMicroseconds'
   /** Operations per second of CPU time, summed over all processes. */
   | 'perCoreSecond'
-  /** Disk writes per operation and member. */
-  | 'bytesWritten'
+  /** The bytes that reach one member's device: per operation, and per byte of a record. */
+  | 'deviceBytes'
+  | 'deviceBytesPerByte'
   /** Operations per datagram that the clients sent. */
   | 'perDatagram'
   /** Datagrams of all processes per operation. */
@@ -64,7 +65,11 @@ export interface Row {
   readonly otherCpuPercent?: number;
   /** The errors that occurred, or the reason why the row was skipped. The samples are still valid. */
   readonly failures: readonly string[];
+  /** Present if the row was measured apart from the others. */
+  readonly separateRun?: SeparateRun;
 }
+
+export type SeparateRun = Pick<Results, 'machine' | 'versions' | 'startedAt' | 'rounds' | 'seconds'>;
 
 export interface Results {
   readonly machine: {

@@ -1,6 +1,7 @@
-// Measures one round of a workload: its rate, latency and slowest sync, and the CPU time and disk writes per operation.
+// Measures one round of a workload: its rate, latency and slowest sync, and the CPU time or disk writes per operation.
 
 import type { Cluster } from './cluster.ts';
+import { drain, sync } from './disks.ts';
 import { datagramsSent, readUsage, type Usage } from './processes.ts';
 import type { Sample } from './results.ts';
 import { slowestSyncMs } from './syncs.ts';
@@ -21,6 +22,34 @@ export async function measureRound(cluster: Cluster, workload: Workload, seconds
 /** Measures from each client's second operation on. The cluster must be new. */
 export function measureColdRound(cluster: Cluster, workload: Workload, seconds: number): Promise<Sample> {
   return measure(cluster, workload, { seconds, warmUpSeconds: 0 });
+}
+
+/**
+ * Measures a cluster with disks of its own. A server may leave writes in the page cache, so the round lasts until they
+ * have reached the devices. Otherwise, a short round would exceed the rate that the disks can sustain.
+ */
+export async function measureDiskRound(
+  cluster: Cluster,
+  workload: Workload,
+  seconds: number,
+): Promise<Sample> {
+  const { disks } = cluster;
+  const meanWrittenBytes = (): number => sum(disks.map(({ writtenBytes }) => writtenBytes)) / disks.length;
+  // The disk decides these figures, so a short warm-up suffices.
+  if ((await cluster.warmUp(workload, seconds / 8)) !== null) await drain(disks);
+  const [bytesBefore, startedAt] = [meanWrittenBytes(), performance.now()];
+  const { allOperations } = await cluster.runRound(workload, seconds, () => {}, 0);
+  await sync(disks);
+  const perSecond = (1_000 * allOperations) / (performance.now() - startedAt);
+  await drain(disks);
+  const deviceBytes = (meanWrittenBytes() - bytesBefore) / allOperations;
+  if (workload.type !== 'append') return { perSecond, deviceBytes };
+  return {
+    perSecond,
+    megabytesPerSecond: (perSecond * workload.sizeBytes) / 1e6,
+    deviceBytes,
+    deviceBytesPerByte: deviceBytes / workload.sizeBytes,
+  };
 }
 
 async function measure(
@@ -62,7 +91,6 @@ async function measure(
     followerWakeUps: (sum(wakeUps) - (wakeUps[leader] ?? 0)) / followerCpu.length / operations,
     clientMicroseconds: microseconds(result.cpuSeconds),
     perCoreSecond: operations / Math.max(0.01, sum(cpu) + result.cpuSeconds),
-    bytesWritten: sum(deltas('writtenBytes').slice(0, members.length)) / members.length / operations,
     ...(workload.type === 'append' || workload.type === 'scan'
       ? { megabytesPerSecond: (perSecond * workload.sizeBytes) / 1e6 }
       : {}),

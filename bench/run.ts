@@ -73,11 +73,14 @@ export class Run {
   }
 
   async #cluster(name: SystemName): Promise<Cluster> {
-    const { binary, network } = this.options;
-    const options = { binary, network, ...this.#systemOptions };
-    const cluster = this.#clusters.get(name) ?? (await startSystem(name, this.newFolder(), options));
+    const cluster = this.#clusters.get(name) ?? (await this.newCluster(name, this.#systemOptions));
     this.#clusters.set(name, cluster);
     return cluster;
+  }
+
+  protected newCluster(name: SystemName, options: SystemOptions): Promise<Cluster> {
+    const { binary, network } = this.options;
+    return startSystem(name, this.newFolder(), { binary, network, ...options });
   }
 
   /** Measures a row on each system. A system that fails gets a new cluster, and one more attempt in this row. */

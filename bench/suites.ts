@@ -3,11 +3,13 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { IDLE_AFTER_MS, TTL_DEFAULT_MS, TTL_MAX_MS } from '#core/base/limits.ts';
 import type { Cluster } from './cluster.ts';
+import { type DiskOptions, disksUnavailableReason } from './disks.ts';
 import { formatNumber } from './format.ts';
 import { gigabitUnavailableReason, LOOPBACK, withGigabitLinks } from './network.ts';
 import { measureNodeCost } from './node-cost.ts';
 import {
   fillWithRecords,
+  Holder,
   measureBackup,
   measureFailover,
   measureIdle,
@@ -17,11 +19,13 @@ import {
   whileHolding,
 } from './probes.ts';
 import { median, type Sample, type SystemName } from './results.ts';
-import { measureColdRound, measureRound } from './rounds.ts';
+import { measureColdRound, measureDiskRound, measureRound } from './rounds.ts';
 import type { Run } from './run.ts';
 import { slowSyncsUnavailableReason } from './slow-syncs.ts';
 import {
   BUSY_WORKERS,
+  CARD_APPENDS,
+  CARD_BYTES_PER_SECOND,
   COLD_APPENDS,
   EMPTY_JOBS,
   GATEWAY_JOBS,
@@ -33,12 +37,15 @@ import {
   LARGE_APPENDS,
   LARGE_APPENDS_ON_LOOPBACK,
   LARGE_SCAN,
+  LONE_APPENDS,
   type NamedWorkload,
+  PACED_APPENDS,
   SHARED_WORKLOADS,
   SLOW_DISK_WORKLOADS,
   SLOW_SYNC_MS,
   SMALL_SCAN,
   WATCHED_PUT,
+  WEAR_WORKLOADS,
   workload,
 } from './workloads.ts';
 
@@ -94,6 +101,7 @@ export async function comparisonSuite(run: Run): Promise<void> {
   await run.compare({ ...COLD_APPENDS, systems: WITHOUT_TLS, rounds, isCold: true }, (cluster) =>
     measureColdRound(cluster, COLD_APPENDS.workload, seconds),
   );
+  await homeRows(run);
   await bulkRows(run);
   await queueRows(run);
   for (const each of [IDLE_WATCHES, WATCHED_PUT]) {
@@ -120,6 +128,36 @@ export async function comparisonSuite(run: Run): Promise<void> {
   );
   await heldLocksRow(run, 'grow-locks', { ttlMs: TTL_MAX_MS, label: '1 h' });
   await heldLocksRow(run, 'grow-locks-renewed', { ttlMs: 10_000, label: '10 s' });
+  await run.resetClusters();
+}
+
+/** What a cluster of Raspberry Pis meets: a single writer, cold code and SD cards. */
+async function homeRows(run: Run): Promise<void> {
+  const { rounds, seconds } = run.results;
+  await run.resetClusters();
+  await compareWorkloads(run, [LONE_APPENDS], WITHOUT_TLS);
+  await run.resetClusters();
+  await run.compare({ ...PACED_APPENDS, systems: WITHOUT_TLS, rounds, isCold: true }, (cluster) =>
+    measureColdRound(cluster, PACED_APPENDS.workload, 2 * seconds),
+  );
+  await diskRows(run, [CARD_APPENDS], { disk: { bytesPerSecond: CARD_BYTES_PER_SECOND }, seconds });
+  // The bytes per operation vary much less than a rate.
+  await diskRows(run, WEAR_WORKLOADS, { disk: {}, seconds: seconds / 2 });
+}
+
+async function diskRows(
+  run: Run,
+  workloads: readonly NamedWorkload[],
+  { disk, seconds }: { readonly disk: DiskOptions; readonly seconds: number },
+): Promise<void> {
+  await run.resetClusters({ disk });
+  const unavailableReason = disksUnavailableReason(disk);
+  for (const { id, title, workload: each } of workloads) {
+    const row = { id, title, systems: WITHOUT_TLS, rounds: run.results.rounds };
+    if (unavailableReason === null)
+      await run.compare(row, (cluster) => measureDiskRound(cluster, each, seconds));
+    else run.skip(id, title, unavailableReason);
+  }
   await run.resetClusters();
 }
 
@@ -194,18 +232,24 @@ async function slowSyncRows(run: Run): Promise<void> {
 /** The rows for clusters that have never had load. Start them early, since V8 keeps compiling for minutes. */
 export async function idleSuite(run: Run): Promise<void> {
   const { rounds, seconds } = run.results;
-  const measure = async (cluster: Cluster): Promise<Sample[]> => {
+  const measure = (cluster: Cluster): Promise<Sample> => measureIdle(cluster, seconds * 1.5);
+  await run.compare({ id: 'idle', title: 'idle', systems: WITHOUT_TLS }, async (cluster) => {
     if (cluster.name === 'bramble') await sleep(IDLE_MS);
-    return repeat(run, () => measureIdle(cluster, seconds * 1.5));
-  };
-  await run.compare({ id: 'idle', title: 'idle', systems: WITHOUT_TLS }, measure);
+    return repeat(run, () => measure(cluster));
+  });
   for (const [id, title, clients] of [
     ['idle-locks', 'one client holds ten locks,', 1],
     ['idle-holders', 'ten clients hold a lock each,', 10],
   ] as const) {
-    await run.compare({ id, title, systems: WITHOUT_TLS }, (cluster) =>
-      whileHolding(cluster, `locks 10 ${TTL_DEFAULT_MS} ${10 / clients}`, () => measure(cluster)),
-    );
+    const command = `locks 10 ${TTL_DEFAULT_MS} ${10 / clients}`;
+    const holders = new Map<Cluster, Holder>();
+    await run.compare({ id, title, systems: WITHOUT_TLS, rounds }, (cluster) => {
+      const settleMs = 2_000 + (cluster.name === 'bramble' ? IDLE_MS : 0);
+      const holder = holders.get(cluster) ?? new Holder(cluster, command, settleMs);
+      holders.set(cluster, holder);
+      return holder.during(() => measure(cluster));
+    });
+    await Promise.all([...holders.values()].map((holder) => holder.stop()));
   }
   await run.compare(
     { id: 'memory-node', title: 'memory of an idle server, agent and gateway', systems: BRAMBLE },

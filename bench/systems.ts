@@ -10,6 +10,7 @@ import { localServers, serverArguments } from '../lab/local/servers.ts';
 import { ETCD, NATS } from './baselines.ts';
 import { connectWithCounters } from './client.ts';
 import { Cluster } from './cluster.ts';
+import { Disk, type DiskOptions } from './disks.ts';
 import { LOOPBACK, type Network } from './network.ts';
 import type { Program } from './processes.ts';
 import type { SystemName } from './results.ts';
@@ -23,6 +24,8 @@ export interface SystemOptions {
   readonly network?: Network;
   /** The delay added to each sync. */
   readonly syncMs?: number;
+  /** Gives each server a disk of its own. */
+  readonly disk?: DiskOptions;
   /** For bramble: the single binary. Without it the servers run from source. */
   readonly binary?: string;
   /** For bramble: the cluster's size. */
@@ -39,13 +42,29 @@ export async function buildBinary(): Promise<string> {
   return builtProgram(target, { ...identityOfCheckout(), commit: '' });
 }
 
-export function startSystem(name: SystemName, folder: string, options: SystemOptions = {}): Promise<Cluster> {
+export async function startSystem(
+  name: SystemName,
+  folder: string,
+  options: SystemOptions = {},
+): Promise<Cluster> {
   mkdirSync(folder, { recursive: true });
-  if (name === 'NATS') return startNats(folder, options);
-  return name === 'bramble' ? startBramble(folder, options) : startEtcd(name, folder, options);
+  const { disk, servers = 3 } = options;
+  const disks =
+    disk === undefined ? [] : await Promise.all(Array.from({ length: servers }, () => Disk.create(disk)));
+  const places: Places = { folder, disks, dataFolder: (index, id) => join(disks[index]?.path ?? folder, id) };
+  if (name === 'NATS') return startNats(places, options);
+  return name === 'bramble' ? startBramble(places, options) : startEtcd(name, places, options);
 }
 
-async function startBramble(folder: string, options: SystemOptions): Promise<Cluster> {
+/** Where a cluster keeps its files. */
+interface Places {
+  /** For keys and configuration. */
+  readonly folder: string;
+  readonly disks: readonly Disk[];
+  dataFolder(index: number, id: string): string;
+}
+
+async function startBramble({ folder, disks, dataFolder }: Places, options: SystemOptions): Promise<Cluster> {
   const { binary, servers: count = 3, syncMs = 0, network = LOOPBACK } = options;
   // Slow syncs need a preloaded module, which the single binary does not accept.
   const nodeFlags = [...(options.nodeFlags ?? []), ...(syncMs === 0 ? [] : ['--import', SEPARATE_SYNCS])];
@@ -55,7 +74,7 @@ async function startBramble(folder: string, options: SystemOptions): Promise<Clu
       : { command: binary, args };
   const peers = localServers(folder, await randomFreePorts(count)).map((peer, index) => {
     const address = peer.address.replace('127.0.0.1', network.host(index));
-    return { ...peer, address, listen: address };
+    return { ...peer, address, listen: address, dataDir: dataFolder(index, peer.id) };
   });
   const servers = peers.map(({ address }) => address);
   const clusterKey = join(folder, 'cluster.key');
@@ -90,6 +109,7 @@ async function startBramble(folder: string, options: SystemOptions): Promise<Clu
   return Cluster.start({
     name: 'bramble',
     network,
+    disks,
     target: { servers, keyFile, tls: false },
     server,
     command,
@@ -104,7 +124,11 @@ async function threeAddressesEach(network: Network): Promise<string[]> {
 }
 
 /** With TLS, etcd generates self-signed certificates and encrypts both client and peer traffic, as bramble does. */
-async function startEtcd(name: SystemName, folder: string, options: SystemOptions): Promise<Cluster> {
+async function startEtcd(
+  name: SystemName,
+  { disks, dataFolder }: Places,
+  options: SystemOptions,
+): Promise<Cluster> {
   const { syncMs = 0, network = LOOPBACK } = options;
   const tls = name === 'etcd with TLS';
   const addresses = await threeAddressesEach(network);
@@ -113,7 +137,7 @@ async function startEtcd(name: SystemName, folder: string, options: SystemOption
   const server = (index: number): Program => {
     const flags = {
       name: `e${index}`,
-      'data-dir': join(folder, `e${index}`),
+      'data-dir': dataFolder(index, `e${index}`),
       'listen-client-urls': url(index),
       'advertise-client-urls': url(index),
       'listen-peer-urls': url(index + 3),
@@ -136,7 +160,7 @@ async function startEtcd(name: SystemName, folder: string, options: SystemOption
     (await readMetrics()).findIndex((page) => /^etcd_server_is_leader 1$/m.test(page));
   const readSyncs = async () => (await readMetrics()).map(etcdSyncs);
   const target = { servers: addresses.slice(0, 3), keyFile: null, tls };
-  return Cluster.start({ name, network, target, server, command: null, findLeader, readSyncs });
+  return Cluster.start({ name, network, disks, target, server, command: null, findLeader, readSyncs });
 }
 
 /** What a NATS server reports about JetStream. Each stream has a Raft group of its own, beside that of the metadata. */
@@ -155,7 +179,7 @@ const LEADING_STREAMS = ['watch', 'KV_held'];
 
 /** With `sync_interval: always`, JetStream syncs every write before it acknowledges it, as the other systems do. */
 async function startNats(
-  folder: string,
+  { folder, disks, dataFolder }: Places,
   { syncMs = 0, network = LOOPBACK }: SystemOptions,
 ): Promise<Cluster> {
   const addresses = await threeAddressesEach(network);
@@ -166,7 +190,7 @@ async function startNats(
       server_name: `nats${index}`,
       listen: addresses[index],
       http: addresses[index + 6],
-      jetstream: { store_dir: join(folder, `nats${index}`), sync_interval: 'always' },
+      jetstream: { store_dir: dataFolder(index, `nats${index}`), sync_interval: 'always' },
       cluster: { name: 'bench', listen: addresses[index + 3], routes },
     };
     writeFileSync(file, JSON.stringify(config, null, 1));
@@ -187,6 +211,7 @@ async function startNats(
   return Cluster.start({
     name: 'NATS',
     network,
+    disks,
     target,
     server,
     command: null,

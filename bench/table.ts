@@ -1,6 +1,7 @@
 // Formats a run's results as one Markdown table.
 
 import { formatNumber, formatSpread } from './format.ts';
+import { markOf } from './merge.ts';
 import {
   type Metric,
   median,
@@ -12,6 +13,7 @@ import {
 } from './results.ts';
 import {
   BUSY_WORKERS,
+  CARD_APPENDS,
   COLD_APPENDS,
   EMPTY_JOBS,
   GATEWAY_JOBS,
@@ -23,6 +25,8 @@ import {
   LARGE_APPENDS,
   LARGE_APPENDS_ON_LOOPBACK,
   LARGE_SCAN,
+  LONE_APPENDS,
+  PACED_APPENDS,
   SHARED_WORKLOADS,
   SLOW_DISK_WORKLOADS,
   SMALL_SCAN,
@@ -46,6 +50,9 @@ const LINES: readonly Line[] = [
     ({ id, workload }): Line => [id, 'perSecond', RATE_UNITS[workload.type]],
   ),
   [COLD_APPENDS.id, 'perSecond', RATE_UNITS.append],
+  [LONE_APPENDS.id, 'perSecond', RATE_UNITS.append],
+  [PACED_APPENDS.id, 'p50Ms', 'ms', ': median latency'],
+  [CARD_APPENDS.id, 'megabytesPerSecond', 'MB/s'],
   [GIGABIT_APPENDS.id, 'megabytesPerSecond', 'MB/s'],
   [LARGE_APPENDS.id, 'megabytesPerSecond', 'MB/s'],
   [LARGE_APPENDS_ON_LOOPBACK.id, 'megabytesPerSecond', 'MB/s'],
@@ -60,9 +67,10 @@ const LINES: readonly Line[] = [
   ['grow-locks', 'percentOfBaseline', '% of the rate without them'],
   ['grow-locks-renewed', 'percentOfBaseline', '% of the rate without them'],
   ['lock-64', 'p99Ms', 'ms', ': p99 latency'],
-  ['lock-1', 'bytesWritten', 'B/cycle', ': disk writes'],
-  ['append-1', 'bytesWritten', 'B/write', ': disk writes'],
-  ['append-64', 'bytesWritten', 'B/write', ': disk writes'],
+  ['wear-lock-1', 'deviceBytes', 'B/cycle', ': disk writes'],
+  ['wear-append-1', 'deviceBytes', 'B/write', ': disk writes'],
+  ['wear-append-64', 'deviceBytes', 'B/write', ': disk writes'],
+  ['wear-append-4k', 'deviceBytesPerByte', 'B/B of a record', ': disk writes'],
   ['failover', 'outageMs', 'ms'],
   ['failover-idle', 'outageMs', 'ms'],
   ...['idle', 'idle-locks', 'idle-holders'].flatMap((id): Line[] => [
@@ -124,7 +132,7 @@ function cellsOf(row: Row, [, metric, unit, suffix = '']: Line, others: readonly
       formatSpread({ median: ratio, min: Math.min(...ratios), max: Math.max(...ratios) }),
     ];
   });
-  return [`${row.title}${suffix}`, unit, figure(ours), ...comparisons];
+  return [`${row.title}${suffix}${markOf(row)}`, unit, figure(ours), ...comparisons];
 }
 
 export function comparisonTable({ rows }: Results): string {

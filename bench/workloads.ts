@@ -8,6 +8,8 @@ export interface Workload {
   readonly type: 'append' | 'lock' | 'put' | 'read' | 'scan' | 'work';
   readonly records?: number;
   readonly jobMs?: number;
+  /** How long each client waits before an operation. */
+  readonly pauseMs?: number;
   /** Each client has one request in flight. */
   readonly clients: number;
   /** The size of a record or value. */
@@ -93,6 +95,28 @@ export const GIGABIT_SCAN = atGigabit(LARGE_SCAN);
 
 export const COLD_APPENDS = named('append-cold', 'append 100 B, 64 clients, cold start', 'append', 64);
 
+export const LONE_APPENDS = named('append-4k', 'append 4 KiB, 1 client', 'append', 1, { sizeBytes: 4_096 });
+
+/** A home's load: so few requests that the code stays cold, and that every process sleeps between them. */
+export const PACED_APPENDS = named('append-paced', 'append 100 B, ten per second, new cluster', 'append', 1, {
+  pauseMs: 100,
+});
+
+/** The bandwidth of an SD card. */
+export const CARD_BYTES_PER_SECOND = 25e6;
+
+export const CARD_APPENDS: NamedWorkload = {
+  ...LARGE_APPENDS,
+  id: `${LARGE_APPENDS.id}-card`,
+  title: `${LARGE_APPENDS.title}, disks of ${CARD_BYTES_PER_SECOND / 1e6} MB/s`,
+};
+
+/** The workloads whose disk writes are counted, each in a row of its own, because that needs other disks. */
+export const WEAR_WORKLOADS: readonly NamedWorkload[] = [
+  ...HEADLINE_WORKLOADS.filter(({ id }) => ['lock-1', 'append-64', 'append-1'].includes(id)),
+  LONE_APPENDS,
+].map((each) => ({ ...each, id: `wear-${each.id}` }));
+
 export const BUSY_WORKERS = named('work-busy', 'work queue, 12 workers, jobs of 1 s', 'work', 12, {
   jobMs: 1_000,
   records: 2_000,
@@ -153,6 +177,8 @@ export interface RoundRequest {
 /** A load generator prints `begin` and `end` around the measured interval, and then this as JSON. */
 export interface RoundResult {
   readonly operations: number;
+  /** Includes the operations before and after the measured interval. */
+  readonly allOperations: number;
   readonly perSecond: number;
   readonly meanMs: number;
   readonly p50Ms: number;

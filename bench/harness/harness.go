@@ -20,6 +20,7 @@ type Round struct {
 		SizeBytes  int
 		Records    int
 		JobMs      int
+		PauseMs    int
 		Contended  bool
 		Connection string
 		Watches    struct {
@@ -83,6 +84,8 @@ func measure(steps []func(), round Round) {
 	var state int32 = warming
 	latencies := make([][]float64, len(steps))
 	var all sync.WaitGroup
+	var allOperations atomic.Int64
+	allOperations.Store(int64(len(steps)))
 	// Opening connections is no part of a round, not even of a cold one.
 	for _, step := range steps {
 		all.Go(step)
@@ -93,8 +96,10 @@ func measure(steps []func(), round Round) {
 		go func(caller int, step func()) {
 			defer all.Done()
 			for atomic.LoadInt32(&state) != finished {
+				time.Sleep(time.Duration(round.Workload.PauseMs) * time.Millisecond)
 				started := time.Now()
 				step()
+				allOperations.Add(1)
 				if atomic.LoadInt32(&state) == measuring {
 					latencies[caller] = append(latencies[caller], float64(time.Since(started))/1e6)
 				}
@@ -128,6 +133,7 @@ func measure(steps []func(), round Round) {
 	out, err := json.Marshal(map[string]float64{
 		"operations": float64(len(sorted)), "perSecond": float64(len(sorted)) / elapsed,
 		"meanMs": mean, "p50Ms": quantile(0.5), "p99Ms": quantile(0.99), "cpuSeconds": cpu,
+		"allOperations": float64(allOperations.Load()),
 	})
 	Must(err)
 	fmt.Println(string(out))

@@ -2,6 +2,7 @@
 
 import { readFileSync } from 'node:fs';
 import test from 'ava';
+import { mergeResults } from '../../bench/merge.ts';
 import {
   describeConditions,
   PAGE_FILE,
@@ -123,10 +124,37 @@ test('updateReadme: shows the large records on links of 1 Gbit/s if the run has 
   );
   t.regex(
     updateReadme(README, { ...RESULTS, rows: [...SUMMARY_ROWS, ...limited] }) ?? '',
-    /large appends in MB\/s \| 7 \| 8 .*large reads in MB\/s \| 7 \| 8 .*limited to 1 Gbit\/s/s,
+    /large appends in MB\/s \| 7 \| 8 .*large reads in MB\/s \| 7 \| 8 .*limited to 1 Gbit\/s.*0\.69 times etcd/s,
   );
   const skipped = limited.map((each) => ({ ...each, series: [] }));
   t.notRegex(updateReadme(README, { ...RESULTS, rows: [...SUMMARY_ROWS, ...skipped] })!, /Gbit/);
+});
+
+test('mergeResults: rows of a partial run replace their namesakes, and both pages mark only them', (t) => {
+  const whole = { ...RESULTS, rows: SUMMARY_ROWS };
+  const pair = (metric: Metric) => ({ bramble: [{ [metric]: 6 }], etcd: [{ [metric]: 3 }] });
+  const merged = mergeResults(whole, {
+    ...RESULTS,
+    versions: { ...RESULTS.versions, bramble: '1234567' },
+    rows: [
+      row('idle-holders', pair('leaderPercent'), { otherCpuPercent: 4 }),
+      row('append-64k-card', pair('megabytesPerSecond')),
+      row('append-paced', pair('p50Ms')),
+      row('lock-64', {}, { failures: ['the time limit was reached'] }),
+    ],
+  });
+  const page = updatePage('## Comparison with etcd\n', merged);
+  t.is(page.match(/† \|/g)?.length, 4);
+  t.regex(
+    page,
+    /commit abcdef0.*^\| lock-64 \| cycles\/s \| 20 .*^† From a run of its own.*commit 1234567.* 4 %/ms,
+  );
+  t.is(page.match(/Other processes/g)?.length, 1);
+  const readme = updateReadme(README, merged) ?? '';
+  t.is(readme.match(/† \| 6 \| 3 \|/g)?.length, 3);
+  t.regex(readme, /25 MB\/s.*ten per second.*Rows with † are from a run of their own/s);
+  t.notRegex(updateReadme(README, whole) ?? '†', /†|25 MB|ten per second/);
+  t.throws(() => mergeResults(whole, { ...whole, network: 'bridge' }), { message: /different networks/ });
 });
 
 test('updatePage: describes the warm-up and lists the slowest syncs only if the results record them', (t) => {

@@ -5,9 +5,11 @@ import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import test from 'ava';
 import { measureAllocations } from '../../bench/allocations.ts';
+import { disksUnavailableReason } from '../../bench/disks.ts';
 import type { Results } from '../../bench/results.ts';
 import { slowSyncsUnavailableReason } from '../../bench/slow-syncs.ts';
 import { comparisonTable } from '../../bench/table.ts';
+import { CARD_BYTES_PER_SECOND } from '../../bench/workloads.ts';
 import { startProgram, temporaryFolder } from '../support/processes.ts';
 
 const MAIN = fileURLToPath(new URL('../../bench/main.ts', import.meta.url));
@@ -31,9 +33,14 @@ withStrace('npm run bench -- --comparison --small: measures every row, and recor
   const results = JSON.parse(readFileSync(file, 'utf8')) as Results;
   const lines = comparisonTable(results).split('\n').slice(2);
   t.true(lines.length > 30);
+  const hasDisks = disksUnavailableReason({}) === null;
+  const hasLimits = disksUnavailableReason({ bytesPerSecond: CARD_BYTES_PER_SECOND }) === null;
   t.deepEqual(
     lines
       .filter((line) => !/^\d/.test(line.split(' | ')[2] ?? ''))
+      .filter(
+        (line) => (hasDisks || !line.includes('disk writes')) && (hasLimits || !line.includes('disks of')),
+      )
       .filter((line) => results.network === 'bridge' || !line.includes('idle node')),
     [],
   );
