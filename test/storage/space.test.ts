@@ -2,7 +2,7 @@
 
 import test from 'ava';
 import { utf8 } from '#core/base/bytes.ts';
-import { PREALLOCATE_BYTES, RESERVE_BYTES_MIN } from '#core/base/limits.ts';
+import { PREALLOCATE_BYTES, PREALLOCATE_RECORD_BYTES_MAX, RESERVE_BYTES_MIN } from '#core/base/limits.ts';
 import { Prng } from '#core/base/prng.ts';
 import { openStorage } from '#core/storage/disk-storage.ts';
 import type { Storage } from '#core/storage/interface.ts';
@@ -104,16 +104,16 @@ for (const [what, sizeBytes] of Object.entries({ small: 10, large: PREALLOCATE_B
 test('openStorage: starts on a disk without a free byte, and writes small entries using the reserve', async (t) => {
   const fileSystem = new FaultyFileSystem();
   const first = await open(fileSystem);
-  await writeDurably(first, { entries: [entry(1, 'z'.repeat(5_000))] });
+  await writeDurably(first, { entries: [entry(1, 'z'.repeat(PREALLOCATE_RECORD_BYTES_MAX))] });
   await leaveFree(fileSystem, 0);
-  // Tears the last batch, so that recovery has something to cut.
+  // Tears the last batch, so that recovery has something to cut. The first was too large to preallocate zeros.
   const disk = fileSystem.reboot();
   const wal = `${DIRECTORY}/wal/0000000000000001.wal`;
   disk.put(wal, Buffer.concat([disk.get(wal), Buffer.from('torn')]));
   await leaveFree(disk, 0);
   const storage = await open(disk);
   t.is(storage.recovered.cutBytes, 4);
-  same(t, storage.recovered.entries, [entry(1, 'z'.repeat(5_000))]);
+  same(t, storage.recovered.entries, [entry(1, 'z'.repeat(PREALLOCATE_RECORD_BYTES_MAX))]);
   const again = new DurableWatch(storage);
   await again.reach(storage.write({ entries: [entry(2, 'release'.repeat(1_000))] }));
   await eventually(() => storage.space === 'low', 'space is reported as low');

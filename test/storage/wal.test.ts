@@ -329,6 +329,21 @@ test('Wal: small batches overwrite preallocated zeros, which never remain after 
   t.is(again.recovered.entries.length, index);
 });
 
+test('Wal: a batch of up to 16 KiB preallocates zeros, and a larger one does not', async (t) => {
+  for (const [sizeBytes, preallocates] of [
+    [4_096, true],
+    [16_000, true],
+    [16_384, false],
+  ] as const) {
+    const fileSystem = new FaultyFileSystem();
+    const storage = await open(fileSystem, 3 * PREALLOCATE_BYTES);
+    const entries = [entry(1, 'x'.repeat(sizeBytes))];
+    await writeDurably(storage, { entries });
+    t.is(fileSystem.get(FIRST).length === PREALLOCATE_BYTES, preallocates, `${sizeBytes} bytes`);
+    t.deepEqual((await open(fileSystem.reboot(), 3 * PREALLOCATE_BYTES)).recovered.entries, entries);
+  }
+});
+
 test('Wal: a write begins at once, and writes that arrive during its sync share the next sync', async (t) => {
   const { fileSystem, storage } = await newStorage(OPTIONS);
   const watch = new DurableWatch(storage);
