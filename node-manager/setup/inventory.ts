@@ -4,6 +4,7 @@
  */
 
 import { userInfo } from 'node:os';
+import { stringify } from 'yaml';
 import {
   AGENT_PORT,
   GATEWAY_ADDRESS,
@@ -49,7 +50,7 @@ export async function inventory(context: Context): Promise<number> {
   const units = await describeUnits(context, server.node, services?.nodes ?? view.nodes);
   const result = describeCluster(view.nodes, server.node, vars, units);
   const header = '# Prometheus and Grafana run on the hosts of the group monitoring, which need 2 GB each.';
-  await print(context, result, [header, ...yamlLines(result)].join('\n'));
+  await print(context, result, `${header}\n${formatYaml(result)}`);
   notice(
     context,
     'Save this as ansible/inventory.yml. Then run in that folder: ansible-playbook site.yml --ask-become-pass',
@@ -76,18 +77,14 @@ export function describeCluster(
   return { all: { children, vars } };
 }
 
-/** Quotes the keys that YAML 1.1 would read as a number, a boolean or null. JSON values are valid YAML. */
-export function yamlLines(mapping: Mapping): string[] {
-  return Object.entries(mapping).flatMap(([key, value]) => {
-    const isPlain = /^[a-z][\w-]*$/.test(key) && !/^(y|n|yes|no|on|off|true|false|null)$/.test(key);
-    const name = isPlain ? key : JSON.stringify(key);
-    if (Array.isArray(value) && typeof value[0] === 'object')
-      return [
-        `${name}:`,
-        ...value.flatMap((item) => yamlLines(item).map((line, at) => `  ${at === 0 ? '-' : ' '} ${line}`)),
-      ];
-    if (typeof value !== 'object' || value === null || Array.isArray(value))
-      return [`${name}: ${JSON.stringify(value)}`];
-    return [`${name}:`, ...yamlLines(value as Mapping).map((line) => `  ${line}`)];
-  });
+/** Ansible reads YAML 1.1. An empty mapping is left blank, so that the owner can add lines below it. */
+export function formatYaml(mapping: Mapping): string {
+  return stringify(mapping, (_key, value) => (JSON.stringify(value) === '{}' ? null : value), {
+    version: '1.1',
+    defaultKeyType: 'PLAIN',
+    defaultStringType: 'QUOTE_DOUBLE',
+    doubleQuotedAsJSON: true,
+    aliasDuplicateObjects: false,
+    nullStr: '',
+  }).trimEnd();
 }

@@ -16,7 +16,7 @@ import { lostAddress } from '#node-manager/server/lost-address.ts';
 import { joinProblem } from '#node-manager/setup/cluster.ts';
 import { restartUnits } from '#node-manager/setup/follow-members.ts';
 import { chooseIdentity } from '#node-manager/setup/identity.ts';
-import { describeCluster, yamlLines } from '#node-manager/setup/inventory.ts';
+import { describeCluster, formatYaml } from '#node-manager/setup/inventory.ts';
 import { decodeInvitation, encodeInvitation, type Invitation } from '#node-manager/setup/invitation.ts';
 import { subnetHosts } from '#node-manager/setup/search.ts';
 import { holdsService } from '#service-manager/health/health-file.ts';
@@ -185,7 +185,7 @@ test('the saved client name is read as systemd reads it', (t) => {
 test('the inventory keeps names that YAML would read as other types, and each node’s port', (t) => {
   const nodes = ['no', '010', 'pi-1'].map((id, at) => ({ id, address: `10.0.0.${at}:${7_700 + at}` }));
   const variables = { ansible_user: 'yes', bramble_backup_schedule: '03:00' };
-  const { all } = parse(yamlLines(describeCluster(nodes, 'no', variables)).join('\n'), { version: '1.1' });
+  const { all } = parse(formatYaml(describeCluster(nodes, 'no', variables)), { version: '1.1' });
   t.deepEqual(all.vars, variables);
   t.deepEqual(all.children, {
     bramble: {
@@ -202,7 +202,7 @@ test('the inventory keeps names that YAML would read as other types, and each no
 test('the inventory monitors from this node and one other, if there is one', (t) => {
   const monitors = (...ids: string[]) => {
     const nodes = ids.map((id) => ({ id, address: '10.0.0.1:7700' }));
-    const { all } = parse(yamlLines(describeCluster(nodes, 'pi3', {})).join('\n'));
+    const { all } = parse(formatYaml(describeCluster(nodes, 'pi3', {})));
     return Object.keys(all.children.monitoring.hosts);
   };
   t.deepEqual(monitors('pi1', 'pi2', 'pi3'), ['pi3', 'pi1']);

@@ -4,7 +4,7 @@ import test from 'ava';
 import { parse } from 'yaml';
 import { formatCommandLine, splitCommandLine } from '#host/installation/environment-file.ts';
 import { parseServicePorts } from '#node-manager/doctor/service-ports.ts';
-import { yamlLines } from '#node-manager/setup/inventory.ts';
+import { formatYaml } from '#node-manager/setup/inventory.ts';
 import { formatEnableCommand, parseDescription, SETTINGS } from '#service-manager/units/description.ts';
 import { formatDropIn, instanceGrants, withContainer } from '#service-manager/units/drop-in.ts';
 import { formatDeclared, fromEntry, isDeclaredFile, toEntry } from '#service-manager/units/entry.ts';
@@ -73,7 +73,7 @@ test('a command line splits into the words from which it was made', (t) => {
 });
 
 test('a printed entry gives an empty node the same description', (t) => {
-  const [entry] = parse(yamlLines({ list: [toEntry(HAND_MADE)] }).join('\n'), { version: '1.1' }).list;
+  const [entry] = parse(formatYaml({ list: [toEntry(HAND_MADE)] }), { version: '1.1' }).list;
   const wanted = fromEntry(entry, parseDescription(WEB, ''), '');
   t.deepEqual(wanted, HAND_MADE);
   t.deepEqual(parseDescription(WEB, formatDeclared(wanted, entry), [DROP_IN]), HAND_MADE);
