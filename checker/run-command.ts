@@ -3,13 +3,11 @@
  * counterexample.
  */
 
-import { isUtf8 } from 'node:buffer';
 import { createReadStream } from 'node:fs';
 import { writeFile } from 'node:fs/promises';
 import { basename } from 'node:path';
 import { CHECK_TIMEOUT_MS, HISTORY_LINE_CHARACTERS_MAX } from '../core/base/limits.ts';
 import { nodeClock } from '../core/node/clock.ts';
-import { asUtf8 } from '../host/io/json-lines.ts';
 import type { Context } from '../host/parsing/command.ts';
 import { formatDuration } from '../host/parsing/durations.ts';
 import { fromFolder } from '../host/parsing/paths.ts';
@@ -63,11 +61,13 @@ async function readFile(context: Context, name: string): Promise<History> {
   const path = fromFolder(context.folder, name);
   const stream = name === '-' ? context.stdin() : createReadStream(path, { highWaterMark: 1_048_576 });
   try {
-    await readLines(asUtf8(stream as AsyncIterable<Buffer>, name), reader);
+    await readLines(stream as AsyncIterable<Buffer>, reader);
   } catch (error) {
     if (error instanceof HistoryError) throw wrongUsage(`Cannot check ${name}: ${error.message}`);
     const { code } = error as NodeJS.ErrnoException;
     if (code === undefined) throw error;
+    if (code === 'ERR_ENCODING_INVALID_ENCODED_DATA')
+      throw wrongUsage(`Cannot check ${name}: not valid UTF-8; save it as UTF-8`);
     throw wrongUsage(`Cannot read ${path}: ${(error as Error).message}`);
   }
   const history = reader.finish();
@@ -84,21 +84,7 @@ async function readLines(stream: AsyncIterable<Buffer>, reader: HistoryReader): 
   let partialLine = '';
   let lines = 0;
   for await (const part of stream) {
-    let text: string;
-    try {
-      text = decoder.decode(part, { stream: true });
-    } catch {
-      // The first line of a part may begin inside a character.
-      const invalidAt = part
-        .toString('latin1')
-        .replace(/^[\x80-\xbf]{1,3}/, '')
-        .split('\n')
-        .findIndex((line) => !isUtf8(Buffer.from(line, 'latin1')));
-      throw new HistoryError(
-        lines + 1 + Math.max(0, invalidAt),
-        'is not valid UTF-8; save the file as UTF-8',
-      );
-    }
+    const text = decoder.decode(part, { stream: true });
     const completeLines = (partialLine + text).split('\n');
     partialLine = completeLines.pop() as string;
     lines += completeLines.length;

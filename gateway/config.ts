@@ -1,6 +1,6 @@
 /** Reads the configuration of `bramble gateway` from its flags. An invalid value exits with code 78. */
 
-import { readUserText, type Warn } from '../core/node/user-file.ts';
+import { readUserText } from '../core/node/user-file.ts';
 import { ADDRESS_FORM, parseAddress } from '../host/parsing/addresses.ts';
 import type { Context } from '../host/parsing/command.ts';
 import { readInsecure } from '../host/parsing/insecure.ts';
@@ -33,10 +33,10 @@ export interface CertificateFiles {
   readonly keyFile: string;
 }
 
-export function readCertificate({ certFile, keyFile }: CertificateFiles, warn: Warn = () => {}): Certificate {
+export function readCertificate({ certFile, keyFile }: CertificateFiles): Certificate {
   const read = (file: string): string => {
     try {
-      return readUserText(file, warn);
+      return readUserText(file);
     } catch (error) {
       throw badConfiguration(`Cannot read the certificate ${file}: ${(error as Error).message}`);
     }

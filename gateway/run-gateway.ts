@@ -60,8 +60,7 @@ export async function runGateway(context: Context): Promise<number> {
   const { isOpen } = config;
   const tokens = config.tokensFile === null ? null : new Tokens(config.tokensFile, logger);
   const limits = tokens && openLimits(limitsPathOf(config.tokensFile as string), tokens, logger);
-  const warn = (warning: string): void => logger.log('warn', warning);
-  const certificate = config.certificate === null ? null : readCertificate(config.certificate, warn);
+  const certificate = config.certificate === null ? null : readCertificate(config.certificate);
   const client = await openClient(config, logger);
   const metrics = new GatewayMetrics();
   const stopping = new AbortController();

@@ -18,7 +18,7 @@ export const APPEND: Command = {
   details: [
     'The record is TEXT, or all of stdin if TEXT is omitted. No newline is added. A record is 1 byte to 1 MiB of arbitrary data.',
     'With --lines, each line of stdin becomes a record, including its newline. A line is sent as it arrives, together with any others that are waiting, and the order is kept. Each offset is printed; a terminal shows progress and a summary instead.',
-    'With --text, stdin is a list from any editor or system: UTF-8, or UTF-16 with a byte order mark, with any line ending. Each line that is not blank becomes a record in UTF-8 that ends with one newline, and keeps its spaces. A line in another encoding is invalid. With --from-json, stdin has the lines of read --json, and each becomes a record with the same bytes, a new offset and a new time. Otherwise, both work like --lines.',
+    'With --text, stdin is a list in UTF-8, with or without a byte order mark, and with any line ending. Each line that is not blank becomes a record that ends with one newline, and keeps its spaces. A line in another encoding is invalid. With --from-json, stdin has the lines of read --json, and each becomes a record with the same bytes, a new offset and a new time. Otherwise, both work like --lines.',
     'The command waits out outages and overload, and stores each line once. Meanwhile it buffers 2,048 lines or 512 KiB, and a full buffer blocks the producer. A delayed line gets the time of its append, not that of its arrival. If the command is cut off from a running cluster for ten minutes, the servers forget whether its last lines arrived. It then names the lines that may be doubled, continues, and exits with 3 at the end.',
     'Every early exit, also by Ctrl-C or a full disk, names the last confirmed line and any lines in doubt. An invalid or overlong line ends the command with exit code 2. If stdin is a regular file, it is checked first, so nothing is appended. From a pipe, the earlier lines have been appended by then.',
     'With --idempotency-key, a rerun within ten minutes of the end of the last run appends no duplicates, however long that run took. It skips the lines that are in the log, and prints no offsets for them. If its input does not begin with those lines, it appends nothing and exits with 4.',
@@ -31,7 +31,7 @@ export const APPEND: Command = {
     {
       name: 'text',
       type: 'switch',
-      help: 'like --lines, but convert line endings and UTF-16, and skip blank lines',
+      help: 'like --lines, but convert line endings and skip blank lines',
       isFlagOnly: true,
     },
     {

@@ -181,8 +181,7 @@ async function checkKey(config: ServerConfig, { environment }: Context): Promise
   try {
     const { warnings } = await readKeyFile(config.keyFile, ['cluster']);
     if (warnings.length === 0) return ok('key', `${config.keyFile}, which only its owner can read`);
-    const remedy = warnings.at(-1)?.includes('chmod') ? `chmod 600 ${config.keyFile}` : 'save it as UTF-8';
-    return warning('key', warnings.join('; '), remedy);
+    return warning('key', warnings.join('; '), `chmod 600 ${config.keyFile}`);
   } catch (error) {
     const remedy = environment.BRAMBLE_KEY_FILE
       ? 'the path comes from BRAMBLE_KEY_FILE: unset it if it is meant for client commands'

@@ -1,8 +1,9 @@
-/** The hidden commands that the playbooks run on a node. */
+/** The hidden commands that the playbooks and the package's scripts run on a node. */
 
 import { CLIENT_COMMAND, withClient } from '../../host/connection/client.ts';
 import type { Command, Context } from '../../host/parsing/command.ts';
-import { EXIT } from '../../host/process/exit.ts';
+import { fromFolder } from '../../host/parsing/paths.ts';
+import { badConfiguration, EXIT } from '../../host/process/exit.ts';
 import type { Facts } from '../../service-manager/status/facts.ts';
 import type { Declaration } from '../../service-manager/units/apply.ts';
 
@@ -176,7 +177,40 @@ const CHECK_UPGRADE: Command = {
   },
 };
 
+const CONVERT_FILES: Command = {
+  words: ['convert-files'],
+  family: 'local',
+  hidden: true,
+  summary: 'Convert stored settings, keys, tokens and certificates to UTF-8',
+  details: [
+    'Without FILE, it converts the files in /etc/bramble and those that the settings or the units name. The package’s upgrade does that. Each original stays, with the suffix .original.',
+  ],
+  positionals: [{ name: 'FILE', optional: true }],
+  flags: [],
+  examples: ['bramble convert-files client.key'],
+  async run(context) {
+    const { convertFile, convertNodeFiles } = await import('../../node-manager/upgrade/convert-files.ts');
+    const [file] = context.positionals;
+    if (file !== undefined) {
+      try {
+        context.output.message(convertFile(fromFolder(context.folder, file)) ?? `${file} is UTF-8 already.`);
+        return EXIT.fine;
+      } catch (error) {
+        throw badConfiguration(`Cannot convert ${file}: ${(error as Error).message}`);
+      }
+    }
+    await requireRoot(context);
+    const { CONFIG_FOLDER } = await import('../../host/installation/paths.ts');
+    const { readInstalledUnits } = await import('../../node-manager/upgrade/installed-units.ts');
+    // No systemd runs while an image is built.
+    const units = await readInstalledUnits().catch(() => []);
+    for (const note of convertNodeFiles(CONFIG_FOLDER, units)) context.output.message(note);
+    return EXIT.fine;
+  },
+};
+
 export const PLAYBOOK_COMMANDS = [
+  CONVERT_FILES,
   CHECK_UPGRADE,
   UNIT_FACTS,
   PLAN_UNITS,

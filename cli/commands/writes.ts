@@ -30,11 +30,11 @@ export function parseWrites(bytes: Uint8Array): Write[] {
     for (const [index, line] of decodeText(bytes)
       .split(/\r\n?|\n/)
       .entries()) {
-      location = `line ${index + 1}: `;
+      location = `, line ${index + 1}`;
       if (line.trim() !== '') writes.push(parseWrite(line.trim()));
     }
   } catch (error) {
-    throw wrongUsage(`bramble write: stdin, ${location}${(error as Error).message}`);
+    throw wrongUsage(`bramble write: stdin${location}: ${(error as Error).message}`);
   }
   return writes;
 }

@@ -1,23 +1,13 @@
 /**
- * Parses JSON from users. Unlike JSON.parse, it notices a repeated field and limits nesting, and its errors locate the
- * problem without quoting the text, which may contain a secret.
+ * Parses JSON from users. Unlike JSON.parse, it notices a repeated field and limits nesting, and its errors never
+ * quote the text, which may contain a secret.
  */
 
 import { JSON_DEPTH_MAX } from './limits.ts';
-import { positionIn } from './text.ts';
 
 /** The tokens of valid JSON that matter here: the start of a string, braces and brackets. */
 const TOKEN_PATTERN = /["{}[\]]/g;
 const COLON = /\s*:/y;
-
-/** Mistakes that people make in JSON, by the text at the error. */
-const SYNTAX_HINTS: readonly (readonly [RegExp, string])[] = [
-  [/^\s*$/, 'it ends too early'],
-  [/^(\/[/*]|#)/, 'JSON has no comments'],
-  [/^['‘’“”„]/, 'strings need straight double quotes'],
-  [/^```/, 'remove the lines with ```'],
-  [/^\0/, 'save it as UTF-8'],
-];
 
 /** The text is JSON, but has a repeated field or is nested too deeply. */
 export class JsonShapeError extends SyntaxError {
@@ -90,37 +80,11 @@ function endOfString(text: string, start: number): number {
   return at + 1;
 }
 
+/** The engine's message either gives a position, or has an excerpt in double quotes, which must not be shown. */
 function syntaxError(text: string, message: string): SyntaxError {
   if (text.trim() === '') return new SyntaxError('it is empty, but must contain JSON');
-  const index = Number(/^[^"]* at position (\d+)/.exec(message)?.[1] ?? firstUnexpectedToken(text));
-  const { line, column } = positionIn(text, index);
-  const rest = text.slice(index);
-  const hint =
-    /^[}\]]/.test(rest) && text.slice(0, index).trimEnd().endsWith(',')
-      ? 'remove the comma before it'
-      : text[index - 1] === '\\'
-        ? 'write a backslash as \\\\'
-        : SYNTAX_HINTS.find(([pattern]) => pattern.test(rest))?.[1];
-  const place = /[\r\n]/.test(text) ? `line ${line}, column ${column}` : `column ${column}`;
-  return new SyntaxError(`invalid JSON at ${place}${hint === undefined ? '' : `: ${hint}`}`);
-}
-
-/** V8 gives no position for an unexpected token, so this searches for the shortest prefix that has one. */
-function firstUnexpectedToken(text: string): number {
-  let [low, high] = [0, text.length];
-  while (low < high) {
-    const middle = (low + high) >>> 1;
-    if (hasUnexpectedToken(text.slice(0, middle + 1))) high = middle;
-    else low = middle + 1;
-  }
-  return low;
-}
-
-function hasUnexpectedToken(prefix: string): boolean {
-  try {
-    JSON.parse(prefix);
-    return false;
-  } catch (error) {
-    return (error as Error).message.endsWith('is not valid JSON');
-  }
+  const cause = message.includes('"')
+    ? 'unexpected character; look for a string without straight double quotes, a comment or an extra comma'
+    : message;
+  return new SyntaxError(`invalid JSON: ${cause}`);
 }

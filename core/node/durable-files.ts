@@ -48,7 +48,7 @@ export function createFolder(path: string, mode = 0o777): boolean {
   return isNew;
 }
 
-function writeNew(path: string, text: string, access?: Access): void {
+function writeNew(path: string, text: string | Uint8Array, access?: Access): void {
   // `wx` fails if anything exists at the path, even a dangling link. So no other user can choose where the text goes.
   const file = fs.openSync(path, 'wx', access?.mode);
   try {
@@ -69,13 +69,13 @@ function writeNew(path: string, text: string, access?: Access): void {
 }
 
 /** Fails with EEXIST if the name is taken. */
-export function createFile(path: string, text: string, access?: Access): void {
+export function createFile(path: string, text: string | Uint8Array, access?: Access): void {
   writeNew(path, text, access);
   syncOne(dirname(path));
 }
 
 /** After a power cut during the call, the file has its old or its new content. */
-export function replaceFile(path: string, text: string, access?: Access): void {
+export function replaceFile(path: string, text: string | Uint8Array, access?: Access): void {
   const draft = `${path}.new`;
   fs.rmSync(draft, { force: true });
   writeNew(draft, text, access);

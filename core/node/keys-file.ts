@@ -4,9 +4,9 @@
  */
 
 import { closeSync, constants, fstatSync, openSync, readFileSync, statSync } from 'node:fs';
+import { decodeText } from '../base/text.ts';
 import { formatKeyFile, type Key, type KeyRole, parseKeyFile } from '../wire/keys.ts';
 import { createFile } from './durable-files.ts';
-import { readUserText } from './user-file.ts';
 
 /** A key file cannot be used. The message says which file, why, and what to do. */
 export class KeyFileError extends Error {
@@ -35,9 +35,8 @@ export interface LoadedKey {
 
 /** Reads a key file. Throws KeyFileError if the file cannot be used or its key has none of the `roles`. */
 export async function readKeyFile(path: string, roles: readonly KeyRole[]): Promise<LoadedKey> {
-  const { bytes, mode } = readBytes(path, roles.includes('client') ? CLIENT_REMEDY : SERVER_REMEDY);
-  const warnings: string[] = [];
-  const key = parseKeyFile(readUserText(path, (warning) => warnings.push(warning), bytes));
+  const { text, mode } = readText(path, roles.includes('client') ? CLIENT_REMEDY : SERVER_REMEDY);
+  const key = parseKeyFile(text);
   if (typeof key === 'string') throw new KeyFileError(`Cannot use key file ${path}: ${key}`);
   if (!roles.includes(key.role)) {
     throw new KeyFileError(
@@ -45,7 +44,7 @@ export async function readKeyFile(path: string, roles: readonly KeyRole[]): Prom
     );
   }
   const warning = openToOthers('key file', path, mode);
-  return { key, warnings: warning === null ? warnings : [...warnings, warning] };
+  return { key, warnings: warning === null ? [] : [warning] };
 }
 
 /**
@@ -73,7 +72,7 @@ const CLIENT_REMEDY =
 const SERVER_REMEDY = 'copy the cluster’s key, or for a new cluster create one with `bramble key new`';
 
 /** Synchronous, because loading node:fs/promises and starting the thread pool would delay every command. */
-function readBytes(path: string, remedy: string): { bytes: Buffer; mode: number } {
+function readText(path: string, remedy: string): { text: string; mode: number } {
   try {
     // Opening a FIFO would otherwise block until it has a writer.
     const file = openSync(path, constants.O_RDONLY | constants.O_NONBLOCK);
@@ -84,7 +83,7 @@ function readBytes(path: string, remedy: string): { bytes: Buffer; mode: number 
       if (size > KEY_FILE_BYTES_MAX) {
         throw new KeyFileError(`Cannot use key file ${path}: not a bramble key file, it has ${size} bytes`);
       }
-      return { bytes: readFileSync(file), mode: mode & 0o777 };
+      return { text: decodeText(readFileSync(file)), mode: mode & 0o777 };
     } finally {
       closeSync(file);
     }

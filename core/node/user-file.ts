@@ -2,14 +2,14 @@
  * The reader of every file that users write: configurations, keys, tokens, certificates and inventories. Input that is
  * streamed (host/io/json-lines.ts) has the same rules, from base/text.ts and base/json.ts.
  *
- * Invalid bytes and repeated fields are errors. A kind of file that a release opened despite them must still open, so
- * its caller passes `warn`. No error or warning quotes a value, and errors leave it to the caller to name the file.
+ * Invalid UTF-8 and repeated fields are errors. A kind of file that a release opened despite a repeated field must still
+ * open, so its caller passes `warn`. No error or warning quotes a value, and errors leave it to the caller to name the file.
  */
 
 import { closeSync, openSync, readSync } from 'node:fs';
 import { forEachField, JsonShapeError, parseJson } from '../base/json.ts';
 import { USER_FILE_BYTES_MAX } from '../base/limits.ts';
-import { decodeText, encodingOf, positionIn } from '../base/text.ts';
+import { decodeText } from '../base/text.ts';
 
 export type Warn = (warning: string) => void;
 
@@ -34,15 +34,15 @@ export function readUserBytes(path: string): Buffer {
   }
 }
 
-/** Pass `bytes` if the file has already been read. */
-export function readUserText(path: string, warn?: Warn, bytes: Uint8Array = readUserBytes(path)): string {
-  return decodeText(bytes, warn && ((flaw) => warn(`${path}: ${flaw}`)));
+export function readUserText(path: string): string {
+  return decodeText(readUserBytes(path));
 }
 
-export function readUserJson(path: string, warn?: Warn, bytes?: Uint8Array): unknown {
-  const text = readUserText(path, warn, bytes);
+/** Pass `bytes` if the file has already been read. */
+export function readUserJson(path: string, warn?: Warn, bytes: Uint8Array = readUserBytes(path)): unknown {
+  const text = decodeText(bytes);
   const located = ({ index, message }: JsonShapeError): string =>
-    `line ${positionIn(text, index).line}: ${message}`;
+    `line ${text.slice(0, index).split(/\r\n?|\n/).length}: ${message}`;
   let repeats = 0;
   const onRepeat = (error: JsonShapeError): void => {
     if (++repeats <= REPEAT_WARNINGS_MAX) warn?.(`${path}: ${located(error)}, and only the last one counts`);
@@ -55,19 +55,17 @@ export function readUserJson(path: string, warn?: Warn, bytes?: Uint8Array): unk
 }
 
 /**
- * Sets a field of the JSON object in `bytes`, which `readUserJson` has accepted, and returns the new content in UTF-8.
- * All other fields keep their bytes, even if they are repeated or not valid UTF-8.
+ * Sets a field of the JSON object in `bytes`, which `readUserJson` has accepted, and returns the new content.
+ * All other fields stay as they were written, even if they are repeated.
  *
  * A value replaces the last occurrence, which is the one that counts. `undefined` removes all of them, since an earlier
  * one would otherwise take effect.
  */
 export function withJsonField(bytes: Buffer, name: string, value: unknown): Buffer {
-  // One character per byte. The punctuation of JSON is ASCII, so it stays where it is.
-  const text = (encodingOf(bytes) === 'utf-8' ? bytes : Buffer.from(decodeText(bytes))).toString('latin1');
+  const text = decodeText(bytes);
   const starts: { readonly index: number; readonly isMatch: boolean }[] = [];
   forEachField(text, ({ literal, index, depth }) => {
-    if (depth === 1)
-      starts.push({ index, isMatch: JSON.parse(Buffer.from(literal, 'latin1').toString()) === name });
+    if (depth === 1) starts.push({ index, isMatch: JSON.parse(literal) === name });
   });
   let fields = starts.map(({ index }, at) =>
     text
@@ -81,10 +79,8 @@ export function withJsonField(bytes: Buffer, name: string, value: unknown): Buff
   else {
     const field = `${JSON.stringify(name)}: ${JSON.stringify(value, null, indent)}`;
     const at = starts.findLastIndex(({ isMatch }) => isMatch);
-    fields[at < 0 ? fields.length : at] = Buffer.from(field.replaceAll('\n', newline + indent)).toString(
-      'latin1',
-    );
+    fields[at < 0 ? fields.length : at] = field.replaceAll('\n', newline + indent);
   }
   const body = fields.map((field) => newline + indent + field).join(',');
-  return Buffer.from(`{${body}${body && newline}}${newline}`, 'latin1');
+  return Buffer.from(`{${body}${body && newline}}${newline}`);
 }

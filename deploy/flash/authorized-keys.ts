@@ -2,7 +2,7 @@
 
 import { statSync } from 'node:fs';
 import { resolve } from 'node:path';
-import { readUserText } from '../../core/node/user-file.ts';
+import { readText } from '../../host/installation/files.ts';
 import { readList, type Variables, type Warn } from './variables.ts';
 
 const NAME = 'bramble_authorized_keys';
@@ -25,7 +25,7 @@ export interface KeyFolders {
 export function readAuthorizedKeys(variables: Variables, folders: KeyFolders, warn: Warn): string[] {
   const items = readList(variables, NAME, SEPARATOR).filter((item) => !item.startsWith('#'));
   refusePrivateKey(items.join('\n'));
-  const keys = items.flatMap((item) => (PUBLIC_KEY.test(item) ? [item] : readKeyFile(item, folders, warn)));
+  const keys = items.flatMap((item) => (PUBLIC_KEY.test(item) ? [item] : readKeyFile(item, folders)));
   if (keys.length === 0) {
     throw new Error(
       `No key could log in: ${NAME} is empty; it must be a list such as [~/.ssh/id_ed25519.pub]`,
@@ -43,7 +43,7 @@ function refusePrivateKey(content: string): void {
   }
 }
 
-function readKeyFile(item: string, { home, bases }: KeyFolders, warn: Warn): string[] {
+function readKeyFile(item: string, { home, bases }: KeyFolders): string[] {
   const path = bases
     .map((base) =>
       resolve(
@@ -55,7 +55,7 @@ function readKeyFile(item: string, { home, bases }: KeyFolders, warn: Warn): str
   if (path === undefined) {
     throw new Error(`${NAME} has ${item}: neither a public key nor a file that exists; ssh-keygen makes one`);
   }
-  const content = readUserText(path, warn);
+  const content = readText(path);
   refusePrivateKey(content);
   const lines = content
     .split(/[\r\n]+/)

@@ -6,7 +6,7 @@ import { createReadStream, existsSync } from 'node:fs';
 import { type FileHandle, open } from 'node:fs/promises';
 import { basename } from 'node:path';
 import { buffer } from 'node:stream/consumers';
-import { readUserText } from '../../core/node/user-file.ts';
+import { readText } from '../../host/installation/files.ts';
 import { formatSize } from '../../host/parsing/sizes.ts';
 
 /** SD cards are fastest with large writes. */
@@ -48,7 +48,7 @@ export async function verifyChecksum(path: string, checksum: string | null): Pro
       `${basename(path)} has no checksum: download ${basename(sidecar)} to the same folder, or pass --sha256`,
     );
   }
-  const expected = /\b[0-9a-f]{64}\b/.exec((checksum ?? readUserText(sidecar, () => {})).toLowerCase())?.[0];
+  const expected = /\b[0-9a-f]{64}\b/.exec((checksum ?? readText(sidecar)).toLowerCase())?.[0];
   if (expected === undefined) {
     throw new Error(`${checksum === null ? sidecar : '--sha256'} must contain 64 hexadecimal digits`);
   }

@@ -6,7 +6,7 @@ import { isIP, isIPv4 } from 'node:net';
 import { homedir } from 'node:os';
 import { dirname, join } from 'node:path';
 import { parse } from 'yaml';
-import { readUserText } from '../../core/node/user-file.ts';
+import { readText } from '../../host/installation/files.ts';
 import { PLAYBOOKS, readHostWithAnsible } from './ansible.ts';
 import { type KeyFolders, readAuthorizedKeys } from './authorized-keys.ts';
 import { checkAddress, isHostName, readAddress, readSshHost, type StaticAddress } from './network.ts';
@@ -42,7 +42,7 @@ export function readNodeAt(path: string, name: string, home = homedir(), warn = 
   let host = readHostWithAnsible(path, name, warn);
   if (host === null) {
     if (statSync(path).isDirectory()) throw new Error(`the inventory is a folder: ${INSTALL_ANSIBLE}`);
-    host = readWithoutAnsible(readUserText(path, warn), name, [dirname(path), PLAYBOOKS], warn);
+    host = readWithoutAnsible(readText(path), name, [dirname(path), PLAYBOOKS], warn);
   }
   checkNames(host, warn);
   const node = toSettings(name, host.variables, { home, bases: ['.', dirname(path)] }, warn);

@@ -7,7 +7,7 @@
 import { existsSync, readdirSync, statSync } from 'node:fs';
 import { join } from 'node:path';
 import { parseDocument, type Tags } from 'yaml';
-import { readUserText } from '../../core/node/user-file.ts';
+import { readText } from '../../host/installation/files.ts';
 import { type Host, unknownHostError, VARIABLES, type Variables, type Warn } from './variables.ts';
 
 export const INSTALL_ANSIBLE = 'install Ansible (the package ansible-core; on Windows, in WSL)';
@@ -178,7 +178,7 @@ function mergeVariables(
   const fromFiles = (kind: string, names: readonly string[]): Variables[] =>
     folders
       .flatMap((folder) => names.flatMap((name) => variableFiles(join(folder, kind, name))))
-      .map((path) => parseYaml(readUserText(path, warn), path, warn));
+      .map((path) => parseYaml(readText(path), path, warn));
   return Object.assign(
     {},
     ...['all', ...groups].map((group) => inventory.groups.get(group)?.vars),

@@ -4,6 +4,7 @@ import { createHash } from 'node:crypto';
 import { CODES, type FenceOptions, type HolderOptions, type OnceOptions, type WriteOptions } from 'bramble';
 import type * as z from 'zod';
 import { CLIENT_NAME_CHARACTERS_MAX } from '../../core/base/client-name.ts';
+import { decodeText } from '../../core/base/text.ts';
 import { parseLongDuration } from '../../host/parsing/durations.ts';
 import { badRequest, refused } from '../http/problem.ts';
 import {
@@ -136,23 +137,26 @@ export const writeOptionsOf = (call: Call): WriteOptions => ({
 export const CLIENT = inHeader(
   'Bramble-Client',
   Text,
-  'The name that the list of locks shows for this client, with the name of its API token. By default it shows the API token alone, or the program in `User-Agent`.',
+  'The name that the list of locks shows for this client, in UTF-8, with the name of its API token. By default it shows the API token alone, or the program in `User-Agent`.',
 );
 
 /** Returns the client name shown in lock listings. It always includes the API token's name, which cannot be spoofed. */
 export function holderOptions(call: Call): HolderOptions {
   const { name, isAuthenticated } = call.principal;
-  const clientName = utf8Header(call.get(CLIENT) ?? '');
+  const clientName = clientNameOf(call);
   if (!isAuthenticated) return { holder: clientName || programOf(call) || undefined };
   const charactersMax = Math.max(0, CLIENT_NAME_CHARACTERS_MAX - [...` (${name})`].length);
   const truncatedName = [...clientName].slice(0, charactersMax).join('');
   return { holder: truncatedName === '' ? name : `${truncatedName} (${name})` };
 }
 
-/** Node decodes the bytes of a header as Latin-1, and most programs send UTF-8. */
-function utf8Header(text: string): string {
-  const decoded = Buffer.from(text, 'latin1').toString('utf8');
-  return (decoded.includes('\ufffd') ? text : decoded).trim();
+/** Node presents each byte of a header as one character. */
+function clientNameOf(call: Call): string {
+  try {
+    return decodeText(Buffer.from(call.get(CLIENT) ?? '', 'latin1')).trim();
+  } catch {
+    throw badRequest('The header Bramble-Client must be text in UTF-8');
+  }
 }
 
 function programOf({ request }: Call): string {

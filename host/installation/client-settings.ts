@@ -2,7 +2,7 @@
 
 import { accessSync, constants, existsSync } from 'node:fs';
 import { join } from 'node:path';
-import { readUserText } from '../../core/node/user-file.ts';
+import { readUserBytes } from '../../core/node/user-file.ts';
 import { parseEnvironmentFile } from './environment-file.ts';
 import { CONFIG_FOLDER } from './paths.ts';
 
@@ -35,7 +35,9 @@ export class ClientSettings {
   /** The name that `init` or `join` has saved for this node's clients, or null. systemd reads the same file for units. */
   name(): string | null {
     try {
-      const entries = parseEnvironmentFile(readUserText(join(this.#folder, 'client.env'), () => {}));
+      // Like systemd, this accepts any bytes in a comment.
+      const text = new TextDecoder().decode(readUserBytes(join(this.#folder, 'client.env')));
+      const entries = parseEnvironmentFile(text);
       return (
         entries.findLast(({ name, value }) => name === 'BRAMBLE_CLIENT_NAME' && value !== null)?.value || null
       );

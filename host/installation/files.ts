@@ -30,8 +30,6 @@ function warnOnce(path: string, warning: string): void {
 export function readJson<T extends object>(path: string, warn = warnOnce): Partial<T> | null {
   if (!fs.existsSync(path)) return null;
   try {
-    // Invalid bytes are an error here, unlike a repeated field.
-    readUserText(path);
     return { ...(readUserJson(path, (warning) => warn(path, warning)) as object) };
   } catch (error) {
     throw badConfiguration(`Cannot read ${path}: ${(error as Error).message}`);

@@ -1,12 +1,11 @@
 /**
- * Streams JSON Lines as editors and shells save them: UTF-8, or UTF-16 with a byte order mark, with any line ending.
+ * Streams JSON Lines in UTF-8, with any line ending.
  * Blank lines and whitespace around a line are ignored. Memory is bounded by the longest line.
  */
 
-import { isUtf8 } from 'node:buffer';
 import { parseJson } from '../../core/base/json.ts';
 import { RECORD_BYTES_MAX } from '../../core/base/limits.ts';
-import { encodingOf } from '../../core/base/text.ts';
+import { decodeText } from '../../core/base/text.ts';
 import { wrongUsage } from '../process/exit.ts';
 import { type Line, readChunks } from './lines.ts';
 
@@ -31,7 +30,7 @@ export async function* readJsonLines<T>(
   format: JsonLines<T>,
 ): AsyncGenerator<Line<T>[], void, undefined> {
   let number = 0;
-  for await (const rawLines of splitRawLines(asUtf8(readChunks(stream, format.source), format.source))) {
+  for await (const rawLines of splitRawLines(readChunks(stream, format.source))) {
     const lines: Line<T>[] = [];
     try {
       for (const rawLine of rawLines) {
@@ -65,10 +64,7 @@ function parseFields(line: string, fields: readonly string[]): Record<string, un
 
 function decodeLine(rawLine: string): string {
   if (rawLine.length > JSON_LINE_BYTES_MAX) throw new Error(`longer than ${JSON_LINE_BYTES_MAX} bytes`);
-  const bytes = Buffer.from(rawLine, 'latin1');
-  if (!isUtf8(bytes)) throw new Error('not valid UTF-8; save the file as UTF-8');
-  // This also drops a byte order mark, which concatenated files may have on any line.
-  return bytes.toString().trim();
+  return decodeText(Buffer.from(rawLine, 'latin1')).trim();
 }
 
 /** Yields the lines that each chunk completes, with one character per byte. Stops after an overlong line. */
@@ -89,36 +85,4 @@ export async function* splitRawLines(
     if (partialLine.length > JSON_LINE_BYTES_MAX) break;
   }
   yield [partialLine];
-}
-
-/** Transcodes UTF-16 that begins with a byte order mark, and passes any other input through. */
-export async function* asUtf8(
-  chunks: AsyncIterable<Buffer>,
-  source: string,
-): AsyncGenerator<Buffer, void, undefined> {
-  let head = Buffer.alloc(0);
-  let transcode: ((chunk: Buffer, stream: boolean) => Buffer) | null = null;
-  for await (const chunk of chunks) {
-    if (transcode !== null) {
-      yield transcode(chunk, true);
-      continue;
-    }
-    head = Buffer.concat([head, chunk]);
-    if (head.length < 2) continue;
-    transcode = transcoder(encodingOf(head), source);
-    yield transcode(head, true);
-  }
-  yield transcode === null ? head : transcode(Buffer.alloc(0), false);
-}
-
-function transcoder(encoding: string, source: string): (chunk: Buffer, stream: boolean) => Buffer {
-  if (encoding === 'utf-8') return (chunk) => chunk;
-  const decoder = new TextDecoder(encoding, { fatal: true });
-  return (chunk, stream) => {
-    try {
-      return Buffer.from(decoder.decode(chunk, { stream }));
-    } catch {
-      throw wrongUsage(`${source} is not valid UTF-16; save it as UTF-8`);
-    }
-  };
 }

@@ -1,8 +1,8 @@
-/** Streams a list as editors and shells save it, with the encodings and line endings that json-lines.ts accepts. */
+/** Streams a list in UTF-8, with any line ending. */
 
 import { isUtf8 } from 'node:buffer';
 import { wrongUsage } from '../process/exit.ts';
-import { asUtf8, splitRawLines } from './json-lines.ts';
+import { splitRawLines } from './json-lines.ts';
 import { type Line, readChunks } from './lines.ts';
 
 /** Printable ASCII that is not blank needs no further check. */
@@ -24,7 +24,7 @@ export async function* readTextLines(
     const effect = isCheck || number === 1 ? '' : '. The lines before it were appended';
     return wrongUsage(`Line ${number} of stdin ${problem}${effect}`);
   };
-  for await (const rawLines of splitRawLines(asUtf8(readChunks(stream), 'stdin'))) {
+  for await (const rawLines of splitRawLines(readChunks(stream))) {
     const lines: Line<Uint8Array>[] = [];
     for (const rawLine of rawLines) {
       number += 1;
@@ -47,7 +47,6 @@ export async function* readTextLines(
 }
 
 function problemOf(line: Buffer): string | null {
-  if (line.includes(0))
-    return 'has a NUL byte, as UTF-16 without a byte order mark does; save the file as UTF-8';
-  return isUtf8(line) ? null : 'is not valid UTF-8; save the file as UTF-8';
+  if (!isUtf8(line)) return 'is not valid UTF-8; save the file as UTF-8';
+  return line.includes(0) ? 'has a NUL byte, so it is not text; save the file as UTF-8' : null;
 }

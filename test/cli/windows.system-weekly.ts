@@ -113,6 +113,7 @@ const FINITE: readonly Step[] = [
     'plan-units',
     'apply-units',
     'release-units',
+    'convert-files',
     'auto-backup enable',
     'auto-backup disable',
   ].map((line): Step => [line, /needs bramble’s Debian package/, 78]),

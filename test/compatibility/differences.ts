@@ -47,6 +47,16 @@ const skip = (title: string): Edit => [
 
 export const DIFFERENCES: readonly Difference[] = [
   {
+    kind: 'removed',
+    reason: 'Input must be UTF-8. The upgrade converts stored files.',
+    edits: [
+      ["\\r\\n`, 'utf16le')", '\\r\\n`)'],
+      [/(?<=entries\}\\n\}\\n`), 'latin1'/g, ''],
+      ['line 2 is not valid UTF-8.*\\n.*line 3', 'line 3'],
+      ["(path, 'latin1').includes(entries)", "(path, 'utf8').includes(entries)"],
+    ],
+  },
+  {
     kind: 'corrected',
     reason: 'In a pipe, status names a problem on stderr, such as a slow response on a busy machine.',
     edits: [

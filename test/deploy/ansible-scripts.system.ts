@@ -19,6 +19,7 @@ import test from 'ava';
 import { parse } from 'yaml';
 import { nodeCrypto } from '#core/node/crypto.ts';
 import { deriveKey, type Key, parseKeyFile } from '#core/wire/keys.ts';
+import { convertNodeFiles } from '#node-manager/upgrade/convert-files.ts';
 import { identityOfCheckout } from '../../deploy/build/identity.ts';
 import { parseTokens } from '../../gateway/access/tokens.ts';
 import { PLAYBOOKS } from '../support/nodes/deployment.ts';
@@ -72,6 +73,32 @@ test('keys.py derives the same keys as bramble, keeps existing files, and rotate
   checkDerived();
   t.regex(run('rotate'), /revoked/);
   t.false(readdirSync(folder).includes('previous.key'));
+});
+
+test('keys.py converts the controller’s files to the same bytes as the package does on a node', (t) => {
+  const [controller, node] = [temporaryFolder(t), temporaryFolder(t)];
+  const files = {
+    'cluster.key': Buffer.from(
+      `\xef\xbb\xbf# K\xfcche \xe2\x82\r\nbramble-key 1 cluster ${'07'.repeat(32)}\r\n`,
+      'latin1',
+    ),
+    'client.key': Buffer.from('\ufeffstays'),
+    'tokens.json': Buffer.from('{"küche": {"token": "0123456789abcdef"}}', 'latin1'),
+    'tokens.limits.json': Buffer.from('\ufeff{"küche": {}}\r\n', 'utf16le'),
+    'agent.token': Buffer.from('\ufeff0123456789abcdef', 'utf16le').swap16(),
+    'gateway.crt': Buffer.from('\ufeff-----BEGIN CERTIFICATE-----\r\n', 'utf16le'),
+  };
+  for (const folder of [controller, node])
+    for (const [name, bytes] of Object.entries(files)) writeFileSync(join(folder, name), bytes);
+  const convert = (): string =>
+    python(scriptOf('bramble', 'keys.py'), ['convert', controller, join(controller, 'gateway.crt')]);
+  const contents = (folder: string) =>
+    readdirSync(folder)
+      .sort()
+      .map((name) => [name, readFileSync(join(folder, name))]);
+  t.is(convert().trim().split('\n').length, convertNodeFiles(node, []).length);
+  t.deepEqual(contents(controller), contents(node));
+  t.is(convert(), '');
 });
 
 const DEBIAN = `# my global config

@@ -205,7 +205,7 @@ test('readNode: accepts each spelling of a list, a prefix and an unset variable'
 test('readAuthorizedKeys: accepts keys and key files in each spelling, and refuses other files', (t) => {
   const home = temporaryFolder(t);
   const other = `from="10.0.0.1,10.0.0.2" ${KEY}, second`;
-  writeFileSync(join(home, 'a.pub'), Buffer.from(`\ufeff${KEY}\r\n`, 'utf16le'));
+  writeFileSync(join(home, 'a.pub'), `${KEY}\r\n`);
   writeFileSync(join(home, 'b.pub'), `\ufeff# comment\r\n${other}\r\n`);
   writeFileSync(join(home, 'private'), '-----BEGIN OPENSSH PRIVATE KEY-----\n');
   writeFileSync(join(home, 'putty.pub'), '---- BEGIN SSH2 PUBLIC KEY ----\n');

@@ -127,6 +127,15 @@ test('package: the units behave when installed, configured, killed, frozen, misc
   t.deepEqual([await show('bramble', 'MainPID'), await show('bramble-agent', 'MainPID')], [pid, '0']);
   t.is(await run(enabled), wasEnabled);
 
+  // An upgrade converts the files that only 0.15.0 opened, and the units can still read them.
+  await run(`cd /etc/bramble; printf '# K\\374che\\n' >>cluster.key
+    for file in server.json agent.token; do iconv -t UTF-16 $file >~/draft; cat ~/draft >$file; done`);
+  const migrated = await run('/var/lib/dpkg/info/bramble.postinst configure 0.15.0 2>&1');
+  t.is(migrated.match(/kept the original/g)?.length, 3);
+  t.is(await run('stat --format "%U %a" /etc/bramble/cluster.key*'), 'bramble 600\n'.repeat(2));
+  await run('systemctl restart bramble bramble-agent');
+  t.is(await run(`${client} kv get greeting`), 'hello\n');
+
   await run('touch /var/backups/bramble/a.backup');
   const purged = await run('dpkg --purge bramble');
   t.regex(

@@ -121,7 +121,7 @@ test('parseTokens: an error says what is wrong, and never quotes a secret', (t) 
   const wrong: [string, RegExp][] = [
     ['[]', /one JSON object/],
     ['{', /Cannot read the tokens/],
-    ['{"a":{"token":x0123456789abcdef}}', /invalid JSON at column 15$/],
+    ['{"a":{"token":x0123456789abcdef}}', /invalid JSON: unexpected character[^0-9]*$/],
     ['{"a":{"token":"short"}}', /"a" in FILE needs a "token" of at least 16/],
     ['{"a":{"token":"0123456789abcdef","may":["all"]}}', /must be a list of read, write, administer/],
     ['{"a":{"token":"0123456789abcdef","prefix":"x"}}', /unknown field "prefix"/],

@@ -19,12 +19,11 @@ test('holderOptions: names the holder by its token and its client header, or els
     [curl, ANONYMOUS, 'curl/8.5.0'],
     [firefox, ANONYMOUS, 'a browser'],
     [{ ...curl, ...zoe }, ANONYMOUS, 'Zoë'],
-    [{ 'bramble-client': 'Zo\xeb' }, ANONYMOUS, 'Zoë'],
     [curl, thermostat, 'thermostat'],
     [zoe, thermostat, 'Zoë (thermostat)'],
     [{ 'bramble-client': 'x'.repeat(100) }, thermostat, `${'x'.repeat(51)} (thermostat)`],
   ];
-  for (const [headers, holder, name] of cases) {
+  const nameOf = (headers: Record<string, string>, holder: Principal): string | undefined => {
     const request = { headers, query: '', repeatedHeaders: [] } as unknown as Request;
     const route = { parameters: [CLIENT] } as unknown as Route;
     const call = new Call({
@@ -34,8 +33,10 @@ test('holderOptions: names the holder by its token and its client header, or els
       components: {} as Components,
       principal: holder,
     });
-    t.is(holderOptions(call).holder, name, JSON.stringify(headers));
-  }
+    return holderOptions(call).holder;
+  };
+  for (const [headers, holder, name] of cases) t.is(nameOf(headers, holder), name, JSON.stringify(headers));
+  t.throws(() => nameOf({ 'bramble-client': 'Zo\xeb' }, ANONYMOUS), { message: /must be text in UTF-8/ });
 });
 
 test('negotiate: the most specific range gives a form its quality', (t) => {

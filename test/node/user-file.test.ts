@@ -5,6 +5,7 @@ import { JSON_DEPTH_MAX, USER_FILE_BYTES_MAX } from '#core/base/limits.ts';
 import { readKeyFile } from '#core/node/keys-file.ts';
 import { readUserJson, withJsonField } from '#core/node/user-file.ts';
 import { formatKeyFile } from '#core/wire/keys.ts';
+import { readJson } from '#host/installation/files.ts';
 import { readToken } from '../../agent/token.ts';
 import { temporaryFolder } from '../support/processes.ts';
 
@@ -18,8 +19,6 @@ const latin1 = (text: string): Buffer => Buffer.from(text, 'latin1');
 const ENCODINGS: Record<string, (text: string) => Buffer> = {
   'UTF-8 with a byte order mark and CRLF': (text) => Buffer.from(`\ufeff${text.replaceAll('\n', '\r\n')}`),
   'UTF-8 with CR': (text) => Buffer.from(text.replaceAll('\n', '\r')),
-  'UTF-16LE': (text) => Buffer.from(`\ufeff${text}`, 'utf16le'),
-  'UTF-16BE': (text) => Buffer.from(`\ufeff${text}`, 'utf16le').swap16(),
 };
 const KEY = { role: 'client', bytes: new Uint8Array(32).fill(7) } as const;
 
@@ -36,21 +35,29 @@ for (const [name, encode] of Object.entries(ENCODINGS)) {
   });
 }
 
-test('an error names the line and the cause, and quotes no value', (t) => {
+test('another encoding is refused with the name of the file and the remedy', async (t) => {
+  const key = `# Küche\n${formatKeyFile(KEY)}`;
+  const utf16 = (): Buffer => Buffer.from(`\ufeff${key}`, 'utf16le');
+  for (const content of [latin1(key), utf16(), utf16().swap16()]) {
+    const path = saved(t, content);
+    const message = (text: string) => text.endsWith(`${path}: not valid UTF-8; save it as UTF-8`);
+    await t.throwsAsync(readKeyFile(path, ['client']), { message });
+    t.throws(() => readToken(path), { message });
+    t.throws(() => readJson(path), { message });
+  }
+});
+
+test('an error names the cause, and quotes nothing of the file', (t) => {
+  const unexpected = /^invalid JSON: unexpected character; look for [a-z, ]*$/;
   for (const [content, message] of [
     ['{\n"a": "secret",\n"a": 2}', 'line 3: the field "a" is given twice'],
-    [
-      Buffer.concat([Buffer.from('{"a": "\ufffd",\n'), latin1('"b": "ü"}')]),
-      'line 2 is not valid UTF-8; save it as UTF-8',
-    ],
-    ['{\n"a": secret}', 'invalid JSON at line 2, column 6'],
-    ['{\n"a": "secret",\n}', 'invalid JSON at line 3, column 1: remove the comma before it'],
-    ['{\n"a": [1,]}', 'invalid JSON at line 2, column 9: remove the comma before it'],
-    ['{\n// secret\n}', 'invalid JSON at line 2, column 1: JSON has no comments'],
-    ['{"a": “secret”}', 'invalid JSON at column 7: strings need straight double quotes'],
-    ['{"a": "C:\\keys"}', 'invalid JSON at column 11: write a backslash as \\\\'],
-    ['{"a": [', 'invalid JSON at column 8: it ends too early'],
-    ['```json\n{}\n```', 'invalid JSON at line 1, column 1: remove the lines with ```'],
+    ['{\r"a": "secret",\r\n"a": 2}', 'line 3: the field "a" is given twice'],
+    ['{\n"a": secret}', unexpected],
+    [`{"${'a'.repeat(50)}": secret, "${'b'.repeat(50)}": 1}`, unexpected],
+    ['{"a": “secret”}', unexpected],
+    ['undefined', unexpected],
+    ['{\n"a": "secret",\n}', /^invalid JSON: [^"]*line 3 column 1\)$/],
+    ['{\n// secret\n}', /^invalid JSON: [^"]*line 2 column 1\)$/],
     ['\n', 'it is empty, but must contain JSON'],
     ['['.repeat(1e5) + ']'.repeat(1e5), `line 1: the JSON is nested more than ${JSON_DEPTH_MAX} levels deep`],
     [Buffer.alloc(USER_FILE_BYTES_MAX + 1, ' '), 'it is larger than 16 MiB'],
@@ -59,28 +66,18 @@ test('an error names the line and the cause, and quotes no value', (t) => {
   t.notThrows(() => readUserJson(saved(t, '['.repeat(JSON_DEPTH_MAX) + ']'.repeat(JSON_DEPTH_MAX))));
 });
 
-test('a file that releases opened keeps its meaning, and each warning names its line', async (t) => {
-  const content = latin1('{\n"a": 1,\n"b": "küche",\n"a": 2}');
+test('with `warn`, the last of a repeated field counts, and the warning names its line', (t) => {
   const warnings: string[] = [];
-  const path = saved(t, content);
+  const path = saved(t, '{\n"a": 1,\n"b": "küche",\n"a": 2}');
   t.deepEqual(
     readUserJson(path, (warning) => warnings.push(warning)),
-    JSON.parse(content.toString()),
+    { a: 2, b: 'küche' },
   );
-  t.regex(
-    warnings.join('\n'),
-    /^.*file: line 3 is not valid UTF-8.*\n.*file: line 4: the field "a" is given twice.*$/,
-  );
-  const loaded = await readKeyFile(
-    saved(t, Buffer.concat([latin1('# Küche\n'), Buffer.from(formatKeyFile(KEY))])),
-    ['client'],
-  );
-  t.deepEqual(loaded.key, KEY);
-  t.regex(loaded.warnings.join(), /line 1 is not valid UTF-8/);
+  t.regex(warnings.join('\n'), /^.*file: line 4: the field "a" is given twice.*$/);
 });
 
 test('withJsonField keeps the bytes of all other fields, and a removal uncovers no earlier value', (t) => {
-  const file = (...fields: string[]): Buffer => latin1(`{\n  ${fields.join(',\n  ')}\n}\n`);
+  const file = (...fields: string[]): Buffer => Buffer.from(`{\n  ${fields.join(',\n  ')}\n}\n`);
   const [first, other, last] = ['"a": {"x": "},"}', '"b": {"a": "küche", "a": 1e3}', '"\\u0061": 2'];
   const content = file(first, other, last);
   t.deepEqual(withJsonField(content, 'c', 3), file(first, other, last, '"c": 3'));

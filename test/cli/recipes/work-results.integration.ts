@@ -27,7 +27,7 @@ test.serial(
     const script = /# square\.sh\n[^`]*/.exec(recipe)?.[0] as string;
     const flags = /\$ bramble work (numbers .*?) -- /.exec(recipe)?.[1] as string;
     const lines = Array.from({ length: 40 }, (_, at) => String(40 - at));
-    await submit('numbers', Buffer.from(`\ufeff${lines.join('\r\n')}\r\n\r\n`, 'utf16le'));
+    await submit('numbers', Buffer.from(`\ufeff${lines.join('\r\n')}\r\n\r\n`));
     const doomed = work(flags, `[ $BRAMBLE_OFFSET -lt 9 ] || { echo busy >&2; sleep 600; }\n${script}`);
     await doomed.errorLine(/^busy$/);
     work(flags, script);

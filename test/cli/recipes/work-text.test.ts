@@ -16,15 +16,7 @@ async function linesOf(input: string | Buffer): Promise<string[]> {
 
 test('readTextLines: a list gives the same records however it was saved', async (t) => {
   const windows = '\ufeffä b\r\n \r\n😀 \r\n\r\n';
-  const utf16 = (): Buffer => Buffer.from(windows, 'utf16le');
-  for (const input of [
-    'ä b\n😀 ',
-    'ä b\r😀 \r',
-    '\nä b\r\r\n\ufeff😀 \n',
-    windows,
-    utf16(),
-    utf16().swap16(),
-  ])
+  for (const input of ['ä b\n😀 ', 'ä b\r😀 \r', '\nä b\r\r\n\ufeff😀 \n', windows])
     t.deepEqual(await linesOf(input), ['ä b\n', '😀 \n']);
 });
 
@@ -32,7 +24,10 @@ test('readTextLines: another encoding or an overlong line is refused by its numb
   await t.throwsAsync(linesOf(Buffer.from('a\n\nä', 'latin1')), {
     message: /^Line 3 .* not valid UTF-8.* lines before it were appended/,
   });
-  await t.throwsAsync(linesOf(Buffer.from('a\n', 'utf16le')), { message: /^Line 1 .* UTF-16 without/ });
+  await t.throwsAsync(linesOf(Buffer.from('a\n', 'utf16le')), { message: /^Line 1 .* NUL byte.* as UTF-8/ });
+  await t.throwsAsync(linesOf(Buffer.from('\ufeffa\n', 'utf16le')), {
+    message: /^Line 1 .* not valid UTF-8/,
+  });
   await t.throwsAsync(linesOf('x'.repeat(20)), { message: /^Line 1 .* more than 20 bytes/ });
 });
 

@@ -23,7 +23,7 @@ test('a client joins from stdin or a file, needs no flags afterwards, and keeps 
   const line = invite(deriveKeyFile(readFileSync(server.environment.BRAMBLE_KEY_FILE!, 'utf8'), 'client')!);
   t.like(await run(['join'], line), { code: 0 });
   t.is(statSync(join(folder, 'bramble/client.key')).mode & 0o777, 0o600);
-  writeFileSync(join(folder, 'invitation.txt'), `\ufeff${line}\r\n`, 'utf16le');
+  writeFileSync(join(folder, 'invitation.txt'), `\ufeff${line}\r\n`);
   t.like(await run(['join', 'invitation.txt']), { code: 0 });
   const foreign = invite(formatKeyFile({ role: 'client', bytes: new Uint8Array(32).fill(1) }));
   t.regex((await run(['join'], foreign)).stderr, /another cluster/);

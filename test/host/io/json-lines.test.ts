@@ -16,15 +16,12 @@ async function read<T>(
 const KEYS = keyLineFormat('keys.jsonl');
 const FIRST = '{"key":"é🌿","value":" a\\r\\n\u2028 "}';
 const TEXT = `${FIRST}\n\n{"key":"b","value":null,"revision":7}\n`;
-const utf16 = (): Buffer => Buffer.from(`\ufeff${TEXT.replaceAll('\n', '\r\n')}`, 'utf16le');
 
 for (const [form, bytes] of Object.entries({
   LF: Buffer.from(TEXT),
   'CRLF and a byte order mark': Buffer.from(`\ufeff${TEXT.replaceAll('\n', '\r\n')}`),
   CR: Buffer.from(TEXT.replaceAll('\n', '\r')),
   'padding and no final newline': Buffer.from(TEXT.replaceAll('\n', ' \t\n ').trimEnd()),
-  'UTF-16LE': utf16(),
-  'UTF-16BE': utf16().swap16(),
 })) {
   test(`readJsonLines: reads ${form}, wherever the chunks end`, async (t) => {
     for (const chunks of [[bytes], Array.from(bytes, (byte) => Buffer.of(byte))]) {

@@ -10,15 +10,13 @@ const WRITES = [
 const LINES = WRITES.map((write) => JSON.stringify(write));
 
 test('parseWrites: reads the same writes however an editor or a shell has saved them', (t) => {
-  const utf16 = Buffer.from(`\ufeff${LINES.join('\r\n')}\r\n`, 'utf16le');
   const forms = [
     LINES.join('\n'),
     `\ufeff${LINES.join('\r\n')}\r\n`,
     ` ${LINES.join(' \n\n\t')}\n\n`,
     LINES.join('\r'),
   ];
-  for (const bytes of [...forms.map((form) => Buffer.from(form)), utf16, Buffer.from(utf16).swap16()])
-    t.deepEqual(parseWrites(bytes), WRITES);
+  for (const form of forms) t.deepEqual(parseWrites(Buffer.from(form)), WRITES);
 });
 
 test('parseWrites: drops the fields that a serializer has written as unset', (t) => {
@@ -38,7 +36,7 @@ const REFUSED: readonly (readonly [string | Buffer, RegExp])[] = [
   ['{"put":"a","value":"b","p\\u0075t":"c"}', /the field "put" is given twice/],
   ['{"put":"a","value":"b","bound":1}', /"bound" must be true or false/],
   ['[{"add":"a"}]', /convert an array to lines/],
-  [Buffer.from('{"put":"a","value":"grüße"}', 'latin1'), /line 2 is not valid UTF-8/],
+  [Buffer.from('{"put":"a","value":"grüße"}', 'latin1'), /stdin: not valid UTF-8; save it as UTF-8/],
   [' '.repeat(WRITE_LINES_BYTES_MAX), /stdin has more than/],
 ];
 

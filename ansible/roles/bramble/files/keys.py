@@ -2,6 +2,7 @@
 
     keys.py create FOLDER   creates the missing files and prints their names
     keys.py rotate FOLDER   takes the next of the three steps of a key rotation
+    keys.py convert FOLDER [CERTIFICATE...]   converts the stored files to UTF-8, and prints a line for each
 
 core/wire/keys.ts defines the key derivation and the file format. A test compares this script with it.
 """
@@ -29,12 +30,12 @@ def sync(folder: Path) -> None:
     os.close(descriptor)
 
 
-def write(path: Path, text: str) -> None:
+def write(path: Path, content: str | bytes) -> None:
     """Writes a file with mode 0600, atomically."""
     draft = path.with_name(f"{path.name}.new")
     draft.unlink(missing_ok=True)
-    with open(os.open(draft, os.O_WRONLY | os.O_CREAT | os.O_EXCL, 0o600), "w", encoding="utf-8", newline="") as file:
-        file.write(text)
+    with open(os.open(draft, os.O_WRONLY | os.O_CREAT | os.O_EXCL, 0o600), "wb") as file:
+        file.write(content.encode() if isinstance(content, str) else content)
         file.flush()
         os.fsync(file.fileno())
     draft.replace(path)
@@ -46,7 +47,11 @@ def key_file(role: str, key: bytes) -> str:
 
 
 def read_cluster_key(path: Path) -> bytes:
-    match = re.search(r"^\s*bramble-key\s+1\s+cluster\s+([0-9a-fA-F]{64})\s*$", path.read_text("utf-8-sig", "replace"), re.MULTILINE)
+    try:
+        text = path.read_text("utf-8-sig")
+    except UnicodeDecodeError:
+        sys.exit(f"Cannot read {path}: not valid UTF-8; save it as UTF-8")
+    match = re.search(r"^\s*bramble-key\s+1\s+cluster\s+([0-9a-fA-F]{64})\s*$", text, re.MULTILINE)
     if match is None:
         sys.exit(f"{path} is not a cluster key. Restore it from your backup of that folder, or from /etc/bramble on a node.")
     return bytes.fromhex(match[1])
@@ -80,7 +85,7 @@ def rotate(folder: Path) -> None:
     """After an interruption, the next run repeats the same step."""
     current, following, previous = (folder / f"{name}.key" for name in ("cluster", "next", "previous"))
     if following.exists():
-        write(previous, current.read_bytes().decode())
+        write(previous, current.read_bytes())
         for role in DERIVED_ROLES:
             (folder / f"{role}.key").unlink(missing_ok=True)
         following.replace(current)
@@ -93,6 +98,35 @@ def rotate(folder: Path) -> None:
         print("All servers accept the new key in addition to the old one. Run this again to switch to it.")
 
 
+def convert(folder: Path, *certificates: Path) -> None:
+    """The migration of node-manager/upgrade/convert-files.ts. Without it, the playbooks would copy the originals to the nodes again."""
+    tolerant = [*sorted(folder.glob("*.key")), folder / "tokens.json", *certificates]
+    for link in [*tolerant, folder / "tokens.limits.json", folder / "agent.token"]:
+        path = link.resolve()
+        if not os.path.isfile(path) or not os.access(path, os.R_OK):
+            continue
+        original = path.read_bytes()
+        with contextlib.suppress(UnicodeDecodeError):
+            original.decode()
+            continue
+        encoding = "utf-16" if original[:2] in (b"\xff\xfe", b"\xfe\xff") else "utf-8-sig"
+        try:
+            text = original.decode(encoding, "replace" if link in tolerant else "strict")
+        except UnicodeDecodeError:
+            sys.exit(f"Cannot read {path}: not valid UTF-8; save it as UTF-8")
+        if link in certificates and "-----BEGIN " not in text:
+            sys.exit(f"Cannot read {path}: it is not in PEM format")
+        copy, number = Path(f"{path}.original"), 2
+        while copy.exists():
+            copy, number = Path(f"{path}.original-{number}"), number + 1
+        write(copy, original)
+        write(path, text)
+        print(f"Converted {path} to UTF-8, and kept the original as {copy}.")
+
+
 if __name__ == "__main__":
-    {"create": create, "rotate": rotate}[sys.argv[1]](Path(sys.argv[2]))
-    sync(Path(sys.argv[2]))
+    if sys.argv[1] == "convert":
+        convert(*map(Path, sys.argv[2:]))
+    else:
+        {"create": create, "rotate": rotate}[sys.argv[1]](Path(sys.argv[2]))
+        sync(Path(sys.argv[2]))

@@ -34,6 +34,22 @@
       inventory_hostname == bramble_nodes | select('in', bramble_surveyed) | map('extract', hostvars)
       | selectattr('bramble_found.adoptable') | map(attribute='inventory_hostname') | first
 
+# The package converts the nodes' files in the same way, so both sides end up with the same checksums.
+- name: Convert the controller's keys, tokens and certificates to UTF-8
+  ansible.builtin.command:
+    argv: >-
+      {{ [ansible_playbook_python, role_path ~ '/files/keys.py', 'convert', bramble_keys_path]
+         + ([bramble_gateway_certificate, bramble_gateway_certificate_key] if bramble_gateway_has_tls else []) }}
+  delegate_to: localhost
+  become: false
+  # Each node may have a certificate of its own, or share it with the others.
+  throttle: 1
+  when: bramble_gateway_has_tls or inventory_hostname == ansible_play_batch[0]
+  vars:
+    ansible_become: false
+  register: bramble_converted
+  changed_when: bramble_converted.stdout | default('') != ''
+
 # `assert` would evaluate all checks a second time for its message.
 - name: Check the inventory against the node
   ansible.builtin.fail:
@@ -140,9 +156,10 @@
       {% set peers = [] %}{% for host in bramble_surveyed if host != inventory_hostname %}{% set _ = peers.append(
       {'host': host, 'bramble_id': hostvars[host].bramble_id, 'bramble_at': hostvars[host].bramble_at}) %}{% endfor %}{{ peers }}
     bramble_twins: "{{ bramble_peers | selectattr('bramble_at', 'eq', bramble_at) | map(attribute='host') }}"
-    # During a rotation, a node may still have the previous key.
+    # During a rotation, a node may still have the previous key. Before its upgrade, it has the original of a converted one.
     bramble_sums: "{{ query('ansible.builtin.file', *bramble_own, rstrip=false) | map('hash', 'sha256') }}"
-    bramble_own: "{{ [bramble_keys_path ~ '/cluster.key', bramble_keys_path ~ '/previous.key'] | select('file') }}"
+    bramble_own: >-
+      {{ [bramble_keys_path] | product(['/cluster.key', '/previous.key'], ['', '.original']) | map('join') | select('file') }}
     # The other keys derive from the cluster key, and the tokens are recreated.
     bramble_fetch: >-
       ansible {{ inventory_hostname }} --become -m fetch -a 'src=/etc/bramble/cluster.key dest={{ bramble_keys_path }}/ flat=true'

@@ -1,5 +1,5 @@
 ---
-# The check before an upgrade. It refuses what this release cannot take over, says what to do, and changes nothing. A new case
+# The check before an upgrade. It refuses what this release cannot take over, says what to do, and changes no setting. A new case
 # is a row below, an entry of `bramble_removed_variables`, or a rule in node-manager/upgrade/check.ts.
 #
 # Every playbook checks the rows, since none can manage such a node or inventory. Only upgrade.yml, which sets
@@ -32,7 +32,8 @@
         directory_mode: "0700"
       changed_when: false
 
-    # The package may be that of the previous release, which lacks the command.
+    # The package may be that of the previous release, which lacks the command. The check must read the files as the package's
+    # migration leaves them, so that runs first. The installed program reads the same text from a converted file.
     - name: Run the new program's check # noqa: command-instead-of-module
       ansible.builtin.shell:
         cmd: |
@@ -40,6 +41,7 @@
           {{ '' if ansible_check_mode else 'systemctl daemon-reload' }}
           usr/bin/bramble version >/dev/null || exit 1
           usr/bin/bramble help check-upgrade >/dev/null 2>&1 || { echo '[]'; exit 0; }
+          {{ '' if ansible_check_mode else 'usr/bin/bramble convert-files' }}
           usr/bin/bramble check-upgrade {{ bramble_oldest_version }} {{ '--stopped' if bramble_is_stopped else '' }}
         chdir: "{{ bramble_trial }}"
       environment: "{{ bramble_client }}"

@@ -124,7 +124,11 @@ def main() -> None:
     parser.add_argument("--peers", action="store_true", help="the Alertmanager has peers on other hosts")
     parser.add_argument("--remove", action="store_true", help="remove bramble's lines")
     options = parser.parse_args()
-    whole = sys.stdin.buffer.read().decode()
+    try:
+        whole = sys.stdin.buffer.read().decode()
+    except UnicodeDecodeError:
+        sys.exit("Cannot read prometheus.yml: not valid UTF-8; save it as UTF-8")
+    # The file is the owner's, so it keeps its byte order mark.
     text = whole.removeprefix("\ufeff")
     try:
         if options.remove:

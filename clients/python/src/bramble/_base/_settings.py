@@ -92,7 +92,7 @@ def _address(url: str, label: str) -> Address:
 def _api_token(token: str) -> str:
     if not isinstance(token, str):
         raise TypeError(f"token must be str, not {type(token).__name__}")
-    token = token.lstrip("\ufeff").strip()  # A token that was read from a file may have a BOM and a line end.
+    token = token.strip()  # A token that was read from a file may have a line end.
     if not re.fullmatch(r"[!-~]*", token):
         raise ValueError("token contains a space, a control character or a character outside ASCII")
     return token

@@ -1,0 +1,106 @@
+/**
+ * The one-time migration of settings, keys, tokens and certificates to UTF-8. Files that were stored for 0.15.0 or earlier
+ * may be UTF-16 with a byte order mark, and some kinds may have invalid bytes, which were read as U+FFFD.
+ *
+ * Invariants:
+ * - A converted file has the text that 0.15.0 read from it, so a rollback needs no step.
+ * - The original is durable beside it before it is replaced. Both keep the owner and the mode.
+ * - A file that 0.15.0 refused stays as it is, because a conversion would hide its damage.
+ *
+ * ansible/roles/bramble/files/keys.py gives the controller's copies the same bytes.
+ */
+
+import { isUtf8 } from 'node:buffer';
+import { existsSync, readdirSync, realpathSync, statSync } from 'node:fs';
+import { resolve } from 'node:path';
+import { createFile, replaceFile } from '../../core/node/durable-files.ts';
+import { readUserBytes } from '../../core/node/user-file.ts';
+import { parseKeyFile } from '../../core/wire/keys.ts';
+import type { InstalledUnit } from './installed-units.ts';
+
+/** The settings that name a file, as a key of a configuration, a flag or a variable. */
+const FILE_SETTING = /^(--|BRAMBLE_)?(config|(previous.?)?key.?file|token.?file|tokens|tls.?cert|tls.?key)$/i;
+
+const UTF16_BY_MARK: Readonly<Record<string, string>> = { fffe: 'utf-16le', feff: 'utf-16be' };
+
+type Setting = readonly [name: string, value: unknown];
+
+function fieldsOf(text: string): Setting[] {
+  try {
+    return Object.entries(JSON.parse(text));
+  } catch {
+    return [];
+  }
+}
+
+/** Whether this is a key file, a certificate or a file of API tokens. */
+function mayHaveInvalidBytes(text: string): boolean {
+  if (typeof parseKeyFile(text) !== 'string' || /^-----BEGIN /m.test(text)) return true;
+  return fieldsOf(text).some(([, entry]) => typeof Object(entry).token === 'string');
+}
+
+/** @throws Error if 0.15.0 refused these bytes too */
+function storedText(bytes: Buffer): string {
+  const encoding = UTF16_BY_MARK[bytes.toString('hex', 0, 2)] ?? 'utf-8';
+  const text = new TextDecoder(encoding).decode(bytes);
+  return mayHaveInvalidBytes(text) ? text : new TextDecoder(encoding, { fatal: true }).decode(bytes);
+}
+
+/** Returns a note for the owner, or null if the file is UTF-8 already. */
+export function convertFile(link: string): string | null {
+  const path = realpathSync(link);
+  const bytes = readUserBytes(path);
+  if (isUtf8(bytes)) return null;
+  const text = storedText(bytes);
+  const { mode, uid, gid } = statSync(path);
+  const access = { mode: mode & 0o777, owner: [uid, gid] } as const;
+  let copy = `${path}.original`;
+  for (let number = 2; existsSync(copy); number++) copy = `${path}.original-${number}`;
+  createFile(copy, bytes, access);
+  replaceFile(path, text, access);
+  const loss = text.includes('\ufffd')
+    ? ' Its invalid bytes are now U+FFFD; correct them in a name or a prefix.'
+    : '';
+  return `Converted ${path} to UTF-8, and kept the original as ${copy}.${loss}`;
+}
+
+function settingsOf({ words, variables }: InstalledUnit): Setting[] {
+  const flags = words.map((word, at): Setting => {
+    const [name = '', ...value] = word.split('=');
+    return [name.startsWith('--') ? name : '', value.length > 0 ? value.join('=') : words[at + 1]];
+  });
+  return [...flags, ...variables.map(({ name, value }): Setting => [name, value])];
+}
+
+/**
+ * Converts the files in a node's `folder`, those that the `units` name, and those that any of these name in turn. Returns
+ * a note for each file that it has converted or could not convert.
+ */
+export function convertNodeFiles(folder: string, units: readonly InstalledUnit[]): string[] {
+  const notes: string[] = [];
+  const seen = new Set<string>();
+  const visit = (path: string, base: string): void => {
+    if (seen.has(`${base}\0${path}`)) return;
+    seen.add(`${base}\0${path}`);
+    try {
+      if (!statSync(path, { throwIfNoEntry: false })?.isFile()) return;
+      const note = convertFile(path);
+      if (note !== null) notes.push(note);
+      follow(fieldsOf(new TextDecoder().decode(readUserBytes(path))), base);
+    } catch (error) {
+      notes.push(`Cannot convert ${path}: ${(error as Error).message}. Save it as UTF-8.`);
+    }
+  };
+  const follow = (settings: readonly Setting[], base: string): void => {
+    for (const [name, value] of settings) {
+      if (!FILE_SETTING.test(name) || typeof value !== 'string') continue;
+      visit(resolve(base, value), base);
+      if (/tokens$/i.test(name)) visit(resolve(base, `${value.replace(/\.json$/, '')}.limits.json`), base);
+    }
+  };
+  const names = existsSync(folder) ? readdirSync(folder, { recursive: true, encoding: 'utf8' }) : [];
+  for (const name of names.sort())
+    if (/\.(json|key|token|crt|pem|env)$/.test(name)) visit(resolve(folder, name), '/');
+  for (const unit of units) follow(settingsOf(unit), unit.folder);
+  return [...new Set(notes)];
+}
