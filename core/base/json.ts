@@ -86,5 +86,6 @@ function syntaxError(text: string, message: string): SyntaxError {
   const cause = message.includes('"')
     ? 'unexpected character; look for a string without straight double quotes, a comment or an extra comma'
     : message;
-  return new SyntaxError(`invalid JSON: ${cause}`);
+  // The engine's line number in parentheses would contradict that of a caller that parses one line at a time.
+  return new SyntaxError(`invalid JSON: ${text.includes('\n') ? cause : cause.replace(/ \(.*\)$/, '')}`);
 }

@@ -44,6 +44,7 @@ test('readJsonLines: yields the lines before an invalid one, and names its numbe
     '{"key":"a","key":"b","value":""}': 'the field "key" is given twice',
     '{"key":"a","value":"caf\xe9"}': 'not valid UTF-8',
     '[{"key":"a","value":""}]': 'expected a JSON object \\(convert an array',
+    '{"key":"a",}': 'invalid JSON: [^(]*position 11$',
     '{"key":"a","val': 'expected a JSON object',
   })) {
     const before: Line<unknown>[] = [];
