@@ -10,12 +10,15 @@ import { pythonFolder, startPython } from '../support/python.ts';
 
 test('bundlePython: refuses modules that cannot share one namespace', (t) => {
   const folder = temporaryFolder(t);
-  writeFileSync(join(folder, 'a.py'), '"""A."""\n\nx = 1\n');
+  writeFileSync(join(folder, 'a.py'), '"""A."""\n\nimport datetime\n\nx = 1\n');
   const bundle = (code: string) => () => {
     writeFileSync(join(folder, '__init__.py'), `"""B."""\n\n${code}\n`);
     bundlePython(folder);
   };
   t.throws(bundle('from .a import x\n\ndef x(): ...'), { message: /a\.py also defines x/ });
+  t.throws(bundle('from datetime import datetime\nfrom .a import x'), { message: /also defines datetime/ });
+  t.throws(bundle('from .a import x\n\ndatetime = 1'), { message: /also defines datetime/ });
+  t.notThrows(bundle('import datetime\nfrom .a import x'));
   t.throws(bundle('from .a import x as y'), { message: /renames/ });
   t.throws(bundle('if True:\n    from .a import x'), { message: /not at the top/ });
 });

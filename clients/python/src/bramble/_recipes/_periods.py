@@ -6,11 +6,11 @@ A period's bounds are local times in milliseconds, read as if they were UTC. A l
 from __future__ import annotations
 
 import calendar
-import datetime
 import os
 import re
 import time
 from collections.abc import Mapping
+from datetime import datetime, timedelta
 from typing import Any, NamedTuple
 
 _HOUR_MS = 3_600_000
@@ -209,5 +209,5 @@ def _utc_offset_ms(time_ms: int, time_zone: str | None) -> int:
     except (LookupError, ValueError, OSError):
         expected = 'an IANA time zone that this machine knows, such as "Europe/Berlin"'
         raise ValueError(f"time_zone must be {expected}, not {time_zone!r}") from None
-    offset = datetime.datetime.fromtimestamp(time_ms // 1000, zone).utcoffset() or datetime.timedelta()
+    offset = datetime.fromtimestamp(time_ms // 1000, zone).utcoffset() or timedelta()
     return round(offset.total_seconds() * 1000)
