@@ -4,6 +4,7 @@
 import { SILENT_LOGGER } from '#core/base/ports.ts';
 import { Client } from '#core/client/client.ts';
 import { openClientEndpoint } from '#core/node/client-endpoint.ts';
+import { nodeHost } from '#core/node/client-environment.ts';
 import { nodeClock } from '#core/node/clock.ts';
 import { nodeEntropy } from '#core/node/crypto.ts';
 import type { Endpoint } from '#core/transport/interface.ts';
@@ -24,6 +25,13 @@ export async function connectWithCounters(
   timeoutMs = 30_000,
 ): Promise<CountedClient> {
   const endpoint = await openEndpoint(servers, keyFile);
-  const client = new Client({ endpoint, clock: nodeClock, entropy: nodeEntropy, servers, timeoutMs });
+  const client = new Client({
+    endpoint,
+    clock: nodeClock,
+    entropy: nodeEntropy,
+    servers,
+    host: nodeHost,
+    timeoutMs,
+  });
   return { client, datagrams: () => endpoint.counters.datagramsSent };
 }

@@ -51,7 +51,7 @@ async function acquireLocks(count: number, ttlMs: number, perClient: number): Pr
     clients.push((await connectWithCounters(servers, keyFile)).client);
   await forEachIndex(count, 128, async (index) => {
     const client = clients[Math.floor(index / perClient)] as Client;
-    // Separate clients do not renew in step.
+    // Separate clients do not acquire their locks in step.
     if (perClient === 1) await sleep((index * ttlMs * RENEW_FRACTION) / count);
     const { signal } = await client.lock(`held-${perClient}-${index}`, { ttlMs });
     signal.addEventListener('abort', exitOnLoss);

@@ -1,7 +1,7 @@
 // The rows of a run, in order. Within the comparison the most important come first, in case the time runs out.
 
 import { setTimeout as sleep } from 'node:timers/promises';
-import { IDLE_AFTER_MS, TTL_DEFAULT_MS, TTL_MAX_MS } from '#core/base/limits.ts';
+import { IDLE_AFTER_MS, RENEWAL_JOIN_MS_MIN, TTL_DEFAULT_MS, TTL_MAX_MS } from '#core/base/limits.ts';
 import type { Cluster } from './cluster.ts';
 import { type DiskOptions, disksUnavailableReason } from './disks.ts';
 import { formatNumber } from './format.ts';
@@ -244,7 +244,8 @@ export async function idleSuite(run: Run): Promise<void> {
     const command = `locks 10 ${TTL_DEFAULT_MS} ${10 / clients}`;
     const holders = new Map<Cluster, Holder>();
     await run.compare({ id, title, systems: WITHOUT_TLS, rounds }, (cluster) => {
-      const settleMs = 2_000 + (cluster.name === 'bramble' ? IDLE_MS : 0);
+      // By then bramble's cluster is idle, and its holders renew together.
+      const settleMs = 2_000 + (cluster.name === 'bramble' ? Math.max(IDLE_MS, RENEWAL_JOIN_MS_MIN) : 0);
       const holder = holders.get(cluster) ?? new Holder(cluster, command, settleMs);
       holders.set(cluster, holder);
       return holder.during(() => measure(cluster));

@@ -144,6 +144,13 @@ export const TTL_MAX_MS = 3_600_000;
  */
 export const RENEW_FRACTION = 1 / 4;
 export const KILL_GRACE_FRACTION = 1 / 8;
+/** A holder shortens a renewal interval by at most this fraction, in order to renew together with other holders. */
+export const RENEWAL_ADVANCE_FRACTION = 1 / 4;
+/** Holders renew together only while a renewal takes at most this long, which limits the size of their burst. */
+export const PROMPT_RENEWAL_MS = 20;
+/** A holder joins the others at a random time within a window, which doubles each time that it has to leave them. */
+export const RENEWAL_JOIN_MS_MIN = 8_000;
+export const RENEWAL_JOIN_MS_MAX = 300_000;
 /**
  * The watchdog of `bramble lock` kills the job this fraction of the ttl before the lease ends, because timers fire that
  * late on a busy machine.

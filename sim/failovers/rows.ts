@@ -73,7 +73,7 @@ export async function measureRow(row: Row, bed: Testbed, count: number): Promise
   );
   let locks: LockHandle[] = [];
   let names = 0;
-  // The holders renew at different moments.
+  // The holders acquire their locks at different moments.
   const acquire = async (client: Client, at: number): Promise<LockHandle> =>
     locks[at]?.held ? locks[at] : bed.pause(31 * at).then(() => client.lock(`job-${names++}`));
   locks = await Promise.all(clients.map(acquire));

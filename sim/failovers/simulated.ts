@@ -46,7 +46,8 @@ function testbed(cluster: SimulatedCluster): Testbed {
     fraction: () => prng.fraction(),
     async connect(first) {
       const rotated = [...addresses.slice(first), ...addresses.slice(0, first)];
-      return new Client({ ...cluster.ports(new Life('clients')), servers: rotated });
+      const host = { name: 'clients', now: () => events.now };
+      return new Client({ ...cluster.ports(new Life('clients')), servers: rotated, host });
     },
     async leader() {
       while (cluster.leader === null) await pause(10);

@@ -59,7 +59,7 @@ export class LoadStage extends Stage {
     const isReleased = cast.isMixed && prng.chance(RELEASED_CLIENTS_FRACTION);
     const library = (isReleased ? prng.pick(cast.releases) : cast.clients)?.library ?? CURRENT_LIBRARY;
     const ports = cluster.ports(cluster.newLife(host), { library });
-    return new library.Client({ ...ports, timeoutMs });
+    return new library.Client({ ...ports, host: { name: host, now: () => this.now }, timeoutMs });
   }
 
   /** Repeats `work` while `isWanted` returns true. A call that fails is no violation, since the rates show it. */

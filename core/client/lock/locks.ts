@@ -41,6 +41,7 @@ import type { Admission, Sessions } from '../session/sessions.ts';
 import { type Acquire, Cancellation } from './cancel-acquire.ts';
 import { HeldLock, type LockHandle } from './lock.ts';
 import { RenewalGroup } from './renewal-group.ts';
+import type { RenewalPhase } from './renewal-phase.ts';
 
 /** Signals that a wait must end early. `reason` is null until then. */
 interface WaitInterruption {
@@ -103,15 +104,23 @@ export class Locks {
   readonly #sessions: Sessions;
   readonly #timeoutMs: number;
   readonly #announcer: NameAnnouncer;
+  readonly #phase: RenewalPhase;
   readonly #handles = new ChurnSet<HeldLock>();
   readonly #groups = new Map<Session, RenewalGroup>();
   #nextOwner = 1;
   #closed = false;
 
-  constructor(channel: Channel, sessions: Sessions, announcer: NameAnnouncer, timeoutMs: number) {
+  constructor(
+    channel: Channel,
+    sessions: Sessions,
+    announcer: NameAnnouncer,
+    phase: RenewalPhase,
+    timeoutMs: number,
+  ) {
     this.#channel = channel;
     this.#sessions = sessions;
     this.#announcer = announcer;
+    this.#phase = phase;
     this.#timeoutMs = timeoutMs;
     sessions.onSessionEnd = (session, reason) => {
       announcer.onSessionEnd(session.id);
@@ -324,6 +333,7 @@ export class Locks {
       ttlMs: result.ttlMs,
       autoRenew: options.autoRenew,
       group: options.autoRenew ? this.#groupOf(options.session) : null,
+      phase: this.#phase,
       session: options.session,
       sessions: this.#sessions,
       channel: this.#channel,
@@ -340,7 +350,7 @@ export class Locks {
     if (session.ended) return null;
     let group = this.#groups.get(session);
     if (group === undefined)
-      this.#groups.set(session, (group = new RenewalGroup(session, this.#channel.clock)));
+      this.#groups.set(session, (group = new RenewalGroup(session, this.#channel.clock, this.#phase)));
     return group;
   }
 

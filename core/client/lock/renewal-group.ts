@@ -20,6 +20,7 @@ import type { Clock, Timer } from '../../base/ports.ts';
 import { hasSleptSince, SUSPEND_POLL_MS } from '../../base/suspend-aware-timers.ts';
 import type { Exchange, Outcome } from '../request/exchange.ts';
 import type { Session } from '../session/session.ts';
+import type { RenewalPhase } from './renewal-phase.ts';
 
 /** When the client sent the last confirmed renewal of a group. All members share this object. */
 export interface GroupConfirmation {
@@ -43,6 +44,7 @@ export interface Renewable {
 
 /** The requests of one renewal. They are sent in parallel, and each is small enough to be retransmitted quickly. */
 interface Round {
+  readonly startedAt: number;
   readonly joining: Set<Renewable>;
   readonly removed: readonly number[];
   readonly exchanges: readonly Exchange[];
@@ -60,6 +62,7 @@ interface RoundResult {
 export class RenewalGroup {
   readonly #session: Session;
   readonly #clock: Clock;
+  readonly #phase: RenewalPhase;
   /** The locks that join in the next round, and a time before which none of them is due. */
   readonly #waiting = new ChurnSet<Renewable>();
   #waitingDueAt = Number.POSITIVE_INFINITY;
@@ -67,6 +70,8 @@ export class RenewalGroup {
   readonly #memberCountByTtl = new Map<number, number>();
   #id: string | null = null;
   readonly #confirmation: GroupConfirmation = { confirmedAt: Number.NEGATIVE_INFINITY };
+  /** How much earlier than a whole interval the members' next renewal is due. */
+  #advanceMs = 0;
   /** The locks with renewal listeners. */
   readonly #observed = new ChurnSet<Renewable>();
   /** The tokens that the leader's group may contain: those of live handles, and those to remove. */
@@ -79,9 +84,10 @@ export class RenewalGroup {
   #sleptMs = 0;
   #hasSlept = false;
 
-  constructor(session: Session, clock: Clock) {
+  constructor(session: Session, clock: Clock, phase: RenewalPhase) {
     this.#session = session;
     this.#clock = clock;
+    this.#phase = phase;
   }
 
   /** Takes over a lock's renewal and deadline. */
@@ -162,7 +168,7 @@ export class RenewalGroup {
   get #dueAt(): number {
     if (this.#round !== null) return this.#waitingDueAt;
     if (this.#hasSlept) return Number.NEGATIVE_INFINITY;
-    return Math.min(this.#waitingDueAt, this.#membersAt(RENEW_FRACTION));
+    return Math.min(this.#waitingDueAt, this.#membersAt(RENEW_FRACTION) - this.#advanceMs);
   }
 
   /** A release leaves the timer running, so that a short-lived lock costs no timer. */
@@ -203,7 +209,8 @@ export class RenewalGroup {
     const clock = this.#clock;
     let deadline = this.#membersAt(1 - CLOCK_DRIFT_MAX);
     for (const lock of this.#waiting) deadline = Math.min(deadline, lock.deadline);
-    const remainingMs = deadline - clock.now();
+    const startedAt = clock.now();
+    const remainingMs = deadline - startedAt;
     if (remainingMs <= 0 || this.#session.ended) return this.#dissolve();
     const joining = this.#takeWaiting();
     const added = joining.map(({ token }) => token);
@@ -218,7 +225,7 @@ export class RenewalGroup {
     // If this process was paused, the responses may already be in the socket buffer. Process them first.
     const onDeadline = (): void => clock.soon(() => this.#round === round && this.#dissolve());
     const deadlineTimer = clock.after(remainingMs, onDeadline);
-    const round: Round = { joining: new Set(joining), removed, exchanges, deadlineTimer };
+    const round: Round = { startedAt, joining: new Set(joining), removed, exchanges, deadlineTimer };
     this.#round = round;
     this.#hasSlept = false;
     void Promise.all(exchanges.map(({ outcome }) => outcome)).then((outcomes) => {
@@ -257,6 +264,10 @@ export class RenewalGroup {
       lock.extend(sentAt);
       if (id === null) this.#wait(lock);
       else this.#join(lock);
+    }
+    if (this.#members.size > 0) {
+      const ttlMs = [...this.#memberCountByTtl.keys()].reduce((a, b) => Math.min(a, b));
+      this.#advanceMs = this.#phase.advanceAfter({ startedAt: round.startedAt, sentAt, ttlMs });
     }
     // These may run the caller's code, which may release locks. So they come last.
     for (const lock of round.joining) if (rejected.has(lock.token)) lock.renewAlone(true);
