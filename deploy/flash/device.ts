@@ -20,9 +20,6 @@ export interface BlockDevice {
   readonly ro?: boolean;
   /** Removable medium. */
   readonly rm?: boolean;
-  readonly hotplug?: boolean;
-  /** The transport, such as usb or nvme. */
-  readonly tran?: string | null;
   /** The file system or other signature, such as ext4 or crypto_LUKS. */
   readonly fstype?: string | null;
   readonly label?: string | null;
@@ -31,7 +28,7 @@ export interface BlockDevice {
 
 /** `path` is a block device or a link to one. */
 export function readDevice(path: string): BlockDevice {
-  const columns = 'PATH,TYPE,SIZE,MODEL,MOUNTPOINTS,RO,RM,HOTPLUG,TRAN,FSTYPE,LABEL';
+  const columns = 'PATH,TYPE,SIZE,MODEL,MOUNTPOINTS,RO,RM,FSTYPE,LABEL';
   // Without --tree or the column NAME, lsblk lists partitions next to their disk instead of as its children.
   const args = ['--json', '--tree', '--bytes', '--output', columns, realpathSync(path)];
   const { error, status, stdout, stderr } = spawnSync('lsblk', args, { encoding: 'utf8' });
@@ -66,8 +63,8 @@ export function refusal(device: BlockDevice, imageBytes: number, confirmed: bool
   const remedy = 'if it is the right device, pass --yes';
   if (size > SIZE_BYTES_MAX)
     return `${describe(device)} has ${formatSize(size)}, more than a card: ${remedy}`;
-  if (isInternal(device) && holdsOtherData(device))
-    return `${describe(device)} is an internal disk with data: ${remedy}`;
+  if (isFixedDisk(device) && holdsOtherData(device))
+    return `${describe(device)} is a disk with data, not an SD card: ${remedy}`;
   return null;
 }
 
@@ -77,11 +74,11 @@ function holdsOtherData({ fstype, children = [] }: BlockDevice): boolean {
 }
 
 /**
- * Whether the device is an internal disk. A built-in SD card reader (mmcblk) is not, although it often reports a fixed
- * medium.
+ * Whether the device is an internal or a USB disk. A built-in SD card reader (mmcblk) is not, although it often reports
+ * a fixed medium.
  */
-function isInternal({ path, type, rm, hotplug, tran }: BlockDevice): boolean {
-  return type === 'disk' && rm === false && hotplug === false && tran !== 'usb' && !path.includes('mmcblk');
+function isFixedDisk({ path, type, rm }: BlockDevice): boolean {
+  return type === 'disk' && rm === false && !path.includes('mmcblk');
 }
 
 function flatten(device: BlockDevice): BlockDevice[] {

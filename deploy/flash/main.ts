@@ -35,7 +35,7 @@ keys and time servers.
   --show                check and print the node's settings, and write nothing
   --inventory FILE      default ansible/inventory.yml
   --sha256 HEX          the image's checksum, if there is no FILE.sha256
-  --yes                 confirm a device larger than 300 GB, or an internal disk that has other data
+  --yes                 confirm a device larger than 300 GB, or an internal or USB disk that has other data
 `;
 
 const { values } = readOptions(USAGE, {

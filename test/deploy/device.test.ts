@@ -42,16 +42,16 @@ test('refusal: an empty reader, a locked SD card and a member of a volume group 
   t.regex(refusal(card({ children: [member] }), 0, true) ?? '', /in use by \/dev\/mapper\/data/);
 });
 
-test('refusal: an internal disk with data needs --yes, but a USB disk and a built-in card reader do not', (t) => {
-  const disk = card({ size: 256e9, rm: false, hotplug: false, tran: 'nvme', children: [partition(null)] });
-  t.regex(refusal(disk, IMAGE_BYTES, false) ?? '', /internal disk.*--yes/);
+test('refusal: an internal or USB disk with data needs --yes, but a used card does not', (t) => {
+  const disk = card({ size: 256e9, rm: false, children: [partition(null)] });
+  t.regex(refusal(disk, IMAGE_BYTES, false) ?? '', /disk with data.*--yes/);
   t.is(refusal(disk, IMAGE_BYTES, true), null);
-  t.is(refusal({ ...disk, tran: 'usb' }, IMAGE_BYTES, false), null);
-  t.is(refusal({ ...disk, path: '/dev/mmcblk0', tran: null }, IMAGE_BYTES, false), null);
+  t.is(refusal({ ...disk, rm: true }, IMAGE_BYTES, false), null);
+  t.is(refusal({ ...disk, path: '/dev/mmcblk0' }, IMAGE_BYTES, false), null);
 });
 
-test('refusal: an internal disk that is blank or has only Raspberry Pi OS needs no --yes', (t) => {
-  const disk = card({ size: 256e9, rm: false, hotplug: false, tran: 'nvme' });
+test('refusal: a disk that is blank or has only Raspberry Pi OS needs no --yes', (t) => {
+  const disk = card({ size: 256e9, rm: false });
   const labeled = (...labels: string[]) => ({
     ...disk,
     children: labels.map((label) => ({ ...partition(null), label })),
