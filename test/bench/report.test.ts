@@ -217,6 +217,7 @@ test('the README’s verdict follows from the stored results', (t) => {
   claim('bramble grants locks faster than etcd and NATS,', 'higher', 'lock-64', 'perSecond');
   claim('and replaces a dead leader sooner.', 'lower', 'failover-idle', 'outageMs');
   claim('It appends large records more slowly,', 'lower', largeRows(stored).appends, 'megabytesPerSecond');
+  claim('responds later at a low rate,', 'higher', 'append-paced', 'p50Ms');
   claim('and needs more memory.', 'higher', 'memory-loaded', 'privateMebibytes', 'residentMebibytes');
   t.is(verdict, clauses.join(' '));
 });
