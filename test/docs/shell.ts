@@ -50,6 +50,8 @@ export class Shell {
   readonly #timeoutMs: number;
   #foreground = '';
   #background = '';
+  /** True if a step has matched a background line without its newline, which Python writes separately. */
+  #isNewlineDue = false;
   #exitCode = '';
 
   constructor(t: Teardown, timeoutMs = WAIT_TIMEOUT_MS) {
@@ -67,7 +69,8 @@ export class Shell {
       if (rest !== undefined) this.#exitCode = code!;
     });
     this.#bash.stderr!.setEncoding('utf8').on('data', (text: string) => {
-      this.#background += text;
+      this.#background += this.#isNewlineDue ? text.replace(/^\n/, '') : text;
+      this.#isNewlineDue = false;
     });
     const closed = once(this.#bash, 'close');
     t.teardown(async () => {
@@ -91,6 +94,7 @@ export class Shell {
       if (isWrong) this.#send(step);
       await setTimeout(POLL_MS);
     }
+    this.#isNewlineDue ||= /[^\n]$/.test(this.#background);
     this.#background = '';
   }
 
