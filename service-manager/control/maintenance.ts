@@ -42,9 +42,9 @@ export async function whileStopped<T>(
   const claimOptions = { shared: true, ttlMs, signal: options.signal };
   const claim = await client.lock(companionLock(name, MAINTENANCE.reason), claimOptions);
   const lock = await scoped(options.signal, (signal) => {
-    const onQueued = (): void =>
+    if (holder !== undefined)
       options.report(`Waiting for the holder of "${options.label ?? name}" to stop the service.`);
-    const acquired = client.lock(name, { ttlMs, signal, onQueued });
+    const acquired = client.lock(name, { ttlMs, signal });
     return Promise.race([acquired, requireProgress(client, name, claim, signal).then(() => acquired)]);
   })
     .catch((error: unknown) => Promise.reject(options.signal.aborted ? options.signal.reason : error))
