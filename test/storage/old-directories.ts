@@ -30,6 +30,12 @@ export async function storageOf(sources: string): Promise<Open> {
     const storage = await openStorage({ ...options, ...ports });
     const source = { version: () => 5, keep: () => ({ bytes: 100 }) };
     storage.setRetentionSource?.(source);
+    // Up to 0.15.0, a read returned only the records.
+    const readRecords = storage.readRecords.bind(storage);
+    storage.readRecords = async (id, range) => {
+      const page = await readRecords(id, range);
+      return Array.isArray(page) ? { records: page, times: [] } : page;
+    };
     return storage;
   };
 }
