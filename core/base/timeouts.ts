@@ -144,7 +144,7 @@ export const TTL_MAX_MS = 3_600_000;
  */
 export const RENEW_FRACTION = 1 / 4;
 export const KILL_GRACE_FRACTION = 1 / 8;
-/** A holder shortens a renewal interval by at most this fraction, in order to renew together with other holders. */
+/** Holders renew together at the multiples of this fraction of their interval, and so shorten it by at most as much. */
 export const RENEWAL_ADVANCE_FRACTION = 1 / 4;
 /** Holders renew together only while a renewal takes at most this long, which limits the size of their burst. */
 export const PROMPT_RENEWAL_MS = 20;

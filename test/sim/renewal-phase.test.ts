@@ -13,6 +13,7 @@ import type { LockHandle } from '#core/index.ts';
 import { Cluster, simulated } from '../support/simulated.ts';
 
 const INTERVAL_MS = TTL_DEFAULT_MS * RENEW_FRACTION;
+const STEP_MS = INTERVAL_MS * RENEWAL_ADVANCE_FRACTION;
 /** Holders with the default TTL have reached the common moments after this time. */
 const JOINED_MS = RENEWAL_JOIN_MS_MIN + 7 * INTERVAL_MS;
 const START_MS = Date.UTC(2027, 0, 1);
@@ -42,7 +43,7 @@ function startHolder(cluster: Cluster, ttlsMs = [TTL_DEFAULT_MS], wallMs = (now:
 
 const intervalsMs = ({ sentAt }: Holder): number[] => sentAt.slice(1).map((at, index) => at - sentAt[index]!);
 const isHeld = ({ locks }: Holder): boolean => locks.length > 0 && locks.every(({ held }) => held);
-const hasJoined = ({ sentAt }: Holder): boolean => (sentAt.at(-1)! + 3) % INTERVAL_MS < 6;
+const hasJoined = ({ sentAt }: Holder): boolean => (sentAt.at(-1)! + 3) % STEP_MS < 6;
 const isWhole = (intervalMs: number): boolean => Math.abs(intervalMs - INTERVAL_MS) < 0.01;
 
 /** Advances the time, and counts the datagrams between the servers. */
@@ -64,7 +65,7 @@ test('renewal phase: ten idle holders share the heartbeat rounds that confirm th
       cluster.advance(JOINED_MS);
       return serverDatagrams(cluster, 10 * INTERVAL_MS);
     });
-    t.true(together! < 0.7 * apart!, `${together} datagrams, and ${apart} with clocks that disagree`);
+    t.true(together! < 0.9 * apart!, `${together} datagrams, and ${apart} with clocks that disagree`);
   }));
 
 test('renewal phase: groups and other TTLs join the common moments, and then renew no more often', (t) =>
@@ -134,7 +135,7 @@ test('renewal phase: a holder on a slow link keeps its whole interval', (t) =>
     t.true(intervalsMs(holder).slice(5).every(isWhole));
   }));
 
-test('renewal phase: holders whose burst would overflow a narrow link stay apart', (t) =>
+test('renewal phase: holders on a narrow link do not overflow it', (t) =>
   simulated(() => {
     const cluster = Cluster.formed();
     const holders = Array.from({ length: 60 }, () => startHolder(cluster));
@@ -147,7 +148,24 @@ test('renewal phase: holders whose burst would overflow a narrow link stay apart
     cluster.advance(JOINED_MS);
     t.is(dropped, 0);
     t.true(holders.every(isHeld));
-    t.true(holders.filter(hasJoined).length < holders.length / 2);
+    t.false(holders.every(hasJoined));
+  }));
+
+test('renewal phase: holders that have joined keep most of their lease when their link suddenly narrows', (t) =>
+  simulated(() => {
+    const cluster = Cluster.formed();
+    const holders = Array.from({ length: 60 }, () => startHolder(cluster));
+    cluster.advance(JOINED_MS);
+    t.true(holders.every(hasJoined));
+    for (const { host } of cluster.servers)
+      for (const link of [`${HOST}>${host}`, `${host}>${HOST}`])
+        cluster.network.links.set(link, { delayMs: 1, loss: 0, bytesPerMs: 28, queueMs: 1_000 });
+    let leastMs = TTL_DEFAULT_MS;
+    for (let elapsedMs = 0; elapsedMs < 6 * INTERVAL_MS; elapsedMs += 10) {
+      cluster.advance(10);
+      leastMs = Math.min(leastMs, ...holders.map(({ locks }) => locks[0]!.deadline - cluster.events.now));
+    }
+    t.true(leastMs > TTL_DEFAULT_MS - 1.3 * INTERVAL_MS, `${leastMs} ms`);
   }));
 
 test('renewal phase: holders keep their locks if the leader dies just before a common moment, and join again', (t) =>

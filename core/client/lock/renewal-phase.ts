@@ -1,6 +1,7 @@
 /**
- * Moves a client's renewals to the moments at which other clients renew: the multiples of the renewal interval on the
- * wall clock. The leader then confirms them together, and wakes up once instead of once for each client.
+ * Moves a client's renewals to the moments at which other clients renew. The leader then confirms them together, and
+ * wakes up once instead of once for each client. Each renewal interval has four such moments on the wall clock. A single
+ * one would save more, but its burst can congest a link that suddenly becomes slow, which costs locks in a failover.
  *
  * Too many renewals at one moment would overflow a link's queue or the leader's socket buffer. So clients join the
  * common moments at random times, and only while their renewals are prompt. After a slow renewal, a client moves to a
@@ -66,8 +67,9 @@ export class RenewalPhase {
       return intervalMs * fraction;
     }
     const wallMs = this.#wallClock() - (now - sentAt);
-    const lateMs = wallMs - Math.floor(wallMs / intervalMs) * intervalMs;
-    return lateMs < intervalMs - TOLERANCE_MS ? Math.min(lateMs, intervalMs * RENEWAL_ADVANCE_FRACTION) : 0;
+    const stepMs = intervalMs * RENEWAL_ADVANCE_FRACTION;
+    const lateMs = wallMs - Math.floor(wallMs / stepMs) * stepMs;
+    return lateMs < stepMs - TOLERANCE_MS ? lateMs : 0;
   }
 
   #postpone(now: number): void {
