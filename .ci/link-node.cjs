@@ -19,9 +19,7 @@ const packages = {
 const machine = `${process.platform}-${process.arch}`;
 const pinned = path.join(root, 'node_modules', packages[machine] || 'none', 'bin', 'node');
 
-// 24.12 is the first Node whose type stripping is declared stable; older ones print warnings or
-// refuse .ts files altogether.
-const oldest = { major: 24, minor: 12 };
+const OLDEST_MAJOR = 26;
 
 if (fs.existsSync(pinned)) {
   fs.mkdirSync(bin, { recursive: true });
@@ -31,13 +29,9 @@ if (fs.existsSync(pinned)) {
   fs.rmSync(temporary, { force: true });
   fs.symlinkSync(path.relative(bin, pinned), temporary);
   fs.renameSync(temporary, link);
-} else {
-  const [major, minor] = process.versions.node.split('.').map(Number);
-  const recent = major > oldest.major || (major === oldest.major && minor >= oldest.minor);
-  if (!recent) {
-    console.error(`Cannot use Node ${process.versions.node} for bramble: ${remedy()}`);
-    process.exit(1);
-  }
+} else if (Number.parseInt(process.versions.node, 10) < OLDEST_MAJOR) {
+  console.error(`Cannot use Node ${process.versions.node} for bramble: ${remedy()}`);
+  process.exit(1);
 }
 
 // With node_modules/.bin in PATH, a checkout has the `bramble` command. npm links only the commands of dependencies.
@@ -77,7 +71,7 @@ function remedy() {
     );
   }
   return (
-    `there is no pinned Node for ${machine}, so this machine's own must be at least ${oldest.major}.${oldest.minor}. ` +
-    'Install a newer Node 24, then run npm ci again.'
+    `there is no pinned Node for ${machine}, so this machine's own must be at least ${OLDEST_MAJOR}. ` +
+    'Install a newer Node, then run npm ci again.'
   );
 }

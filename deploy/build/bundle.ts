@@ -46,7 +46,7 @@ export function bundleOptions(isFile: boolean) {
     platform: 'node',
     conditions: ['bramble-sources'],
     format: 'cjs',
-    ...(isFile ? FOR_NODE_20 : { target: 'node24' }),
+    ...(isFile ? FOR_NODE_20 : { target: 'node26' }),
     // Node keeps the source in memory at one byte per character, or two if any character is not ASCII.
     charset: 'ascii',
     minifyWhitespace: true,

@@ -110,7 +110,7 @@ Maintainer: The bramble authors
 Section: net
 Priority: optional
 Installed-Size: ${installedKiB}
-Depends: libc6 (>= 2.28), libstdc++6 (>= 5.2), systemd
+Depends: libatomic1, libc6 (>= 2.28), libstdc++6 (>= 7), systemd
 Recommends: bind9-host, iproute2, iputils-arping, nftables, openssh-client, python3
 Description: fault-tolerant lock and log service for small clusters
  One program: the server, its clients, a gateway for HTTP, and the agent

@@ -1,6 +1,6 @@
 // Encodes a reproducible tar archive, for the Debian package, the container image, the chart and the Compose files.
 
-import { Header } from 'tar/header';
+import { Header } from 'tar';
 
 /** A regular file has `content`, a symbolic link has `linkTarget`, and a directory has neither. */
 export interface Entry {

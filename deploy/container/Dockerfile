@@ -2,7 +2,7 @@
 #
 # `npm run build` produces the same image without Docker: it runs the same code, and reads the settings below.
 
-ARG BUILDER=node:24-bookworm-slim
+ARG BUILDER=node:26-bookworm-slim
 
 # This stage builds for either architecture without an emulator. Docker's legacy builder does not set BUILDPLATFORM,
 # and would copy keys, since it ignores Dockerfile.dockerignore. It stops here, with the default value in its error.

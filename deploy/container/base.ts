@@ -24,6 +24,7 @@ const PACKAGES = [
   'base-files',
   'busybox',
   'gcc-12-base',
+  'libatomic1',
   'libc-bin',
   'libc6',
   'libgcc-s1',
@@ -68,7 +69,7 @@ export async function baseEntries(architecture: Architecture): Promise<Entry[]> 
   });
   const libraries = [
     ...LIBRARIES.split(' ').map((name) => `lib/${triplet}/${name}`),
-    `usr/lib/${triplet}/libstdc++.so.6`,
+    ...['libatomic.so.1', 'libstdc++.so.6'].map((name) => `usr/lib/${triplet}/${name}`),
   ];
   const licenses = [
     ...PACKAGES.map((name) => `usr/share/doc/${name}/copyright`),

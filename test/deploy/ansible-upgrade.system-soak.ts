@@ -128,7 +128,8 @@ test.serial('upgrade.yml: names every obstacle at once, and changes nothing', as
     `cp /srv/requests.conf ${LEGACY}; rm ${VERSION_4}; systemctl daemon-reload; systemctl restart bramble`,
   );
   await on(0, 'bramble failover disable diary');
-  await on(1, 'cp /srv/gateway.json /etc/bramble/');
+  // The previous release did not need this library, so a minimal node lacks it.
+  await on(1, 'cp /srv/gateway.json /etc/bramble/; dpkg --purge libatomic1');
   await on(
     2,
     'systemctl disable bramble-work@sum bramble-failover@wiki; rm /etc/bramble/*/sum.env /etc/bramble/*/wiki.env',

@@ -5,6 +5,7 @@ step('rotate-keys.yml restarts the units only when their key changes', async (cl
   for (const restarts of [false, true, false]) {
     const before = await cluster.invocations();
     await cluster.deployment.succeed('rotate-keys.yml');
-    (restarts ? assert.notDeepEqual : assert.deepEqual).call(null, await cluster.invocations(), before);
+    if (restarts) assert.notDeepEqual(await cluster.invocations(), before);
+    else assert.deepEqual(await cluster.invocations(), before);
   }
 });

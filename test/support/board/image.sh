@@ -34,7 +34,7 @@ cat >"$work/download" <<'END'
 set -eu
 export APT_CONFIG="$MMDEBSTRAP_APT_CONFIG"
 apt-get clean
-apt-get install --yes --download-only --no-install-recommends nftables prometheus-node-exporter
+apt-get install --yes --download-only --no-install-recommends libatomic1 nftables prometheus-node-exporter
 mkdir "$1/srv/packages"
 mv "$1"/var/cache/apt/archives/*.deb "$1/srv/packages"
 cd "$1/tmp"

@@ -14,10 +14,10 @@ mmdebstrap --quiet --variant=minbase --mode=root --skip=cleanup/apt \
   --aptopt='Dir::Cache::pkgcache ""' --aptopt='Dir::Cache::srcpkgcache ""' \
   --dpkgopt=force-unsafe-io \
   --include=systemd,systemd-sysv,dbus,udev,kmod,procps,openssh-server,sudo,python3,python3-apt \
-  --include=iproute2,iputils-ping,ca-certificates,systemd-timesyncd \
+  --include=iproute2,iputils-ping,libatomic1,ca-certificates,systemd-timesyncd \
   --customize-hook='chroot "$1" apt-get clean' \
   --customize-hook="chroot \"\$1\" apt-get install --yes --quiet=2 --download-only --no-install-recommends $cached" \
-  --customize-hook='chroot "$1" apt-get download systemd-timesyncd && mv "$1"/systemd-timesyncd*.deb "$1/var/cache/apt/archives"' \
+  --customize-hook='chroot "$1" apt-get download libatomic1 systemd-timesyncd && mv "$1"/*.deb "$1/var/cache/apt/archives"' \
   --customize-hook='chroot "$1" useradd --create-home --shell /bin/bash pi' \
   --customize-hook='echo "pi ALL=(ALL) NOPASSWD: ALL" >"$1/etc/sudoers.d/pi"' \
   --customize-hook='rm -f "$1/etc/machine-id" && touch "$1/etc/machine-id"' \

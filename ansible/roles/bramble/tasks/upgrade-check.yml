@@ -15,6 +15,17 @@
   vars:
     bramble_all: "{{ bramble_nodes | map('extract', hostvars, 'bramble_found') | list }}"
 
+# The check runs the program before apt has installed the package's dependencies.
+- name: Install the library that the program needs
+  ansible.builtin.include_role:
+    name: base
+    tasks_from: apt
+  vars:
+    base_apt:
+      purpose: install libatomic1
+      name: libatomic1
+  when: bramble_needs_package | default(false) and bramble_found.build != bramble_build
+
 - name: Let the new program check the node
   when: bramble_needs_package | default(false) and bramble_found.build != bramble_build and bramble_is_new_enough
   check_mode: false
