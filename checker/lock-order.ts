@@ -286,7 +286,7 @@ class LockOrder {
    */
   #shortenChain(chain: readonly Operation[]): Operation[] {
     const path = [chain[0] as Operation];
-    for (let at = 0; at < chain.length - 1; ) {
+    for (let at = 0; at < chain.length - 1;) {
       let next = chain.length - 1;
       while (next > at + 1 && this.#facts.reason(chain[at] as Operation, chain[next] as Operation) === null) {
         next--;

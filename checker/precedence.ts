@@ -102,7 +102,7 @@ export class Precedence {
       for (const next of this.#successorLists[node] as number[]) {
         if (next === start) {
           const path = [node];
-          for (let at = node; at !== start; ) path.push((at = predecessors.get(at) as number));
+          for (let at = node; at !== start;) path.push((at = predecessors.get(at) as number));
           return path.reverse();
         }
         if (inDegree[next] === 0 || predecessors.has(next)) continue;

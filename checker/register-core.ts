@@ -62,9 +62,9 @@ export class RegisterShrinker {
     for (let size = INITIAL_SUFFIX_LENGTH; size < this.#relevant.length; size *= 2) {
       if (yield* this.#try(this.#relevant.slice(-size))) break;
     }
-    for (let chunkSize = this.best.operations.length >> 1; chunkSize >= 1; ) {
+    for (let chunkSize = this.best.operations.length >> 1; chunkSize >= 1;) {
       let hasShrunk = false;
-      for (let from = 0; from < this.best.operations.length; ) {
+      for (let from = 0; from < this.best.operations.length;) {
         const { operations } = this.best;
         const rest = [...operations.slice(0, from), ...operations.slice(from + chunkSize)];
         if (yield* this.#try(rest)) hasShrunk = true;
@@ -94,7 +94,7 @@ export class RegisterShrinker {
 
   /** Returns `subset` without the operations that may have observed a write outside it. */
   #selfContained(subset: readonly RegisterOperation[]): readonly RegisterOperation[] {
-    for (let remaining = subset; ; ) {
+    for (let remaining = subset; ;) {
       const included = new Set(remaining);
       const overwrittenBefore = overwriteHorizon(remaining);
       const next = remaining.filter(

@@ -15,7 +15,7 @@ const { log, since, until, batch } = job;
 
 function* linesOf(file: string): Generator<Uint8Array> {
   const bytes = readFileSync(file);
-  for (let start = 0; start < bytes.length; ) {
+  for (let start = 0; start < bytes.length;) {
     const end = bytes.indexOf('\n', start) + 1;
     yield bytes.subarray(start, end);
     start = end;

@@ -113,7 +113,7 @@ function read(path: string): Bytecodes {
 function decode(bytes: Buffer): Bytecodes {
   const bytecodes: Bytecodes = new Map();
   if (bytes.readUInt32LE(0) !== checksum(bytes.subarray(4))) return bytecodes;
-  for (let at = 4; at < bytes.length; ) {
+  for (let at = 4; at < bytes.length;) {
     const nameEnd = at + 8 + bytes.readUInt32LE(at);
     const end = nameEnd + bytes.readUInt32LE(at + 4);
     bytecodes.set(bytes.toString('latin1', at + 8, nameEnd), bytes.subarray(nameEnd, end));

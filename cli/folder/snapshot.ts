@@ -30,7 +30,7 @@ class Memory implements Sink {
 
   async write(path: string, at: number, data: Buffer): Promise<void> {
     const chunks = this.contents.get(path) ?? [];
-    for (let done = 0; done < data.length; )
+    for (let done = 0; done < data.length;)
       done += data.copy(
         chunks[Math.floor((at + done) / CHUNK_BYTES)] as Buffer,
         (at + done) % CHUNK_BYTES,

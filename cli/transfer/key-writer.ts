@@ -14,8 +14,7 @@ import type { Context } from '../../host/parsing/command.ts';
 import { type FenceArguments, withFence } from '../fence.ts';
 
 export type KeyWrite =
-  | { readonly put: string; readonly value: string; readonly ttlMs?: number }
-  | { readonly delete: string };
+  { readonly put: string; readonly value: string; readonly ttlMs?: number } | { readonly delete: string };
 
 type FencedWriter = (write: (options: WriteOptions) => Promise<unknown>) => Promise<unknown>;
 

@@ -32,7 +32,7 @@ function encodedPiece(bytes: Uint8Array): Piece {
 function* measure<T>(items: readonly T[], write: Write<T>): Steps<Piece[]> {
   const pieces: Piece[] = [];
   const scratch = new Writer();
-  for (let next = 0; next < items.length; ) {
+  for (let next = 0; next < items.length;) {
     const from = next;
     while (next < items.length && next - from < STEP_ITEMS && scratch.size < STEP_BYTES)
       write(scratch, items[next++] as T);

@@ -55,7 +55,7 @@ export function parseJson(text: string, onRepeat?: (error: JsonShapeError) => vo
 /** Visits the fields of all objects in valid JSON. Each object has one set, which `visit` may fill. */
 export function forEachField(text: string, visit: (field: JsonField, names: Set<string>) => void): void {
   const open: (Set<string> | null)[] = [];
-  for (let at = 0; ; ) {
+  for (let at = 0; ;) {
     TOKEN_PATTERN.lastIndex = at;
     const token = TOKEN_PATTERN.exec(text);
     if (token === null) return;

@@ -21,7 +21,7 @@ export function readUserBytes(path: string): Buffer {
   const file = openSync(path, 'r');
   try {
     const chunks: Buffer[] = [];
-    for (let sizeBytes = 0; sizeBytes <= USER_FILE_BYTES_MAX; ) {
+    for (let sizeBytes = 0; sizeBytes <= USER_FILE_BYTES_MAX;) {
       const chunk = Buffer.allocUnsafe(CHUNK_BYTES);
       const count = readSync(file, chunk);
       if (count === 0) return Buffer.concat(chunks);

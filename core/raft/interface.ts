@@ -74,11 +74,7 @@ export interface Persisted {
 }
 
 export type ProposeRefusal =
-  | 'not-leader'
-  | 'transferring'
-  | 'not-serving'
-  | 'change-under-way'
-  | 'not-one-change';
+  'not-leader' | 'transferring' | 'not-serving' | 'change-under-way' | 'not-one-change';
 
 export type TransferRefusal = 'not-leader' | 'not-a-voter' | 'transferring';
 

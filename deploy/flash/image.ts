@@ -151,7 +151,7 @@ function parsePartitionTable(head: Buffer): Extent[] {
 }
 
 export async function writeAll(file: FileHandle, data: Buffer, position: number): Promise<void> {
-  for (let done = 0; done < data.length; ) {
+  for (let done = 0; done < data.length;) {
     done += (await file.write(data, done, data.length - done, position + done)).bytesWritten;
   }
 }

@@ -46,7 +46,7 @@ export async function verifyTarget(
   const chunk = alignedBuffer(CHUNK_BYTES);
   const hash = createHash('sha256');
   await using reader = await target.openReader();
-  for (let offset = 0; offset < sizeBytes; ) {
+  for (let offset = 0; offset < sizeBytes;) {
     const { bytesRead } = await reader.read(chunk, 0, chunk.length, offset);
     if (bytesRead === 0) break;
     hash.update(chunk.subarray(0, Math.min(bytesRead, sizeBytes - offset)));

@@ -29,7 +29,7 @@ function keyPrefixes({ prefixes }: Principal): string[] {
 
 async function countKeys({ kv }: Client, prefix: string, enough: number): Promise<number> {
   let count = 0;
-  for (let after = '', hasMore = true; hasMore && count < enough; ) {
+  for (let after = '', hasMore = true; hasMore && count < enough;) {
     const { entries, more } = await kv.page(prefix, after, Math.min(PAGE_RECORDS_MAX, enough - count));
     count += entries.length;
     after = entries.at(-1)?.key ?? after;

@@ -113,7 +113,7 @@ async function startOf(call: Call): Promise<ReadStart> {
 function followLog(call: Call, log: string, cursor: string, signal: AbortSignal): AsyncIterable<LogRecord> {
   const { client, parts } = call;
   async function* tail(start: string, stopSignal: AbortSignal, period = {}): AsyncGenerator<LogRecord> {
-    for (let from = start; ; ) {
+    for (let from = start; ;) {
       const records = (): AsyncGenerator<LogRecord, void> =>
         client.tail(log, {
           from,

@@ -46,7 +46,7 @@ export class Feed<Item> {
   ): AsyncGenerator<Item, void, undefined> {
     if (this.#followerCount++ === 0 && !this.#hasEnded) void this.#run();
     try {
-      for (let last: Item | null = null; ; ) {
+      for (let last: Item | null = null; ;) {
         for await (const item of iterate(last)) {
           yield item;
           last = item;
@@ -122,7 +122,7 @@ export class Feed<Item> {
   #after(item: Item): Item | null {
     const position = this.#source.position(item);
     // Binary search for the first item after the position.
-    for (let low = this.#oldest, high = this.#items.length; ; ) {
+    for (let low = this.#oldest, high = this.#items.length; ;) {
       if (low === high) return this.#items[low] ?? null;
       const middle = (low + high) >>> 1;
       if (this.#source.position(this.#items[middle] as Item) > position) high = middle;

@@ -27,7 +27,7 @@ export async function* splitLines(
     const lines: Line<Uint8Array>[] = [];
     // A Buffer's own subarray is several times slower.
     const bytes = new Uint8Array(chunk.buffer, chunk.byteOffset, chunk.length);
-    for (let from = 0; from < chunk.length && size <= bytesMax; ) {
+    for (let from = 0; from < chunk.length && size <= bytesMax;) {
       const newline = chunk.indexOf(NEWLINE, from);
       const part = bytes.subarray(from, newline < 0 ? chunk.length : newline + 1);
       from += part.length;

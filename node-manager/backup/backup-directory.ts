@@ -163,7 +163,7 @@ export async function* readAllRecords(
   for (const { id, start, count } of logs) {
     const storedCount = count - walRecords.count(id);
     const log = storedLogs.get(id);
-    for (let from = start; log !== undefined && from < storedCount; ) {
+    for (let from = start; log !== undefined && from < storedCount;) {
       const range = { from, to: Math.min(storedCount, from + PAGE_RECORDS_MAX), bytesMax: FILE_CHUNK_BYTES };
       const records = timedRecords(await readLog(contents.handles, log, range));
       yield* records;

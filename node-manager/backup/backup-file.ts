@@ -203,7 +203,7 @@ export class BackupReader {
 
   async #readExactly(size: number): Promise<Uint8Array> {
     const bytes = new Uint8Array(size);
-    for (let filled = 0; filled < size; ) {
+    for (let filled = 0; filled < size;) {
       if (this.#unread.length === 0 && size - filled >= CHUNK_BYTES) {
         filled += await this.#read(bytes.subarray(filled));
         continue;

@@ -193,7 +193,7 @@ async function copyLog(read: ReadPage, log: LogInfo, writeBlock: WriteBlock): Pr
   const { name, start, count } = log;
   let chainChecksum = 0;
   let nextPage = start < count ? read(log, start) : null;
-  for (let from = start; nextPage !== null; ) {
+  for (let from = start; nextPage !== null;) {
     const records = await nextPage;
     if (records.length === 0) throw logReplacedError(name);
     from += records.length;

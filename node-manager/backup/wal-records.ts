@@ -88,7 +88,7 @@ export class WalRecords {
 }
 
 function* recordsIn(bytes: Uint8Array): Generator<TimedRecord> {
-  for (const reader = new Reader(bytes); reader.remaining > 0; ) {
+  for (const reader = new Reader(bytes); reader.remaining > 0;) {
     const [data, time] = [reader.bytes(RECORD_BYTES_MAX), reader.varint()];
     yield { data, timeMs: time === 0 ? undefined : time - 1 };
   }

@@ -41,7 +41,7 @@ const SEGMENT = /^(.+?[/.:-]|\D+(?=\d)|.+)/;
 export function heaviestPrefix(
   weights: ReadonlyMap<string, number>,
 ): readonly [prefix: string, weight: number] {
-  for (let best: readonly [string, number] = ['', 0]; ; ) {
+  for (let best: readonly [string, number] = ['', 0]; ;) {
     const sums = new Map<string, number>();
     for (const [name, weight] of weights) {
       const segment = name.startsWith(best[0]) ? SEGMENT.exec(name.slice(best[0].length))?.[0] : undefined;

@@ -35,7 +35,7 @@ export async function restartUnits(units: readonly string[], node: Restarter): P
 
 export async function followMembers(context: Context): Promise<number> {
   // systemd does not report a change that occurs while this command runs.
-  for (let applied = ''; existsSync(MEMBERS_FILE) && readText(MEMBERS_FILE) !== applied; ) {
+  for (let applied = ''; existsSync(MEMBERS_FILE) && readText(MEMBERS_FILE) !== applied;) {
     applied = readText(MEMBERS_FILE);
     await restartUnits(thisNode.setMembers(applied.trim().split('\n')), {
       holdsService,

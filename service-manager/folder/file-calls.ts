@@ -169,7 +169,7 @@ export async function* readAhead<B, R>(
 
 /** The array may grow meanwhile. */
 export function* slices<T>(items: readonly T[]): Generator<T[]> {
-  for (let at = 0; at < items.length; ) {
+  for (let at = 0; at < items.length;) {
     const slice = items.slice(at, at + 2 * THREAD_CALLS_MIN);
     at += slice.length;
     yield slice;

@@ -246,7 +246,7 @@ export class LocalFolder {
       if (!stats.isFile() || !stamp.startsWith(`${stats.ino} `)) throw changed();
       for (let at = 0; at < entry.size; at += CHUNK_BYTES) {
         const chunk = allocate(Math.min(CHUNK_BYTES, entry.size - at));
-        for (let filled = 0; filled < chunk.length; ) {
+        for (let filled = 0; filled < chunk.length;) {
           const { bytesRead } = await file.read(chunk, filled, chunk.length - filled, at + filled);
           if (bytesRead === 0) throw changed();
           filled += bytesRead;

@@ -68,7 +68,7 @@ async function findWholeFolders(folder: LocalFolder): Promise<Set<string>> {
   const whole = new Set<string>();
   const user = process.geteuid?.();
   const split = (path: string): true => {
-    for (let parent = parentOf(path); whole.delete(parent); ) parent = parentOf(parent);
+    for (let parent = parentOf(path); whole.delete(parent);) parent = parentOf(parent);
     return true;
   };
   let rootDevice: string | undefined;

@@ -106,7 +106,7 @@ export class Staging implements Sink {
     if (content !== undefined) return void data.copy(content, at);
     const file = await this.#file(path);
     // On a full disk, only the write after a short one fails.
-    for (let done = 0; done < data.length; )
+    for (let done = 0; done < data.length;)
       done += (await file.write(data, done, data.length - done, at + done)).bytesWritten;
   }
 

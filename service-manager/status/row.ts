@@ -6,13 +6,7 @@ export const KINDS = ['address', 'election', 'service', 'job', 'consumer', 'queu
 type HolderState = 'no holder' | 'no leader' | 'no standby' | 'degraded' | 'incomplete' | 'stopped';
 type AddressState = 'last resort' | 'pinned' | 'conflict';
 type LifeCycleState =
-  | 'failing'
-  | 'waiting'
-  | 'not saved'
-  | 'newer files'
-  | 'starting'
-  | 'stopping'
-  | 'saving';
+  'failing' | 'waiting' | 'not saved' | 'newer files' | 'starting' | 'stopping' | 'saving';
 type ServiceState = 'probe failing' | 'disk failing' | 'crashing';
 type ByHandState = 'run by hand' | 'rescued';
 type JobState = 'failed' | 'lost' | 'overdue';

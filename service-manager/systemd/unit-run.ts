@@ -203,7 +203,7 @@ export class UnitRun implements ManagedRun {
   /** Resolves to false as soon as the main process has ended, or `refresh` has found the unit restarting. */
   async #staysUp(unit: AdoptedUnit, pid: number): Promise<boolean> {
     const { due } = this.#options.timer;
-    for (const endMs = nodeClock.now() + STEADY_POLL_MS; nodeClock.now() < endMs; ) {
+    for (const endMs = nodeClock.now() + STEADY_POLL_MS; nodeClock.now() < endMs;) {
       if (pid === 0 ? !unit.hasProcesses : hasExited(pid)) return false;
       if (this.#observed?.ActiveState !== 'active') return false;
       await nextTick(nodeClock, POLL_MS, due);

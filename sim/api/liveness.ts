@@ -124,7 +124,7 @@ export async function streamRecords(user: User): Promise<void> {
 export async function converge(user: User): Promise<void> {
   const { cluster } = user.workload;
   const members = (): readonly ServerProcess[] | null => convergedMembers(cluster.servers, cluster.leader);
-  for (let isSettled = false; !isSettled; ) {
+  for (let isSettled = false; !isSettled;) {
     if (!(await cluster.waitUntil(() => members() !== null, RECOVERY_MS_MAX)))
       throw new Error(
         `after a minute without faults the servers have not converged: ${describeProgress(cluster.servers)}`,

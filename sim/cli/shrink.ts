@@ -28,7 +28,7 @@ export async function shrink(
     return true;
   };
   for (let size = Math.ceil(best.faults.length / 2); size >= 1; size = size === 1 ? 0 : Math.ceil(size / 2)) {
-    for (let at = 0; at < best.faults.length && runs < RUNS_MAX; ) {
+    for (let at = 0; at < best.faults.length && runs < RUNS_MAX;) {
       const remainingFaults = [...best.faults.slice(0, at), ...best.faults.slice(at + size)];
       if (!(await attempt(remainingFaults))) at += size;
     }

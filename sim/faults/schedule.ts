@@ -25,14 +25,7 @@ interface Target {
  * 'snapshot': a leader starts saving a snapshot of committed entries that are not yet durable on its own disk.
  */
 export type Trigger =
-  | 'vote'
-  | 'acknowledgement'
-  | 'election'
-  | 'configuration'
-  | 'grant'
-  | 'write'
-  | 'snapshot'
-  | null;
+  'vote' | 'acknowledgement' | 'election' | 'configuration' | 'grant' | 'write' | 'snapshot' | null;
 
 interface FaultBase {
   readonly atMs: number;

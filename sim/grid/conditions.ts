@@ -82,7 +82,7 @@ export const readAtFixedRate =
     const clients = await scene.clients(count);
     return async () => {
       scene.slowServers(DATAGRAM_MS);
-      for (const peakAt = scene.now + 500; scene.isRunning; ) {
+      for (const peakAt = scene.now + 500; scene.isRunning;) {
         void scene.calls.time(scene.prng.pick(clients).kv.get('key'));
         await scene.pause(DATAGRAM_MS / (scene.now >= peakAt && scene.now < peakAt + 2_000 ? 1.2 : 0.2));
       }

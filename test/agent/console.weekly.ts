@@ -48,7 +48,7 @@ test('the console’s routes page, search and list a full cluster', async (t) =>
   t.is((await read<Page>('keys?prefix=group-&folders=true')).folders.length, 10);
   t.is((await read<Page>('keys?prefix=group-9/&after=group-9/9')).keys.length, 100);
   const found: string[] = [];
-  for (let after: string | null = ''; after !== null; ) {
+  for (let after: string | null = ''; after !== null;) {
     const page: Page = await read<Page>(`keys?contains=value%2099899;&after=${encodeURIComponent(after)}`);
     found.push(...page.keys.map(({ key }) => key));
     after = page.next;

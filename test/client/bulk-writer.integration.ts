@@ -96,7 +96,7 @@ test('appendAll: in an outage a full buffer blocks the producer, and an abort en
       const state = { count: 0, isClosed: false, outages: 0 };
       function* endless(): Generator<string> {
         try {
-          for (; ++state.count; ) yield record;
+          for (; ++state.count;) yield record;
         } finally {
           state.isClosed = true;
         }

@@ -264,7 +264,7 @@ function putCluster(into: Series, counters: Counters, one: State, ago: number, s
  * whole day shows lie further apart.
  */
 function* scrapes(knownForSeconds: number): Generator<readonly [number, number]> {
-  for (let ago = knownForSeconds; ago >= 0; ) {
+  for (let ago = knownForSeconds; ago >= 0;) {
     const isFine = ago <= 2_000 || Math.abs(ago - PAUSE.secondsAgo) < 120;
     const step = isFine ? 10 : 60;
     yield [ago, step];

@@ -67,7 +67,7 @@ class Writer {
   /** All posts of the feed, the oldest first. */
   async feed(): Promise<string[]> {
     const texts: string[] = [];
-    for (let path: string | undefined = '/'; path !== undefined; ) {
+    for (let path: string | undefined = '/'; path !== undefined;) {
       const page = await this.visitor.open(path);
       texts.push(...postsOn(page));
       const before = /href="(\?before=\d+)"/.exec(page.text)?.[1];

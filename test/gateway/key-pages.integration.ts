@@ -28,7 +28,7 @@ test('GET /v1/keys pages through folders, searches, names owners and obeys a tok
 
   const names = async (query: string): Promise<string[]> => {
     const all: string[] = [];
-    for (let after: string | null = ''; after !== null; ) {
+    for (let after: string | null = ''; after !== null;) {
       const page: Page = await jsonOf<Page>(ask(`/keys?${query}&after=${encodeURIComponent(after)}`));
       all.push(...page.folders, ...page.keys.map(({ key }) => key));
       after = page.next;

@@ -30,7 +30,7 @@ async function metrics(client: Client): Promise<Metrics> {
 
 /** The metrics after all background writes have finished. */
 async function settled(client: Client): Promise<Metrics> {
-  for (let before = await metrics(client); ; ) {
+  for (let before = await metrics(client); ;) {
     await new Promise((resolve) => setTimeout(resolve, 300));
     const now = await metrics(client);
     if (now.get('disk_bytes_written') === before.get('disk_bytes_written')) return now;

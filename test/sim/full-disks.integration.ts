@@ -25,7 +25,7 @@ function limit(cluster: Cluster, servers: readonly ServerProcess[], roomBytes: n
 function fill(cluster: Cluster, write: (client: Client, count: number) => Promise<unknown>): number {
   let count = 0;
   run(cluster, async (client) => {
-    for (let refusals = 0; refusals < 3; ) {
+    for (let refusals = 0; refusals < 3;) {
       try {
         await write(client, count);
         count += 1;

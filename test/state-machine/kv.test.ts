@@ -214,7 +214,7 @@ test('Kv.load: compacted changes stay compacted, and new changes continue in the
 test('Kv.changesSince: a long history is paginated without gaps', (t) => {
   const kv = filled(500, 'v'.repeat(2_000));
   const revisions: number[] = [];
-  for (let since = 0; since < kv.revision; ) {
+  for (let since = 0; since < kv.revision;) {
     const page = kv.changesSince(since, '');
     if (page === 'trimmed') return t.fail();
     t.true(page.changes.length > 0 && page.changes.length < 500);

@@ -24,7 +24,6 @@ async function boundKeysOf(backup: string): Promise<Set<string>> {
 }
 
 for (const name of FIXTURES) {
-  const version = Number.parseInt(name, 10);
   const fixture = new URL(`../fixtures/cluster-version-${name}.json.gz`, import.meta.url);
 
   test(`openStorage: a log of cluster version ${name} gives the same state after each entry as it did then`, async (t) => {

@@ -22,7 +22,7 @@ test.serial(
     let file = await realFileSystem.open(path, 'write');
     await file.write(expected, 0);
     await file.sync();
-    for (let at = 0; ; ) {
+    for (let at = 0; ;) {
       const record = prng.bytes(prng.between(1, prng.chance(0.1) ? 5_000 : 400));
       if (at + record.length > SIZE) break;
       await file.writeDurably(record, at, prng.chance(0.9) ? SIZE : undefined);

@@ -280,7 +280,7 @@ export class FloodSocket {
   /** `received` returns how many datagrams the server has received so far. */
   async pour(hostile: Hostile, count: number, received: () => Promise<number>): Promise<void> {
     const start = await received();
-    for (let sent = 0; sent < count; ) {
+    for (let sent = 0; sent < count;) {
       const batch = Math.min(1_024, count - sent);
       // Send a copy: the socket owns what it is given, and `hostile` keeps its datagrams to send them again.
       for (let one = 0; one < batch; one++) this.#socket.send(hostile.next().slice(), this.#to);

@@ -10,7 +10,7 @@ export async function readState(reader: Reader): Promise<Uint8Array> {
   const first = await reader.read(ERROR_CONTEXT, { type: 'backup', index: 0, offset: 0 });
   const { index, sizeBytes } = first;
   const state = new Uint8Array(sizeBytes);
-  for (let part = first, offset = 0; ; ) {
+  for (let part = first, offset = 0; ;) {
     state.set(part.bytes, offset);
     offset += part.bytes.length;
     if (offset >= sizeBytes) return state;

@@ -71,7 +71,7 @@ export class KeyWatch {
     // The caller's revision may be ahead of this cluster's. A long poll would reveal that late, or never.
     let waitMs = options.since === undefined ? LONG_POLL_MS_DEFAULT : 0;
     let isInOutage = false;
-    for (let mustRelist = false; ; ) {
+    for (let mustRelist = false; ;) {
       if (clusterEpoch !== this.#reader.clusterEpoch) {
         clusterEpoch = this.#reader.clusterEpoch;
         this.#resetRevisions();

@@ -213,7 +213,7 @@ async function* readPages(
   const pin = { listing: listingId };
   let revision: number | null = null;
   let characters = 0;
-  for (let after = '', more = true; more; ) {
+  for (let after = '', more = true; more;) {
     const body = { type: 'kv-list', prefix, after, limit: PAGE_RECORDS_MAX, stale } as const;
     const fields = { ...(lifetimes ? { lifetimes } : {}), ...pin };
     const page = await reader.read(errorContext, { ...body, ...fields }, signal);
@@ -257,7 +257,7 @@ export async function* changesBetween(
   errorContext: RequestContext,
   { prefix, since, until, signal }: RevisionRange,
 ): AsyncGenerator<KvChange, void, undefined> {
-  for (let position = since; position < until; ) {
+  for (let position = since; position < until;) {
     const body = { type: 'kv-changes', prefix, since: position, waitMs: 0 } as const;
     const { changes, revision } = await reader.read(errorContext, body, signal);
     // Revisions only increase within a cluster, so a different cluster has responded.

@@ -19,7 +19,7 @@ export async function listLocks(reader: Reader, limit = Number.POSITIVE_INFINITY
 
 /** Returns one lock without its clients' names and addresses, or null if it has no holders and no waiters. */
 export async function findLock(reader: Reader, name: string, signal?: AbortSignal): Promise<LockInfo | null> {
-  for (let after = name.slice(0, -1); ; ) {
+  for (let after = name.slice(0, -1); ;) {
     const body = { type: 'lock-list', after, limit: FIND_PAGE_LOCKS } as const;
     const { locks, more } = await reader.read({ ...LIST_CONTEXT, lock: name }, body, signal);
     const next = locks.find(({ lock }) => lock >= name);
@@ -32,7 +32,7 @@ export async function findLock(reader: Reader, name: string, signal?: AbortSigna
 export async function findLocks(reader: Reader, names: readonly string[]): Promise<LockInfo[]> {
   const found: LockInfo[] = [];
   let wanted = names.toSorted();
-  for (let after = ''; wanted[0] !== undefined; ) {
+  for (let after = ''; wanted[0] !== undefined;) {
     const before = wanted[0].slice(0, -1);
     const body = {
       type: 'lock-list',

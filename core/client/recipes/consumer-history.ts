@@ -88,7 +88,7 @@ async function readRange(client: Primitives, { log, identity, low, high }: LogRa
 /** Reads the end of a range, about `budgetBytes` of it, in steps that double. */
 async function readEnd(client: Primitives, range: LogRange, budgetBytes: number): Promise<LogRecord[]> {
   let records: LogRecord[] = [];
-  for (let high = range.high, bytes = 0; high > range.low && bytes < budgetBytes; ) {
+  for (let high = range.high, bytes = 0; high > range.low && bytes < budgetBytes;) {
     const low = Math.max(range.low, high - Math.max(1, records.length));
     const step = await readRange(client, { ...range, low, high });
     if (step.length !== high - low) break;

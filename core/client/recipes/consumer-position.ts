@@ -85,7 +85,7 @@ export async function positionAt(client: Primitives, log: string, where: 'start'
  */
 export async function positionAtTime(logs: AppendLogs, log: string, since: Date): Promise<Position> {
   const until = Math.max(logs.wallClock(), since.getTime()) + 1;
-  for (let from: string | undefined; ; ) {
+  for (let from: string | undefined; ;) {
     const { cursor, untimed } = await logs.read(log, { from, since, limit: 0 });
     if (untimed !== undefined) logs.warnOfUntimed(log, untimed);
     const [next] = (await logs.read(log, { from: cursor, until, limit: 1 })).records;

@@ -59,7 +59,7 @@ export class Rewrite {
   async step(): Promise<boolean> {
     const { fileSystem, handles } = this.#parts;
     const [log, target] = [this.#log, this.#target];
-    for (const from = this.#copied; diskBytes(log, from, this.#copied) < STEP_BYTES; ) {
+    for (const from = this.#copied; diskBytes(log, from, this.#copied) < STEP_BYTES;) {
       const source = this.#source;
       const next = log.segments[log.segments.indexOf(source) + 1];
       const end = next === undefined ? log.written : await loadBase(handles, next);

@@ -173,7 +173,7 @@ export class WalSegments {
     const end = target - (target % PAGE_BYTES);
     try {
       await this.#timed(async () => {
-        for (let at = this.size; at < end; ) {
+        for (let at = this.size; at < end;) {
           const next = Math.min(end, at - (at % PAGE_BYTES) + PAGE_BYTES);
           await file.write(ZEROS.subarray(0, next - at), at);
           at = next;

@@ -280,7 +280,7 @@ export async function takeOverEach(t: ExecutionContext, takeovers: number, fault
     async (takeover) => {
       let hasWaited = false;
       // One fault suffices if all services share a holder, as they usually do.
-      for (let left = services; left.length > 0; ) {
+      for (let left = services; left.length > 0;) {
         const outcome = await takeOver(t, faults, takeover, await holderOf(left[0]!), required);
         left = left.filter((service) => !outcome.moved.includes(service));
         hasWaited ||= outcome.hasWaited;

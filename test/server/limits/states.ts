@@ -152,7 +152,7 @@ export async function writeLog(
   let index = INDEX;
   while (machine.replayCost < costMax && storage.logBytes < bytesMax) {
     const entries: LogEntry[] = [];
-    for (let bytes = 0; bytes < 200_000; ) {
+    for (let bytes = 0; bytes < 200_000;) {
       const operation = operationAt(index++ - INDEX);
       const numbers = { session: 1, sequence: index, slot: 0, answeredBelow: 0 };
       const command = { type: 'request', ...numbers, operation, unresponsive: [] } as const;

@@ -29,7 +29,7 @@ test('Listings: all pages of keys, also retransmitted ones, show the revision of
   const { kv, put, page } = bed(40);
   const expected = kv.list('k', '', 40).entries;
   const got = [];
-  for (let after = '', more = true; more; ) {
+  for (let after = '', more = true; more;) {
     const first = page('a', after);
     for (let count = 0; count < 5; count++) {
       if (prng.chance(0.5)) put(prng.between(0, 50));

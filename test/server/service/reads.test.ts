@@ -108,7 +108,7 @@ test('Reads: each page of a lock list fits into a message, however many holders 
     },
   });
   const listed: string[] = [];
-  for (let more = true; more; ) {
+  for (let more = true; more;) {
     reads.serve(
       CALLER,
       {

@@ -59,7 +59,7 @@ function changeAtRandom(prng: Prng, folder: string): void {
     (path) => process.geteuid?.() === 0 && fs.lchownSync(path, prng.between(0, 3), prng.between(0, 3)),
     cleared,
   ];
-  for (let done = 0; done < 8; ) {
+  for (let done = 0; done < 8;) {
     try {
       prng.pick(changes)(anyPath());
       done++;

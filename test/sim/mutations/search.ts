@@ -44,7 +44,7 @@ function failsAnyway(seed: number, mutation: Mutation): Promise<boolean> {
 export function search(mutation: Mutation): Promise<Found> {
   return withWorkerSlot(async () => {
     const number = [...MUTATIONS, CONTROL].indexOf(mutation);
-    for (let tried = 0; ; ) {
+    for (let tried = 0; ;) {
       const { stdout } = await promisify(execFile)(process.execPath, [
         RUN_MUTANT,
         `${number}`,

@@ -100,7 +100,7 @@ export function usePolling<T>(id: string, intervalMs: number, load: Load<T>): Po
     const { signal } = stop;
     void (async () => {
       let result = current;
-      for (let previousMs = 0; isActive && !signal.aborted; ) {
+      for (let previousMs = 0; isActive && !signal.aborted;) {
         const startedAtMs = clock.now();
         try {
           result = { id, value: await latestLoad.current(signal, result.value), atMs: clock.now() };

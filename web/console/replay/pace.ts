@@ -21,7 +21,7 @@ const CAUSE_MS_MAX = 1_200;
 export function advancePlayback(flights: readonly Flight[], fromMs: number, elapsedMs: number): number {
   const nearbyFlights = flightsWithin(flights, fromMs, fromMs + elapsedMs * IDLE_SPEED);
   let ms = fromMs;
-  for (let remainingMs = elapsedMs; ; ) {
+  for (let remainingMs = elapsedMs; ;) {
     const speeds = flightsWithin(nearbyFlights, ms).map(
       ({ at, until, kind }) => (until - at) / (kind === 'vote' ? VISIBLE_MS.vote : VISIBLE_MS.other),
     );

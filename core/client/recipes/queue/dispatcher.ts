@@ -211,7 +211,7 @@ export class Dispatcher {
     // A slot with quick jobs expects its turn soon, and an early read would only delay the turns before it.
     const isBusy = [...this.#requests].every(({ wanted, waitMs }) => (wanted ?? 0) > 0 && waitMs !== 0);
     let mayBeLarge = isBusy || (this.memory.jobCount ?? Number.POSITIVE_INFINITY) > FEW_JOBS;
-    for (let workers = isBusy ? (this.memory.workerCount ?? 0) : 0, doublings = 0; ; ) {
+    for (let workers = isBusy ? (this.memory.workerCount ?? 0) : 0, doublings = 0; ;) {
       const pauseMs = REVIEW_PAUSE_MS * 2 ** doublings + workers * REVIEW_PAUSE_MS_PER_WORKER;
       await pause(this.#queue.client.clock, pauseMs, signal);
       // Nobody keeps the turn while records wait, and the waiters' listings would slow a slow leader down further.

@@ -269,7 +269,7 @@ export class ClaimPlan<C extends Claimant> {
     const isDone = (): boolean => !this.#canStart || this.position.retried >= requested;
     if (isDone()) return;
     const range = (await parkedRange(this.#queue)) ?? { low: 0, high: 0 };
-    for (let from = Math.max(range.low, nextRetryAt(this.#view)); from < range.high && !isDone(); ) {
+    for (let from = Math.max(range.low, nextRetryAt(this.#view)); from < range.high && !isDone();) {
       const { records, next } = await client.read(parkedLog, { from, limit: RETRY_PAGE_RECORDS });
       if (records.length === 0) break;
       for (const entry of records) {

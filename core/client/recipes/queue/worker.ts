@@ -321,7 +321,7 @@ export class Worker {
    * no finished work. Returns null if an earlier try has ended the attempt.
    */
   async #end<T>(lock: LockHandle, step: () => Promise<T>, { isCommit = false } = {}): Promise<T | null> {
-    for (let isIndefinite = false; ; ) {
+    for (let isIndefinite = false; ;) {
       try {
         this.#checkHeld(lock);
         return await step();

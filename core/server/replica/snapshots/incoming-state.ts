@@ -50,7 +50,7 @@ export function* spoolState(input: StreamReader, spool: Spool, wait: Wait): Step
 export async function readSpool(spool: Spool, clock: Clock): Promise<MachineImage> {
   const input = new StreamReader(spool.length);
   const steps = readMachine(input);
-  for (let offset = 0; ; ) {
+  for (let offset = 0; ;) {
     const step = runTurn(steps, clock, () => input.isStarved);
     if (step.done === true) return step.value;
     if (input.isStarved) {
