@@ -6,6 +6,7 @@
 import { equalBytes } from '../../core/base/bytes.ts';
 import { LOGS_MAX } from '../../core/base/limits.ts';
 import { findMember } from '../../core/raft/configuration.ts';
+import { Machine } from '../../core/state-machine/machine.ts';
 import { encodeMachine } from '../../core/wire/snapshot-codec.ts';
 import { DATA, type ServerProcess } from '../world/server-process.ts';
 
@@ -24,7 +25,9 @@ export function convergedMembers(
 
 /** Describes a divergence between two servers, or returns null. All servers must have flushed their files. */
 export function findDivergence(servers: readonly ServerProcess[]): string | null {
-  const states = servers.map(({ server }) => encodeMachine(server!.inside.machine.image()));
+  // The image of a server of the previous release lacks the newer parts of the state, which are empty at its version.
+  const empty = new Machine().image();
+  const states = servers.map(({ server }) => encodeMachine({ ...empty, ...server!.inside.machine.image() }));
   const [first] = servers as [ServerProcess];
   const { logs } = first.server!.inside.machine.logsAfter('', LOGS_MAX);
   const names = logs.map((log) => log.name).sort();
