@@ -7,6 +7,8 @@ import { hasSmallLimits } from '#sim/cli/run-seed.ts';
 import { Coverage } from './reach.ts';
 
 const SEEDS_MIN = 100;
+/** The search for calls other than `kv.touch` ends here, so that the test names an uncovered call before it times out. */
+const COMMON_SEEDS_MAX = 500;
 
 /** `kv.touch` is the rarest call, because with all its options it needs these features in one seed. */
 function canTouch(seed: number): boolean {
@@ -18,7 +20,10 @@ test('api simulation: fixed seeds find no violation and cover every call and opt
   const reach = new Coverage();
   const missing = (): string[] => [...reach.offered].filter((name) => !reach.reached.has(name));
   const isUseful = (seed: number): boolean =>
-    seed <= SEEDS_MIN || canTouch(seed) || missing().some((name) => !name.startsWith('client.kv.touch'));
+    seed <= SEEDS_MIN ||
+    missing().some((name) =>
+      name.startsWith('client.kv.touch') ? canTouch(seed) : seed <= COMMON_SEEDS_MAX,
+    );
   const seeds = await reach.run(missing, { seedsMin: SEEDS_MIN, seedsMax: 5_000, isUseful });
   t.deepEqual(missing(), [], 'add these to sim/api/operations');
   t.true(reach.offered.has('client.kv.put ttlMs') && reach.offered.has('handle.reenter'));

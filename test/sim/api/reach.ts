@@ -28,7 +28,7 @@ const OPTIONS: Readonly<Record<string, readonly string[]>> = {
   'client.kv.list': ['SnapshotOptions'],
   'client.kv.snapshot': ['SnapshotOptions'],
   'client.kv.watch': ['WatchOptions'],
-  'client.logs.list': ['ListOptions'],
+  'client.logs.list': ['ListLogsOptions'],
   'client.logs.create': ['CreateLogOptions'],
   'client.logs.keep': ['KeepOptions', 'OnceOptions'],
   'client.logs.delete': ['OnceOptions'],
@@ -41,6 +41,9 @@ const OPTIONS: Readonly<Record<string, readonly string[]>> = {
 
 /** The recipes only combine other calls, and have their own simulation (`npm run sim -- --recipes`). */
 const UNCOVERED_PARTS = ['clock', 'elections', 'services', 'consumers', 'queues', 'jobs'];
+
+/** The object behind `client.logs` has these methods for the consumers. Its type omits them, so they are not calls. */
+const INTERNAL_METHODS = ['client.logs.batches', 'client.logs.warnOfUntimed'];
 
 const CLIENT = new URL('../../../core/client/', import.meta.url);
 const SOURCE = readdirSync(CLIENT, { recursive: true, encoding: 'utf8' })
@@ -110,6 +113,7 @@ export class Coverage {
         if (!UNCOVERED_PARTS.includes(part)) this.#spy(`client.${part}`, value as Api);
     for (const method of methods) {
       const call = `${name}.${typeof method === 'symbol' ? method.description : method}`;
+      if (INTERNAL_METHODS.includes(call)) continue;
       const original = api[method] as (...args: unknown[]) => unknown;
       this.offered.add(call);
       api[method] = (...args: unknown[]): unknown => {
