@@ -71,7 +71,7 @@ test.serial(
   },
 );
 
-for (const version of ['3.9', '3.14'])
+for (const version of ['3.9', '3.15'])
   test.serial(`Python ${version} passes the client’s tests`, async (t) => {
     const python = await condaProgram([`python=${version}`, 'pytest', 'fastapi', 'uvicorn'], 'python');
     const { code, stdout, stderr } = await startProgram(

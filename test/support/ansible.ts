@@ -9,7 +9,7 @@ import { pythonTools } from './python.ts';
 import { DEFAULT_END, type End } from './versions.ts';
 
 /** Each ansible-core runs on only a few versions of Python. */
-const PYTHON = { oldest: '3.11', newest: '3.13' } as const;
+const PYTHON = { oldest: '3.11', newest: '3.15' } as const;
 
 /** Resolves to the folder of Ansible's commands. Python comes from conda-forge if this machine has another version. */
 export async function ansibleFolder(end: End = DEFAULT_END): Promise<string> {

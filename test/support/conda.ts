@@ -6,10 +6,10 @@ import { join } from 'node:path';
 import { promisify } from 'node:util';
 import { CACHE } from '../../deploy/build/places.ts';
 
-/** Returns the path of `program`. The packages share one folder, which is named after the first. */
+/** Returns the path of `program`. The packages share one folder, which is named after all of them. */
 export async function condaProgram(packages: string | readonly string[], program: string): Promise<string> {
   const names = [packages].flat();
-  const prefix = join(CACHE, names[0] as string);
+  const prefix = join(CACHE, names.join('+'));
   const path = join(prefix, 'bin', program);
   mkdirSync(CACHE, { recursive: true });
   // Another test may be installing the same packages, so wait for the lock even if the program exists.

@@ -16,7 +16,8 @@ FOLDER = os.environ.get("COMPILED_PYTHON", f"/dev/shm/compiled-python-{os.getuid
 compile_source = zipimport._compile_source
 
 
-def compile_once(pathname, source):
+def compile_once(pathname, source, *module):
+    """From 3.15, Python also passes the module's name."""
     from hashlib import sha256
 
     kept = os.path.join(FOLDER, f"{sha256(source).hexdigest()}.{sys.implementation.cache_tag}")
@@ -25,7 +26,7 @@ def compile_once(pathname, source):
             return with_name(marshal.loads(file.read()), pathname)
     except OSError:
         pass
-    code = compile_source(pathname, source)
+    code = compile_source(pathname, source, *module)
     os.makedirs(FOLDER, mode=0o700, exist_ok=True)
     with open(f"{kept}.{os.getpid()}", "wb") as file:
         marshal.dump(code, file)
