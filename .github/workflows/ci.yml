@@ -50,7 +50,7 @@ jobs:
     needs: [test, ci]
     runs-on: ubuntu-24.04
     # The tests run the build with Debian 12's tools.
-    container: node:24-bookworm
+    container: node:26-bookworm
     timeout-minutes: 60
     permissions:
       contents: write

@@ -21,7 +21,7 @@ jobs:
     runs-on: ubuntu-24.04
     # The system tests need root on Debian, and create namespaces, mounts and containers.
     container:
-      image: node:24-bookworm
+      image: node:26-bookworm
       options: --privileged --init --shm-size 2g
       # The storage tests need a disk's file system instead of the container's overlay.
       volumes: [/tmp]
