@@ -12,10 +12,10 @@ export const OLDEST_NODE = manifest.engines.node.slice('>='.length);
 
 /** The tools with which programmers test applications and check packages. */
 export const APPLICATION_TOOLS = [
-  'vitest@4.1.12',
+  'vitest@5.1.2',
   'jest@30.5.2',
   'publint@0.3.25',
-  '@arethetypeswrong/cli@0.18.5',
+  '@arethetypeswrong/cli@0.18.6',
 ];
 
 const INSTALL = `[ -e complete ] && exit
