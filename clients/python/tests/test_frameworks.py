@@ -148,6 +148,16 @@ def test_each_request_holds_its_own_lock_until_it_ends(client: Client, url: str,
     assert client.get(name) == "30"
 
 
+def test_exit_stacks_of_one_thread_release_their_own_slots(client: Client, name: str) -> None:
+    semaphore = client.semaphore(name, 3, ttl=HOUR)
+    stacks = [contextlib.ExitStack() for _ in range(3)]
+    slots = [stack.enter_context(semaphore) for stack in stacks]
+    for at in (1, 0, 2):
+        assert slots[at].locked()
+        stacks[at].close()
+        assert not slots[at].locked()
+
+
 @pytest.mark.usefixtures("idle_collector")
 @pytest.mark.parametrize("way", ["scope", "task"])
 @pytest.mark.parametrize("state", ["holding", "waiting"])

@@ -83,7 +83,7 @@ def test_another_thread_stops_every_wait(client: Client, relay: Relay, name: str
     client.create_log(name)
     with ThreadPoolExecutor(8) as pool, Client(relay.url, timeout=600) as far, client.campaign(name, "first"):
         streams = [call(name, stop=stop) for call in (far.watch, far.follow, far.observe, far.watch_service)]
-        calls: list[Any] = [pool.submit(list, stream) for stream in streams]
+        calls: list[Any] = [pool.submit(lambda one: list(one), stream) for stream in streams]
         calls.append(pool.submit(far.consume, name, "c", print, stop=stop))
         campaign = pool.submit(far.campaign, name, "second", ttl=600, stop=stop)
         eventually(lambda: any(one.waiters for one in client.locks() if one.name == name))

@@ -17,6 +17,8 @@ from typing import Any, NamedTuple, TypeVar, cast
 F = TypeVar("F", bound="Callable[..., Any]")
 
 _CONTEXT_METHODS = ("__enter__", "__exit__", "__aenter__", "__aexit__")
+# From Python 3.15, an exit stack looks up each method through these functions, whose frames last for one lookup.
+_LOOKUP_HELPERS = (("inspect", "_descriptor_get"), ("contextlib", "_lookup_special"))
 
 
 class Block(NamedTuple):
@@ -55,6 +57,8 @@ class _BlockMethod:
 
     def __get__(self, instance: object, _owner: type | None = None) -> Callable[..., object]:
         frame = sys._getframe(1)
+        while (frame.f_globals.get("__name__"), frame.f_code.co_name) in _LOOKUP_HELPERS and frame.f_back is not None:
+            frame = frame.f_back
         method = functools.partial(self._method, _block=_block_of(frame))
         # While an exit stack holds this method, no other frame can get the same address.
         vars(method)["frame"] = frame
