@@ -12,8 +12,12 @@ runs:
       with:
         init-shell: none
         generate-run-shell: false
-    # Debian 12's Python and Go are too old. Only these two are linked, so that the other programs stay Debian's.
+    # Debian 12's Python and Go are too old. Only python3 is linked, so that the other programs stay Debian's.
     - run: |
-        micromamba create --yes --quiet --prefix /opt/languages --channel conda-forge "python=$(cat .python-version)" go-nocgo=1.27
-        ln -s /opt/languages/bin/python3 /opt/languages/bin/go /usr/local/bin
+        micromamba create --yes --quiet --prefix /opt/python --channel conda-forge "python=$(cat .python-version)"
+        ln -s /opt/python/bin/python3 /usr/local/bin
       shell: bash
+    - uses: actions/setup-go@v6
+      with:
+        go-version: "1.27"
+        cache: false
