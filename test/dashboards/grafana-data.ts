@@ -8,7 +8,7 @@ import { npmTools } from '../support/npm-tools.ts';
 import { type ConfiguredField, grafanaFrames } from './grafana-frames.ts';
 import type { PanelData } from './prometheus.ts';
 
-const PACKAGES = ['@grafana/data@13.2.3', 'jsdom@29.1.1', 'react@19.3.1', 'react-dom@19.3.1'];
+const PACKAGES = ['@grafana/data@13.2.3', 'jsdom@31.3.0', 'react@19.3.1', 'react-dom@19.3.1'];
 const folder = await npmTools(PACKAGES);
 
 const load = createRequire(join(folder, 'package.json'));

@@ -8,7 +8,7 @@ import { holds } from '../support/browser.ts';
 import { npmTools } from '../support/npm-tools.ts';
 import { PAGE_WIDTH, SCREEN, STYLE } from './page.ts';
 
-const PACKAGES = ['@grafana/ui@13.2.3', '@fontsource/inter@5.3.2', 'react@19.3.1', 'react-dom@19.3.1'];
+const PACKAGES = ['@grafana/ui@13.2.3', '@fontsource/inter@6.0.3', 'react@19.3.1', 'react-dom@19.3.1'];
 /** The tab's requests never leave the browser. */
 const ORIGIN = 'http://localhost/';
 const TYPES: Readonly<Record<string, string>> = { '.js': 'javascript', '.css': 'css' };
