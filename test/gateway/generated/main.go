@@ -33,7 +33,7 @@ func main() {
 	equal(string(ok(c.GetKeyWithResponse(x, "go/a b", nil)).Body), "grün")
 	equal(*ok(c.GetKeyWithResponse(x, "go/a b", &GetKeyParams{As: new(GetKeyParamsAs("json"))})).JSON200, entry)
 	equal((*ok(c.ListKeysWithResponse(x, &ListKeysParams{Prefix: new("go/")})).JSON200)[0], entry)
-	equal(ok(c.GetKeyTtlWithResponse(x, "go/a b", nil)).JSON200.Key, "go/a b")
+	equal(ok(c.GetKeyTtlWithResponse(x, "go/a b")).JSON200.Key, "go/a b")
 	id := ok(c.CreateClientIdWithResponse(x)).JSON201.ClientId
 	for range 2 {
 		numbered := AddToKeyParams{Add: new(int64(5)), BrambleClientId: &id, BrambleSequence: new(int64(1))}
@@ -60,9 +60,9 @@ func main() {
 	lock := AcquireLeaseParams{Lock: "go", Ttl: new("1m"), Wait: new("0s")}
 	token := ok(c.AcquireLeaseWithResponse(x, holder, &lock)).JSON200.Token
 	equal(ok(c.AcquireLeaseWithResponse(x, waiter, &lock)).JSON202.Token, nil)
-	equal(*ok(c.RenewLeaseWithResponse(x, holder, &RenewLeaseParams{Token: token})).JSON200.Token, *token)
+	equal(*ok(c.RenewLeaseWithResponse(x, holder, &RenewLeaseParams{Token: token}, RenewLeaseJSONRequestBody{})).JSON200.Token, *token)
 	equal((*ok(c.ListLocksWithResponse(x, nil)).JSON200)[0].Holders[0].Token, *token)
-	equal(ok(c.ReleaseLeaseWithResponse(x, waiter)).JSON200.Lease, waiter)
+	equal(ok(c.ReleaseLeaseWithResponse(x, waiter, ReleaseLeaseJSONRequestBody{})).JSON200.Lease, waiter)
 	equal(ok(c.ForceReleaseWithResponse(x, "go", &ForceReleaseParams{UpToToken: token})).JSON200.Lock, "go")
 
 	worker := strings.Repeat("f", 32)
