@@ -48,6 +48,8 @@ const nodesOf = (children: unknown): SyntaxNode[] =>
 function fieldsOf(source: Source, node: SyntaxNode): string[] {
   if (node.key) return [node.key.name as string];
   if (node.type === 'Identifier') {
+    // A type parameter declares no fields.
+    if (source.text.includes(`<${node.name} extends `)) return [];
     const declaration = resolve(source, node.name as string);
     if (declaration === undefined) throw new Error(`Cannot find the type ${node.name} in ${source.path}`);
     return fieldsOf(declaration.source, declaration.node as SyntaxNode);

@@ -15,6 +15,7 @@ import os
 import random
 import sys
 import time
+import warnings
 from collections.abc import Iterator
 from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
@@ -134,6 +135,8 @@ async def with_tasks() -> None:
 
 
 def with_children() -> None:
+    # Python warns of a fork while the lock's renewal thread runs, which is the situation that this tests.
+    warnings.filterwarnings("ignore", ".*use of fork", DeprecationWarning)
     client = bramble.Client(URLS, timeout=TIMEOUT_S)
     children: list[int] = []
     # The children inherit a connection, a client id, a watchdog and a held lock, and leave its block.
