@@ -45,7 +45,7 @@ function describeSeparateRuns({ rows }: Results): string[] {
     if (own[0]?.separateRun === undefined) return [];
     const { machine, versions, rounds, seconds } = own[0].separateRun;
     const ids = own.map(({ id }) => id).join();
-    return `${SEPARATE_MARK} From a run of its own, \`npm run bench -- --only ${ids} --seconds ${seconds} --rounds ${rounds}\`, with commit ${versions.bramble} on ${machine.cores} cores (${machine.processor}, ${machine.fileSystem}). Compare these figures only with each other.${describeOtherProcesses(own)}`;
+    return `${SEPARATE_MARK} From a run of its own, \`npm run bench -- --only ${ids} --seconds ${seconds} --rounds ${rounds}\`, with commit ${versions.bramble}, Node ${versions.node}, etcd ${versions.etcd}${versions.nats ? ` and NATS ${versions.nats}` : ''} on ${machine.cores} cores (${machine.processor}, ${machine.fileSystem}). Compare these figures only with each other.${describeOtherProcesses(own)}`;
   });
 }
 
