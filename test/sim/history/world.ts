@@ -50,6 +50,12 @@ export class World extends Service {
 const isUsingFiles = (): boolean =>
   process.getActiveResourcesInfo().some((type) => /^(FSReq|CloseReq)/.test(type));
 
+/**
+ * A background copy may have a file open when its world's time ends. The pending events keep that file reachable, since
+ * Node ends a process whose garbage collector finds an open one.
+ */
+const endedClusters: Cluster[] = [];
+
 /** Simulated time stands still during calls to the real file system. */
 export async function inWorld<T>(
   t: Teardown,
@@ -62,5 +68,6 @@ export async function inWorld<T>(
   void Promise.allSettled([result]).then(() => (isDone = true));
   while (!isDone)
     await simulated(() => isUsingFiles() || cluster.pass(() => isDone || isUsingFiles(), SLICE_MS));
+  endedClusters.push(cluster);
   return result;
 }
