@@ -226,7 +226,8 @@ export class Upgrade {
     cluster.run = { entry: this.#old.entry };
     const { code, stderr } = await cluster.begin(member).ended;
     this.#t.not(code, 0);
-    this.#t.regex(stderr, /install the newer program again/);
+    // Once a snapshot has records with times, the guard beside it stops the program before it reads the cluster version.
+    this.#t.regex(stderr, /install the newer program again|Cannot use data directory .*EISDIR/);
     cluster.run = {};
     await cluster.launch(member);
     await this.#caughtUp(member);
