@@ -114,7 +114,7 @@ test.serial('the template: the recipe’s commands run the service on one node, 
 
 // In these containers, each process has 2 MiB of private executable pages beyond the figures of the benchmarks.
 test.serial(
-  'the template: the wrapper and its watcher need less than 30 MiB of private memory',
+  'the template: the wrapper and its watcher need less than 34 MiB of private memory',
   async (t) => {
     const active = await activeNode();
     const read = `for pid in $(pgrep -f 'elect we[b]'); do grep Anonymous /proc/$pid/smaps_rollup; done`;
@@ -122,7 +122,7 @@ test.serial(
     await eventually(async () => {
       await pause(1_000);
       sizesKiB = (await bed.on(active, read)).match(/\d+/g)!.map(Number);
-      return sizesKiB[0]! + sizesKiB[1]! < 30 * 1_024;
+      return sizesKiB[0]! + sizesKiB[1]! < 34 * 1_024;
     }, 'both have collected their startup garbage').finally(() => t.log(`${sizesKiB.join(' + ')} KiB`));
     t.is(sizesKiB.length, 2);
   },
