@@ -22,6 +22,7 @@ import { ownInputs } from '../runner/inputs.ts';
 import { type Outcome, outcomeOf } from '../runner/outcome.ts';
 import { ResultRecord } from '../runner/record.ts';
 import { SourceTree } from '../runner/source-tree.ts';
+import { condaProgram } from '../support/conda.ts';
 import { ENTRY, startProgram } from '../support/processes.ts';
 import { PYTHON_PACKAGE, pythonTools } from '../support/python.ts';
 import { DIFFERENCES } from './differences.ts';
@@ -140,7 +141,9 @@ async function pytestPasses(t: ExecutionContext, client: 'current' | 'released')
     rmSync(join(project, 'src'), { recursive: true });
     symlinkSync(join(PYTHON_PACKAGE, 'src'), join(project, 'src'));
   }
-  await passes(t, project, join(await pythonTools('client'), 'pytest'), ['-q', '--tb=short']);
+  // The release's own package supports Python only up to 3.14.
+  const python = client === 'released' ? await condaProgram('python=3.14', 'python3') : 'python3';
+  await passes(t, project, join(await pythonTools('client', python), 'pytest'), ['-q', '--tb=short']);
 }
 
 export function testPythonSuite(test: TestFn): void {
