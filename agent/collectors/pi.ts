@@ -7,6 +7,7 @@ import { existsSync, readFileSync } from 'node:fs';
 import { readFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { readThrottled } from '../../host/installation/firmware.ts';
+import { findMountOf, type Mount, parseMounts } from '../../host/linux/mounts.ts';
 import { isMountedReadOnly } from './read-only-disk.ts';
 
 /**
@@ -17,7 +18,6 @@ const CONDITIONS = ['under-voltage', 'frequency-capped', 'throttled', 'temperatu
 const SINCE_BOOT_SHIFT = 16;
 
 const MODEL_PATH = 'proc/device-tree/model';
-const MOUNTS_PATH = 'proc/self/mounts';
 const MOUNT_INFO_PATH = 'proc/self/mountinfo';
 const TEMPERATURE_PATH = 'sys/class/thermal/thermal_zone0/temp';
 const UPTIME_PATH = 'proc/uptime';
@@ -56,7 +56,7 @@ export class Pi {
   async poll(): Promise<void> {
     const model = this.#readProc(MODEL_PATH)?.replace(/\0/g, '').trim() ?? null;
     const bits = await readThrottled(this.#root);
-    const mounts = parseMounts(this.#readProc(MOUNTS_PATH) ?? '');
+    const mounts = parseMounts(this.#readProc(MOUNT_INFO_PATH) ?? '');
     const info = model?.startsWith('Raspberry Pi')
       ? {
           model,
@@ -65,8 +65,7 @@ export class Pi {
         }
       : null;
     this.isDataMountReadOnly =
-      isMountedReadOnly(DATA_PATH, this.#readProc(MOUNT_INFO_PATH) ?? '') &&
-      existsSync(join(this.#root, DATA_PATH));
+      isMountedReadOnly(DATA_PATH, mounts) && existsSync(join(this.#root, DATA_PATH));
     const millidegrees = Number.parseInt((await this.#read(TEMPERATURE_PATH)) ?? '', 10);
     this.celsius = Number.isNaN(millidegrees) ? null : millidegrees / 1_000;
     const isFirstAgent =
@@ -109,35 +108,11 @@ export class Pi {
   }
 }
 
-interface Mount {
-  readonly device: string;
-  readonly path: string;
-}
-
-/** proc_mounts(5): device, mount point, …, with white space as octal escapes. */
-function parseMounts(text: string): Mount[] {
-  return text.split('\n').flatMap((line) => {
-    const [device, path] = line.split(' ');
-    if (device === undefined || path === undefined) return [];
-    return [{ device, path: path.replace(/\\040/g, ' ') }];
-  });
-}
-
 /**
  * Returns the type of storage medium behind a path. eMMC has the same device name as an SD card and is reported as one.
  */
 function mediumOf(path: string, mounts: readonly Mount[]): string {
-  const containingMounts = mounts.filter(
-    (mount) => mount.path === '/' || `${path}/`.startsWith(`${mount.path}/`),
-  );
-  // The longest mount point that holds the path. If two mounts share one, the later mount covers the earlier.
-  const device = containingMounts.reduce(
-    (best, mount) => (mount.path.length >= best.path.length ? mount : best),
-    {
-      device: '',
-      path: '',
-    },
-  ).device;
+  const device = findMountOf(path, mounts)?.source ?? '';
   if (device.startsWith('/dev/mmcblk')) return 'sd-card';
   if (device.startsWith('/dev/nvme')) return 'nvme';
   if (device.startsWith('/dev/sd')) return 'usb';

@@ -9,6 +9,8 @@ export interface Mount {
   readonly root: string;
   readonly mountPoint: string;
   readonly type: string;
+  /** What is mounted, such as `/dev/mmcblk0p2` or `nas:/export`. */
+  readonly source: string;
   /** The file system's own options. Those of the mount do not count, because a unit's sandbox changes them. */
   readonly options: readonly string[];
 }
@@ -22,9 +24,18 @@ export function parseMounts(text: string): Mount[] {
     const fields = line.split(' ');
     const [, , device = '', root = '', mountPoint] = fields.map(unescaped);
     if (mountPoint === undefined) return [];
-    const type = fields[fields.indexOf('-') + 1] ?? '';
-    return { device, root, mountPoint, type, options: (fields.at(-1) ?? '').split(',').map(unescaped) };
+    const [type = '', source = ''] = fields.slice(fields.indexOf('-') + 1).map(unescaped);
+    const options = (fields.at(-1) ?? '').split(',').map(unescaped);
+    return { device, root, mountPoint, type, source, options };
   });
+}
+
+/** The mount with the longest mount point above `path`. Of two that share one, the later covers the earlier. */
+export function findMountOf(path: string, mounts: readonly Mount[]): Mount | undefined {
+  return mounts
+    .filter(({ mountPoint }) => mountPoint === '/' || `${path}/`.startsWith(`${mountPoint}/`))
+    .sort((left, right) => left.mountPoint.length - right.mountPoint.length)
+    .at(-1);
 }
 
 /** Empty on a system without /proc. */

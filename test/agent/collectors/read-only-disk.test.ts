@@ -1,4 +1,5 @@
 import test from 'ava';
+import { parseMounts } from '#host/linux/mounts.ts';
 import { isDiskReadOnly, isMountedReadOnly } from '../../../agent/collectors/read-only-disk.ts';
 import { StatusMetrics } from '../../../agent/collectors/status-metrics.ts';
 
@@ -7,7 +8,8 @@ const mount = (path: string, options: string): string =>
   `25 1 179:2 / ${path} ro,noatime shared:1 - ext4 /dev/root ${options}\n`;
 
 test('isMountedReadOnly: reads the options of the file system that holds the data', (t) => {
-  const isReadOnly = (...mounts: string[]): boolean => isMountedReadOnly('/var/lib/bramble', mounts.join(''));
+  const isReadOnly = (...mounts: string[]): boolean =>
+    isMountedReadOnly('/var/lib/bramble', parseMounts(mounts.join('')));
   t.false(isReadOnly(mount('/', 'rw,errors=remount-ro'), mount('/var/lib/bramble-agent', 'ro')));
   t.false(isReadOnly(mount('/', 'ro'), mount('/var/lib/bramble', 'rw')));
   t.true(isReadOnly(mount('/', 'ro,errors=remount-ro')));
