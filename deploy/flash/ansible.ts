@@ -2,7 +2,9 @@
 // format, group_vars, templates and vaults. The `debug` module runs on the controller and contacts no host.
 
 import { spawnSync } from 'node:child_process';
+import { statSync } from 'node:fs';
 import { fileURLToPath } from 'node:url';
+import { readText } from '../../host/installation/files.ts';
 import { type Host, IDENTITY_VARIABLES, unknownHostError, VARIABLES, type Warn } from './variables.ts';
 
 /** The playbooks also use the ansible.cfg, group_vars and host_vars of this folder. */
@@ -23,6 +25,9 @@ const ENVIRONMENT = {
   // By default, Ansible treats an inventory with a syntax error as empty.
   ANSIBLE_INVENTORY_ANY_UNPARSED_IS_FAILED: '1',
 };
+
+/** Where Ansible's errors repeat a value that it took for a tag or a template. The value may be a password. */
+const QUOTED_VALUES = /(?<=for the tag) \S+|^An unhandled exception .*original message: |\.? String: .*/g;
 
 /** Returns null if Ansible is not installed. Throws if it cannot read the inventory or finds no such host. */
 export function readHostWithAnsible(inventory: string, name: string, warn: Warn): Host | null {
@@ -70,7 +75,9 @@ function runAnsible(inventory: string, args: readonly string[]): { stdout: strin
     throw new Error(`Ansible does not start: ${error.message}`);
   }
   if (status === 0) return { stdout, stderr };
-  const cause = failureCause(inventory, stdout, stderr);
+  // Ansible reports invalid UTF-8 in the terms of Python's codecs, and without a remedy.
+  if (statSync(inventory, { throwIfNoEntry: false })?.isFile()) readText(inventory);
+  const cause = failureCause(inventory, stdout, stderr).replace(QUOTED_VALUES, '');
   const remedy = /vault/i.test(cause) ? '; set ANSIBLE_VAULT_PASSWORD_FILE to the password file' : '';
   throw new Error(`Ansible cannot read ${inventory}: ${cause}${remedy}`);
 }

@@ -6,7 +6,7 @@
 
 import { existsSync, readdirSync, statSync } from 'node:fs';
 import { join } from 'node:path';
-import { parseDocument, type Tags } from 'yaml';
+import { type Document, type ErrorCode, LineCounter, parseDocument, type Tags, visit } from 'yaml';
 import { readText } from '../../host/installation/files.ts';
 import { type Host, unknownHostError, VARIABLES, type Variables, type Warn } from './variables.ts';
 
@@ -81,22 +81,54 @@ function ansibleTags(tags: Tags): Tags {
   ];
 }
 
+const CAUSES: Partial<Record<ErrorCode, string>> = {
+  BAD_INDENT: 'wrong indentation',
+  TAB_AS_INDENT: 'a tab in the indentation',
+  BLOCK_AS_IMPLICIT_KEY: 'wrong indentation, or a value with a colon needs quotes',
+  MISSING_CHAR: 'a quote, a bracket or a space is missing',
+  BAD_DQ_ESCAPE: 'a value with a backslash needs single quotes',
+  BAD_SCALAR_START: 'the value needs quotes',
+  TAG_RESOLVE_FAILED: 'the value needs quotes',
+};
+
 function parseYaml(source: string, label: string, warn: Warn): Variables {
   if (source.startsWith('$ANSIBLE_VAULT')) {
     throw new Error(`${label} is encrypted with Ansible Vault: ${INSTALL_ANSIBLE}`);
   }
-  const options = { version: '1.1', merge: true, customTags: ansibleTags } as const;
+  const lineCounter = new LineCounter();
+  const options = { version: '1.1', merge: true, customTags: ansibleTags, lineCounter } as const;
   const document = parseDocument(source.replace(/\r\n?/g, '\n'), options);
   // Ansible also warns of a repeated key, and takes its last value.
   const isRepeat = ({ code }: { readonly code: string }): boolean => code === 'DUPLICATE_KEY';
   for (const { linePos } of document.errors.filter(isRepeat))
     warn(`${label}: line ${linePos?.[0].line}: a key is given twice, and only the last one counts`);
+  const refusal = (cause: string): Error =>
+    new Error(`${label} is not plain YAML (${cause}): fix it, or for other formats ${INSTALL_ANSIBLE}`);
+  // The parser's messages quote the source, which may contain a password, so only their codes are shown.
   const problem = document.errors.find((error) => !isRepeat(error)) ?? document.warnings[0];
-  const value: unknown = problem === undefined ? (document.toJS({ maxAliasCount: 10_000 }) ?? {}) : null;
+  if (problem !== undefined) {
+    const { line, col } = problem.linePos?.[0] ?? {};
+    throw refusal(`line ${line}, column ${col}: ${CAUSES[problem.code] ?? 'a syntax error'}`);
+  }
+  const aliasAt = findUnresolvedAlias(document);
+  if (aliasAt !== undefined) {
+    const { line, col } = lineCounter.linePos(aliasAt);
+    throw refusal(`line ${line}, column ${col}: an alias has no anchor, or a value needs quotes`);
+  }
+  const value: unknown = document.toJS({ maxAliasCount: 10_000 }) ?? {};
   if (isMapping(value)) return value;
-  // The rest of the message quotes the source, which may contain a password.
-  const cause = problem?.message.split(/:?\n/)[0] ?? 'it is not a mapping';
-  throw new Error(`${label} is not plain YAML (${cause}): fix it, or for other formats ${INSTALL_ANSIBLE}`);
+  throw refusal('it is not a mapping');
+}
+
+/** Returns its offset in the source. */
+function findUnresolvedAlias(document: Document): number | undefined {
+  let offset: number | undefined;
+  visit(document, {
+    Alias(_, alias) {
+      if (alias.resolve(document) === undefined) offset ??= alias.range?.[0];
+    },
+  });
+  return offset;
 }
 
 function isMapping(value: unknown): value is Variables {

@@ -18,7 +18,7 @@ const KEY = `ssh-ed25519 AAAAC3NzaC1lZDI1NTE5AAAAI${'A'.repeat(43)}`;
 const COMMON = `ansible_user: pi, bramble_authorized_keys: ${KEY}`;
 
 /** Writes the files, and returns the path of the first. */
-function writeInventory(t: ExecutionContext, files: Readonly<Record<string, string>>): string {
+function writeInventory(t: ExecutionContext, files: Readonly<Record<string, string | Buffer>>): string {
   const folder = temporaryFolder(t);
   for (const [name, content] of Object.entries(files)) {
     mkdirSync(dirname(join(folder, name)), { recursive: true });
@@ -86,12 +86,19 @@ for (const [title, files] of Object.entries(INVENTORIES)) {
 }
 
 test('readNodeAt: names the cause of each mistake in an inventory', (t) => {
-  const failure = (source: string, name = 'pi1', file = 'hosts.yml'): string =>
+  const failure = (source: string | Buffer, name = 'pi1', file = 'hosts.yml'): string =>
     t.throws(() => readNodeAt(writeInventory(t, { [file]: source }), name)).message;
   const cluster = (hosts: string): string => `bramble: { vars: { ${COMMON} }, hosts: { ${hosts} } }`;
   const syntax = failure('all:\n  vars:\n    bramble_wifi_password: "top" secret\n');
   t.regex(syntax, /Ansible cannot read .*(line 3|:3:)/);
   t.notRegex(syntax, /secret/);
+  for (const password of ['!secret', '"secret{{1"']) {
+    const message = failure(`all:\n  hosts:\n    pi1:\n      bramble_wifi_password: ${password}\n`);
+    t.regex(message, /Ansible cannot read .*(tag|template)/);
+    t.notRegex(message, /secret/);
+  }
+  const utf16 = Buffer.from(`\ufeff${cluster('pi1: ')}`, 'utf16le');
+  t.regex(failure(utf16), /hosts\.yml: not valid UTF-8; save it as UTF-8/);
   t.regex(failure('[bramble]\npi1 10.0.0.7\n', 'pi1', 'hosts.ini'), /Expected key=value/);
   t.regex(failure(cluster('pi1: { ansible_host: "{{ typo }}" }')), /'typo' is undefined/);
   t.regex(failure(cluster('pi1: , pi2: '), 'bramble'), /no host bramble; it has pi1, pi2$/);

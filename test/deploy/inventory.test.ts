@@ -126,6 +126,11 @@ test('readNode: reads the Wi-Fi settings, and no message shows the password', (t
     message: /bramble_wifi_password must be a string/,
   });
   t.notRegex(String(error), /12345678/);
+  for (const start of ['!', '!!', '*', '>', '|', '@', '"', '"\\', 'a: ', '[']) {
+    const unquoted = wifi.replace('GB', `GB\n    bramble_wifi_password: ${start}qsecret`);
+    const { message } = t.throws(() => readNode(unquoted, 'pi1'), { message: /line \d+, column \d+: / });
+    t.notRegex(message, /secret/);
+  }
 });
 
 test('cloudInitFiles, firstRunFiles: the card holds the network’s key and not its password', (t) => {
