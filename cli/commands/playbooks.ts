@@ -187,6 +187,7 @@ const CONVERT_FILES: Command = {
   ],
   positionals: [{ name: 'FILE', optional: true }],
   flags: [],
+  exits: [EXIT.configuration],
   examples: ['bramble convert-files client.key'],
   async run(context) {
     const { convertFile, convertNodeFiles } = await import('../../node-manager/upgrade/convert-files.ts');

@@ -12,14 +12,15 @@
 
 import { isUtf8 } from 'node:buffer';
 import { existsSync, readdirSync, realpathSync, statSync } from 'node:fs';
-import { resolve } from 'node:path';
+import { basename, resolve } from 'node:path';
 import { createFile, replaceFile } from '../../core/node/durable-files.ts';
 import { readUserBytes } from '../../core/node/user-file.ts';
 import { parseKeyFile } from '../../core/wire/keys.ts';
 import type { InstalledUnit } from './installed-units.ts';
 
 /** The settings that name a file, as a key of a configuration, a flag or a variable. */
-const FILE_SETTING = /^(--|BRAMBLE_)?(config|(previous.?)?key.?file|token.?file|tokens|tls.?cert|tls.?key)$/i;
+const FILE_SETTING =
+  /^(--|BRAMBLE_)?(config|(previous.?)?key.?file|(agent_)?token.?file|(optional.?|gateway_)?tokens|tls.?(cert|key))$/i;
 
 const UTF16_BY_MARK: Readonly<Record<string, string>> = { fffe: 'utf-16le', feff: 'utf-16be' };
 
@@ -43,15 +44,19 @@ function mayHaveInvalidBytes(text: string): boolean {
 function storedText(bytes: Buffer): string {
   const encoding = UTF16_BY_MARK[bytes.toString('hex', 0, 2)] ?? 'utf-8';
   const text = new TextDecoder(encoding).decode(bytes);
-  return mayHaveInvalidBytes(text) ? text : new TextDecoder(encoding, { fatal: true }).decode(bytes);
+  if (mayHaveInvalidBytes(text)) return text;
+  // UTF-32, and UTF-16 without a byte order mark, decode to text with NUL characters.
+  if (text.includes('\0') || (!isUtf8(bytes) && text.includes('\ufffd')))
+    throw new Error('its encoding is unknown; save it as UTF-8');
+  return text;
 }
 
 /** Returns a note for the owner, or null if the file is UTF-8 already. */
 export function convertFile(link: string): string | null {
   const path = realpathSync(link);
   const bytes = readUserBytes(path);
-  if (isUtf8(bytes)) return null;
   const text = storedText(bytes);
+  if (isUtf8(bytes)) return null;
   const { mode, uid, gid } = statSync(path);
   const access = { mode: mode & 0o777, owner: [uid, gid] } as const;
   let copy = `${path}.original`;
@@ -64,11 +69,20 @@ export function convertFile(link: string): string | null {
   return `Converted ${path} to UTF-8, and kept the original as ${copy}.${loss}`;
 }
 
-function settingsOf({ words, variables }: InstalledUnit): Setting[] {
+/** Omits the arguments of a command that bramble only runs, because that program's files are not ours to change. */
+function ownWords(words: readonly string[]): readonly string[] {
+  if (!basename(words[0] ?? '').startsWith('bramble')) return [];
+  const end = words.indexOf('--');
+  return end < 0 ? words : [...words.slice(0, end), ...ownWords(words.slice(end + 1))];
+}
+
+function settingsOf(unit: InstalledUnit): Setting[] {
+  const words = ownWords(unit.words);
   const flags = words.map((word, at): Setting => {
     const [name = '', ...value] = word.split('=');
     return [name.startsWith('--') ? name : '', value.length > 0 ? value.join('=') : words[at + 1]];
   });
+  const variables = unit.variables.filter(({ name }) => name.startsWith('BRAMBLE_'));
   return [...flags, ...variables.map(({ name, value }): Setting => [name, value])];
 }
 
@@ -88,7 +102,7 @@ export function convertNodeFiles(folder: string, units: readonly InstalledUnit[]
       if (note !== null) notes.push(note);
       follow(fieldsOf(new TextDecoder().decode(readUserBytes(path))), base);
     } catch (error) {
-      notes.push(`Cannot convert ${path}: ${(error as Error).message}. Save it as UTF-8.`);
+      notes.push(`Cannot convert ${path}: ${(error as Error).message}.`);
     }
   };
   const follow = (settings: readonly Setting[], base: string): void => {

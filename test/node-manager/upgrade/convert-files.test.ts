@@ -10,10 +10,13 @@ import {
   writeFileSync,
 } from 'node:fs';
 import { join } from 'node:path';
-import test from 'ava';
+import test, { type ExecutionContext } from 'ava';
 import { readKeyFile } from '#core/node/keys-file.ts';
 import { formatKeyFile } from '#core/wire/keys.ts';
+import { camelCase, variableName } from '#host/parsing/read-settings.ts';
 import { convertFile, convertNodeFiles } from '#node-manager/upgrade/convert-files.ts';
+import type { InstalledUnit } from '#node-manager/upgrade/installed-units.ts';
+import { ALL_COMMANDS } from '../../../bin/commands.ts';
 import { temporaryFolder } from '../../support/processes.ts';
 
 const KEY = { role: 'client', bytes: new Uint8Array(32).fill(7) } as const;
@@ -53,9 +56,16 @@ test('UTF-8 stays as it is, and so does a file that 0.15.0 refused', (t) => {
     'client.json': Buffer.from('\ufeff{"keyFile": "/küche"}'),
     'data.backup': utf16('not a setting'),
     'server.json': latin1('{"data": "/küche"}'),
+    'unmarked.json': Buffer.from('{}', 'utf16le'),
+    'utf32.json': Buffer.from('fffe00007b0000007d000000', 'hex'),
   };
   for (const [name, bytes] of Object.entries(files)) writeFileSync(join(folder, name), bytes);
-  t.regex(convertNodeFiles(folder, []).join('\n'), /^Cannot convert .*server\.json.*Save it as UTF-8\.$/);
+  t.deepEqual(
+    convertNodeFiles(folder, []),
+    ['server', 'unmarked', 'utf32'].map(
+      (name) => `Cannot convert ${join(folder, name)}.json: its encoding is unknown; save it as UTF-8.`,
+    ),
+  );
   t.deepEqual(
     Object.fromEntries(readdirSync(folder).map((name) => [name, readFileSync(join(folder, name))])),
     files,
@@ -80,6 +90,39 @@ test('the files that settings and units name are converted wherever they are', (
       .sort(),
     [...named, 'config'].map((name) => `${name}.original`).sort(),
   );
+});
+
+const isConverted = (t: ExecutionContext, unit: (file: string) => Partial<InstalledUnit>): boolean => {
+  const folder = temporaryFolder(t);
+  writeFileSync(join(folder, 'file'), utf16('{}'));
+  const defaults = { id: 'own.service', words: ['bramble'], variables: [], folder, pid: 0 };
+  return convertNodeFiles(join(folder, 'none'), [{ ...defaults, ...unit('file') }]).length > 0;
+};
+const variable = (name: string, value: string) => ({ name, value, path: '', isManaged: false });
+
+test('every setting that names a stored file is followed, as a flag, a variable and a key', (t) => {
+  // These name a backup, or a file that bramble writes.
+  const others = ['backup', 'restore', 'history', 'members-file'];
+  const flags = ALL_COMMANDS.flatMap((command) => command.flags).filter(
+    ({ name, placeholder }) => placeholder === 'FILE' && !others.includes(name),
+  );
+  const config = join(temporaryFolder(t), 'config.json');
+  for (const flag of new Map(flags.map((each) => [variableName(each), each])).values()) {
+    writeFileSync(config, JSON.stringify({ [camelCase(flag.name)]: 'file' }));
+    const spellings = [
+      isConverted(t, (file) => ({ words: ['bramble', `--${flag.name}`, file] })),
+      isConverted(t, (file) => ({ variables: [variable(variableName(flag), file)] })),
+      isConverted(t, () => ({ words: ['bramble', '--config', config] })),
+    ];
+    t.deepEqual(spellings, [true, true, true], flag.name);
+  }
+});
+
+test('the files of a service that bramble only runs stay as they are', (t) => {
+  const elect = ['/usr/bin/bramble', 'elect', 'wiki', '--'];
+  t.false(isConverted(t, (file) => ({ words: [...elect, 'wiki', '--config', file] })));
+  t.false(isConverted(t, (file) => ({ variables: [variable('CONFIG', file)] })));
+  t.true(isConverted(t, (file) => ({ words: [...elect, 'bramble', 'gateway', '--config', file] })));
 });
 
 test('a link stays a link, and a second conversion keeps the first original', (t) => {
