@@ -15,19 +15,31 @@ const step = (label: string, fromMs: number, toMs: number, act: (model: Model) =
   },
 });
 
+const put = (value: string) => (model: Model) => model.transact([{ put: 'key', value }], null, 0);
+
+const read = (value: string, revision: number): Step => ({
+  label: 'the read',
+  fromMs: 4,
+  toMs: 5,
+  isRead: true,
+  apply: ({ keys }) => mismatch([keys.get('key')?.value, keys.get('key')?.revision], [value, revision]),
+});
+
 test('checkSteps: finds an early optional step behind many that do not matter', (t) => {
-  const put = (value: string) => (model: Model) => model.transact([{ put: 'key', value }], null, 0);
   const history: Step[] = [
     step('the optional put', 0, NEVER, put('early')),
     ...Array.from({ length: 20 }, (_, at) => step(`expiry ${at}`, 1, NEVER, () => {})),
     step('the last put', 2, 3, put('last')),
-    {
-      label: 'the read',
-      fromMs: 4,
-      toMs: 5,
-      isRead: true,
-      apply: ({ keys }) => mismatch([keys.get('key')?.value, keys.get('key')?.revision], ['last', 2]),
-    },
+    read('last', 2),
+  ];
+  t.is(checkSteps(new Model(), history), null);
+});
+
+test('checkSteps: finds the latest optional step behind many that must not have taken effect', (t) => {
+  const history: Step[] = [
+    ...Array.from({ length: 20 }, (_, at) => step(`lost put ${at}`, 0, NEVER, put('lost'))),
+    step('the latest optional put', 1, NEVER, put('latest')),
+    read('latest', 1),
   ];
   t.is(checkSteps(new Model(), history), null);
 });
