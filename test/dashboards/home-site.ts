@@ -47,7 +47,13 @@ export async function startHomeSite(t: Teardown): Promise<HomeSite> {
     data: Object.fromEntries(NODES.map((node) => [node, join(folder, `data${node}`)])),
     // For a kernel without netem.
     serverFlags: ['--allow-fault-injection'],
-    agentFlags: (node) => ['--sys-root', rootOf(node), '--gateway', 'http://127.0.0.1:7720'],
+    agentFlags: (node) => [
+      '--sys-root',
+      rootOf(node),
+      '--gateway',
+      'http://127.0.0.1:7720',
+      '--allow-http-sign-in',
+    ],
   });
   const client = await connect({ servers: [...network.servers], insecure: true });
   t.teardown(() => client.close());
