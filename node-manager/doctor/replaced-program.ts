@@ -1,4 +1,4 @@
-/** Finds the units that still run a program which an upgrade has replaced. The package restarts none by itself. */
+/** Finds the units, also the owner's own, that still run a program which an upgrade has replaced. The package restarts none. */
 
 import { readlink } from 'node:fs/promises';
 import { parseUnitProperties, showArguments } from '../../host/linux/unit-properties.ts';
@@ -6,12 +6,12 @@ import { shellWord } from '../../host/parsing/paths.ts';
 import { tryTool } from '../../host/process/system-tool.ts';
 import { type Finding, warning } from './finding.ts';
 
-const SYSTEMCTL_TIMEOUT_MS = 2_000;
+const SYSTEMCTL_TIMEOUT_MS = 10_000;
 const PROPERTIES = ['Id', 'MainPID'] as const;
 
 /** Only root can see which program another user's process runs. */
 export async function checkReplacedProgram(): Promise<Finding[]> {
-  const args = showArguments(PROPERTIES, ['bramble*.service']);
+  const args = showArguments(PROPERTIES, ['*.service']);
   const { stdout } = await tryTool('systemctl', args, SYSTEMCTL_TIMEOUT_MS);
   const units: string[] = [];
   for (const { Id, MainPID } of parseUnitProperties(stdout, PROPERTIES)) {

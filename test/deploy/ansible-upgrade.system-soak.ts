@@ -138,7 +138,14 @@ test.serial('upgrade.yml: names every obstacle at once, and changes nothing', as
 
 test.serial('upgrade.yml: raises version 4, restarts every unit, and names the next raise', async (t) => {
   describe(3, { bramble_gateway_legacy_requests: false });
+  await on(
+    2,
+    `iconv -t UTF-16 /etc/bramble/client.json >/srv/client.json
+    systemd-run --unit mine bramble kv watch greeting --config /srv/client.json`,
+  );
   const { output } = await setUp().deployment.succeed('upgrade.yml');
+  t.regex(output, /Converted \/srv\/client\.json to UTF-8/);
+  t.regex(await on(2, 'bramble doctor; systemctl stop mine'), /upgrade: .* still runs in mine$/m);
   t.regex(output, /Raise the cluster version\].*\nchanged[\s\S]*Copy the package\]/);
   t.regex(output, new RegExp(`support version ${CLUSTER_VERSION}\\.[\\s\\S]*bramble cluster-version raise`));
   t.is(await clusterVersion(), CLUSTER_VERSION_MIN);

@@ -50,6 +50,13 @@
   register: bramble_converted
   changed_when: bramble_converted.stdout | default('') != ''
 
+- name: Name the controller's converted files
+  ansible.builtin.debug:
+    msg: "{{ bramble_message }}"
+  when: bramble_lines | length > 0
+  vars:
+    bramble_lines: "{{ bramble_converted.stdout_lines | default([]) }}"
+
 # `assert` would evaluate all checks a second time for its message.
 - name: Check the inventory against the node
   ansible.builtin.fail:

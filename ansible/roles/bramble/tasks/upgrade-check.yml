@@ -52,13 +52,23 @@
           {{ '' if ansible_check_mode else 'systemctl daemon-reload' }}
           usr/bin/bramble version >/dev/null || exit 1
           usr/bin/bramble help check-upgrade >/dev/null 2>&1 || { echo '[]'; exit 0; }
-          {{ '' if ansible_check_mode else 'usr/bin/bramble convert-files' }}
+          {{ '' if ansible_check_mode else 'usr/bin/bramble convert-files 2>&1' }}
           usr/bin/bramble check-upgrade {{ bramble_oldest_version }} {{ '--stopped' if bramble_is_stopped else '' }}
         chdir: "{{ bramble_trial }}"
       environment: "{{ bramble_client }}"
       register: bramble_trial_result
       changed_when: false
       failed_when: false
+
+    # The output has the conversion's notes and, if the check has run, its findings as a last line of JSON.
+    - name: Name the converted files
+      ansible.builtin.debug:
+        msg: "{{ bramble_message }}"
+      when: bramble_lines | length > 0
+      changed_when: true
+      vars:
+        bramble_output: "{{ bramble_trial_result.stdout_lines | default([]) }}"
+        bramble_lines: "{{ bramble_output[:-1] if bramble_trial_result.rc | default(1) == 0 else bramble_output }}"
   always:
     - name: Remove the copy
       ansible.builtin.file:
@@ -90,8 +100,8 @@
       if query('ansible.builtin.vars', name, default='')[0] | string | trim | lower not in ['', 'none', 'false', 'no', 'off', 'n', 'f', '0']
       %}{% set _ = texts.append('The variable ' ~ name ~ ' was removed. ' ~ remedy) %}{% endfor %}{{ texts }}
     bramble_refusals: "{{ bramble_cases | selectattr('applies') | map(attribute='text') | list + bramble_switched_on }}"
-    bramble_findings: "{{ bramble_trial_result.stdout | from_json if bramble_trial_result.rc | default(1) == 0 else [] }}"
+    bramble_findings: "{{ bramble_trial_result.stdout_lines[-1] | from_json if bramble_trial_result.rc | default(1) == 0 else [] }}"
     bramble_must_stop: "{{ bramble_refusals | length > 0 or not bramble_force_restart | bool }}"
     bramble_lines: >-
       {{ [('Stopped at ' if bramble_must_stop else 'WARNING for ') ~ inventory_hostname ~ ':'] + bramble_refusals + bramble_findings
-         + (['Nothing was changed. Fix the cause and run the playbook again.'] if bramble_must_stop else []) }}
+         + (['Nothing was upgraded or restarted. Fix the cause and run the playbook again.'] if bramble_must_stop else []) }}
