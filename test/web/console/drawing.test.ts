@@ -9,6 +9,7 @@ import {
   layoutRing,
   leftOf,
   segmentBetween,
+  serverLabel,
   serverLabelOffset,
   type TextBlock,
   travelMs,
@@ -161,4 +162,13 @@ test('dropOverlapping: drops a label that would cover an earlier label or a serv
     dropOverlapping(all, [server]).map(({ lines }) => lines[0]),
     ['one', 'three'],
   );
+});
+
+test('serverLabel: a label without enough room ends after a whole word', (t) => {
+  const labels = [200, 240, 280, 320, 360, 420].flatMap((height) =>
+    [0, 1, 2, 3, 4].flatMap((at) => serverLabel(layoutRing(480, 5, height), at, 'back in 20 s').lines),
+  );
+  t.true(labels.includes('back in 20 s'));
+  t.true(labels.some((label) => label.endsWith('…')));
+  for (const label of labels) t.regex(label, /^back( in( 20)?)?…$|^back in 20 s$/);
 });

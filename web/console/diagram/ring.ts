@@ -155,6 +155,12 @@ export function clampInside(block: TextBlock, { width }: Ring): TextBlock {
   return { ...block, x: block.x + shiftX };
 }
 
+/** Cuts between words if it can, because a part of a word or a number misleads, and is not in the accessible name. */
+function dropWords(text: string, lengthMax: number): string {
+  const end = text.lastIndexOf(' ', lengthMax - 1);
+  return text.length > lengthMax && end > 0 ? `${text.slice(0, end)}…` : truncate(text, lengthMax);
+}
+
 /**
  * The label of a server, in as many letters as its neighbours leave room for. Labels beside each other share the room
  * between their servers.
@@ -172,8 +178,8 @@ export function serverLabel(ring: Ring, index: number, text: string): TextBlock 
       return at === index || (areDisjoint(boxOf(index), body) && areDisjoint(boxOf(index), boxOf(at)));
     });
   let length = LABEL_LETTERS.max;
-  while (length > LABEL_LETTERS.min && !fits(truncate(text, length))) length--;
-  return blockOf(index, truncate(text, length));
+  while (length > LABEL_LETTERS.min && !fits(dropWords(text, length))) length--;
+  return blockOf(index, dropWords(text, length));
 }
 
 export function areDisjoint(a: Box, b: Box): boolean {
