@@ -11,6 +11,7 @@ RELATIONS = re.compile(
     "not both|together|differ|needs as=events|needs the lock|JSON array has an end|one entity tag"
     "|Give .offsets. or|after its end|is too long|not that of a worker|not an integer from"
     "|its next record|lease holds or awaits|the lease belongs to lock|milliseconds, at least|at most 596h|not valid base64|text in UTF-8"
+    "|or a whole grant|another lease than the path|consecutive appends to one log count as one"
 )
 
 
@@ -28,6 +29,10 @@ def before_call(context, case, kwargs):
         for name in PUNCTUATED:
             if case.headers.get(name) == "0":
                 del case.headers[name]
+    # The gateway takes what HTTP libraries send in place of no body for none, so another wrong type replaces those.
+    is_optional = not case.operation.definition.raw.get("requestBody", {}).get("required")
+    if is_optional and case.media_type == "application/json" and case.body in (None, [], ""):
+        case.body = 0
     if operation == "listKeys" and query.get("as") == "events":
         query["as"] = "jsonl"
     if operation == "readLog" and (query.get("as") == "events" or "follow" in query):
