@@ -19,7 +19,7 @@ import { buildBinary } from './systems.ts';
 import { comparisonTable } from './table.ts';
 
 const USAGE = `Usage: npm run bench                      the headline workloads, in about three minutes
-       npm run bench -- --comparison      the manual's whole table, in about 45 minutes
+       npm run bench -- --comparison      the manual's whole table, in about 50 minutes
        npm run bench -- --full            the same
        npm run bench -- --report [FILE]   write saved results into the manual and the README, without measuring
        npm run bench -- --merge FILE      store the rows of a partial run, marked as a run of their own, and then --report

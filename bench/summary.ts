@@ -108,7 +108,7 @@ export function summaryOf(results: Results): string | null {
   const path = network === 'bridge' ? 'with Ethernet-sized packets' : 'over loopback';
   const caveat = hasNats(results) ? " NATS's reads may be stale, and its locks have no queue." : '';
   const links = hasGigabitLinks(results)
-    ? " For the large records, each server's link was limited to 1 Gbit/s, like a Pi's port; the full table also has them without a limit. bramble's large reads fill that link only if the CPU is fast enough: on a slower machine, the CPU limited them to 0.69 times etcd's rate, and a Pi is slower still."
+    ? " For the large records, each server's link was limited to 1 Gbit/s, like a Pi's port; the full table also has them without a limit. bramble's large reads fill that link only if the CPU is fast enough."
     : '';
   return [
     `${SUMMARY_START}(docs/internals/benchmarks.md) ran three servers of each system on one machine with ${machine.cores} cores, ${path}, and synced every write.`,

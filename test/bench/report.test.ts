@@ -124,7 +124,7 @@ test('updateReadme: shows the large records on links of 1 Gbit/s if the run has 
   );
   t.regex(
     updateReadme(README, { ...RESULTS, rows: [...SUMMARY_ROWS, ...limited] }) ?? '',
-    /large appends in MB\/s \| 7 \| 8 .*large reads in MB\/s \| 7 \| 8 .*limited to 1 Gbit\/s.*0\.69 times etcd/s,
+    /large appends in MB\/s \| 7 \| 8 .*large reads in MB\/s \| 7 \| 8 .*limited to 1 Gbit\/s/s,
   );
   const skipped = limited.map((each) => ({ ...each, series: [] }));
   t.notRegex(updateReadme(README, { ...RESULTS, rows: [...SUMMARY_ROWS, ...skipped] })!, /Gbit/);
@@ -216,7 +216,8 @@ test('the README’s verdict follows from the stored results', (t) => {
   }
   claim('bramble grants locks faster than etcd and NATS,', 'higher', 'lock-64', 'perSecond');
   claim('and replaces a dead leader sooner.', 'lower', 'failover-idle', 'outageMs');
-  claim('It appends large records more slowly,', 'lower', largeRows(stored).appends, 'megabytesPerSecond');
+  claim('It appends', 'lower', largeRows(stored).appends, 'megabytesPerSecond');
+  claim('and reads large records more slowly,', 'lower', largeRows(stored).reads, 'megabytesPerSecond');
   claim('responds later at a low rate,', 'higher', 'append-paced', 'p50Ms');
   claim('and needs more memory.', 'higher', 'memory-loaded', 'privateMebibytes', 'residentMebibytes');
   t.is(verdict, clauses.join(' '));
