@@ -122,10 +122,12 @@ function parseYaml(source: string, label: string, warn: Warn): Variables {
 
 /** Returns its offset in the source. */
 function findUnresolvedAlias(document: Document): number | undefined {
+  const anchors = new Set<string | undefined>();
   let offset: number | undefined;
   visit(document, {
-    Alias(_, alias) {
-      if (alias.resolve(document) === undefined) offset ??= alias.range?.[0];
+    Value: (_, { anchor }) => void anchors.add(anchor),
+    Alias(_, { source, range }) {
+      if (!anchors.has(source)) offset ??= range?.[0];
     },
   });
   return offset;
