@@ -76,6 +76,8 @@ test('server: on a full disk it refuses new data with code 5, still renews and r
   const queued = Promise.withResolvers<void>();
   const waiting = client.lock('held', { onQueued: queued.resolve });
   await queued.promise;
+  const reserveBytes = () => statSync(join(dataDir, 'reserve')).size;
+  const wholeReserveBytes = reserveBytes();
 
   fill(folder);
   await untilRefused(server);
@@ -106,10 +108,10 @@ test('server: on a full disk it refuses new data with code 5, still renews and r
   t.true(next.token > held.token, 'a release succeeds and the waiter gets the lock');
   await next.release();
   // Far more than the WAL has preallocated, so the reserve file must shrink.
-  const reserveFileBytes = statSync(join(dataDir, 'reserve')).size;
+  const bytesBeforeDeletes = reserveBytes();
   await Promise.all(keys.map((key) => client.kv.delete(key)));
   t.true((await metric(server, 'no_space')) > 0, 'writes hit the full disk');
-  t.true(statSync(join(dataDir, 'reserve')).size < reserveFileBytes, 'the reserve file has shrunk');
+  t.true(reserveBytes() < bytesBeforeDeletes, 'the reserve file has shrunk');
 
   makeRoom(folder);
   await eventually(async () => {
@@ -121,10 +123,7 @@ test('server: on a full disk it refuses new data with code 5, still renews and r
   t.is(texts[0], 'before\n');
   t.is(texts.at(-1), 'after');
   t.false(texts.includes('during') || texts.includes('during\n'), 'nothing that was refused is there');
-  await eventually(
-    () => statSync(join(dataDir, 'reserve')).size === reserveFileBytes,
-    'the reserve file is refilled',
-  );
+  await eventually(() => reserveBytes() === wholeReserveBytes, 'the reserve file is refilled');
   t.false(server.running.hasEnded);
 });
 
