@@ -36,7 +36,7 @@ step('the commands accept the name of an address’s unit, and terminals show it
   }
 
   for (const at of [0, 1]) await run(at, `systemctl stop bramble-vip@${address}`);
-  await shows(2, onTerminal('bramble status'), `${title}: no holder`);
+  await shows(2, onTerminal('bramble status'), `no node holds the virtual address ${title}`);
   t.is(await run(2, 'bramble folder export app copy && cat copy/note'), '1\n');
   for (const at of [0, 1]) await run(at, 'bramble failover disable app');
   t.like(JSON.parse(await run(0, 'bramble folder delete app --json')), { name: `vip-${address}` });
