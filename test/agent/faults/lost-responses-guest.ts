@@ -5,6 +5,7 @@ import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { connect } from '#core/index.ts';
 import { type DashboardJson, queryPanels } from '../../../dashboards/json.ts';
+import { WATCHER_ROW } from '../../../dashboards/watching.ts';
 import { annotationRegions, startPrometheus } from '../../dashboards/prometheus.ts';
 import { KernelNetwork } from '../../support/kernel-network.ts';
 import { eventually, temporaryFolder } from '../../support/processes.ts';
@@ -34,11 +35,11 @@ const prometheus = await startPrometheus(t, folder);
 const from = Date.now() / 1_000;
 const untilNow = () => ({ from, to: Date.now() / 1_000 });
 
-/** The series of a panel that have been above 0. */
+/** The series of a panel that have been above 0, without the row that marks the time before the first scrape. */
 async function risen(dashboard: 'chaos' | 'cluster', title: string) {
   const panel = queryPanels(committedDashboard(dashboard)).find((each) => each.title === title);
   const { series } = await prometheus.panelData(panel!, VARIABLES, untilNow());
-  return series.filter(({ points }) => points.some(([, value]) => value > 0));
+  return series.filter(({ name, points }) => name !== WATCHER_ROW && points.some(([, value]) => value > 0));
 }
 
 async function lostByPeers(): Promise<number> {
