@@ -53,6 +53,8 @@ async function play(t: ExecutionContext, steps: string, program = '/usr/games/wr
 }
 
 const REINSTALL = 'dpkg --install server.deb';
+/** bramble checks the packages every second, and cannot tell a deletion before its next check from a purge. */
+const UNTIL_NOTICED = 'sleep 2; soon test ! -e data/.bramble/removed';
 const RESTART = 'quit; launch; soon grep -q serving log';
 
 for (const [title, steps] of Object.entries({
@@ -79,7 +81,7 @@ test('the save outlasts a purge that happens while bramble does not run, also in
 
 for (const [title, update] of Object.entries({
   'an upgrade': REINSTALL,
-  'a removal and a new installation': `dpkg --remove server; sleep 3; ${REINSTALL}`,
+  'a removal and a new installation': `dpkg --remove server; sleep 3; ${REINSTALL}; ${UNTIL_NOTICED}`,
 }))
   test(`a deletion after ${title} is saved, in a stop and outside one`, async (t) => {
     const { saved, copies } = await play(
