@@ -17,7 +17,7 @@ import {
   shows,
   summary,
 } from './blind-judge.ts';
-import { CROWDED_START, Site } from './blind-site.ts';
+import { Site } from './blind-site.ts';
 import type { FaultSituation, IncidentSituation, Situation } from './blind-situations.ts';
 import { memoryFolder } from './memory-folder.ts';
 import { committedDashboard, firstScreen } from './pictures.ts';
@@ -66,8 +66,7 @@ async function readHistory(prometheus: Prometheus, window: TimeWindow): Promise<
 
 async function startLab(t: Teardown, size: number): Promise<{ testbed: Testbed; lab: LabJson }> {
   const folder = join(memoryFolder(t), 'lab');
-  const args = ['lab', '--no-workload', '--json', '--nodes', `${size}`, '--dir', folder];
-  const running = startBramble(t, args, CROWDED_START);
+  const running = startBramble(t, ['lab', '--no-workload', '--json', '--nodes', `${size}`, '--dir', folder]);
   const lab: LabJson = JSON.parse(await running.line(/^\{"servers"/));
   const targets = temporaryFolder(t);
   const agents = lab.agents.map(({ id, url }) => ({
@@ -204,6 +203,7 @@ async function runIncident(t: Teardown, { incident, nodeIndex }: IncidentSituati
       named && `named after ${named.seconds} s`,
       rowsIn(during).join(', '),
       alerts.join(', '),
+      `timeline ${JSON.stringify(history)}`,
     ]
       .filter(Boolean)
       .join('; '),

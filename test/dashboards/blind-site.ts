@@ -12,7 +12,6 @@ import {
   startProgram,
   type Teardown,
   temporaryFolder,
-  WAIT_TIMEOUT_MS,
 } from '../support/processes.ts';
 import { memoryFolder } from './memory-folder.ts';
 import { startPrometheus } from './prometheus.ts';
@@ -30,9 +29,6 @@ interface Node extends LocalServer {
   readonly gateway: string;
   readonly exporter: string;
 }
-
-/** The blind test starts six clusters at once, whose processes then share the cores until the last one is ready. */
-export const CROWDED_START = { waitTimeoutMs: 4 * WAIT_TIMEOUT_MS };
 
 const freeAddress = async (): Promise<string> => `127.0.0.1:${await freePort()}`;
 
@@ -121,8 +117,8 @@ export class Site {
     }[part];
     const running =
       part === 'exporter'
-        ? startProgram(this.t, 'prometheus-node-exporter', args, CROWDED_START)
-        : startBramble(this.t, [...args, '--key-file', keyFile], { ...CROWDED_START, environment });
+        ? startProgram(this.t, 'prometheus-node-exporter', args)
+        : startBramble(this.t, [...args, '--key-file', keyFile], { environment });
     this.#running.set(`${part} ${id}`, running);
     return running;
   }

@@ -15,7 +15,10 @@ const SITUATIONS: Readonly<Record<string, Situation>> = {
 };
 
 for (const [title, situation] of Object.entries(SITUATIONS)) {
-  test(`the first screen says what is wrong, and where: ${title}`, async (t) => {
+  // Linux shares the cores among sessions, and each process of a lab has its own. Beside four labs, the processes of an
+  // incident therefore starve, so they run first.
+  const declare = 'incident' in situation ? test.serial : test;
+  declare(`the first screen says what is wrong, and where: ${title}`, async (t) => {
     t.timeout(8 * 60_000);
     const { mistakes, report } = await runSituation(t, situation);
     t.log(report);
