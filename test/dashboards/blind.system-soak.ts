@@ -15,9 +15,9 @@ const SITUATIONS: Readonly<Record<string, Situation>> = {
 };
 
 for (const [title, situation] of Object.entries(SITUATIONS)) {
-  // Linux shares the cores among sessions, and each process of a lab has its own. Beside four labs, the processes of an
-  // incident therefore starve, so they run first.
-  const declare = 'incident' in situation ? test.serial : test;
+  // The screen also reports a node that waits for a core. Only the small labs therefore run side by side. An incident's
+  // processes would starve beside them, because Linux shares the cores among sessions, and they have a single one.
+  const declare = 'incident' in situation || situation.size === 7 ? test.serial : test;
   declare(`the first screen says what is wrong, and where: ${title}`, async (t) => {
     t.timeout(8 * 60_000);
     const { mistakes, report } = await runSituation(t, situation);
