@@ -20,11 +20,21 @@ tool() {
   chmod +x "/run/model/bin/$1"
 }
 echo 'echo iputils' | tool arping
-echo 'echo Holding; echo Keeping' | tool journalctl
+echo : | tool journalctl
 echo : | tool sync
 tool systemctl <<'END'
 for unit; do :; done
 link=/etc/systemd/system/multi-user.target.wants/$unit running=/run/model/running/$unit id=${unit%.service}.service
+# A unit settles at once. Otherwise each command that starts one would wait for its whole time limit.
+case "$1 $unit" in
+  *start\ bramble-vip@*) settled=state ;;
+  *start\ bramble-failover@*) settled=folder ;;
+  *) settled= ;;
+esac
+if [ -n "$settled" ]; then
+  runtime=/run/$(echo "${id%.service}" | tr @ /)
+  mkdir -p "$runtime" && : >"$runtime/$settled"
+fi
 case "$1 $2" in
   enable*) : >"$link" ;;
   disable*) rm -f "$link" "$running" ;;
