@@ -15,6 +15,7 @@ export default {
   // Node strips the types itself, so ava needs no loader.
   extensions: ['ts'],
   files: named.length > 0 ? named : kinds.map((kind) => `test/**/*.${kind}.ts`),
+  require: ['./test/runner/open-handles.ts'],
   // Counted from the last result of any test.
   timeout: '10m',
   // Worker threads now and then crash Node when they end.

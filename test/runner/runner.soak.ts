@@ -65,6 +65,18 @@ test.serial(
   },
 );
 
+test.serial('runner: names the handle that keeps a finished file from exiting', async (t) => {
+  // The file fails once the handle is named, so that this test need not wait for ava's timeout.
+  const leak = `const socket = (await import('node:dgram')).createSocket('udp4').bind(0, '127.0.0.1');
+const print = console.error;
+console.error = (text) => { print(text); socket.close(); process.exitCode = 1; };`;
+  const files = { 'a/leak.integration.ts': `${leak}\n${PASSING}`, 'a/empty.integration.ts': '' };
+  const { code, text } = await runTests(t, files, '--tier', 'ci');
+  t.is(code, 1);
+  t.regex(text, /FAIL test\/a\/leak\.integration\.ts.*these are open: [\w, ]*UDPWrap/s);
+  t.regex(text, /No tests found in test\/a\/empty\.integration\.ts/);
+});
+
 test.serial('runner: --match runs only the tests with that title, and fails if there is none', async (t) => {
   const other = "test('other', (t) => t.fail());";
   const files = { 'a/one.test.ts': PASSING, 'a/two.test.ts': other, 'b/three.test.ts': other };
