@@ -113,6 +113,7 @@ const FINITE: readonly Step[] = [
     'plan-units',
     'apply-units',
     'release-units',
+    'check-upgrade 0.15.0',
     'convert-files',
     'auto-backup enable',
     'auto-backup disable',
