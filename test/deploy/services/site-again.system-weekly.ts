@@ -5,7 +5,11 @@ import { step, UNCHANGED } from './step.ts';
 
 step('site.yml changes nothing the second time', async (cluster) => {
   const before = await cluster.invocations();
-  assert.deepEqual((await cluster.deployment.succeed('site.yml')).changed, UNCHANGED);
+  const { changed, output } = await cluster.deployment.succeed('site.yml');
+  const changingTasks = output
+    .split(/^(?=TASK |RUNNING HANDLER )/m)
+    .filter((task) => /^changed: /m.test(task));
+  assert.deepEqual(changed, UNCHANGED, `${JSON.stringify(changed)}\n${changingTasks.join('')}`);
   assert.deepEqual(await cluster.invocations(), before);
   const { hosts } = parse(await cluster.run('bramble inventory')).all.children.bramble;
   const countsOf = (host: string) =>

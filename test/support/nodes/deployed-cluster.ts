@@ -6,7 +6,15 @@
 // change, and daily so that its backups stay recent. /var/cache/bramble-test/clusters keeps the eight last used.
 
 import { createHash } from 'node:crypto';
-import { existsSync, mkdirSync, readdirSync, readFileSync, renameSync, statSync } from 'node:fs';
+import {
+  existsSync,
+  mkdirSync,
+  readdirSync,
+  readFileSync,
+  renameSync,
+  statSync,
+  writeFileSync,
+} from 'node:fs';
 import { basename, join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { touchAndEvict } from '../../../deploy/build/program.ts';
@@ -49,7 +57,7 @@ export async function deployedCluster(t: Teardown, recipe = PLAIN): Promise<Depl
   if (!isCached) await build(cluster, recipe, archive);
   touchAndEvict(archive);
   await unlock();
-  if (isCached) await bed.loadDisks(archive, deployment.keys);
+  if (isCached) await load(cluster, archive);
   await Promise.all(nodes.map((node) => bed.start(node)));
   await untilReady(cluster);
   return cluster;
@@ -86,6 +94,13 @@ async function build(cluster: DeployedCluster, recipe: Recipe, archive: string):
   mkdirSync(ARCHIVES, { recursive: true, mode: 0o700 });
   await bed.saveDisks(`${archive}.part`, deployment.keys);
   renameSync(`${archive}.part`, archive);
+}
+
+async function load({ bed, deployment: { keys } }: DeployedCluster, archive: string): Promise<void> {
+  await bed.loadDisks(archive, keys);
+  // This file names the folder of the test that built the archive, so site.yml would have to rewrite it.
+  const file = join(keys, 'environment');
+  if (existsSync(file)) writeFileSync(file, readFileSync(file, 'utf8').replace(/(?<=_FILE=).*(?=\/)/g, keys));
 }
 
 async function untilReady({ bed, nodes }: DeployedCluster): Promise<void> {
