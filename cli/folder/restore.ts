@@ -11,7 +11,7 @@ import { confirm, notice } from '../../host/io/report.ts';
 import type { Context } from '../../host/parsing/command.ts';
 import { CommandError, EXIT } from '../../host/process/exit.ts';
 import { whileStopped } from '../../service-manager/control/maintenance.ts';
-import { findFailedStart } from '../../service-manager/control/next-start.ts';
+import { findFailedStart, hasCandidate } from '../../service-manager/control/next-start.ts';
 import { contentIdOf, equalsSave } from '../../service-manager/folder/compare.ts';
 import { forgetEdits } from '../../service-manager/folder/edits.ts';
 import { STATE_FOLDER } from '../../service-manager/folder/exclusions.ts';
@@ -46,15 +46,20 @@ import {
 export function restoreVersion(context: Context, name: string, version: string): Promise<number> {
   const label = labelOf(context, name);
   const use = async (client: Client): Promise<void> => {
-    await restore(context, client, name, version).catch(failing(`Cannot restore "${label}" from ${version}`));
-    await requireStart(context, client, name, label);
+    const { hadCandidate } = await restore(context, client, name, version).catch(
+      failing(`Cannot restore "${label}" from ${version}`),
+    );
+    await requireStart(
+      findFailedStart(client, name, (text) => notice(context, text), hadCandidate),
+      label,
+    );
   };
   return withClient(context, use, { endless: true });
 }
 
 /** Every failure has the one exit code that says that the files are restored, because a script must not repeat that. */
-async function requireStart(context: Context, client: Client, name: string, label: string): Promise<void> {
-  const failure = await findFailedStart(client, name, (text) => notice(context, text)).then(
+async function requireStart(failedStart: Promise<string | null>, label: string): Promise<void> {
+  const failure = await failedStart.then(
     (problem) => problem && `"${label}" has not started with this version: ${problem}`,
     (error: unknown) => `it is unknown whether "${label}" has started: ${describeError(error)}`,
   );
@@ -65,7 +70,12 @@ async function requireStart(context: Context, client: Client, name: string, labe
     );
 }
 
-async function restore(context: Context, client: Client, name: string, version: string): Promise<void> {
+async function restore(
+  context: Context,
+  client: Client,
+  name: string,
+  version: string,
+): Promise<{ hadCandidate: boolean }> {
   const { settings, output, environment } = context;
   const label = labelOf(context, name);
   warnOfNamesake(context, version);
@@ -83,8 +93,8 @@ async function restore(context: Context, client: Client, name: string, version: 
   if (excess !== null) throw new Error(excess);
   if (totals.files === 0 && !settings.switch('allow-empty'))
     throw new Error('it has no files. To start the service without any, add --allow-empty');
-  // The wait for the lock would outlast an outage, and restore the files at a time that the owner no longer expects.
-  await client.locks.find(name);
+  // This also fails in an outage. The wait for the lock would outlast that, and restore the files unexpectedly late.
+  const hadCandidate = await hasCandidate(client, name);
   const preparedBy =
     choice.type === 'other' ? [0, process.geteuid?.() ?? 0, Number(environment.SUDO_UID ?? 0)] : null;
   // A signal closes the client, which releases the lock.
@@ -120,6 +130,7 @@ async function restore(context: Context, client: Client, name: string, version: 
     { name, version: snapshot.name ?? version, files: totals.files, replaced },
     lines.join('\n'),
   );
+  return { hadCandidate };
 }
 
 /**

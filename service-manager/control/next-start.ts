@@ -5,16 +5,32 @@ import { formatDuration } from '../../host/parsing/durations.ts';
 import { readClaims } from '../life-cycle/claim.ts';
 import { READY_POLL_MS, REPORT_MS } from '../life-cycle/timeouts.ts';
 import { parseFailures, recordKey } from '../records/life-cycles.ts';
+import { readSetUps } from '../status/set-up-facts.ts';
 import { HolderView, hasStarted, isLaunched, type View } from './holder-view.ts';
 
 /** The command's own work is done, so a script must not hang on a start that never ends. */
 const WAIT_MS_MAX = 120_000;
 
-/** Resolves to why the service has not started. Null if it has, or if no node is a candidate. */
+/** Whether any node intends to run the service. A unit has no process between two starts, so its set-up counts too. */
+export async function hasCandidate(client: Client, name: string): Promise<boolean> {
+  const [lock, standbys, setUps] = await Promise.all([
+    client.locks.find(name),
+    readClaims(client, name, 'standbys'),
+    readSetUps(client, name),
+  ]);
+  const { grants = [], waiters = [] } = lock ?? {};
+  return [...grants, ...waiters, ...standbys].length > 0 || setUps.some(({ unit }) => unit === 'enabled');
+}
+
+/**
+ * Resolves to why the service has not started. Null if it has, or if no node is a candidate. `hadCandidate` is from
+ * before the stop, because a holder that has resigned is invisible until it has checked its disk and queued again.
+ */
 export async function findFailedStart(
   client: Client,
   name: string,
   report: (text: string) => void,
+  hadCandidate = false,
 ): Promise<string | null> {
   const deadlineMs = client.clock.now() + WAIT_MS_MAX;
   let launched: View | undefined;
@@ -36,8 +52,8 @@ export async function findFailedStart(
     if (problem !== null || hasStarted(view)) return true;
     if (isLaunched(view)) launched = view;
     if (view.holder === undefined && view.waiters.length === 0) {
-      if ((await readClaims(client, name, 'standbys')).length === 0) return true;
-      // A node that was backing off joins the queue a moment later.
+      if (!hadCandidate && !(await hasCandidate(client, name))) return true;
+      // A node that has resigned, was backing off or is restarting joins the queue a moment later.
       if (view.forMs > READY_POLL_MS + REPORT_MS) problem = 'no node is ready to start it';
       return problem !== null;
     }

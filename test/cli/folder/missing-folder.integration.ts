@@ -97,11 +97,12 @@ test('folder restore exits with 6 if the service then fails, and with 0 if it st
     writeFiles(version, { note });
     return server.run(['folder', 'restore', 'd', version, '--folder', folder]);
   };
+  // Without a probe, a start succeeds after one second, and a busy machine may report the exit later than that.
   const holder = elect(
     server,
     'd',
     folder,
-    ['--client-name', 'pi1'],
+    ['--client-name', 'pi1', '--probe', `grep first ${folder}/note`],
     'grep first note || exit 3; exec sleep 600',
   );
   await holder.line(/^first$/);
