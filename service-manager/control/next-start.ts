@@ -1,15 +1,18 @@
 /** Follows the start of a service after a command has had it stopped (maintenance.ts). */
 
+import { escapeControls } from '../../core/base/printable.ts';
 import type { Client } from '../../core/index.ts';
 import { formatDuration } from '../../host/parsing/durations.ts';
 import { readClaims } from '../life-cycle/claim.ts';
 import { READY_POLL_MS, REPORT_MS } from '../life-cycle/timeouts.ts';
 import { parseFailures, recordKey } from '../records/life-cycles.ts';
 import { readSetUps } from '../status/set-up-facts.ts';
-import { HolderView, hasStarted, isLaunched, type View } from './holder-view.ts';
+import { HolderView, hasStarted } from './holder-view.ts';
 
 /** The command's own work is done, so a script must not hang on a start that never ends. */
 const WAIT_MS_MAX = 120_000;
+/** A node that has resigned, was backing off or is restarting joins the queue within this time. */
+const RETURN_MS = READY_POLL_MS + REPORT_MS;
 
 /** Whether any node intends to run the service. A unit has no process between two starts, so its set-up counts too. */
 export async function hasCandidate(client: Client, name: string): Promise<boolean> {
@@ -33,35 +36,33 @@ export async function findFailedStart(
   hadCandidate = false,
 ): Promise<string | null> {
   const deadlineMs = client.clock.now() + WAIT_MS_MAX;
-  let launched: View | undefined;
   let problem: string | null = null;
-  let isReported = false;
-  const findProblem = async ({ holder, record }: View): Promise<string | null> => {
-    const failure = parseFailures(await client.kv.get(recordKey(name, 'failures'))).at(-1);
-    if (failure !== undefined) return `it has failed on ${failure.node}, with exit code ${failure.exitCode}`;
-    if (record?.condition === 'unproven') return `its probe has not passed on ${record.node}`;
-    if (launched?.record?.condition === 'starting' && launched.holder?.token !== holder?.token)
-      return `it was stopped during its start on ${launched.record.node}`;
-    return client.clock.now() < deadlineMs
-      ? null
-      : `it is still starting after ${formatDuration(WAIT_MS_MAX)}`;
+  const reported = new Set<string>();
+  const reportOnce = (text: string): void => {
+    if (!reported.has(text)) report(escapeControls(text));
+    reported.add(text);
   };
   await new HolderView(client, name).until(async (view) => {
-    problem = await findProblem(view);
-    if (problem === null && hasStarted(view) && isReported) report('The service has started.');
-    if (problem !== null || hasStarted(view)) return true;
-    if (isLaunched(view)) launched = view;
-    if (view.holder === undefined && view.waiters.length === 0) {
-      if (!hadCandidate && !(await hasCandidate(client, name))) return true;
-      // A node that has resigned, was backing off or is restarting joins the queue a moment later.
-      if (view.forMs > READY_POLL_MS + REPORT_MS) problem = 'no node is ready to start it';
-      return problem !== null;
+    const { holder, waiters, record, forMs } = view;
+    const failures = parseFailures(await client.kv.get(recordKey(name, 'failures')));
+    const last = failures.at(-1);
+    const failure = last ? `has failed on ${last.node}, with exit code ${last.exitCode}` : null;
+    // A failure is no result yet, because the next node may succeed. A node deletes its own once it has recovered.
+    if (hasStarted(view) && !failures.some(({ node }) => node === record?.node)) {
+      if (reported.size > 0) report('The service has started.');
+      return true;
     }
-    if (view.forMs > REPORT_MS && !isReported) {
-      isReported = true;
-      report('Waiting for the service to start.');
-    }
-    return false;
+    const isVacant = holder === undefined && waiters.length === 0;
+    const isUnwanted = isVacant && !hadCandidate && !(await hasCandidate(client, name));
+    if (record?.condition === 'unproven') problem = `its probe has not passed on ${record.node}`;
+    else if (isUnwanted) problem = failure && `it ${failure}`;
+    else if (isVacant && forMs > RETURN_MS)
+      problem = failure ? `it ${failure}` : 'no node is ready to start it';
+    else if (client.clock.now() >= deadlineMs)
+      problem = `it ${failure ?? `is still starting after ${formatDuration(WAIT_MS_MAX)}`}`;
+    else if (failure !== null) reportOnce(`The service ${failure}. Waiting for another start.`);
+    else if (!isVacant && forMs > REPORT_MS) reportOnce('Waiting for the service to start.');
+    return problem !== null || isUnwanted;
   });
   return problem;
 }

@@ -4,6 +4,7 @@ import test from 'ava';
 import type { Client } from '#core/index.ts';
 import { whileStopped } from '#service-manager/control/maintenance.ts';
 import { findFailedStart, hasCandidate } from '#service-manager/control/next-start.ts';
+import { recordKey } from '#service-manager/records/life-cycles.ts';
 import { setUpKey } from '#service-manager/records/set-ups.ts';
 import { inCluster } from '../../support/simulated.ts';
 import { NAME, startUnit } from '../life-cycle/model-unit.ts';
@@ -41,6 +42,47 @@ for (const [diskDelayMs, failsAtStart, expected] of [
       t.is(unit.state.name === 'holding', expected === null);
     }),
   );
+
+for (const [isHolderBroken, diskDelayMs] of [
+  [false, 0],
+  [false, 3_000],
+  [true, 0],
+] as const)
+  test.serial(
+    `a standby fails, and the ${isHolderBroken ? 'broken' : 'sound'} holder queues after ${diskDelayMs} ms`,
+    (t) =>
+      inCluster(async ({ cluster, a, b, until }) => {
+        const faults = { failsAtStart: false, diskDelayMs: 0 };
+        const holder = startUnit(a, 'pi1', true, faults);
+        await until(() => holder.state.name === 'holding');
+        const standby = startUnit(cluster.connect().client, 'pi2', false, {
+          failsAtStart: true,
+          diskDelayMs: 0,
+        });
+        await until(() => standby.state.name === 'standby');
+        faults.diskDelayMs = diskDelayMs;
+        const expected = isHolderBroken ? FAILED : null;
+        t.is(await restore(b, () => void (faults.failsAtStart = isHolderBroken)), expected);
+        t.is(standby.state.name, 'ended');
+        // `failover start` of a service that is not stopped finds the same failures.
+        t.is(await findFailedStart(b, NAME, report), expected);
+      }),
+  );
+
+test.serial('a node that has failed must recover before its start counts', (t) =>
+  inCluster(async ({ a, b, pause, until }) => {
+    const failing = startUnit(a, 'pi1', true, { failsAtStart: true, diskDelayMs: 0 });
+    await until(() => failing.state.name === 'ended');
+    void pause(2_000).then(() => startUnit(a, 'pi1', true));
+    const said: string[] = [];
+    t.is(await findFailedStart(b, NAME, (text) => said.push(text), true), null);
+    t.is(await b.kv.get(recordKey(NAME, 'failures')), null);
+    t.deepEqual(said, [
+      'The service has failed on pi1, with exit code 3. Waiting for another start.',
+      'The service has started.',
+    ]);
+  }),
+);
 
 test.serial('an enabled unit is awaited although systemd has yet to restart it', (t) =>
   inCluster(async ({ a, b, pause }) => {
