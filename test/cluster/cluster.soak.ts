@@ -61,6 +61,8 @@ test.serial(
         members.every(({ id }) => id !== member.id),
       );
     }
+    // A client that still knew only n1 would wait for its lock for ever once that server is dead.
+    await work.progressOfEach();
     await work.progress(20);
     for (const member of gone) await cluster.kill(member);
     t.deepEqual(await work.stop(), [], 'no request failed');
