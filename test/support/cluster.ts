@@ -240,7 +240,7 @@ export async function startWorkload(cluster: Cluster, clients: number): Promise<
           await history.holding(client, { name: 'files', ttlMs: 10_000 }, async (lock) => {
             await history.append(client, 'file_0', { lock });
           });
-        rounds[number]++;
+        rounds[number] = (rounds[number] as number) + 1;
       } catch (error) {
         failures.push(String(error));
       }
@@ -261,7 +261,7 @@ export async function startWorkload(cluster: Cluster, clients: number): Promise<
     },
     async progressOfEach() {
       for (const [number, count] of [...rounds].entries())
-        await eventually(() => rounds[number] > count + 1, `client ${number} makes progress`);
+        await eventually(() => (rounds[number] as number) > count + 1, `client ${number} makes progress`);
     },
     async stop() {
       stopping = true;
