@@ -1,4 +1,4 @@
-// What a command has changed on a node with systemd is on its card when it returns. cli/power-cut.system.ts has the other
+// What a command has changed on a node with systemd is on its card when it returns. cli/power-cut.system-soak.ts has the other
 // commands. The server's data is on another disk, because its syncs would hide a missing one.
 
 import { execFileSync } from 'node:child_process';

@@ -1,4 +1,4 @@
-// The whole matrix of recipes and ordinary events.
+// The matrix of recipes and ordinary events.
 
 import * as clusterEvents from './cluster-events.ts';
 import { testColumn } from './matrix.ts';

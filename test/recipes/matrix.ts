@@ -33,14 +33,13 @@ function barrier(count: number, onFull: () => Promise<unknown>): () => Promise<v
   };
 }
 
-/** `rows` selects cells by their names, such as `once-python`. */
-export function testColumn({ title, cells, notApplicable, release, steps = [] }: Column, rows = /./): void {
+export function testColumn({ title, cells, notApplicable, release, steps = [] }: Column): void {
   test.serial(title, async (t) => {
     const site = await openSite(t, await release?.());
     const checks: [Cell, Check][] = [];
     for (const [recipe, form] of RECIPES.flatMap((each) => FORMS.map((its) => [each, its] as const))) {
       const check = notApplicable?.[form] ?? cells[recipe];
-      if (typeof check === 'string' || !rows.test(`${recipe}-${form}`)) continue;
+      if (typeof check === 'string') continue;
       const cell = new Cell(site, recipe, form);
       await site.client.logs.create(cell.name);
       await cell.publish('a');

@@ -28,12 +28,7 @@ export const ALONE = [
 ];
 
 /** These mostly wait for leases, injected delays or Prometheus, so they book a quarter of a core. */
-export const WAITING = [
-  'test/agent/faults/sequences.system-weekly.ts',
-  'test/cluster/slow.system-soak.ts',
-  'test/dashboards/dashboards.system-weekly.ts',
-  'test/server/idle.soak.ts',
-];
+export const WAITING = ['test/cluster/slow.system-soak.ts', 'test/dashboards/dashboards.system-weekly.ts'];
 
 /** These wait too, but their idle nodes take about a fifth of a core, so they book half of one. */
 export const IDLE_NODES = [

@@ -3,13 +3,7 @@
 /** The small file of each pair, by the large one. A file that imports the small one needs no row. */
 export const SMALL_TWINS: Readonly<Record<string, string>> = {
   'test/cluster/chaos.soak.ts': 'test/cluster/chaos.integration.ts',
-  'test/python/faults.system-weekly.ts': 'test/python/faults.system.ts',
-  'test/recipes/matrix.system-soak.ts': 'test/recipes/matrix.integration.ts',
-  'test/server/flood.weekly.ts': 'test/server/flood.integration.ts',
-  'test/server/idle-cost.weekly.ts': 'test/server/idle-cost.integration.ts',
-  'test/server/idle.soak.ts': 'test/server/idle.integration.ts',
-  'test/sim/fresh.weekly.ts': 'test/sim/fresh.soak.ts',
-  'test/sim/mutations.weekly.ts': 'test/sim/mutations.integration.ts',
+  'test/sim/mutations.sim.ts': 'test/sim/mutations.integration.ts',
 };
 
 /** The files that another of `files` covers. */

@@ -1,4 +1,4 @@
-// A tenth of test/server/flood.weekly.ts.
+// Floods a real server with hostile datagrams.
 
 import test from 'ava';
 import { scale } from '../support/scale.ts';

@@ -1,4 +1,4 @@
-// The fastest mutation tests. mutations.weekly.ts runs all of them.
+// The fastest mutation tests. mutations.sim.ts runs all of them.
 
 import { execFile } from 'node:child_process';
 import process from 'node:process';

@@ -1,4 +1,4 @@
-// A whole server whose disk fills up, by injected ENOSPC. On a real file system: test/storage/full-disk.system.ts.
+// A whole server whose disk fills up, by injected ENOSPC. On a real file system: test/storage/full-disk.system-soak.ts.
 
 import test, { type ExecutionContext } from 'ava';
 import { PREALLOCATE_BYTES } from '#core/base/limits.ts';

@@ -3,7 +3,7 @@
 /** BRAMBLE_TEST_SCALE=search asks for far more takeovers, seeds and minutes than the verification of a release needs. */
 export const isSearch = process.env.BRAMBLE_TEST_SCALE === 'search';
 
-/** The runner sets BRAMBLE_TEST_SCALE=full for `.soak.ts` and `.weekly.ts` files. */
+/** The runner sets BRAMBLE_TEST_SCALE=full for `.soak.ts` files. */
 export const isFullScale = isSearch || process.env.BRAMBLE_TEST_SCALE === 'full';
 
 /** Returns how many rounds, seeds or operations a heavy test makes: all at full scale, and otherwise a tenth. */

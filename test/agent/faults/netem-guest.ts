@@ -1,4 +1,4 @@
-// Runs in user-mode Linux, for netem.system.ts. Injects tc faults on the guest's loopback device, and fails unless
+// Runs in user-mode Linux, for netem.system-soak.ts. Injects tc faults on the guest's loopback device, and fails unless
 // datagrams arrive accordingly.
 
 import { createSocket } from 'node:dgram';

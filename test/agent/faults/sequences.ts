@@ -3,17 +3,21 @@
 // the kernel must be as it was.
 
 import { deepStrictEqual } from 'node:assert';
+import { randomInt } from 'node:crypto';
 import { isDeepStrictEqual } from 'node:util';
 import { Prng } from '#core/base/prng.ts';
 import { createNamespaces, KernelNetwork } from '../../support/kernel-network.ts';
 import { eventually, type Teardown } from '../../support/processes.ts';
+import { isSearch } from '../../support/scale.ts';
 import { actsOn, DELAY_MS, expectedLines, linksOf, observedLines, type Part } from './fault-model.ts';
 import { startGuestKernel } from './guest-kernel.ts';
+
+/** A search draws a fresh seed, which BRAMBLE_TEST_SEED replays. */
+const SEED = Number(process.env.BRAMBLE_TEST_SEED ?? (isSearch ? randomInt(2 ** 31) : 1));
 
 export interface SequenceOptions {
   readonly backend: 'nft' | 'tc';
   readonly subnet: number;
-  readonly seed: number;
   /** A round has ten steps in random order, with each kind of step among them. */
   readonly rounds: number;
 }
@@ -57,8 +61,8 @@ const AMOUNTS = {
   delay: { delayMs: DELAY_MS },
 };
 
-/** Resolves to the steps, or rejects with them and the difference. */
-export async function runSequence(t: Teardown, options: SequenceOptions): Promise<readonly string[]> {
+/** Rejects with the steps so far and the difference. */
+export async function runSequence(t: Teardown, options: SequenceOptions): Promise<void> {
   const { backend, subnet } = options;
   const { inGuest, wrapper } = backend === 'tc' ? await startGuestKernel(t) : { inGuest: [], wrapper: [] };
   // Two clusters share the machines, one of which has two addresses.
@@ -66,9 +70,8 @@ export async function runSequence(t: Teardown, options: SequenceOptions): Promis
   if (backend === 'tc') createNamespaces(first, inGuest);
   const sequence = new Sequence([first, await first.secondCluster()], inGuest, options);
   await sequence.run().catch((error: Error) => {
-    throw new Error([...sequence.log, `seed ${options.seed}: ${error.message}`].join('\n'));
+    throw new Error([...sequence.log, `seed ${SEED}: ${error.message}`].join('\n'));
   });
-  return sequence.log;
 }
 
 class Sequence {
@@ -85,7 +88,7 @@ class Sequence {
     this.#machines = clusters[0]!;
     this.#probePrefix = probePrefix;
     this.#options = options;
-    this.#random = new Prng(options.seed);
+    this.#random = new Prng(SEED);
   }
 
   async run(): Promise<void> {

@@ -1,4 +1,4 @@
-// The plan of a change: its warnings, and whose files win. series.system.ts compares plans with their outcomes.
+// The plan of a change: its warnings, and whose files win. series.system-soak.ts compares plans with their outcomes.
 
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';

@@ -1,6 +1,6 @@
 // Histories on which the checker's first search uses up its tries.
 
-import test from 'ava';
+import test, { type ExecutionContext } from 'ava';
 import { checkSteps, mismatch, NEVER, type Step } from '#sim/api/history.ts';
 import { Model } from '#sim/api/model.ts';
 
@@ -25,6 +25,17 @@ const read = (value: string, revision: number): Step => ({
   apply: ({ keys }) => mismatch([keys.get('key')?.value, keys.get('key')?.revision], [value, revision]),
 });
 
+/** Only a repeated search consults the hint, so a call of the hint shows that the first search has given up. */
+function assertFoundLate(t: ExecutionContext, history: readonly Step[]): void {
+  let hasGivenUp = false;
+  const hint = (): boolean => {
+    hasGivenUp = true;
+    return true;
+  };
+  t.is(checkSteps(new Model(), history, hint), null);
+  t.true(hasGivenUp, 'the first search has found the order, so this history tests no later one');
+}
+
 test('checkSteps: finds an early optional step behind many that do not matter', (t) => {
   const history: Step[] = [
     step('the optional put', 0, NEVER, put('early')),
@@ -32,7 +43,7 @@ test('checkSteps: finds an early optional step behind many that do not matter', 
     step('the last put', 2, 3, put('last')),
     read('last', 2),
   ];
-  t.is(checkSteps(new Model(), history), null);
+  assertFoundLate(t, history);
 });
 
 test('checkSteps: finds the latest optional step behind many that must not have taken effect', (t) => {
@@ -41,5 +52,5 @@ test('checkSteps: finds the latest optional step behind many that must not have 
     step('the latest optional put', 1, NEVER, put('latest')),
     read('latest', 1),
   ];
-  t.is(checkSteps(new Model(), history), null);
+  assertFoundLate(t, history);
 });

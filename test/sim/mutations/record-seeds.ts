@@ -2,7 +2,7 @@
 //
 //   node test/sim/mutations/record-seeds.ts
 //
-// A change of core may change what a seed does. mutations.weekly.ts still passes with an outdated file, but takes longer.
+// A change of core may change what a seed does. mutations.sim.ts still passes with an outdated file, but takes longer.
 // If a bug takes more than about 20 seeds to find, write its sequence of events as a script in sim/liveness/races.ts.
 
 import { writeFileSync } from 'node:fs';

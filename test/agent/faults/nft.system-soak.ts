@@ -3,6 +3,7 @@
 import test from 'ava';
 import { KernelNetwork } from '../../support/kernel-network.ts';
 import { eventually } from '../../support/processes.ts';
+import { isSearch } from '../../support/scale.ts';
 import { runSequence } from './sequences.ts';
 
 const tables = (network: KernelNetwork): string => network.inside('nft', 'list', 'tables');
@@ -45,5 +46,5 @@ test('faults by nft: a one-way cut blocks only that direction, ends with its age
 });
 
 test('faults by nft: list, metrics and traffic agree after each step of a random sequence', async (t) => {
-  await t.notThrowsAsync(runSequence(t, { backend: 'nft', subnet: 2, seed: 1, rounds: 1 }));
+  await t.notThrowsAsync(runSequence(t, { backend: 'nft', subnet: 2, rounds: isSearch ? 3 : 1 }));
 });

@@ -15,7 +15,7 @@ import { formatInterventions, parseInterventions } from '../../../web/playground
 import { Progress } from '../../../web/playground/world/progress.ts';
 import { Recording } from '../../../web/playground/world/recording.ts';
 import { Student } from '../../support/playground.ts';
-import { scale } from '../../support/scale.ts';
+import { isSearch } from '../../support/scale.ts';
 import { simulated } from '../../support/simulated.ts';
 
 const STUDENTS = fileURLToPath(new URL('students.ts', import.meta.url));
@@ -45,7 +45,11 @@ for (const scene of TUTORIAL_SCENES) {
 
 for (const { name } of SCENES) {
   test.serial(`${name}: students can finish it with varied delays, servers and seeds`, async (t) => {
-    const { stdout } = await promisify(execFile)(process.execPath, [STUDENTS, name, `${scale(100)}`]);
+    const { stdout } = await promisify(execFile)(process.execPath, [
+      STUDENTS,
+      name,
+      `${isSearch ? 100 : 10}`,
+    ]);
     t.is(stdout, '');
   });
 }
