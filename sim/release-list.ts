@@ -30,6 +30,13 @@ export const RELEASES = [
   { version: '0.13.0', commit: '588afec6', clusterVersion: 5, formatAdds: 'nothing' },
   { version: '0.14.0', commit: '15d88021', clusterVersion: 5, formatAdds: 'nothing' },
   { version: '0.15.0', commit: '5311f4bf', clusterVersion: 5, formatAdds: 'nothing' },
+  {
+    version: '0.16.0',
+    commit: '5fdec83a',
+    clusterVersion: 6,
+    formatAdds:
+      'the time of each record, fenced trims and deletions of logs, a change of one retention limit, writes that keep a key’s lifetime, 1,024 appends in a transaction',
+  },
 ] as const;
 
 export type ListedRelease = (typeof RELEASES)[number];

@@ -18,6 +18,7 @@
  *   6   fenced trims, deletions and retention changes of logs; a change of one retention limit; writes that keep a
  *       key's TTL and owner; a step that appends many records; the time of each record, in entries, snapshots, record
  *       indexes and backups
+ *   7   nothing yet
  *
  * The limits that the state machine reads are also part of a version (test/state-machine/format-limits.test.ts).
  *
@@ -26,17 +27,17 @@
  * refuses a value below CLUSTER_VERSION_MIN.
  */
 
-export const CLUSTER_VERSION: number = 6;
+export const CLUSTER_VERSION: number = 7;
 
 /** The lowest version at which a leader serves. */
-export const CLUSTER_VERSION_MIN = 5;
+export const CLUSTER_VERSION_MIN = 6;
 
 /** From this version on, records have a time. */
 export const RECORD_TIMES_VERSION = 6;
 
 /** The user-visible features of each version above CLUSTER_VERSION_MIN. */
-export const VERSION_FEATURES: Readonly<Record<number, string>> = {
-  6: 'the time of each record, trims and deletions of logs that check their fencing token atomically, counters and writes that keep a key’s lifetime',
+export const VERSION_FEATURES: Readonly<Record<number, readonly string[]>> = {
+  7: [],
 };
 
 /** The cluster's data has a version that this release does not support. */

@@ -25,10 +25,10 @@ export function describeAvailableRaise(status: ClusterStatus): string | null {
   const { version, supported } = clusterVersions(status);
   const highest = Math.min(...Object.values(supported).map((max) => max ?? 0));
   if (version === null || !Number.isFinite(highest) || highest <= version) return null;
-  const features = Object.entries(VERSION_FEATURES).filter(
-    ([introducedIn]) => Number(introducedIn) > version && Number(introducedIn) <= highest,
+  const features = Object.entries(VERSION_FEATURES).flatMap(([introducedIn, added]) =>
+    Number(introducedIn) > version && Number(introducedIn) <= highest ? added : [],
   );
   const due = `every server supports cluster version ${highest}, but the cluster uses ${version}`;
   if (features.length === 0) return due;
-  return `${due}; raising it enables: ${features.map(([, description]) => description).join('; ')}`;
+  return `${due}; raising it enables: ${features.join('; ')}`;
 }

@@ -12,7 +12,7 @@ import { type ClientLibrary, CURRENT_LIBRARY } from './client-library.ts';
 import { DriftingClock } from './clock.ts';
 import type { Events, Life } from './events.ts';
 import { Network } from './network.ts';
-import { ServerProcess, type World } from './server-process.ts';
+import { type Release, ServerProcess, type World } from './server-process.ts';
 
 export interface ClusterOptions extends Omit<World, 'network' | 'key'> {
   readonly prng: Prng;
@@ -28,6 +28,8 @@ export interface ClusterOptions extends Omit<World, 'network' | 'key'> {
   readonly syncMs?: readonly [number, number];
   /** The initial cluster version; the newest by default. */
   readonly version?: number;
+  /** The release that the servers run at first; today's code by default. */
+  readonly release?: Release;
   readonly drawClockRate?: () => number;
 }
 
@@ -85,6 +87,7 @@ export class SimulatedCluster {
       });
       server.disk.syncMs = options.syncMs ?? server.disk.syncMs;
       server.foundingVersion = options.version ?? server.foundingVersion;
+      server.release = options.release ?? null;
       return server;
     });
   }

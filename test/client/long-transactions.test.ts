@@ -31,15 +31,3 @@ test('each write of a long transaction has its result, also in a retry, and a fa
     },
     { size: 1 },
   ));
-
-test('at cluster version 5 each append counts as a write', (t) =>
-  inCluster(
-    async ({ a }) => {
-      await a.logs.create('x');
-      t.like(await t.throwsAsync(a.write(appends('x', BATCH_WRITES_MAX + 1)), TOO_LONG), {
-        reason: 'bad-size',
-      });
-      t.deepEqual((await a.write(appends('x', BATCH_WRITES_MAX))).results, range(BATCH_WRITES_MAX));
-    },
-    { size: 1, version: 5 },
-  ));

@@ -4,8 +4,10 @@ import test from 'ava';
 import type { Client } from '#core/client/client.ts';
 import type { ReadOptions } from '#core/client/options/types.ts';
 import { collect } from '#sim/api/user.ts';
+import { loadRelease } from '#sim/cli/releases.ts';
+import { PREVIOUS_RELEASE } from '#sim/release-list.ts';
 import { EPOCH_MS } from '#sim/world/server-process.ts';
-import { type Cluster, inCluster, reasonOf, startNode } from '../support/simulated.ts';
+import { type Cluster, inCluster, type Scene, startNode } from '../support/simulated.ts';
 
 const YEAR_MS = 31_536_000_000;
 
@@ -15,6 +17,18 @@ async function appendAt(cluster: Cluster, client: Client, times: readonly number
     for (const server of cluster.servers) server.wallClockErrorMs = () => timeMs + 0.5 - cluster.events.now;
     await client.append('a', String(timeMs));
   }
+}
+
+/** Its records have no time. */
+const AT_VERSION_5 = { version: 5, release: await loadRelease(PREVIOUS_RELEASE) };
+
+async function upgrade({ cluster, until }: Scene): Promise<void> {
+  for (const server of cluster.servers) {
+    server.kill();
+    server.release = null;
+    server.start();
+  }
+  await until(() => cluster.leader !== null);
 }
 
 const offsets = async (client: Client, options: ReadOptions): Promise<number[]> =>
@@ -46,13 +60,12 @@ test('a read by time returns exactly its period in the order of the offsets, wha
     await t.throwsAsync(a.read('a', { since: 0, last: 1 }), { message: /last cannot be combined/ });
   }));
 
-test('records get a time from the raise on, and a read by time reports the older ones if they matter', (t) =>
-  inCluster(async ({ cluster, a, pause }) => {
+test('records get a time from version 6 on, and a read by time reports the older ones if they matter', (t) =>
+  inCluster(async (scene) => {
+    const { cluster, a } = scene;
     await a.logs.create('a');
     await appendAt(cluster, a, [1, 2]);
-    t.is(await reasonOf(a.read('a', { since: 0 })), 'version-too-low');
-    await pause(1_000);
-    await a.members.raiseVersion();
+    await upgrade(scene);
     await appendAt(cluster, a, [100, 200]);
     t.deepEqual(
       (await a.read('a')).records.map(({ time }) => time?.getTime()),
@@ -65,15 +78,15 @@ test('records get a time from the raise on, and a read by time reports the older
     t.deepEqual(counts, [2]);
     const [listed] = await a.logs.list({ name: 'a', times: true });
     t.deepEqual([listed?.firstTime, listed?.lastTime], [undefined, new Date(EPOCH_MS + 200)]);
-  }, 5));
+  }, AT_VERSION_5));
 
 test('a server that catches up from a snapshot and restarts has the same times', (t) =>
   inCluster(
-    async ({ cluster, a, pause, until, logged }) => {
+    async (scene) => {
+      const { cluster, a, pause, until, logged } = scene;
       await a.logs.create('a');
       await appendAt(cluster, a, [1, 2]);
-      await pause(1_000);
-      await a.members.raiseVersion();
+      await upgrade(scene);
       await appendAt(cluster, a, [3]);
       const away = cluster.followers[0]!;
       away.kill();
@@ -97,7 +110,7 @@ test('a server that catches up from a snapshot and restarts has the same times',
       for (const period of [{}, { since: EPOCH_MS + 10, until: EPOCH_MS + 30 }])
         t.deepEqual(await read(client, { ...period, stale: true }), await read(a, period));
     },
-    { version: 5, snapshotAfterEntries: 10 },
+    { ...AT_VERSION_5, snapshotAfterEntries: 10 },
   ));
 
 test('a follower of a period ends at its end, and not at a record from the future', (t) =>

@@ -52,6 +52,7 @@ const FORMAT = {
     SEQUENCE_WINDOW: 8,
   },
   6: { TIME_SPANS_MAX: 32, BATCH_RECORDS_MAX: 1_024 },
+  7: {},
 };
 
 /** These only shape the response to a read. */

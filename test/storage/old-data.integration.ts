@@ -14,7 +14,7 @@ import { openData, stateOf, unpackOldData } from '../support/old-data.ts';
 import { bramble, connectTo, eventually, startServer, temporaryFolder } from '../support/processes.ts';
 
 /** Each is a cluster version. A second fixture of a version also names the release that wrote it. */
-const FIXTURES = ['1', '2', '3', '4', '5', '5-0.15.0'];
+const FIXTURES = ['1', '2', '3', '4', '5', '5-0.15.0', '6'];
 
 async function boundKeysOf(backup: string): Promise<Set<string>> {
   const file = await BackupReader.open(backup);

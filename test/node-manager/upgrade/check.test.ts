@@ -96,6 +96,6 @@ test('a server may be held at the lowest cluster version, but not below it', asy
   const dropIn = runs('bramble server --insecure');
   const heldAt = (version: number) =>
     check(t, 'bramble.service', { dropIn, variables: `BRAMBLE_CLUSTER_VERSION_MAX=${version}` });
-  t.regex(await heldAt(4), /must be at least 5/);
-  t.is(await heldAt(5), '');
+  t.regex(await heldAt(5), /must be at least 6/);
+  t.is(await heldAt(6), '');
 });

@@ -27,9 +27,9 @@ bramble_package: "{{ bramble_packages_path }}/bramble_{{ bramble_package_version
 bramble_cache: /var/cache/bramble
 
 # The previous release. These playbooks manage no older one, and a rolling upgrade begins at it.
-bramble_oldest_version: 0.15.0
+bramble_oldest_version: 0.16.0
 # The lowest cluster version at which the program serves.
-bramble_cluster_version_min: 5
+bramble_cluster_version_min: 6
 # The variables that no role reads any more, each with what to do if an inventory switches it on.
 bramble_removed_variables:
   bramble_gateway_legacy_requests: >-
