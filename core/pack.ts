@@ -77,7 +77,7 @@ function bundle(): void {
     '--bundle',
     '--platform=node',
     '--format=cjs',
-    '--target=node20',
+    '--target=node26',
     '--keep-names',
     '--charset=utf8',
     // libsodium reads this only in a browser.

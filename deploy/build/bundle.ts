@@ -35,9 +35,6 @@ export function setEnvironment(environment: Readonly<Record<string, string>>): s
     .join('\n');
 }
 
-/** The npm package runs on the host's Node. */
-const FOR_NODE_20 = { target: 'node20', inject: [`${ROOT}/deploy/build/node20.ts`] };
-
 export function bundleOptions(isFile: boolean) {
   return {
     absWorkingDir: ROOT,
@@ -46,7 +43,7 @@ export function bundleOptions(isFile: boolean) {
     platform: 'node',
     conditions: ['bramble-sources'],
     format: 'cjs',
-    ...(isFile ? FOR_NODE_20 : { target: 'node26' }),
+    target: 'node26',
     // Node keeps the source in memory at one byte per character, or two if any character is not ASCII.
     charset: 'ascii',
     minifyWhitespace: true,

@@ -6,6 +6,7 @@ import { join } from 'node:path';
 import test from 'ava';
 import { build } from 'esbuild';
 import { bundleOptions } from '../../deploy/build/bundle.ts';
+import { readManifest } from '../../deploy/build/bundled-packages.ts';
 import { programCopyrightText } from '../../deploy/build/copyright.ts';
 import { splitProgram } from '../../deploy/build/launcher.ts';
 import { ROOT } from '../../deploy/build/places.ts';
@@ -30,8 +31,11 @@ test('version --licenses: the bundled program prints the notice of each package 
     (path) => /.*node_modules\/((?:@[^/]+\/)?[^/]+)/.exec(path)?.[1] ?? [],
   );
   t.true(contained.includes('zod'));
-  for (const name of new Set(contained))
+  for (const installedAs of new Set(contained)) {
+    // An alias installs a package under another name than its own.
+    const { name } = readManifest(join(ROOT, 'node_modules', installedAs));
     t.regex(printed, new RegExp(`^${name}\n=+\n\n[^=]*?(Copyright|Apache License)`, 'm'));
+  }
 });
 
 test('the chart and the Compose archive have the license', (t) => {

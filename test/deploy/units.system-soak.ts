@@ -74,7 +74,15 @@ test('package: holds the program, its links, units, users and kernel settings', 
     execFileSync(join(opened, 'usr/bin', name), ['--help'], { encoding: 'utf8' });
   t.regex(help('brambled'), /^Usage: bramble server /);
   const terms = readFileSync(join(opened, 'usr/share/doc/bramble/copyright'), 'utf8');
-  for (const name of ['bramble', 'prom-client', 'uplot', '@noble/hashes', 'libsodium', 'zod', 'Node.js'])
+  for (const name of [
+    'bramble',
+    '@prometheus-io/client',
+    'uplot',
+    '@noble/hashes',
+    'libsodium',
+    'zod',
+    'Node.js',
+  ])
     t.regex(terms, new RegExp(`^${name}\n=`, 'm'));
   for (const [from, to] of [
     ['bramble.service', 'usr/lib/systemd/system/bramble.service'],

@@ -7,6 +7,7 @@ import process from 'node:process';
 import { parseArgs } from 'node:util';
 import { build } from 'esbuild';
 import { checkoutPage } from '../../agent/pages/checkout.ts';
+import { BROWSERS } from '../browsers.ts';
 
 const NODE_MODULES = join(import.meta.dirname, '..', '..', 'node_modules');
 
@@ -16,7 +17,7 @@ async function bundle(file: string): Promise<string> {
     bundle: true,
     write: false,
     minify: true,
-    target: ['es2022', 'chrome109', 'firefox115', 'safari16'],
+    target: BROWSERS,
     legalComments: 'inline',
     logLevel: 'warning',
   });

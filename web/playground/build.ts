@@ -9,12 +9,12 @@ import { createHash } from 'node:crypto';
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { build, type Plugin } from 'esbuild';
+import { BROWSERS } from '../browsers.ts';
 import { SCENE_MUTATIONS, type SourceMutation } from './mutations.ts';
 import type { MutatedCode } from './protocol.ts';
 import { SCENES } from './scenes/scenes.ts';
 
 const ROOT = join(import.meta.dirname, '..', '..');
-const TARGET = ['es2022', 'chrome109', 'firefox115', 'safari16.4'];
 
 /** An esbuild plugin that applies a mutation when its file is loaded. */
 function mutationPlugin({ file, from, to }: SourceMutation): Plugin {
@@ -40,7 +40,7 @@ async function bundle(file: string, plugins: Plugin[] = [], hasShortNames = true
     bundle: true,
     write: false,
     format: 'iife',
-    target: TARGET,
+    target: BROWSERS,
     charset: 'utf8',
     legalComments: 'none',
     logLevel: 'warning',
