@@ -226,7 +226,7 @@ export const INTERRUPTED_ENTRY: Column = {
   },
 };
 
-/** test/python/workers.system-weekly.ts runs the recipes in the real servers. */
+/** test/python/workers.system-soak.ts runs the recipes in the real servers. */
 export const PRELOADED: Column = {
   title: 'preloading: a recipe works in a forked worker that gevent patches after the import',
   notApplicable: { command: 'Node does not fork', library: 'Node does not fork' },
