@@ -18,22 +18,16 @@ import { pathToFileURL } from 'node:url';
 import type { ExecutionContext, TestFn } from 'ava';
 import { PREVIOUS_RELEASE } from '#sim/release-list.ts';
 import { compileCache } from '../runner/compile-cache.ts';
-import { ownInputs } from '../runner/inputs.ts';
-import { type Outcome, outcomeOf } from '../runner/outcome.ts';
-import { ResultRecord } from '../runner/record.ts';
-import { SourceTree } from '../runner/source-tree.ts';
-import { condaProgram } from '../support/conda.ts';
 import { ENTRY, startProgram } from '../support/processes.ts';
 import { PYTHON_PACKAGE, pythonTools } from '../support/python.ts';
 import { DIFFERENCES } from './differences.ts';
-import { SUITE } from './suites.ts';
+import { SUITE, WITH_RELEASED_PYTHON } from './suites.ts';
 
 const { commit, version } = PREVIOUS_RELEASE;
 const ROOT = join(import.meta.dirname, '..', '..');
 const AVA = join(ROOT, 'node_modules', '.bin', 'ava');
 /** Through these, a release's tests reach today's build. */
 const ENTRY_POINTS = [
-  'agent/main.js',
   'bin/main.js',
   // Some tests run the release's commands on today's library, and `instanceof` needs one copy of each error class.
   'core/base/errors.ts',
@@ -52,14 +46,14 @@ const AVA_CONFIG = {
 };
 
 /** Returns the folder. It shares the packages of this checkout. */
-export function extractTests(): string {
+function extractTests(): string {
   mkdirSync(join(ROOT, '.artifacts'), { recursive: true });
   const folder = mkdtempSync(join(ROOT, '.artifacts', `tests-${commit}-`));
   const archive = join(folder, 'sources.tar');
   execFileSync('git', ['archive', '-o', archive, commit], { cwd: ROOT });
   execFileSync('tar', ['-xf', archive, '-C', folder]);
   symlinkSync(join(ROOT, 'node_modules'), join(folder, 'node_modules'));
-  // Some tests read an even earlier release from the history.
+  // Some tests ask git for the commit, or read an even earlier release from the history.
   const gitFolder = execFileSync('git', ['rev-parse', '--absolute-git-dir'], { cwd: ROOT });
   writeFileSync(join(folder, '.git'), `gitdir: ${gitFolder}`);
   for (const path of ENTRY_POINTS) {
@@ -78,7 +72,7 @@ function applyDifferences(folder: string): void {
     ...globSync(join(folder, 'clients/python/tests/*.py')),
   ];
   let sources = paths.map((path) => readFileSync(path, 'utf8'));
-  const edits = DIFFERENCES.flatMap(({ edits = [] }) => edits);
+  const edits = DIFFERENCES.flatMap(({ edits }) => edits);
   for (const [before, after] of edits) {
     const edited = sources.map((source) => source.replaceAll(before, after));
     if (edited.join() === sources.join()) throw new Error(`No test of ${version} contains ${before}`);
@@ -92,7 +86,7 @@ async function passes(
   folder: string,
   program: string,
   args: readonly string[],
-): Promise<Outcome> {
+): Promise<void> {
   const environment = { BRAMBLE_TEST_NODE: process.execPath, NODE_COMPILE_CACHE: compileCache() };
   const { code, stdout, stderr } = await startProgram(t, program, args, { folder, environment }).ended;
   t.log(stdout.toString().trim().split('\n').at(-1)?.trim());
@@ -101,34 +95,23 @@ async function passes(
     0,
     `Fix the break, or give its reason in test/compatibility/differences.ts.\n${stdout}${stderr}`,
   );
-  return outcomeOf(stdout.toString(), true);
 }
 
-/** Such a file runs the release's own Python package, so today's copy of the file tests something else. */
-const usesPythonSources = (tests: SourceTree, file: string): boolean =>
-  ownInputs(tests, file).some(
-    (path) => path.endsWith('.ts') && /import \{[^}]*\bPYTHON_PACKAGE\b/.test(tests.read(path)),
-  );
-
 /**
- * Declares one test for each of the release's test files. A file does not run if an equal one has passed on this source,
- * as today's test or as the release's.
+ * Declares one test for each of the release's test files. A file that today's tests still have word for word, under any
+ * name, runs as one of them instead.
  */
 export function testSuite(test: TestFn): void {
-  const record = ResultRecord.ofRunner(import.meta.filename);
-  let extracted: string | undefined;
-  test.after.always(`remove the tests of ${version}`, () => {
-    if (extracted !== undefined) rmSync(extracted, { recursive: true, force: true });
-  });
+  const folder = extractTests();
+  test.after.always(`remove the tests of ${version}`, () => rmSync(folder, { recursive: true, force: true }));
+  const todays = new Set(globSync(join(ROOT, 'test/**/*.ts')).map((path) => readFileSync(path, 'utf8')));
   for (const name of SUITE) {
-    test.serial(`${version}: ${name} passes against today's build`, async (t) => {
-      extracted ??= extractTests();
-      const [folder, file] = [extracted, `test/${name}`];
-      const tests = new SourceTree(folder, commit);
-      const execute = () => passes(t, folder, process.execPath, [AVA, file]);
-      if (record === null || usesPythonSources(tests, file)) await execute();
-      else await record.runUnlessPassed(t, file, execute, tests);
-    });
+    const file = `test/${name}`;
+    if (todays.has(readFileSync(join(folder, file), 'utf8')) && !WITH_RELEASED_PYTHON.includes(name))
+      continue;
+    test.serial(`${version}: ${name} passes against today's build`, (t) =>
+      passes(t, folder, process.execPath, [AVA, file]),
+    );
   }
 }
 
@@ -141,9 +124,7 @@ async function pytestPasses(t: ExecutionContext, client: 'current' | 'released')
     rmSync(join(project, 'src'), { recursive: true });
     symlinkSync(join(PYTHON_PACKAGE, 'src'), join(project, 'src'));
   }
-  // The release's own package supports Python only up to 3.14.
-  const python = client === 'released' ? await condaProgram('python=3.14', 'python3') : 'python3';
-  await passes(t, project, join(await pythonTools('client', python), 'pytest'), ['-q', '--tb=short']);
+  await passes(t, project, join(await pythonTools('client'), 'pytest'), ['-q', '--tb=short']);
 }
 
 export function testPythonSuite(test: TestFn): void {
