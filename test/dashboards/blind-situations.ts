@@ -60,7 +60,7 @@ export function drawSituation(seed: number): Situation {
   return { incident: prng.pick(Object.keys(INCIDENTS) as IncidentName[]), nodeIndex: prng.pick([0, 1, 2]) };
 }
 
-export function drawFaults(seed: number): FaultSituation {
+function drawFaults(seed: number): FaultSituation {
   const prng = new Prng(seed);
   const size = prng.pick([3, 3, 5, 7]);
   const isBusy = prng.chance(0.6);

@@ -1,15 +1,31 @@
 // A few situations of the blind test: without the series about injected faults, the first screen names each fault's place
-// and symptom, blames nothing else, and keeps it in its timeline. blind.ts runs other seeds.
+// and symptom, blames nothing else, and keeps it in its timeline. blind.ts draws others from seeds.
 
 import test from 'ava';
 import { runSituation } from './blind-run.ts';
-import { drawFaults, type Situation } from './blind-situations.ts';
+import type { Situation } from './blind-situations.ts';
 
 const SITUATIONS: Readonly<Record<string, Situation>> = {
-  'the disks of both followers hang': drawFaults(13_778),
-  'one of seven nodes is slow': drawFaults(12),
-  'one direction of an idle link loses packets': drawFaults(14),
-  'a link of the leader is cut': drawFaults(48),
+  'the disks of both followers hang': {
+    size: 3,
+    isBusy: true,
+    faults: ([, ...followers]) => followers.map((node) => ({ kind: 'slow-disk', node, delayMs: 45_000 })),
+  },
+  'one of seven nodes is slow': {
+    size: 7,
+    isBusy: true,
+    faults: ([, node]) => [{ kind: 'delay', node: node!, peer: null, direction: 'in', delayMs: 400 }],
+  },
+  'one direction of an idle link loses packets': {
+    size: 3,
+    isBusy: false,
+    faults: ([leader, node]) => [{ kind: 'loss', node: node!, peer: leader!, direction: 'in', percent: 20 }],
+  },
+  'a link of the leader is cut': {
+    size: 3,
+    isBusy: true,
+    faults: ([leader, , node]) => [{ kind: 'partition', node: node!, peer: leader!, direction: 'both' }],
+  },
   'a follower keeps crashing': { incident: 'a server crashes five times', nodeIndex: 1 },
   'a rolling restart is no crash': { incident: 'every node is restarted three times', nodeIndex: 0 },
 };

@@ -9,9 +9,8 @@ import { DASHBOARDS, outdatedFiles } from '../../dashboards/build.ts';
 import { type DashboardJson, isMatrix, type PanelJson, queryPanels } from '../../dashboards/json.ts';
 import { lintDashboard, seriesIn } from '../../dashboards/lint.ts';
 import { SERIES_NAMES } from '../../dashboards/metrics.ts';
+import { readText } from '../../docs/tools/files.ts';
 import { PROBLEMS } from '../../problems/table.ts';
-import { CAUSES, NODE_CAUSES } from './failure-causes.ts';
-import { FAILURES } from './failure-table.ts';
 
 const folder = join(import.meta.dirname, '..', '..', 'dashboards');
 const read = (...path: string[]): string => readFileSync(join(folder, ...path), 'utf8');
@@ -169,19 +168,22 @@ test('provisioning: Grafana knows how often Prometheus scrapes, and both files f
   t.false(datasource.isDefault, 'Grafana does not start with two defaults');
 });
 
-test('failures: each row of the monitoring page has a cause in the tests, a panel and an alert', (t) => {
-  t.deepEqual(
-    FAILURES.map(({ failure }) => failure),
-    Object.keys({ ...CAUSES, ...NODE_CAUSES }),
-  );
-  for (const { dashboard, panel, alert } of FAILURES) {
-    t.true(
-      queryPanels(committed(dashboard)).some(({ title }) => title === panel),
-      panel,
-    );
-    t.true(
-      ALERTS.some(({ name }) => name === alert),
-      alert,
-    );
+/** Whether a panel can show what the monitoring page says: a count, a red value, a state's label or a problem. */
+function canShow({ title, fieldConfig }: PanelJson, shown: string): boolean {
+  const { mappings = [], thresholds } = fieldConfig!.defaults;
+  if (title === 'Problems') return Object.values(PROBLEMS).some((problem) => problem.title === shown);
+  if (shown === 'red') return thresholds!.steps.some(({ color }) => color === 'red');
+  const labels = mappings.flatMap(({ options }) => Object.values(options)).map(({ text }) => text);
+  return /^\d+$/.test(shown) || labels.includes(shown);
+}
+
+test('failures: each row of the monitoring page names a panel that can show it, and an alert', (t) => {
+  const rows = readText('docs/operations/monitoring.md')
+    .matchAll(/^\| .+ \| (.+?)(?: \(\*(\w+)\*\))? \| (.+) \| \[(Bramble\w+)\].* \|$/gm)
+    .toArray();
+  t.true(rows.length > 10);
+  for (const [row, title, dashboard = 'Cluster', shown, alert] of rows) {
+    const panel = queryPanels(committed(dashboard.toLowerCase())).find((each) => each.title === title);
+    t.true(panel !== undefined && canShow(panel, shown!) && ALERTS.some(({ name }) => name === alert), row);
   }
 });

@@ -12,10 +12,8 @@ export const PI = { cluster: 'pi', node: 'pi1' } as const;
 
 const ROOT = join(import.meta.dirname, '..', '..');
 
-export type PiNode = Awaited<ReturnType<typeof startPi>>;
-
-/** Lists the node in `targets`, a folder of Prometheus. Without `hasFirmware`, only node_exporter sees the board. */
-export async function startPi(t: Teardown, targets: string, { hasFirmware }: { hasFirmware: boolean }) {
+/** Lists the node in `targets`, a folder of Prometheus. */
+export async function startPi(t: Teardown, targets: string): Promise<void> {
   const server = await startServer(t, { secure: true, flags: ['--cluster', PI.cluster, '--node', PI.node] });
   const keyFile = server.environment.BRAMBLE_KEY_FILE!;
   const gateway = await startGateway(t, [server.address], { flags: ['--open', '--key-file', keyFile] });
@@ -26,24 +24,20 @@ export async function startPi(t: Teardown, targets: string, { hasFirmware }: { h
   });
   const agent = await startAgent(t, server, {
     node: PI.node,
-    flags: ['--gateway', gateway.url, ...(hasFirmware ? ['--sys-root', files] : [])],
+    flags: ['--gateway', gateway.url, '--sys-root', files],
   });
   const backups = temporaryFolder(t);
-
-  /** Runs the program of the nodes' backup timer. */
-  const backUp = (folder = backups) => {
-    const config = {
-      ...{ prefix: PI.node, servers: server.address, key_file: keyFile, data: server.dataDir },
-      ...{ folder, state: backups, keep: 1, max_age_seconds: 3_600 },
-      ...{ copy_to: '', copy_port: 22, ssh_key: '' },
-    };
-    const path = join(backups, 'config.json');
-    writeFileSync(path, JSON.stringify(config));
-    return startProgram(t, 'python3', [join(ROOT, 'ansible/roles/bramble/files/backup.py'), path], {
-      environment: { PATH: `${join(ROOT, 'node_modules/.bin')}:${process.env.PATH}` },
-    }).ended;
+  const config = {
+    ...{ prefix: PI.node, servers: server.address, key_file: keyFile, data: server.dataDir },
+    ...{ folder: backups, state: backups, keep: 1, max_age_seconds: 3_600 },
+    ...{ copy_to: '', copy_port: 22, ssh_key: '' },
   };
-  const { code, stderr } = await backUp();
+  const path = join(backups, 'config.json');
+  writeFileSync(path, JSON.stringify(config));
+  // The nodes' backup timer runs this program.
+  const { code, stderr } = await startProgram(t, 'python3', [join(ROOT, 'ansible/roles/bramble/files/backup.py'), path], {
+    environment: { PATH: `${join(ROOT, 'node_modules/.bin')}:${process.env.PATH}` },
+  }).ended;
   if (code !== 0) throw new Error(stderr);
 
   const exporter = `127.0.0.1:${await freePort()}`;
@@ -55,5 +49,4 @@ export async function startPi(t: Teardown, targets: string, { hasFirmware }: { h
   const listed = (target: string): string => JSON.stringify([{ targets: [target], labels: PI }]);
   writeFileSync(join(targets, 'agents-pi.yml'), listed(new URL(agent.url).host));
   writeFileSync(join(targets, 'nodes-pi.yml'), listed(exporter));
-  return { server, keyFile, gateway, files, backups, backUp };
 }

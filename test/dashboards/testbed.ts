@@ -56,17 +56,6 @@ export class Testbed {
   async leader(): Promise<string | null> {
     return (await this.#request<{ leader: string | null }>('GET', '/api/status')).leader;
   }
-
-  /** The alerts that fire now, as `cluster name`. */
-  async firing(): Promise<string[]> {
-    const { alerts } = await this.prometheus.get<{
-      alerts: { state: string; labels: Record<string, string> }[];
-    }>('alerts');
-    const names = alerts
-      .filter(({ state }) => state === 'firing')
-      .map(({ labels }) => `${labels.cluster} ${labels.alertname}`);
-    return [...new Set(names)].sort();
-  }
 }
 
 /** No alert waits longer than `forSecondsMax` before it fires. Apart from that, the rules are the deployed ones. */
@@ -84,7 +73,7 @@ export async function startTestbed(
   };
   const configuration = join(folder, 'monitoring', 'prometheus');
   await writeFile(join(configuration, 'rules', 'bramble.yml'), rulesFile({ forSecondsMax }));
-  await startPi(t, join(configuration, 'targets'), { hasFirmware: true });
+  await startPi(t, join(configuration, 'targets'));
   await lab.line(/"program":"Grafana"/);
   await leave();
   if (hasRecipes) await startRecipes(t, description);

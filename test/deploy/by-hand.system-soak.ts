@@ -3,7 +3,7 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { ServiceRow } from '#service-manager/status/row.ts';
 import { WAIT_TIMEOUT_MS } from '../support/processes.ts';
-import { installMosquitto } from './folders/adoption.ts';
+import { installMosquitto } from './folders/mosquitto.ts';
 import { bed, nodes, step, until, useCluster, watch } from './folders/cluster.ts';
 import { mosquitto } from './folders/services.ts';
 

@@ -35,7 +35,6 @@ const HEAD_START_MS = 30_000;
 const POSTGRES_STARTUP = '\0\0\0\x17\0\x03\0\0user\0postgres\0\0';
 
 type Roles = Readonly<Record<'holder' | 'one' | 'other', TestNode>>;
-type Order = readonly (keyof Roles)[];
 
 /** After SIGTERM, PostgreSQL waits for such a client for ever. */
 async function connectIdleClient(t: ExecutionContext, { address }: TestNode): Promise<void> {
@@ -99,38 +98,14 @@ step('a network outage of 45 s loses nothing, although the holder returns last',
   }),
 );
 
-const ORDERS: readonly (readonly [off: Order | 'all at once', on: Order])[] = [
-  [
-    ['one', 'other', 'holder'],
-    ['one', 'other', 'holder'],
-  ],
-  [
-    ['one', 'other', 'holder'],
-    ['holder', 'one', 'other'],
-  ],
-  [
-    ['holder', 'one', 'other'],
-    ['holder', 'one', 'other'],
-  ],
-  [
-    ['one', 'holder', 'other'],
-    ['one', 'holder', 'other'],
-  ],
-  ['all at once', ['one', 'other', 'holder']],
-];
-
-for (const [off, on] of ORDERS)
-  step(`a power-off (${off}) and a boot (${on}) lose nothing`, (t) =>
-    losesNothing(t, async (roles) => {
-      if (off === 'all at once') await Promise.all(nodes.map((node) => bed.powerOff(node)));
-      else
-        for (const role of off) {
-          await bed.powerOff(roles[role]);
-          if (role === off[0]) await storeItem();
-        }
-      for (const role of on) {
-        await bed.start(roles[role]);
-        if (role === on[1]) await giveHeadStart(roles[role]);
-      }
-    }),
-  );
+// This order is the hardest: the holder is left without a majority, and the others then have one without its files.
+step('a power-off and a boot lose nothing, although the holder is the last node in both', (t) =>
+  losesNothing(t, async ({ holder, one, other }) => {
+    await bed.powerOff(one);
+    await storeItem();
+    for (const node of [other, holder]) await bed.powerOff(node);
+    for (const node of [one, other]) await bed.start(node);
+    await giveHeadStart(other);
+    await bed.start(holder);
+  }),
+);

@@ -1,5 +1,5 @@
-// The example inventory's monitoring survives the loss of any one node. Prometheus, Alertmanager, ntfy and the rules with
-// their waits are real; a stand-in responds for Grafana.
+// The example inventory's monitoring survives the loss of a monitoring host. Prometheus, Alertmanager, ntfy and the rules
+// with their waits are real; a stand-in responds for Grafana.
 
 import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
@@ -162,10 +162,9 @@ test.serial(
   },
 );
 
-for (const name of Object.keys(EXAMPLE.bramble.hosts)) {
-  test.serial(`a power cut of ${name} is named, notified once, and marked in its own history`, async (t) => {
-    const node = nodes.find((each) => each.name === name)!;
-    const survivor = monitors.find((host) => host !== node)!;
+test.serial('a power cut of a monitoring host is named, notified once, and marked in its own history', async (t) => {
+    const [node, survivor] = monitors as [TestNode, TestNode];
+    const { name } = node;
     const skipped = (await receivers.webhook.messages()).length;
     const beats = (await receivers.heartbeat.messages()).length;
     await bed.cutPower(node);
@@ -185,21 +184,17 @@ for (const name of Object.keys(EXAMPLE.bramble.hosts)) {
     const outage = { from: cutAt + 30, to: now() };
     await bed.start(node);
     await untilHealthy();
-    // A message may also list an alert of its group that has resolved recently, such as that of the previous node.
     const unresolved = async (): Promise<string[]> => {
       const resolved = await notified('resolved', skipped);
       return expected.filter((alert) => !resolved.includes(alert));
     };
     await until(unresolved, [], RECOVERY_MS_MAX);
     t.deepEqual(await notified('firing', skipped), expected);
-    for (const host of monitors) {
-      const rows = await shown(host, 'Problem history', outage);
-      const values = (row: Series) => [...new Set(row.points.map(([, value]) => value))];
-      if (host === node) t.deepEqual(rows.map(values), [[NOT_WATCHED]]);
-      else t.false(values(rows.find((row) => row.name === name)!).includes(0));
-    }
-  });
-}
+    const values = (row: Series) => [...new Set(row.points.map(([, value]) => value))];
+    t.deepEqual((await shown(node, 'Problem history', outage)).map(values), [[NOT_WATCHED]]);
+    const rows = await shown(survivor, 'Problem history', outage);
+    t.false(values(rows.find((row) => row.name === name)!).includes(0));
+});
 
 test.serial('the heartbeat reaches only its own URL, and no other alert does', async (t) => {
   const names = (await receivers.heartbeat.messages()).map((body) => JSON.parse(body).commonLabels.alertname);

@@ -242,3 +242,18 @@ step('an inventory’s entry adopts the unit, and a second run changes nothing',
     /already runs under "declared"/,
   );
 });
+
+step('removing bramble leaves the unit off, and prints the command that restores it', async (t) => {
+  const node = otherThan(await holderOf(SERVICE));
+  const stateAfterBoot = async (): Promise<string> => {
+    await bed.powerOff(node);
+    await bed.start(node);
+    return (await bed.ssh(node, 'systemctl is-system-running --wait >/dev/null; systemctl is-active app')).stdout;
+  };
+  const output = await bed.on(node, 'dpkg --remove bramble 2>&1');
+  t.is(await stateAfterBoot(), 'inactive\n');
+  t.is(await bed.on(node, `find /etc/systemd/system -name '*guard*'`), '');
+  census.excused = node.name;
+  await bed.on(node, /off at boot.* run: (.*)/.exec(output)![1]!);
+  t.is(await stateAfterBoot(), 'active\n');
+});

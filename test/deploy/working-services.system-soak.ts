@@ -1,7 +1,7 @@
 // Services that have a process but do not work, on three nodes with systemd. Each must show in `bramble status`, and in
 // the dashboard's queries on a real Prometheus, whose alerts wait for 10 s at most.
 
-import { readFileSync, writeFileSync } from 'node:fs';
+import { writeFileSync } from 'node:fs';
 import { setTimeout as sleep } from 'node:timers/promises';
 import test from 'ava';
 import type { ServiceRow } from '#service-manager/status/row.ts';
@@ -9,7 +9,7 @@ import { queryPanels } from '../../dashboards/json.ts';
 import { committedDashboard } from '../dashboards/pictures.ts';
 import { type Prometheus, startPrometheus } from '../dashboards/prometheus.ts';
 import { Scope, temporaryFolder, WAIT_TIMEOUT_MS } from '../support/processes.ts';
-import { installMosquitto } from './folders/adoption.ts';
+import { enableMosquitto, installMosquitto } from './folders/mosquitto.ts';
 import { bed, nodes, onAll, step, until, useCluster } from './folders/cluster.ts';
 
 const PASSWORD = 'correct-horse';
@@ -65,12 +65,6 @@ function panelShows(title: string, pattern: RegExp): Promise<void> {
 const without = (text: string): RegExp => new RegExp(`^(?!.*${text}).`, 's');
 const doctorShows = (pattern: RegExp) => shows('doctor', () => run('pi1', 'bramble doctor || true'), pattern);
 
-function enableMosquitto(): string {
-  const page = readFileSync(new URL('../../docs/recipes/adopt-service.md', import.meta.url), 'utf8');
-  const probe = /--probe '[^']+'/.exec(page)![0].replaceAll('192.168.1.83', address());
-  return `bramble vip enable ${address()} --unit mosquitto --folder /var/lib/mosquitto ${probe}`;
-}
-
 useCluster(['mosquitto', 'mosquitto-clients', 'iputils-arping'], async (node) => {
   await bed.on(node, 'apt-get install mosquitto-clients');
   await installMosquitto(node);
@@ -91,7 +85,7 @@ step('nodes that are alike are ok, and doctor finds no difference', async (t) =>
   writeFileSync(`${folder}/agents-test.yml`, JSON.stringify(targets));
   prometheus = await startPrometheus(suite, folder);
   for (const name of ['pi1', 'pi2', 'pi3'])
-    await run(name, `${enableMosquitto()} ${name === 'pi1' ? '--first' : ''}`);
+    await run(name, enableMosquitto(address(), { isFirst: name === 'pi1' }));
   // These two take minutes to show their faults, so they begin now.
   for (const name of ['pi1', 'pi2']) await run(name, `bramble failover enable leaky -- timeout 35 sleep 1d`);
   await run('pi1', 'touch /run/stuck');

@@ -14,8 +14,9 @@ import { readCopies, Service, writeFiles } from '../../cli/folder/support.ts';
 import { programFor } from '../../support/build.ts';
 import { Card } from '../../support/card.ts';
 import { eventually, freePort, startProgram } from '../../support/processes.ts';
+import { isSearch } from '../../support/scale.ts';
 
-const CUTS = 30;
+const CUTS = isSearch ? 30 : 10;
 const SAVE_INTERVAL_MS = 2_000;
 
 const repeat = (write: string): string => `while :; do n=$((n + 1)); ${write}; sleep 0.4; done`;

@@ -1,5 +1,5 @@
 // `bramble vip` on a switch with three members: its options, and proxy ARP. Each test
-// samples its address continuously. test/deploy/dns-filter.system-weekly.ts covers the units and the recipes.
+// samples its address continuously. test/deploy/address-recipes.system-soak.ts covers the units and the recipes.
 
 import { spawnSync } from 'node:child_process';
 import { existsSync, readFileSync, rmSync, writeFileSync } from 'node:fs';

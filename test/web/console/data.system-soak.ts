@@ -1,7 +1,14 @@
-// One pass over the operator's tasks (data-tasks.ts), and over what can go wrong during them (data-mishaps.ts).
+// A pass over the operator's tasks (data-tasks.ts), and over what can go wrong during them (data-mishaps.ts).
 
 import test from 'ava';
+import { isSearch } from '../../support/scale.ts';
 import { testMishaps } from './data-mishaps.ts';
 import { testDataTasks } from './data-tasks.ts';
 
-testMishaps(test, testDataTasks(test, [['laptop', 'light']]));
+const LOOKS = [
+  ['laptop', 'light'],
+  ['phone', 'dark'],
+  ['projector', 'dark'],
+] as const;
+
+testMishaps(test, testDataTasks(test, isSearch ? LOOKS : LOOKS.slice(0, 1)));

@@ -305,7 +305,7 @@ const TASKS = {
 };
 
 /** Declares the tests. All of them use the one tab that `openTab` opens. */
-export function testTasks(test: TestFn, browser: string, openTab: (t: Teardown) => Promise<Tab>): void {
+export function testTasks(test: TestFn, browser: string, openTab: (t: Teardown) => Promise<Tab>, devices: readonly Device[] = DEVICES): void {
   const undos: (() => Promise<void> | void)[] = [];
   let tab: Tab;
   test.before(async () => {
@@ -340,7 +340,7 @@ export function testTasks(test: TestFn, browser: string, openTab: (t: Teardown) 
     await task({ t, user, device, open, picture });
     t.deepEqual(tab.errors.splice(0), []);
   };
-  for (const device of DEVICES)
+  for (const device of devices)
     for (const [title, task] of Object.entries(TASKS))
       test.serial(`${device}, ${title}`, (t) => run(t, device, task));
   test.serial(

@@ -1,13 +1,18 @@
-// The Services, Keys and Logs pages at the cluster's limits. They stay responsive because what they render and download does not
-// grow with the data. Durations are logged, not asserted.
+// The Services, Keys and Logs pages at the cluster's limits. They stay responsive because what they render and download
+// does not grow with the data. Durations are logged, not asserted. A release uses a tenth of the jobs and a small log,
+// and `npm run bench:console` the full sizes.
 
 import test, { type ExecutionContext } from 'ava';
 import type { Page } from 'playwright-core';
 import { KEYS_MAX, LOGS_MAX, RECORD_BYTES_MAX } from '#core/base/limits.ts';
+import { eventually } from '../../support/processes.ts';
+import { isSearch } from '../../support/scale.ts';
 import { openPage, shareDataLab, visit } from './data-lab.ts';
 
 const shared = shareDataLab(test);
 const BATCH = 125;
+const JOBS = isSearch ? 10_000 : 1_000;
+const LOG_BYTES = isSearch ? 1e9 : 2e7;
 
 /** Splits [0, count) into batches. */
 const batches = (count: number, size: number): number[][] =>
@@ -37,24 +42,25 @@ const largestResponse = (page: Page, path: string): Promise<number> =>
   page.evaluate(`Math.max(0, ...performance.getEntriesByType('resource')
     .filter(({ name }) => name.includes('/gateway/v1/${path}')).map(({ decodedBodySize }) => decodedBodySize))`);
 
-test.serial('10,000 periodic jobs are paged and searched, and the overdue one comes first', async (t) => {
+test.serial('many periodic jobs are paged and searched, and the overdue one comes first', async (t) => {
   const { client, lab } = shared();
   await client.jobs.once('z-late', { everyMs: 86_400_000 }, () => {});
   const key = (name: string | number): string => `_bramble/jobs/${name}`;
   const { value } = (await client.kv.get(key('z-late')))!;
   await client.kv.put(key('z-late'), JSON.stringify({ ...JSON.parse(value), lastSuccessAt: 0 }));
-  const names = batches(9_999, BATCH / 5);
+  const names = batches(JOBS - 1, BATCH / 5);
   for (const batch of names) await client.write(batch.map((at) => ({ put: key(`job-${at}`), value })));
   const page = await visit(t, shared(), lab.console, 'laptop');
-  await step(t, page, openPage(page, 'Services'), '1–50 of 10,000');
+  await step(t, page, openPage(page, 'Services'), `1–50 of ${JOBS.toLocaleString('en')}`);
   t.regex((await page.locator('tbody tr').first().textContent())!, /^overduez-late/);
-  await step(t, page, page.getByLabel('Search services').fill('job-7777'), '1–1 of 1');
+  await step(t, page, page.getByLabel('Search services').fill(`job-${JOBS - 2}`), '1–1 of 1');
   for (const batch of names) await client.write(batch.map((at) => ({ delete: key(`job-${at}`) })));
 });
 
 test.serial('100,000 keys are paged and searched', async (t) => {
   const { client, lab } = shared();
-  const count = KEYS_MAX - (await client.kv.snapshot()).entries.length;
+  // The next test stores a consumer's position.
+  const count = KEYS_MAX - (await client.kv.snapshot()).entries.length - 10;
   for (const batch of batches(count, BATCH))
     await client.write(batch.map((at) => ({ put: `many/${100_000 + at}`, value: `v${at}` })));
   const page = await visit(t, shared(), lab.console, 'laptop');
@@ -68,11 +74,11 @@ test.serial('100,000 keys are paged and searched', async (t) => {
   t.true(bytes > 0 && bytes < 10_000, `${bytes} bytes`);
 });
 
-test.serial('10,000 logs are paged and searched, and one of 1 GB is read at both ends', async (t) => {
-  const { client, lab } = shared();
+test.serial('10,000 logs are paged and searched, and a large one is read at both ends', async (t) => {
+  const { client, lab, origin } = shared();
   await client.logs.create('large');
   const record = new Uint8Array(RECORD_BYTES_MAX).fill(0xab);
-  for (const batch of batches(Math.ceil(1e9 / record.length), 2))
+  for (const batch of batches(Math.ceil(LOG_BYTES / record.length), 2))
     await Promise.all(batch.map(() => client.append('large', record)));
   for (const batch of batches(LOGS_MAX - (await client.logs.list()).length, BATCH))
     await Promise.all(batch.map((at) => client.logs.create(`many-${at}`)));
@@ -81,7 +87,7 @@ test.serial('10,000 logs are paged and searched, and one of 1 GB is read at both
   await step(t, page, click(page, 'link', 'Show 9,999 empty logs'), '1–50 of 10,000');
   await step(t, page, click(page, 'button', 'Next'), '51–100 of 10,000');
   await step(t, page, page.getByLabel('Search logs').fill('large'), '1–1 of 1');
-  await page.getByText(/^1\.0.GB$/).waitFor();
+  await page.getByText(isSearch ? /^1\.0.GB$/ : /^2\d(\.\d)?.MB$/).waitFor();
   await step(t, page, click(page, 'link', 'large'), /^ab ab ab/);
   await page.mouse.move(0, 0);
   await client.append('large', 'the tail');
@@ -93,4 +99,8 @@ test.serial('10,000 logs are paged and searched, and one of 1 GB is read at both
     .waitFor();
   const bytes = await largestResponse(page, 'logs/large');
   t.true(bytes > 0 && bytes < 4 * RECORD_BYTES_MAX, `${bytes} bytes`);
+
+  await client.consumers.seek('many-700', 'mailer', 'start');
+  const metrics = async (): Promise<string> => (await fetch(`${origin}/metrics`)).text();
+  await eventually(async () => /^bramble_consumer_lag_records\{.*"many-700".* 0$/m.test(await metrics()), 'the agent finds the consumer');
 });

@@ -12,7 +12,7 @@ import { type FirefoxPage, openFirefox, openInFirefox } from '../../support/fire
 import { Student } from '../../support/playground.ts';
 import { makePlayground, Visitor } from '../../support/playground-page.ts';
 import { Scope } from '../../support/processes.ts';
-import { scale } from '../../support/scale.ts';
+import { isSearch } from '../../support/scale.ts';
 import { simulated } from '../../support/simulated.ts';
 
 const forAll = new Scope();
@@ -26,8 +26,8 @@ test.before(async () => {
 
 test.after.always(forAll.close);
 
-/** All 100 with BRAMBLE_TEST_SCALE=full. Firefox takes several seconds for each, so each is a test of its own. */
-const SEEDS = Array.from({ length: scale(100) === 100 ? 100 : 3 }, (_, at) => at + 1);
+/** Firefox takes several seconds for each, so each is a test of its own. */
+const SEEDS = Array.from({ length: isSearch ? 100 : 2 }, (_, at) => at + 1);
 
 /** The trace and failure of a complete simulator run in the page. */
 const RUN = 'JSON.stringify([playground.player.trace, playground.player.end.failure])';

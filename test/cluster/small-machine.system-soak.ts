@@ -1,4 +1,5 @@
 // Three nodes, each with a server, an agent and a gateway, carry ordinary load within the limits of a small board.
+// A release checks the memory for a minute. `npm run bench:small-machine` measures slow cores, and needs an idle machine.
 
 import { chmodSync, writeFileSync } from 'node:fs';
 import { setPriority } from 'node:os';
@@ -10,13 +11,13 @@ import { TOKEN } from '../support/agents.ts';
 import { programFor } from '../support/build.ts';
 import { limited } from '../support/cgroup.ts';
 import { bramble, freePort, type Running, temporaryFolder } from '../support/processes.ts';
+import { isSearch } from '../support/scale.ts';
 
 const MEMORY_BYTES = 256_000_000;
 const SYNC_MS = 30;
-const LOAD_MS = 600_000;
 
-async function runLoad(t: ExecutionContext, cores: number) {
-  t.timeout(2 * LOAD_MS);
+async function runLoad(t: ExecutionContext, cores: number, loadMs: number) {
+  t.timeout(loadMs + 600_000);
   const folder = temporaryFolder(t);
   const program = await programFor();
   const [keyFile, tokenFile] = [join(folder, 'cluster.key'), join(folder, 'agent.token')];
@@ -77,7 +78,7 @@ async function runLoad(t: ExecutionContext, cores: number) {
   while (locks.length < 10) locks.push(await (await newClient()).lock(`held-${locks.length}`));
   const { term } = await client.status();
 
-  const endsAt = performance.now() + LOAD_MS;
+  const endsAt = performance.now() + loadMs;
   const every = async (intervalMs: number, act: () => unknown) => {
     while (performance.now() < endsAt) await Promise.all([act(), sleep(intervalMs)]);
   };
@@ -116,14 +117,21 @@ async function runLoad(t: ExecutionContext, cores: number) {
   };
 }
 
+test.serial('a node’s three processes fit into 256 MB, and lose no lock', async (t) => {
+  const { logs, lost, ended } = await runLoad(t, 1, 60_000);
+  t.deepEqual({ lost, ended }, { lost: 0, ended: [] }, logs);
+});
+
+if (isSearch) {
 test.serial('half a core per node: no election, lost lock or killed process in ten minutes', async (t) => {
-  const { logs, ...outcome } = await runLoad(t, 0.5);
+  const { logs, ...outcome } = await runLoad(t, 0.5, 600_000);
   t.deepEqual(outcome, { elections: 0, lost: 0, ended: [] }, logs);
 });
 
 // With this share, one garbage collection in the leader can outlast the election timeout.
 test.serial('a quarter of a core per node: no lost lock or killed process in ten minutes', async (t) => {
-  const { logs, elections, ...outcome } = await runLoad(t, 0.25);
+  const { logs, elections, ...outcome } = await runLoad(t, 0.25, 600_000);
   t.log(`elections: ${elections}`);
   t.deepEqual(outcome, { lost: 0, ended: [] }, logs);
 });
+}

@@ -1,5 +1,6 @@
 // Three real servers at each stated limit: their memory, the longest turn of their event loops, what snapshots write,
 // and how long a restart takes. The figures are printed. Times depend on the machine, so only sizes are asserted.
+// A release checks only the limit of values. `npm run bench:limits` measures everything.
 
 import { readdirSync } from 'node:fs';
 import { join } from 'node:path';
@@ -9,6 +10,7 @@ import type { Client } from '#core/index.ts';
 import { REPLAY_COST_MAX } from '#core/server/replica/snapshots/snapshot-schedule.ts';
 import { Cluster, type Member } from '../support/cluster.ts';
 import { eventually, startBramble, temporaryFolder } from '../support/processes.ts';
+import { isSearch } from '../support/scale.ts';
 import type { Probed } from './limits/probe.ts';
 import { LARGE_VALUES, LOADS, nameOf, STATES, writeLog, writeState } from './limits/states.ts';
 
@@ -18,6 +20,11 @@ const run = {
   // On a busy machine, loading the largest state and replaying the longest log take more than a minute.
   waitTimeoutMs: 600_000,
 };
+
+/** Declares a test that only the whole measurement runs. */
+function measurement(title: string, run: (t: ExecutionContext) => Promise<void>): void {
+  if (isSearch) test.serial(title, run);
+}
 
 async function probe({ running }: Member): Promise<Probed> {
   const lines = (): string[] => running?.stderr.match(/(?<=^probed ).*(?=\n)/gm) ?? [];
@@ -117,7 +124,8 @@ class Bench {
 }
 
 for (const name of ['values', 'keys', 'sessions', 'grants', 'logs', 'idempotency keys'] as const) {
-  test.serial(`${name}: memory during backups and while a follower installs a snapshot`, async (t) => {
+  const declare = name === 'values' ? test.serial : measurement;
+  declare(`${name}: memory during backups and while a follower installs a snapshot`, async (t) => {
     t.timeout(900_000);
     const bench = await Bench.start(t, name);
     const { client } = bench;
@@ -136,7 +144,7 @@ for (const name of ['values', 'keys', 'sessions', 'grants', 'logs', 'idempotency
   });
 }
 
-test.serial('values: tiny writes cause no snapshot, and a restart replays them', async (t) => {
+measurement('values: tiny writes cause no snapshot, and a restart replays them', async (t) => {
   t.timeout(900_000);
   const writes = Number(process.env.BRAMBLE_TEST_WRITES ?? 110_000);
   const bench = await Bench.start(t, 'values');
@@ -183,7 +191,7 @@ async function stoppedServer(t: ExecutionContext, name: keyof typeof STATES) {
 }
 
 for (const name of ['values', 'all limits'] as const) {
-  test.serial(`${name}: a restart without a log`, async (t) => {
+  measurement(`${name}: a restart without a log`, async (t) => {
     const { cluster, restart } = await stoppedServer(t, name);
     await restart(0);
     t.not(await (await cluster.connect(60_000)).kv.get(nameOf(0)), null);
@@ -192,7 +200,7 @@ for (const name of ['values', 'all limits'] as const) {
   for (const [load, operationAt] of Object.entries(LOADS)) {
     // A load at all limits takes minutes, so only those with the most entries and the most memory run there.
     if (name === 'all limits' && load !== 'tiny puts' && load !== 'transactions of appends') continue;
-    test.serial(
+    measurement(
       `${name}: with the longest log of ${load}, offline tools fit where the server does`,
       async (t) => {
         const { dataDir, restart } = await stoppedServer(t, name);
@@ -218,7 +226,7 @@ for (const name of ['values', 'all limits'] as const) {
   }
 }
 
-test.serial(
+measurement(
   'values: a log as large as the state, as release 0.9.0 left it, is replayed and then compacted',
   async (t) => {
     const { cluster, dataDir, restart } = await stoppedServer(t, 'values');
@@ -229,7 +237,7 @@ test.serial(
   },
 );
 
-test.serial('all limits: three servers answer, are backed up, and take a follower back', async (t) => {
+measurement('all limits: three servers answer, are backed up, and take a follower back', async (t) => {
   t.timeout(900_000);
   const bench = await Bench.start(t, 'all limits');
   await bench.report('start');

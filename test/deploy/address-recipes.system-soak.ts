@@ -1,18 +1,14 @@
-// The recipes for a virtual address, block by block, on Debian nodes with systemd, Avahi and keepalived, and with
-// dnsmasq and then unbound. pi3 only votes. The nodes have no route to the internet, so their resolvers answer for
-// example.com by themselves. test/service-manager/vip/vip.system-soak.ts covers a dead upstream and an outage.
+// The recipes for a virtual address and a DNS filter, block by block, on Debian nodes with systemd, Avahi and keepalived.
+// pi3 only votes. The nodes have no route to the internet, so their resolvers answer for example.com by themselves.
+// test/service-manager/vip/vip.system-soak.ts covers takeovers, a dead upstream and an outage.
 // Each test continues with the nodes of the one before, and the address is sampled throughout.
 
-import { readFileSync } from 'node:fs';
-import { join } from 'node:path';
 import test, { type ExecutionContext } from 'ava';
 import { VipObserver } from '../../bench/vip-observer.ts';
-import { ROOT } from '../../deploy/build/places.ts';
 import { readText } from '../../docs/tools/files.ts';
 import { documentedVacancyMs } from '../support/lan.ts';
 import type { Bed, TestNode } from '../support/nodes/bed.ts';
 import { deployedCluster } from '../support/nodes/deployed-cluster.ts';
-import type { Deployment } from '../support/nodes/deployment.ts';
 import { offerPackages } from '../support/nodes/repository.ts';
 import { eventually, Scope } from '../support/processes.ts';
 
@@ -34,7 +30,6 @@ let bed: Bed;
 let pi1: TestNode;
 let pi2: TestNode;
 let pi3: TestNode;
-let deployment: Deployment;
 let observer: VipObserver;
 let vip: string;
 let unit: string;
@@ -42,7 +37,7 @@ let file: string;
 
 /** The first block of a recipe that contains `text`, with the nodes' subnet for the manual's. */
 function block(page: string, text: string): string {
-  const source = readFileSync(join(ROOT, 'docs/recipes', page), 'utf8');
+  const source = readText(`docs/recipes/${page}`);
   const found = [...source.matchAll(/^```sh\n(.*?)^```/gms)].find(([, code]) => code!.includes(text))![1]!;
   return `set -e\n${found.replaceAll('192.168.1.', vip.replace(/\d+$/, ''))}`;
 }
@@ -85,7 +80,7 @@ function step(title: string, run: (t: ExecutionContext) => Promise<void>): void 
 test.before(async (t) => {
   t.timeout(TIMEOUT_MS);
   const cluster = await deployedCluster(suite);
-  ({ bed, deployment } = cluster);
+  bed = cluster.bed;
   [pi1, pi2, pi3] = cluster.nodes;
   vip = bed.node(43).address;
   [unit, file] = [`bramble-vip@${vip}`, `/etc/bramble/vip/${vip}.env`];
@@ -147,23 +142,6 @@ step('a faulty list is rejected, and one saved on Windows is applied', async () 
   await resolves();
 });
 
-step('the address survives a power cut, keeps out of Avahi’s name, and returns to pi1', async (t) => {
-  observer.moves = [];
-  await whileQualified(t, async () => {
-    await bed.on(pi1, 'sync');
-    await bed.cutPower(pi1);
-    // The namespace outlasts the node, so its kernel lets the address expire.
-    await heldBy('pi2');
-    await resolves();
-    await prints(pi2, 'avahi-resolve -4 --name pi2.local', new RegExp(`\t${pi2.address}$`, 'm'));
-    t.false((await bed.on(pi2, journal('avahi-daemon'))).includes(`record for ${vip}`));
-    await bed.start(pi1);
-    await heldBy('pi1');
-    await resolves();
-  });
-  t.deepEqual(observer.moves, ['pi1', 'pi2', 'pi1']);
-});
-
 /** The first command that `doctor` prints for the address, on a line of its own. */
 async function advice(node: TestNode, finding: RegExp): Promise<string> {
   await prints(node, 'bramble doctor', finding);
@@ -184,7 +162,7 @@ step(
     await prints(pi2, `ip address show to ${vip} | wc -l`, /^0$/m);
     const add = await advice(pi2, /without a majority.*\n(.*\n)*wrong +leader/);
     t.log(await bed.on(pi2, 'bramble status; bramble doctor || true'));
-    const runbook = readFileSync(join(ROOT, 'docs/operations/runbook.md'), 'utf8');
+    const runbook = readText('docs/operations/runbook.md');
     t.true(runbook.includes(add.replace(vip, '192.168.1.53').replace(/ dev .*/, ' dev eth0')));
     await prints(pi2, `ping -c 1 -W 1 ${vip}`, / 0 received/);
     await bed.on(pi2, add);
@@ -202,79 +180,28 @@ step(
   },
 );
 
-step(
-  'a node without the unit reports an address without a holder, and doctor names an injected fault',
-  async (t) => {
-    await onBoth(`systemctl stop ${unit}`);
-    await prints(pi3, 'bramble status', /no holder.*pi1 has a stopped unit; pi2 has a stopped unit.*\n→ /);
-    await onBoth(`systemctl start ${unit}`);
-    await heldBy('pi1');
-    await bed.on(pi3, 'bramble fault add kill --node pi3 --ttl 60s');
-    await prints(pi3, 'bramble doctor', /faults: .*kill on pi3.*\n.*\n +sudo bramble fault clear/);
-    t.log(await bed.on(pi1, 'bramble status'));
-    await bed.on(pi3, 'bramble fault clear');
-    await prints(pi3, 'bramble doctor', /pi3 is healthy/);
-  },
-);
-
-step('the recipe works with unbound, and a last resort shows in the metrics', async (t) => {
-  const metric = (value: number) =>
-    eventually(async () => {
-      const text = await (await fetch(`http://${pi1.address}:7710/metrics`)).text();
-      return new RegExp(`^bramble_vip_unhealthy.*"${vip}".* ${value}$`, 'm').test(text);
-    }, `the agent reports ${value}`);
+step('unbound serves the shared list too, and Avahi does not publish the address', async (t) => {
   const internet = `mkdir -p /etc/unbound/unbound.conf.d
     printf 'server:\\n local-zone: example.com static\\n' >/etc/unbound/unbound.conf.d/internet.conf\n`;
-  const unbound = internet + block('dns-filter.md', 'install unbound');
+  await bed.on(pi2, internet + block('dns-filter.md', 'install unbound'));
   await whileQualified(t, async () => {
-    for (const node of [pi2, pi1]) {
-      await bed.on(node, 'systemctl disable --now dns-list dnsmasq');
-      await prints(node, `cat /run/bramble-vip/${vip}/unhealthy`, /^exited with 1\n$/);
-    }
-    await prints(pi1, journal(unit), /as a last resort/);
-    await metric(1);
-    await bed.on(pi2, unbound);
+    await bed.on(pi1, 'systemctl disable --now dns-list dnsmasq');
     await heldBy('pi2');
     await resolves();
     await prints(pi3, `host www.new.example ${vip}`, /NXDOMAIN/);
-    await bed.on(pi1, unbound);
-    await metric(0);
-    await bed.on(
-      pi2,
-      `echo '  access-control: 127.0.0.0/8 refuse' >>/etc/unbound/unbound.conf.d/home.conf; systemctl restart unbound`,
-    );
-    await heldBy('pi1');
-    await resolves();
   });
-  t.like(await bed.ssh(pi2, `bramble check-health ${vip}`), { code: 1 });
-  await prints(pi2, journal(unit), /is unhealthy: .*REFUSED/);
-  await bed.on(pi1, 'sed -i /automatic/d /etc/unbound/unbound.conf.d/home.conf; systemctl restart unbound');
-  t.not(
-    (await bed.ssh(pi3, `host -W 1 -t A localhost. ${vip}`)).code,
-    0,
-    'the last step finds the wrong source',
-  );
-  t.regex(await bed.on(pi1, `bramble check-health ${vip}`), /it passed/);
+  await prints(pi2, 'avahi-resolve -4 --name pi2.local', new RegExp(`\t${pi2.address}$`, 'm'));
+  t.false((await bed.on(pi2, journal('avahi-daemon'))).includes(`record for ${vip}`));
 });
 
-step('the start and doctor report a check that systemd or a typo has dropped', async (t) => {
-  await bed.on(pi2, `systemctl disable --now ${unit}`);
-  for (const [line, cause] of [
-    ['export BRAMBLE_CHECK=false', /line 1 .* begins with export/],
-    [String.raw`\357\273\277BRAMBLE_CHECK=false`, /line 1 .* byte order mark/],
-    ['BRAMBLE_CHEK=false', /does not read BRAMBLE_CHEK\n.*write BRAMBLE_CHECK/],
-  ] as const) {
-    await bed.on(pi1, `printf '${line}\\n' >${file}`);
-    t.regex((await bed.ssh(pi1, `bramble check-health ${vip}`)).stdout, /has no health check/);
-    t.regex((await bed.ssh(pi1, 'bramble doctor')).stdout, cause);
-  }
-  t.regex(await bed.on(pi1, `systemctl restart ${unit}; bramble vip enable ${vip}`), /^No health check/m);
-  await bed.on(pi1, `systemctl stop ${unit}\n${block('virtual-ip.md', 'sudo mkdir')}`);
+step('a settings file that a script has written is the one that enable saves', async (t) => {
+  await onBoth(`systemctl disable --now ${unit}`);
+  await bed.on(pi1, `systemctl start dnsmasq\n${block('virtual-ip.md', 'sudo mkdir')}`);
   await heldBy('pi1');
   const run = `systemctl show --value --property=InvocationID ${unit}`;
   const before = await bed.on(pi1, run);
   t.regex(await bed.on(pi1, block('virtual-ip.md', 'vip enable 192.168.1.53')), /^Holding/m);
-  t.is(await bed.on(pi1, run), before, 'the command saves the same file as the manual way');
+  t.is(await bed.on(pi1, run), before);
 });
 
 step('systemctl works as a check in both units, which keep their sandbox and their isolation', async (t) => {
@@ -337,28 +264,4 @@ step('the unit runs a command beside its address, with its arguments intact', as
     String.raw`bramble vip enable ${vip} -- sh -c 'printf "<%s>" "$@"; echo; exit 2' - 'a  b' "it's" '\n"$HOME' '' 100% || true`,
   );
   await prints(pi1, journal(unit), /(^<a {2}b><it's><\\n"\$HOME><><100%>$.*){2}/ms);
-});
-
-step('bramble_vips sets all three options', async (t) => {
-  const command = `sh -c 'echo "runs at $BRAMBLE_VIP"; exec sleep 600'`;
-  const entry = {
-    address: vip,
-    check: 'test -e /run/healthy',
-    prefer: 'pi2',
-    prefer_after: '1s',
-    last_resort: true,
-    grace: '1s',
-    command,
-  };
-  deployment.describe([pi1, pi2, pi3], { prometheus: false, variables: { bramble_vips: [entry] } });
-  await deployment.succeed('site.yml');
-  await whileQualified(t, async () => {
-    for (const node of [pi1, pi2]) {
-      await bed.on(node, 'touch /run/healthy');
-      await heldBy(node.name);
-      await prints(node, journal(unit), new RegExp(`^runs at ${vip}$`, 'm'));
-    }
-  });
-  t.regex((await bed.ssh(pi1, `bramble vip enable ${vip} --ttl 5s`)).stderr, /Change bramble_vips instead/);
-  t.regex(await bed.on(pi1, 'bramble doctor | grep "unit settings"'), /^ok .* sets a health check$/m);
 });

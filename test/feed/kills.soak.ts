@@ -5,7 +5,7 @@ import test from 'ava';
 import { Cluster } from '../support/cluster.ts';
 import { postsOn, startFeed, type TestSite, Visitor } from '../support/feed.ts';
 import { eventually, WAIT_TIMEOUT_MS } from '../support/processes.ts';
-import { isFullScale } from '../support/scale.ts';
+import { isSearch } from '../support/scale.ts';
 
 const PEOPLE = 20;
 
@@ -84,7 +84,7 @@ async function killAll(site: TestSite, cluster: Cluster, writers: readonly Write
     const each = (): boolean => writers.every(({ confirmed }, at) => confirmed.length > before[at]! + 1);
     await eventually(each, `every person posts after ${after}`);
     // With this pause, the start and the eight kills take two minutes.
-    if (isFullScale) await sleep(11_000);
+    if (isSearch) await sleep(11_000);
   };
   await goesOn('the start');
   for (const part of ['web 1', 'web 2', 'accounts 1', 'accounts 2', 'posts 1', 'posts 2', 'haproxy']) {
@@ -144,6 +144,6 @@ test.serial(
       `${posts} posts in ${seconds} s; pages failed for up to ${outageMs} ms; the slowest post and its page took ${waitMs} ms; ${[...failures].join('; ')}`,
     );
     // A short run shares its machine with other tests, so its timings are not meaningful.
-    if (isFullScale) t.true(outageMs <= 3_000, `${outageMs} ms`);
+    if (isSearch) t.true(outageMs <= 3_000, `${outageMs} ms`);
   },
 );
