@@ -28,35 +28,38 @@ async function measure(t: ExecutionContext, ...flags: string[]): Promise<Results
 }
 
 test.serial('npm run bench -- --only: measures that row', async (t) => {
-  t.deepEqual((await measure(t, '--only', 'lock-1')).rows.map(({ id }) => id), ['lock-1']);
+  t.deepEqual(
+    (await measure(t, '--only', 'lock-1')).rows.map(({ id }) => id),
+    ['lock-1'],
+  );
 });
 
 if (isSearch) {
-test.serial('the bytes that an operation allocates repeat within 2 %', (t) => {
-  t.timeout(600_000);
-  const allocate = () => Object.values(measureAllocations()).flatMap((roles) => Object.values(roles));
-  const [first, second] = [allocate(), allocate()];
-  t.is(first.filter((bytes, at) => Math.abs(bytes / second[at]! - 1) < 0.02).length, 9);
-});
+  test.serial('the bytes that an operation allocates repeat within 2 %', (t) => {
+    t.timeout(600_000);
+    const allocate = () => Object.values(measureAllocations()).flatMap((roles) => Object.values(roles));
+    const [first, second] = [allocate(), allocate()];
+    t.is(first.filter((bytes, at) => Math.abs(bytes / second[at]! - 1) < 0.02).length, 9);
+  });
 
-test.serial('npm run bench -- --comparison: measures every row, and records the cipher', async (t) => {
-  t.timeout(30 * 60_000);
-  t.is(slowSyncsUnavailableReason(), null);
-  const results = await measure(t, '--comparison');
-  t.regex(results.stdout, /^\| lock cycle: client( \| [\d,.]+){5} \|$/m);
-  const lines = comparisonTable(results).split('\n').slice(2);
-  t.true(lines.length > 30);
-  const hasDisks = disksUnavailableReason({}) === null;
-  const hasLimits = disksUnavailableReason({ bytesPerSecond: CARD_BYTES_PER_SECOND }) === null;
-  t.deepEqual(
-    lines
-      .filter((line) => !/^\d/.test(line.split(' | ')[2] ?? ''))
-      .filter(
-        (line) => (hasDisks || !line.includes('disk writes')) && (hasLimits || !line.includes('disks of')),
-      )
-      .filter((line) => results.network === 'bridge' || !line.includes('idle node')),
-    [],
-  );
-  t.true(results.ciphers.includes('libsodium'));
-});
+  test.serial('npm run bench -- --comparison: measures every row, and records the cipher', async (t) => {
+    t.timeout(30 * 60_000);
+    t.is(slowSyncsUnavailableReason(), null);
+    const results = await measure(t, '--comparison');
+    t.regex(results.stdout, /^\| lock cycle: client( \| [\d,.]+){5} \|$/m);
+    const lines = comparisonTable(results).split('\n').slice(2);
+    t.true(lines.length > 30);
+    const hasDisks = disksUnavailableReason({}) === null;
+    const hasLimits = disksUnavailableReason({ bytesPerSecond: CARD_BYTES_PER_SECOND }) === null;
+    t.deepEqual(
+      lines
+        .filter((line) => !/^\d/.test(line.split(' | ')[2] ?? ''))
+        .filter(
+          (line) => (hasDisks || !line.includes('disk writes')) && (hasLimits || !line.includes('disks of')),
+        )
+        .filter((line) => results.network === 'bridge' || !line.includes('idle node')),
+      [],
+    );
+    t.true(results.ciphers.includes('libsodium'));
+  });
 }

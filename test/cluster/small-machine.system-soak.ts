@@ -123,15 +123,15 @@ test.serial('a node’s three processes fit into 256 MB, and lose no lock', asyn
 });
 
 if (isSearch) {
-test.serial('half a core per node: no election, lost lock or killed process in ten minutes', async (t) => {
-  const { logs, ...outcome } = await runLoad(t, 0.5, 600_000);
-  t.deepEqual(outcome, { elections: 0, lost: 0, ended: [] }, logs);
-});
+  test.serial('half a core per node: no election, lost lock or killed process in ten minutes', async (t) => {
+    const { logs, ...outcome } = await runLoad(t, 0.5, 600_000);
+    t.deepEqual(outcome, { elections: 0, lost: 0, ended: [] }, logs);
+  });
 
-// With this share, one garbage collection in the leader can outlast the election timeout.
-test.serial('a quarter of a core per node: no lost lock or killed process in ten minutes', async (t) => {
-  const { logs, elections, ...outcome } = await runLoad(t, 0.25, 600_000);
-  t.log(`elections: ${elections}`);
-  t.deepEqual(outcome, { lost: 0, ended: [] }, logs);
-});
+  // With this share, one garbage collection in the leader can outlast the election timeout.
+  test.serial('a quarter of a core per node: no lost lock or killed process in ten minutes', async (t) => {
+    const { logs, elections, ...outcome } = await runLoad(t, 0.25, 600_000);
+    t.log(`elections: ${elections}`);
+    t.deepEqual(outcome, { lost: 0, ended: [] }, logs);
+  });
 }

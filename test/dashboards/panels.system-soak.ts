@@ -81,7 +81,11 @@ test('every panel has data, faults show as regions, and a board’s alerts fire'
   for (const name of DASHBOARD_NAMES) {
     const regions = await annotationRegions(testbed.prometheus, committedDashboard(name), lab, window);
     const shown = regions.filter((region) => region.to > region.from).map(({ labels }) => labels.kind);
-    t.deepEqual(kinds.filter((kind) => !shown.includes(kind)), [], name);
+    t.deepEqual(
+      kinds.filter((kind) => !shown.includes(kind)),
+      [],
+      name,
+    );
   }
   // The clock's alert depends on this machine's time server.
   const alerts = `ALERTS{cluster="${PI.cluster}",alertstate="firing",alertname!="BrambleClockUnsynchronised"}`;

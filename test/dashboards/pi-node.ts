@@ -35,9 +35,14 @@ export async function startPi(t: Teardown, targets: string): Promise<void> {
   const path = join(backups, 'config.json');
   writeFileSync(path, JSON.stringify(config));
   // The nodes' backup timer runs this program.
-  const { code, stderr } = await startProgram(t, 'python3', [join(ROOT, 'ansible/roles/bramble/files/backup.py'), path], {
-    environment: { PATH: `${join(ROOT, 'node_modules/.bin')}:${process.env.PATH}` },
-  }).ended;
+  const { code, stderr } = await startProgram(
+    t,
+    'python3',
+    [join(ROOT, 'ansible/roles/bramble/files/backup.py'), path],
+    {
+      environment: { PATH: `${join(ROOT, 'node_modules/.bin')}:${process.env.PATH}` },
+    },
+  ).ended;
   if (code !== 0) throw new Error(stderr);
 
   const exporter = `127.0.0.1:${await freePort()}`;

@@ -3,8 +3,8 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { ServiceRow } from '#service-manager/status/row.ts';
 import { WAIT_TIMEOUT_MS } from '../support/processes.ts';
-import { installMosquitto } from './folders/mosquitto.ts';
 import { bed, nodes, step, until, useCluster, watch } from './folders/cluster.ts';
+import { installMosquitto } from './folders/mosquitto.ts';
 import { mosquitto } from './folders/services.ts';
 
 const FOLDER = '/var/lib/mosquitto';

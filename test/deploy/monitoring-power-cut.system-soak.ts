@@ -162,7 +162,9 @@ test.serial(
   },
 );
 
-test.serial('a power cut of a monitoring host is named, notified once, and marked in its own history', async (t) => {
+test.serial(
+  'a power cut of a monitoring host is named, notified once, and marked in its own history',
+  async (t) => {
     const [node, survivor] = monitors as [TestNode, TestNode];
     const { name } = node;
     const skipped = (await receivers.webhook.messages()).length;
@@ -194,7 +196,8 @@ test.serial('a power cut of a monitoring host is named, notified once, and marke
     t.deepEqual((await shown(node, 'Problem history', outage)).map(values), [[NOT_WATCHED]]);
     const rows = await shown(survivor, 'Problem history', outage);
     t.false(values(rows.find((row) => row.name === name)!).includes(0));
-});
+  },
+);
 
 test.serial('the heartbeat reaches only its own URL, and no other alert does', async (t) => {
   const names = (await receivers.heartbeat.messages()).map((body) => JSON.parse(body).commonLabels.alertname);

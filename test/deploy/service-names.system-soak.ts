@@ -42,28 +42,34 @@ step('the commands accept the name of an address’s unit, and terminals show it
   t.like(JSON.parse(await run(0, 'bramble folder delete app --json')), { name: `vip-${address}` });
 });
 
-step('another folder, a mistyped name and a move to a node on which the start fails are reported', async (t) => {
-  const enable = `bramble vip enable ${bed.node(44).address} --unit app`;
-  const refusal = (command: string): Promise<string> => run(0, `! bramble ${command} 2>&1`);
-  for (const at of [0, 1]) await run(at, 'rm -r /srv/app; install -d -o pi /srv/app');
-  await run(0, `echo 2 >/srv/app/note; ${enable} --folder /srv/app --first`);
-  await shows(0, 'systemctl show --property=ActiveState app', '=active');
-  t.regex(await run(2, `mkdir /srv/other; ${enable} --folder /srv/other 2>&1`), /here, but \/srv\/app on pi1/);
-  await run(2, 'bramble failover disable app');
+step(
+  'another folder, a mistyped name and a move to a node on which the start fails are reported',
+  async (t) => {
+    const enable = `bramble vip enable ${bed.node(44).address} --unit app`;
+    const refusal = (command: string): Promise<string> => run(0, `! bramble ${command} 2>&1`);
+    for (const at of [0, 1]) await run(at, 'rm -r /srv/app; install -d -o pi /srv/app');
+    await run(0, `echo 2 >/srv/app/note; ${enable} --folder /srv/app --first`);
+    await shows(0, 'systemctl show --property=ActiveState app', '=active');
+    t.regex(
+      await run(2, `mkdir /srv/other; ${enable} --folder /srv/other 2>&1`),
+      /here, but \/srv\/app on pi1/,
+    );
+    await run(2, 'bramble failover disable app');
 
-  t.regex(await refusal('failover show ap'), /which has .*\.service \(app\)/);
-  t.regex(await refusal('folder restore ap last-save'), /Check the name in bramble status/);
-  t.regex(await refusal('move ap'), /no service has that name/);
+    t.regex(await refusal('failover show ap'), /which has .*\.service \(app\)/);
+    t.regex(await refusal('folder restore ap last-save'), /Check the name in bramble status/);
+    t.regex(await refusal('move ap'), /no service has that name/);
 
-  await run(
-    1,
-    `set -e; printf '[Service]\\nExecStartPre=sh -c "! sleep 3"\\n' >>/etc/systemd/system/app.service
+    await run(
+      1,
+      `set -e; printf '[Service]\\nExecStartPre=sh -c "! sleep 3"\\n' >>/etc/systemd/system/app.service
     systemctl daemon-reload; ${enable} --folder /srv/app`,
-  );
-  await shows(0, 'bramble status', 'standby: pi2');
-  t.regex(await refusal('move app pi2'), /it now runs on pi1. It has failed on pi2/);
-  for (const at of [1, 0]) await run(at, 'bramble failover disable app');
-});
+    );
+    await shows(0, 'bramble status', 'standby: pi2');
+    t.regex(await refusal('move app pi2'), /it now runs on pi1. It has failed on pi2/);
+    for (const at of [1, 0]) await run(at, 'bramble failover disable app');
+  },
+);
 
 step('the inventory has the failing worker of another node, or warns that it lacks it', async (t) => {
   const settings = 'WORK_LOG=missing\nWORK_COMMAND=/missing';

@@ -248,7 +248,8 @@ step('removing bramble leaves the unit off, and prints the command that restores
   const stateAfterBoot = async (): Promise<string> => {
     await bed.powerOff(node);
     await bed.start(node);
-    return (await bed.ssh(node, 'systemctl is-system-running --wait >/dev/null; systemctl is-active app')).stdout;
+    return (await bed.ssh(node, 'systemctl is-system-running --wait >/dev/null; systemctl is-active app'))
+      .stdout;
   };
   const output = await bed.on(node, 'dpkg --remove bramble 2>&1');
   t.is(await stateAfterBoot(), 'inactive\n');

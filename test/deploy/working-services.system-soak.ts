@@ -9,8 +9,8 @@ import { queryPanels } from '../../dashboards/json.ts';
 import { committedDashboard } from '../dashboards/pictures.ts';
 import { type Prometheus, startPrometheus } from '../dashboards/prometheus.ts';
 import { Scope, temporaryFolder, WAIT_TIMEOUT_MS } from '../support/processes.ts';
-import { enableMosquitto, installMosquitto } from './folders/mosquitto.ts';
 import { bed, nodes, onAll, step, until, useCluster } from './folders/cluster.ts';
+import { enableMosquitto, installMosquitto } from './folders/mosquitto.ts';
 
 const PASSWORD = 'correct-horse';
 const SET_UPS = 'bramble kv list _bramble/set-ups/ --json';

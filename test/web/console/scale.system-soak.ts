@@ -102,5 +102,8 @@ test.serial('10,000 logs are paged and searched, and a large one is read at both
 
   await client.consumers.seek('many-700', 'mailer', 'start');
   const metrics = async (): Promise<string> => (await fetch(`${origin}/metrics`)).text();
-  await eventually(async () => /^bramble_consumer_lag_records\{.*"many-700".* 0$/m.test(await metrics()), 'the agent finds the consumer');
+  await eventually(
+    async () => /^bramble_consumer_lag_records\{.*"many-700".* 0$/m.test(await metrics()),
+    'the agent finds the consumer',
+  );
 });

@@ -305,7 +305,12 @@ const TASKS = {
 };
 
 /** Declares the tests. All of them use the one tab that `openTab` opens. */
-export function testTasks(test: TestFn, browser: string, openTab: (t: Teardown) => Promise<Tab>, devices: readonly Device[] = DEVICES): void {
+export function testTasks(
+  test: TestFn,
+  browser: string,
+  openTab: (t: Teardown) => Promise<Tab>,
+  devices: readonly Device[] = DEVICES,
+): void {
   const undos: (() => Promise<void> | void)[] = [];
   let tab: Tab;
   test.before(async () => {
