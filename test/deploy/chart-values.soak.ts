@@ -3,6 +3,8 @@
 import test, { type ExecutionContext } from 'ava';
 import { parseAllDocuments } from 'yaml';
 import { CHART } from '../../deploy/helm/chart.ts';
+import { readText } from '../../docs/tools/files.ts';
+import { condaProgram } from '../support/conda.ts';
 import { kubernetesProgram } from '../support/containers/control-plane.ts';
 import { output } from '../support/containers/network.ts';
 
@@ -66,3 +68,19 @@ test.serial('chart: the notes warn if an update loses the majority', async (t) =
   t.regex(await helm(t, 'install', 'replicas=2', '--dry-run=client'), /NOTES:\nWARNING: with replicas=2/);
   t.regex(await helm(t, 'install', 'replicas=3', '--dry-run=client'), /NOTES:\nA new cluster forms/);
 });
+
+const SUPPORTED_HELM = /^\| Helm \| (\S+) \| (\S+) \|/m.exec(readText('docs/install.md'))!.slice(1);
+
+for (const version of SUPPORTED_HELM) {
+  test.serial(`chart: Helm ${version}, which the manual supports, accepts and renders it`, async (t) => {
+    const program = await condaProgram(`kubernetes-helm=${version}`, 'helm');
+    await output(t, program, ['lint', '--strict', CHART]);
+    const template = (...flags: string[]) => output(t, program, ['template', 'home', CHART, ...flags]);
+    // Any other kind would need a right that an owner who upgrades may not have.
+    t.deepEqual(
+      new Set((await template()).match(/(?<=^kind: ).*/gm)),
+      new Set(['PodDisruptionBudget', 'Secret', 'Service', 'StatefulSet']),
+    );
+    t.regex(await template('--api-versions=batch/v1/Job'), /^kind: Job$/m);
+  });
+}

@@ -11,5 +11,3 @@ export const DEBIAN = {
   oldest: { version: '12', suite: 'bookworm' },
   newest: { version: '13', suite: 'trixie' },
 } as const;
-
-export const HELM = { oldest: '3.14', newest: '4.2' } as const;
