@@ -10,14 +10,16 @@ import { INVENTORY_LISTS } from '#service-manager/units/entry.ts';
 import { ROOT } from '../../deploy/build/places.ts';
 import { entries } from './services/cluster.ts';
 
-test('the tests of services run every playbook', (t) => {
+test('the journeys and the upgrade run every playbook', (t) => {
   const isPlaybook = (name: string): boolean =>
     name.endsWith('.yml') &&
     /^ {2}hosts:/m.test(readFileSync(join(ROOT, 'ansible', name), 'utf8')) &&
     name !== 'inventory.yml';
-  const played = globSync(join(import.meta.dirname, 'services/*.system-weekly.ts')).map(
-    (path) => /^step\(\s*'(\S+)/m.exec(readFileSync(path, 'utf8'))?.[1],
-  );
+  const played = globSync(['services/*.system-soak.ts', 'ansible-upgrade.system-soak.ts'], {
+    cwd: import.meta.dirname,
+  })
+    .map((path) => readFileSync(join(import.meta.dirname, path), 'utf8'))
+    .flatMap((source) => source.match(/(?<=\.succeed\(\s*')[\w-]+\.yml/g) ?? []);
   t.deepEqual([...new Set(played)].sort(), readdirSync(join(ROOT, 'ansible')).filter(isPlaybook).sort());
 });
 

@@ -8,14 +8,12 @@ import { basename, join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { ServiceRow } from '#service-manager/status/row.ts';
 import { ROOT } from '../../../deploy/build/places.ts';
-import { programFor } from '../../support/build.ts';
 import type { Bed, TestNode } from '../../support/nodes/bed.ts';
 import type { Deployment } from '../../support/nodes/deployment.ts';
+import { installDocker } from '../../support/nodes/docker.ts';
 import { cachedImage, nodeImage } from '../../support/nodes/image.ts';
-import type { Receiver } from '../../support/nodes/receivers.ts';
 import { eventually } from '../../support/processes.ts';
 
-const NEXT_VERSION = '99.0.0';
 const WAIT_MS = 180_000;
 const CREATE_CONTAINER = `set -e; mkdir -p image/bin; cd image; cp /usr/bin/busybox bin; ln -sf busybox bin/sh; ln -sf busybox bin/sleep
 tar -c . | docker import - small
@@ -66,7 +64,8 @@ export class DeclaredCluster {
   /** The first has no Docker. */
   nodes: readonly [TestNode, TestNode, TestNode];
   notes: string;
-  webhook: Receiver | null = null;
+  /** The value of `monitoring_alerts`. With it, the first node runs the monitoring. */
+  alerts: object | null = null;
   /** What each folder's file and the worker's results must contain. */
   readonly marks: string[] = [];
 
@@ -84,7 +83,17 @@ export class DeclaredCluster {
     const tools = await cachedImage(`${basename(image)}+iputils-arping`, script, image, 'iputils-arping');
     execFileSync('scp', ['-q', ...this.bed.sshOptions, ...globSync(`${tools}/*.deb`), `pi@${node.address}:`]);
     await this.bed.on(node, 'dpkg --install ~pi/*.deb');
-    if (node.name !== 'pi1') await this.bed.on(node, CREATE_CONTAINER);
+    if (node.name === 'pi1') return;
+    await installDocker(this.bed, node);
+    await this.bed.on(node, CREATE_CONTAINER);
+  }
+
+  /** Cuts the power of all these nodes, and starts them with new SD cards. */
+  async reflash(nodes: readonly TestNode[]): Promise<void> {
+    const { bed } = this;
+    this.deployment.disconnect();
+    await Promise.all(nodes.map((node) => bed.cutPower(node).then(() => bed.wipe(node))));
+    await Promise.all(nodes.map((node) => bed.start(node).then(() => this.prepare(node))));
   }
 
   describe(): void {
@@ -95,15 +104,9 @@ export class DeclaredCluster {
       containers: failover,
       bramble_services: "{{ [] if inventory_hostname == 'pi1' else containers }}",
       bramble_workers: work,
-      ...(this.webhook !== null && { monitoring_alerts: { webhook: this.webhook.address } }),
+      ...(this.alerts !== null && { monitoring_alerts: this.alerts }),
     };
-    this.deployment.describe(this.nodes, { prometheus: this.webhook !== null, variables });
-  }
-
-  /** Builds a later package, and resolves to the playbook and the arguments that install it. */
-  async offerUpgrade(): Promise<[string, ...string[]]> {
-    await this.deployment.package(NEXT_VERSION, { program: await programFor() });
-    return ['upgrade.yml', '-e', `bramble_version=${NEXT_VERSION}`];
+    this.deployment.describe(this.nodes, { prometheus: this.alerts !== null, variables });
   }
 
   run(line: string): Promise<string> {
@@ -134,6 +137,15 @@ export class DeclaredCluster {
     return (name) => this.nodes.find((node) => node.name === rows.find((row) => row.name === name)?.on[0])!;
   }
 
+  /** Checks that each of these holders has all marks in its service's folder. */
+  async checkFolders(holderOf: (name: string) => TestNode): Promise<void> {
+    for (const [name, folder] of Object.entries({ [this.notes]: 'notes', box: 'box' }))
+      assert.equal(
+        await this.bed.on(holderOf(name), `cat /srv/${folder}/marks`),
+        `${this.marks.join('\n')}\n`,
+      );
+  }
+
   /** Checks that everything works, has its data, and fails over. */
   async verify(): Promise<void> {
     const { bed, marks } = this;
@@ -150,12 +162,12 @@ export class DeclaredCluster {
     for (const { name, file } of services)
       await bed.on(before(name), `echo ${mark} >>${file ?? '/dev/null'} && bramble move ${name}`);
     const after = await this.settle();
-    for (const { template, name, file } of services) {
+    for (const { template, name } of services) {
       assert.notEqual(after(name), before(name), name);
       const runs = template === 'vip' ? `ip address | grep -F ${name}/32` : 'docker top box';
       await eventually(async () => (await bed.ssh(after(name), runs)).code === 0, runs);
-      if (file !== null) assert.equal(await bed.on(after(name), `cat ${file}`), `${marks.join('\n')}\n`);
     }
+    await this.checkFolders(after);
     const results = await this.run('bramble work wait jobs --name echo && bramble read results');
     assert.deepEqual(results.match(/(?<=done )mark-\d+/g), marks);
     for (const statuses of await this.onAll(USE_TOKEN)) assert.match(statuses, /^20\d\n403\n$/);

@@ -19,7 +19,6 @@ export interface Home {
   readonly deployment: Deployment;
   /** Today's Debian package. */
   readonly package: string;
-  stopRouter(): Promise<unknown>;
 }
 
 export const subnetOf = (address: string): string => address.replace(/\.\d+$/, '');
@@ -46,12 +45,9 @@ export async function openHome(suite: Teardown): Promise<Home> {
   const laptop = new Laptop(suite, bed, await programFor());
   mkdirSync(join(laptop.folder, 'ansible'));
   const nodes = [1, 2, 3].map((index) => bed.node(index));
-  const stopRouter = await bed.startRouter(
-    subnetOf(bed.controller),
-    new Map(nodes.map((node) => [node, node.address])),
-  );
+  await bed.startRouter(subnetOf(bed.controller), new Map(nodes.map((node) => [node, node.address])));
   for (const node of nodes) laptop.hosts.set(node.name, node);
-  const home = { bed, laptop, deployment, package: deb, stopRouter };
+  const home = { bed, laptop, deployment, package: deb };
   await Promise.all(NAMES.map((name) => boot(home, name)));
   return home;
 }
@@ -61,27 +57,9 @@ export async function boot(home: Home, name: string): Promise<void> {
   await until(home, name, 'nmcli device | grep -q "ethernet *connected" && systemctl is-active avahi-daemon');
 }
 
-/** `names` are the nodes that are switched on. */
-export async function replaceRouter(home: Home, names = NAMES): Promise<void> {
-  const { bed, laptop } = home;
-  const subnet = subnetOf(bed.controller).replace('10.87.', '10.187.');
-  const machines = [1, 2, 3, 4, 5].map((index) => bed.node(index));
-  const renumber = ({ name, address }: TestNode) => ({
-    name,
-    address: address.replace(subnetOf(address), subnet),
-  });
-  await home.stopRouter();
-  await bed.startRouter(subnet, new Map(machines.map((node) => [node, renumber(node).address])));
-  const reconnect = 'systemd-run --on-active=1 --timer-property=AccuracySec=1ms nmcli connection up eth0';
-  await Promise.all(names.map((name) => on(home, name, reconnect)));
-  for (const node of machines) laptop.hosts.set(node.name, renumber(node));
-  for (const name of names) await until(home, name, 'true');
-}
-
 /** Stands in for the manual's `lines` that run site.yml with the laptop's inventory, and returns its output. */
 export async function playSite({ bed, laptop, deployment }: Home, lines: readonly string[]): Promise<string> {
   assert.deepEqual(lines, ['cd ansible', 'ansible-playbook site.yml --ask-become-pass']);
-  for (const line of lines) laptop.count(line);
   copyFileSync(join(laptop.folder, 'ansible/inventory.yml'), deployment.inventory);
   const password = join(laptop.folder, 'password');
   writeFileSync(password, SUDO_PASSWORD);

@@ -31,7 +31,6 @@ export class Laptop {
   readonly #bed: Bed;
   readonly #program: string;
   #clipboard = '';
-  #typed: string[] = [];
 
   constructor(t: Teardown, bed: Bed, program: string) {
     this.folder = temporaryFolder(t);
@@ -42,24 +41,13 @@ export class Laptop {
 
   /** Runs a command that the owner types to get something done, and returns its output. Throws if it fails. */
   async type(line: string, code = 0): Promise<string> {
-    this.#typed.push(line);
     const answer = await this.run(line);
     const output = asShown(`${answer.stdout}${answer.stderr}`);
     if (answer.code !== code) throw new Error(`"${line}" ended with ${answer.code}: ${output}`);
     return output;
   }
 
-  /** Counts a command that the test runs by other means. */
-  count(line: string): void {
-    this.#typed.push(line);
-  }
-
-  /** The commands since the last call. */
-  takeCommands(): string[] {
-    return this.#typed.splice(0);
-  }
-
-  /** Runs a command without counting it. It enters the sudo password, and copies and pastes invitations. */
+  /** Runs a command that may fail. It enters the sudo password, and copies and pastes invitations. */
   async run(line: string): Promise<Answer> {
     const options = this.#bed.sshOptions.join(' ');
     const hosts = [...this.hosts.values()].map(({ name, address }) => `s/^${name}\\b/pi@${address}/`);

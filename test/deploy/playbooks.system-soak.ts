@@ -481,3 +481,25 @@ test('survey.yml: detects a server that started before its files changed, even w
   t.false(after.outdated.server);
   t.true(after.begun);
 });
+
+test('survey.yml: a file that a power cut has left empty, cut short or full of zeros counts as missing', async (t) => {
+  const root = temporaryFolder(t);
+  mkdirSync(join(root, 'etc/bramble'), { recursive: true });
+  const whole = {
+    'server.json': '{"node":"pi1","cluster":"bramble"}',
+    'cluster.key': `${'ab'.repeat(32)}\n`,
+  };
+  const found = async (damage: (text: string) => string) => {
+    for (const [name, text] of Object.entries(whole))
+      writeFileSync(join(root, 'etc/bramble', name), damage(text));
+    const { config, key } = await look(t, root, 0);
+    return [Object.keys(config).length > 0, key !== ''];
+  };
+  t.deepEqual(await found((text) => text), [true, true]);
+  for (const damage of [
+    () => '',
+    (text: string) => text.slice(0, 20),
+    (text: string) => '\0'.repeat(text.length),
+  ])
+    t.deepEqual(await found(damage), [false, false]);
+});

@@ -1,18 +1,21 @@
-// Three fresh Debian nodes become a cluster with `init`, `invite` and `join`, serve DNS behind a virtual address through
-// failures, and are then adopted by site.yml. Each test continues with the cluster of the one before.
+// What the tutorial lacks: mistakes and interruptions of `init` and `join`, firewalls, the failures of an address's holder,
+// and the oldest supported Debian and ansible-core. Each test continues with the cluster of the one before.
 
 import { execFileSync } from 'node:child_process';
 import { globSync, readFileSync } from 'node:fs';
 import { basename, join } from 'node:path';
+import process from 'node:process';
 import test from 'ava';
 import { VipObserver } from '../../bench/vip-observer.ts';
 import { ROOT } from '../../deploy/build/places.ts';
+import { ansibleFolder } from '../support/ansible.ts';
 import { packageFor, programFor } from '../support/build.ts';
 import { type Answer, answerOf } from '../support/nodes/answer.ts';
 import { Bed, type TestNode } from '../support/nodes/bed.ts';
 import { Deployment } from '../support/nodes/deployment.ts';
 import { cachedImage, nodeImage } from '../support/nodes/image.ts';
-import { eventually, temporaryFolder } from '../support/processes.ts';
+import { manualSteps } from '../support/nodes/laptop.ts';
+import { eventually, Scope, temporaryFolder } from '../support/processes.ts';
 
 const TIMEOUT_MS = 20 * 60_000;
 const PACKAGES = ['dnsmasq', 'bind9-dnsutils', 'iputils-arping', 'nftables'];
@@ -22,8 +25,7 @@ const OPEN_FIREWALL = 'nft delete table inet owner';
 const firewall = (rules: string): string =>
   `echo 'table inet owner { chain input { type filter hook input priority 0; ${rules}; }; }' | nft -f -`;
 
-const undos: (() => Promise<void> | void)[] = [];
-const suite = { teardown: (undo: () => Promise<void> | void) => void undos.push(undo) };
+const suite = new Scope();
 let bed: Bed;
 let nodes: [TestNode, TestNode, TestNode];
 let deployment: Deployment;
@@ -66,11 +68,12 @@ async function allCampaign(): Promise<void> {
 
 test.before(async (t) => {
   t.timeout(TIMEOUT_MS);
-  bed = await Bed.open(suite);
+  process.env.PATH = `${await ansibleFolder('oldest')}:${process.env.PATH}`;
+  bed = await Bed.open(suite, 'oldest');
   nodes = [bed.node(1), bed.node(2), bed.node(3)];
   vip = bed.node(43).address;
   deployment = new Deployment(suite, bed);
-  const image = await nodeImage();
+  const image = await nodeImage('oldest');
   const script = join(ROOT, 'test/support/nodes/packages.sh');
   const tools = await cachedImage([basename(image), ...PACKAGES].join('+'), script, image, ...PACKAGES);
   const packages = [await packageFor(deployment.packages), ...globSync(`${tools}/*.deb`)];
@@ -89,9 +92,7 @@ test.before(async (t) => {
   laptop = (line) => answerOf('sh', ['-c', `${profile}\n${line}`]);
 });
 
-test.after.always(async () => {
-  for (const undo of undos.reverse()) await undo();
-});
+test.after.always(suite.close);
 
 test.serial('init explains mistakes, starts a cluster, and completes an interrupted run', async (t) => {
   t.timeout(TIMEOUT_MS);
@@ -155,6 +156,29 @@ test.serial('nodes and a laptop join, also after a power cut, and all nodes lear
   t.regex(await succeed('ssh pi3 sudo bramble invite | ssh pi1 sudo bramble join'), /1 may fail/);
 });
 
+test.serial('doctor names ufw on both sides, and its commands or the manual’s open the ports', async (t) => {
+  t.timeout(TIMEOUT_MS);
+  const [, pi2, pi3] = nodes;
+  const printed = async (node: TestNode, command: string) =>
+    (await bed.ssh(node, `bramble ${command}`)).stdout;
+  const shows = (node: TestNode, command: string, pattern: RegExp) =>
+    eventually(async () => pattern.test(await printed(node, command)), `${command} shows ${pattern}`);
+  await bed.on(pi3, 'apt-get install --yes --no-install-recommends ufw');
+  const fromManual = manualSteps('operations/firewall.md', 'ufw allow').map((line) =>
+    line.replace('192.168.1.', pi3.address.replace(/\d+$/, '')),
+  );
+  for (const followsManual of [false, true]) {
+    await bed.on(pi3, 'ufw --force reset && ufw allow 22/tcp && ufw --force enable');
+    await shows(pi2, 'doctor', /^(wrong|warning) +members: pi3 .*\n.*(firewall|doctor on pi3)/m);
+    const found = await printed(pi3, 'doctor');
+    t.regex(found, /^warning +firewall: ufw blocks 7700\/udp .*, 7710\/tcp /m);
+    await bed.on(pi3, (followsManual ? fromManual : found.match(/^ {2,}sudo .*/gm)!).join('\n'));
+    t.notRegex(await printed(pi3, 'doctor'), /firewall:/);
+    await shows(pi2, 'status', /^pi3 .* yes$/m);
+  }
+  await bed.on(pi3, 'ufw disable');
+});
+
 test.serial('vip refuses the address of this node, of a member and of a foreign machine', async (t) => {
   t.timeout(TIMEOUT_MS);
   const refusal = async (address: string) => (await bed.ssh(nodes[0], `bramble vip ${address}`)).stderr;
@@ -183,13 +207,6 @@ test.serial('the address moves after each failure, and never has two holders', a
     await holder(former);
     t.log(`${name}: outage of ${Math.round(observer.takeOutageMs())} ms`);
     await bed.on(former, repair);
-  }
-  for (const node of nodes) {
-    await allCampaign();
-    await bed.ssh(node, 'touch /run/before; systemctl reboot');
-    const isBack = `test ! -e /run/before && systemctl is-active bramble ${unit}`;
-    await eventually(async () => (await bed.ssh(node, isBack)).code === 0, `${node.name} has rebooted`);
-    await holder(node);
   }
   await allCampaign();
   const last = await holder();
@@ -235,14 +252,3 @@ test.serial('site.yml adopts the cluster with its data, its secrets and its addr
   );
   t.true(environment.split('\0').includes(`BRAMBLE_CHECK=${check}`));
 });
-
-test.serial(
-  'site.yml removes an address that has left the inventory, and changes nothing else',
-  async (t) => {
-    t.timeout(TIMEOUT_MS);
-    deployment.describe(nodes, { prometheus: false });
-    t.deepEqual((await deployment.succeed('site.yml')).changed, { pi1: 1, pi2: 1, pi3: 1 });
-    t.deepEqual(observer.holders(), []);
-    t.is(observer.overlapMs, 0);
-  },
-);
