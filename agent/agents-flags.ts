@@ -23,6 +23,7 @@ export const AGENTS_FLAGS: readonly Flag[] = [
     name: 'token-file',
     type: 'text',
     placeholder: 'FILE',
+    isSecretFile: true,
     help: 'the agent token; without it, access is read-only. Root on a node gets the node’s',
     variable: 'BRAMBLE_AGENT_TOKEN_FILE',
   },

@@ -6,7 +6,7 @@
  */
 
 import { normalize } from 'node:path';
-import { excerpt } from '../core/base/excerpt.ts';
+import { excerpt, isFileContent } from '../core/base/excerpt.ts';
 import type { Output } from '../host/io/output.ts';
 import {
   findCommand,
@@ -17,7 +17,7 @@ import {
 import type { Context, Surroundings } from '../host/parsing/command.ts';
 import { findDefaultConfig } from '../host/parsing/default-config.ts';
 import { commandHelp, groupOverview, overview } from '../host/parsing/help.ts';
-import { readSettings } from '../host/parsing/read-settings.ts';
+import { readSettings, refuseMisplacedSecret } from '../host/parsing/read-settings.ts';
 import type { Settings } from '../host/parsing/settings.ts';
 import { EXIT, errorJson, exitForError, wrongUsage } from '../host/process/exit.ts';
 import { refuseOnWindows } from '../host/process/windows.ts';
@@ -104,9 +104,10 @@ async function run(
     environment: surroundings.environment,
     folder: surroundings.folder,
     findDefaultConfig: () => findDefaultConfig(surroundings.environment),
-    warn,
   });
   state.isJson = settings.switch('json');
+  for (const [at, { name, isSecretFile }] of command.positionals.entries())
+    if (isSecretFile === true) refuseMisplacedSecret(name, parsed.positionals[at], surroundings.folder);
   const context: Context = {
     ...surroundings,
     output: commandOutput(output, settings),
@@ -125,12 +126,13 @@ async function run(
       state.onStdoutClosed = onClosed;
     },
   };
+  if (settings.source('config') === 'flag') {
+    const { checkSameCluster } = await import('../host/parsing/same-cluster.ts');
+    for (const warning of await checkSameCluster(context)) warn(warning);
+  }
   for (const warning of warnings) context.output.message(warning);
   return command.run(context);
 }
-
-/** Several lines, or one line of a key file, of PEM or of JSON. */
-const FILE_CONTENT = /[\r\n].|^(bramble-key |-----BEGIN |\{\s*")/;
 
 /**
  * Shortens each argument or variable in `message` that looks like the content of a file. It is a value in the wrong
@@ -139,7 +141,7 @@ const FILE_CONTENT = /[\r\n].|^(bramble-key |-----BEGIN |\{\s*")/;
 function withoutValues(message: string, argv: readonly string[], { environment }: Surroundings): string {
   const variables = Object.entries(environment).filter(([name]) => name.startsWith('BRAMBLE_'));
   return [...argv.map((word) => word.replace(/^--[\w-]+=/, '')), ...variables.map(([, text = '']) => text)]
-    .filter((text) => FILE_CONTENT.test(text))
+    .filter(isFileContent)
     .flatMap((text) =>
       [text, JSON.stringify(text).slice(1, -1), normalize(text)].map((form) => [form, text] as const),
     )

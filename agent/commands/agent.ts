@@ -88,6 +88,7 @@ export const AGENT: Command = {
       name: 'key-file',
       type: 'text',
       placeholder: 'FILE',
+      isSecretFile: true,
       help: 'an observer key, or the cluster key',
     },
     {
@@ -99,6 +100,7 @@ export const AGENT: Command = {
       name: 'token-file',
       type: 'text',
       placeholder: 'FILE',
+      isSecretFile: true,
       help: 'the agent token, which authorizes faults; it must be the same on all agents',
       variable: 'BRAMBLE_AGENT_TOKEN_FILE',
     },

@@ -50,7 +50,7 @@ export const KEY_DERIVE: Command = {
   details: [
     'A client key can lock, append, read and write. An observer key can read the cluster’s status (ping, status, lists), but no stored data. A gateway key is like a client key, but cannot change the membership, the leader or the cluster version. A derived key cannot act as a server or reveal the cluster key.',
   ],
-  positionals: [{ name: 'FILE' }, { name: 'OUT' }],
+  positionals: [{ name: 'FILE', isSecretFile: true }, { name: 'OUT' }],
   flags: [
     {
       name: 'role',

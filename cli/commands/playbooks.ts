@@ -183,9 +183,9 @@ const CONVERT_FILES: Command = {
   hidden: true,
   summary: 'Convert stored settings, keys, tokens and certificates to UTF-8',
   details: [
-    'Without FILE, it converts the files in /etc/bramble and those that the settings or the units name. The package’s upgrade does that. Each original stays, with the suffix .original.',
+    'Without FILE, it converts the files in /etc/bramble and those that the settings or the units name. The package’s upgrade does that. Each original stays in the folder bramble-originals beside the file.',
   ],
-  positionals: [{ name: 'FILE', optional: true }],
+  positionals: [{ name: 'FILE', optional: true, isSecretFile: true }],
   flags: [],
   exits: [EXIT.configuration],
   examples: ['bramble convert-files client.key'],

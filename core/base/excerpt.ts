@@ -14,3 +14,8 @@ export function excerpt(text: string): string {
 export function quoteExcerpt(value: unknown): string {
   return typeof value === 'string' ? JSON.stringify(excerpt(value)) : excerpt(JSON.stringify(value));
 }
+
+/** Whether `text` has several lines, or is a key, an invitation, PEM or JSON on one line. */
+export function isFileContent(text: string): boolean {
+  return /[\r\n].|bramble-key\s+\d|bramble-invitation-\d+\.[\w-]{24}|-----BEGIN |^\s*\{\s*"/.test(text);
+}

@@ -7,6 +7,7 @@ import { closeSync, constants, fstatSync, openSync, readFileSync, statSync } fro
 import { decodeText } from '../base/text.ts';
 import { formatKeyFile, type Key, type KeyRole, parseKeyFile } from '../wire/keys.ts';
 import { createFile } from './durable-files.ts';
+import { findMisplacedSecret } from './misplaced-secret.ts';
 
 /** A key file cannot be used. The message says which file, why, and what to do. */
 export class KeyFileError extends Error {
@@ -35,6 +36,8 @@ export interface LoadedKey {
 
 /** Reads a key file. Throws KeyFileError if the file cannot be used or its key has none of the `roles`. */
 export async function readKeyFile(path: string, roles: readonly KeyRole[]): Promise<LoadedKey> {
+  const problem = findMisplacedSecret(path);
+  if (problem !== null) throw new KeyFileError(`Cannot read the key: keyFile ${problem}`);
   const { text, mode } = readText(path, roles.includes('client') ? CLIENT_REMEDY : SERVER_REMEDY);
   const key = parseKeyFile(text);
   if (typeof key === 'string') throw new KeyFileError(`Cannot use key file ${path}: ${key}`);

@@ -26,14 +26,15 @@ const ENVIRONMENT = {
   ANSIBLE_INVENTORY_ANY_UNPARSED_IS_FAILED: '1',
 };
 
+const PASSWORD = 'bramble_wifi_password';
+const VAULT_REMEDY = '; set ANSIBLE_VAULT_PASSWORD_FILE to the password file';
+
 /** Where Ansible's errors repeat a value that it took for a tag or a template. The value may be a password. */
 const QUOTED_VALUES = /(?<=for the tag) \S+|^An unhandled exception .*original message: |\.? String: .*/g;
 
 /** Returns null if Ansible is not installed. Throws if it cannot read the inventory or finds no such host. */
 export function readHostWithAnsible(inventory: string, name: string, warn: Warn): Host | null {
-  const query = ['-m', 'ansible.builtin.debug', '-a', `msg=${template()}`];
-  // Ansible takes the name as a pattern, so a group or a wildcard would match other hosts.
-  const output = runAnsible(inventory, [...query, '--', name]);
+  const output = queryHost(inventory, name);
   if (output === null) return null;
   const results = [...output.stdout.matchAll(/^(\S+) \| SUCCESS => \{[^}]*"msg": "([\w+/=]+)"/gm)];
   const encoded = results.find(([, host]) => host === name)?.[2];
@@ -47,9 +48,28 @@ export function readHostWithAnsible(inventory: string, name: string, warn: Warn)
   return JSON.parse(Buffer.from(encoded, 'base64').toString()) as Host;
 }
 
+/**
+ * Ansible evaluates a password with braces, and its error may repeat any part of that. So only the error of a query
+ * without the password is shown.
+ */
+function queryHost(inventory: string, name: string): ReturnType<typeof runAnsible> {
+  // Ansible takes the name as a pattern, so a group or a wildcard would match other hosts.
+  const query = (variables: readonly string[]) =>
+    runAnsible(inventory, ['-m', 'ansible.builtin.debug', '-a', `msg=${template(variables)}`, '--', name]);
+  try {
+    return query(VARIABLES);
+  } catch (error) {
+    query(VARIABLES.filter((variable) => variable !== PASSWORD));
+    const remedy = /decrypt/i.test((error as Error).message)
+      ? `it cannot be decrypted${VAULT_REMEDY}`
+      : 'its template fails; if the braces belong to the password, write !unsafe before the quoted value';
+    throw new Error(`Ansible cannot read ${PASSWORD} in ${inventory}: ${remedy}`);
+  }
+}
+
 /** A Jinja template that yields a `Host`. Base64 keeps Ansible from converting or reformatting the values. */
-function template(): string {
-  const own = VARIABLES.map((name) =>
+function template(variables: readonly string[]): string {
+  const own = variables.map((name) =>
     // bramble_address may refer to facts, which only a running node has. Any other undefined reference is an error.
     name === 'bramble_address'
       ? `"${name}": ${name} | default(none)`
@@ -78,7 +98,7 @@ function runAnsible(inventory: string, args: readonly string[]): { stdout: strin
   // Ansible reports invalid UTF-8 in the terms of Python's codecs, and without a remedy.
   if (statSync(inventory, { throwIfNoEntry: false })?.isFile()) readText(inventory);
   const cause = failureCause(inventory, stdout, stderr).replace(QUOTED_VALUES, '');
-  const remedy = /vault/i.test(cause) ? '; set ANSIBLE_VAULT_PASSWORD_FILE to the password file' : '';
+  const remedy = /vault/i.test(cause) ? VAULT_REMEDY : '';
   throw new Error(`Ansible cannot read ${inventory}: ${cause}${remedy}`);
 }
 

@@ -26,6 +26,8 @@ export interface Flag {
    * files.
    */
   readonly isFlagOnly?: boolean;
+  /** If true, the value names a file with a key or a token. The secret itself is refused without being shown. */
+  readonly isSecretFile?: boolean;
   /** If true, a list that is given several times has the items of all. Otherwise the last one counts. */
   readonly isRepeatable?: boolean;
   /** If true, a second value causes a warning, because the user may expect both to count. */
@@ -37,6 +39,8 @@ export interface Positional {
   readonly optional?: boolean;
   /** The last positional may take any number of arguments. */
   readonly isRepeated?: boolean;
+  /** See `Flag.isSecretFile`. */
+  readonly isSecretFile?: boolean;
 }
 
 /** Commands of one family can share a configuration file. A command ignores the keys that belong to the others. */

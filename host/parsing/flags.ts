@@ -59,6 +59,7 @@ export const CLIENT_FLAGS: readonly Flag[] = [
     name: 'key-file',
     type: 'text',
     placeholder: 'FILE',
+    isSecretFile: true,
     help: 'the client’s encryption key (create it with bramble key derive)',
   },
   {

@@ -10,10 +10,10 @@
 import { resolve } from 'node:path';
 import { assert, unreachable } from '../../core/base/assert.ts';
 import { quoteExcerpt } from '../../core/base/excerpt.ts';
+import { findMisplacedSecret } from '../../core/node/misplaced-secret.ts';
 import { readUserJson } from '../../core/node/user-file.ts';
 import { nodeClientSettings } from '../installation/client-settings.ts';
 import { badConfiguration, CommandError, EXIT } from '../process/exit.ts';
-import { parseAddress } from './addresses.ts';
 import { badValueExit, closestMatch, commandName } from './arguments.ts';
 import type { Command, Flag } from './command.ts';
 import { DURATION_FORM, parseDuration } from './durations.ts';
@@ -89,7 +89,6 @@ export interface SettingsInput {
   readonly folder: string;
   /** Returns the path of the saved client settings, or null. */
   findDefaultConfig?(): string | null;
-  warn?(message: string): void;
 }
 
 export function readSettings(input: SettingsInput): Settings {
@@ -97,6 +96,7 @@ export function readSettings(input: SettingsInput): Settings {
   const hasFlag = (name: string): boolean => command.flags.some((flag) => flag.name === name);
   const path = hasFlag('config') ? (flags.get('config') ?? environment.BRAMBLE_CONFIG ?? '') : '';
   if (path !== '') {
+    refuseMisplacedSecret(flags.has('config') ? '--config' : 'BRAMBLE_CONFIG', path, input.folder);
     const family = input.commands.filter((other) => other.family === command.family);
     const allowed = family.flatMap((other) => other.flags);
     const file = readConfiguration(input, path, allowed);
@@ -152,21 +152,21 @@ function mergeSources(input: SettingsInput, file: ReadonlyMap<string, Value>): S
       values.set(flag.name, { value: parsed.value, source: 'default' });
     }
   }
-  const settings = new Settings(values);
-  warnOfOtherCluster(input, settings, file.get('servers'));
+  const settings = new Settings(values, file);
+  for (const flag of command.flags.filter(({ isSecretFile }) => isSecretFile === true)) {
+    const source = settings.source(flag.name);
+    const inFile = `"${camelCase(flag.name)}" in the configuration`;
+    const label =
+      source === 'environment' ? variableName(flag) : source === 'file' ? inFile : `--${flag.name}`;
+    refuseMisplacedSecret(label, settings.text(flag.name), input.folder);
+  }
   return settings;
 }
 
-/** A user who passes --config expects the file's cluster, and may have forgotten a variable in the shell's profile. */
-function warnOfOtherCluster(input: SettingsInput, settings: Settings, inFile: Value | undefined): void {
-  const path = input.flags.get('config');
-  if (path === undefined || !Array.isArray(inFile) || settings.source('servers') !== 'environment') return;
-  const used = settings.list('servers') as readonly string[];
-  // Lists that share a server name one cluster.
-  if (used.some((server) => inFile.some((other) => parseAddress(other) === parseAddress(server)))) return;
-  input.warn?.(
-    `Warning: BRAMBLE_SERVERS overrides ${path}, so this command uses ${used.join(',')}, not ${inFile.join(',')}. Unset the variable, or pass --servers`,
-  );
+/** Call this before anything uses the name of a file with a secret, since errors, logs and units repeat that name. */
+export function refuseMisplacedSecret(label: string, name: string | null | undefined, folder: string): void {
+  const problem = typeof name === 'string' ? findMisplacedSecret(name, folder) : null;
+  if (problem !== null) throw badConfiguration(`${label} ${problem}`);
 }
 
 /** Reads the values in a file, by flag name. It may set only the `allowed` flags. */

@@ -13,9 +13,19 @@ export const environmentName = (flag: string): string => `BRAMBLE_${flag.toUpper
 
 export class Settings {
   readonly #values: ReadonlyMap<string, { readonly value: Value; readonly source: Source }>;
+  readonly #file: ReadonlyMap<string, Value>;
 
-  constructor(values: ReadonlyMap<string, { readonly value: Value; readonly source: Source }>) {
+  constructor(
+    values: ReadonlyMap<string, { readonly value: Value; readonly source: Source }>,
+    file: ReadonlyMap<string, Value> = new Map(),
+  ) {
     this.#values = values;
+    this.#file = file;
+  }
+
+  /** The value in the configuration file, even if another source overrides it. */
+  inFile(flag: string): Value | undefined {
+    return this.#file.get(flag);
   }
 
   /** Whether the source of `name` takes precedence over the source of `other`. */

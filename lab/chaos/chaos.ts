@@ -35,6 +35,7 @@ export const CHAOS: Command = {
       name: 'key-file',
       type: 'text',
       placeholder: 'FILE',
+      isSecretFile: true,
       help: 'the encryption key for the servers',
     },
     {

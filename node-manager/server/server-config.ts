@@ -115,12 +115,14 @@ export const SERVER_FLAGS: readonly Flag[] = [
     name: 'key-file',
     type: 'text',
     placeholder: 'FILE',
+    isSecretFile: true,
     help: 'the cluster’s encryption key (create it with bramble key new)',
   },
   {
     name: 'previous-key-file',
     type: 'text',
     placeholder: 'FILE',
+    isSecretFile: true,
     help: 'a second cluster key to accept during key rotation',
   },
   {

@@ -8,6 +8,7 @@ import { readInput } from '../../host/io/input.ts';
 import { notice } from '../../host/io/report.ts';
 import type { Context } from '../../host/parsing/command.ts';
 import { fromFolder } from '../../host/parsing/paths.ts';
+import { refuseMisplacedSecret } from '../../host/parsing/read-settings.ts';
 import { CommandError, EXIT, wrongUsage } from '../../host/process/exit.ts';
 import {
   decodeInvitation,
@@ -29,6 +30,7 @@ export async function readInvitation(context: Context): Promise<Invitation> {
       'bramble join: an invitation is a secret, and must not be an argument. Run bramble join without it, and paste it at the prompt',
     );
   }
+  refuseMisplacedSecret('FILE', file, context.folder);
   const stream = file === '-' ? context.stdin() : createReadStream(path);
   if (stream instanceof ReadStream) return decodeInvitation(await prompt(context, stream));
   const timer = setTimeout(notice, WAITING_NOTICE_MS, context, 'Waiting for the invitation on stdin.');

@@ -18,6 +18,7 @@ import {
 import type { Context } from '../../host/parsing/command.ts';
 import { shellWord } from '../../host/parsing/paths.ts';
 import { readSettings } from '../../host/parsing/read-settings.ts';
+import { checkSameCluster } from '../../host/parsing/same-cluster.ts';
 import { CommandError, EXIT } from '../../host/process/exit.ts';
 import { tryTool } from '../../host/process/system-tool.ts';
 import { readServiceOptions } from '../../service-manager/service/service-flags.ts';
@@ -90,6 +91,7 @@ async function readAsAtStart(
   const { flags, positionals, child } = parseArguments(command, words.slice(command.words.length));
   const settings = readSettings({ command, commands, flags, environment, folder });
   const own = { ...context, command, settings, positionals, child };
+  if (settings.source('config') === 'flag') await checkSameCluster(own);
   await command.checkSettings?.(own);
   if (templateOf(own) !== undefined) readServiceOptions(own);
   return [own, ...(await readAsAtStart(context, child ?? []))];

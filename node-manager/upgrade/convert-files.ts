@@ -4,16 +4,18 @@
  *
  * Invariants:
  * - A converted file has the text that 0.15.0 read from it, so a rollback needs no step.
- * - The original is durable beside it before it is replaced. Both keep the owner and the mode.
+ * - The original is durable before it is replaced. Both keep the owner and the mode.
+ * - Whatever keeps a secret out of git also keeps its original out: see `keepOriginal`.
  * - A file that 0.15.0 refused stays as it is, because a conversion would hide its damage.
  *
  * ansible/roles/bramble/files/keys.py gives the controller's copies the same bytes.
  */
 
 import { isUtf8 } from 'node:buffer';
-import { existsSync, readdirSync, realpathSync, statSync } from 'node:fs';
-import { basename, resolve } from 'node:path';
-import { createFile, replaceFile } from '../../core/node/durable-files.ts';
+import { existsSync, lchownSync, lstatSync, readdirSync, realpathSync, statSync } from 'node:fs';
+import { basename, dirname, join, resolve } from 'node:path';
+import process from 'node:process';
+import { type Access, createFile, createFolder, replaceFile } from '../../core/node/durable-files.ts';
 import { readUserBytes } from '../../core/node/user-file.ts';
 import { parseKeyFile } from '../../core/wire/keys.ts';
 import type { InstalledUnit } from './installed-units.ts';
@@ -21,6 +23,8 @@ import type { InstalledUnit } from './installed-units.ts';
 /** The settings that name a file, as a key of a configuration, a flag or a variable. */
 const FILE_SETTING =
   /^(--|BRAMBLE_)?(config|(previous.?)?key.?file|(agent_)?token.?file|(optional.?|gateway_)?tokens|tls.?(cert|key))$/i;
+
+const ORIGINALS = 'bramble-originals';
 
 const UTF16_BY_MARK: Readonly<Record<string, string>> = { fffe: 'utf-16le', feff: 'utf-16be' };
 
@@ -51,6 +55,27 @@ function storedText(bytes: Buffer): string {
   return text;
 }
 
+/**
+ * Returns the path of the copy. It keeps its name, so that rules such as `*.key` and `tokens.json` match it. It therefore
+ * needs a folder of its own, whose .gitignore replaces the rules that name a whole path.
+ */
+function keepOriginal(path: string, bytes: Buffer, access: Access): string {
+  let folder = join(dirname(path), ORIGINALS);
+  for (let number = 2; existsSync(join(folder, basename(path))); number++)
+    folder = join(dirname(path), `${ORIGINALS}-${number}`);
+  // Another user may own the file's folder, and must not choose where root writes.
+  if (lstatSync(folder, { throwIfNoEntry: false })?.isSymbolicLink()) throw new Error(`${folder} is a link`);
+  // The owner of the file's folder must be able to delete the copy.
+  if (createFolder(folder) && process.geteuid?.() === 0) {
+    const { uid, gid } = statSync(dirname(path));
+    lchownSync(folder, uid, gid);
+  }
+  replaceFile(join(folder, '.gitignore'), '*\n', { mode: 0o644 });
+  const copy = join(folder, basename(path));
+  createFile(copy, bytes, access);
+  return copy;
+}
+
 /** Returns a note for the owner, or null if the file is UTF-8 already. */
 export function convertFile(link: string): string | null {
   const path = realpathSync(link);
@@ -59,9 +84,7 @@ export function convertFile(link: string): string | null {
   if (isUtf8(bytes)) return null;
   const { mode, uid, gid } = statSync(path);
   const access = { mode: mode & 0o777, owner: [uid, gid] } as const;
-  let copy = `${path}.original`;
-  for (let number = 2; existsSync(copy); number++) copy = `${path}.original-${number}`;
-  createFile(copy, bytes, access);
+  const copy = keepOriginal(path, bytes, access);
   replaceFile(path, text, access);
   const loss = text.includes('\ufffd')
     ? ' Its invalid bytes are now U+FFFD; correct them in a name or a prefix.'
@@ -114,7 +137,8 @@ export function convertNodeFiles(folder: string, units: readonly InstalledUnit[]
   };
   const names = existsSync(folder) ? readdirSync(folder, { recursive: true, encoding: 'utf8' }) : [];
   for (const name of names.sort())
-    if (/\.(json|key|token|crt|pem|env)$/.test(name)) visit(resolve(folder, name), '/');
+    if (/\.(json|key|token|crt|pem|env)$/.test(name) && !name.includes(ORIGINALS))
+      visit(resolve(folder, name), '/');
   for (const unit of units) follow(settingsOf(unit), unit.folder);
   return [...new Set(notes)];
 }

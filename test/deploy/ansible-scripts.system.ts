@@ -93,7 +93,8 @@ test('keys.py converts the controller’s files to the same bytes as the package
   const convert = (): string =>
     python(scriptOf('bramble', 'keys.py'), ['convert', controller, join(controller, 'gateway.crt')]);
   const contents = (folder: string) =>
-    readdirSync(folder)
+    readdirSync(folder, { recursive: true, encoding: 'utf8' })
+      .filter((name) => name !== 'bramble-originals')
       .sort()
       .map((name) => [name, readFileSync(join(folder, name))]);
   t.is(convert().trim().split('\n').length, convertNodeFiles(node, []).length);

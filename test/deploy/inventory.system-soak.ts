@@ -92,7 +92,13 @@ test('readNodeAt: names the cause of each mistake in an inventory', (t) => {
   const syntax = failure('all:\n  vars:\n    bramble_wifi_password: "top" secret\n');
   t.regex(syntax, /Ansible cannot read .*(line 3|:3:)/);
   t.notRegex(syntax, /secret/);
-  for (const password of ['!secret', '"secret{{1"']) {
+  for (const password of [
+    '!secret',
+    '"secret{{1"',
+    '"a{{secret}}b"',
+    '"a{% secret %}b"',
+    '"{{ 1 | secret }}"',
+  ]) {
     const message = failure(`all:\n  hosts:\n    pi1:\n      bramble_wifi_password: ${password}\n`);
     t.regex(message, /Ansible cannot read .*(tag|template)/);
     t.notRegex(message, /secret/);

@@ -1,9 +1,17 @@
 // A value in the wrong place must not reach stderr, which ends up in logs and in cron's mail.
 
+import { writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { inspect } from 'node:util';
 import test from 'ava';
 import { COMMANDS } from '#cli/table.ts';
+import { connect } from '#core/index.ts';
+import { findMisplacedSecret } from '#core/node/misplaced-secret.ts';
+import { encodeInvitation } from '#node-manager/setup/invitation.ts';
+import { ALL_COMMANDS } from '../../../bin/commands.ts';
 import { quoteInput } from '../../../gateway/http/validation.ts';
 import { runCli } from '../../cli/support.ts';
+import { temporaryFolder } from '../../support/processes.ts';
 import { inCluster } from '../../support/simulated.ts';
 
 const SECRET = 'MC4CAQAwBQYDK2VwBCIEIExampleExampleExampleExampleExampleExample0';
@@ -64,4 +72,68 @@ test('the library and the gateway do not repeat a value that was given as a name
     ])
       t.notRegex((await t.throwsAsync(async () => call())).message, /Example/);
   });
+});
+
+const HEX = '9f86d081884c7d659a2feaa0c55ad015a3bf4f1b2b0b822cd15d6c15b0f00a08';
+const KEY = `bramble-key 1 client ${HEX}`;
+const INVITATION = encodeInvitation({ type: 'client', servers: ['127.0.0.1:7700'], key: KEY });
+const SECRETS = [
+  KEY,
+  `# bramble. Client key. Keep it secret. ${KEY}`,
+  Buffer.from(KEY).toString('base64'),
+  INVITATION,
+  PEM,
+  `${HEX}\n`,
+  HEX.slice(0, 16),
+  'q-7Vx_0aLkP3mZt9-RwYb2NcE8uHs5Jd',
+  '/n4bQgYhMfWWaL+qgxVrQFaO/Txs',
+  'correct-horse-battery-staple',
+];
+
+test('a secret is told apart from a mistyped path, and from the name of a file that exists', (t) => {
+  const folder = temporaryFolder(t);
+  for (const secret of SECRETS) t.not(findMisplacedSecret(secret, folder), null, secret);
+  writeFileSync(join(folder, HEX), '');
+  for (const path of [
+    HEX,
+    `./${HEX}0`,
+    `${HEX}.key`,
+    `/no/such/${HEX}/token`,
+    '/run/secrets/bramble_production_agent_token',
+    'Secrets/Production2/AgentToken',
+    join(folder, 'MyApp/AgentToken'),
+    'C:\\Users\\Alice\\bramble\\agent-token',
+    'bramble-agent-token-2',
+    'bramble-key',
+    'bramble-invitation-2.txt',
+  ])
+    t.is(findMisplacedSecret(path, folder), null, path);
+});
+
+test('no flag, variable or field repeats a secret that it gets in place of a file', async (t) => {
+  const folder = temporaryFolder(t);
+  const others = ['backup', 'restore', 'history', 'members-file', 'config'];
+  for (const { name, placeholder, isSecretFile } of ALL_COMMANDS.flatMap(({ flags }) => flags))
+    if (placeholder === 'FILE' && !others.includes(name)) t.true(isSecretFile, name);
+  for (const secret of SECRETS) {
+    writeFileSync(join(folder, 'client.json'), JSON.stringify({ keyFile: secret }));
+    for (const [args, environment] of [
+      [['status', `--key-file=${secret}`], {}],
+      [['status', `--config=${secret}`], {}],
+      [['status', '--config', 'client.json'], {}],
+      [['status'], { BRAMBLE_KEY_FILE: secret }],
+      [['gateway', 'token', 'list'], { BRAMBLE_GATEWAY_TOKENS: secret }],
+      [['key', 'derive', '--role', 'client', '--', secret, 'out.key'], {}],
+      [['convert-files', '--', secret], {}],
+    ] as const) {
+      const { exit, stderr } = await runCli(args, { commands: ALL_COMMANDS, environment, folder });
+      t.is(exit, 78, stderr);
+      t.regex(stderr, /^.{4,32} must name a file, but its value looks like a secret[^\d]+$/);
+    }
+    const error = await t.throwsAsync(connect({ servers: ['127.0.0.1:7700'], keyFile: secret }));
+    t.regex(error.message, /looks like a secret/);
+    t.false(inspect(error).includes(secret.trim().slice(-16)));
+  }
+  const { stderr } = await runCli(['status', '--key-file', '/no/such/client.key'], { commands: COMMANDS });
+  t.regex(stderr, /\/no\/such\/client\.key: there is no such file/);
 });

@@ -1,5 +1,6 @@
 // The migration of stored files to UTF-8.
 
+import { execFileSync } from 'node:child_process';
 import {
   chmodSync,
   lstatSync,
@@ -42,7 +43,7 @@ test('a file gets the text that 0.15.0 read, once, and its original and its mode
   }
   t.is(convertNodeFiles(folder, []).length, files.length);
   for (const [name, bytes, text] of files) {
-    const [path, copy] = [join(folder, name), join(folder, `${name}.original`)];
+    const [path, copy] = [join(folder, name), join(folder, 'bramble-originals', name)];
     t.deepEqual([readFileSync(path), readFileSync(copy)], [Buffer.from(text), bytes]);
     t.deepEqual([statSync(path).mode & 0o777, statSync(copy).mode & 0o777], [0o640, 0o640]);
   }
@@ -84,12 +85,7 @@ test('the files that settings and units name are converted wherever they are', (
   const words = ['bramble', 'gateway', '--config', 'config', '--tls-cert=cert', 'other'];
   const variables = [{ name: 'BRAMBLE_KEY_FILE', value: 'key', path: '', isManaged: false }];
   convertNodeFiles(folder, [{ id: 'own.service', words, variables, folder: own, pid: 0 }]);
-  t.deepEqual(
-    readdirSync(own)
-      .filter((name) => name.endsWith('.original'))
-      .sort(),
-    [...named, 'config'].map((name) => `${name}.original`).sort(),
-  );
+  t.deepEqual(readdirSync(join(own, 'bramble-originals')).sort(), [...named, 'config', '.gitignore'].sort());
 });
 
 const isConverted = (t: ExecutionContext, unit: (file: string) => Partial<InstalledUnit>): boolean => {
@@ -135,7 +131,19 @@ test('a link stays a link, and a second conversion keeps the first original', (t
   }
   t.true(lstatSync(link).isSymbolicLink());
   t.deepEqual(
-    ['', '.original', '.original-2'].map((suffix) => readFileSync(path + suffix)),
+    ['', 'bramble-originals', 'bramble-originals-2'].map((each) => readFileSync(join(folder, each, 'key'))),
     [Buffer.from('second'), utf16('first'), utf16('second')],
   );
+});
+
+test('git ignores the originals of the files that it ignores, by whatever rule', (t) => {
+  const folder = temporaryFolder(t);
+  const git = (...args: string[]): string => execFileSync('git', args, { cwd: folder, encoding: 'utf8' });
+  git('init', '--quiet');
+  writeFileSync(join(folder, '.gitignore'), '*.key\ntokens.json\n/agent.token\n');
+  for (const name of ['client.key', 'tokens.json', 'agent.token', 'public.json']) {
+    writeFileSync(join(folder, name), utf16('{}'));
+    t.truthy(convertFile(join(folder, name)));
+  }
+  t.is(git('ls-files', '--others', '--exclude-standard'), '.gitignore\npublic.json\n');
 });

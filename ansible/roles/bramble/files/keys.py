@@ -116,9 +116,12 @@ def convert(folder: Path, *certificates: Path) -> None:
             sys.exit(f"Cannot read {path}: not valid UTF-8; save it as UTF-8")
         if link in certificates and "-----BEGIN " not in text:
             sys.exit(f"Cannot read {path}: it is not in PEM format")
-        copy, number = Path(f"{path}.original"), 2
+        copy, number = path.parent / "bramble-originals" / path.name, 2
         while copy.exists():
-            copy, number = Path(f"{path}.original-{number}"), number + 1
+            copy, number = path.parent / f"bramble-originals-{number}" / path.name, number + 1
+        copy.parent.mkdir(exist_ok=True)
+        sync(path.parent)
+        write(copy.with_name(".gitignore"), "*\n")
         write(copy, original)
         write(path, text)
         print(f"Converted {path} to UTF-8, and kept the original as {copy}.")

@@ -25,11 +25,12 @@
   ansible.builtin.set_fact:
     bramble_leader_id: "{{ bramble_view.leader }}"
     bramble_first_host: >-
-      {{ (bramble_hosts | selectattr('bramble_id', 'in', bramble_view.unhealthy) | list
-          + bramble_hosts | rejectattr('bramble_id', 'eq', bramble_view.leader if bramble_leader_is_last | default(false) else '') | list
-          + bramble_hosts) | map(attribute='inventory_hostname') | first | default('') }}
+      {{ (bramble_hosts | selectattr(1, 'in', bramble_view.unhealthy) | list
+          + bramble_hosts | rejectattr(1, 'eq', bramble_view.leader if bramble_leader_is_last | default(false) else '') | list
+          + bramble_hosts) | map('first') | first | default('') }}
   vars:
-    bramble_hosts: "{{ bramble_targets | map('extract', hostvars) | list }}"
+    # Pairs of a host and its id. With whole hosts, Ansible would evaluate the Wi-Fi password, and show it in an error.
+    bramble_hosts: "{{ bramble_targets | zip(bramble_targets | map('extract', hostvars, 'bramble_id')) | map('list') | list }}"
     bramble_view: >-
       {{ bramble_nodes | map('extract', hostvars, ['bramble_look', 'stdout']) | map('from_json') | selectattr('leader') | first
          | default({'leader': '', 'unhealthy': []}) }}

@@ -166,7 +166,8 @@
     # During a rotation, a node may still have the previous key. Before its upgrade, it has the original of a converted one.
     bramble_sums: "{{ query('ansible.builtin.file', *bramble_own, rstrip=false) | map('hash', 'sha256') }}"
     bramble_own: >-
-      {{ [bramble_keys_path] | product(['/cluster.key', '/previous.key'], ['', '.original']) | map('join') | select('file') }}
+      {{ [bramble_keys_path] | product(['/', '/bramble-originals/'], ['cluster.key', 'previous.key'], ['', '.original'])
+         | map('join') | select('file') }}
     # The other keys derive from the cluster key, and the tokens are recreated.
     bramble_fetch: >-
       ansible {{ inventory_hostname }} --become -m fetch -a 'src=/etc/bramble/cluster.key dest={{ bramble_keys_path }}/ flat=true'
