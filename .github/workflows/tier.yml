@@ -5,11 +5,11 @@ on:
   workflow_call:
     inputs:
       tier:
-        description: ci, long or weekly
+        description: ci or long
         required: true
         type: string
       shard:
-        description: the part of the long or weekly tier to run
+        description: the part of the tier to run
         default: 1/1
         type: string
 

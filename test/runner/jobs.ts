@@ -19,31 +19,17 @@ export interface Job extends Schedulable {
 /** Tests often wait for a process, a lease or a timer, so it takes two of them to keep a core busy. */
 export const CAPACITY_PER_CORE = 2;
 
-/** These depend on the processor's speed or start dozens of processes at once, so they run last and alone. */
-export const ALONE = [
-  'test/deploy/first-boot.system-weekly.ts',
-  'test/cluster/small-machine.system-weekly.ts',
-  'test/compatibility/examples.system-soak.ts',
-  'test/compatibility/examples.system-weekly.ts',
-];
-
-/** These mostly wait for leases, injected delays or Prometheus, so they book a quarter of a core. */
-export const WAITING = ['test/cluster/slow.system-soak.ts', 'test/dashboards/dashboards.system-weekly.ts'];
-
-/** These wait too, but their idle nodes take about a fifth of a core, so they book half of one. */
-export const IDLE_NODES = [
-  'test/deploy/dns-filter.system-weekly.ts',
+/** These system tests mostly wait for leases or injected delays, so they book half a core instead of a whole one. */
+export const WAITING = [
+  'test/cluster/slow.system-soak.ts',
   'test/deploy/folder-databases.system-soak.ts',
   'test/deploy/recipes.system-soak.ts',
   'test/deploy/unit-guard.system-soak.ts',
   'test/deploy/unit-states.system-soak.ts',
 ];
 
-/** The simulator has no real clock, so these use the time that the other tests leave, even beside one that runs alone. */
-const SIMULATED = /^test\/sim\/.*\.(?:sim|soak|weekly)\.ts$/;
-
-/** A release's test file is left out if today's equal file has passed, so that one must end first. */
-const RELEASED_SUITES = /^test\/compatibility\/releases\./;
+/** The simulator has no real clock, so these use the time that the other tests leave. */
+const SIMULATED = /^test\/sim\/.*\.(?:sim|soak)\.ts$/;
 
 const AVA = join(ROOT, 'node_modules', 'ava', 'entrypoints', 'cli.js');
 
@@ -57,7 +43,7 @@ export const CHECKS: readonly Job[] = ['lint', 'types'].map((name) => ({
   command: ['npm', 'run', '-s', name],
 }));
 
-/** Builds what the system tests share, while other tests run. */
+/** Builds what the long system tests share, while other tests run. */
 export const PREPARE: Job = {
   name: 'prepare',
   seconds: secondsOf('prepare'),
@@ -80,33 +66,28 @@ export function jobOf({ name, kind, files }: Group, titles: readonly string[]): 
       environment: { BRAMBLE_TEST_FILES: JSON.stringify(files) },
     };
   }
-  const isFullScale = kind === 'soak' || kind === 'weekly';
   const job: Job = {
     name,
     seconds: secondsOf(name),
-    weight: needsRoot ? CAPACITY_PER_CORE : 1,
+    weight: needsRoot && !WAITING.includes(name) ? CAPACITY_PER_CORE : 1,
     command: [...ava, ...titles.map((title) => `--match=${title}`), ...files],
-    ...(isFullScale && { environment: { BRAMBLE_TEST_SCALE: process.env.BRAMBLE_TEST_SCALE ?? 'full' } }),
-    ...(needsRoot && { after: new RegExp(`^${PREPARE.name}$`) }),
+    ...(kind === 'soak' && { environment: { BRAMBLE_TEST_SCALE: process.env.BRAMBLE_TEST_SCALE ?? 'full' } }),
+    ...(kind === 'system-soak' && { after: PREPARE.name }),
   };
-  if (ALONE.includes(name)) return { ...job, weight: Number.POSITIVE_INFINITY };
-  if (WAITING.includes(name)) return { ...job, weight: CAPACITY_PER_CORE / 4 };
-  if (IDLE_NODES.includes(name)) return { ...job, weight: CAPACITY_PER_CORE / 2 };
-  if (SIMULATED.test(name)) return { ...job, weight: 0, lane: 'sim', isBackground: true };
-  return RELEASED_SUITES.test(name) ? { ...job, after: /\.(?:test|integration)\.ts$/ } : job;
+  return SIMULATED.test(name) ? { ...job, weight: 0, lane: 'sim', isBackground: true } : job;
 }
 
 /**
- * Background jobs start first. The quick and CI tiers follow, because they find most faults. Among those and among the
- * rest, the longest start first, so that none runs alone at the end.
+ * Background jobs start first. The heaviest follow, because a heavy job that waits for a light one to end leaves a part
+ * of the capacity unused. Among equals, the longest start first, so that none runs alone at the end.
  */
 export function inStartOrder(jobs: readonly Job[]): Job[] {
-  const stage = ({ name, isBackground }: Job): number => {
-    if (isBackground) return 0;
-    if (ALONE.includes(name)) return 3;
-    return ['quick', 'ci'].includes(KINDS[kindOf(name) ?? 'test'].tier) ? 1 : 2;
-  };
-  return jobs.toSorted((left, right) => stage(left) - stage(right) || right.seconds - left.seconds);
+  return jobs.toSorted(
+    (left, right) =>
+      Number(right.isBackground ?? false) - Number(left.isBackground ?? false) ||
+      right.weight - left.weight ||
+      right.seconds - left.seconds,
+  );
 }
 
 /** Divides the jobs into `count` shards of about equal time, and returns the one with this number, from 1. */

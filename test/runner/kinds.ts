@@ -1,6 +1,6 @@
 // The kinds of test files. A file's suffix is its kind, and each kind belongs to one tier.
 
-export type Tier = 'quick' | 'ci' | 'long' | 'weekly';
+export type Tier = 'quick' | 'ci' | 'long';
 
 export interface KindSettings {
   readonly tier: Tier;
@@ -19,8 +19,6 @@ export const KINDS = {
   // These run at the lowest priority, so they may get no processor for a long time.
   sim: { tier: 'long', needsRoot: false, timeout: '180m', seconds: 120 },
   'system-soak': { tier: 'long', needsRoot: true, timeout: '15m', seconds: 240 },
-  weekly: { tier: 'weekly', needsRoot: false, timeout: '30m', seconds: 300 },
-  'system-weekly': { tier: 'weekly', needsRoot: true, timeout: '30m', seconds: 420 },
 } as const satisfies Record<string, KindSettings>;
 
 export type Kind = keyof typeof KINDS;

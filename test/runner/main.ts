@@ -8,8 +8,8 @@ import { parseArgs } from 'node:util';
 import { compileCache, ROOT } from './compile-cache.ts';
 import { CAPACITY_PER_CORE, CHECKS, inStartOrder, type Job, jobOf, PREPARE, shardOf } from './jobs.ts';
 import { KINDS, kindOf, kindsNamed } from './kinds.ts';
-import { type Outcome, outcomeOf } from './outcome.ts';
-import { ResultRecord } from './record.ts';
+import { failedFiles, type Outcome, outcomeOf } from './outcome.ts';
+import { CommitRecord, type Progress } from './record.ts';
 import { schedule } from './schedule.ts';
 import { groupFiles, selectFiles } from './select.ts';
 import { logTime } from './times.ts';
@@ -22,10 +22,10 @@ An AREA is a folder below test/, such as storage or gateway. A FILE runs whateve
   -m, --match TITLE    only tests with this title; * matches any characters
   -v, --verbose        print every test and its log; the default for a single file
   -c, --concurrency N  how many processes run at a time; a system test counts as two
-      --tier LIST      tiers (quick, ci, long, weekly) or kinds (${Object.keys(KINDS).join(', ')})
+      --tier LIST      tiers (quick, ci, long) or kinds (${Object.keys(KINDS).join(', ')})
       --shard K/N      only the Kth of N parts of about equal time
       --checks         also run lint and types, unless an area or a file is named
-      --fresh          also run the files that have passed with the same inputs
+      --fresh          start again, instead of resuming an interrupted or failed run
       --list           print the selected files and run nothing`;
 
 const OPTIONS = {
@@ -50,9 +50,11 @@ interface Plan {
   readonly isMatching: boolean;
   /** How many files are left out because they need root. */
   readonly leftOut: number;
-  readonly record: ResultRecord | null;
-  /** The files that are not run again, because they have passed with the same inputs. */
-  readonly resumed: ReadonlyMap<string, Outcome>;
+  readonly record: CommitRecord | null;
+  /** A run of slow tiers resumes, and answers for every failure on its commit. A quick test or a named file always runs. */
+  readonly isGate: boolean;
+  /** What the interrupted or failed attempts before this one have achieved. */
+  readonly earlier: Progress | null;
 }
 
 const read = (file: string): string => readFileSync(join(ROOT, file), 'utf8');
@@ -93,39 +95,35 @@ function planOf(args: string[]): Plan | null {
   const groups = groupFiles(files.filter(mayRun), read);
   if (files.length === 0) throw new Error('this shard has no tests');
   if (groups.length === 0) throw new Error('all of the selected tests need root');
-  // The quick tests always run, since several of them read the whole repository.
-  const slow = groups.filter(({ kind }) => kind !== 'test').map(({ name }) => name);
-  const record =
-    values.match === undefined && slow.length > 0 ? ResultRecord.open(values.fresh ?? false) : null;
-  const resumed = new Map<string, Outcome>();
-  for (const file of values.fresh ? [] : slow) {
-    const result = isNamed(file) ? undefined : record?.find(file);
-    if (result !== undefined) resumed.set(file, result);
-  }
-  const pending = groups.filter(({ name }) => !resumed.has(name));
-  const tests = inStartOrder(pending.map((group) => jobOf(group, values.match ?? [])));
+  const isGate =
+    values.match === undefined && groups.some(({ kind, name }) => kind !== 'test' && !isNamed(name));
+  const settings = Object.entries(process.env).filter(([name]) => name.startsWith('BRAMBLE_TEST_'));
+  const record = CommitRecord.open([files, values.checks, settings.sort()]);
+  const earlier = isGate && !values.fresh ? (record?.readProgress() ?? null) : null;
+  const tests = inStartOrder(groups.map((group) => jobOf(group, values.match ?? [])));
   const isWhole = filters.length === 0 && values.match === undefined;
-  const prepare = isWhole && tests.some(({ after }) => after?.test(PREPARE.name)) ? [PREPARE] : [];
+  const prepare = isWhole && tests.some(({ after }) => after === PREPARE.name) ? [PREPARE] : [];
+  const jobs = [...prepare, ...(isWhole && values.checks ? CHECKS : []), ...tests];
   return {
-    jobs: [...prepare, ...(isWhole && values.checks ? CHECKS : []), ...tests],
+    jobs: jobs.filter(({ name }) => earlier?.passed[name] === undefined),
     capacity,
     isVerbose: values.verbose ?? files.length === 1,
     isMatching: values.match !== undefined,
     leftOut: files.filter((file) => !mayRun(file)).length,
     record,
-    resumed,
+    isGate,
+    earlier,
   };
 }
 
 const children = new Set<ChildProcess>();
 
 /** Resolves to the job's output and whether it succeeded. */
-function execute(job: Job, isStreamed: boolean, record: ResultRecord | null): Promise<[string, boolean]> {
+function execute(job: Job, isStreamed: boolean): Promise<[string, boolean]> {
   const [program, ...args] = job.command;
   const env = {
     ...process.env,
     NODE_COMPILE_CACHE: compileCache(),
-    ...record?.environment,
     ...job.environment,
   };
   const child = spawn(program, args, { cwd: ROOT, env, stdio: ['ignore', 'pipe', 'pipe'] });
@@ -147,59 +145,83 @@ function execute(job: Job, isStreamed: boolean, record: ResultRecord | null): Pr
   });
 }
 
-const secondsSince = (startMs: number): string => `${((performance.now() - startMs) / 1_000).toFixed(1)} s`;
+function formatTime(ms: number): string {
+  return ms < 600_000 ? `${(ms / 1_000).toFixed(1)} s` : `${(ms / 60_000).toFixed(1)} minutes`;
+}
+
+/** Resolves to the job's outcome, and to its line of progress unless it had no test to run. */
+async function runJob(job: Job, { jobs, isVerbose, isMatching }: Plan): Promise<[Outcome, string | null]> {
+  const startMs = performance.now();
+  const isStreamed = isVerbose && jobs.length === 1;
+  const [output, succeeded] = await execute(job, isStreamed);
+  const elapsedMs = performance.now() - startMs;
+  const matchedNothing = isMatching && /Couldn.t find any matching tests/.test(output);
+  const outcome = outcomeOf(output, succeeded || matchedNothing);
+  if (matchedNothing) return [outcome, null];
+  if (succeeded && !isMatching) logTime(job.name, elapsedMs / 1_000);
+  if (isVerbose && !isStreamed) console.log(output);
+  const tests = outcome.passed + outcome.failed;
+  const count =
+    job.command[0] === 'npm' || job === PREPARE ? '' : `${tests} ${tests === 1 ? 'test' : 'tests'}, `;
+  const line = `${succeeded ? 'ok  ' : 'FAIL'} ${job.name} (${count}${formatTime(elapsedMs)})`;
+  return [outcome, succeeded || isVerbose ? line : `${line}\n${outcome.details}\n`];
+}
 
 /** Returns the exit code. */
-async function run({
-  jobs,
-  capacity,
-  isVerbose,
-  isMatching,
-  leftOut,
-  record,
-  resumed,
-}: Plan): Promise<number> {
-  const outcomes = new Map(resumed);
-  if (resumed.size > 0)
-    console.log(`Resuming: ${resumed.size} files have passed with the same inputs. --fresh runs them again.`);
-  const isStreamed = isVerbose && jobs.length === 1;
-  // A file that resumes from its kept parts would look faster than it is.
-  const isTimed = !isMatching && (record?.isCold ?? true);
-  const runJob = async (job: Job): Promise<Outcome> => {
-    const startMs = performance.now();
-    const [output, succeeded] = await execute(job, isStreamed, record);
-    const matchedNothing = isMatching && /Couldn.t find any matching tests/.test(output);
-    const outcome = outcomeOf(output, succeeded || matchedNothing);
-    outcomes.set(job.name, outcome);
-    if (matchedNothing) return outcome;
-    if (succeeded && isTimed) logTime(job.name, (performance.now() - startMs) / 1_000);
-    if (isVerbose && !isStreamed) console.log(output);
-    const progress = `[${outcomes.size}/${resumed.size + jobs.length}]`.padStart(9);
-    const tests = outcome.passed + outcome.failed;
-    const count =
-      job.command[0] === 'npm' || job === PREPARE ? '' : `${tests} ${tests === 1 ? 'test' : 'tests'}, `;
-    console.log(`${progress} ${succeeded ? 'ok  ' : 'FAIL'} ${job.name} (${count}${secondsSince(startMs)})`);
-    if (!succeeded && !isVerbose) console.log(`${outcome.details}\n`);
-    return outcome;
-  };
-  await schedule(jobs, capacity, (job) =>
-    record === null || kindOf(job.name) === undefined ? runJob(job) : record.run(job.name, () => runJob(job)),
-  );
+async function run(plan: Plan): Promise<number> {
+  const { jobs, capacity, record, isGate, earlier } = plan;
+  const outcomes = new Map(Object.entries(earlier?.passed ?? {}));
+  const total = outcomes.size + jobs.length;
+  if (earlier !== null)
+    console.log(`Resuming: ${outcomes.size} jobs have passed on this commit. --fresh runs them again.`);
+  if (isGate && record === null)
+    console.log('This run cannot be resumed, because the checkout has uncommitted changes.');
 
+  const passed = { ...earlier?.passed };
+  const saveProgress = (): void => {
+    if (isGate) record?.saveProgress({ passed, elapsedMs: (earlier?.elapsedMs ?? 0) + performance.now() });
+  };
+  // The time until an interruption counts too.
+  process.on('exit', (code) => (code === 0 && isGate ? record?.deleteProgress() : saveProgress()));
+  await schedule(jobs, capacity, async (job) => {
+    const [outcome, line] = await runJob(job, plan);
+    outcomes.set(job.name, outcome);
+    if (record?.isCurrent) {
+      if (outcome.failed === 0) passed[job.name] = outcome;
+      else record.addFailures(failedFiles(job.name, outcome));
+      saveProgress();
+    }
+    if (line !== null) console.log(`${`[${outcomes.size}/${total}]`.padStart(9)} ${line}`);
+  });
+  return summarize(outcomes, plan);
+}
+
+/** Returns the exit code. */
+function summarize(outcomes: ReadonlyMap<string, Outcome>, plan: Plan): number {
+  const { jobs, isVerbose, leftOut, record, isGate, earlier } = plan;
   const sum = (field: 'passed' | 'failed' | 'skipped'): number =>
-    [...outcomes.values()].reduce((total, outcome) => total + outcome[field], 0);
-  const failures = [...outcomes].filter(([, { failed }]) => failed > 0).map(([name]) => name);
-  const isEmpty = sum('passed') + sum('failed') === 0;
+    outcomes.values().reduce((total, outcome) => total + outcome[field], 0);
+  const failedJobs = [...outcomes].filter(([, { failed }]) => failed > 0);
+  const failures = failedJobs.flatMap(([name, outcome]) => failedFiles(name, outcome));
+  // A test that fails now and then must not hide behind a later pass.
+  const earlierFailures = (isGate ? (record?.failures ?? []) : []).filter((file) => !failures.includes(file));
+  const failed = sum('failed') + earlierFailures.length;
+  const isEmpty = sum('passed') + failed === 0;
   // A viewer that keeps only the end of a long log must still show why a job failed.
   if (jobs.length > RECAP_JOBS_MIN && !isVerbose)
-    for (const name of failures) console.log(`\n${name}:\n${outcomes.get(name)?.details}`);
-  console.log(`\nFinished in ${secondsSince(0)}.`);
+    for (const [name, { details }] of failedJobs) console.log(`\n${name}:\n${details}`);
+  const time = formatTime((earlier?.elapsedMs ?? 0) + performance.now());
+  console.log(`\nFinished in ${time}${earlier === null ? '' : ', including the earlier attempts'}.`);
   if (isEmpty) console.log('No test matches.');
   if (leftOut > 0) console.log(`Left out ${leftOut} files that need root.`);
   if (sum('skipped') > 0) console.log(`Skipped ${sum('skipped')} tests.`);
   if (failures.length > 0) console.log(`Failed: ${failures.join('; ')}`);
-  console.log(`${sum('passed')} passed, ${sum('failed')} failed`);
-  return isEmpty || failures.length > 0 ? 1 : 0;
+  if (earlierFailures.length > 0) {
+    console.log(`Failed earlier on this commit: ${earlierFailures.join('; ')}`);
+    console.log('A later pass does not undo a failure. Fix its cause, and commit the fix.');
+  }
+  console.log(`${sum('passed')} passed, ${failed} failed`);
+  return isEmpty || failed > 0 ? 1 : 0;
 }
 
 for (const signal of ['SIGINT', 'SIGTERM'] as const) {

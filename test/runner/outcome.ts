@@ -33,3 +33,9 @@ export function outcomeOf(output: string, succeeded: boolean): Outcome {
     details: succeeded ? '' : text.replace(PASSED_BLOCK, '').replace(AVA_FRAME, '').trimEnd(),
   };
 }
+
+/** The files that a failed job blames. In a shared process, each title begins with its file. */
+export function failedFiles(job: string, { details }: Outcome): string[] {
+  const named = details.match(/(?<=^ {2}[✘×] \[fail\]: )test\/\S+\.ts(?= › )/gm);
+  return named === null ? [job] : [...new Set(named)];
+}

@@ -1,10 +1,10 @@
 // The runner as a whole, on a small checkout whose tests fail in different ways.
 
 import { execFileSync, execSync } from 'node:child_process';
-import { appendFileSync, cpSync, mkdirSync, readFileSync, symlinkSync, writeFileSync } from 'node:fs';
+import { appendFileSync, cpSync, mkdirSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import test, { type ExecutionContext } from 'ava';
-import { startProgram, temporaryFolder } from '../support/processes.ts';
+import { eventually, startProgram, temporaryFolder } from '../support/processes.ts';
 import { ROOT } from './compile-cache.ts';
 import { readTimes } from './times.ts';
 
@@ -84,173 +84,91 @@ test.serial('runner: --match runs only the tests with that title, and fails if t
   t.like(await runTests(t, files, '-m', 'absent'), { code: 1, last: '0 passed, 0 failed' });
 });
 
-function clone(t: ExecutionContext, files: Record<string, string>) {
-  const folder = checkout(t, files);
-  writeFileSync(join(folder, '.gitignore'), '.artifacts\n');
+/** The files of a committed checkout. `FAILS` in the environment names those that fail. */
+function clone(t: ExecutionContext, names: readonly string[], others: Record<string, string> = {}) {
+  const textOf = (name: string) => `test('works', (t) => t.not(process.env.FAILS, '${name}'));`;
+  const files = Object.fromEntries(names.map((name) => [`a/${name}.ts`, textOf(name)]));
+  const folder = checkout(t, { ...files, ...others });
+  writeFileSync(join(folder, '.gitignore'), '.artifacts\nnode_modules\n');
+  const commit = () =>
+    execSync('git add . && git -c user.name=a -c user.email=a@example.org commit -qm a', { cwd: folder });
   execSync('git init -q', { cwd: folder });
+  commit();
   return {
     folder,
-    change(path: string) {
-      mkdirSync(dirname(join(folder, path)), { recursive: true });
-      appendFileSync(join(folder, path), '// changed\n');
-    },
-    /** Resolves to the names of the files that ran. */
-    async run(args: string[] = [], environment = {}) {
-      const { text } = await runIn(t, folder, ['--tier', 'ci,long', ...args], environment);
-      t.regex(text, /^[1-9]\d* passed, /m);
-      return (text.match(/(?<=\] (?:ok {2}|FAIL) test\/\w+\/)\w+/g) ?? []).sort().join(' ');
+    commit,
+    change: () => appendFileSync(join(folder, 'README.md'), 'A line.\n'),
+    async run(environment = {}, args = ['--tier', 'quick,ci,long']) {
+      const result = await runIn(t, folder, args, environment);
+      const ran = result.text.match(/(?<=\] (?:ok {2}|FAIL) (?:test\/a\/)?)\w+(?=[. ])/g) ?? [];
+      return { ...result, ran: ran.sort().join(' ') };
     },
   };
 }
 
 test.serial(
-  'runner: keeps a result until the product, a support file or a page of the test changes',
+  'runner: a failed run resumes, and stays red until a commit, although the file passes',
   async (t) => {
-    const { change, run } = clone(t, {
-      'a/plain.integration.ts': PASSING,
-      'a/reader.soak.ts': `import '../support/steps.ts';\n${PASSING}`,
-      'support/steps.ts': "export const page = 'docs/recipe.md';",
-      'a/scripted.soak.ts': `import '../support/node.ts';\n${PASSING}`,
-      // biome-ignore lint/suspicious/noTemplateCurlyInString: this is the source of a module
-      'support/node.ts': "export const script = (name) => `${name}.sh`, tools = 'tools';",
-      'support/start.sh': 'exec "$folder/kinds/$kind.sh"',
-      'bench/rows.soak.ts': PASSING,
-    });
-    for (const path of ['docs/recipe.md', 'test/support/boot.sh', 'test/support/tools/ps']) change(path);
-    t.is(await run(), 'plain reader rows scripted');
-    for (const [path, repeated] of Object.entries({
-      'docs/other.md': '',
-      'docs/recipe.md': 'reader',
-      'test/a/plain.integration.ts': 'plain',
-      'core/raft.ts': 'plain reader rows scripted',
-      'test/support/steps.ts': 'reader',
-      'test/support/boot.sh': 'scripted',
-      'test/support/tools/ps': 'scripted',
-      'test/support/kinds/uml.sh': 'scripted',
-      'test/support/unused.ts': '',
-      'test/runner/times.tsv': '',
-      'bench/main.ts': 'rows',
-    })) {
-      change(path);
-      t.is(await run(), repeated, path);
-    }
+    const { run, change, commit } = clone(t, ['good.soak', 'flaky.soak']);
+    t.like(await run({ FAILS: 'flaky.soak' }), { code: 1, ran: 'flaky good', last: '1 passed, 1 failed' });
+    const resumed = await run();
+    t.like(resumed, { code: 1, ran: 'flaky', last: '2 passed, 1 failed' });
+    t.regex(
+      resumed.text,
+      /including the earlier attempts\.\nFailed earlier on this commit: test\/a\/flaky\.soak\.ts\n/,
+    );
+    t.like(await run({}, ['--tier', 'long', '--fresh']), { code: 1, ran: 'flaky good' });
+    change();
+    commit();
+    t.like(await run(), { code: 0, ran: 'flaky good' });
+    t.like(await run(), { code: 0, ran: 'flaky good' }, 'a green run leaves nothing to resume');
   },
 );
 
-test.serial('runner: repeats a passed file on request, and with other settings or tools', async (t) => {
-  const { run } = clone(t, { 'a/good.soak.ts': PASSING });
-  const tools = temporaryFolder(t);
-  const environment = { PATH: `${tools}:${process.env.PATH}:${process.env.PATH}` };
-  t.is(await run(['-m', 'works']), 'good');
-  t.is(await run(), 'good', 'a run of selected titles is not a whole pass');
-  t.is(await run([], environment), '');
-  writeFileSync(join(tools, 'nft'), '');
-  t.is(await run([], environment), 'good');
-  t.is(await run([], { BRAMBLE_TEST_SEED: '1' }), 'good');
-  t.is(await run(['--fresh']), 'good');
-  t.is(await run(['./test/a/good.soak.ts']), 'good');
+test.serial('runner: a gate names a file that has failed in a shared process of another run', async (t) => {
+  const { run } = clone(t, ['one.test', 'two.test', 'long.soak']);
+  await run({ FAILS: 'two.test' }, []);
+  t.like(await run({}, []), { code: 0 }, 'the quick tier judges only its own run');
+  const { code, text } = await run();
+  t.is(code, 1);
+  t.regex(text, /^Failed earlier on this commit: test\/a\/two\.test\.ts$/m);
 });
 
-test.serial('runner: keeps neither a skip, nor a pass that a failure has followed', async (t) => {
-  const { run } = clone(t, {
-    // The runner must not keep a pass of this sample file, because it skips a test.
-    'a/partial.soak.ts': `${PASSING} test.skip('other', () => {});`,
-    // Nor of this one, because its focused test hides a failing one.
-    'a/focused.soak.ts': "test.only('works', (t) => t.pass()); test('other', (t) => t.fail());",
-    'a/flaky.soak.ts': "test('works', (t) => t.falsy(process.env.FAILS));",
+test.serial('runner: an interrupted run resumes with the same settings, and adds up its time', async (t) => {
+  const waits = `test('waits', async (t) => { while (process.env.WAITS) await new Promise((wake) => setTimeout(wake, 50)); t.pass(); });`;
+  const { folder, run } = clone(t, ['good.soak'], { 'a/slow.soak.ts': waits });
+  const first = startProgram(t, process.execPath, ['test/runner/main.ts', '--tier', 'long'], {
+    folder,
+    environment: { WAITS: '1' },
   });
-  await run();
-  t.is(await run(), 'focused partial');
-  await run(['--fresh'], { FAILS: '1' });
-  t.is(await run(), 'flaky focused partial');
+  const reportedSeconds = (text: string, pattern: RegExp) => Number(pattern.exec(text)?.[1]);
+  await eventually(() => first.stdout.includes('ok   test/a/good'), 'the first file passes');
+  first.kill('SIGINT');
+  await first.ended;
+  t.like(await run({ BRAMBLE_TEST_SEED: '1' }), { code: 0, ran: 'good slow' });
+  const resumed = await run();
+  t.like(resumed, { code: 0, ran: 'slow', last: '2 passed, 0 failed' });
+  t.true(
+    reportedSeconds(resumed.text, /Finished in ([\d.]+) s/) >=
+      reportedSeconds(first.stdout, /test, ([\d.]+) s/) + reportedSeconds(resumed.text, /test, ([\d.]+) s/),
+  );
 });
 
-test.serial('runner: keeps no result if the source was touched during the test', async (t) => {
-  const { run } = clone(t, {
-    'a/edited.soak.ts': `import fs from 'node:fs';
-      fs.writeFileSync('package.json', fs.readFileSync('package.json')); ${PASSING}`,
-  });
-  t.deepEqual([await run(), await run()], ['edited', 'edited']);
+test.serial('runner: records nothing about a checkout that differs from its commit', async (t) => {
+  const edits = `(await import('node:fs')).writeFileSync('new.ts', ''); ${PASSING}`;
+  const { folder, run } = clone(t, ['flaky.soak'], { 'a/edits.soak.ts': edits });
+  const serially = ['--tier', 'long', '-c', '1'];
+  await run({ FAILS: 'flaky.soak' }, serially);
+  t.regex((await run({ FAILS: 'flaky.soak' })).text, /cannot be resumed/);
+  rmSync(join(folder, 'new.ts'));
+  t.like(await run({}, serially), { code: 0, ran: 'edits flaky' });
 });
 
-test.serial('runner: leaves a small test out beside its twin, which depends on it', async (t) => {
-  const { change, run } = clone(t, {
-    'a/small.integration.ts': PASSING,
-    'a/large.soak.ts': "import './small.integration.ts';",
-  });
-  t.is(await run(), 'large');
-  change('test/a/small.integration.ts');
-  t.is(await run(), 'large');
-  t.is(await run(['--tier', 'ci']), 'small');
+test.serial('runner: leaves a small test out beside its twin', async (t) => {
+  const { run } = clone(t, ['small.integration'], { 'a/large.soak.ts': "import './small.integration.ts';" });
+  t.like(await run(), { ran: 'large' });
+  t.like(await run({}, ['--tier', 'ci']), { ran: 'small' });
 });
-
-test.serial(
-  'runner: a released file counts as passed while it equals today’s, whatever its support files',
-  async (t) => {
-    const { folder, change, run } = clone(t, {
-      'a/same.integration.ts': PASSING,
-      'a/edited.integration.ts': PASSING,
-      'a/supported.integration.ts': `const program = 'writer.py';\n${PASSING}`,
-      'a/writer.py': '',
-      'compatibility/releases.soak.ts': `import { ResultRecord } from '../runner/record.ts';
-      import { SourceTree } from '../runner/source-tree.ts';
-      const release = new SourceTree('.artifacts/release', 'HEAD');
-      test('finds', (t) => t.deepEqual(
-        release.paths.filter((path) => ResultRecord.ofRunner(import.meta.filename).find(path, release)),
-        ['test/a/same.integration.ts', 'test/a/supported.integration.ts'],
-      ));`,
-    });
-    const commit = 'git add . && git -c user.name=a -c user.email=a@example.org commit -qm a';
-    execSync(`${commit} && git clone -q . .artifacts/release`, { cwd: folder });
-    for (const path of ['test/a/edited.integration.ts', 'test/a/writer.py', 'core/raft.ts']) change(path);
-    t.like(await runIn(t, folder, ['--tier', 'ci,long']), { last: '4 passed, 0 failed' });
-    t.is(await run(), '');
-  },
-);
-
-test.serial(
-  'runner: a released file’s pass counts for its equal copies, but not for today’s file',
-  async (t) => {
-    const { folder, change } = clone(t, {
-      'a/old.weekly.ts': PASSING,
-      'compatibility/releases.soak.ts': `import { ResultRecord } from '../runner/record.ts';
-    import { SourceTree } from '../runner/source-tree.ts';
-    const [first, second] = ['first', 'second'].map((name) => new SourceTree('.artifacts/' + name, 'HEAD'));
-    test('runs once', async (t) => {
-      const record = ResultRecord.ofRunner(import.meta.filename);
-      let runs = 0;
-      const execute = async () => ({ passed: ++runs, failed: 0, skipped: 0, details: '' });
-      for (const release of [first, second]) await record.runUnlessPassed(t, 'test/a/old.weekly.ts', execute, release);
-      t.deepEqual([runs, record.find('test/a/old.weekly.ts')], [1, undefined]);
-    });`,
-    });
-    for (const name of ['first', 'second']) {
-      change('test/a/support.py');
-      const commit = 'git add . && git -c user.name=a -c user.email=a@example.org commit -qm a';
-      execSync(`${commit} && git clone -q . .artifacts/${name}`, { cwd: folder });
-    }
-    t.like(await runIn(t, folder, ['--tier', 'long']), { last: '1 passed, 0 failed' });
-  },
-);
-
-test.serial(
-  'runner: a part of a file is kept until its harness changes, and a resumed file is not timed',
-  async (t) => {
-    const { folder, change, run } = clone(t, {
-      'a/parts.soak.ts': `import { ResultRecord } from '../runner/record.ts';
-    test('parts', (t) => ResultRecord.ofRunner(import.meta.filename).runUnlessPassed(t, 'part', async () => (
-      { passed: 1, failed: Number(process.env.FAILS ?? 0), skipped: 0, details: '' }
-    )));`,
-    });
-    const again = async () => (await runIn(t, folder, ['parts.soak.ts'], { FAILS: '1' })).code;
-    await run();
-    const log = () => readFileSync(join(folder, '.artifacts/test-times.tsv'), 'utf8');
-    const logged = log();
-    t.deepEqual([await again(), log()], [0, logged]);
-    change('test/a/parts.soak.ts');
-    t.is(await again(), 1);
-  },
-);
 
 test.serial('runner: logs the times of passed jobs, from which the table is updated', async (t) => {
   const folder = checkout(t, { 'a/good.soak.ts': PASSING, 'a/bad.soak.ts': 'throw 1;' });

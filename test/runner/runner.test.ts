@@ -3,9 +3,8 @@
 import { setImmediate as nextTurn } from 'node:timers/promises';
 import test from 'ava';
 import { repositoryPaths } from '../tidy/source.ts';
-import { budgets, predictedMinutes } from './budgets.ts';
 import { coverageTable } from './coverage-table.ts';
-import { ALONE, IDLE_NODES, inStartOrder, jobOf, shardOf, WAITING } from './jobs.ts';
+import { inStartOrder, jobOf, shardOf, WAITING } from './jobs.ts';
 import { ALL_KINDS, kindOf, kindsNamed } from './kinds.ts';
 import { outcomeOf } from './outcome.ts';
 import { type Schedulable, schedule } from './schedule.ts';
@@ -33,19 +32,11 @@ test('repository: a file with a suffix in test/ is of a known kind, so that no t
 
 test('repository: each file that the runner lists exists', (t) => {
   const paths = repositoryPaths();
-  const listed = [...ALONE, ...IDLE_NODES, ...WAITING, ...Object.entries(SMALL_TWINS).flat()];
+  const listed = [...WAITING, ...Object.entries(SMALL_TWINS).flat()];
   t.deepEqual(
     listed.filter((name) => !paths.includes(name)),
     [],
   );
-});
-
-test('repository: by the table of times, each gate is within its budget', async (t) => {
-  for (const { name, jobs, minutes } of budgets())
-    t.true(
-      (await predictedMinutes(jobs)) <= minutes,
-      `${name} exceeds ${minutes} minutes; move a file to a later tier`,
-    );
 });
 
 const timed = (name: string, seconds: number) => ({
@@ -53,25 +44,26 @@ const timed = (name: string, seconds: number) => ({
   seconds,
 });
 
-test('inStartOrder: starts the CI tier before the long one, and the longest job of each first', (t) => {
-  const jobs = [timed('a.soak.ts', 900), timed('b.integration.ts', 5), timed('c.system.ts', 60)];
+test('inStartOrder: starts background jobs, then the heaviest, and the longest among equals', (t) => {
+  const jobs = [
+    timed('a.integration.ts', 5),
+    timed('b.soak.ts', 900),
+    timed('c.system.ts', 60),
+    timed('test/sim/d.sim.ts', 1),
+  ];
   t.deepEqual(inStartOrder(jobs), jobs.toReversed());
 });
 
 test('shardOf: each job is in one shard, and the shards take about equally long', (t) => {
-  const jobs = [10, 60, 20, 30].map((seconds) => timed(`${seconds}.weekly.ts`, seconds));
+  const jobs = [10, 60, 20, 30].map((seconds) => timed(`${seconds}.soak.ts`, seconds));
   t.deepEqual(
     [1, 2].map((number) => shardOf(jobs, number, 2).map(({ seconds }) => seconds)),
     [[60], [10, 20, 30]],
   );
 });
 
-test('predictedMinutes: two system tests run at a time on two cores', async (t) => {
-  t.is(await predictedMinutes([180, 60, 60, 120].map((seconds, at) => timed(`${at}.system.ts`, seconds))), 4);
-});
-
-test('kindsNamed: the four tiers hold every kind once, and an unknown name is refused', (t) => {
-  t.deepEqual(kindsNamed('quick,ci,long,weekly'), ALL_KINDS);
+test('kindsNamed: the three tiers hold every kind once, and an unknown name is refused', (t) => {
+  t.deepEqual(kindsNamed('quick,ci,long'), ALL_KINDS);
   t.throws(() => kindsNamed('ci,slow'), { message: /"slow" is neither/ });
 });
 
@@ -129,7 +121,7 @@ test('outcomeOf: counts a failed run, and keeps only the details of its failures
 test('schedule: respects capacity, lanes and dependencies, and runs a job that exceeds the capacity', async (t) => {
   const jobs: Schedulable[] = [
     { name: 'prepare', weight: 1 },
-    { name: 'system', weight: 2, after: /prepare/ },
+    { name: 'system', weight: 2, after: 'prepare' },
     { name: 'sim 1', weight: 0, lane: 'sim' },
     { name: 'sim 2', weight: 0, lane: 'sim' },
     { name: 'light', weight: 1 },

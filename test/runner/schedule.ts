@@ -6,8 +6,8 @@ export interface Schedulable {
   readonly weight: number;
   /** Jobs of the same lane run one at a time. */
   readonly lane?: string;
-  /** Matches the names of the jobs that must end first, if they are in the same run. */
-  readonly after?: RegExp;
+  /** The name of a job that must end first, if it is in the same run. */
+  readonly after?: string;
 }
 
 /**
@@ -22,7 +22,7 @@ export async function schedule<Job extends Schedulable>(
   const waiting = new Set(jobs);
   const running = new Map<Job, Promise<unknown>>();
   const isBlocked = ({ lane, after }: Job): boolean =>
-    [...running.keys(), ...waiting].some(({ name }) => after?.test(name)) ||
+    [...running.keys(), ...waiting].some(({ name }) => name === after) ||
     (lane !== undefined && [...running.keys()].some((other) => other.lane === lane));
 
   while (waiting.size + running.size > 0) {

@@ -29,7 +29,7 @@ export function selectFiles(
     if (found.length > 0) return found;
     const areas = [...new Set(tests.map(areaOf))];
     if (areas.includes(name))
-      throw new Error(`"${filter}" has tests only in other tiers; try npm run test:all -- ${name}`);
+      throw new Error(`"${filter}" has tests only in other tiers; try npm run test:release -- ${name}`);
     throw new Error(`no test file matches "${filter}"; the areas are ${areas.join(', ')}`);
   });
   return [...new Set(matches)];
