@@ -6,7 +6,6 @@ import test from 'ava';
 import { parse } from 'yaml';
 import { ROOT, readText } from '../../docs/tools/files.ts';
 import manifest from '../../package.json' with { type: 'json' };
-import { WEEKLY_SHARDS } from '../runner/budgets.ts';
 
 const WORKFLOWS = globSync('.github/workflows/*.yml', { cwd: ROOT });
 const TIER = './.github/workflows/tier.yml';
@@ -31,16 +30,12 @@ test('workflows: each push runs .ci/run, and a release waits for every other job
   t.notRegex(release.if, /always|cancelled|failure/, 'these would publish after a failed job');
 });
 
-test('workflows: the long and the weekly tier run on a schedule', (t) => {
+test('workflows: the long tier runs on a schedule', (t) => {
   const scheduled = WORKFLOWS.map((path) => parse(readText(path))).filter(({ on }) => on.schedule);
   const jobs = scheduled.flatMap(({ jobs }) => Object.values<{ with: { tier: string } }>(jobs));
-  t.deepEqual(jobs.map((job) => job.with.tier).sort(), ['long', 'weekly']);
-});
-
-test('workflows: the weekly tier runs each of the shards that its budget assumes', (t) => {
   t.deepEqual(
-    parse(readText('.github/workflows/weekly.yml')).jobs.weekly.strategy.matrix.shard,
-    Array.from({ length: WEEKLY_SHARDS }, (_, at) => `${at + 1}/${WEEKLY_SHARDS}`),
+    jobs.map((job) => job.with.tier),
+    ['long'],
   );
 });
 
