@@ -8,7 +8,7 @@
     for record in client.follow("file_7"):
         print(record.offset, record.text)
 
-AsyncClient has the same methods for asyncio. Both need only the standard library of Python 3.9 or later.
+AsyncClient has the same methods for asyncio. Both need only the standard library of Python 3.11 or later.
 
 The module is also a pytest plugin with the fixture `bramble_server`. It has no tests, so: PYTEST_DONT_REWRITE.
 """

@@ -7,7 +7,7 @@ import functools
 import os
 from collections.abc import Callable, Coroutine, Generator, Iterable
 from datetime import datetime
-from typing import TYPE_CHECKING, Any, Literal, overload
+from typing import Any, Concatenate, Literal, ParamSpec, overload
 
 from ._base._errors import Error, Stopped
 from ._base._interrupts import StopSignal, unless_stopped
@@ -25,10 +25,7 @@ from ._recipes._elections import ElectionState, Leadership
 from ._recipes._queue_worker import JobOptions, WorkContext
 from ._recipes._services import Registration, ServiceState
 
-if TYPE_CHECKING:
-    from typing_extensions import Concatenate, ParamSpec
-
-    P = ParamSpec("P")
+P = ParamSpec("P")
 
 
 def _blocking(

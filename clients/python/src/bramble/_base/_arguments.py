@@ -5,7 +5,7 @@ from __future__ import annotations
 import math
 import operator
 from collections.abc import Mapping
-from datetime import datetime, timezone
+from datetime import UTC, datetime
 from urllib.parse import quote
 
 from ._errors import Error, own_problem
@@ -43,7 +43,7 @@ def instant_of(time: datetime | None, name: str) -> str | None:
         return None
     if not isinstance(time, datetime):
         raise TypeError(f"{name} must be a datetime, not {type(time).__name__}")
-    return time.astimezone(timezone.utc).isoformat()
+    return time.astimezone(UTC).isoformat()
 
 
 def condition_of(revision: int | None) -> dict[str, str]:

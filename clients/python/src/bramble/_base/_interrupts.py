@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import contextvars
+import itertools
 import traceback
 from collections.abc import Awaitable, Callable
 from typing import Protocol
@@ -45,7 +46,7 @@ def is_from_signal_handler(error: BaseException) -> bool:
     Python calls a handler with the frame that it interrupts, which is the previous one in the traceback.
     """
     frames = [frame for frame, _ in traceback.walk_tb(error.__traceback__)]
-    for interrupted, frame in zip(frames, frames[1:]):
+    for interrupted, frame in itertools.pairwise(frames):
         for value in list(frame.f_locals.values()):
             if value is interrupted or (type(value) is tuple and value and value[-1] is interrupted):
                 return True

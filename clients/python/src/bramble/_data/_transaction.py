@@ -8,7 +8,7 @@ from __future__ import annotations
 import base64
 import json
 from collections.abc import Iterable
-from typing import Any, NamedTuple, Union, get_args
+from typing import Any, NamedTuple, get_args
 
 from .._base._arguments import body_of, condition_of, duration_of, has_dot_segment, milliseconds_of, path_of, with_query
 from .._base._errors import Error, LockLost
@@ -81,7 +81,7 @@ class Append(NamedTuple):
     data: str | bytes
 
 
-Write = Union[Put, Delete, CompareAndSwap, Add, Touch, Append, WithOptions, KeepLifetime]
+Write = Put | Delete | CompareAndSwap | Add | Touch | Append | WithOptions | KeepLifetime
 
 
 def transaction_body(writes: Iterable[Write]) -> bytes:

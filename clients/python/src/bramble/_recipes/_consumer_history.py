@@ -9,16 +9,13 @@ from __future__ import annotations
 import functools
 import zlib
 from collections.abc import Sequence
-from typing import Tuple
 
 from .._base._errors import Error
 from .._base._results import Record
 from .._data._operations import Operations
 
-# ruff: noqa: UP006, UP035
-# The single file also runs on Python 3.8, where `tuple[int]` cannot be evaluated.
 #: Pairs of an offset and the checksum of the records before it, oldest first. The last one is at the position.
-Marks = Tuple[Tuple[int, int], ...]
+Marks = tuple[tuple[int, int], ...]
 
 # How much of the log is read to verify a history: at a consumer's start, and for a listing or a new history.
 THOROUGH_BYTES = 8 * 1_048_576

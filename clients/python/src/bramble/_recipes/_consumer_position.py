@@ -5,7 +5,7 @@ from __future__ import annotations
 import functools
 import re
 from collections.abc import Sequence
-from datetime import datetime, timedelta, timezone
+from datetime import UTC, datetime, timedelta
 from typing import NamedTuple
 
 from .._base._results import Record
@@ -68,7 +68,7 @@ def checksum_of(data: bytes) -> int:
 async def position_at(operations: Operations, log: str, where: str | datetime) -> Position:
     """The position of the oldest retained record ("start"), of the next record to be appended ("end"), or at a time."""
     if isinstance(where, datetime):
-        return await _position_at_time(operations, log, where.astimezone(timezone.utc))
+        return await _position_at_time(operations, log, where.astimezone(UTC))
     return _position_after(await operations._id_before(log, 0 if where == "end" else None))
 
 
@@ -78,7 +78,7 @@ async def _position_at_time(operations: Operations, log: str, since: datetime) -
     A leader whose clock was in the future must not send every later consumer back to its records. So records that are
     in the future by this machine's clock are passed over if the next record that is not has a time before `since`.
     """
-    until = max(datetime.now(timezone.utc), since) + timedelta(milliseconds=1)
+    until = max(datetime.now(UTC), since) + timedelta(milliseconds=1)
     start = None
     while True:
         after, _ = await operations._read_page(

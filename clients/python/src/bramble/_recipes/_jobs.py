@@ -300,7 +300,7 @@ class Jobs(RecipeSteps):
         every: the length of a period: whole seconds, up to 366 days. Days begin at midnight, and weeks on Monday.
         every_months: instead of `every`, the number of calendar months in a period, 1 to 12.
         time_zone: the IANA time zone of periods that exceed an hour. The default is the job's recorded zone unless that
-        is UTC, and otherwise this machine's. Pass "UTC" if your timer fires by UTC. Any other name needs Python 3.9.
+        is UTC, and otherwise this machine's. Pass "UTC" if your timer fires by UTC.
         attempts: how often the job may start in one period, on all nodes together. 1 means at most once.
         overdue_after: how long after its last success the job is overdue; 1.5 periods by default.
         node: this machine's name in listings; the host name by default.

@@ -9,6 +9,7 @@ import calendar
 import os
 import re
 import time
+import zoneinfo
 from collections.abc import Mapping
 from datetime import datetime, timedelta
 from typing import Any, NamedTuple
@@ -167,11 +168,11 @@ class History:
 
     def with_attempt(self, at: int, attempt: int) -> list[dict[str, Any]]:
         period = self._schedule.period_at(at)
-        others = [each for each, its in zip(self.stored, self._periods) if its != period]
+        others = [each for each, its in zip(self.stored, self._periods, strict=True) if its != period]
         return [*others, {**period._asdict(), "attempts": attempt, "succeeded": False, "at": at}][-_PERIODS_KEPT:]
 
     def _within(self, period: Period) -> list[dict[str, Any]]:
-        return [each for each, its in zip(self.stored, self._periods) if its == period]
+        return [each for each, its in zip(self.stored, self._periods, strict=True) if its == period]
 
 
 def _month_start_ms(months_since_1970: int) -> int:
@@ -193,7 +194,7 @@ def _machine_zone() -> str | None:
 def _known_offset_ms(time_zone: str) -> int | None:
     try:
         return _utc_offset_ms(round(time.time() * 1000), time_zone)
-    except (ImportError, ValueError):
+    except ValueError:
         return None
 
 
@@ -202,8 +203,6 @@ def _utc_offset_ms(time_ms: int, time_zone: str | None) -> int:
         return time.localtime(time_ms // 1000).tm_gmtoff * 1000
     if time_zone == "UTC":
         return 0
-    import zoneinfo  # Python 3.8, on which the single file runs, lacks it.
-
     try:
         zone = zoneinfo.ZoneInfo(time_zone)
     except (LookupError, ValueError, OSError):
