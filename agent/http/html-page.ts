@@ -11,11 +11,11 @@ function elementContent(html: string, element: 'script' | 'style'): string {
 
 /**
  * The Content-Security-Policy allows only the page's own script and style, and connections only to its agent.
- * `extraSources` adds sources, by directive name.
+ * `extraDirectives` allows more, by directive name.
  */
 export function pageHeaders(
   html: string,
-  extraSources: Readonly<Record<string, string>> = {},
+  extraDirectives: Readonly<Record<string, string>> = {},
 ): Readonly<Record<string, string>> {
   const policy = {
     'default-src': "'none'",
@@ -26,11 +26,8 @@ export function pageHeaders(
     'base-uri': "'none'",
     'form-action': "'none'",
     'frame-ancestors': "'none'",
+    ...extraDirectives,
   };
-  for (const [name, sources] of Object.entries(extraSources))
-    Object.assign(policy, {
-      [name]: `${(policy as Readonly<Record<string, string>>)[name] ?? ''} ${sources}`.trim(),
-    });
   return {
     'content-type': 'text/html; charset=utf-8',
     'content-security-policy': Object.entries(policy)

@@ -24,8 +24,8 @@ interface Page {
 /** Additions to the Content Security Policy. */
 const EXTRA_POLICY: Readonly<Record<PageName, Readonly<Record<string, string>>>> = {
   console: {},
-  // The worker is created from an inline script, and computes checksums with WebAssembly.
-  playground: { 'worker-src': 'blob:', 'script-src': "'wasm-unsafe-eval'" },
+  // The worker is created from an inline script.
+  playground: { 'worker-src': 'blob:' },
 };
 
 const pages = new Map<PageName, Promise<Page>>();

@@ -32,23 +32,17 @@ export function utf8Text(bytes: Uint8Array): string | null {
   }
 }
 
-const HEX_PAIRS: readonly string[] = Array.from({ length: 256 }, (_, byte) =>
-  byte.toString(16).padStart(2, '0'),
-);
-
 export function hex(bytes: Uint8Array): string {
-  let text = '';
-  // A loop by index is faster, and this runs for every datagram.
-  for (let at = 0; at < bytes.length; at++) text += HEX_PAIRS[bytes[at] as number];
-  return text;
+  return bytes.toHex();
 }
 
 /** Returns the bytes of a hexadecimal string, or null if it is invalid. */
 export function unhex(text: string): Uint8Array | null {
-  if (text.length % 2 !== 0 || !/^[0-9a-fA-F]*$/.test(text)) return null;
-  const bytes = new Uint8Array(text.length / 2);
-  for (let at = 0; at < bytes.length; at++) bytes[at] = Number.parseInt(text.slice(2 * at, 2 * at + 2), 16);
-  return bytes;
+  try {
+    return Uint8Array.fromHex(text);
+  } catch {
+    return null;
+  }
 }
 
 export function concatBytes(parts: readonly Uint8Array[]): Uint8Array {
@@ -100,8 +94,7 @@ export function discard(bytes: Uint8Array, stillUsed?: Uint8Array): void {
   if (bytes.length < DISCARD_BYTES_MIN) return;
   const { buffer } = bytes;
   if (!(buffer instanceof ArrayBuffer) || buffer === stillUsed?.buffer) return;
-  // Node 20 lacks `transfer`, and the library still supports Node 20.
-  if (typeof buffer.transfer === 'function') buffer.transfer(0);
+  buffer.transfer(0);
 }
 
 /**

@@ -143,8 +143,7 @@ const FORWARDED_FIELDS = ['name', 'code', 'reason', 'definite'] as const;
 /**
  * Makes a SuppressedError that wraps a lost lock expose the LockLostError's fields, even without a prior `instanceof`.
  * Other SuppressedErrors are unaffected. Because this patches a global prototype, the client calls it only when the
- * disposal of a lock fails. Before Node 24 the class does not exist: compilers use a plain Error, for which only
- * `instanceof` works.
+ * disposal of a lock fails. Safari, in which the playground runs the client, may lack the class.
  */
 export function watchSuppressedErrors(): void {
   const { SuppressedError } = globalThis as { SuppressedError?: { readonly prototype: object } };

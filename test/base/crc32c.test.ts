@@ -1,8 +1,9 @@
-import { execFileSync } from 'node:child_process';
+import * as zlib from 'node:zlib';
 import test from 'ava';
 import { utf8 } from '#core/base/bytes.ts';
+import { crc32 } from '#core/base/crc32.ts';
 import { crc32c } from '#core/base/crc32c.ts';
-import { BLOCK_BYTES, compileFold, FOLD_BYTES_MAX } from '#core/base/crc32c-fold.ts';
+import { NATIVE_BYTES_MIN, nativeChecksums } from '#core/base/native-checksums.ts';
 import { Prng } from '#core/base/prng.ts';
 
 /** Computes the checksum bit by bit, as its definition does. */
@@ -13,6 +14,14 @@ function slowly(bytes: Uint8Array, seed = 0): number {
     for (let bit = 0; bit < 8; bit++) crc = crc & 1 ? (crc >>> 1) ^ 0x82f63b78 : crc >>> 1;
   }
   return ~crc >>> 0;
+}
+
+/** Continues a checksum over pieces that are too short for node:zlib. */
+function byTables(checksum: typeof crc32, bytes: Uint8Array, seed: number): number {
+  const size = NATIVE_BYTES_MIN - 1;
+  let result = seed;
+  for (let at = 0; at < bytes.length; at += size) result = checksum(bytes.subarray(at, at + size), result);
+  return result;
 }
 
 test('crc32c: matches the examples of RFC 3720, appendix B.4', (t) => {
@@ -35,29 +44,19 @@ test('crc32c: matches the bitwise definition for many lengths and offsets, and c
   }
 });
 
-test('crc32c: matches the bitwise definition for long inputs, which it folds', (t) => {
-  const bytes = new Prng(2).bytes(2 * FOLD_BYTES_MAX + 2_000);
-  for (const size of [767, 768, 769, 895, 896, 1_023, 1_024, 65_535, 65_536, 66_303, 66_304, 132_000]) {
-    for (const low of [0, 3]) {
-      t.is(crc32c(bytes, 77, low, low + size), slowly(bytes.subarray(low, low + size), 77), `${size} bytes`);
-    }
+// A server verifies stored checksums, whichever function computed them.
+test('the tables and node:zlib give the same checksums for random ranges and seeds', (t) => {
+  t.is(nativeChecksums().crc32, zlib.crc32);
+  t.truthy(nativeChecksums().crc32c);
+  const prng = new Prng(2);
+  const bytes = prng.bytes(70_000);
+  for (let round = 0; round < 200; round++) {
+    const low = prng.between(0, 64);
+    const high = prng.between(low + NATIVE_BYTES_MIN, round % 20 === 0 ? bytes.length : 2_000);
+    const seed = prng.between(0, 2 ** 32 - 1);
+    const part = bytes.subarray(low, high);
+    t.is(crc32c(bytes, seed, low, high), byTables(crc32c, part, seed));
+    t.is(crc32(part, seed), byTables(crc32, part, seed));
   }
-});
-
-test('compileFold: the folded block has the checksum of the whole input; without WebAssembly crc32c uses tables', (t) => {
-  const bytes = new Prng(3).bytes(5 * BLOCK_BYTES);
-  const fold = compileFold();
-  if (fold === null) return t.fail('this Node has no vector instructions, so that nothing here was tested');
-  const last = fold(bytes, ~77);
-  const lastBytes = new Uint8Array(last.buffer, last.byteOffset, BLOCK_BYTES);
-  t.is(crc32c(lastBytes, ~0), slowly(bytes, 77));
-  t.is(BLOCK_BYTES, last.byteLength);
-
-  // This needs a new process, because a process keeps the WebAssembly module once it has compiled it.
-  const program = `import('#core/base/crc32c.ts').then(({ crc32c }) => {
-    delete globalThis.WebAssembly;
-    console.log(crc32c(new Uint8Array(4096)));
-  })`;
-  const said = execFileSync(process.execPath, ['-e', program], { encoding: 'utf8' });
-  t.is(Number(said), slowly(new Uint8Array(4_096)));
+  t.is(crc32c(bytes, -1), slowly(bytes, -1));
 });

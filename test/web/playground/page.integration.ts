@@ -16,7 +16,7 @@ test('playground: every agent serves the page, which runs nothing but its own sc
   t.regex(html, /<title>bramble playground<\/title>/);
   t.notRegex(html.replace(/<script[\s\S]*?<\/script>/g, ''), /(?:src|href)="(?!data:)|\sstyle="/);
   const policy = answer.headers.get('content-security-policy') ?? '';
-  t.regex(policy, /^default-src 'none'; script-src 'sha256-[^ ]+' 'wasm-unsafe-eval';/);
+  t.regex(policy, /^default-src 'none'; script-src 'sha256-[^ ]+';/);
   t.regex(policy, /worker-src blob:/);
 });
 
