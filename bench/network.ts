@@ -85,7 +85,7 @@ export function enterBridge(): Network {
     const command = [process.execPath, ...process.execArgv, ...process.argv.slice(1)];
     const environment = { ...process.env, [INSIDE_VARIABLE]: '1' };
     process.execve?.(programPath('unshare'), ['unshare', ...UNSHARE_FLAGS, ...command], environment);
-    throw new Error('Cannot enter the network namespaces: this version of Node lacks process.execve');
+    throw new Error('Cannot enter the network namespaces: this system lacks process.execve');
   }
   const hosts = HOSTS.map(
     (host, index) => `ip netns add n${index}

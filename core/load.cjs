@@ -4,9 +4,12 @@
 // Node's own modules.
 'use strict';
 
+const problem = require('./node-version.cjs')(process.versions);
+if (problem !== null) throw new Error(problem);
+
 const SOURCES = { index: './index.ts', rpc: './rpc.ts', testing: './testing/index.ts' };
 
-// Only a checkout has that file. Jest, and a Node that cannot strip types, need lib even there.
+// Only a checkout has that file. Jest, and a runtime that does not strip types, need lib even there.
 const hasSources =
   typeof jest === 'undefined' &&
   typeof __dirname === 'string' &&

@@ -1,11 +1,11 @@
 // Rewrites what esbuild and tsc emit for pack.ts.
 
 /**
- * Makes a CommonJS bundle load Node's own modules without `require` where it can. An application that is bundled as an
+ * Makes a CommonJS bundle load Node's own modules without `require`. An application that is bundled as an
  * ES module has no `require`, and a second, ES module build of the library would duplicate its classes.
  */
 export function withoutBuiltinRequires(bundle: string): string {
-  return bundle.replace(/\brequire\(("node:[\w/]+")\)/g, '(globalThis.process.getBuiltinModule?.($1) ?? $&)');
+  return bundle.replace(/\brequire\(("node:[\w/]+")\)/g, 'globalThis.process.getBuiltinModule($1)');
 }
 
 /** Rewrites `./a.ts` imports in a declaration file to `./a.js`, which tsc does not do. */

@@ -39,9 +39,8 @@ export class CodeCache {
   static open(name: string, environment: NodeJS.ProcessEnv): CodeCache | null {
     const { HOME, XDG_CACHE_HOME, NODE_DISABLE_COMPILE_CACHE } = environment;
     const base = XDG_CACHE_HOME || join(HOME ?? '', '.cache');
-    // Windows has no user ids, and Node before 20.16 lacks what `checksum` needs.
-    const isSupported = process.geteuid !== undefined && process.getBuiltinModule !== undefined;
-    if (NODE_DISABLE_COMPILE_CACHE || !isAbsolute(base) || !isSupported) return null;
+    // Windows has no user ids.
+    if (NODE_DISABLE_COMPILE_CACHE || !isAbsolute(base) || process.geteuid === undefined) return null;
     return new CodeCache(join(base, 'bramble', name));
   }
 

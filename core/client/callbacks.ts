@@ -88,8 +88,8 @@ const subscriptions = new WeakMap<
 /**
  * Calls `callback` when the signal is aborted. Returns a function that unsubscribes.
  *
- * Many calls may share one signal, such as a shutdown signal. They also share one listener, because Node 20 warns of a
- * leak at the eleventh. The listener is removed with the last callback, because Node retains a signal from
+ * Many calls may share one signal, such as a shutdown signal. They also share one listener, because adding one takes
+ * longer the more the signal has. The listener is removed with the last callback, because Node retains a signal from
  * `AbortSignal.any` for as long as it has a listener.
  */
 export function whenAborted(signal: AbortSignal, callback: () => void): () => void {

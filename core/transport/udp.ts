@@ -46,8 +46,8 @@ export async function openUdpSocket(bind: HostPort, { countsAllErrors = true } =
   });
   const local = { address: bind.host, port: bind.port };
   const isWildcard = bind.host === '0.0.0.0' || bind.host === '::';
-  // `bind` loads node:cluster and node:child_process, which delays every command. `bindSync` is missing in older
-  // versions of Node, and reports an invalid host differently.
+  // `bind` loads node:cluster and node:child_process, which delays every command. `bindSync` is missing in Bun and
+  // Deno, and reports an invalid host differently.
   if (typeof socket.bindSync === 'function' && isWildcard) socket.bindSync(local);
   else {
     await new Promise<void>((resolve, reject) => {

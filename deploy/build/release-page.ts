@@ -26,8 +26,8 @@ const PURPOSES: readonly (readonly [RegExp, string])[] = [
   ],
   [/-compose-.*\.tar\.gz$/, 'The Compose file: `tar -xf FILE`, then `docker compose up -d` in its folder.'],
   [/-chart-.*\.tgz$/, 'The Helm chart: `helm install bramble ./FILE`.'],
-  [/\.tgz$/, 'The library and the command for Node 20.15 or later: `npm install ./FILE`.'],
-  [/\.whl$/, 'The client for Python 3.9 or later: `pip install ./FILE`.'],
+  [/\.tgz$/, 'The library and the command for Node 26.15 or later: `npm install ./FILE`.'],
+  [/\.whl$/, 'The client for Python 3.11 or later: `pip install ./FILE`.'],
   [/-cluster-.*\.tar\.gz$/, 'The playbooks and roles: `ansible-galaxy collection install ./FILE`.'],
   [/\.cdx\.json$/, 'The bill of materials, in CycloneDX format.'],
 ];

@@ -5,9 +5,10 @@
 
 import { spawnSync } from 'node:child_process';
 import { existsSync, mkdtempSync, rmSync, statSync } from 'node:fs';
-import { constants, homedir, tmpdir } from 'node:os';
+import { homedir, tmpdir } from 'node:os';
 import { join, resolve } from 'node:path';
 import process from 'node:process';
+import { convertProcessSignalToExitCode } from 'node:util';
 import { stringify } from 'yaml';
 import { formatSize } from '../../host/parsing/sizes.ts';
 import { readOptions } from '../options.ts';
@@ -119,7 +120,7 @@ async function flashDevice(name: string, path: string, device: string): Promise<
   const target = await openTarget(device, values.yes);
   // Exit handlers clean up after both an error and a signal.
   for (const signal of ['SIGHUP', 'SIGINT', 'SIGTERM'] as const) {
-    process.once(signal, () => process.exit(128 + constants.signals[signal]));
+    process.once(signal, () => process.exit(convertProcessSignalToExitCode(signal)));
   }
   process.once('exit', target.discard);
   await using _writer = target.writer;

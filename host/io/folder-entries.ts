@@ -1,4 +1,4 @@
-/** Lists folders whose absence is normal. `fs.globSync` is no choice, because the npm package also runs on Node 20. */
+/** Lists folders whose absence is normal. `fs.globSync` would delay a command, because its first use loads a library. */
 
 import { readdirSync } from 'node:fs';
 

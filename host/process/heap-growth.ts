@@ -4,7 +4,6 @@
  */
 
 import { performance } from 'node:perf_hooks';
-import process from 'node:process';
 import { getHeapSpaceStatistics, setFlagsFromString } from 'node:v8';
 
 /** Between two collections, the heap may grow by half of its size, but by no more than about this. */
@@ -51,9 +50,7 @@ function flagsFor({ isLoaded, isIdle }: { isLoaded: boolean; isIdle: boolean }):
     `--heap-growing-percent=${Math.min(GROWTH_PERCENT_MAX, 5 * Math.ceil((20 * GROWTH_BYTES_MAX) / usedBytes))}`,
     `--semi-space-growth-factor=${isLoaded && !isIdle && youngBytes < YOUNG_BYTES_MAX ? 2 : 1}`,
     // V8 then compacts the heap and returns the free pages. Unlike a forced collection, it marks incrementally, so
-    // heartbeats continue. Versions before Node 24 lack the flag.
-    ...(Number.parseInt(process.versions.node, 10) >= 24
-      ? [`--${isIdle ? '' : 'no-'}memory-saver-mode`]
-      : []),
+    // heartbeats continue.
+    `--${isIdle ? '' : 'no-'}memory-saver-mode`,
   ].join(' ');
 }

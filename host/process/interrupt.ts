@@ -3,9 +3,8 @@
  * ended the command. A second signal does not wait for `cleanup`.
  */
 
-import { constants } from 'node:os';
 import process from 'node:process';
-import { EXIT } from './exit.ts';
+import { convertProcessSignalToExitCode } from 'node:util';
 import { isUnderNohup } from './nohup.ts';
 
 const TERMINATION_SIGNALS = ['SIGINT', 'SIGTERM', 'SIGHUP'] as const;
@@ -26,7 +25,7 @@ export function onInterrupt(cleanup: () => Promise<void>): Interruptible {
       process.removeAllListeners(signal);
       process.kill(process.pid, signal);
       // The kernel applies no default action to process 1 of a container.
-      if (process.pid === 1) process.exit(EXIT.signalBase + constants.signals[signal]);
+      if (process.pid === 1) process.exit(convertProcessSignalToExitCode(signal));
     };
     if (isInterrupted) return reraise();
     isInterrupted = true;

@@ -1,7 +1,7 @@
 /** Stops a lab or a chaos run on a signal, when stdout is closed, or after a fatal error. */
 
-import { constants } from 'node:os';
 import process from 'node:process';
+import { convertProcessSignalToExitCode } from 'node:util';
 import { EXIT } from '../../host/process/exit.ts';
 
 const SIGNALS = ['SIGINT', 'SIGTERM', 'SIGHUP'] as const;
@@ -43,7 +43,7 @@ export class Stop {
     if (this.#failure !== null) return EXIT.no;
     return this.#isStdoutClosed
       ? EXIT.unknown
-      : EXIT.signalBase + constants.signals[this.#receivedSignal ?? 'SIGINT'];
+      : convertProcessSignalToExitCode(this.#receivedSignal ?? 'SIGINT');
   }
 
   fail(message: string): void {

@@ -15,8 +15,8 @@
 import { type ChildProcess, spawn } from 'node:child_process';
 import { readFileSync } from 'node:fs';
 import type { Socket } from 'node:net';
-import { constants } from 'node:os';
 import process from 'node:process';
+import { convertProcessSignalToExitCode } from 'node:util';
 import type { Output } from '../../host/io/output.ts';
 import { EXIT } from '../../host/process/exit.ts';
 import { spawnSelf } from '../../host/process/self.ts';
@@ -38,7 +38,7 @@ import {
 /** How long a stalled watcher gets to report why the job was terminated. */
 const WATCHER_GRACE_MS = 1_000;
 
-const SIGINT_EXIT = EXIT.signalBase + constants.signals.SIGINT;
+const SIGINT_EXIT = convertProcessSignalToExitCode('SIGINT');
 
 export interface WrapperOptions {
   readonly output: Output;
@@ -182,7 +182,7 @@ export class Wrapper {
     this.#report(
       `The watcher for ${this.#program} died before releasing the lock, which will expire with its lease`,
     );
-    this.#finish(end.exit ?? EXIT.signalBase + constants.signals[end.signal as NodeJS.Signals]);
+    this.#finish(end.exit ?? convertProcessSignalToExitCode(end.signal as NodeJS.Signals));
   }
 
   #reportTermination(cause: string, processNames: readonly string[]): void {

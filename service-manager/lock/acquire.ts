@@ -1,7 +1,7 @@
 /** Acquires a lock, waiting through outages for as long as the user allows, and shows the current holder meanwhile. */
 
-import { constants } from 'node:os';
 import process from 'node:process';
+import { convertProcessSignalToExitCode } from 'node:util';
 import { CODES } from '../../core/base/codes.ts';
 import { RefusedError } from '../../core/base/errors.ts';
 import { isOutage, retry } from '../../core/client/request/retry.ts';
@@ -11,7 +11,7 @@ import { hasExplicitTimeout, outageReporter } from '../../host/connection/client
 import { clientDisplayName } from '../../host/connection/holder-name.ts';
 import type { Context } from '../../host/parsing/command.ts';
 import { humanDuration } from '../../host/parsing/durations.ts';
-import { CommandError, EXIT } from '../../host/process/exit.ts';
+import { CommandError } from '../../host/process/exit.ts';
 import type { Signals } from '../../host/process/signals.ts';
 import { enclosingLocks } from '../job/job-environment.ts';
 
@@ -143,7 +143,7 @@ async function acquireThroughOutages(
 export function stoppedWaiting(name: string, signal: NodeJS.Signals): CommandError {
   return new CommandError(
     `Stopped waiting for lock "${name}": ${signal}`,
-    EXIT.signalBase + constants.signals[signal],
+    convertProcessSignalToExitCode(signal),
   );
 }
 

@@ -5,8 +5,8 @@
  * processes that it left behind have exited.
  */
 
-import { constants } from 'node:os';
 import process from 'node:process';
+import { convertProcessSignalToExitCode } from 'node:util';
 import { LockLostError } from '../../core/base/errors.ts';
 import type { Client, LockHandle } from '../../core/index.ts';
 import { withClient } from '../../host/connection/client.ts';
@@ -151,7 +151,7 @@ export function releaseLock(
   const aborted = new Promise<never>((_resolve, reject) => {
     if (timeoutMs !== null) setTimeout(reject, timeoutMs).unref();
     void interrupted.then((signal) => {
-      const exit = EXIT.signalBase + constants.signals[signal];
+      const exit = convertProcessSignalToExitCode(signal);
       const error = new CommandError(`Cannot release lock "${lock.name}": interrupted by ${signal}`, exit);
       setTimeout(() => reject(error), RELEASE_GRACE_MS).unref();
     });

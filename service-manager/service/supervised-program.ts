@@ -1,6 +1,6 @@
 /** CMD or a container, as the life cycle sees it, and the exit code that follows from its last run. */
 
-import { constants } from 'node:os';
+import { convertProcessSignalToExitCode } from 'node:util';
 import type { Client } from '../../core/index.ts';
 import type { Context } from '../../host/parsing/command.ts';
 import { EXIT } from '../../host/process/exit.ts';
@@ -21,14 +21,15 @@ export interface SupervisedOptions {
   runOptions(): RunOptions;
 }
 
-const signalExit = (signal: NodeJS.Signals): number => EXIT.signalBase + constants.signals[signal];
-
 function causeOf(end: JobEnd): Cause {
   if (end.type === 'failed')
     return { reason: 'exited', exitCode: end.code === 'ENOENT' ? EXIT.notFound : EXIT.notExecutable };
   if (end.type === 'ended' && end.hasWrapperDied) return { reason: 'orphaned' };
   if (end.type === 'too-late' || end.stopped) return { reason: 'lease' };
-  return { reason: 'exited', exitCode: end.signal === null ? (end.exit ?? EXIT.no) : signalExit(end.signal) };
+  return {
+    reason: 'exited',
+    exitCode: end.signal === null ? (end.exit ?? EXIT.no) : convertProcessSignalToExitCode(end.signal),
+  };
 }
 
 export class SupervisedProgram implements Program, Participant {
@@ -141,9 +142,11 @@ export class SupervisedProgram implements Program, Participant {
     if (isStopped && this.#isResigning) return;
     const hasOwnSignal = end.type === 'ended' && end.signal === this.#options.runOptions().stopSignal;
     if (isAbandoned && end.type !== 'failed') this.exitCode = EXIT.no;
-    else if (isStopped && this.#hasTimedOut && !isLost) this.exitCode = signalExit('SIGKILL');
+    else if (isStopped && this.#hasTimedOut && !isLost)
+      this.exitCode = convertProcessSignalToExitCode('SIGKILL');
     // systemd expects the code of the signal that it has sent.
-    else if (hasOwnSignal && signal !== null && !isStopped && !isLost) this.exitCode = signalExit(signal);
+    else if (hasOwnSignal && signal !== null && !isStopped && !isLost)
+      this.exitCode = convertProcessSignalToExitCode(signal);
     else this.exitCode = exitCode(isLost);
   }
 }

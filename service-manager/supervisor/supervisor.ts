@@ -6,9 +6,9 @@
  */
 
 import { once } from 'node:events';
-import { constants } from 'node:os';
 import process from 'node:process';
 import { setTimeout as sleep } from 'node:timers/promises';
+import { convertProcessSignalToExitCode } from 'node:util';
 import { assert } from '../../core/base/assert.ts';
 import { quoteExcerpt } from '../../core/base/excerpt.ts';
 import type { Client } from '../../core/index.ts';
@@ -288,7 +288,7 @@ export class Supervisor {
     this.allSignals.dispatch(signal);
     if (signal.startsWith('SIGUSR') || (signal === 'SIGHUP' && isUnderNohup(process.env))) return;
     const message = `bramble ${this.#context.command.words.join(' ')}: interrupted by ${signal}`;
-    this.#interrupt.abort(new CommandError(message, EXIT.signalBase + constants.signals[signal]));
+    this.#interrupt.abort(new CommandError(message, convertProcessSignalToExitCode(signal)));
     if (!this.#isCommandRunning) this.#abandonAfter(INTERRUPT_GRACE_MS);
   }
 

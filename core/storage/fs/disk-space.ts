@@ -2,14 +2,7 @@
 
 import type { StatsFs } from 'node:fs';
 
-/**
- * The unit is `frsize`. `bsize` is the preferred I/O size, which is far larger on the shared folders of Docker Desktop.
- * Older versions of Node report only `bsize`.
- */
-export function diskSpace({ bavail, blocks, bsize, frsize }: StatsFs): {
-  freeBytes: number;
-  totalBytes: number;
-} {
-  const unitBytes = frsize || bsize;
-  return { freeBytes: bavail * unitBytes, totalBytes: blocks * unitBytes };
+/** The unit is `frsize`. `bsize` is the preferred I/O size, which is far larger on the shared folders of Docker Desktop. */
+export function diskSpace({ bavail, blocks, frsize }: StatsFs): { freeBytes: number; totalBytes: number } {
+  return { freeBytes: bavail * frsize, totalBytes: blocks * frsize };
 }
