@@ -56,7 +56,7 @@ export type { ListedLog, ReadResult } from './client/data/append-log.ts';
 export type { KeyValues } from './client/data/kv.ts';
 export type { KvHistory } from './client/data/kv-history.ts';
 export type { KvPage, KvSnapshot, ScannedKey } from './client/data/listing.ts';
-export { LogRecord } from './client/data/log-record.ts';
+export { LogRecord, type RecordJson } from './client/data/log-record.ts';
 export type { Lease, Leases } from './client/lock/leases.ts';
 export type { LockHandle } from './client/lock/lock.ts';
 export type { ReleaseOptions } from './client/lock/lock-handle.ts';

@@ -18,7 +18,7 @@ import {
   WAIT_FLAG,
 } from '../../service-manager/supervisor/hold-flags.ts';
 import { FENCE_FLAGS, FENCE_HELP, readFence, withCheckedFence } from '../fence.ts';
-import { localTime, parseRecordTime, TIME_EXAMPLES } from '../times.ts';
+import { localTime, parseSince, TIME_EXAMPLES } from '../times.ts';
 import { CMD_EXIT_NOTES } from './lock.ts';
 
 const NAME_FLAG: Flag = {
@@ -37,7 +37,7 @@ function readConsumer({ command, settings, positionals }: Context): { log: strin
 }
 
 const parseStart = (text: string): 'start' | 'end' | Date | null =>
-  text === 'start' || text === 'end' ? text : parseRecordTime(text, Date.now());
+  text === 'start' || text === 'end' ? text : parseSince(text, Date.now());
 
 export const CONSUME: Command = {
   ...CLIENT_COMMAND,

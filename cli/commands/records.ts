@@ -6,11 +6,11 @@ import type { LogRecord, PeriodOptions } from '../../core/index.ts';
 import { CLIENT_COMMAND, outageReporter, withClient } from '../../host/connection/client.ts';
 import { type Write, withGatheredWrites } from '../../host/io/gathered-writes.ts';
 import { jsonLine } from '../../host/io/output.ts';
-import { recordJson, recordLine } from '../../host/io/record-text.ts';
+import { recordLine } from '../../host/io/record-text.ts';
 import type { Command, Context, Flag } from '../../host/parsing/command.ts';
 import { CLIENT_FLAGS, RAW_FLAG, readRaw, STALE_FLAG } from '../../host/parsing/flags.ts';
 import { wrongUsage } from '../../host/process/exit.ts';
-import { localTime, localTimestamp, parseRecordTime, TIME_EXAMPLES } from '../times.ts';
+import { localTime, localTimestamp, parseSince, parseUntil, TIME_EXAMPLES } from '../times.ts';
 
 const FROM_FLAG: Flag = {
   name: 'from',
@@ -50,7 +50,7 @@ const TIME_FLAGS: readonly Flag[] = [
   { name: 'time', type: 'switch', help: 'print the time of its append before each record', isFlagOnly: true },
 ];
 
-const TIME_HELP = `A record has the time of its append, by the leader’s clock. --since and --until select the records with since ≤ time < until, in the order of their offsets, even if a clock was wrong. TIME is now, or is written like ${TIME_EXAMPLES}, in this machine’s time zone unless it ends in Z or an offset. Omitted digits are zero, and a time without a day is its latest occurrence. Records from before cluster version 6 have no time: --time prints - for them, and a read by time skips them, with a warning if they may be in its period.`;
+const TIME_HELP = `A record has the time of its append, by the leader’s clock. --since and --until select the records with since ≤ time < until, in the order of their offsets, even if a clock was wrong. TIME is now, or is written like ${TIME_EXAMPLES}, in this machine’s time zone unless it ends in Z or an offset. Omitted digits are zero. Without a day, --since is the latest occurrence of its time, and --until the first one after that. If --since is absent or names its day, such an --until is today’s, or the next one with --follow. Records from before cluster version 6 have no time: --time prints - for them, and a read by time skips them, with a warning if they may be in its period.`;
 const RECORD_HELP =
   'Prints each record verbatim, adding a newline if it lacks one. With --raw, the records are concatenated unchanged. With --json, each line is {"log","offset","data","time"} with the time in UTC, plus "encoding":"base64" if the data is not UTF-8.';
 
@@ -99,16 +99,20 @@ export const READ: Command = {
   },
 };
 
-function readPeriod({ settings, command }: Context): PeriodOptions {
+function readPeriod({ settings, command }: Context, follow = false): PeriodOptions {
   const nowMs = Date.now();
-  const [since, until] = ['since', 'until'].map((flag) => {
+  const readTime = (flag: string, parse: (text: string) => Date | null): Date | undefined => {
     const text = settings.text(flag);
-    const time = text === null ? undefined : parseRecordTime(text, nowMs);
+    const time = text === null ? undefined : parse(text);
     if (time !== null) return time;
     throw wrongUsage(
       `bramble ${command.words[0]}: --${flag} must be a time such as ${TIME_EXAMPLES}, not ${JSON.stringify(text)}`,
     );
-  });
+  };
+  const since = readTime('since', (text) => parseSince(text, nowMs));
+  const until = readTime('until', (text) =>
+    parseUntil(text, nowMs, { since: settings.text('since'), follow }),
+  );
   if (since !== undefined && until !== undefined && since > until)
     throw wrongUsage(
       `bramble ${command.words[0]}: --since is ${localTime(+since)}, which is after --until, ${localTime(+until)}`,
@@ -160,7 +164,7 @@ export const TAIL: Command = {
     const { settings, positionals } = context;
     const log = positionals[0] as string;
     const follow = settings.switch('follow');
-    const period = readPeriod(context);
+    const period = readPeriod(context, follow);
     const start = readStart(context, period);
     const format = recordFormat(context);
     return withClient(
@@ -183,8 +187,7 @@ function recordFormat(context: Context): (record: LogRecord) => Uint8Array {
   if (isRaw && hasTime)
     throw wrongUsage(`bramble ${command.words[0]}: --raw and --time are mutually exclusive`);
   if (isRaw) return ({ data }) => data;
-  if (settings.switch('json'))
-    return ({ log, offset, data, time }) => Buffer.from(jsonLine(recordJson(log, offset, data, time)));
+  if (settings.switch('json')) return (record) => Buffer.from(jsonLine(record.toJSON()));
   if (!hasTime) return ({ data }) => recordLine(data);
   return ({ time, data }) =>
     Buffer.concat([Buffer.from(`${time === null ? '-' : localTimestamp(time)} `), recordLine(data)]);

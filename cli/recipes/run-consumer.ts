@@ -11,7 +11,6 @@ import { startWaitMs } from '../../core/client/recipes/consumers.ts';
 import { describeSkippedGap } from '../../core/client/recipes/gap-errors.ts';
 import type { BatchHandler, Client, ConsumeOptions, LogRecord } from '../../core/index.ts';
 import { outageReporter } from '../../host/connection/client.ts';
-import { recordJson } from '../../host/io/record-text.ts';
 import { notice } from '../../host/io/report.ts';
 import type { Context } from '../../host/parsing/command.ts';
 import { CommandError, EXIT } from '../../host/process/exit.ts';
@@ -42,11 +41,7 @@ async function reportStandby(context: Context, client: Client, { log, name }: Co
 
 /** The lines of `read --json`. */
 const jsonLines = (records: readonly LogRecord[]): Buffer =>
-  Buffer.from(
-    records
-      .map(({ log, offset, data, time }) => `${JSON.stringify(recordJson(log, offset, data, time))}\n`)
-      .join(''),
-  );
+  Buffer.from(records.map((record) => `${JSON.stringify(record)}\n`).join(''));
 
 export function runConsumer(context: Context, plan: ConsumerPlan): Promise<number> {
   const { output } = context;

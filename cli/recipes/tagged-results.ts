@@ -1,11 +1,10 @@
 /** Prints the tagged results of a batch of jobs. */
 
-import { cursorAt } from '../../core/client/data/log-record.ts';
+import { cursorAt, LogRecord } from '../../core/client/data/log-record.ts';
 import { parseCursor } from '../../core/client/recipes/consumer-position.ts';
 import { queueOf, readView } from '../../core/client/recipes/queue/layout.ts';
 import { parkedJobs, parkedRange } from '../../core/client/recipes/queue/parked-log.ts';
 import type { BatchProgress, Client } from '../../core/index.ts';
-import { recordJson } from '../../host/io/record-text.ts';
 import type { Context } from '../../host/parsing/command.ts';
 import { firstCurrentResult } from './result-origin.ts';
 import { type QueueName, untag } from './result-tag.ts';
@@ -65,7 +64,7 @@ export async function printResults(
     }
     if (data === undefined) missing.push(offset);
     else if (settings.switch('json'))
-      await output.json({ ...recordJson(queue.log, offset, data), queue: queue.name });
+      await output.json({ ...new LogRecord(queue.log, offset, data).toJSON(), queue: queue.name });
     else await output.write(data);
   }
   return missing;

@@ -93,11 +93,11 @@ export const Switch = z.preprocess((text) => {
 }, Flag);
 
 const INSTANT_FORM = 'a time with its zone, such as 2027-01-31T14:05:00Z; write + as %2B';
-/** A time in RFC 3339, as milliseconds since 1970. Records have whole milliseconds, so rounding up changes no result. */
+/** A time in RFC 3339, as a Date. Records have whole milliseconds, so rounding up changes no result. */
 export const Instant = z.iso
   .datetime({ offset: true, error: INSTANT_FORM })
   .meta({ examples: ['2027-01-31T14:05:00Z'] })
-  .transform((text) => Date.parse(text) + (/\.\d{3}\d*[1-9]/.test(text) ? 1 : 0));
+  .transform((text) => new Date(Date.parse(text) + (/\.\d{3}\d*[1-9]/.test(text) ? 1 : 0)));
 
 const timeSpan = (units: string, form: string, parse: (text: string) => number | null) =>
   stringMatching(new RegExp(`^[0-9]{1,16}(\\.[0-9]{1,6})?(${units})$`), form)

@@ -2,7 +2,7 @@
 
 import { CODES, type LogRecord, RefusedError, UnavailableError } from 'bramble';
 import * as z from 'zod';
-import { recordJson, recordLine } from '../../host/io/record-text.ts';
+import { recordLine } from '../../host/io/record-text.ts';
 import { jsonArray, jsonLine, mapAsync } from '../http/collections.ts';
 import type { Outcome, Stream } from '../http/messages.ts';
 import { badRequest, refused } from '../http/problem.ts';
@@ -51,7 +51,7 @@ const ARRAY: Form = {
   losesTies: true,
 };
 
-const entryOf = ({ log, offset, data, time }: LogRecord) => recordJson(log, offset, data, time);
+const entryOf = (record: LogRecord) => record.toJSON();
 
 const periodOf = (call: Call) => ({ since: call.get(SINCE), until: call.get(UNTIL) });
 
@@ -173,8 +173,7 @@ async function* recordsOf(
       });
   for await (const record of records) {
     if (!follow && record.offset >= count) return;
-    if (period.since !== undefined && (record.time?.getTime() ?? Number.NEGATIVE_INFINITY) < period.since)
-      continue;
+    if (period.since !== undefined && (record.time === null || record.time < period.since)) continue;
     yield record;
     if (--remainingCount === 0) return;
   }

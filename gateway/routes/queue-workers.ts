@@ -7,7 +7,6 @@
 
 import { CODES, type Lease as LeaseState, type QueueSteps, RefusedError } from 'bramble';
 import * as z from 'zod';
-import { recordJson } from '../../host/io/record-text.ts';
 import { parseLongDuration } from '../../host/parsing/durations.ts';
 import { checkRight } from '../access/access.ts';
 import type { Reply } from '../http/messages.ts';
@@ -202,7 +201,7 @@ async function claim(call: Call): Promise<Reply> {
     state: 'claimed',
     claim: outcome.claim,
     attempt,
-    record: recordJson(record.log, record.offset, record.data, record.time),
+    record: record.toJSON(),
     recordId: idBefore(record.cursor),
     ...events,
   });

@@ -7,7 +7,10 @@ test('read and tail select and print records by time, and log list shows the fir
   const server = await startServer(t);
   const client = await connectTo(t, server);
   const ok = async (...args: string[]): Promise<string> => {
-    const { code, stdout, stderr } = await server.run(args, { environment: { TZ: 'UTC' } });
+    // A rule, which `Date` would ignore.
+    const { code, stdout, stderr } = await server.run(args, {
+      environment: { TZ: 'AAA-2BBB-2,M3.5.0,M10.5.0' },
+    });
     t.deepEqual([code, stderr], [0, '']);
     return `${stdout}`;
   };
@@ -22,12 +25,24 @@ test('read and tail select and print records by time, and log list shows the fir
 
   t.is(
     await ok('read', 'a', '--since', two, '--until', three, '--time'),
-    `${two.replace('Z', '+00:00')} two\n`,
+    `${new Date(Date.parse(two) + 7_200_000).toJSON().replace('Z', '+02:00')} two\n`,
   );
   t.deepEqual(jsonLines(await ok('tail', 'a', '--since', three, '--until', 'now', '--follow', '--json')), [
     { log: 'a', offset: 2, data: 'three', time: three },
   ]);
+  await client.append('a', Uint8Array.of(0xff, 0));
+  const all = (await client.read('a')).records;
+  t.is(await ok('read', 'a', '--json'), all.map((record) => `${JSON.stringify(record)}\n`).join(''));
+  t.like(all[3]?.toJSON(), { data: '/wA=', encoding: 'base64' });
   t.deepEqual(jsonLines(await ok('log', 'list', 'a', '--json')), [
-    { log: 'a', guard: null, start: 0, count: 3, bytes: 11, firstTime: one, lastTime: three },
+    {
+      log: 'a',
+      guard: null,
+      start: 0,
+      count: 4,
+      bytes: 13,
+      firstTime: one,
+      lastTime: all[3]?.time?.toJSON(),
+    },
   ]);
 });

@@ -57,6 +57,9 @@ test('a read by time returns exactly its period in the order of the offsets, wha
     ]);
     t.deepEqual(await a.logs.list({ name: 'absent' }), []);
     await t.throwsAsync(a.read('a', { since: 'yesterday' as never }), { message: /neither a valid Date/ });
+    for (const bound of ['since', 'until'])
+      await t.throwsAsync(a.read('a', { [bound]: EPOCH_MS / 1_000 }), { message: /multiply seconds/ });
+    t.deepEqual(await offsets(a, { until: new Date(EPOCH_MS / 1_000) }), []);
     await t.throwsAsync(a.read('a', { since: 0, last: 1 }), { message: /last cannot be combined/ });
   }));
 

@@ -207,10 +207,15 @@ def test_records_have_times_by_which_reads_followers_and_consumers_select(client
     assert third
     assert first < second < third
     assert pickle.loads(pickle.dumps(records[0])).time == first
+    assert records[0]._asdict() == {"log": name, "offset": 0, "data": b"a", "id": _id, "time": first}
+    assert repr(records[0]) == f"Record(log={name!r}, offset=0, data=b'a', id={_id!r}, time={first!r})"
+    assert records[0]._replace(data=b"x")._asdict() == {**records[0]._asdict(), "data": b"x"}
+    assert (records[0]._replace(time=third).time, records[0].time) == (third, first)
     assert client.read(name, since=second, until=third) == [records[1]]
     assert client.read(name, since=second.astimezone().replace(tzinfo=None)) == records[1:]
     assert list(client.follow(name, since=second, until=third)) == [records[1]]
-    assert [(log.first_time, log.last_time) for log in client.logs() if log.name == name] == [(first, third)]
+    [info] = (log._replace(guard="g") for log in client.logs() if log.name == name)
+    assert (info.first_time, info._asdict()["last_time"], len(info)) == (first, third, 7)
     seen: list[object] = []
     client.consume(name, "c", lambda record, _: seen.append(record.time), start=third, follow=False)
     client.seek_consumer(name, "c", second)

@@ -22,6 +22,29 @@ interface RecordOrigin {
 
 const UNKNOWN_ORIGIN: RecordOrigin = { identity: '', times: [], end: 0 };
 
+/** A record as JSON. It is also a line of `bramble read --json`, and a record in the HTTP API. */
+export interface RecordJson {
+  /** The name of the log. */
+  readonly log: string;
+  /** The record's position in the log. */
+  readonly offset: number;
+  /** The record's text, or its bytes in base64. */
+  readonly data: string;
+  /** Present if the record is not UTF-8. */
+  readonly encoding?: 'base64';
+  /** In RFC 3339 and UTC. Absent if the record has no time. */
+  readonly time?: string;
+}
+
+let lastFormatted = { timeMs: Number.NaN, text: '' };
+
+/** Formatting costs as much as the rest of a small record, and the records of a batch share their time. */
+function formatTime(time: Date): string {
+  if (time.getTime() !== lastFormatted.timeMs)
+    lastFormatted = { timeMs: time.getTime(), text: time.toISOString() };
+  return lastFormatted.text;
+}
+
 /** One record of a log, as returned by `client.read` and `client.tail`. */
 export class LogRecord {
   /** The name of the log. */
@@ -59,5 +82,13 @@ export class LogRecord {
    */
   get cursor(): string {
     return cursorAt(this.offset + 1, this.#origin.identity);
+  }
+
+  /** Makes `JSON.stringify(record)` give the fields that `bramble read --json` prints. */
+  toJSON(): RecordJson {
+    const { log, offset, text, time } = this;
+    const timeField = time === null ? null : { time: formatTime(time) };
+    if (text !== null) return { log, offset, data: text, ...timeField };
+    return { log, offset, data: this.data.toBase64(), encoding: 'base64', ...timeField };
   }
 }

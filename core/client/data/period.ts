@@ -11,6 +11,9 @@ export interface Period {
   readonly untilMs?: number;
 }
 
+/** As milliseconds, these are in the first months of 1970. As seconds, they are the years 2001 to 2286. */
+const isInSeconds = (time: number): boolean => time >= 1e9 && time < 1e10;
+
 /** Returns null if the options have no bound. */
 export function parsePeriod(
   { since, until, last }: PeriodOptions & { readonly last?: number | undefined },
@@ -30,6 +33,11 @@ export function parseBound(time: Date | number, label: string, action: string): 
   if (typeof timeMs !== 'number' || Number.isNaN(timeMs))
     throw new UsageError(
       `${action}: ${label} is ${formatValue(time)}, neither a valid Date nor milliseconds since 1970`,
+      'bad-range',
+    );
+  if (typeof time === 'number' && isInSeconds(time))
+    throw new UsageError(
+      `${action}: ${label} is ${time}, which as milliseconds is in 1970; multiply seconds by 1,000, or pass a Date`,
       'bad-range',
     );
   return Math.min(Math.max(0, Math.ceil(timeMs)), RECORD_TIME_MS_MAX + 1);

@@ -84,7 +84,7 @@ export async function positionAt(client: Primitives, log: string, where: 'start'
  * the future by this machine's clock are passed over if the next record that is not has a time before `since`.
  */
 export async function positionAtTime(logs: AppendLogs, log: string, since: Date): Promise<Position> {
-  const until = Math.max(logs.wallClock(), since.getTime()) + 1;
+  const until = new Date(Math.max(logs.wallClock(), since.getTime()) + 1);
   for (let from: string | undefined; ;) {
     const { cursor, untimed } = await logs.read(log, { from, since, limit: 0 });
     if (untimed !== undefined) logs.warnOfUntimed(log, untimed);

@@ -5,7 +5,7 @@ from __future__ import annotations
 import base64
 from collections.abc import Mapping
 from datetime import datetime
-from typing import Any, NamedTuple
+from typing import Any, ClassVar, NamedTuple, Self
 
 
 class Entry(NamedTuple):
@@ -23,6 +23,28 @@ class Change(NamedTuple):
     revision: int | None
 
 
+class _WithAttributes:
+    """Gives a named tuple fields that are not items, so that the number of items to unpack stays the same."""
+
+    _attributes: ClassVar[tuple[str, ...]]
+
+    def _asdict(self) -> dict[str, Any]:
+        items = super()._asdict()  # type: ignore[misc]
+        return {**items, **{name: getattr(self, name) for name in self._attributes}}
+
+    def _replace(self, /, **changes: Any) -> Self:
+        attributes = {name: changes.pop(name, getattr(self, name)) for name in self._attributes}
+        copy: Self = super()._replace(**changes)  # type: ignore[misc]
+        vars(copy).update(attributes)
+        return copy
+
+    __replace__ = _replace
+
+    def __repr__(self) -> str:
+        fields = ", ".join(f"{name}={value!r}" for name, value in self._asdict().items())
+        return f"{type(self).__name__}({fields})"
+
+
 class _RecordFields(NamedTuple):
     log: str
     offset: int
@@ -30,13 +52,14 @@ class _RecordFields(NamedTuple):
     id: str
 
 
-class Record(_RecordFields):
+class Record(_WithAttributes, _RecordFields):
     """A record of a log. To resume after it, pass `id` to `follow` as `after`, which fails if the log was recreated.
 
     `time` is when it was appended, in UTC by the leader's clock, or None for a record from before cluster version 6.
-    It is an attribute, and not an item of the tuple.
+    It is not an item of the tuple, but `repr`, `_asdict` and `_replace` keep it.
     """
 
+    _attributes = ("time",)
     time: datetime | None = None
 
     def __new__(cls, log: str, offset: int, data: bytes, id: str, time: datetime | None = None) -> Record:
@@ -60,12 +83,14 @@ class _LogFields(NamedTuple):
     keep_age: float | None
 
 
-class LogInfo(_LogFields):
+class LogInfo(_WithAttributes, _LogFields):
     """A log. It retains the offsets from `start` up to, but not including, `end`. `keep_age` is in seconds.
 
-    The attributes `first_time` and `last_time` are the `time` of its first and its last record, or None.
+    `first_time` and `last_time` are the `time` of its first and its last record, or None. As in `Record`, they are not
+    items of the tuple.
     """
 
+    _attributes = ("first_time", "last_time")
     first_time: datetime | None = None
     last_time: datetime | None = None
 
