@@ -50,7 +50,7 @@ export type Action =
   | {
       readonly type: 'read';
       readonly from: number;
-      /** Null means the client library's default. A read that returns fewer records reached the end of the log. */
+      /** Null means READ_LIMIT_DEFAULT. A read that returns fewer records reached the end of the log. */
       readonly limit: number | null;
       readonly records: readonly ReadRecord[];
     }
@@ -58,6 +58,9 @@ export type Action =
   | { readonly type: 'get'; readonly value: Value }
   | { readonly type: 'cas'; readonly expect: Value; readonly value: string }
   | { readonly type: 'delete' };
+
+/** The limit of a read whose line in the history states none. */
+export const READ_LIMIT_DEFAULT = 4_096;
 
 export type Outcome = 'done' | 'refused' | 'unknown';
 

@@ -4,11 +4,10 @@
  * is reduced to operations that constrain each other directly.
  */
 
-import { READ_RECORDS_DEFAULT } from '../core/base/limits.ts';
 import { capitalize, describeOperation, formatSpan } from './describe.ts';
 import { Facts } from './facts.ts';
 import { compareByInvocation, type Finding, finding } from './findings.ts';
-import type { Operation } from './history.ts';
+import { type Operation, READ_LIMIT_DEFAULT } from './history.ts';
 import type { Ledger, LockLedger, LogLedger, OperationOf, TokenLedger } from './ledger.ts';
 import { Precedence } from './precedence.ts';
 
@@ -121,9 +120,7 @@ class LockOrder {
         addObservation(
           read,
           observedBelow,
-          observed.length < (limit ?? READ_RECORDS_DEFAULT)
-            ? from + observed.length
-            : Number.POSITIVE_INFINITY,
+          observed.length < (limit ?? READ_LIMIT_DEFAULT) ? from + observed.length : Number.POSITIVE_INFINITY,
         );
       }
     }

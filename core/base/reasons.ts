@@ -140,8 +140,8 @@ export const REASON_TABLE: Readonly<Record<Reason, ReasonRow>> = {
     'Encode binary data, and put large data in a log.',
   ),
   'bad-size': row(
-    'A record or a transaction is empty or too large.',
-    'Split it, and do not send empty ones.',
+    'A record or a transaction is empty or too large, or a `read` without a limit would return too much.',
+    'Split it, and do not send empty ones. Read many records with `tail`.',
   ),
   'bad-range': row(
     'A number is out of range, such as an offset beyond the end of the log.',

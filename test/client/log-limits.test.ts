@@ -1,18 +1,61 @@
 // The limits of reads from a log.
 
 import test from 'ava';
+import { AppendLogs } from '#core/client/data/append-log.ts';
+import { RECORD_OVERHEAD_BYTES } from '#core/client/data/log-record.ts';
+import type { Reader } from '#core/client/request/reader.ts';
+import { ManualClock } from '../support/manual-clock.ts';
 import { inCluster, reasonOf } from '../support/simulated.ts';
 
-test('read refuses more last records than it returns by default, unless it has a limit', async (t) => {
+test('read without a limit returns all records, also of a period and of many last ones', async (t) => {
   await inCluster(async ({ a }) => {
     await a.logs.create('l');
-    for (let part = 0; part < 33; part++) await a.write(Array(128).fill({ append: 'l', data: 'x' }));
-    t.regex(String(await a.read('l', { last: 4_097 }).catch((error: Error) => error.message)), /use tail/);
-    for (const options of [{ last: 4_096 }, { last: 4_200, limit: 4_200 }]) {
+    await a.appendAll('l', Array(5_000).fill('x'));
+    for (const [options, count] of [
+      [{}, 5_000],
+      [{ since: 0 }, 5_000],
+      [{ last: 4_200 }, 4_200],
+      [{ from: 4_990, limit: 20 }, 10],
+    ] as const) {
       const { records } = await a.read('l', options);
-      t.deepEqual([records.length, records.at(-1)?.offset], [options.last, 4_223]);
+      t.deepEqual([records.length, records.at(-1)?.offset], [count, 4_999]);
     }
+    t.is((await a.read('l', { limit: 4_500 })).next, 4_500);
   });
+});
+
+/** The reader of a log that has `count()` records of one size. They share their bytes, so that the test is cheap. */
+function logsWith(count: () => number, recordBytes: number): { logs: AppendLogs; requests: unknown[] } {
+  const data = new Uint8Array(recordBytes);
+  const requests: unknown[] = [];
+  const read = async (_context: unknown, { from, limit }: { from: number; limit: number }) => {
+    const end = count();
+    requests.push(from);
+    return { from, count: end, records: Array(Math.max(0, Math.min(limit, 10, end - from))).fill(data) };
+  };
+  const reader = { clock: new ManualClock(), read } as unknown as Reader;
+  return { logs: new AppendLogs(null as never, reader, null as never, () => 0), requests };
+}
+
+test('read without a limit fails beyond its size and names tail, but a limit lifts that', async (t) => {
+  const { logs } = logsWith(() => 129, 1_048_576 - RECORD_OVERHEAD_BYTES);
+  t.is((await logs.read('l', { from: 1 })).records.length, 128);
+  for (const options of [{}, { since: 0 }, { last: 129 }])
+    t.like(await t.throwsAsync(logs.read('l', options), { message: /128 MiB.* tail/ }), {
+      reason: 'bad-size',
+    });
+  t.is((await logs.read('l', { limit: 200 })).records.length, 129);
+});
+
+test('read refuses too many records without fetching them', async (t) => {
+  const { logs, requests } = logsWith(() => 10_000_000, 1);
+  t.is(await reasonOf(logs.read('l')), 'bad-size');
+  t.true(requests.length < 5);
+});
+
+test('read without a limit ends although the log grows faster than it is read', async (t) => {
+  let count = 0;
+  t.is((await logsWith(() => (count += 30), 1).logs.read('l')).records.length, 30);
 });
 
 test('tail ends at its limit, also if it follows', async (t) => {

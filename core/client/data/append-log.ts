@@ -2,7 +2,7 @@
 
 import { CODES } from '../../base/codes.ts';
 import { RefusedError, UnreachableError, UsageError } from '../../base/errors.ts';
-import { COUNTER_MAX, LOGS_MAX, LONG_POLL_MS_DEFAULT, READ_RECORDS_DEFAULT } from '../../base/limits.ts';
+import { COUNTER_MAX, LOGS_MAX, LONG_POLL_MS_DEFAULT, READ_BYTES_MAX } from '../../base/limits.ts';
 import { UNTIMED_CODE } from '../../base/ports.ts';
 import type { LogInfo, Retention } from '../../state-machine/commands.ts';
 import type { RequestBody } from '../../wire/client-messages.ts';
@@ -35,7 +35,7 @@ import { checkWriteOptions, performFenced, performMaintenance } from './fence.ts
 import { makeIdempotent } from './idempotent-writes.ts';
 import { listAll } from './listing.ts';
 import { LogPages, precedingName } from './log-pages.ts';
-import { type LogRecord, memoryOf } from './log-record.ts';
+import { type LogRecord, memoryOf, RECORD_OVERHEAD_BYTES } from './log-record.ts';
 import { describeUntimed, type Period, parsePeriod } from './period.ts';
 
 /** The result of `client.read`. */
@@ -106,22 +106,26 @@ export class AppendLogs {
     const action = `Cannot read "${log}"`;
     CHECK_OPTIONS.read(options, action);
     const { last, stale = false } = options;
-    const limit = Math.min(options.limit ?? READ_RECORDS_DEFAULT, last ?? Number.POSITIVE_INFINITY);
     checkLogName(log, action);
     checkNonNegativeInteger(options.limit ?? 0, 'limit', action);
-    checkNonNegativeInteger(last ?? 0, 'last', action);
-    if (options.limit === undefined && last !== undefined && last > limit)
-      throw new UsageError(
-        `${action}: last is ${last}, but read returns at most ${limit} records by default; use tail, or pass a limit`,
-        'bad-range',
-      );
-    const pages = await this.#pages(log, options, parsePeriod(options, action), { stale });
+    const period = parsePeriod(options, action);
+    const pages = await this.#pages(log, options, period, { stale });
+    const limit = Math.min(options.limit ?? Number.POSITIVE_INFINITY, last ?? Number.POSITIVE_INFINITY);
     const records: LogRecord[] = [];
+    let bytes = 0;
+    let end = Number.POSITIVE_INFINITY;
     for (;;) {
       const page = await pages.page({ limit: limit - records.length, stale });
       records.push(...page);
       const { next, count, cursor, untimed } = pages;
-      if (page.length === 0 || records.length >= limit || next >= count)
+      if (options.limit === undefined) {
+        // The first page fixes the end, or else a fast writer could keep the read from ever reaching it.
+        end = Math.min(end, count);
+        for (const record of page) bytes += memoryOf(record);
+        const pendingCount = period === null ? Math.max(0, Math.min(end - next, limit - records.length)) : 0;
+        checkReadSize(bytes + pendingCount * RECORD_OVERHEAD_BYTES, action);
+      }
+      if (page.length === 0 || records.length >= limit || next >= Math.min(end, count))
         return { records, next, cursor, count, ...(untimed > 0 && { untimed }) };
     }
   }
@@ -365,4 +369,12 @@ function parseRetention(keep: KeepOptions, action: string): Retention {
     throw new UsageError(`${action}: ${label} is ${formatValue(limit)}, not a positive integer`, 'bad-keep');
   }
   return { ...(bytes === undefined ? {} : { bytes }), ...(ageMs === undefined ? {} : { ageMs }) };
+}
+
+function checkReadSize(bytes: number, action: string): void {
+  if (bytes <= READ_BYTES_MAX) return;
+  throw new UsageError(
+    `${action}: its records exceed the ${READ_BYTES_MAX / 1_048_576} MiB that read returns at once; iterate over them with tail, or pass a limit`,
+    'bad-size',
+  );
 }

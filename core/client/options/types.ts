@@ -190,7 +190,7 @@ export type From = number | string;
 
 /**
  * Limits a read to the records with `since` ≤ time < `until`. They are returned in the order of their offsets, which may
- * have gaps. Each bound is a Date, or milliseconds since 1970. Needs cluster version 6, and cannot be combined with
+ * have gaps. Each bound is a Date, or milliseconds since 1970; a number that can only be seconds is refused. Needs cluster version 6, and cannot be combined with
  * `last`.
  */
 export interface PeriodOptions {
@@ -204,9 +204,12 @@ export interface PeriodOptions {
 export interface ReadOptions extends PeriodOptions {
   /** The first offset to read, or a `cursor`. Defaults to the oldest retained record. */
   readonly from?: From | undefined;
-  /** Reads the last `last` records. More than 4,096 need a `limit`. Cannot be combined with `from`. */
+  /** Reads the last `last` records. Cannot be combined with `from`. */
   readonly last?: number | undefined;
-  /** The maximum number of records to return; 4,096 by default. */
+  /**
+   * The maximum number of records to return. Without it, the read returns all, or fails with `bad-size` if they exceed
+   * 128 MiB, counting 128 bytes more for each record.
+   */
   readonly limit?: number | undefined;
   /** If true, any server may respond from its local state, which may be out of date. */
   readonly stale?: boolean | undefined;
