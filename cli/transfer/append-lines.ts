@@ -1,5 +1,6 @@
 /** Runs `bramble append` with `--lines`, `--text` or `--from-json`: passes the lines of stdin to the bulk writer. */
 
+import { BrambleError } from '../../core/base/errors.ts';
 import { COUNTER_MAX, RECORD_BYTES_MAX } from '../../core/base/limits.ts';
 import { isRefusal } from '../../core/client/request/outcome.ts';
 import { outlastOutage } from '../../core/client/request/retry.ts';
@@ -8,17 +9,23 @@ import { outageReporter, withClient } from '../../host/connection/client.ts';
 import { checkedInput, isRegularFile } from '../../host/io/checked-input.ts';
 import { interactiveStdin } from '../../host/io/input.ts';
 import { readJsonLines } from '../../host/io/json-lines.ts';
-import { type Line, splitLines } from '../../host/io/lines.ts';
+import { type ByteInput, type Line, splitLines } from '../../host/io/lines.ts';
+import { StoppablePipe } from '../../host/io/stoppable-pipe.ts';
 import { readTextLines } from '../../host/io/text-lines.ts';
 import type { Context } from '../../host/parsing/command.ts';
-import { EXIT } from '../../host/process/exit.ts';
+import { CommandError, EXIT } from '../../host/process/exit.ts';
+import { untilAborted } from '../../host/process/stop-signal.ts';
 import { type FenceArguments, idempotencyOptions, withFence } from '../fence.ts';
 import { AppendReport } from './append-report.ts';
 import { RECORD_LINE_FORMAT } from './formats.ts';
+import { LineSource, type ReadLines } from './line-source.ts';
 
 export type LineFormat = 'lines' | 'text' | 'json';
 
-type Parser = (input: NodeJS.ReadableStream, isCheck: boolean) => AsyncIterable<readonly Line<Uint8Array>[]>;
+/** After a signal, the command stores the lines of its pipe until no batch has been confirmed for this long. */
+const STOP_STALL_MS = 3_000;
+
+type Parser = (input: ByteInput, isCheck: boolean) => AsyncIterable<readonly Line<Uint8Array>[]>;
 
 const PARSERS: Readonly<Record<LineFormat, Parser>> = {
   lines: (input) => splitLines(input, RECORD_BYTES_MAX),
@@ -41,34 +48,53 @@ export async function appendLines(
   });
   const isTyped = 'isTTY' in stdin && stdin.isTTY === true;
   const report = new AppendReport(context, { log, total: isFile ? total : null, isTyped });
+  // A file keeps its lines, so a signal ends its import at once.
+  const pipe = isFile ? null : new StoppablePipe(input);
+  const source = new LineSource(parse(pipe ?? input, false));
   async function* records(): AsyncGenerator<Uint8Array, void, undefined> {
-    for await (const lines of parse(input, false)) for (const line of lines) yield report.take(line);
+    for await (const lines of source) for (const line of lines) yield report.take(line);
   }
   const interruption = new AbortController();
+  const { signal } = interruption;
+  const giveUp = (): void => interruption.abort();
+  let stallTimer: NodeJS.Timeout | undefined;
   let appending: Promise<unknown> = Promise.resolve();
+  const ended = Promise.withResolvers<unknown>();
   const append = async (client: Client): Promise<number> => {
     const call = client.appendAll(log, records(), {
       ...(await fenceOptions(context, client, { log, fence, isFile })),
       idempotencyKey: idempotencyOptions(context).idempotencyKey,
-      signal: interruption.signal,
-      onBatch: (batch) => report.confirm(batch),
+      signal,
+      onBatch(batch) {
+        stallTimer?.refresh();
+        return report.confirm(batch);
+      },
       onDoubt: (doubt) => report.doubt(doubt),
       onOutage: outageReporter(context),
     });
-    appending = call;
+    ended.resolve((appending = call.catch((error: unknown) => error)));
     const result = await call;
     report.finish(result);
     return result.resent > 0 ? EXIT.unknown : EXIT.fine;
   };
   const onInterrupt = async (): Promise<void> => {
-    interruption.abort();
-    await appending.catch(() => {});
-    report.stop();
+    let read: ReadLines | undefined;
+    if (pipe !== null) {
+      stallTimer = setTimeout(giveUp, STOP_STALL_MS);
+      read = await source.drain(pipe, format === 'lines' ? [0x0a] : [0x0a, 0x0d]);
+      const outcome = await Promise.race([ended.promise, untilAborted(signal)]);
+      if (outcome instanceof BrambleError || (outcome instanceof CommandError && !pipe.isExhausted))
+        context.output.message(outcome.message);
+    }
+    giveUp();
+    await appending;
+    report.stop(read);
   };
   // Keep appending even if the reader of the offsets has closed stdout.
   context.outliveStdout();
   try {
-    return await withClient(context, append, { endless: true, startWait: {}, onInterrupt });
+    const options = { endless: true, startWait: {}, onInterrupt, onSecondSignal: giveUp };
+    return await withClient(context, append, options);
   } finally {
     report.stop();
   }

@@ -7,6 +7,7 @@ import type { AppendAllResult, AppendedBatch, RecordsInDoubt } from '../../core/
 import type { Line } from '../../host/io/lines.ts';
 import { notice } from '../../host/io/report.ts';
 import type { Context } from '../../host/parsing/command.ts';
+import type { ReadLines } from './line-source.ts';
 
 const PROGRESS_INTERVAL_MS = 200;
 
@@ -35,6 +36,7 @@ export class AppendReport {
   #lastConfirmedLine: number | null = null;
   #offsets: { readonly first: number; readonly last: number } | null = null;
   #inDoubt = '';
+  #doubtCount = 0;
   #hasEnded = false;
 
   constructor(context: Reporting, input: AppendInput) {
@@ -73,10 +75,11 @@ export class AppendReport {
     const [first, last] = [this.#lineOf(index), this.#lineOf(index + count - 1)];
     const lines = count === 1 ? `Line ${first}` : `Lines ${first} to ${last}`;
     if (isResent)
-      this.#context.output.message(
+      return this.#context.output.message(
         `${lines} may be in the log twice: the servers had forgotten the first attempt.`,
       );
-    else if (count === 1) this.#inDoubt = ` ${lines} is in doubt: it may or may not be in the log.`;
+    this.#doubtCount = count;
+    if (count === 1) this.#inDoubt = ` ${lines} is in doubt: it may or may not be in the log.`;
     else this.#inDoubt = ` ${lines} are in doubt: the log has all of them or none.`;
   }
 
@@ -89,14 +92,22 @@ export class AppendReport {
     notice(this.#context, `${summary}${first === undefined ? '' : offsets}.`);
   }
 
-  /** Reports an early exit, also with --quiet. Does nothing after `finish`. */
-  stop(): void {
+  /** Reports an early exit, also with --quiet, and what is lost of a stopped pipe. Does nothing after `finish`. */
+  stop(read?: ReadLines): void {
     if (!this.#end()) return;
     const line = this.#lastConfirmedLine;
     const offset = this.#offsets === null ? '' : `, at offset ${this.#offsets.last}`;
     const confirmed =
       line === null ? 'No line is confirmed.' : `The last confirmed line is ${line}${offset}.`;
-    this.#context.output.message(`Stopped early. ${confirmed}${this.#inDoubt}`);
+    this.#context.output.message(
+      `Stopped early. ${confirmed}${this.#inDoubt}${read ? this.#losses(read) : ''}`,
+    );
+  }
+
+  #losses({ count, lastLine, hasFragment }: ReadLines): string {
+    const droppedCount = count - this.#confirmedCount - this.#doubtCount;
+    const dropped = droppedCount > 0 ? ` Dropped ${formatLines(droppedCount)}, up to line ${lastLine}.` : '';
+    return hasFragment ? `${dropped} Dropped an incomplete line at the end.` : dropped;
   }
 
   /** Returns false if the report has ended before. */

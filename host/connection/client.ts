@@ -45,7 +45,8 @@ const PROGRESS_DELAY_MS = 1_000;
  * would stay in lock queues until it expires. The exit code is 0 unless `use` returns another.
  *
  * `endless`: the command blocks by design, so no progress line is shown. `handlesSignals`: the command installs its own
- * signal handlers. `onInterrupt`: awaited after a signal, before the client closes. `name`: the client name in lock
+ * signal handlers. `onInterrupt`: awaited after a signal, before the client closes. `onSecondSignal`: must make
+ * that end soon; without it, a second signal ends the process at once. `name`: the client name in lock
  * listings and audit lines. `startWait`: the command waits for the cluster at its start, and so also for the servers'
  * names, which may not resolve until they have booted.
  */
@@ -56,6 +57,7 @@ export async function withClient(
     readonly endless?: boolean;
     readonly handlesSignals?: boolean;
     readonly onInterrupt?: () => Promise<void> | void;
+    readonly onSecondSignal?: () => void;
     readonly name?: string;
     readonly startWait?: OutageWait | undefined;
   } = {},
@@ -74,7 +76,7 @@ export async function withClient(
       : onInterrupt(async () => {
           await options.onInterrupt?.();
           await close();
-        });
+        }, options.onSecondSignal);
   const progressTimer = setTimeout(() => {
     if (options.endless === true) return;
     context.output.progress(`Waiting for a response from ${readServers(context).join(', ')}`);

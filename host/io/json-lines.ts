@@ -7,7 +7,7 @@ import { parseJson } from '../../core/base/json.ts';
 import { RECORD_BYTES_MAX } from '../../core/base/limits.ts';
 import { decodeText } from '../../core/base/text.ts';
 import { wrongUsage } from '../process/exit.ts';
-import { type Line, readChunks } from './lines.ts';
+import { type ByteInput, type Line, readChunks } from './lines.ts';
 
 /** Allows for JSON escapes, which take up to six bytes per character. */
 export const JSON_LINE_BYTES_MAX = 8 * RECORD_BYTES_MAX;
@@ -26,7 +26,7 @@ export interface JsonLines<T> {
  * @throws CommandError (usage error) at the first invalid line, after yielding all lines before it
  */
 export async function* readJsonLines<T>(
-  stream: NodeJS.ReadableStream,
+  stream: ByteInput,
   format: JsonLines<T>,
 ): AsyncGenerator<Line<T>[], void, undefined> {
   let number = 0;

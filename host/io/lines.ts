@@ -4,6 +4,9 @@ import { wrongUsage } from '../process/exit.ts';
 
 const NEWLINE = 0x0a;
 
+/** A stream without an encoding, or another source of Buffers. */
+export type ByteInput = AsyncIterable<Buffer | string>;
+
 export interface Line<T> {
   /** Starts at 1. */
   readonly number: number;
@@ -17,7 +20,7 @@ export interface Line<T> {
  * cannot be read to the end
  */
 export async function* splitLines(
-  stream: NodeJS.ReadableStream,
+  stream: ByteInput,
   bytesMax: number,
 ): AsyncGenerator<Line<Uint8Array>[], void, undefined> {
   let parts: Uint8Array[] = [];
@@ -45,7 +48,7 @@ export async function* splitLines(
 
 /** Yields the chunks of an input, and reports a read error as a usage error. */
 export async function* readChunks(
-  stream: NodeJS.ReadableStream,
+  stream: ByteInput,
   source = 'stdin',
 ): AsyncGenerator<Buffer, void, undefined> {
   try {

@@ -3,7 +3,7 @@
 import { isUtf8 } from 'node:buffer';
 import { wrongUsage } from '../process/exit.ts';
 import { splitRawLines } from './json-lines.ts';
-import { type Line, readChunks } from './lines.ts';
+import { type ByteInput, type Line, readChunks } from './lines.ts';
 
 /** Printable ASCII that is not blank needs no further check. */
 const PLAIN_LINE = /^[!-~][\t -~]*$/;
@@ -15,7 +15,7 @@ const PLAIN_LINE = /^[!-~][\t -~]*$/;
  * @throws CommandError (usage error) at the first line that is not text, or exceeds `bytesMax`
  */
 export async function* readTextLines(
-  stream: NodeJS.ReadableStream,
+  stream: ByteInput,
   bytesMax: number,
   { isCheck = false } = {},
 ): AsyncGenerator<Line<Uint8Array>[], void, undefined> {

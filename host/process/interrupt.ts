@@ -1,6 +1,6 @@
 /**
  * Shuts a command down gracefully on a signal: runs `cleanup`, then re-raises the signal so that the shell sees what
- * ended the command. A second signal does not wait for `cleanup`.
+ * ended the command. A second signal does not wait for `cleanup`, unless `hurry` is there to cut it short.
  */
 
 import process from 'node:process';
@@ -16,8 +16,8 @@ export interface Interruptible {
   stop(): void;
 }
 
-export function onInterrupt(cleanup: () => Promise<void>): Interruptible {
-  let isInterrupted = false;
+export function onInterrupt(cleanup: () => Promise<void>, hurry?: () => void): Interruptible {
+  let signalCount = 0;
   const listener = (signal: NodeJS.Signals): void => {
     if (signal === 'SIGHUP' && isUnderNohup(process.env)) return;
     const reraise = (): void => {
@@ -27,14 +27,15 @@ export function onInterrupt(cleanup: () => Promise<void>): Interruptible {
       // The kernel applies no default action to process 1 of a container.
       if (process.pid === 1) process.exit(convertProcessSignalToExitCode(signal));
     };
-    if (isInterrupted) return reraise();
-    isInterrupted = true;
-    cleanup().then(reraise, reraise);
+    signalCount += 1;
+    if (signalCount === 1) cleanup().then(reraise, reraise);
+    else if (signalCount === 2 && hurry !== undefined) hurry();
+    else reraise();
   };
   for (const signal of TERMINATION_SIGNALS) process.on(signal, listener);
   return {
     get isInterrupted() {
-      return isInterrupted;
+      return signalCount > 0;
     },
     stop() {
       for (const signal of TERMINATION_SIGNALS) process.off(signal, listener);
