@@ -90,8 +90,9 @@ test('every panel has data, faults show as regions, and a board’s alerts fire'
   // The clock's alert depends on this machine's time server.
   const alerts = `ALERTS{cluster="${PI.cluster}",alertstate="firing",alertname!="BrambleClockUnsynchronised"}`;
   const fired = await testbed.prometheus.query(alerts, window, 5);
-  t.deepEqual(
-    new Set(fired.map(({ labels }) => labels.alertname)),
-    new Set(['BrambleTooHot', 'BrambleUnderVoltage', 'BrambleVipUnheld']),
-  );
+  t.deepEqual([...new Set(fired.map(({ labels }) => labels.alertname))].sort(), [
+    'BrambleTooHot',
+    'BrambleUnderVoltage',
+    'BrambleVipUnheld',
+  ]);
 });

@@ -77,10 +77,8 @@ for (const version of SUPPORTED_HELM) {
     await output(t, program, ['lint', '--strict', CHART]);
     const template = (...flags: string[]) => output(t, program, ['template', 'home', CHART, ...flags]);
     // Any other kind would need a right that an owner who upgrades may not have.
-    t.deepEqual(
-      new Set((await template()).match(/(?<=^kind: ).*/gm)),
-      new Set(['PodDisruptionBudget', 'Secret', 'Service', 'StatefulSet']),
-    );
+    const kinds = new Set((await template()).match(/(?<=^kind: ).*/gm));
+    t.deepEqual([...kinds].sort(), ['PodDisruptionBudget', 'Secret', 'Service', 'StatefulSet']);
     t.regex(await template('--api-versions=batch/v1/Job'), /^kind: Job$/m);
   });
 }
