@@ -9,10 +9,9 @@ import { findProblems } from './find.ts';
 import { agentOf, serverOf } from './rules/finding.ts';
 import { metricsOf, serverFacts } from './server-facts.ts';
 
-/** An agent's response to `GET /api/status?facts=1`. One that does not know that query has only the other fields. */
+/** An agent's response to `GET /api/status?facts=1`. */
 interface AgentView extends Pick<Facts, 'backups' | 'otherServers'> {
   readonly facts?: Facts;
-  readonly nodes?: readonly { readonly id: string; readonly isDiskReadOnly?: boolean }[];
 }
 
 export const hasFacts = (agentView: unknown): boolean =>
@@ -34,8 +33,7 @@ function memberFacts(
     return { agent: 'unknown', ...reported, id, isVoter, server: { ...server, ...remembered } };
   }
   const query = status.servers.find((server) => server.address === address);
-  const isReadOnly = view.nodes?.some((node) => node.id === id && node.isDiskReadOnly);
-  const agent = reported?.agent ?? (isReadOnly ? { isDiskReadOnly: true } : 'unknown');
+  const agent = reported?.agent ?? 'unknown';
   const isSilentToClient = query !== undefined && query.other === undefined;
   const server = watched ?? (query !== undefined || reported?.server === 'silent' ? 'silent' : 'unknown');
   return { ...reported, id, isVoter, server, agent, isSilentToClient };

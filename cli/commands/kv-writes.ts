@@ -72,7 +72,7 @@ const FIELD_FLAGS: { readonly [F in keyof Required<ReplaceOptions>]: FieldFlag<R
     flag: {
       name: 'keep-lifetime',
       type: 'switch',
-      help: 'keep the key’s TTL and the lock to which it is bound; needs cluster version 6',
+      help: 'keep the key’s TTL and the lock to which it is bound',
       isFlagOnly: true,
     },
     example: '--keep-lifetime',
@@ -170,7 +170,7 @@ const SYNTAXES: Readonly<Syntaxes> = {
     summary: 'Atomically add N to a counter and print the new value',
     details: [
       'N is 1 by default, and may be negative. A key that does not exist counts as 0.',
-      'The key keeps its TTL and the lock to which it is bound, unless --ttl or --bound replaces one. Below cluster version 6 it loses both.',
+      'The key keeps its TTL and the lock to which it is bound, unless --ttl or --bound replaces one.',
     ],
     positionals: [{ name: 'N', optional: true }],
     examples: ['bramble kv add visits', 'bramble kv add stock/screws -20'],

@@ -164,7 +164,7 @@ const CHECK_UPGRADE: Command = {
     { name: 'stopped', type: 'switch', help: 'skip the rules that need a running cluster', isFlagOnly: true },
     ...CLIENT_COMMAND.flags,
   ],
-  examples: ['bramble check-upgrade 0.15.0'],
+  examples: ['bramble check-upgrade 0.16.0'],
   async run(context) {
     await requireRoot(context);
     const { checkUpgrade } = await import('../../node-manager/upgrade/check.ts');

@@ -32,9 +32,6 @@ export const CLUSTER_VERSION: number = 7;
 /** The lowest version at which a leader serves. */
 export const CLUSTER_VERSION_MIN = 6;
 
-/** From this version on, records have a time. */
-export const RECORD_TIMES_VERSION = 6;
-
 /** The user-visible features of each version above CLUSTER_VERSION_MIN. */
 export const VERSION_FEATURES: Readonly<Record<number, readonly string[]>> = {
   7: [],

@@ -5,7 +5,7 @@
  * the text is always an address.
  *
  * The decoder also accepts `=` and the index of a reason, which then replaces the encoded one. A client drops a response
- * with an unknown reason, so a server may send a new reason in this form. Servers of the previous release do.
+ * with an unknown reason, so a later server can send a new reason in this form.
  */
 
 import type { Reader, Writer } from '../base/bytes.ts';

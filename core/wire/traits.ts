@@ -8,14 +8,7 @@
  *   decode and execute the item. test/compatibility/released-decoders.test.ts checks that with its own code.
  */
 
-import { RECORD_TIMES_VERSION } from '../base/cluster-version.ts';
-import type {
-  Command,
-  Fence,
-  LifetimeChoice,
-  Operation,
-  TransactionWrite,
-} from '../state-machine/commands.ts';
+import type { Command, Fence, Operation, TransactionWrite } from '../state-machine/commands.ts';
 
 /** A constant, or a function of the item for a type whose items differ. */
 type Trait<Item, Value> = Value | ((item: Item) => Value);
@@ -52,38 +45,38 @@ type Table<Item extends { readonly type: string }, Field extends keyof Traits<It
 
 /** A step has no lock of its own: only its transaction is fenced. */
 export const STEP_TRAITS: Table<TransactionWrite, 'version' | 'grows' | 'sender' | 'needsTime'> = {
-  'kv-put': { version: valueStepVersion, grows: true, sender: 'writer', needsTime: false },
-  'kv-delete': { version: 5, grows: false, sender: 'writer', needsTime: false },
-  'kv-cas': { version: valueStepVersion, grows: true, sender: 'writer', needsTime: false },
-  'kv-add': { version: valueStepVersion, grows: true, sender: 'writer', needsTime: false },
-  'kv-check': { version: 5, grows: false, sender: 'writer', needsTime: false },
-  'kv-bind': { version: 5, grows: true, sender: 'writer', needsTime: false },
-  'kv-expire': { version: 5, grows: true, sender: 'writer', needsTime: true },
-  append: { version: 5, grows: true, sender: 'writer', needsTime: logHasAgeLimit },
+  'kv-put': { version: 6, grows: true, sender: 'writer', needsTime: false },
+  'kv-delete': { version: 6, grows: false, sender: 'writer', needsTime: false },
+  'kv-cas': { version: 6, grows: true, sender: 'writer', needsTime: false },
+  'kv-add': { version: 6, grows: true, sender: 'writer', needsTime: false },
+  'kv-check': { version: 6, grows: false, sender: 'writer', needsTime: false },
+  'kv-bind': { version: 6, grows: true, sender: 'writer', needsTime: false },
+  'kv-expire': { version: 6, grows: true, sender: 'writer', needsTime: true },
+  append: { version: 6, grows: true, sender: 'writer', needsTime: logHasAgeLimit },
   'append-many': { version: 6, grows: true, sender: 'writer', needsTime: logHasAgeLimit },
 };
 
 export const OPERATION_TRAITS: Table<Operation, keyof Traits<Operation>> = {
   acquire: {
-    version: 5,
+    version: 6,
     grows: 'while-held',
     sender: 'writer',
     needsTime: false,
     lock: ownLock,
     frees: 'none',
   },
-  cancel: { version: 5, grows: false, sender: 'writer', needsTime: false, lock: ownLock, frees: 'lock' },
+  cancel: { version: 6, grows: false, sender: 'writer', needsTime: false, lock: ownLock, frees: 'lock' },
   'cancel-acquire': {
-    version: 5,
+    version: 6,
     grows: false,
     sender: 'writer',
     needsTime: false,
     lock: ownLock,
     frees: 'lock',
   },
-  release: { version: 5, grows: false, sender: 'writer', needsTime: false, lock: ownLock, frees: 'lock' },
+  release: { version: 6, grows: false, sender: 'writer', needsTime: false, lock: ownLock, frees: 'lock' },
   'force-release': {
-    version: 5,
+    version: 6,
     grows: false,
     sender: 'writer',
     needsTime: false,
@@ -91,7 +84,7 @@ export const OPERATION_TRAITS: Table<Operation, keyof Traits<Operation>> = {
     frees: 'lock',
   },
   'close-session': {
-    version: 5,
+    version: 6,
     grows: false,
     sender: 'writer',
     needsTime: false,
@@ -100,7 +93,7 @@ export const OPERATION_TRAITS: Table<Operation, keyof Traits<Operation>> = {
   },
 
   append: {
-    version: 5,
+    version: 6,
     grows: true,
     sender: 'writer',
     needsTime: logHasAgeLimit,
@@ -108,7 +101,7 @@ export const OPERATION_TRAITS: Table<Operation, keyof Traits<Operation>> = {
     frees: 'none',
   },
   'create-log': {
-    version: 5,
+    version: 6,
     grows: true,
     sender: 'writer',
     needsTime: ({ keep }) => keep?.ageMs !== undefined,
@@ -116,7 +109,7 @@ export const OPERATION_TRAITS: Table<Operation, keyof Traits<Operation>> = {
     frees: 'none',
   },
   'keep-log': {
-    version: ({ stays }) => (stays === undefined ? 5 : 6),
+    version: 6,
     grows: false,
     sender: 'writer',
     needsTime: ({ log, keep, stays }, hasAgeLimit) =>
@@ -124,15 +117,15 @@ export const OPERATION_TRAITS: Table<Operation, keyof Traits<Operation>> = {
     lock: null,
     frees: 'none',
   },
-  'delete-log': { version: 5, grows: false, sender: 'writer', needsTime: false, lock: null, frees: 'none' },
-  'trim-log': { version: 5, grows: false, sender: 'writer', needsTime: false, lock: null, frees: 'none' },
+  'delete-log': { version: 6, grows: false, sender: 'writer', needsTime: false, lock: null, frees: 'none' },
+  'trim-log': { version: 6, grows: false, sender: 'writer', needsTime: false, lock: null, frees: 'none' },
 
-  'kv-put': { version: 5, grows: true, sender: 'writer', needsTime: false, lock: null, frees: 'none' },
-  'kv-delete': { version: 5, grows: false, sender: 'writer', needsTime: false, lock: null, frees: 'none' },
-  'kv-cas': { version: 5, grows: true, sender: 'writer', needsTime: false, lock: null, frees: 'none' },
+  'kv-put': { version: 6, grows: true, sender: 'writer', needsTime: false, lock: null, frees: 'none' },
+  'kv-delete': { version: 6, grows: false, sender: 'writer', needsTime: false, lock: null, frees: 'none' },
+  'kv-cas': { version: 6, grows: true, sender: 'writer', needsTime: false, lock: null, frees: 'none' },
 
   fenced: {
-    version: ({ operation }) => ('log' in operation ? 6 : operationVersion(operation)),
+    version: ({ operation }) => operationVersion(operation),
     grows: ({ operation }) => growthOf(operation),
     sender: ({ operation }) => senderOf(operation),
     needsTime: ({ operation }, hasAgeLimit) => needsTime(operation, hasAgeLimit),
@@ -140,7 +133,7 @@ export const OPERATION_TRAITS: Table<Operation, keyof Traits<Operation>> = {
     frees: 'none',
   },
   batch: {
-    version: ({ writes }) => Math.max(5, ...writes.map((step) => read(stepRow(step).version, step))),
+    version: ({ writes }) => Math.max(6, ...writes.map((step) => read(stepRow(step).version, step))),
     grows: ({ writes }) =>
       isPublication(writes) ? 'while-held' : writes.some((step) => read(stepRow(step).grows, step)),
     sender: ({ writes }) =>
@@ -159,31 +152,26 @@ export const OPERATION_TRAITS: Table<Operation, keyof Traits<Operation>> = {
   },
 
   // A client needs an id before it can delete anything, so a full disk must not refuse this operation.
-  'new-client-id': { version: 5, grows: false, sender: 'writer', needsTime: true, lock: null, frees: 'none' },
-  administer: { version: 5, grows: false, sender: 'operator', needsTime: false, lock: null, frees: 'none' },
+  'new-client-id': { version: 6, grows: false, sender: 'writer', needsTime: true, lock: null, frees: 'none' },
+  administer: { version: 6, grows: false, sender: 'operator', needsTime: false, lock: null, frees: 'none' },
 };
 
 /** The leader itself writes every command, with the time and the waiters that it needs. */
 export const COMMAND_TRAITS: Table<Command, 'version' | 'grows'> = {
-  bootstrap: { version: 5, grows: false },
+  bootstrap: { version: 6, grows: false },
   // A client needs a session before it can delete anything.
-  'open-session': { version: 5, grows: false },
+  'open-session': { version: 6, grows: false },
   request: {
-    version: ({ operation, wallMs }) =>
-      Math.max(operationVersion(operation), wallMs === undefined ? 5 : RECORD_TIMES_VERSION),
+    version: ({ operation }) => operationVersion(operation),
     grows: ({ operation }) => growthOf(operation),
   },
-  'end-session': { version: 5, grows: false },
-  expire: { version: 5, grows: false },
-  'skip-waiters': { version: 5, grows: false },
-  trim: { version: 5, grows: false },
-  'expire-keys': { version: 5, grows: false },
-  compact: { version: 5, grows: false },
+  'end-session': { version: 6, grows: false },
+  expire: { version: 6, grows: false },
+  'skip-waiters': { version: 6, grows: false },
+  trim: { version: 6, grows: false },
+  'expire-keys': { version: 6, grows: false },
+  compact: { version: 6, grows: false },
 };
-
-function valueStepVersion({ keepsLifetime }: LifetimeChoice): number {
-  return keepsLifetime === true ? 6 : 5;
-}
 
 function ownLock({ lock }: { readonly lock: string }): string {
   return lock;

@@ -129,7 +129,7 @@ const FIELDS: Readonly<Record<Field, z.ZodType>> = {
   ifRevision: NonNegativeInteger.describe('Only if the key has this revision; 0: only if it is absent.'),
   bound: Flag.describe('The key is deleted when the grant in `Bramble-Token` ends.'),
   ttlMs: KeyTtlMs.describe('The key is deleted after this many milliseconds.'),
-  keepLifetime: Flag.describe('The key keeps its TTL and its owner. Needs cluster version 6.'),
+  keepLifetime: Flag.describe('The key keeps its TTL and its owner.'),
 };
 
 function writeSchema(verb: Verb) {

@@ -67,7 +67,7 @@ const TTL = inQuery(
 const KEEP_LIFETIME = inQuery(
   'keep-lifetime',
   Switch,
-  'The key keeps its TTL and its owner, unless `ttl` or `bound` replaces one. Needs cluster version 6.',
+  'The key keeps its TTL and its owner, unless `ttl` or `bound` replaces one.',
 );
 const ADD = inQuery('add', decimal(Signed), 'How much to add, 1 by default. It may be negative.');
 const IGNORE_BODY = inQuery(
@@ -232,7 +232,7 @@ export const KEY_ROUTES: readonly Route[] = [
     path,
     summary: 'Add to a number',
     details:
-      'An absent key counts as 0. From cluster version 6 on, the key keeps its TTL and its owner, unless `ttl` or `bound` replaces one. 412 if the value is not an integer. To store a value, use PUT.',
+      'An absent key counts as 0. The key keeps its TTL and its owner, unless `ttl` or `bound` replaces one. 412 if the value is not an integer. To store a value, use PUT.',
     right: 'write',
     parameters: [...KEY_AND_CONDITIONS, ADD, BOUND, TTL, IGNORE_BODY, ...WRITE_PARAMETERS],
     bodyHint:

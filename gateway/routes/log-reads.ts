@@ -23,7 +23,7 @@ const LAST = inQuery(
   decimal(NonNegativeInteger),
   'Begin this many records before the end; 0: only new ones.',
 );
-const SINCE = inQuery('since', Instant, 'Only the records with at least this time. Needs cluster version 6.');
+const SINCE = inQuery('since', Instant, 'Only the records with at least this time.');
 const UNTIL = inQuery(
   'until',
   Instant,

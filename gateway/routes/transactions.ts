@@ -110,7 +110,7 @@ export const TRANSACTION_ROUTES: readonly Route[] = [
     path: '/v1/writes',
     summary: 'Run a transaction: several writes, all or none',
     details:
-      'The writes are applied in order and may total at most 1 MiB. If one is refused, none is applied. There may be 128 of them. From cluster version 6, consecutive appends to one log count as one, up to 1,024 writes in all, which makes an import faster. More are refused with `bad-size`.',
+      'The writes are applied in order and may total at most 1 MiB. If one is refused, none is applied. There may be 128 of them. Consecutive appends to one log count as one, up to 1,024 writes in all, which makes an import faster. More are refused with `bad-size`.',
     right: 'write',
     parameters: WRITE_PARAMETERS,
     body: { help: 'The writes', bytesMax: WRITES_BYTES_MAX, content: { 'application/json': Writes } },

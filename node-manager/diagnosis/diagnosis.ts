@@ -39,7 +39,8 @@ const OUTAGES: readonly Code[] = [
   'writes-late',
   'not-serving',
 ];
-const UNCHECKED = 'so crashes, clocks, packet loss, gateways and monitoring are not checked';
+const UNCHECKED =
+  'no agent responds, so crashes, clocks, packet loss, gateways and monitoring are not checked';
 
 export function diagnose({ status, agentView, services, showsAliases, ownNode }: Collected): Diagnosis {
   const named = <T extends { readonly alias?: string | undefined }>(item: T): T =>
@@ -58,13 +59,12 @@ export function diagnose({ status, agentView, services, showsAliases, ownNode }:
   const injected = describeFaults((agentView as { readonly faults?: unknown } | null)?.faults) ?? undefined;
   const facts: Facts = { ...reported, nodes, services: reported.services?.map(named), injected };
   const problems = findProblems(facts);
-  const why = agentView === null ? 'no agent responds' : 'the agent runs an earlier release';
   return {
     facts,
     problems,
     services,
     rows,
-    unchecked: hasFacts(agentView) ? null : `${why}, ${UNCHECKED}`,
+    unchecked: hasFacts(agentView) ? null : UNCHECKED,
     isAvailable: status?.leader != null && !problems.some(({ code }) => OUTAGES.includes(code)),
   };
 }

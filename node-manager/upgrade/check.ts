@@ -43,37 +43,14 @@ const SERVICE_COMMANDS: ReadonlyMap<string, Template> = new Map([
 const templateOf = ({ command }: Context): Template | undefined =>
   SERVICE_COMMANDS.get(command.words.join(' '));
 
-interface VariableRule {
-  readonly name: string;
-  isRefused(value: string): boolean;
-  readonly reason: string;
-}
-
-const isOn = (value: string): boolean => /^(1|true)$/i.test(value);
-
-/** The program ignores an unknown variable, so one that was removed would lose its effect unnoticed. */
-const VARIABLES: readonly VariableRule[] = [
-  {
-    name: 'BRAMBLE_LEGACY_REQUESTS',
-    isRefused: isOn,
-    reason: 'which was removed. Change the programs that need it as the changelog says',
-  },
-  { name: 'BRAMBLE_SEND_TOKEN', isRefused: isOn, reason: 'which was removed. No agent needs it any more' },
-  {
-    name: 'BRAMBLE_CLUSTER_VERSION_MAX',
-    isRefused: (value) => !(Number(value) >= CLUSTER_VERSION_MIN),
-    reason: `which must be at least ${CLUSTER_VERSION_MIN}. The cluster version cannot be raised while a server runs with it`,
-  },
-];
-
 const restartOf = ({ id }: InstalledUnit): string => `sudo systemctl restart ${shellWord(id)}`;
 
 export function findRefusedVariables(unit: InstalledUnit): string[] {
-  return unit.variables.flatMap(({ name, value, path, isManaged }) => {
-    const rule = VARIABLES.find((each) => each.name === name);
-    if (rule === undefined || isManaged || !rule.isRefused(value)) return [];
-    return `${unit.id} has ${name}=${value}, ${rule.reason}. Delete it from ${path}, and run: sudo systemctl daemon-reload && ${restartOf(unit)}`;
-  });
+  return unit.variables.flatMap(({ name, value, path }) =>
+    name !== 'BRAMBLE_CLUSTER_VERSION_MAX' || Number(value) >= CLUSTER_VERSION_MIN
+      ? []
+      : `${unit.id} has ${name}=${value}, which must be at least ${CLUSTER_VERSION_MIN}. The cluster version cannot be raised while a server runs with it. Delete it from ${path}, and run: sudo systemctl daemon-reload && ${restartOf(unit)}`,
+  );
 }
 
 /** The contexts of a command line and of the bramble commands that it runs as CMD. Throws what their start would throw. */

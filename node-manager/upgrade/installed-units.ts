@@ -12,8 +12,6 @@ export interface Variable {
   readonly value: string;
   /** The file that sets it. */
   readonly path: string;
-  /** Whether that is a drop-in which the playbooks write and remove. */
-  readonly isManaged: boolean;
 }
 
 export interface InstalledUnit {
@@ -48,18 +46,17 @@ function readVariables(unitFiles: readonly string[], environmentFiles: readonly 
   let all: Variable[] = [];
   for (const path of unitFiles) {
     const text = readText(path).replace(/\\\r?\n/g, ' ');
-    const isManaged = text.startsWith("# Managed by bramble's Ansible roles.");
     for (const [, line = ''] of text.matchAll(/^[ \t]*Environment[ \t]*=(.*)/gm)) {
       if (line.trim() === '') all = [];
       for (const word of splitCommandLine(line)) {
         const [name = '', ...value] = word.split('=');
-        all.push({ name, value: value.join('='), path, isManaged });
+        all.push({ name, value: value.join('='), path });
       }
     }
   }
   for (const path of environmentFiles)
     for (const { name, value } of parseEnvironmentFile(readText(path)))
-      if (value !== null) all.push({ name, value, path, isManaged: false });
+      if (value !== null) all.push({ name, value, path });
   return [...new Map(all.map((variable) => [variable.name, variable])).values()];
 }
 

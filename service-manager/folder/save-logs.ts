@@ -2,10 +2,7 @@
  * A holder's access to the two logs and the head of its folder. One log has the current chain. A new chain is written
  * to the other, so that saves continue meanwhile. Earlier chains stay where they are, as the folder's history.
  *
- * Invariants:
- * - Every append, trim and change of the head is fenced, so a former holder changes no save.
- * - Below cluster version 6 a trim can outlive the check of its token. It therefore only names an offset that this
- *   holder has seen while it had the lock, below which no later head can begin.
+ * Invariant: every append, trim and change of the head is fenced, so a former holder changes no save.
  */
 
 import { RefusedError } from '../../core/base/errors.ts';

@@ -57,8 +57,6 @@ export class Model {
   /** The highest sequence number with a cached result, by client id. */
   sequences = new Map<string, number>();
   changes: readonly KvChange[] = [];
-  /** Whether cluster version 6 is in effect, from which on an increment keeps its key's lifetime. */
-  isRaised = false;
 
   copy(): Model {
     const { keys, logs, grants, cachedResults, sequences } = this;
@@ -116,7 +114,7 @@ export class Model {
           expiresMs: atMs + write.ttlMs,
         });
       else if (!('append' in write || 'delete' in write)) {
-        const kept = ('add' in write ? this.isRaised : write.keepLifetime) ? previous : undefined;
+        const kept = 'add' in write || write.keepLifetime ? previous : undefined;
         const token = (write.bound === true ? fence : kept)?.token ?? 0;
         const expiresMs = write.ttlMs === undefined ? kept?.expiresMs : atMs + write.ttlMs;
         const expiry = expiresMs === undefined ? {} : { expiresMs };

@@ -3,7 +3,6 @@
  * all servers store the same, and a read by time returns exactly the records of its period.
  */
 
-import { RECORD_TIMES_VERSION } from '../../core/base/cluster-version.ts';
 import { BrambleError } from '../../core/base/errors.ts';
 import { LOGS_MAX } from '../../core/base/limits.ts';
 import { Prng } from '../../core/base/prng.ts';
@@ -76,8 +75,7 @@ export class RecordTimes {
     raft.propose = (type, data) => {
       const decoded = type === 'command' ? decodeCommand(data) : null;
       if (decoded?.ok === true && decoded.value.type === 'request' && appends(decoded.value.operation)) {
-        const hasTimes = raft.log.configurationAt(raft.commitIndex).version >= RECORD_TIMES_VERSION;
-        const expected = hasTimes ? Math.max(0, Math.floor(server.lastWallMs)) : undefined;
+        const expected = Math.max(0, Math.floor(server.lastWallMs));
         if (decoded.value.wallMs !== expected)
           this.#fail(`${server.node} gives an append the time ${decoded.value.wallMs}, not ${expected}`);
       }
@@ -108,8 +106,7 @@ export class RecordTimes {
   *check(members: readonly ServerProcess[], { startClient, advance }: ScenarioContext): Steps {
     const life = startClient(async ({ client }) => {
       for (const member of members) await this.#checkFiles(member);
-      const { raft } = members[0] as ServerProcess;
-      if ((raft?.configuration.version ?? 0) >= RECORD_TIMES_VERSION) await this.#checkReads(client);
+      await this.#checkReads(client);
     });
     if (!(yield* advance(CHECK_MS_MAX, () => life.isDone))) this.#fail('the reads by time did not end');
     life.dead = true;

@@ -13,8 +13,8 @@ const API_MUTATIONS: readonly Mutation[] = [
   {
     title: 'a full disk blocks the session of a client that wants to delete data',
     file: 'core/wire/traits.ts',
-    from: "'open-session': { version: 5, grows: false",
-    to: "'open-session': { version: 5, grows: true",
+    from: "'open-session': { version: 6, grows: false",
+    to: "'open-session': { version: 6, grows: true",
     within: 500,
   },
   {

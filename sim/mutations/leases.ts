@@ -21,8 +21,8 @@ export const LEASES: readonly Mutation[] = [
   {
     title: 'a release is rejected on a full disk',
     file: 'core/wire/traits.ts',
-    from: '  release: { version: 5, grows: false,',
-    to: '  release: { version: 5, grows: true,',
+    from: '  release: { version: 6, grows: false,',
+    to: '  release: { version: 6, grows: true,',
     within: 1_000,
     kinds: ['full-disk'],
   },

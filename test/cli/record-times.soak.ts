@@ -1,7 +1,8 @@
-// The times of records in the commands, the gateway and backups, through an upgrade from the previous release.
+// The times of records in the commands, the gateway and backups, in a log that also has records without one.
 
 import { join } from 'node:path';
 import test from 'ava';
+import { BackupReader, writeBackup } from '#node-manager/backup/backup-file.ts';
 import { Reading, startGateway } from '../support/gateways.ts';
 import {
   bramble,
@@ -24,7 +25,16 @@ async function stop(server: TestServer): Promise<void> {
   await server.running.ended;
 }
 
-test('records get times at the raise, which commands, HTTP and backups keep, and the previous release ignores', async (t) => {
+/** Releases before 0.16.0 wrote such backups of a cluster whose records had times. */
+async function copyWithoutTimes(from: string, to: string): Promise<void> {
+  const reader = await BackupReader.open(from);
+  await writeBackup(to, async (block) => {
+    for (let bytes = await reader.block(); bytes.length > 0; bytes = await reader.block()) await block(bytes);
+  });
+  await reader.close();
+}
+
+test('records get times from cluster version 6 on, which commands, HTTP and backups keep', async (t) => {
   const { entry } = await previousRelease();
   const folder = temporaryFolder(t);
   const dataDir = join(folder, 'data');
@@ -34,17 +44,15 @@ test('records get times at the raise, which commands, HTTP and backups keep, and
     return stdout.toString();
   };
 
-  const old = await startServer(t, { dataDir, entry });
+  const old = await startServer(t, { dataDir, entry, environment: { BRAMBLE_CLUSTER_VERSION_MAX: '5' } });
   const early = await connectTo(t, old);
   await early.logs.create('a');
   await early.append('a', 'old');
   t.is((await early.read('a')).records[0]?.time, null);
-  t.regex((await old.run(['read', 'a', '--since', 'yesterday'])).stderr, /by time: .* cluster-version raise/);
   await stop(old);
 
   const server = await startServer(t, { dataDir });
   const client = await connectTo(t, server);
-  await client.members.raiseVersion();
   for (const record of ['one', 'two', 'three']) {
     await client.append('a', record);
     const appendedAt = Date.now();
@@ -53,7 +61,6 @@ test('records get times at the raise, which commands, HTTP and backups keep, and
   const json = await text(server, 'read', 'a', '--json');
   const [none, one, two, three] = jsonLines<Line>(json).map(({ time }) => time) as string[];
   t.is(none, undefined);
-  t.is((await server.run(['read', 'a'], { entry })).stdout.toString(), 'old\none\ntwo\nthree\n');
 
   const period = await server.run(['read', 'a', '--since', two!, '--until', three!, '--time'], {
     environment: { TZ: 'Asia/Kolkata' },
@@ -89,13 +96,13 @@ test('records get times at the raise, which commands, HTTP and backups keep, and
   t.regex(await events.until(/event: end/), /event: untimed\n.*\n\nid: 1@.*\n.*"one".*\n\nevent: end/);
   t.is((await gateway.ask('/logs/a?since=yesterday')).status, 400);
 
-  const [online, offline, timeless] = ['online', 'offline', 'timeless'].map((name) => join(folder, name)) as [
-    string,
-    string,
-    string,
+  const [online, offline, timeless] = [
+    join(folder, 'online'),
+    join(folder, 'offline'),
+    join(folder, 'timeless'),
   ];
   await text(server, 'backup', online);
-  t.is((await server.run(['backup', timeless], { entry })).code, 0);
+  await copyWithoutTimes(online, timeless);
   await stop(server);
   t.is((await bramble(t, ['backup', offline, '--data', dataDir])).code, 0);
   for (const file of [online, offline, timeless]) {
@@ -110,12 +117,4 @@ test('records get times at the raise, which commands, HTTP and backups keep, and
     );
     await stop(again);
   }
-
-  // A server with peers would set a directory aside that it takes for corrupt.
-  const rollback = await bramble(
-    t,
-    ['server', '--insecure', '--data', `${online}.data`, '--listen', '127.0.0.1:0'],
-    { entry },
-  );
-  t.regex(rollback.stderr, /EISDIR/);
 });

@@ -17,12 +17,12 @@ const numbers = (count: number): string[] => Array.from({ length: count }, (_, a
 const textsOf = async (client: Client) => (await collect(client.tail('log'))).map(({ text }) => text);
 
 /** `a` is the writer, on the host `client-1`. One server is enough, and makes long waits cheap. */
-function withLog(scenario: (scene: Scene) => Promise<void>, version = 6): Promise<void> {
+function withLog(scenario: (scene: Scene) => Promise<void>): Promise<void> {
   const run = async (scene: Scene): Promise<void> => {
     await scene.b.logs.create('log');
     await scenario(scene);
   };
-  return inCluster(run, { size: 1, version });
+  return inCluster(run, { size: 1 });
 }
 
 /** Starts a call. A function among the items runs when all records before it are confirmed. */
@@ -61,18 +61,14 @@ function loseResponses({ cluster, pause }: Scene, forMs: number): void {
   });
 }
 
-for (const [version, countMax] of [
-  [5, 128],
-  [6, BATCH_RECORDS_MAX],
-] as const)
-  test(`appendAll: at cluster version ${version} it keeps the order in batches of ${countMax}`, (t) =>
-    withLog(async (scene) => {
-      const records = numbers(BATCH_RECORDS_MAX + 5);
-      const { batches, result } = start(scene, records);
-      t.deepEqual(await result, { appended: records.length, skipped: 0, resent: 0 });
-      t.deepEqual(batches[0], { index: 0, count: countMax, offset: 0 });
-      t.deepEqual(await textsOf(scene.b), records);
-    }, version));
+test('appendAll: it keeps the order in full batches', (t) =>
+  withLog(async (scene) => {
+    const records = numbers(BATCH_RECORDS_MAX + 5);
+    const { batches, result } = start(scene, records);
+    t.deepEqual(await result, { appended: records.length, skipped: 0, resent: 0 });
+    t.deepEqual(batches[0], { index: 0, count: BATCH_RECORDS_MAX, offset: 0 });
+    t.deepEqual(await textsOf(scene.b), records);
+  }));
 
 test('appendAll: it copies a reused buffer, and appends the records before an invalid one', (t) =>
   withLog(async ({ a }) => {
@@ -155,10 +151,10 @@ test('appendAll: a rerun nine minutes after a run of eleven skips its records, a
 
 test('appendAll: two runs with one key at once append each record once', (t) =>
   withLog(async ({ a, b }) => {
-    const records = numbers(300);
+    const records = numbers(2 * BATCH_RECORDS_MAX + 5);
     await Promise.all([a, b].map((client) => client.appendAll('log', records, KEY)));
     t.deepEqual(await textsOf(b), records);
-  }, 5));
+  }));
 
 test('appendAll: a rerun does not double a record of 1 MiB whose run died before it stored its position', (t) =>
   withLog(async (scene) => {
@@ -173,7 +169,7 @@ test('appendAll: a rerun does not double a record of 1 MiB whose run died before
       (await textsOf(b)).map((text) => text?.length),
       [1, RECORD_BYTES_MAX, 1],
     );
-  }, 5));
+  }));
 
 test('appendAll: a recreated log ends a run with a key, and its rerun begins again', (t) =>
   withLog(async (scene) => {

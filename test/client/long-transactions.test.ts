@@ -9,7 +9,7 @@ import { inCluster } from '../support/simulated.ts';
 const range = (length: number, first = 0): number[] => Array.from({ length }, (_, at) => first + at);
 const appends = (log: string, count: number): Write[] =>
   range(count).map((at) => ({ append: log, data: `${at}` }));
-const TOO_LONG = { instanceOf: UsageError, message: /writes, not 1 to 128.*cluster version 6/ };
+const TOO_LONG = { instanceOf: UsageError, message: /writes, not 1 to 128.*Consecutive appends/ };
 
 test('each write of a long transaction has its result, also in a retry, and a failure has its position', (t) =>
   inCluster(

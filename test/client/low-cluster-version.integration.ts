@@ -6,28 +6,25 @@ import { CLUSTER_VERSION_MIN } from '#core/base/cluster-version.ts';
 import { connectTo, startServer, temporaryFolder } from '../support/processes.ts';
 import { previousRelease } from '../support/releases.ts';
 
-// At version 2 a session has no slot table, and at version 4 a key has no TTL.
-for (const version of [2, 4]) {
-  test(`at cluster version ${version}, a refused write names the raise, and status, backup and the raise work`, async (t) => {
-    const { entry } = await previousRelease();
-    const folder = temporaryFolder(t);
-    const dataDir = join(folder, 'data');
-    const environment = { BRAMBLE_CLUSTER_VERSION_MAX: String(version) };
-    const founder = await startServer(t, { entry, dataDir, environment });
-    for (const command of ['kv put old 1', 'log create books', 'append books record'])
-      t.is((await founder.run(command.split(' '), { entry })).code, 0, command);
-    await founder.kill();
+test('a refused write names the raise, and status, backup and the raise work', async (t) => {
+  const { entry } = await previousRelease();
+  const folder = temporaryFolder(t);
+  const dataDir = join(folder, 'data');
+  const environment = { BRAMBLE_CLUSTER_VERSION_MAX: String(CLUSTER_VERSION_MIN - 1) };
+  const founder = await startServer(t, { entry, dataDir, environment });
+  for (const command of ['kv put old 1', 'log create books', 'append books record'])
+    t.is((await founder.run(command.split(' '), { entry })).code, 0, command);
+  await founder.kill();
 
-    const server = await startServer(t, { entry, dataDir });
-    const client = await connectTo(t, server);
-    const put = () => client.kv.put('new', '1', { ttlMs: 60_000 });
-    await t.throwsAsync(put, { message: /bramble cluster-version raise/ });
-    for (const command of [['status'], ['backup', join(folder, 'backup')]]) {
-      const { code, stderr } = await server.run(command);
-      t.is(code, 0, stderr);
-    }
-    const raised = await server.run(['cluster-version', 'raise', '--json']);
-    t.like(JSON.parse(String(raised.stdout)), { version: CLUSTER_VERSION_MIN });
-    await t.notThrowsAsync(put);
-  });
-}
+  const server = await startServer(t, { entry, dataDir });
+  const client = await connectTo(t, server);
+  const put = () => client.kv.put('new', '1', { keepLifetime: true });
+  await t.throwsAsync(put, { message: /bramble cluster-version raise/ });
+  for (const command of [['status'], ['backup', join(folder, 'backup')]]) {
+    const { code, stderr } = await server.run(command);
+    t.is(code, 0, stderr);
+  }
+  const raised = await server.run(['cluster-version', 'raise', '--json']);
+  t.like(JSON.parse(String(raised.stdout)), { version: CLUSTER_VERSION_MIN });
+  await t.notThrowsAsync(put);
+});

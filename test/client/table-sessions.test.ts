@@ -157,20 +157,6 @@ test('lock: the client cancels a refused acquire if an earlier, unanswered attem
   t.is(servers.of('cancel-acquire').length, 1);
 });
 
-test('Sessions: a session without a table is closed, and the call names the raise of the cluster version', async (t) => {
-  let hasTable = false;
-  const open: Handler = (_request, reply) =>
-    reply({ type: 'opened', session: 1, ...(hasTable && { hasTable }) });
-  const { clock, servers, client } = scene({ [A]: willing({ 'open-session': open }) });
-  const error = await t.throwsAsync(settled(clock, client.kv.put('k', 'v')), {
-    message: /bramble cluster-version raise/,
-  });
-  t.like(error, { reason: 'version-too-low', definite: true });
-  t.deepEqual(servers.of('operation').map(operationOf), [{ type: 'close-session' }]);
-  hasTable = true;
-  await t.notThrowsAsync(settled(clock, client.kv.put('k', 'v')));
-});
-
 test('Sessions: a call that starts just as the session opens does not open a second one', async (t) => {
   const { clock, servers, client } = scene({ [A]: willing({ 'open-session': () => {} }) });
   const calls = [client.kv.put('k', 'v')];

@@ -27,8 +27,6 @@ function recordOf(log: string, offset: number): string {
 export class Worker {
   readonly #client: Client;
   readonly #name: string;
-  /** The cluster version whose features the client may use now. */
-  readonly #version: () => number;
   readonly #logs: Record<string, { start: number; count: number }> = {};
   readonly #ended: Promise<void>;
   #rounds = 0;
@@ -38,10 +36,9 @@ export class Worker {
   #failure: Error | null = null;
   #isStopping = false;
 
-  constructor(client: Client, name: string, version: () => number) {
+  constructor(client: Client, name: string) {
     this.#client = client;
     this.#name = name;
-    this.#version = version;
     this.#ended = this.#run().catch((cause: Error) => {
       this.#failure = new Error(`client ${name} failed in round ${this.#rounds}: ${cause.stack}`, { cause });
     });
@@ -65,7 +62,7 @@ export class Worker {
       await this.#useKeys();
       await this.#useKeyedWrites();
       await this.#useLeases();
-      if (this.#version() >= 5) await this.#useClientId();
+      await this.#useClientId();
       await this.#client.kv.put(`${this.#name}/rounds`, `${this.#rounds + 1}`);
       this.#rounds++;
       await sleep(PAUSE_MS, undefined, { ref: false });

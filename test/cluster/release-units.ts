@@ -79,12 +79,6 @@ export class Units {
     }
   }
 
-  /** Queues need cluster version 5. Below it, the jobs wait in their log. */
-  async startWorkers(program: Program): Promise<void> {
-    for (const { id } of this.#cluster.members) this.#startWorker(id, program);
-    await this.#joined();
-  }
-
   #startWorker(id: string, program: Program): void {
     const line = `work jobs --client-name ${id} --ttl 30s --name copy --results results -- sh -c`;
     this.#workers.set(id, this.#start(program, line, 'sleep 0.3; cat'));
@@ -110,7 +104,7 @@ export class Units {
     const candidate = this.#start(program, line, folder, '--', 'sh', '-c', SERVICE, folder);
     this.#candidates.push(candidate);
     this.#services.set(id, candidate);
-    if (this.#workers.has(id)) this.#startWorker(id, program);
+    this.#startWorker(id, program);
     await this.#joined();
     const count = this.#written.length;
     await eventually(() => this.#written.length > count, 'the service writes');

@@ -13,14 +13,11 @@ for (const version of [old.version, CLUSTER_VERSION_MIN - 1])
     t.timeout(600_000);
     const upgrade = await Upgrade.start(t, old, version);
     const units = await upgrade.startUnits();
-    const hasQueues = version >= CLUSTER_VERSION_MIN;
-    if (hasQueues) await units.startWorkers(old);
     await upgrade.replace('n1', CURRENT, 'stop');
     // Today's server raises a lower version by itself as soon as it leads.
     const serving = Math.max(version, CLUSTER_VERSION_MIN);
     await upgrade.lead('n1', serving);
     await upgrade.expectVersion(serving);
-    if (!hasQueues) await units.startWorkers(old);
     await units.restart('n1', CURRENT);
     for (const id of ['n2', 'n3']) {
       await upgrade.replace(id, CURRENT, 'stop');

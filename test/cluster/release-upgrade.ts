@@ -57,7 +57,7 @@ export class Upgrade {
 
   async #startWorker(program: Program): Promise<void> {
     const client = await connect(this.#t, program, this.cluster.addresses);
-    const worker = new Worker(client, program.name, () => Math.min(program.version, this.#version));
+    const worker = new Worker(client, program.name);
     this.#workers.push(worker);
     this.#t.teardown(() => void worker.stop());
   }
@@ -226,8 +226,7 @@ export class Upgrade {
     cluster.run = { entry: this.#old.entry };
     const { code, stderr } = await cluster.begin(member).ended;
     this.#t.not(code, 0);
-    // Once a snapshot has records with times, the guard beside it stops the program before it reads the cluster version.
-    this.#t.regex(stderr, /install the newer program again|Cannot use data directory .*EISDIR/);
+    this.#t.regex(stderr, /install the newer program again/);
     cluster.run = {};
     await cluster.launch(member);
     await this.#caughtUp(member);

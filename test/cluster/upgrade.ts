@@ -42,15 +42,12 @@ export async function upgrade(t: ExecutionContext): Promise<void> {
   await shows(
     new RegExp(`^cluster version ${CLUSTER_VERSION_MIN}\\n(n\\d: supports up to ${CLUSTER_VERSION}\\n){3}$`),
   );
-  const newWrite = ['kv', 'put', 'key', 'x', '--keep-lifetime'];
-  const early = await run(...newWrite);
-  t.is(early.code, 4);
-  t.regex(early.stderr, /`bramble cluster-version raise`.*\[version-too-low\]/);
+  t.regex((await run('status')).stdout, /`bramble cluster-version raise` is due/);
   // The raise is refused while a busy server is late with its heartbeat.
   const raise = async () => (await run('cluster-version', 'raise')).code === 0;
   await eventually(raise, 'the cluster version rises');
   await shows(new RegExp(`^cluster version ${CLUSTER_VERSION}\\n`));
-  t.is((await run(...newWrite)).code, 0);
+  t.notRegex((await run('status')).stdout, /is due/);
   await restart(NEW, ['n2']);
   t.is(await cluster.stop(cluster.member('n3')), 0);
   cluster.run = OLD;

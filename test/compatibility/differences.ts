@@ -39,4 +39,9 @@ export const DIFFERENCES: readonly Difference[] = [
     reason: 'This test starts a server below cluster version 6.',
     edits: [['[(5, 128), (6, 1024)]', '[(6, 1024)]']],
   },
+  {
+    kind: 'unsupported',
+    reason: 'Python’s bulk writer no longer shortens its batches for cluster version 5.',
+    edits: [['def test_a_shorter_batch_keeps', 'def skip_a_shorter_batch_keeps']],
+  },
 ];

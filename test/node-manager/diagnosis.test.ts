@@ -60,7 +60,6 @@ test('without an agent, the commands say what they cannot check, and a node miss
   t.regex(onLaptop.unchecked ?? '', /^no agent responds, so crashes/);
   t.deepEqual(onLaptop.problems, []);
   t.like(diagnosisOf(cluster('n1'), { ownNode: 'n2' }).problems, [{ code: 'agent-down', where: 'n2' }]);
-  t.regex(diagnosisOf(cluster('n1'), { agentView: { nodes: [] } }).unchecked ?? '', /earlier release/);
 });
 
 test('a listed server that is no member gets a remedy of its own', (t) => {

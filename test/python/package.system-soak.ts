@@ -12,12 +12,8 @@ import { pytest, succeeds, tools } from './package-tools.ts';
 
 test('pytest passes against a server and a gateway of the previous release', async (t) => {
   const { entry } = await previousRelease();
-  // That gateway replaces both retention limits, and gives a record neither a time nor its log's identity. That server
-  // has no cluster version 6.
   const files = ['api', 'bulk_writer', 'locks', 'recipes', 'streams'].map((name) => `tests/test_${name}.py`);
-  const selection =
-    'not (https or one_retention_limit or logs_are_created or records_have_times or no_id_outlasts or 6-1024)';
-  await pytest(t, [...files, '-k', selection], { BRAMBLE_TEST_MAIN: entry });
+  await pytest(t, [...files, '-k', 'not https'], { BRAMBLE_TEST_MAIN: entry });
 });
 
 const FIXTURE_TEST = `from bramble import TestServer

@@ -3,7 +3,6 @@ import { COMMAND_LIST_MAX, MESSAGE_BYTES_MAX, NAME_BYTES_MAX } from '#core/base/
 import { Prng } from '#core/base/prng.ts';
 import type { Command } from '#core/state-machine/commands.ts';
 import { decodeCommand, encodeCommand } from '#core/wire/command-codec.ts';
-import { requiredClusterVersion } from '#core/wire/traits.ts';
 import { scale } from '../support/scale.ts';
 
 const unresponsive = [
@@ -78,14 +77,4 @@ test('decodeCommand: any bytes give a command that encodes to the same bytes, or
       t.deepEqual(encodeCommand(decoded.value), bytes);
   }
   t.true(decodedCount > 0);
-});
-
-test('requiredClusterVersion: a fenced write needs the next cluster version only for a log', (t) => {
-  const fence = { lock: 'a', token: 1 };
-  const operation = { type: 'fenced', fence, operation: { type: 'kv-delete', key: 'k' } } as const;
-  const request = { type: 'request', session: 1, sequence: 1, answeredBelow: 1, unresponsive: [] } as const;
-  t.is(requiredClusterVersion({ ...request, operation: operation.operation }), 5);
-  t.is(requiredClusterVersion({ ...request, operation }), 5);
-  const ofLog = { ...operation, operation: { type: 'delete-log', log: 'l' } } as const;
-  t.is(requiredClusterVersion({ ...request, operation: ofLog }), 6);
 });

@@ -34,7 +34,7 @@ test('a refusal carries no retry delay if it names a leader or makes the client 
   }
 });
 
-test('a reason is sent as itself, and also decoded where the previous release sends it in the text', (t) => {
+test('a reason is sent as itself, and also decoded where a server sends it in the text', (t) => {
   const cases = [
     [9, 'internal-error', 4, 'none'],
     [5, 'release-pending', 5, 'queue-full'],

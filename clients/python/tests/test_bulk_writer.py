@@ -161,12 +161,10 @@ def test_in_an_outage_a_full_buffer_blocks_the_producer_and_a_stop_names_the_dou
     assert [(doubt.start, doubt.is_resent) for doubt in doubts] == [(0, False)]
 
 
-@pytest.mark.parametrize(("version", "size_max"), [(5, 128), (6, 1024)])
 @pytest.mark.parametrize("key", [None, "run"])
-def test_batches_are_as_long_as_the_cluster_version_allows(
-    tmp_path: Path, monkeypatch: pytest.MonkeyPatch, version: int, size_max: int, key: str | None
+def test_batches_are_as_long_as_a_transaction_allows(
+    tmp_path: Path, monkeypatch: pytest.MonkeyPatch, key: str | None
 ) -> None:
-    monkeypatch.setenv("BRAMBLE_CLUSTER_VERSION_MAX", str(version))
     monkeypatch.setattr(RecordBuffer, "has_more", has_whole_input)
     listen = f"127.0.0.1:{free_port(socket.SOCK_DGRAM)}"
     records = [str(number) for number in range(1100)]
@@ -179,20 +177,5 @@ def test_batches_are_as_long_as_the_cluster_version_allows(
         with pytest.raises(bramble.Error) as refusal:
             client.transaction([bramble.Append("log", "x"), bramble.Add("sum")] * 65)
     assert (refusal.value.reason, refusal.value.problem["status"]) == ("bad-size", 400)
-    assert batches[0].size == size_max - (0 if key is None else POSITION_STEPS)
+    assert batches[0].size == 1024 - (0 if key is None else POSITION_STEPS)
     assert all(batch.start == batch.offset for batch in batches)
-
-
-def test_a_shorter_batch_keeps_the_number_and_the_doubt_of_the_one_that_it_replaces(
-    fake: FakeGateway, monkeypatch: pytest.MonkeyPatch
-) -> None:
-    monkeypatch.setattr(RecordBuffer, "has_more", has_whole_input)
-    client, too_long = bramble.Client(fake.url), problem(400, "bad-size", 4)
-    doubts: list[RecordsInDoubt] = []
-    fake.script = [b"", too_long, APPENDED]
-    assert client.append_all("log", ["a"] * 200, on_doubt=doubts.append) == (200, 0, 0)
-    assert [seen.target[-1] for seen in fake.seen] == ["1", "1", "1", "2"]
-    fake.script = [b"", too_long, problem(422, "key-of-another-request", 4)]
-    with pytest.raises(bramble.OutcomeUnknown):
-        client.append_all("log", ["a"] * 200, on_doubt=doubts.append)
-    assert doubts == [(0, 200, False)]

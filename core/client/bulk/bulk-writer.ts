@@ -8,7 +8,7 @@
  */
 
 import { UsageError } from '../../base/errors.ts';
-import { BATCH_RECORDS_MAX, BATCH_WRITES_MAX } from '../../base/limits.ts';
+import { BATCH_RECORDS_MAX } from '../../base/limits.ts';
 import type { Logger, Timer } from '../../base/ports.ts';
 import type { TransactionWrite } from '../../state-machine/commands.ts';
 import { whenAborted } from '../callbacks.ts';
@@ -24,15 +24,10 @@ import type { FenceOptions, WriteOptions } from '../options/types.ts';
 import { knownOptions } from '../options/validate-names.ts';
 import { explainFullTable } from '../recipes/steps.ts';
 import { afterDoubt } from '../request/indefinite-errors.ts';
-import { isRefusal, needsNextVersion } from '../request/outcome.ts';
+import { isRefusal } from '../request/outcome.ts';
 import type { Sessions } from '../session/sessions.ts';
 import type { BulkClient, BulkContext } from './context.ts';
-import {
-  ImportPosition,
-  POSITION_STEPS,
-  type PositionChange,
-  RECORD_BYTES_MAX_WITH_POSITION,
-} from './import-position.ts';
+import { ImportPosition, type PositionChange, RECORD_BYTES_MAX_WITH_POSITION } from './import-position.ts';
 import { isForgotten, NumberedWrites } from './numbered-writes.ts';
 import { outlasting } from './outages.ts';
 import { OwnLock } from './own-lock.ts';
@@ -100,8 +95,6 @@ class BulkWriter {
   #sentCount = 0;
   /** The records at the head of the buffer whose outcome the servers have forgotten. */
   #forgottenCount = 0;
-  /** False below cluster version 6, where each record is a step of its own. */
-  #hasManyStep = true;
   /** True once the call has rejected. A late response must then not reach the caller. */
   #hasFailed = false;
 
@@ -205,9 +198,7 @@ class BulkWriter {
     if (await this.#lock?.acquire(this.#forgottenCount > 0)) this.#forgottenCount = 0;
     const fence = this.#lock?.fence ?? ({ lock, token } as FenceOptions);
     await position?.checkLog();
-    const records = this.#buffer.peek(
-      this.#hasManyStep ? BATCH_RECORDS_MAX : BATCH_WRITES_MAX - (position === null ? 0 : POSITION_STEPS),
-    );
+    const records = this.#buffer.peek(BATCH_RECORDS_MAX);
     const first = records[0] as Uint8Array;
     if (position !== null && (position.announced !== null || first.length > RECORD_BYTES_MAX_WITH_POSITION))
       return this.#sendAnnounced(position, first, fence);
@@ -250,7 +241,7 @@ class BulkWriter {
 
   #appendSteps(records: readonly Uint8Array[]): TransactionWrite[] {
     const { log } = this.#context;
-    if (this.#hasManyStep && records.length > 1) return [{ type: 'append-many', log, records }];
+    if (records.length > 1) return [{ type: 'append-many', log, records }];
     return records.map((data) => ({ type: 'append', log, data }));
   }
 
@@ -259,8 +250,7 @@ class BulkWriter {
     if (isForgotten(error)) {
       this.#forgottenCount = this.#doubtCount;
       this.#writes.startOver();
-    } else if (this.#hasManyStep && needsNextVersion(error)) this.#hasManyStep = false;
-    else if (this.#position !== null && isRefusal(error, 'revision-differs')) await this.#position.load();
+    } else if (this.#position !== null && isRefusal(error, 'revision-differs')) await this.#position.load();
     else if (this.#lock !== null && isRefusal(error, 'token-not-current')) await this.#lock.release();
     else throw explainFullTable(error, this.#context.action);
     return null;

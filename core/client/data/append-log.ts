@@ -308,19 +308,14 @@ export class AppendLogs {
         'bad-keep',
       );
     const keep = parseRetention({ bytes: bytes ?? undefined, ageMs: ageMs ?? undefined }, action);
-    const operation = { type: 'keep-log', log, keep } as const;
-    if (bytes !== undefined && ageMs !== undefined) {
-      await performMaintenance(this.#sessions, { action, log }, options, operation);
-      return;
-    }
-    const stays = bytes === undefined ? 'bytes' : 'ageMs';
-    // Below cluster version 6 the servers replace both limits, so the request repeats the one that stays.
-    const withBothLimits = async () => {
-      const present = (await this.list({ name: log }))[0]?.keep;
-      return { ...operation, keep: parseRetention({ ...keep, [stays]: present?.[stays] }, action) };
-    };
-    const withOneLimit = { ...operation, keepsAges: true, stays } as const;
-    await performMaintenance(this.#sessions, { action, log }, options, withOneLimit, withBothLimits);
+    const stays = bytes === undefined ? 'bytes' : ageMs === undefined ? 'ageMs' : null;
+    const oneLimit = stays === null ? {} : ({ keepsAges: true, stays } as const);
+    await performMaintenance(this.#sessions, { action, log }, options, {
+      type: 'keep-log',
+      log,
+      keep,
+      ...oneLimit,
+    });
   }
 
   async delete(log: string, options: WriteOptions = {}): Promise<void> {

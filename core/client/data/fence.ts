@@ -4,7 +4,7 @@
  */
 
 import { CODES } from '../../base/codes.ts';
-import { UnknownOutcomeError, UsageError } from '../../base/errors.ts';
+import { UsageError } from '../../base/errors.ts';
 import type {
   Fence,
   LogMaintenance,
@@ -16,13 +16,9 @@ import { HeldLock } from '../lock/lock.ts';
 import { checkLockName, checkNonNegativeInteger } from '../options/arguments.ts';
 import type { WriteOptions } from '../options/types.ts';
 import type { OptionsCheck } from '../options/validate-names.ts';
-import { preservingIndefinite } from '../request/indefinite-errors.ts';
-import { isRefusal, needsNextVersion, type RequestContext, refusal } from '../request/outcome.ts';
+import { type RequestContext, refusal } from '../request/outcome.ts';
 import type { Sessions } from '../session/sessions.ts';
 import { makeIdempotent } from './idempotent-writes.ts';
-
-/** A transaction that only checks this key tests its fencing token. It changes nothing, so a full disk allows it. */
-const TOKEN_TEST = { type: 'kv-check', key: '_bramble/token-test', revision: 0 } as const;
 
 /** The lock under which a call writes. `handle` is null if the caller passed only a token, and both if neither. */
 interface Fencing {
@@ -58,41 +54,16 @@ export async function performFenced(
   return perform(sessions, subject, fencing, operation, describeFailure);
 }
 
-/**
- * Trims a log, deletes it or changes its retention, unless the given fencing token is stale. Below cluster version 6 the
- * servers cannot check that in the same entry, so a request of its own does just before. If the operation itself needs
- * version 6, `fallback` builds the one to send below it. Throws as `performFenced` does.
- */
-export async function performMaintenance(
+/** Trims a log, deletes it or changes its retention, unless the given fencing token is stale. Throws as `performFenced` does. */
+export function performMaintenance(
   sessions: Sessions,
   subject: RequestContext,
   options: WriteOptions,
   operation: LogMaintenance,
-  fallback?: () => Promise<LogMaintenance>,
-): Promise<unknown> {
-  const fencing = fencingOf(options, subject.action);
-  const { fence } = fencing;
-  const send = (request: WriteOperation) =>
-    perform(sessions, subject, fencing, makeIdempotent(request, options, subject.action));
-  if (fence === null && fallback === undefined) return send(operation);
-  return preservingIndefinite(async (callOutcome) => {
-    try {
-      return await send(fence === null ? operation : { type: 'fenced', fence, operation });
-    } catch (error) {
-      // After a lost datagram or a failover the refusal is only the cause, but it still shows the cluster's version.
-      const isIndefinite = error instanceof UnknownOutcomeError;
-      if (!needsNextVersion(isIndefinite ? error.cause : error)) throw error;
-      callOutcome.isIndefinite = isIndefinite;
-    }
-    const unfenced = (await fallback?.()) ?? operation;
-    if (fence !== null) {
-      const tokenTest = { type: 'batch', fence, writes: [TOKEN_TEST] } as const;
-      await perform(sessions, subject, fencing, tokenTest).catch((error: unknown) => {
-        if (!isRefusal(error, 'revision-differs')) throw error;
-      });
-    }
-    return send(unfenced);
-  });
+): Promise<OperationResult> {
+  return performFenced(sessions, subject, options, (fence) =>
+    fence === null ? operation : { type: 'fenced', fence, operation },
+  );
 }
 
 function fencingOf(options: WriteOptions, action: string): Fencing {

@@ -104,8 +104,7 @@ export class KeyValues {
 
   /**
    * Atomically adds `by` to the key's integer value, and resolves to the sum. An absent key counts as 0. The key keeps
-   * its time of expiry and the lock to which it is bound, unless `ttlMs` or `bound` replaces one. Below cluster
-   * version 6 it loses both.
+   * its time of expiry and the lock to which it is bound, unless `ttlMs` or `bound` replaces one.
    *
    * @throws RefusedError code 6 if the value is not an integer
    */

@@ -31,7 +31,7 @@ import {
   type Write,
   type WriteFields,
 } from '../options/verbs.ts';
-import { needsNextVersion, type RequestContext } from '../request/outcome.ts';
+import type { RequestContext } from '../request/outcome.ts';
 import type { Sessions } from '../session/sessions.ts';
 import { checkWriteOptions, performFenced } from './fence.ts';
 
@@ -125,7 +125,7 @@ export function performTransaction(
   );
 }
 
-/** Joins each run of appends to one log into one step, which needs cluster version 6. */
+/** Joins each run of appends to one log into one step. */
 function joinAppends(steps: readonly TransactionWrite[]): TransactionWrite[] {
   const joined: TransactionWrite[] = [];
   let records: Uint8Array[] = [];
@@ -150,7 +150,7 @@ function placesIn(sent: readonly TransactionWrite[]): (readonly [index: number, 
 
 function sizeError(action: string, count: number): UsageError {
   const limit = `${BATCH_WRITES_MAX}, where ifRevision, bound and ttlMs count as one more each`;
-  const rule = `From cluster version 6, consecutive appends to one log count as one, up to ${BATCH_RECORDS_MAX} writes in all`;
+  const rule = `Consecutive appends to one log count as one, up to ${BATCH_RECORDS_MAX} writes in all`;
   return new UsageError(`${action}: there are ${count} writes, not 1 to ${limit}. ${rule}`, 'bad-size');
 }
 
@@ -186,11 +186,7 @@ export async function commitTransaction(
     const failed = places?.findIndex(([index]) => index === position - 1) ?? position - 1;
     return `${action}: operation ${positions.findIndex(({ end }) => failed < end) + 1} failed`;
   };
-  try {
-    const { results = [] } = await performTransaction(sessions, { action }, sent, options, describeFailureAt);
-    const stepResults = places?.map(([index, within]) => (results[index] as number) + within) ?? results;
-    return positions.map(({ result }) => stepResults[result] as number);
-  } catch (error) {
-    throw isJoined && needsNextVersion(error) ? sizeError(action, steps.length) : error;
-  }
+  const { results = [] } = await performTransaction(sessions, { action }, sent, options, describeFailureAt);
+  const stepResults = places?.map(([index, within]) => (results[index] as number) + within) ?? results;
+  return positions.map(({ result }) => stepResults[result] as number);
 }

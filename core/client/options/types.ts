@@ -190,7 +190,7 @@ export type From = number | string;
 
 /**
  * Limits a read to the records with `since` ≤ time < `until`. They are returned in the order of their offsets, which may
- * have gaps. Each bound is a Date, or milliseconds since 1970; a number that can only be seconds is refused. Needs cluster version 6, and cannot be combined with
+ * have gaps. Each bound is a Date, or milliseconds since 1970; a number that can only be seconds is refused. Cannot be combined with
  * `last`.
  */
 export interface PeriodOptions {

@@ -31,7 +31,7 @@ export interface PutOptions extends RevisionOptions {
 export interface ReplaceOptions extends PutOptions {
   /**
    * If true, the key keeps its time of expiry and the lock to which it is bound, unless `ttlMs` or `bound` replaces
-   * one. Needs cluster version 6.
+   * one.
    */
   readonly keepLifetime?: boolean | undefined;
 }

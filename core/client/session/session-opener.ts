@@ -4,8 +4,6 @@
  */
 
 import { hex } from '../../base/bytes.ts';
-import { CODES } from '../../base/codes.ts';
-import { CLOSE_TIMEOUT_MS } from '../../base/limits.ts';
 import type { SessionProfile } from '../../state-machine/commands.ts';
 import type { Backoff } from '../request/backoff.ts';
 import type { Channel } from '../request/channel.ts';
@@ -53,24 +51,13 @@ export class SessionOpener {
     if (outcome.type !== 'response') return { failed: outcome };
     if (outcome.body.type !== 'opened') throw new Error(`unreachable: ${outcome.body.type}`);
     this.#nonce = null;
-    const { session: id, hasTable = false } = outcome.body;
-    if (!hasTable) return this.#reject(id);
     const callbacks = this.#callbacks(() => session);
     const isSequential = profile === 'coursework';
-    const session: Session = new Session(id, this.#channel, {
+    const session: Session = new Session(outcome.body.session, this.#channel, {
       timeoutMs,
       isSequential,
       ...callbacks,
     });
     return { session };
-  }
-
-  /** Closes a session without a slot table, which a leader opens if the cluster version is too low for one. */
-  #reject(session: number): Opened {
-    const body = { type: 'operation', operation: { type: 'close-session' } } as const;
-    this.#channel.start({ body, session, sequence: 1, timeoutMs: CLOSE_TIMEOUT_MS });
-    return {
-      failed: { type: 'refused', code: CODES.badRequest, reason: 'version-too-low', isIndefinite: false },
-    };
   }
 }

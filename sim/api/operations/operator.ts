@@ -4,8 +4,7 @@ import type { Reason } from '../../../core/base/codes.ts';
 import { SERVER_FAULT_KINDS } from '../../../core/base/faults.ts';
 import { SESSIONS_MAX } from '../../../core/base/limits.ts';
 import type { Client } from '../../../core/client/client.ts';
-import { mismatch, NEVER } from '../history.ts';
-import type { Model } from '../model.ts';
+import { mismatch } from '../history.ts';
 import type { Call, User } from '../user.ts';
 import { singleWrite } from './requests.ts';
 import { perform } from './writes.ts';
@@ -113,15 +112,6 @@ export async function removeDuringOutage(user: User): Promise<void> {
 
 export function raiseVersion(user: User): Promise<Call<void>> {
   const refusals = ['version-not-supported', 'change-under-way'] as const;
-  const apply = (model: Model): string | null => {
-    if (model.isRaised) return 'the raise has no effect';
-    model.isRaised = true;
-    return null;
-  };
-  // An increment that was proposed before the raise may take effect after its response, so this step has no end.
-  const { steps, cluster } = user.workload;
-  if (cluster.version < 6)
-    steps.push({ label: 'the raise', fromMs: user.workload.now(), toMs: NEVER, isRead: false, apply });
   return user.call(['members.raiseVersion'], () => user.client.members.raiseVersion(), { refusals });
 }
 

@@ -348,8 +348,7 @@ export async function readByTime(user: User): Promise<void> {
       times
     );
   };
-  const refusals = [...READ_REFUSALS.refusals, 'version-too-low'] as const;
-  const call = await user.call(['read by time', log], run, { refusals });
+  const call = await user.call(['read by time', log], run, READ_REFUSALS);
   if (call.type === 'ok') user.check(call, call.value);
 }
 

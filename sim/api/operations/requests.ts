@@ -27,20 +27,14 @@ export interface Request {
   /** The minimum cluster version that supports the write, if it is above the lowest that serves. */
   readonly minVersion?: number;
   readonly writes: readonly Write[];
-  /**
-   * `required`: the write creates an ephemeral key. `none`: it takes neither a lock nor a fencing token. `once-raised`:
-   * below cluster version 6 the token's check is a request of its own, which the model's single step cannot describe.
-   */
-  readonly fence: 'none' | 'once-raised' | 'optional' | 'required';
+  /** `required`: the write creates an ephemeral key. `none`: it takes neither a lock nor a fencing token. */
+  readonly fence: 'none' | 'optional' | 'required';
   readonly run: (client: Client, options: WriteOptions) => Promise<readonly number[]>;
   readonly effect: (model: Model, fence: Fence | null, call: { fromMs: number; toMs: number }) => Result;
 }
 
 const fenceFor = (writes: readonly Write[]): Request['fence'] =>
   writes.some((operation) => 'bound' in operation) ? 'required' : 'optional';
-
-const versionFor = (writes: readonly Write[]): Pick<Request, 'minVersion'> =>
-  writes.some((operation) => 'keepLifetime' in operation) ? { minVersion: 6 } : {};
 
 /** A single write through its dedicated method, such as `kv.put`. */
 export function singleWrite({ workload, prng }: User, operation: Write): Request {
@@ -69,7 +63,6 @@ export function singleWrite({ workload, prng }: User, operation: Write): Request
     description: ['append' in operation ? 'append' : 'kv', operation],
     writes: [operation],
     fence: fenceFor([operation]),
-    ...versionFor([operation]),
     run: async (client, options) => [await run(client, options)],
     effect: (model, fence, { fromMs }) =>
       'append' in operation && !model.logs.has(operation.append)
@@ -106,7 +99,6 @@ export function transaction(writes: readonly Write[]): Request {
     description: isSingle ? ['kv', first] : ['write', writes],
     writes,
     fence: fenceFor(writes),
-    ...versionFor(writes),
     run: async (client, options) => (await client.write(writes, options)).results,
     effect: (model, fence, { fromMs }) => model.transact(writes, fence, fromMs),
   };
@@ -194,7 +186,7 @@ function logRequest(
 function maintenanceRequest(...[description, run, effect]: Parameters<typeof logRequest>): Request {
   const fencedEffect: Request['effect'] = (model, fence, call) =>
     model.isStale(fence) ? 'token-not-current' : effect(model, fence, call);
-  return { ...logRequest(description, run, fencedEffect), fence: 'once-raised' };
+  return { ...logRequest(description, run, fencedEffect), fence: 'optional' };
 }
 
 export function createLog(name: string, extraOptions: CreateLogOptions = {}): Request {

@@ -34,11 +34,6 @@ class Retries {
   }
 }
 
-const isRaised = ({ workload }: User): boolean => workload.cluster.version >= 6;
-
-const takesFence = (user: User, { fence }: Request): boolean =>
-  fence === 'once-raised' ? isRaised(user) : fence !== 'none';
-
 /** Performs a write and records its step. */
 export async function perform(
   user: User,
@@ -50,7 +45,6 @@ export async function perform(
   const fence = lock === undefined ? (token ?? null) : { lock: lock.name, token: lock.token };
   const isDeduplicated = (idempotencyKey ?? clientId) !== undefined;
   const description = [...request.description, { ...options, lock: lock?.token }];
-  const wasRaised = isRaised(user);
   const call = await user.call(description, () => request.run(user.client, options), {
     minVersion: request.minVersion,
     refusals: REFUSALS,
@@ -65,7 +59,6 @@ export async function perform(
       (id) => id.clientId === clientId && id.sender === sender && id.workload === workload,
     );
   const apply = (model: Model): string | null => {
-    model.isRaised ||= wasRaised;
     const execute = (): Result => request.effect(model, fence, { fromMs: call.fromMs, toMs });
     const cachedResults = model.cachedResults.size;
     const result = isUnknownId
@@ -111,7 +104,7 @@ export function recordExpiry({ steps }: Workload, key: string, expiresMs: number
 
 /** Makes a write with options that the seed chooses. */
 export async function write(user: User, request: Request): Promise<void> {
-  const fence = takesFence(user, request) ? drawFence(user, request.fence === 'required') : {};
+  const fence = request.fence !== 'none' ? drawFence(user, request.fence === 'required') : {};
   const once = drawOnce(user);
   if (once !== null) user.workload.singleton(Retries).sent.push({ request, fence, once });
   const call = await perform(user, request, { ...fence, ...once });
@@ -153,7 +146,7 @@ export async function retry(user: User): Promise<void> {
   if (prng.chance(0.2)) return void (await perform(user, singleWrite(user, drawChange(user, false)), once));
   const { lock, token = lock && { lock: lock.name, token: lock.token } } = fence;
   // A later holder of the lock may retry the request under its own token.
-  const usesOwnFence = takesFence(user, request) && prng.chance(0.3);
+  const usesOwnFence = request.fence !== 'none' && prng.chance(0.3);
   await perform(user, request, {
     ...(usesOwnFence ? drawFence(user, request.fence === 'required') : { token }),
     ...once,

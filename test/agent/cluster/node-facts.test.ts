@@ -5,16 +5,20 @@ import type { NodeReport } from '../../../agent/api.ts';
 import { Clocks } from '../../../agent/cluster/clocks.ts';
 import { nodeFacts } from '../../../agent/cluster/node-facts.ts';
 import { Verdicts } from '../../../agent/metrics/verdicts.ts';
+import type { ServerFacts } from '../../../problems/facts.ts';
 import { findProblems, shownIn } from '../../../problems/find.ts';
 import { nodeView } from '../../support/cluster-view.ts';
 import { ManualClock } from '../../support/manual-clock.ts';
 
 const IDS = ['n1', 'n2', 'n3'];
 
-/** A report as the previous release sends it, without facts. */
-const report = (id: string, node: Parameters<typeof nodeView>[1] = {}, msAgo = 0) => {
-  const links = IDS.flatMap((peer) => (peer === id ? [] : { peer, hears: true }));
-  const fields = { node: nodeView(id, node), leader: 'n1', term: 1, members: [], links };
+const report = (id: string, server: Partial<ServerFacts> | null = {}, msAgo = 0) => {
+  const links = IDS.flatMap((peer) => (peer === id ? [] : { peer, silentMs: 0 }));
+  const facts = {
+    agent: {},
+    ...(server && { server: { leader: 'n1', term: 1, upMs: 0, links, ...server } }),
+  };
+  const fields = { node: nodeView(id), facts };
   return { report: fields as unknown as NodeReport, msAgo };
 };
 
@@ -29,15 +33,15 @@ function codes(silentAgents: number, ...reports: ReturnType<typeof report>[]): s
   );
 }
 
-test('nodeFacts: an agent is down only if it is listed in --agents, and a report needs no facts', (t) => {
+test('nodeFacts: an agent is down only if it is listed in --agents, and a server if its agent has no facts of it', (t) => {
   const [n1, n2] = [report('n1'), report('n2')];
   t.deepEqual(codes(0, n1, n2, report('n3')), []);
   t.deepEqual(codes(0, n1), []);
   t.deepEqual(codes(1, n1), [], 'either node may have that agent');
   t.deepEqual(codes(1, n1, n2), ['agent-down n3']);
   t.deepEqual(codes(1, n1, n2, report('n3', {}, 4_000)), ['agent-down n3']);
-  t.deepEqual(codes(0, n1, n2, report('n3', { role: 'unknown' })), ['node-down n3']);
-  t.deepEqual(codes(0, n1, n2, report('n3', { isDiskStalled: true })), ['disk-stalled n3']);
+  t.deepEqual(codes(0, n1, n2, report('n3', null)), ['node-down n3']);
+  t.deepEqual(codes(0, n1, n2, report('n3', { diskStalledMs: 20_000 })), ['disk-stalled n3']);
 });
 
 test('Clocks: blames the clock that is apart from most, also if it is this node’s, and corrects only that', (t) => {

@@ -83,19 +83,10 @@ test('a unit counts only if it runs bramble, and may start', async (t) => {
   t.not(await refused('ActiveState=inactive\nTriggeredBy=sum.timer'), '');
 });
 
-test('a removed variable is refused only while it is switched on, and the playbooks will not remove it', async (t) => {
-  const on = '[Service]\nEnvironment=BRAMBLE_LEGACY_REQUESTS=true\n';
-  const problems = (dropIn: string, more = '') => check(t, WORKER, { dropIn, variables: JOB + more });
-  t.regex(await problems(on), /BRAMBLE_LEGACY_REQUESTS=true, which was removed.*Delete it from \S+own\.conf/);
-  t.regex(await problems('', 'BRAMBLE_SEND_TOKEN=1'), /Delete it from \S+own\.env/);
-  t.is(await problems(on, 'BRAMBLE_LEGACY_REQUESTS=0'), '');
-  t.is(await problems(`# Managed by bramble's Ansible roles.\n${on}`), '');
-});
-
 test('a server may be held at the lowest cluster version, but not below it', async (t) => {
   const dropIn = runs('bramble server --insecure');
   const heldAt = (version: number) =>
     check(t, 'bramble.service', { dropIn, variables: `BRAMBLE_CLUSTER_VERSION_MAX=${version}` });
-  t.regex(await heldAt(5), /must be at least 6/);
+  t.regex(await heldAt(5), /must be at least 6.*Delete it from \S+own\.env/);
   t.is(await heldAt(6), '');
 });

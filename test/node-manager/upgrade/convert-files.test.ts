@@ -83,7 +83,7 @@ test('the files that settings and units name are converted wherever they are', (
   const named = ['previous', 'api.json', 'api.limits.json', 'cert', 'key'];
   for (const name of [...named, 'other']) writeFileSync(join(own, name), utf16('{}'));
   const words = ['bramble', 'gateway', '--config', 'config', '--tls-cert=cert', 'other'];
-  const variables = [{ name: 'BRAMBLE_KEY_FILE', value: 'key', path: '', isManaged: false }];
+  const variables = [{ name: 'BRAMBLE_KEY_FILE', value: 'key', path: '' }];
   convertNodeFiles(folder, [{ id: 'own.service', words, variables, folder: own, pid: 0 }]);
   t.deepEqual(readdirSync(join(own, 'bramble-originals')).sort(), [...named, 'config', '.gitignore'].sort());
 });
@@ -94,7 +94,7 @@ const isConverted = (t: ExecutionContext, unit: (file: string) => Partial<Instal
   const defaults = { id: 'own.service', words: ['bramble'], variables: [], folder, pid: 0 };
   return convertNodeFiles(join(folder, 'none'), [{ ...defaults, ...unit('file') }]).length > 0;
 };
-const variable = (name: string, value: string) => ({ name, value, path: '', isManaged: false });
+const variable = (name: string, value: string) => ({ name, value, path: '' });
 
 test('every setting that names a stored file is followed, as a flag, a variable and a key', (t) => {
   // These name a backup, or a file that bramble writes.

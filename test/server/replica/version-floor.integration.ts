@@ -16,13 +16,8 @@ const versionOf = ({ raft }: ServerProcess): number | undefined => raft?.configu
 const isServing = ({ logged }: Cluster): boolean => logged.some((line) => /^n\d: serving /.test(line));
 
 /** A stopped cluster of the previous release, whose client still runs and holds the lock `books`. */
-function stoppedCluster({ version = 4, size = 3, prepare = (_: Cluster, _holder: Client): void => {} } = {}) {
-  const cluster = new Cluster(1, { size, version, syncMs: [0.5, 2] });
-  for (const server of cluster.servers) {
-    server.kill();
-    server.release = previous;
-    server.start();
-  }
+function stoppedCluster({ version = 5, size = 3, prepare = (_: Cluster, _holder: Client): void => {} } = {}) {
+  const cluster = new Cluster(1, { size, version, release: previous, syncMs: [0.5, 2] });
   const { library } = previous;
   const holder = new library.Client(
     cluster.ports(new Life('holder'), { library, address: '10.2.0.1:10000' }),
@@ -49,32 +44,33 @@ function assertRaised(t: ExecutionContext, { cluster, lock }: Stopped, message?:
   const seen = cluster.run(async (client) => ({
     value: (await client.kv.get('key'))?.value,
     tokens: (await client.locks.list()).flatMap(({ grants }) => grants.map(({ token }) => token)),
-    versionFive: await reasonOf(client.newClientId()),
+    fencedDeletion: await reasonOf(
+      client.logs.delete('absent', { token: { lock: 'books', token: lock.token } }),
+    ),
   }));
-  t.deepEqual(seen, { value: 'before', tokens: [lock.token], versionFive: 'done' }, message);
+  t.deepEqual(seen, { value: 'before', tokens: [lock.token], fencedDeletion: 'no-such-log' }, message);
   const versions = () => [...new Set(cluster.servers.filter(({ isUp }) => isUp).map(versionOf))];
   cluster.pass(() => versions().length === 1, 5_000);
   t.deepEqual(versions(), [CLUSTER_VERSION_MIN], message);
 }
 
-for (const version of [1, 2, 3, 4])
-  test.serial(`a session from version ${version} keeps its lock after the raise, and can use it`, (t) =>
-    simulated(() => {
-      const stopped = stoppedCluster({ version });
-      const { cluster, holder, lock } = stopped;
-      cluster.start();
-      assertRaised(t, stopped);
-      const steps = cluster.logged.flatMap((line) => /: (raising[^{]*|serving )/.exec(line)?.[1] ?? []);
-      t.deepEqual(steps, [`raising the cluster version from ${version} to 5 `, 'serving ']);
-      cluster.advance(40_000);
-      cluster.run(async (client) => {
-        t.is(await reasonOf(client.lock('books', { waitMs: 0 })), 'lock-is-held');
-        await holder.kv.put('key', 'after', { lock });
-        await lock.release();
-        t.true((await client.lock('books')).token > lock.token);
-      });
-    }),
-  );
+test.serial('a session keeps its lock after the raise, and can use it', (t) =>
+  simulated(() => {
+    const stopped = stoppedCluster();
+    const { cluster, holder, lock } = stopped;
+    cluster.start();
+    assertRaised(t, stopped);
+    const steps = cluster.logged.flatMap((line) => /: (raising[^{]*|serving )/.exec(line)?.[1] ?? []);
+    t.deepEqual(steps, ['raising the cluster version from 5 to 6 ', 'serving ']);
+    cluster.advance(40_000);
+    cluster.run(async (client) => {
+      t.is(await reasonOf(client.lock('books', { waitMs: 0 })), 'lock-is-held');
+      await holder.kv.put('key', 'after', { lock });
+      await lock.release();
+      t.true((await client.lock('books')).token > lock.token);
+    });
+  }),
+);
 
 test.serial('a cluster at the lowest version is not raised further', (t) =>
   simulated(() => {
@@ -129,15 +125,15 @@ for (const [remedy, apply] of Object.entries(REMEDIES))
       for (const server of [n1!, n2!]) server.start();
       // The outdated member replies only after the majority has.
       cluster.pass(() => cluster.leader !== null);
-      Object.assign(n3!, { release: previous, versionMax: 4 }).start();
+      Object.assign(n3!, { release: previous, versionMax: 5 }).start();
       const { node, address } = cluster.leader!;
       const [error, { servers }] = cluster.run(
         async (client) => [await t.throwsAsync(client.kv.put('key', 'lost')), await client.status()] as const,
         60_000,
       );
       t.like(error, { name: 'UnreachableError', definite: true });
-      t.deepEqual([cluster.servers.map(versionOf), isServing(cluster)], [[4, 4, 4], false]);
-      const problem = 'the cluster version must be raised to 5, but n3 supports only 4';
+      t.deepEqual([cluster.servers.map(versionOf), isServing(cluster)], [[5, 5, 5], false]);
+      const problem = 'the cluster version must be raised to 6, but n3 supports only 5';
       t.deepEqual(
         cluster.logged.filter((line) => line.includes('Cannot serve')),
         [`${node}: Cannot serve: ${problem} {"do":"install this release on n3, or stop the server there"}`],
@@ -152,13 +148,13 @@ test.serial('one upgraded server does not end a majority that supports less', (t
   simulated(() => {
     const { cluster, holder } = stoppedCluster();
     const [n1, ...outdated] = cluster.servers;
-    for (const server of outdated) Object.assign(server, { release: previous, versionMax: 4 });
+    for (const server of outdated) Object.assign(server, { release: previous, versionMax: 5 });
     cluster.start();
     cluster.pass(() => cluster.leader !== null);
     cluster.leader?.raft?.transferTo('n1', cluster.events.now + 5_000, { atOnce: false, isNamed: true });
     cluster.advance(10_000);
     t.is(cluster.leader, n1!);
-    t.deepEqual(cluster.servers.map(versionOf), [4, 4, 4]);
+    t.deepEqual(cluster.servers.map(versionOf), [5, 5, 5]);
     n1!.kill();
     t.is(cluster.run(() => holder.kv.get('key'))?.value, 'before');
   }),
@@ -233,6 +229,6 @@ for (const [size, victims, survival] of [
           cluster.start();
           assertRaised(t, stopped, `step ${steps}`);
         });
-      t.deepEqual([...versionsAtCut], [4, 5]);
+      t.deepEqual([...versionsAtCut], [5, 6]);
     },
   );

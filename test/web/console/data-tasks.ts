@@ -38,24 +38,16 @@ async function assertUsable({ t }: Task, page: Page): Promise<void> {
   t.is(await page.locator('img').count(), 0, 'markup stays text');
 }
 
-/** Saves the open key twice. The second time, the option is refused as it is below cluster version 6. */
 async function saveKeepingLifetime({ t, client }: Task, page: Page, key: string): Promise<void> {
   const read = async () => (await client.kv.page(key, '', 1)).entries[0];
   const owner = (await read())?.owner;
-  for (const value of ['raised', 'not raised']) {
-    if (value === 'not raised')
-      await page.route(
-        /keep-lifetime/,
-        (route) => route.fulfill({ status: 400, json: { reason: 'version-too-low' } }),
-        { times: 1 },
-      );
-    await button(page, 'Edit').click();
-    await page.getByLabel('Value', { exact: true }).fill(value);
-    await button(page, 'Save').click();
-    await page.locator('pre').filter({ hasText: value }).waitFor();
-    t.like(await read(), { value, owner });
-    t.not(await client.kv.ttl(key), null);
-  }
+  const value = 'edited';
+  await button(page, 'Edit').click();
+  await page.getByLabel('Value', { exact: true }).fill(value);
+  await button(page, 'Save').click();
+  await page.locator('pre').filter({ hasText: value }).waitFor();
+  t.like(await read(), { value, owner });
+  t.not(await client.kv.ttl(key), null);
 }
 
 async function keys(task: Task): Promise<void> {

@@ -1,6 +1,6 @@
 ---
 # The check before an upgrade. It refuses what this release cannot take over, says what to do, and changes no setting. A new case
-# is a row below, an entry of `bramble_removed_variables`, or a rule in node-manager/upgrade/check.ts.
+# is a row below, or a rule in node-manager/upgrade/check.ts.
 #
 # Every playbook checks the rows, since none can manage such a node or inventory. Only upgrade.yml, which sets
 # `bramble_needs_package`, replaces a node's program, so only it lets the new program check the node.
@@ -43,15 +43,14 @@
         directory_mode: "0700"
       changed_when: false
 
-    # The package may be that of the previous release, which lacks the command. The check must read the files as the package's
-    # migration leaves them, so that runs first. The installed program reads the same text from a converted file.
+    # The check must read the files as the package's migration leaves them, so that runs first. The installed program reads
+    # the same text from a converted file.
     - name: Run the new program's check # noqa: command-instead-of-module
       ansible.builtin.shell:
         cmd: |
           dpkg-deb --extract {{ bramble_package | basename | quote }} . || exit 1
           {{ '' if ansible_check_mode else 'systemctl daemon-reload' }}
           usr/bin/bramble version >/dev/null || exit 1
-          usr/bin/bramble help check-upgrade >/dev/null 2>&1 || { echo '[]'; exit 0; }
           {{ '' if ansible_check_mode else 'usr/bin/bramble convert-files 2>&1' }}
           usr/bin/bramble check-upgrade {{ bramble_oldest_version }} {{ '--stopped' if bramble_is_stopped else '' }}
         chdir: "{{ bramble_trial }}"
@@ -95,11 +94,7 @@
       - applies: "{{ bramble_trial_result.rc | default(0) != 0 }}"
         text: >-
           The program of {{ bramble_package | basename }} cannot check the node: {{ bramble_trial_result.stderr | default('') }}
-    bramble_switched_on: >-
-      {% set texts = [] %}{% for name, remedy in bramble_removed_variables.items()
-      if query('ansible.builtin.vars', name, default='')[0] | string | trim | lower not in ['', 'none', 'false', 'no', 'off', 'n', 'f', '0']
-      %}{% set _ = texts.append('The variable ' ~ name ~ ' was removed. ' ~ remedy) %}{% endfor %}{{ texts }}
-    bramble_refusals: "{{ bramble_cases | selectattr('applies') | map(attribute='text') | list + bramble_switched_on }}"
+    bramble_refusals: "{{ bramble_cases | selectattr('applies') | map(attribute='text') | list }}"
     bramble_findings: "{{ bramble_trial_result.stdout_lines[-1] | from_json if bramble_trial_result.rc | default(1) == 0 else [] }}"
     bramble_must_stop: "{{ bramble_refusals | length > 0 or not bramble_force_restart | bool }}"
     bramble_lines: >-

@@ -30,11 +30,6 @@ bramble_cache: /var/cache/bramble
 bramble_oldest_version: 0.16.0
 # The lowest cluster version at which the program serves.
 bramble_cluster_version_min: 6
-# The variables that no role reads any more, each with what to do if an inventory switches it on.
-bramble_removed_variables:
-  bramble_gateway_legacy_requests: >-
-    The gateway no longer has --legacy-requests. Change the programs that need it as the changelog says, and delete the variable.
-  bramble_gateway: Rename it to bramble_router.
 
 bramble_nodes: "{{ groups[bramble_group] | default([]) }}"
 bramble_ids: >-

@@ -25,7 +25,6 @@ export async function unpark(queue: Queue, type: 'retry' | 'drop', selection: Se
     const earlier = await readView(queue);
     if (earlier.position === null) throw noSuchQueue(queue);
     const end = (await parkedRange(queue))?.high ?? 0;
-    // Below cluster version 6 a trim can outlive its lock, so the view must count every retry before `end`.
     const view = await readView(queue);
     // If nothing was parked between the two reads, the counter should equal the jobs before `end`.
     const isExact = earlier.revisionOf('parked') === view.revisionOf('parked');

@@ -10,13 +10,13 @@ import type { ReplicatedState } from '../../replica/interface.ts';
 type Once = Extract<Operation, { type: 'once' }>;
 
 export interface CompletionContext {
-  readonly replica: Pick<ReplicatedState, 'machine' | 'version'>;
+  readonly replica: Pick<ReplicatedState, 'machine'>;
   readonly crypto: Pick<Crypto, 'digest'>;
 }
 
 /**
- * Raises a short TTL to one that survives a failover, computes the digest that goes with an idempotency key, and selects
- * the behaviour of the cluster version. The digest is that of the client's request, so a retry matches after a raise.
+ * Raises a short TTL to one that survives a failover, computes the digest that goes with an idempotency key, and marks
+ * the writes whose meaning differs from that of older stored entries. The digest is that of the client's request.
  */
 export function completeOperation(
   operation: Operation,
@@ -27,20 +27,19 @@ export function completeOperation(
     return {
       ...operation,
       digest: digestOf(operation, context),
-      operation: completeWrite(operation.operation, context),
+      operation: completeWrite(operation.operation),
     };
   if (operation.type === 'keep-log' || operation.type === 'fenced' || operation.type === 'batch')
-    return completeWrite(operation, context);
+    return completeWrite(operation);
   if (operation.type !== 'acquire') return operation;
   const ttlMsMin =
     context.replica.machine.profileOf(session) === 'coursework' ? COURSEWORK_TTL_MS : TTL_MIN_MS;
   return operation.ttlMs >= ttlMsMin ? operation : { ...operation, ttlMs: ttlMsMin };
 }
 
-function completeWrite<Write extends WriteOperation>(write: Write, context: CompletionContext): Write {
-  const { version } = context.replica;
-  if (write.type === 'fenced') return { ...write, operation: completeWrite(write.operation, context) };
-  if (write.type === 'batch' && version >= 6) return { ...write, writes: write.writes.map(completeStep) };
+function completeWrite<Write extends WriteOperation>(write: Write): Write {
+  if (write.type === 'fenced') return { ...write, operation: completeWrite(write.operation) };
+  if (write.type === 'batch') return { ...write, writes: write.writes.map(completeStep) };
   return write.type === 'keep-log' ? { ...write, keepsAges: true } : write;
 }
 

@@ -10,7 +10,6 @@
 
 import { assert, critical } from '../../../base/assert.ts';
 import type { AuditLog } from '../../../base/audit.ts';
-import { RECORD_TIMES_VERSION } from '../../../base/cluster-version.ts';
 import { CODES, type Code, type Reason } from '../../../base/codes.ts';
 import { HOLDERS_MAX, RECORD_TIME_MS_MAX } from '../../../base/limits.ts';
 import type { Command, Effects, Operation, OperationResult } from '../../../state-machine/commands.ts';
@@ -208,7 +207,7 @@ export class Operations {
       unresponsive,
       ...(slot === undefined ? {} : { slot }),
       ...(needsTime(operation, hasAgeLimit) ? { timeMs: this.#options.time.now() } : {}),
-      ...(appends(operation) ? this.#wallTime() : {}),
+      ...(appends(operation) ? { wallMs: this.#wallMs() } : {}),
     };
     // Record this attempt first: it must precede the entry that may grant the lock.
     this.#recordAttempt(caller, request, slot);
@@ -233,10 +232,8 @@ export class Operations {
   }
 
   /** The clock is not adjusted to earlier records, or one leader in the future would spoil all later times. */
-  #wallTime(): { readonly wallMs?: number } {
-    const { replica, wallClock } = this.#options;
-    if (replica.version < RECORD_TIMES_VERSION) return {};
-    return { wallMs: Math.min(Math.max(0, Math.floor(wallClock())), RECORD_TIME_MS_MAX) };
+  #wallMs(): number {
+    return Math.min(Math.max(0, Math.floor(this.#options.wallClock())), RECORD_TIME_MS_MAX);
   }
 
   /** Charges a proposed operation to its quota, and marks the grants and the session that it will end. */

@@ -78,34 +78,15 @@ export async function readKey(
 const condition = (revision: number): Record<string, string> =>
   revision === 0 ? { 'if-none-match': '*' } : { 'if-match': `"${revision}"` };
 
-/** A leader of the previous release cannot decode the request. */
-const NEEDS_NEXT_VERSION: readonly unknown[] = ['version-too-low', 'malformed'];
-
-/** Keeps the key's TTL and owner. Below cluster version 6 the servers cannot do that, so the write repeats both. */
-async function replaceValue(key: string, value: string, revision: number): Promise<Response> {
-  const put = (query: Record<string, string>, headers: Record<string, string> = {}): Promise<Response> =>
-    gateway(pathOf(key), query, {
-      method: 'PUT',
-      body: value,
-      headers: { ...condition(revision), ...headers },
-    });
-  try {
-    return await put({ 'keep-lifetime': 'true' });
-  } catch (error) {
-    if (!(error instanceof RequestError) || !NEEDS_NEXT_VERSION.includes(error.reason)) throw error;
-  }
-  const { ttlMs, owner } = (await readSummary(key, AbortSignal.timeout(10_000))) ?? {};
-  const ttl: Record<string, string> = ttlMs === undefined ? {} : { ttl: `${Math.max(1, ttlMs)}ms` };
-  if (owner === undefined) return put(ttl);
-  return put({ ...ttl, bound: 'true' }, { 'bramble-token': `${owner.lock}:${owner.token}` });
-}
-
-/** `value` is null to delete the key. */
+/** `value` is null to delete the key. A key that exists keeps its TTL and its owner. */
 function send(key: string, value: string | null, revision: number): Promise<Response> {
   const headers = condition(revision);
   if (value === null) return gateway(pathOf(key), {}, { method: 'DELETE', headers });
-  if (revision === 0) return gateway(pathOf(key), {}, { method: 'PUT', body: value, headers });
-  return replaceValue(key, value, revision);
+  return gateway(pathOf(key), revision === 0 ? {} : { 'keep-lifetime': 'true' }, {
+    method: 'PUT',
+    body: value,
+    headers,
+  });
 }
 
 const CHECK_TIMEOUT_MS = 5_000;

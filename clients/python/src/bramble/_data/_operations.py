@@ -164,7 +164,7 @@ class Operations(KeyWrites):
         The list holds them all, so pass `limit` for a large log, or use `follow`, which holds only a few.
 
         since, until: only the records with since ≤ time < until, in the order of their offsets. A datetime without a
-        time zone is in local time. They need cluster version 6, and cannot be combined with `last`. A warning reports
+        time zone is in local time. They cannot be combined with `last`. A warning reports
         skipped records that have no time and may be in the period.
         """
         query = {"as": "jsonl", "from": start, "limit": limit, "last": last, "stale": stale}

@@ -156,7 +156,7 @@ class KeyWrites:
 
         With `revision`, the key must have that revision; 0 means absent. A `bound` (ephemeral) key is deleted when
         `lock` ends. A key with a `ttl` is deleted after so many seconds. The key loses its former TTL and lock, unless
-        `keep_lifetime` is set, which needs cluster version 6.
+        `keep_lifetime` is set.
         """
         if has_dot_segment(key):
             put = Put(key, value, revision, bound, ttl)
@@ -179,7 +179,7 @@ class KeyWrites:
     ) -> int | Any:
         """Adds to the integer in a key (0 if absent). Returns the sum, or None if the API token may not read.
 
-        From cluster version 6 on, the key keeps its TTL and its lock, unless `ttl` or `bound` replaces one. Those two
+        The key keeps its TTL and its lock, unless `ttl` or `bound` replaces one. Those two
         and `revision` are as for `put`.
         """
         if has_dot_segment(key):

@@ -42,8 +42,6 @@ class BulkRequests:
         self.halt = threading.Event()
         self._stop = stop
         self._latest: WriteNumber | None = None
-        #: The number of a transaction that was refused for its size. Another gateway may have taken an earlier attempt.
-        self._undecided: WriteNumber | None = None
         self._used_at = 0.0
         self._is_in_flight = False
         self._is_indefinite = False
@@ -64,7 +62,7 @@ class BulkRequests:
             try:
                 return await attempt()
             except (OutcomeUnknown, Unavailable) as error:
-                if error.reason in ("disk-full", "bad-size", "key-of-another-request", *ID_ENDED, *_DECIDED_REASONS):
+                if error.reason in ("disk-full", *ID_ENDED, *_DECIDED_REASONS):
                     raise
                 if not is_reported:
                     logger.warning("Waiting for the cluster: %s", error)
@@ -90,8 +88,7 @@ class BulkRequests:
         self, writes: Sequence[Write], lock: BaseLock | Fence | None = None, reserved: WriteNumber | None = None
     ) -> list[int]:
         """Returns the result of each write. After an error with a reason in ID_ENDED, call `start_over`."""
-        number = reserved or self._undecided or await self.reserve()
-        self._undecided = None
+        number = reserved or await self.reserve()
         request = transaction_request(writes)
         fence = lock.fence if isinstance(lock, BaseLock) else lock
 
@@ -108,7 +105,6 @@ class BulkRequests:
                 is_unknown = error.may_have_happened or error.reason == "wait-cancelled"
                 self._is_indefinite = (self._is_indefinite or is_unknown) and error.reason not in _DECIDED_REASONS
                 self._is_in_flight = False
-                self._undecided = number if error.reason == "bad-size" else None
                 raise
             self._used_at = began
             return list(results)

@@ -27,8 +27,7 @@ from ._bulk_requests import BulkRequests
 from ._import_position import POSITION_STEPS, RECORD_BYTES_MAX_WITH_POSITION, ImportPosition
 from ._recipe_steps import RecipeSteps
 
-_TRANSACTION_STEPS_MAX = 128
-# From cluster version 6, a transaction may be this long if its appends are consecutive.
+# A transaction may be this long if its appends are consecutive.
 _BATCH_RECORDS_MAX = 1024
 # How long an interrupted call waits for the batch in flight, so that it rarely leaves records in doubt.
 _INTERRUPT_WAIT_S = 1.0
@@ -135,7 +134,6 @@ class _BulkWriter:
         self._sent_count = 0
         #: The records at the head of the buffer whose outcome the servers have forgotten.
         self._forgotten_count = 0
-        self._steps_max = _BATCH_RECORDS_MAX
         #: True once the call has raised. A late response must then not reach the caller.
         self._has_failed = False
 
@@ -291,10 +289,10 @@ class _BulkWriter:
                 self._forgotten_count = 0
             lock = lock.fence
         if position is None:
-            records = self._buffer.peek(self._steps_max)
+            records = self._buffer.peek(_BATCH_RECORDS_MAX)
             return len(records), (await self._requests.commit(self._appends(records), lock))[0]
         await position.check_log()
-        records = self._buffer.peek(self._steps_max - POSITION_STEPS)
+        records = self._buffer.peek(_BATCH_RECORDS_MAX - POSITION_STEPS)
         if position.announced is not None or len(records[0]) > RECORD_BYTES_MAX_WITH_POSITION:
             return await self._send_announced(position, records[0], lock)
         put = position.advance(records)
@@ -327,8 +325,7 @@ class _BulkWriter:
         self._requests.confirm()
 
     def _appends(self, records: Sequence[bytes]) -> list[Append]:
-        # A longer batch that this one replaces stays in doubt until their common number is decided.
-        self._sent_count = max(len(records), self._sent_count if self._requests.is_in_doubt else 0)
+        self._sent_count = len(records)
         return [Append(self._requests.log, record) for record in records]
 
     async def _recover(self, error: Error) -> None:
@@ -336,8 +333,6 @@ class _BulkWriter:
         if error.reason in ID_ENDED:
             self._forgotten_count = self._doubt_count
             self._requests.start_over()
-        elif error.reason == "bad-size" and self._steps_max > _TRANSACTION_STEPS_MAX:
-            self._steps_max = _TRANSACTION_STEPS_MAX  # The cluster version is below 6, or the gateway is older.
         elif self._position is not None and error.reason == "revision-differs":
             await self._position.load()
         elif isinstance(self._lock, BulkLock) and error.reason == "token-not-current":
