@@ -10,7 +10,7 @@ import { Bed } from '../support/nodes/bed.ts';
 import { Deployment, problems } from '../support/nodes/deployment.ts';
 import { eventually, shared } from '../support/processes.ts';
 
-const OLD = '0.14.0';
+const OLD = '0.15.0';
 const { version } = identityOfCheckout();
 
 const setUp = shared(test, async (scope) => {
@@ -44,9 +44,9 @@ async function refusal(playbook: string, ...args: string[]): Promise<string> {
 }
 
 test.serial('site.yml and upgrade.yml refuse a node that runs, and its steps stop the cluster', async (t) => {
-  t.regex(await refusal('site.yml'), /The node has bramble 0\.14\.0/);
+  t.regex(await refusal('site.yml'), /The node has bramble 0\.15\.0/);
   const output = await refusal('upgrade.yml', '-e', 'bramble_force_restart=true');
-  t.regex(output, /bramble-failover@app\.service still runs release 0\.14\.0/);
+  t.regex(output, /bramble-failover@app\.service still runs release 0\.15\.0/);
   t.is(await installed(), OLD);
   await run(/sudo systemctl stop .*? bramble-agent bramble/.exec(output)![0]);
 });
@@ -56,7 +56,7 @@ test.serial('upgrade.yml: refuses a unit that still runs, also if its program wa
     `systemctl start bramble-agent; cp /usr/bin/bramble /usr/bin/copy; mv /usr/bin/copy /usr/bin/bramble`,
   );
   const output = await refusal('upgrade.yml');
-  t.regex(output, /bramble-agent\.service still runs release 0\.14\.0/);
+  t.regex(output, /bramble-agent\.service still runs release 0\.15\.0/);
   t.notRegex(output, /The node has bramble/);
   await run('systemctl stop bramble-agent');
 });
@@ -65,12 +65,15 @@ test.serial('upgrade.yml: upgrades a stopped cluster and starts its units, for g
   const { deployment } = setUp();
   await deployment.succeed('upgrade.yml', '--check');
   t.is(await installed(), OLD);
-  t.notRegex((await deployment.succeed('upgrade.yml')).output, /cluster-version raise/);
+  await run('cd /etc/bramble; iconv -t UTF-16 gateway.json >/srv/utf-16; cat /srv/utf-16 >gateway.json');
+  const { output } = await deployment.succeed('upgrade.yml');
+  t.regex(output, /Converted \/etc\/bramble\/gateway\.json to UTF-8/);
+  t.notRegex(output, /cluster-version raise/);
   t.is(await installed(), version);
   t.is(await run('bramble kv get greeting; systemctl is-active bramble-gateway'), 'hello\nactive\n');
   await eventually(async () => (await run('pgrep -fx "sleep 1d"; true')) !== '', 'the service runs');
-  t.regex(await refusal('rollback.yml'), /previous package of pi1 is 0\.14\.0/);
-  t.regex(await refusal('upgrade.yml', '-e', `bramble_version=${OLD}`), /bramble_version is 0\.14\.0/);
+  t.regex(await refusal('rollback.yml'), /previous package of pi1 is 0\.15\.0/);
+  t.regex(await refusal('upgrade.yml', '-e', `bramble_version=${OLD}`), /bramble_version is 0\.15\.0/);
 });
 
 test.serial('rollback.yml: refuses once the cluster version was raised', async (t) => {

@@ -1,168 +1,231 @@
-// The playbooks take over a cluster of the previous release at cluster version 4: they grow it, refuse what would break,
-// upgrade it and roll it back. Each test continues with the nodes of the one before.
+// The playbooks take over a cluster of the previous release at cluster version 5, with every kind of unit: they grow it,
+// refuse what would break, upgrade it and roll it back. Each test continues with the nodes of the one before.
 
+import { mkdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import test from 'ava';
+import { setTimeout as sleep } from 'node:timers/promises';
+import test, { type ExecutionContext } from 'ava';
 import { CLUSTER_VERSION, CLUSTER_VERSION_MIN } from '#core/base/cluster-version.ts';
+import { connect } from '#core/index.ts';
 import { PREVIOUS_RELEASE } from '#sim/release-list.ts';
 import { identityOfCheckout } from '../../deploy/build/identity.ts';
+import { collect } from '../support/collect.ts';
 import { Bed, type TestNode } from '../support/nodes/bed.ts';
-import { Deployment, PLAYBOOKS, problems } from '../support/nodes/deployment.ts';
+import { Deployment, PLAYBOOKS, type Played, problems } from '../support/nodes/deployment.ts';
 import { buildRelease } from '../support/nodes/release-package.ts';
 import { eventually, shared } from '../support/processes.ts';
+import { DeclaredCluster } from './services/cluster.ts';
+import { UNCHANGED } from './services/journey.ts';
 
-const UNCHANGED = { pi1: 0, pi2: 0, pi3: 0 };
-const NOTES = { name: 'notes', command: 'sleep 1d', folder: '/srv/notes', first: 'pi1' };
-const UNITS = 'bramble bramble-agent bramble-gateway bramble-failover@notes';
-const VERSION_4 = '/etc/systemd/system/bramble.service.d/version.conf';
-const LEGACY = '/etc/systemd/system/bramble-gateway.service.d/requests.conf';
+const LOW_VERSION = CLUSTER_VERSION_MIN - 1;
+const VERSION_LIMIT = '/etc/systemd/system/bramble.service.d/version.conf';
+const BACKUPS = '/mnt/my backups';
+const VARIABLES = { bramble_backup: true, bramble_backup_folder: BACKUPS, bramble_backup_schedule: '05:17' };
+const BROKEN = '99.0.0';
+/** It passes the check before an upgrade, and then exits at once. */
+const BROKEN_PROGRAM = `#!/bin/sh
+case $1 in version | convert-files) exit ;; check-upgrade) echo '[]' && exit ;; esac
+echo 'this version is broken' >&2
+exit 1
+`;
 
 const setUp = shared(test, async (scope) => {
   const checkout = await buildRelease(PREVIOUS_RELEASE.commit);
   const bed = await Bed.open(scope);
-  const nodes = [bed.node(1), bed.node(2), bed.node(3)] as const;
   const deployment = new Deployment(scope, bed);
+  const cluster = new DeclaredCluster(bed, deployment);
+  const program = join(deployment.folder, 'broken');
+  writeFileSync(program, BROKEN_PROGRAM, { mode: 0o755 });
+  await deployment.package(BROKEN, { program });
   await deployment.package(identityOfCheckout().version);
-  await Promise.all(nodes.map((node) => bed.start(node)));
+  mkdirSync(deployment.keys, { mode: 0o700 });
+  writeFileSync(join(deployment.keys, 'tokens.limits.json'), JSON.stringify({ first: { ttl: '1m' } }));
+  await Promise.all(cluster.nodes.map((node) => bed.start(node).then(() => cluster.prepare(node))));
   const previous = [
     ...['-e', `bramble_packages=${join(checkout, 'dist')}`],
     ...['-e', `bramble_version=${PREVIOUS_RELEASE.version}`],
   ];
-  return { checkout, bed, nodes, deployment, previous };
+  return { checkout, bed, cluster, deployment, previous };
 });
 
 test.beforeEach((t) => t.timeout(20 * 60_000));
 
-const on = (at: number, line: string): Promise<string> => setUp().bed.on(setUp().nodes[at] as TestNode, line);
-const onAll = (line: string): Promise<string[]> => Promise.all([0, 1, 2].map((at) => on(at, line)));
+const on = (at: number, line: string): Promise<string> =>
+  setUp().bed.on(setUp().cluster.nodes[at] as TestNode, line);
 const clusterVersion = async (): Promise<number> =>
   JSON.parse(await on(1, 'bramble cluster-version --json')).version;
 
-function describe(count: number, variables = {}): void {
-  const { deployment, nodes } = setUp();
-  const all = { bramble_services: [NOTES], ...variables };
-  deployment.describe(nodes.slice(0, count), { prometheus: false, variables: all });
-}
-
 /** The checksums of the programs that the units run. A version does not tell a release from the builds that follow it. */
 async function running(): Promise<string[]> {
-  const line = `for unit in ${UNITS}; do cksum </proc/$(systemctl show -p MainPID --value $unit)/exe; done`;
-  return [...new Set((await onAll(line)).join('').trim().split('\n'))];
+  const pids = "systemctl show -p MainPID --value bramble bramble-agent bramble-gateway 'bramble-*@*'";
+  const outputs = await setUp().cluster.onAll(`for pid in $(${pids}); do cksum </proc/$pid/exe; done`);
+  return [...new Set(outputs.join('').trim().split('\n'))];
 }
 
-async function hasItsData(): Promise<boolean> {
-  const line = `bramble lock door -- bramble kv get greeting
-    cd $(mktemp -d) && bramble folder export notes copy >/dev/null && cat copy/list
-    systemctl is-active bramble-backup.timer; find /etc -name 'bramble-backup.*' -type f -o -name backup.py`;
-  return (await onAll(line)).every((output) => output === 'hello\nmilk\nactive\n');
+/** Resolves to the output on one line. */
+async function refusal(t: ExecutionContext, ...args: [string, ...string[]]): Promise<string> {
+  const played = await setUp().deployment.play(...args);
+  t.not(played.code, 0, problems(played));
+  t.deepEqual(played.changed, UNCHANGED);
+  return played.output.replace(/\s+/g, ' ');
+}
+
+/** A client holds a lock and appends under it while a playbook runs. No append may fail, be lost or be doubled. */
+async function playUnderLoad(t: ExecutionContext, playbook: string): Promise<Played> {
+  const { deployment } = setUp();
+  const client = await connect({
+    servers: deployment.servers,
+    keyFile: deployment.clientKey,
+    timeoutMs: 60_000,
+  });
+  t.teardown(() => client.close());
+  const lock = await client.lock(playbook, { ttlMs: 60_000 });
+  await client.logs.create(playbook, { guard: playbook });
+  const appended: string[] = [];
+  let isPlaying = true;
+  const append = async (): Promise<void> => {
+    for (let number = 0; isPlaying; number++) {
+      await client.append(playbook, `${number}`, { lock });
+      appended.push(`${number}`);
+      await sleep(200);
+    }
+  };
+  const playing = deployment.succeed(playbook).finally(() => (isPlaying = false));
+  const [played] = await Promise.all([playing, append()]);
+  t.deepEqual(
+    (await collect(client.tail(playbook))).map(({ text }) => text),
+    appended,
+  );
+  t.true(lock.held);
+  return played;
+}
+
+async function expectBackups(t: ExecutionContext): Promise<void> {
+  for (const timer of await setUp().cluster.onAll('systemctl show bramble-backup.timer')) {
+    for (const line of ['ActiveState=active', 'UnitFileState=enabled', 'FragmentPath=/usr/lib/'])
+      t.true(timer.includes(`\n${line}`), line);
+    t.deepEqual(timer.match(/OnCalendar=\S+ \S+/g), ['OnCalendar=*-*-* 05:17:00']);
+  }
+  const files = await on(0, `rm -f "${BACKUPS}"/*; systemctl start bramble-backup; ls "${BACKUPS}"`);
+  t.regex(files, /^bramble-pi1-\d{8}T\d{6}Z\.backup\n$/);
 }
 
 let released: string[];
 
 test.serial('site.yml: the first node of a cluster that grows joins the others from then on', async (t) => {
-  const { checkout, deployment, previous } = setUp();
-  await on(
-    0,
-    `install -d -o pi /srv/notes && echo milk >/srv/notes/list
-    printf '[Service]\\nEnvironment=BRAMBLE_CLUSTER_VERSION_MAX=4\\n' | install -D -m 644 /dev/stdin ${VERSION_4}`,
-  );
-  describe(1, { bramble_gateway_legacy_requests: true });
+  const { checkout, cluster, deployment, previous } = setUp();
+  const limit = `[Service]\\nEnvironment=BRAMBLE_CLUSTER_VERSION_MAX=${LOW_VERSION}\\n`;
+  await on(0, `printf '${limit}' | install -D -m 644 /dev/stdin ${VERSION_LIMIT}`);
+  cluster.describe(VARIABLES, cluster.nodes.slice(0, 1));
   deployment.usePlaybooks(join(checkout, 'ansible'));
   await deployment.succeed('site.yml', ...previous);
-  await on(0, `bramble kv put greeting hello; cp ${LEGACY} /srv/; echo MINE=1 | tee -a /etc/bramble/*.env`);
+  await on(0, 'bramble kv put old hello; bramble log create jobs; echo MINE=1 | tee -a /etc/bramble/*.env');
 
   deployment.usePlaybooks(PLAYBOOKS);
-  describe(3, { bramble_services: [{ ...NOTES, owner: 'pi' }] });
+  cluster.describe(VARIABLES);
   await deployment.succeed('site.yml', ...previous);
   const { peers, join: seeds } = JSON.parse(await on(0, 'cat /etc/bramble/server.json'));
   t.deepEqual([peers, seeds], [undefined, deployment.servers.slice(1)]);
-  t.is(await on(0, `test -e ${LEGACY} || grep -h MINE /etc/bramble/*.env`), 'MINE=1\nMINE=1\n');
-  t.is(await clusterVersion(), 4);
+  t.is(await on(0, 'grep -h MINE /etc/bramble/*.env'), 'MINE=1\nMINE=1\n');
+  t.is(await clusterVersion(), LOW_VERSION);
+  await cluster.settle();
   released = await running();
   t.is(released.length, 1);
 });
 
 test.serial('upgrade.yml: names every obstacle at once, and changes nothing', async (t) => {
-  const { deployment } = setUp();
-  await on(
-    1,
-    `cp /etc/bramble/gateway.json /srv/; sed -i '1a "legacyRequests": true,' /etc/bramble/gateway.json`,
-  );
+  await on(1, `cp /etc/bramble/gateway.json /srv/; sed -i '1a "gone": true,' /etc/bramble/gateway.json`);
   await on(
     2,
-    `cd /etc/bramble; mkdir -p work
-    printf 'WORK_LOG=jobs\\nWORK_COMMAND=bramble kv ttl a --certain\\n' >work/sum.env
+    `cd /etc/bramble; printf 'WORK_LOG=jobs\\nWORK_COMMAND=bramble kv ttl a --gone\\n' >work/sum.env
     echo 'FAILOVER_COMMAND=docker run wiki' >failover/wiki.env
     systemctl enable bramble-work@sum bramble-failover@wiki`,
   );
-  // The save outlasts the unit's folder.
-  await on(
-    0,
-    'install -d -o pi /srv/diary; echo a >/srv/diary/a; bramble failover enable diary --folder /srv/diary --first -- sleep 2d',
-  );
-  await eventually(
-    async () => (await on(0, 'bramble kv get _bramble/folders/diary; true')) !== '',
-    'the diary is saved',
-  );
-  await on(
-    0,
-    'rm -r /etc/systemd/system/bramble-failover@diary.service.d; systemctl daemon-reload; systemctl restart bramble-failover@diary',
-  );
-  describe(3, { bramble_gateway_legacy_requests: true });
-  const refused = await deployment.play('upgrade.yml');
-  const output = refused.output.replace(/\s+/g, ' ');
-  t.not(refused.code, 0, problems(refused));
-  t.regex(output, /The variable bramble_gateway_legacy_requests was removed/);
-  t.regex(output, /bramble\.service has BRAMBLE_CLUSTER_VERSION_MAX=4.* Delete it from \S+version\.conf/);
-  t.regex(output, /would not start bramble-gateway\.service.*unknown key "legacyRequests"/);
-  t.regex(output, /would not start bramble-work@sum\.service.*--certain/);
+  const output = await refusal(t, 'upgrade.yml');
+  t.regex(output, /bramble\.service has BRAMBLE_CLUSTER_VERSION_MAX=.* Delete it from \S+version\.conf/);
+  t.regex(output, /would not start bramble-gateway\.service.*unknown key "gone"/);
+  t.regex(output, /would not start bramble-work@sum\.service.*--gone/);
   t.regex(output, /bramble-failover@wiki.*--container/);
-  t.regex(output, /No node could start diary.*--folder.*folder delete/);
-  t.deepEqual(refused.changed, UNCHANGED);
   t.deepEqual(await running(), released);
-  t.is(await clusterVersion(), 4);
-  t.is((await onAll('ls /var/cache/bramble*')).join(''), 'current.deb\n'.repeat(3));
+  t.is(await clusterVersion(), LOW_VERSION);
+  t.is((await setUp().cluster.onAll('ls /var/cache/bramble*')).join(''), 'current.deb\n'.repeat(3));
 
-  await on(
-    0,
-    `cp /srv/requests.conf ${LEGACY}; rm ${VERSION_4}; systemctl daemon-reload; systemctl restart bramble`,
-  );
-  await on(0, 'bramble failover disable diary');
-  // The previous release did not need this library, so a minimal node lacks it.
-  await on(1, 'cp /srv/gateway.json /etc/bramble/; dpkg --purge libatomic1');
+  await on(0, `rm ${VERSION_LIMIT}; systemctl daemon-reload; systemctl restart bramble`);
+  await on(1, 'cp /srv/gateway.json /etc/bramble/');
   await on(
     2,
     'systemctl disable bramble-work@sum bramble-failover@wiki; rm /etc/bramble/*/sum.env /etc/bramble/*/wiki.env',
   );
 });
 
-test.serial('upgrade.yml: raises version 4, restarts every unit, and names the next raise', async (t) => {
-  describe(3, { bramble_gateway_legacy_requests: false });
-  await on(
-    2,
-    `iconv -t UTF-16 /etc/bramble/client.json >/srv/client.json
-    systemd-run --unit mine bramble kv watch greeting --config /srv/client.json`,
+test.serial('upgrade.yml: refuses while the saves of a folder fail', async (t) => {
+  const { bed, cluster } = setUp();
+  const holder = (await cluster.settle())(cluster.notes);
+  await bed.on(holder, 'truncate --size=200M /srv/notes/large');
+  const marker = `/run/bramble-vip/${cluster.notes}/unsaved`;
+  await eventually(
+    async () => (await bed.ssh(holder, `sleep 1; test -e ${marker}`)).code === 0,
+    'the saves fail',
   );
-  const { output } = await setUp().deployment.succeed('upgrade.yml');
-  t.regex(output, /Converted \/srv\/client\.json to UTF-8/);
-  t.regex(await on(2, 'bramble doctor; systemctl stop mine'), /upgrade: .* still runs in mine$/m);
-  t.regex(output, /Raise the cluster version\].*\nchanged[\s\S]*Copy the package\]/);
-  t.regex(output, new RegExp(`support version ${CLUSTER_VERSION}\\.[\\s\\S]*bramble cluster-version raise`));
-  t.is(await clusterVersion(), CLUSTER_VERSION_MIN);
-  t.deepEqual(await running(), [(await on(0, 'cksum </usr/bin/bramble')).trim()]);
-  t.notDeepEqual(await running(), released);
-  t.is(await on(0, `test -e ${LEGACY}; echo $?`), '1\n');
-  t.true(await hasItsData());
+  const output = await refusal(t, 'upgrade.yml');
+  await bed.on(holder, 'rm /srv/notes/large');
+  t.regex(output, /cannot save.*bramble_force_restart=true/);
+});
+
+test.serial(
+  'upgrade.yml: raises the low version, restarts every unit, and names the next raise',
+  async (t) => {
+    const { cluster } = setUp();
+    await cluster.settle();
+    await on(2, 'systemd-run --unit mine bramble kv watch old --config /etc/bramble/client.json');
+    const { output } = await playUnderLoad(t, 'upgrade.yml');
+    t.regex(await on(2, 'bramble doctor; systemctl stop mine'), /upgrade: .* still runs in mine$/m);
+    t.regex(output, /Raise the cluster version\].*\nchanged[\s\S]*Copy the package\]/);
+    t.regex(
+      output,
+      new RegExp(`support version ${CLUSTER_VERSION}\\.[\\s\\S]*bramble cluster-version raise`),
+    );
+    t.is(await clusterVersion(), CLUSTER_VERSION_MIN);
+    t.deepEqual(await running(), [(await on(0, 'cksum </usr/bin/bramble')).trim()]);
+    t.notDeepEqual(await running(), released);
+    await expectBackups(t);
+  },
+);
+
+test.serial('every unit works, has its data, and fails over', async (t) => {
+  await setUp().cluster.verify();
+  t.is(await on(2, 'bramble kv get old'), 'hello\n');
 });
 
 test.serial(
   'rollback.yml: returns every unit to the previous release, and its entry still applies',
   async (t) => {
-    const { deployment, previous } = setUp();
-    await deployment.succeed('rollback.yml');
+    const { cluster, deployment, previous } = setUp();
+    await playUnderLoad(t, 'rollback.yml');
+    const holder = (await cluster.settle())(cluster.notes);
     t.deepEqual(await running(), released);
-    t.true(await hasItsData());
+    t.is(await setUp().bed.on(holder, 'cat /srv/notes/marks'), 'mark-0\n');
+    await expectBackups(t);
     t.deepEqual((await deployment.succeed('site.yml', ...previous)).changed, UNCHANGED);
+  },
+);
+
+test.serial(
+  'upgrade.yml: stops at the first node that is not ready, and rollback.yml repairs it',
+  async (t) => {
+    const { cluster, deployment } = setUp();
+    const stopped = await deployment.play(
+      'upgrade.yml',
+      '-e',
+      `bramble_version=${BROKEN} bramble_patience=5`,
+    );
+    t.not(stopped.code, 0);
+    t.regex(stopped.output, /pi\d is not ready[\s\S]*this version is broken/, problems(stopped));
+    const installed = await cluster.onAll(`dpkg-query --show --showformat '\${Version}' bramble`);
+    t.deepEqual(installed.sort(), [PREVIOUS_RELEASE.version, PREVIOUS_RELEASE.version, BROKEN]);
+    await deployment.succeed('rollback.yml');
+    await cluster.settle();
+    t.deepEqual(await running(), released);
   },
 );
 
@@ -178,7 +241,7 @@ test.serial('the emptied first node founds no cluster, and gets its data back', 
   );
   await eventually(
     async () =>
-      (await on(0, 'cat /var/lib/bramble/wal/* /var/lib/bramble/snapshots/* | grep -ac greeting; true')) !==
+      (await on(0, 'cat /var/lib/bramble/wal/* /var/lib/bramble/snapshots/* | grep -ac hello; true')) !==
       '0\n',
     'the first node has the data again',
   );

@@ -1,5 +1,4 @@
-// `enable`, `set` and `auto-backup` beside the previous release, on a node with a real systemd. The differential test
-// has no systemd, so it compares only their errors.
+// `enable`, `set` and `auto-backup` beside the previous release, on a node with a real systemd.
 
 import { execFileSync } from 'node:child_process';
 import { globSync } from 'node:fs';

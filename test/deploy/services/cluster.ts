@@ -96,7 +96,7 @@ export class DeclaredCluster {
     await Promise.all(nodes.map((node) => bed.start(node).then(() => this.prepare(node))));
   }
 
-  describe(): void {
+  describe(more: object = {}, nodes: readonly TestNode[] = this.nodes): void {
     const { vip, failover, work } = entries(this.bed.node(43).address, this.notes);
     const variables = {
       bramble_backup: false,
@@ -105,8 +105,9 @@ export class DeclaredCluster {
       bramble_services: "{{ [] if inventory_hostname == 'pi1' else containers }}",
       bramble_workers: work,
       ...(this.alerts !== null && { monitoring_alerts: this.alerts }),
+      ...more,
     };
-    this.deployment.describe(this.nodes, { prometheus: this.alerts !== null, variables });
+    this.deployment.describe(nodes, { prometheus: this.alerts !== null, variables });
   }
 
   run(line: string): Promise<string> {
