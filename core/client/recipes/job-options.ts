@@ -60,7 +60,7 @@ export interface JobOptions extends Pick<LockOptions, 'ttlMs' | 'waitMs' | 'sign
 }
 
 export interface JobPlan extends Schedule {
-  /** False if the caller has named no zone. `timeZone` is then provisional until the job's record is read. */
+  /** False if the caller has named no zone. `timeZone` is then the machine's, which a recorded zone replaces. */
   readonly hasOwnZone: boolean;
   /** The wall-clock time of the call. */
   readonly calledAt: number;

@@ -1,14 +1,25 @@
 /**
- * The time zone of a periodic job whose caller names none, and the change to it from UTC.
+ * The time zone of a periodic job whose caller names none, and how that caller agrees with those in other zones.
  *
- * Each stored run counts for the local period that contains its time `at`. That suffices for a job that cron calls once
- * in each period. A job that is called more often has run at the start of each UTC period, and other callers may still
- * use UTC. Such a call is recognized because it comes less than a whole period after a run of the same UTC period.
- * `claimRun` and `timeToStore` then choose an `at` for which both zones agree that the period is done.
+ * Each stored run counts for the local period that contains its time `at`, so the rules here only choose that time.
+ *
+ * - The job has a recorded zone. All callers count in it, but cron follows its machine's zone: see `countedTime`.
+ * - The record has UTC, so each caller counts in its own zone. That suffices for a job that cron calls once in each period.
+ *   A job that is called more often has run at the start of each UTC period, and other callers may still use UTC. Such a
+ *   call is recognized because it comes less than a whole period after a run of the same UTC period. `claimRun` and
+ *   `timeToStore` then choose an `at` for which both zones agree that the period is done.
  */
 
 import { isKnownZone, isRuleZone, localTime } from '../../base/time-zones.ts';
-import { type AttemptedPeriod, HOUR_MS, periodAt, type Schedule } from './periods.ts';
+import type { JobRecord } from './job-record.ts';
+import {
+  type AttemptedPeriod,
+  HOUR_MS,
+  isSameSchedule,
+  periodAt,
+  periodEndsAt,
+  type Schedule,
+} from './periods.ts';
 
 /** Two calls of a timer that fires once in each period may be this much less than a period apart. */
 const TIMER_SLACK_MS = 300_000;
@@ -25,6 +36,32 @@ export function defaultZone(
 
 /** Other callers could not read a zone without a name. UTC makes each of them use its own machine's zone. */
 export const zoneToStore = (timeZone: string): string => (isRuleZone(timeZone) ? 'UTC' : timeZone);
+
+/**
+ * The time for which a call at `at` counts in the recorded zone, which is that of `schedule`.
+ *
+ * After a machine has moved from London to Berlin, cron calls on 1 March while it is still February in London. If February
+ * was attempted before that midnight, the call counts for the start of March in London. Otherwise it keeps February, so
+ * that a timer which fires by the recorded zone loses no run. The recorded zone stays, since other callers may name it.
+ */
+export function countedTime(
+  record: JobRecord | null,
+  at: number,
+  schedule: Schedule,
+  machineZone: string,
+): number {
+  const last = record?.periods.at(-1);
+  if (record === null || last === undefined || machineZone === schedule.timeZone) return at;
+  const onMachine = { ...schedule, timeZone: machineZone };
+  const { start, end } = periodAt(at, schedule);
+  if (periodAt(at, onMachine).start !== end) return at;
+  const { startedAt } = record.lastRun;
+  const lastAt = last.at ?? startedAt;
+  const isAttempted = periodAt(lastAt, schedule).start === start && periodAt(lastAt, onMachine).start < end;
+  // Once a run has counted in this way, so do its further attempts, and the call after a missed period.
+  const wasEarly = isSameSchedule(record, schedule) && periodAt(startedAt, schedule).end === last.start;
+  return isAttempted || wasEarly ? periodEndsAt(at, schedule) : at;
+}
 
 /** Whether a call at `at` follows `run` within the same UTC period, and is too early to be a timer's next call. */
 function followsSoon(run: AttemptedPeriod, at: number, schedule: Schedule): boolean {

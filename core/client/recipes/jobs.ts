@@ -28,7 +28,7 @@ import {
   recordForms,
   runningKey,
 } from './job-record.ts';
-import { claimRun, timeToStore, zoneToStore } from './job-zone.ts';
+import { claimRun, countedTime, timeToStore, zoneToStore } from './job-zone.ts';
 import { JOBS_PREFIX, lockName, unexpectedValueError } from './layout.ts';
 import {
   type AttemptedPeriod,
@@ -122,6 +122,22 @@ function historyOf(
   return { history: claimed ?? history, hasClaimed: claimed !== null };
 }
 
+/** The schedule of a call at `at`, and the time and the period for which it counts. */
+function placeCall(plan: JobPlan, at: number, record: JobRecord | null, host: Host) {
+  const schedule = { ...plan, timeZone: zoneOf(plan, record?.timeZone, host) };
+  const counted = countedTime(record, at, schedule, plan.timeZone);
+  return { ...schedule, at: counted, period: periodAt(counted, schedule) };
+}
+
+/** The time that a call stands for. Its timer may fire early by the recorded zone, or by the machine's. */
+function timeOfCall(plan: JobPlan, record: JobRecord | null, host: Host): number {
+  const [inRecorded, onMachine] = [zoneOf(plan, record?.timeZone, host), plan.timeZone].map((timeZone) => {
+    const schedule = { ...plan, timeZone };
+    return Math.floor(intendedTime(historyFor(record, schedule), plan.calledAt, schedule));
+  }) as [number, number];
+  return placeCall(plan, onMachine, record, host).at > onMachine ? onMachine : inRecorded;
+}
+
 const jobLock = (name: string, action: string): string => lockName(name, action, { suffix: '.once' });
 
 function failureExitCode(error: unknown): number {
@@ -182,27 +198,25 @@ export class Jobs {
         onOutage,
         waitMs: startWaitMs,
       });
-      const zoned = { ...plan, timeZone: zoneOf(plan, stored.record?.timeZone, this.#host) };
-      const at = Math.floor(intendedTime(historyFor(stored.record, zoned), plan.calledAt, zoned));
+      const at = timeOfCall(plan, stored.record, this.#host);
       const warn = fullTableWarning(
         this.#startup.logger,
         `job "${name}" continues without its ephemeral key`,
       );
-      const call = { ...zoned, name, key, action, options, at, period: periodAt(at, zoned), warn };
+      const call = { ...placeCall(plan, at, stored.record, this.#host), name, key, action, options, warn };
       // Check before locking, so that a call for a finished period does not queue.
       const initialCheck = await this.#check(call, stored);
       if (initialCheck.type === 'skipped') return initialCheck;
       if (at > plan.calledAt) await sleep(clock, left(at - plan.calledAt));
       // A run may fail after its period has ended. The limit keeps calls from piling up behind a hung job.
-      const standbyMs = left(periodWaitMs(call, at, Math.max(plan.everyMs, STANDBY_MS_MIN)));
+      const standbyMs = left(periodWaitMs(call, call.at, Math.max(plan.everyMs, STANDBY_MS_MIN)));
       lock = await this.#acquire(call, Math.min(waitMs, standbyMs), signal);
       if (lock === null && standbyMs < waitMs) return await this.#periodOver(call);
       if (lock === null) return { type: 'skipped', period: formatPeriod(call.period), reason: 'busy' };
       for (;;) {
         const latest = await this.#read(key, action);
         // A node in another zone may have made the job's first run meanwhile.
-        const timeZone = zoneOf(plan, latest.record?.timeZone, this.#host);
-        const current = { ...call, timeZone, period: periodAt(at, { ...call, timeZone }) };
+        const current = { ...call, ...placeCall(plan, at, latest.record, this.#host) };
         const due = await this.#check(current, latest);
         if (due.type === 'skipped') return due;
         const started = await this.#start(current, due, lock);
