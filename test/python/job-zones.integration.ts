@@ -28,13 +28,19 @@ test('machineTimeZone: returns the system’s name of a zone, or else its rule, 
 
 test('each month runs once, east and west of UTC, whether the command, Python or the previous release calls', async (t) => {
   const old = await previousRelease();
-  const server = await startServer(t, { environment: { BRAMBLE_CLUSTER_VERSION_MAX: '5' } });
+  const server = await startServer(t);
   const gateway = await startGateway(t, [server.address]);
   const folder = await pythonFolder(t, gateway);
   writeFileSync(join(folder, 'clock.cjs'), CLOCK);
-  const command = async (job: string, TZ: string, time: string, entry?: string): Promise<string> => {
+  const command = async (
+    job: string,
+    TZ: string,
+    time: string,
+    entry?: string,
+    ...flags: string[]
+  ): Promise<string> => {
     const clock = { TZ, WALL_CLOCK: time, NODE_OPTIONS: `--require ${join(folder, 'clock.cjs')}` };
-    const args = ['once', job, '--every', '1mo', '--', 'printenv', 'BRAMBLE_PERIOD'];
+    const args = ['once', job, '--every', '1mo', ...flags, '--', 'printenv', 'BRAMBLE_PERIOD'];
     const { code, stdout, stderr } = await bramble(t, args, {
       entry,
       environment: { ...server.environment, ...clock },
@@ -58,30 +64,63 @@ print(json.dumps(months))`;
   };
 
   const london = 'Europe/London';
-  t.is(await command('east', london, '2031-03-01T00:00:02Z', old.entry), '2031-03');
+  const byUtc = [old.entry, '--time-zone', 'UTC'] as const;
+  t.is(await command('east', london, '2031-03-01T00:00:02Z', ...byUtc), '2031-03');
   t.is(await command('east', london, '2031-04-01T00:00:02+01:00'), '2031-04');
   t.deepEqual(await python('east', ['UTC', '2031-04-20T00:00Z'], ['UTC', '2031-05-01T00:00:02+01:00']), [
     '',
     '2031-05',
   ]);
-  t.is(await command('east', london, '2031-05-01T00:00:03+01:00', old.entry), '');
+  t.is(await command('east', london, '2031-05-01T00:00:03+01:00', ...byUtc), '');
   // A job that is also called in the middle of a month.
-  t.is(await command('often', london, '2031-03-15T00:00Z', old.entry), '2031-03');
+  t.is(await command('often', london, '2031-03-15T00:00Z', ...byUtc), '2031-03');
   t.deepEqual(await python('often', [london, '2031-04-01T00:00:02+01:00']), ['2031-04']);
-  t.is(await command('often', london, '2031-04-01T00:00:02Z', old.entry), '');
+  t.is(await command('often', london, '2031-04-01T00:00:02Z', ...byUtc), '');
 
   // A zone without a name is recorded as UTC, which every caller can read.
   const londonRule = 'GMT0BST,M3.5.0/1,M10.5.0';
   t.is(await command('rule', londonRule, '2031-03-01T00:00:02Z'), '2031-03');
   t.is(await command('rule', londonRule, '2031-04-01T00:00:02+01:00'), '2031-04');
-  t.is(await command('rule', londonRule, '2031-04-01T00:00:03+01:00', old.entry), '');
+  t.is(await command('rule', londonRule, '2031-04-01T00:00:03+01:00', ...byUtc), '');
   t.deepEqual(await python('rule', [londonRule, '2031-04-01T00:00:04+01:00']), ['']);
 
   const rule = 'EST5EDT,M3.2.0,M11.1.0';
-  t.is(await command('west', 'America/New_York', '2031-04-01T00:00:02Z', old.entry), '2031-04');
+  t.is(await command('west', 'America/New_York', '2031-04-01T00:00:02Z', ...byUtc), '2031-04');
   const times = ['2031-04-10T12:00-04:00', '2031-04-30T23:00-04:00', '2031-05-01T00:00:02-04:00'];
   t.deepEqual(await python('west', ...times.map((time) => [rule, time] as const)), ['', '', '2031-05']);
   t.deepEqual(await python('west', ['America/New_York', '2031-06-01T00:00:02-04:00']), ['2031-06']);
+
+  // The machines move east of the recorded zone.
+  const berlin = 'Europe/Berlin';
+  t.is(await command('moved', london, '2031-02-10T15:00Z'), '2031-02');
+  const moved = [
+    '02-28T23:30+01:00',
+    '02-28T23:59:59.950+01:00',
+    '03-01T00:00:02+01:00',
+    '05-01T00:00:02+02:00',
+  ];
+  t.deepEqual(await python('moved', ...moved.map((time) => [berlin, `2031-${time}`] as const)), [
+    '',
+    '2031-03',
+    '',
+    '2031-05',
+  ]);
+  t.is(await command('moved', london, '2031-05-01T00:00:02+01:00', old.entry), '');
+  t.is(await command('moved', berlin, '2031-06-01T00:00:02+02:00'), '2031-06');
+  t.deepEqual(await python('moved', [berlin, '2031-06-01T00:00:03+02:00'], [london, '2031-06-01T12:00Z']), [
+    '',
+    '',
+  ]);
+  // A timer that fires by the recorded zone keeps its month, on a machine that is already in the next one.
+  t.deepEqual(
+    await python(
+      'timer',
+      ['America/New_York', '2031-01-31T22:00-05:00'],
+      ['UTC', '2031-02-28T22:00-05:00'],
+      ['UTC', '2031-02-28T22:01-05:00'],
+    ),
+    ['2031-01', '2031-02', ''],
+  );
   const listed = await server.run(['once', 'list', 'west', '--json']);
   t.like(JSON.parse(listed.stdout.toString()), { timeZone: 'America/New_York' });
 });

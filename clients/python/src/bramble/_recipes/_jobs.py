@@ -112,7 +112,9 @@ class _JobCall:
         self._attempts = attempts
         self._has_own_zone = schedule.time_zone is not None
         self._has_claimed = False
-        self._schedule = schedule if self._has_own_zone else schedule.in_default_zone(None)
+        #: With the caller's own zone, or else the machine's. A recorded zone replaces the latter in `_schedule`.
+        self._local = schedule if self._has_own_zone else schedule.in_default_zone(None)
+        self._schedule = self._local
         self._overdue_ms = overdue_ms
         self._record: dict[str, Any] = {}
         self._history = History({}, self._schedule)
@@ -121,8 +123,13 @@ class _JobCall:
         if self._called_at not in _PLAUSIBLE_MS:
             state = f"this machine's clock shows {time.ctime(self._called_at / 1000)}"
             raise ClockError(own_problem("none", f"{self._action}: {state}; set the clock"))
-        #: The time that selects the period. The stored history may still correct it.
-        self._at = self._history.intended_time(self._called_at)
+        #: The time that the call stands for. The stored history may still correct it.
+        self._intended_at = self._history.intended_time(self._called_at)
+
+    @property
+    def _at(self) -> int:
+        """The time that selects the period."""
+        return self._schedule.counted_time(self._record, self._intended_at, self._local)
 
     @property
     def _period(self) -> Period:
@@ -141,11 +148,14 @@ class _JobCall:
         gateways = self._steps._gateways
         until = now() + min(lock._wait, self._left(self._schedule.start_wait_ms))
         await gateways.wait_for_cluster(lambda: unless_stopped(stop, self.read), until)
-        self._at = self._history.intended_time(self._called_at)
+        # The timer may fire early by the recorded zone, or by the machine's.
+        self._intended_at = History(self._record, self._local).intended_time(self._called_at)
+        if self._at == self._intended_at:
+            self._intended_at = self._history.intended_time(self._called_at)
         # A call for a finished period does not queue.
         if skipped := await self.skipped():
             return skipped
-        await gateways.runtime.sleep(max(0, self._began + (self._at - self._called_at) / 1000 - now()))
+        await gateways.runtime.sleep(max(0, self._began + (self._intended_at - self._called_at) / 1000 - now()))
         left, label = self._left(self._schedule.standby_ms), self._period.label
         if await lock._acquire_at_start(min(lock._wait, left), stop):
             return None

@@ -74,6 +74,23 @@ class Schedule(NamedTuple):
         corrected = end - self._offset_ms(estimate)
         return corrected if corrected + self._offset_ms(corrected) >= end else estimate
 
+    def counted_time(self, record: Mapping[str, Any], at: int, on_machine: Schedule) -> int:
+        """The time for which a call at `at` counts in the recorded zone, which is that of this schedule.
+
+        After a machine has moved from London to Berlin, cron calls on 1 March while it is still February in London. If
+        February was attempted before that midnight, the call counts for the start of March in London. Otherwise it
+        keeps February, so that a timer which fires by the recorded zone loses no run.
+        """
+        period = self.period_at(at)
+        if not record.get("periods") or on_machine.period_at(at).start != period.end:
+            return at
+        last, started_at = record["periods"][-1], record["lastRun"]["startedAt"]
+        last_at = last.get("at", started_at)
+        is_attempted = self.period_at(last_at) == period and on_machine.period_at(last_at).start < period.end
+        # Once a run has counted in this way, so do its further attempts, and the call after a missed period.
+        was_early = self.is_stored_in(record) and self.period_at(started_at).end == last["start"]
+        return self.ends_at(at) if is_attempted or was_early else at
+
     def start_wait_ms(self, called_at: int, at: int) -> int:
         """For how long after its start a call waits for the cluster, if it is for the period of the time `at`."""
         return max(self.ends_at(at) - called_at, _LEAST_WAIT_MIN_MS, min(self.every_ms, _LEAST_WAIT_MAX_MS))
