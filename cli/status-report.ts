@@ -22,13 +22,14 @@ import {
 import { remedyForStray } from '../node-manager/diagnosis/stray-servers.ts';
 import { fullness } from '../problems/rules/cluster.ts';
 import { describeClusterBackups } from '../service-manager/status/backups.ts';
-import { serviceLines } from '../service-manager/status/summary.ts';
+import { describeMissing, serviceLines } from '../service-manager/status/summary.ts';
 import { headline, problemLines, problemsJson } from './problem-lines.ts';
 
 const PLAIN = { colour: (_: string, text: string): string => text };
 
 function statusJson(examination: Examination): object {
   const { status, rows, facts, unchecked } = examination;
+  const missing = examination.services?.missing ?? [];
   const slow = slowness(status);
   const backup = backupOfNode(status);
   const others = new Map(facts.otherServers?.map((server) => [server.address, server]));
@@ -42,6 +43,7 @@ function statusJson(examination: Examination): object {
     ...(others.size > 0 && { otherServers: [...others.values()] }),
     problems: problemsJson(examination),
     hasAgent: unchecked === null,
+    ...(missing.length > 0 && { missing }),
   };
 }
 
@@ -51,9 +53,13 @@ export async function printStatus({ output, settings }: Context, examination: Ex
   const { isTerminal, colour } = output;
   const worst = headline(examination, isTerminal ? output : PLAIN);
   const allClear = unchecked === null ? 'No problem found.' : 'No problem found in what the servers report.';
-  if (isTerminal) await output.line(worst ?? colour('green', allClear));
+  const missing = describeMissing(examination.services);
+  const headlines = [worst, missing && (isTerminal ? colour('yellow', missing) : missing)].filter(
+    (line) => line !== null,
+  );
+  if (isTerminal) await output.line(headlines.join('\n') || colour('green', allClear));
   // A healthy cluster leaves stderr empty, or cron would send mail.
-  else if (worst !== null) output.message(worst);
+  else for (const line of headlines) output.message(line);
   const leader = status.leader ?? colour('red', 'none');
   await output.line(`cluster ${status.cluster} (${status.clusterId}), leader ${leader}, term ${status.term}`);
   const tables = tableUsage(status);

@@ -14,7 +14,7 @@ import { readInsecure } from '../../host/parsing/insecure.ts';
 import { fromFolder } from '../../host/parsing/paths.ts';
 import { readSettings } from '../../host/parsing/read-settings.ts';
 import { CommandError, EXIT } from '../../host/process/exit.ts';
-import { type Finding, ok, warning, wrong } from '../../node-manager/doctor/finding.ts';
+import { type Finding, ok, unlessLate, warning, wrong } from '../../node-manager/doctor/finding.ts';
 import { readServerConfig, type ServerConfig } from '../../node-manager/server/server-config.ts';
 import { STATUS } from './cluster.ts';
 import { SERVER } from './server.ts';
@@ -38,7 +38,7 @@ export const DOCTOR: Command = {
   details: [
     `CONFIG is the server’s configuration file; the default is ${INSTALLED_PATHS.config}, if it exists. Variables such as BRAMBLE_DATA apply as they do to the server.`,
     'On a machine without a server, doctor checks the cluster that bramble join has saved, or the one in BRAMBLE_SERVERS with BRAMBLE_KEY_FILE or BRAMBLE_INSECURE.',
-    'Checks the configuration, the encryption keys, the disk (with a few small writes), the backups, the clock, system limits, the server, and the units’ .env files for lines without effect. It also reports a bramble unit that has failed or still runs the program from before an upgrade, a port that ufw blocks, a cloned disk, and a service whose nodes differ in its settings, package, image or files in /etc.',
+    'Checks the configuration, the encryption keys, the disk (with a few small writes), the backups, the clock, system limits, the server, and the units’ .env files for lines without effect. It also reports a bramble unit that has failed or still runs the program from before an upgrade, a port that ufw blocks, a cloned disk, and a service whose nodes differ in its settings, package, image or files in /etc. A check that gets no response in time is a warning.',
     'The cluster’s problems follow, as in bramble status; a failure has the state wrong. With --json, each line is {"about","state","text","remedy"}, and a problem also has "code" and "where".',
   ],
   positionals: [{ name: 'CONFIG', optional: true }],
@@ -104,7 +104,7 @@ async function* runChecks(
   }
   yield* await checkMachine();
   if ('about' in target) return false;
-  yield* assessUnits(await showUnits(['bramble*']));
+  yield* await unlessLate('unit', showUnits(['bramble*']).then(assessUnits));
   const check =
     'node' in target ? await checkOwnServer(target, options) : await checkServers(target, options);
   // `checkInstallation` has reported this node's own backup, with the cause.
@@ -115,8 +115,14 @@ async function* runChecks(
 
 /** The checks of a node with the Debian package. */
 async function* checkInstallation(config: ServerConfig): AsyncGenerator<Finding> {
-  yield* await (await import('../../node-manager/doctor/backups.ts')).checkBackups(config);
-  yield* await (await import('../../node-manager/doctor/replaced-program.ts')).checkReplacedProgram();
+  const { checkBackups } = await import('../../node-manager/doctor/backups.ts');
+  yield* await unlessLate('backups', checkBackups(config));
+  const { checkReplacedProgram } = await import('../../node-manager/doctor/replaced-program.ts');
+  yield* await unlessLate('upgrade', checkReplacedProgram());
+  yield* await unlessLate('firewall', checkFirewall(config));
+}
+
+async function checkFirewall(config: ServerConfig): Promise<Finding[]> {
   const [{ adviseOnUfw }, { readUnits }] = await Promise.all([
     import('../../host/installation/ufw.ts'),
     import('../../service-manager/status/units.ts'),
@@ -124,7 +130,7 @@ async function* checkInstallation(config: ServerConfig): AsyncGenerator<Finding>
   const hasVirtualAddress = (await readUnits()).some(({ kind }) => kind === 'address');
   const servicePorts = await (await import('../../node-manager/doctor/service-ports.ts')).findServicePorts();
   const advice = await adviseOnUfw(config.listen, { hasVirtualAddress, servicePorts });
-  if (advice !== null) yield warning('firewall', advice.text, advice.remedy);
+  return advice === null ? [] : [warning('firewall', advice.text, advice.remedy)];
 }
 
 /** Variables that are set only for a server. */

@@ -1,5 +1,6 @@
 /** The hidden commands that the playbooks and the package's scripts run on a node. */
 
+import { existsSync } from 'node:fs';
 import { CLIENT_COMMAND, withClient } from '../../host/connection/client.ts';
 import type { Command, Context } from '../../host/parsing/command.ts';
 import { fromFolder } from '../../host/parsing/paths.ts';
@@ -40,13 +41,15 @@ const UNIT_FACTS: Command = {
   examples: ['bramble unit-facts --rows'],
   async run(context) {
     await requireRoot(context);
-    const { readServiceFacts } = await import('../../service-manager/status/summary.ts');
+    const { describeMissing, readServiceFacts } = await import('../../service-manager/status/summary.ts');
     const { readUnitFacts } = await import('../../service-manager/units/unit-facts.ts');
     let cluster: Facts | null = null;
     // A playbook also needs the node's own facts when it repairs the cluster.
     if (context.settings.switch('rows'))
       await withClient(context, async (client) => {
         cluster = await readServiceFacts(client, await client.status());
+        const missing = describeMissing(cluster);
+        if (missing !== null) context.output.message(missing);
       }).catch(({ message }: Error) => context.output.message(message));
     await context.output.json(await readUnitFacts(cluster));
     return EXIT.fine;
@@ -202,9 +205,14 @@ const CONVERT_FILES: Command = {
     }
     await requireRoot(context);
     const { CONFIG_FOLDER } = await import('../../host/installation/paths.ts');
+    const { SYSTEMD_RUNS } = await import('../../host/process/stamped-cache.ts');
     const { readInstalledUnits } = await import('../../node-manager/upgrade/installed-units.ts');
-    // No systemd runs while an image is built.
-    const units = await readInstalledUnits().catch(() => []);
+    const units = await readInstalledUnits().catch(({ message }: Error) => {
+      // No systemd runs while an image is built.
+      if (existsSync(SYSTEMD_RUNS))
+        context.output.message(`The files that the units name are not converted: ${message}`);
+      return [];
+    });
     for (const note of convertNodeFiles(CONFIG_FOLDER, units)) context.output.message(note);
     return EXIT.fine;
   },

@@ -6,7 +6,7 @@
 import { readFile } from 'node:fs/promises';
 import { BlockList, isIPv4 } from 'node:net';
 import { networkInterfaces } from 'node:os';
-import { tryTool } from '../process/system-tool.ts';
+import { queryTool } from '../process/system-tool.ts';
 import { hostOf, portOf } from './addresses.ts';
 import { thisNode } from './node-config.ts';
 
@@ -29,7 +29,7 @@ export async function adviseOnUfw(
     .flatMap(([device, entries = []]) => entries.map((entry) => ({ ...entry, device })))
     .find(({ address, internal }) => address === hostOf(listen) && !internal && isIPv4(address));
   if (own?.cidr == null) return null;
-  const { stdout } = await tryTool('ufw', ['status', 'verbose'], UFW_TIMEOUT_MS);
+  const { stdout } = await queryTool('ufw', ['status', 'verbose'], UFW_TIMEOUT_MS);
   const servesDns =
     hasVirtualAddress && DNS_SOCKET.test(await readFile('/proc/net/udp', 'utf8').catch(() => ''));
   const ports: Port[] = [

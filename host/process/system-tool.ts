@@ -33,6 +33,21 @@ export function tryTool(
   }).catch(({ message }: Error) => ({ stdout: '', problem: message }));
 }
 
+export class LateToolError extends Error {
+  override readonly name = 'LateToolError';
+}
+
+/** `tryTool` for a report, which must not take a timeout for an empty result. Throws LateToolError after `timeoutMs`. */
+export async function queryTool(
+  name: string,
+  args: readonly string[],
+  timeoutMs: number,
+): Promise<ToolResult> {
+  const result = await tryTool(name, args, timeoutMs);
+  if (result.isLate) throw new LateToolError(`${name} did not respond within ${timeoutMs / 1_000} s`);
+  return result;
+}
+
 /** Resolves to the program's output, and throws if it fails. */
 export async function runTool(name: string, ...args: readonly string[]): Promise<string> {
   const { stdout, problem } = await tryTool(name, args);

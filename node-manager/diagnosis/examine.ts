@@ -42,10 +42,15 @@ export async function examine(client: Client, options: ExamineOptions): Promise<
     const isAmbiguous = status.servers.some(
       ({ other }) => other !== undefined && other.relation !== 'unknown',
     );
-    const [services, agentView] = await Promise.all([
+    const [facts, agentView] = await Promise.all([
       isAmbiguous ? null : readServiceFacts(client, status, search),
       readClusterAgent(status, FACTS_PATH, search),
     ]);
+    // The diagnosis says if no agent responds at all.
+    const lacksUnits = facts?.hasAgent === false && agentView !== null;
+    const services = lacksUnits
+      ? { ...facts, missing: [...(facts.missing ?? []), 'the other nodes’ units'] }
+      : facts;
     const ownNode = ownAgent(status.members.map(({ address }) => address))?.node;
     return { ...diagnose({ status, agentView, services, showsAliases, ownNode }), status };
   }

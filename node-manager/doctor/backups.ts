@@ -14,7 +14,7 @@ import {
 } from '../../host/installation/backups.ts';
 import { thisNode } from '../../host/installation/node-config.ts';
 import { CommandError } from '../../host/process/exit.ts';
-import { tryTool } from '../../host/process/system-tool.ts';
+import { queryTool } from '../../host/process/system-tool.ts';
 import type { ServerConfig } from '../server/server-config.ts';
 import { type Finding, ok, warning } from './finding.ts';
 import { listOtherBackups } from './other-backups.ts';
@@ -33,7 +33,7 @@ export interface BackupState extends NodeBackups {
 
 export async function checkBackups(server: ServerConfig): Promise<readonly Finding[]> {
   if (!existsSync(PACKAGED_TIMER)) return [];
-  const succeeds = async (...args: string[]) => (await tryTool('systemctl', args, 5_000)).problem === null;
+  const succeeds = async (...args: string[]) => (await queryTool('systemctl', args, 5_000)).problem === null;
   try {
     const settings = { prefix: `${server.cluster}-${server.node}`, ...thisNode.backupSettings() };
     const failure = readFailure(settings);

@@ -1,5 +1,7 @@
 /** The result of one `bramble doctor` check, with a remedy if it did not pass. */
 
+import { LateToolError } from '../../host/process/system-tool.ts';
+
 export interface Finding {
   /** The subject of the check, in a word or two. */
   readonly about: string;
@@ -23,4 +25,21 @@ export function warning(about: string, text: string, remedy: string): Finding {
 
 export function wrong(about: string, text: string, remedy: string): Finding {
   return { about, state: 'wrong', text, remedy };
+}
+
+/** A check that had no result in time has not passed. */
+export function notChecked(about: string, why: string): Finding {
+  return warning(
+    about,
+    `not checked, because ${why}`,
+    'run the command again; if this remains, look for an overloaded node',
+  );
+}
+
+/** The findings of `check`, or one that names the program which did not respond. */
+export function unlessLate(about: string, check: Promise<readonly Finding[]>): Promise<readonly Finding[]> {
+  return check.catch((error: unknown) => {
+    if (error instanceof LateToolError) return [notChecked(about, error.message)];
+    throw error;
+  });
 }

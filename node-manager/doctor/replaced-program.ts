@@ -3,7 +3,7 @@
 import { readlink } from 'node:fs/promises';
 import { parseUnitProperties, showArguments } from '../../host/linux/unit-properties.ts';
 import { shellWord } from '../../host/parsing/paths.ts';
-import { tryTool } from '../../host/process/system-tool.ts';
+import { queryTool } from '../../host/process/system-tool.ts';
 import { type Finding, warning } from './finding.ts';
 
 const SYSTEMCTL_TIMEOUT_MS = 10_000;
@@ -12,7 +12,7 @@ const PROPERTIES = ['Id', 'MainPID'] as const;
 /** Only root can see which program another user's process runs. */
 export async function checkReplacedProgram(): Promise<Finding[]> {
   const args = showArguments(PROPERTIES, ['*.service']);
-  const { stdout } = await tryTool('systemctl', args, SYSTEMCTL_TIMEOUT_MS);
+  const { stdout } = await queryTool('systemctl', args, SYSTEMCTL_TIMEOUT_MS);
   const units: string[] = [];
   for (const { Id, MainPID } of parseUnitProperties(stdout, PROPERTIES)) {
     const program = await readlink(`/proc/${MainPID}/exe`).catch(() => '');

@@ -2,7 +2,7 @@
 
 import { readFileSync } from 'node:fs';
 import type { Port } from '../../host/installation/ufw.ts';
-import { tryTool } from '../../host/process/system-tool.ts';
+import { queryTool } from '../../host/process/system-tool.ts';
 import { listGuards } from '../../service-manager/systemd/guard.ts';
 import { lockOfUnit, unitName } from '../../service-manager/units/description.ts';
 import { enabledUnits, readDescription } from '../../service-manager/units/installed.ts';
@@ -44,12 +44,12 @@ export async function findServicePorts(): Promise<Port[]> {
     const { container } = readDescription(unit);
     const id =
       container &&
-      (await tryTool('docker', ['inspect', '--format={{.Id}}', container], TOOL_TIMEOUT_MS)).stdout.trim();
+      (await queryTool('docker', ['inspect', '--format={{.Id}}', container], TOOL_TIMEOUT_MS)).stdout.trim();
     const adopted = listGuards().find(({ lock }) => lock === lockOfUnit(unit));
     services.push({ name: unit.name, cgroup: id || adopted?.id || unitName(unit) });
   }
   if (services.length === 0) return [];
-  const { stdout } = await tryTool('ss', ['-Hlntup'], TOOL_TIMEOUT_MS);
+  const { stdout } = await queryTool('ss', ['-Hlntup'], TOOL_TIMEOUT_MS);
   return parseServicePorts(
     stdout,
     (host, pid) => services.find(({ name, cgroup }) => name === host || cgroupOf(pid).includes(cgroup))?.name,

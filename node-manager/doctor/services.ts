@@ -14,7 +14,7 @@ import { readSetUps } from '../../service-manager/status/set-up-facts.ts';
 import { attempt } from '../../service-manager/status/summary.ts';
 import type { UnitStatus } from '../../service-manager/status/units.ts';
 import type { Diagnosis } from '../diagnosis/diagnosis.ts';
-import { type Finding, ok, warning } from './finding.ts';
+import { type Finding, notChecked, ok, warning } from './finding.ts';
 
 const FINDINGS_MAX = 10;
 
@@ -61,6 +61,12 @@ export function assessSetUps(
 
 export async function checkServices(client: Client, { rows, services }: Diagnosis): Promise<Finding[]> {
   if (services === null) return [];
-  const setUps = services.recipes?.setUps.length ? await attempt(readSetUps(client)) : null;
-  return [...describeServices(rows), ...assessSetUps(rows, setUps ?? [], services)];
+  const missing = [...(services.missing ?? [])];
+  const onMissing = () => missing.push('the set-ups of the services');
+  const setUps = services.recipes?.setUps.length ? await attempt(readSetUps(client), onMissing) : null;
+  return [
+    ...missing.map((what) => notChecked('services', `${what} could not be read in time`)),
+    ...describeServices(rows),
+    ...assessSetUps(rows, setUps ?? [], services),
+  ];
 }

@@ -13,6 +13,7 @@ import { confirm } from '../../host/io/report.ts';
 import { clusterVersions } from '../../host/io/versions.ts';
 import type { Context } from '../../host/parsing/command.ts';
 import { CommandError, EXIT } from '../../host/process/exit.ts';
+import { LateToolError } from '../../host/process/system-tool.ts';
 
 export const POLL_MS = 250;
 /** Long enough for an election, or for a member that has just started. */
@@ -127,6 +128,10 @@ export async function reportNode(
 }
 
 export async function warnOfUfw({ output }: Context, listen: string): Promise<void> {
-  const advice = await adviseOnUfw(listen);
+  const advice = await adviseOnUfw(listen).catch((error: unknown) => {
+    if (!(error instanceof LateToolError)) throw error;
+    output.message(`Warning: the firewall is not checked, because ${error.message}.`);
+    return null;
+  });
   if (advice !== null) output.message(`Warning: ${advice.text}. To fix that, ${advice.remedy}`);
 }

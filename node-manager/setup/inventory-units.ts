@@ -6,8 +6,8 @@ import { thisNode } from '../../host/installation/node-config.ts';
 import { notice } from '../../host/io/report.ts';
 import type { Context } from '../../host/parsing/command.ts';
 import type { NodeFacts } from '../../service-manager/status/facts.ts';
-import type { ServiceRow } from '../../service-manager/status/row.ts';
-import { readServices } from '../../service-manager/status/summary.ts';
+import { type ServiceRow, serviceRows } from '../../service-manager/status/row.ts';
+import { describeMissing, readServiceFacts } from '../../service-manager/status/summary.ts';
 import { type Description, type UnitId, unitName } from '../../service-manager/units/description.ts';
 import { INVENTORY_LISTS, type InventoryEntry, toEntry } from '../../service-manager/units/entry.ts';
 import { describeOwner } from '../../service-manager/units/folder-owner.ts';
@@ -100,7 +100,10 @@ async function copyEntries(
     thisNode.read('client')?.servers ?? [],
     thisNode.secret('client.key'),
   );
-  const rows = await readServices(client, await client.status({ everyMember: true }));
+  const facts = await readServiceFacts(client, await client.status({ everyMember: true }));
+  const missing = describeMissing(facts);
+  if (missing !== null) context.output.message(`Warning: check the entries of the workers. ${missing}`);
+  const rows = serviceRows(facts);
   for (const unit of enabledUnits().map(readManagedDescription)) {
     const others = members.filter((member) => hasUnit(member, unit, rows)).map(({ id }) => id);
     const owner = unit.folder && (await describeOwner(unit.folder.path));

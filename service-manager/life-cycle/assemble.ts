@@ -54,7 +54,8 @@ export function assemble(site: Site, role: Role, parts: Parts): Candidate {
   const { health, preferredNode: node, unit, graceMs, stopTimeoutMs, settingsId } = parts;
   const { address } = role;
   const probe = parts.probe && new Probe(site.client.clock, parts.probe);
-  const report = new StateReport(site, node, parts.alias, unit !== null && parts.program !== null);
+  const isService = parts.program !== null && (unit !== null || parts.folder !== null);
+  const report = new StateReport(site, node, parts.alias, isService);
   parts.program?.watchWarning?.((warning) => report.setProgramWarning(warning));
   const rescue = parts.rescueOrder && new Rescue(site, parts.rescueOrder);
   const preparation = parts.folder && new Preparation(site, parts.folder.store, report);

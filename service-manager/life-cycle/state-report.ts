@@ -40,14 +40,17 @@ export class StateReport implements Participant {
   #isPublishing = false;
   #retry: Promise<void> | null = null;
 
-  /** `mayCheckOwnService`: a failing check is reported too, so that `status` can point to --probe. */
+  /**
+   * `isService`: a failing check is reported too, so that `status` can point to --probe, and `folder restore` knows that
+   * this node wants to run the service.
+   */
   constructor(
     site: Site,
     preferred: { readonly isThisNode: boolean } | null,
     alias: string | undefined,
-    mayCheckOwnService: boolean,
+    isService: boolean,
   ) {
-    this.#reportedStates = [...REPORTED_BY_STANDBY, ...(mayCheckOwnService ? (['unhealthy'] as const) : [])];
+    this.#reportedStates = [...REPORTED_BY_STANDBY, ...(isService ? (['unhealthy'] as const) : [])];
     this.#preferred = preferred;
     this.#site = site;
     this.#record = { node: site.node, alias, state: 'joining', reason: null, warning: null, newer: [] };

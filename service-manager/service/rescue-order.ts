@@ -30,7 +30,7 @@ export const removeRescueOrder = (lock: string): void => removeFile(rescuePath(l
 /** Names a node that is rescuing the service and whose agent responds. */
 export async function findOtherRescue(client: Client, lock: string): Promise<string | null> {
   const { attempt, readNodes } = await import('../status/summary.ts');
-  const status = await attempt(client.status(), STATUS_MS_MAX);
+  const status = await attempt(client.status(), () => {}, STATUS_MS_MAX);
   const other = (status && (await readNodes(status)))?.nodes.find(
     ({ isDown, units }) => !isDown && units.some((unit) => lockOf(unit) === lock && unit.rescue?.isRunning),
   );

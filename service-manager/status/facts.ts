@@ -218,6 +218,8 @@ export interface Facts {
   readonly recipes: RecipeFacts | null;
   /** Tells a lost majority from other reasons why the locks cannot be read. */
   readonly isLeaderless?: boolean;
+  /** What could not be read in time, such as `the locks`. The rows may then be incomplete. */
+  readonly missing?: readonly string[];
   /** Addresses that have had a holder. They count as in use if nothing is known about the nodes’ units. */
   readonly formerAddresses?: readonly string[];
   /** A playbook changes one node after another, so a node that differs or a worker that restarts changes no verdict. */

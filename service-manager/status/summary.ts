@@ -22,13 +22,32 @@ const READ_MS_MAX = 3_000;
 const LINES_MAX = 10;
 const COLOURS = { ok: 'green', warning: 'yellow', failure: 'red' } as const;
 
-/** Resolves to null if the read fails or takes too long. An observer key, for one, may not read keys. */
-export async function attempt<T>(read: Promise<T>, waitMs = READ_MS_MAX): Promise<T | null> {
+/**
+ * Resolves to null if the read fails or takes too long. It then calls `onMissing`, unless the key does not permit it:
+ * an observer key, for one, may not read keys.
+ */
+export async function attempt<T>(
+  read: Promise<T>,
+  onMissing: () => void,
+  waitMs = READ_MS_MAX,
+): Promise<T | null> {
   const timeout = new Promise<null>((resolve) => setTimeout(resolve, waitMs, null).unref());
-  return Promise.race([read, timeout]).catch((error: unknown) => {
-    if (error instanceof BrambleError) return null;
-    throw error;
-  });
+  try {
+    const result = await Promise.race([read, timeout]);
+    if (result !== null) return result;
+  } catch (error) {
+    if (!(error instanceof BrambleError)) throw error;
+    if (error.reason === 'not-allowed-for-this-key') return null;
+  }
+  onMissing();
+  return null;
+}
+
+/** Says what a report lacks; null if it is whole. */
+export function describeMissing(facts: Pick<Facts, 'missing'> | null): string | null {
+  return facts?.missing?.length
+    ? `This report is incomplete, because these could not be read in time: ${facts.missing.join('; ')}.`
+    : null;
 }
 
 /** An agent is not authenticated, so its response may be anything. */
@@ -82,53 +101,58 @@ function nodeFacts(
 }
 
 /** Only a cluster that has responded in time gets the further seconds in which a stalled queue shows. */
-async function readRecipesAndStalls(client: Client): Promise<RecipeFacts | null> {
-  const recipes = await attempt(readRecipes(client));
+async function readRecipesAndStalls(client: Client, missing: string[]): Promise<RecipeFacts | null> {
+  const recipes = await attempt(readRecipes(client), () =>
+    missing.push('the services, jobs, consumers and queues'),
+  );
   if (
     !recipes?.queues.some(
       ({ waiting, workers }) => waiting > 0 && workers.some(({ jobs }) => jobs.length === 0),
     )
   )
     return recipes;
-  return (await attempt(readRecipes(client, { detectStalls: true }), READ_MS_MAX + STALL_MS)) ?? recipes;
+  const onMissing = () => missing.push('the progress of the queues');
+  return (
+    (await attempt(readRecipes(client, { detectStalls: true }), onMissing, READ_MS_MAX + STALL_MS)) ?? recipes
+  );
 }
 
-/** `hasAgent`: whether the other nodes' units are known. */
+/** `hasAgent`: whether the other nodes' units are known. `isLate`: see NodeUnits. */
 export async function readNodes(
   status: ClusterStatus,
   search?: AgentSearch,
-): Promise<{ nodes: NodeFacts[]; hasAgent: boolean }> {
-  const [units, agent] = await Promise.all([
+): Promise<{ nodes: NodeFacts[]; hasAgent: boolean; isLate: boolean }> {
+  const [{ isLate = false, ...units }, agent] = await Promise.all([
     readNodeUnits(),
     readClusterAgent(status, '/api/services', search),
   ]);
-  return { nodes: nodeFacts(status, units, agent?.nodes ?? []), hasAgent: agent !== null };
+  return { nodes: nodeFacts(status, units, agent?.nodes ?? []), hasAgent: agent !== null, isLate };
 }
 
 export async function readServiceFacts(
   client: Client,
   status: ClusterStatus,
   search?: AgentSearch,
-): Promise<Facts> {
+): Promise<Facts & { readonly hasAgent: boolean }> {
   const hasLeader = status.leader !== null;
-  const [locks, recipes, formerAddresses, { nodes, hasAgent }] = await Promise.all([
-    hasLeader ? attempt(client.locks.list()) : null,
-    hasLeader ? readRecipesAndStalls(client) : null,
-    hasLeader ? attempt(readFormerAddresses(client)) : null,
+  const missing: string[] = [];
+  const [locks, recipes, formerAddresses, { nodes, hasAgent, isLate }] = await Promise.all([
+    hasLeader ? attempt(client.locks.list(), () => missing.push('the locks')) : null,
+    hasLeader ? readRecipesAndStalls(client, missing) : null,
+    hasLeader ? attempt(readFormerAddresses(client), () => missing.push('the former addresses')) : null,
     readNodes(status, search),
   ]);
+  if (isLate) missing.push('the states of this machine’s units');
   return {
     nodes,
+    hasAgent,
+    missing: missing.sort(),
     locks: locks?.map(lockFacts) ?? null,
     recipes,
     isLeaderless: !hasLeader,
     formerAddresses: (!hasAgent && formerAddresses) || [],
     formatSpan: compactDuration,
   };
-}
-
-export async function readServices(client: Client, status: ClusterStatus): Promise<ServiceRow[]> {
-  return serviceRows(await readServiceFacts(client, status));
 }
 
 /** The rows of this machine's rescues, for when not even its own server responds. */

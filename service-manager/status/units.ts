@@ -14,7 +14,7 @@ import { flagsOf, readArguments } from '../../host/installation/exec-start.ts';
 import { NodeConfig } from '../../host/installation/node-config.ts';
 import { CONFIG_FOLDER } from '../../host/installation/paths.ts';
 import { parseUnitProperties, showArguments } from '../../host/linux/unit-properties.ts';
-import { tryTool } from '../../host/process/system-tool.ts';
+import { LateToolError, queryTool, tryTool } from '../../host/process/system-tool.ts';
 import { type RescueRecord, rescuePath } from '../records/by-hand.ts';
 import { aliasOf, lockOf, type NamedService } from '../records/names.ts';
 import type { FailedWorker, Unit } from './facts.ts';
@@ -68,10 +68,10 @@ export function parseUnits(
   return units;
 }
 
-/** `names` may be patterns. The result is empty if systemd does not respond. */
+/** `names` may be patterns. The result is empty without systemd. Throws LateToolError if it does not respond. */
 export async function showUnits(names: readonly string[]): Promise<Map<string, UnitStatus>> {
   const args = showArguments(PROPERTIES, names);
-  const { stdout, problem } = await tryTool('systemctl', args, SYSTEMCTL_TIMEOUT_MS);
+  const { stdout, problem } = await queryTool('systemctl', args, SYSTEMCTL_TIMEOUT_MS);
   return parseUnits(problem === null ? stdout : '');
 }
 
@@ -179,6 +179,8 @@ export interface NodeUnits {
   readonly units: Unit[];
   readonly workers: string[];
   readonly failedWorkers: FailedWorker[];
+  /** Set if systemd has not responded in time, so that a failed unit would go unnoticed. */
+  readonly isLate?: true;
 }
 
 export const readUnits = async (root = '/'): Promise<Unit[]> => (await readNodeUnits(root)).units;
@@ -193,10 +195,13 @@ export async function readNodeUnits(
   const fileOf = (worker: string): string => `bramble-work@${worker}.service`;
   const all = [...files, ...workers.map(fileOf)];
   // This machine's systemd knows nothing about the units below another root.
-  const statuses =
-    root === '/' && all.length > 0 ? await tools.showUnits(all) : new Map<string, UnitStatus>();
+  const shown = root === '/' && all.length > 0 ? tools.showUnits(all) : Promise.resolve(new Map());
+  const statuses: Map<string, UnitStatus> | null = await shown.catch((error: unknown) => {
+    if (error instanceof LateToolError) return null;
+    throw error;
+  });
   const failedWorkers = workers.flatMap((name) => {
-    const { state, reason, isRestarting } = statuses.get(fileOf(name)) ?? {};
+    const { state, reason, isRestarting } = statuses?.get(fileOf(name)) ?? {};
     return state === 'failed' || isRestarting ? { name, reason: reason ?? 'it keeps restarting' } : [];
   });
   const interfaces = files.length === 0 ? {} : networkInterfaces();
@@ -204,7 +209,7 @@ export async function readNodeUnits(
     const names = await readNames(root, file);
     // systemd removes this folder when the unit stops, which also shows on a machine without D-Bus.
     const folder = join(root, 'run', file.split('@')[0] as string, names.name);
-    const status = statuses.get(file) ?? { state: existsSync(folder) ? 'running' : 'unknown', reason: null };
+    const status = statuses?.get(file) ?? { state: existsSync(folder) ? 'running' : 'unknown', reason: null };
     const phase = (await readFile(join(folder, 'state'), 'utf8').catch(() => '')).trim();
     const startedAt = await readRescueStart(root, lockOf(names));
     const hasService =
@@ -226,5 +231,10 @@ export async function readNodeUnits(
     const text = (await readFile(marker, 'utf8').catch(() => '')).trim().slice(0, REASON_CHARACTERS_MAX);
     return { ...unit, state: 'unhealthy', reason: `the check ${text || 'fails'}` };
   });
-  return { units: withAddresses(await Promise.all(units), interfaces), workers, failedWorkers };
+  return {
+    units: withAddresses(await Promise.all(units), interfaces),
+    workers,
+    failedWorkers,
+    ...(statuses === null && { isLate: true }),
+  };
 }

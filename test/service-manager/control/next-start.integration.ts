@@ -4,6 +4,7 @@ import test from 'ava';
 import type { Client } from '#core/index.ts';
 import { whileStopped } from '#service-manager/control/maintenance.ts';
 import { findFailedStart, hasCandidate } from '#service-manager/control/next-start.ts';
+import { Health } from '#service-manager/health/health.ts';
 import { recordKey } from '#service-manager/records/life-cycles.ts';
 import { setUpKey } from '#service-manager/records/set-ups.ts';
 import { inCluster } from '../../support/simulated.ts';
@@ -101,4 +102,20 @@ test.serial('nothing is awaited if no node has the service enabled', (t) =>
       t.is(await restore(a), null);
     }
   }),
+);
+
+test.serial(
+  'the only node counts while its check fails, although it is no unit, and starts once that passes',
+  (t) =>
+    inCluster(async ({ a, b, pause, until }) => {
+      const health = new Health(1, report);
+      const candidate = startUnit(a, 'pi1', true, undefined, { health, isUnit: false });
+      await until(() => candidate.state.name === 'holding');
+      health.record('exited with 1');
+      await until(() => candidate.state.name === 'unhealthy');
+      await pause(1_000);
+      t.is(await restore(b), UNREADY);
+      t.is(await restore(b, () => health.record(null)), null);
+      t.is(candidate.state.name, 'holding');
+    }),
 );

@@ -16,6 +16,7 @@ export function startUnit(
   node: string,
   isFirst: boolean,
   faults = { failsAtStart: false, diskDelayMs: 0 },
+  { health = new Health(1, ignore), isUnit = true } = {},
 ) {
   const disk = new Disk();
   if (isFirst) [disk.content, disk.first] = [1, { name: NAME, mayBeEmpty: false }];
@@ -36,7 +37,6 @@ export function startUnit(
     if (faults.diskDelayMs > 0) await sleep(client.clock, faults.diskDelayMs);
     return open(signal);
   };
-  const health = new Health(1, ignore);
   health.record(null);
   const onDefect = (error: unknown): never => {
     throw error;
@@ -64,12 +64,14 @@ export function startUnit(
       program: new ModelProgram(client.clock, host, Object.keys(KINDS)[0] as keyof typeof KINDS, true),
       preferredNode: { name: 'pi1', isThisNode: node === 'pi1', afterMs: PREFER_AFTER_MS },
       folder: { store, intervalMs: 5_000, holderWaitMs: 60_000 },
-      unit: {
-        isDisabled: false,
-        hasStaleFolder: false,
-        hasJustBooted: false,
-        readStopTimeoutMs: async () => 90_000,
-      },
+      unit: !isUnit
+        ? null
+        : {
+            isDisabled: false,
+            hasStaleFolder: false,
+            hasJustBooted: false,
+            readStopTimeoutMs: async () => 90_000,
+          },
     },
   );
   void candidate.run();
