@@ -4,12 +4,18 @@ import { crc32 as zlibCrc32 } from 'node:zlib';
 import test from 'ava';
 import { LockLostError, UnknownOutcomeError, UsageError } from '#core/base/errors.ts';
 import { BATCH_RECORDS_MAX, RECORD_BYTES_MAX } from '#core/base/limits.ts';
+import {
+  ABANDONED_POSITIONS_MAX,
+  IMPORTS_PREFIX,
+  UNFINISHED_TTL_MS,
+} from '#core/client/bulk/abandoned-positions.ts';
 import { BUFFERED_RECORDS_MAX } from '#core/client/bulk/record-buffer.ts';
 import type { AppendAllOptions, AppendedBatch, Client, KvEntry, RecordsInDoubt } from '#core/index.ts';
 import { collect } from '../support/collect.ts';
 import { forever, inCluster, reasonOf, type Scene } from '../support/simulated.ts';
 
 const MINUTE_MS = 60_000;
+const DAY_MS = 86_400_000;
 const KEY = { idempotencyKey: 'run [1]' };
 const LARGEST = 'x'.repeat(RECORD_BYTES_MAX);
 
@@ -147,6 +153,80 @@ test('appendAll: a rerun nine minutes after a run of eleven skips its records, a
     });
     await pause(12 * MINUTE_MS);
     t.deepEqual(await collect(b.kv.list('')), []);
+  }));
+
+/** Appends these records with an input that then fails. Returns the key of the position. */
+async function interrupt(
+  client: Client,
+  records: readonly string[],
+  { idempotencyKey } = KEY,
+): Promise<string> {
+  function* input(): Generator<string> {
+    yield* records;
+    throw new Error('interrupted');
+  }
+  await client.appendAll('log', input(), { idempotencyKey }).catch(() => {});
+  return `${IMPORTS_PREFIX}log@${zlibCrc32(idempotencyKey)}`;
+}
+
+/** Stands in for the days that are too slow to simulate. */
+const age = (client: Client, key: string, ageMs: number) => client.kv.touch(key, UNFINISHED_TTL_MS - ageMs);
+
+test('appendAll: an unfinished import resumes for 30 days, and only its end starts the ten minutes', (t) =>
+  withLog(async ({ a, b, pause }) => {
+    const key = await interrupt(a, ['a', 'b']);
+    t.true((await b.kv.ttl(key))! > 30 * DAY_MS);
+    await pause(12 * MINUTE_MS);
+    await interrupt(a, ['a', 'b', 'c']);
+    await age(b, key, 30 * DAY_MS);
+    t.like(await b.appendAll('log', ['a', 'b', 'c'], KEY), { skipped: 3, appended: 0 });
+    t.deepEqual(await textsOf(b), ['a', 'b', 'c']);
+    // A refused rerun does not make the import unfinished again.
+    t.is(await reasonOf(b.appendAll('log', ['x'], KEY)), 'key-of-another-request');
+    await pause(1_000);
+    t.true((await b.kv.ttl(key))! <= 11 * MINUTE_MS);
+  }));
+
+test('appendAll: after ten minutes, only input with another first record replaces an unfinished import', (t) =>
+  withLog(async ({ a, b, pause }) => {
+    const key = await interrupt(a, ['a', 'b']);
+    await age(b, key, 9.9 * MINUTE_MS);
+    t.is(await reasonOf(b.appendAll('log', ['x', 'y'], KEY)), 'key-of-another-request');
+    await pause(1_000);
+    await age(b, key, 11 * MINUTE_MS);
+    for (const other of [['a'], ['a', 'x', 'y']])
+      t.is(await reasonOf(b.appendAll('log', other, KEY)), 'key-of-another-request');
+    t.like(await b.appendAll('log', [], KEY), { skipped: 0, appended: 0 });
+    t.like(await b.appendAll('log', ['x'], KEY), { skipped: 0, appended: 1 });
+    t.like(await b.appendAll('log', ['x', 'y'], KEY), { skipped: 1, appended: 1 });
+    t.deepEqual(await textsOf(b), ['a', 'b', 'x', 'y']);
+  }));
+
+test('appendAll: a call whose records are all confirmed succeeds, even if it cannot finish its position', (t) =>
+  withLog(async (scene) => {
+    const stop = new AbortController();
+    const cutOff = (): void => {
+      scene.cluster.isolate('client-1');
+      void scene.pause(5_000).then(() => stop.abort());
+    };
+    t.like(await start(scene, ['a', cutOff], { ...KEY, signal: stop.signal }).result, { appended: 1 });
+  }));
+
+test('appendAll: a new import deletes abandoned positions beyond the limit, of the log with the most', (t) =>
+  withLog(async ({ a, b }) => {
+    const oldest = await interrupt(a, ['a']);
+    await age(a, oldest, DAY_MS);
+    const failing = numbers(ABANDONED_POSITIONS_MAX + 1).map(
+      (number) => `${IMPORTS_PREFIX}failing@${number}`,
+    );
+    for (let at = 0; at < failing.length; at += 64)
+      await a.write(failing.slice(at, at + 64).map((put) => ({ put, value: '', ttlMs: 29 * DAY_MS })));
+    const running = `${IMPORTS_PREFIX}failing@running`;
+    await a.kv.put(running, '', { ttlMs: UNFINISHED_TTL_MS });
+    await b.appendAll('log', ['b'], { idempotencyKey: 'new' });
+    const kept = new Set((await collect(b.kv.list(IMPORTS_PREFIX))).map(({ key }) => key));
+    const missing = [oldest, running, ...failing].filter((key) => !kept.has(key));
+    t.deepEqual(missing, failing.slice(0, 2));
   }));
 
 test('appendAll: two runs with one key at once append each record once', (t) =>

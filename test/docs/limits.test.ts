@@ -2,6 +2,7 @@
 
 import test from 'ava';
 import * as limits from '../../core/base/limits.ts';
+import { ABANDONED_POSITIONS_MAX } from '../../core/client/bulk/abandoned-positions.ts';
 import { DELAYED_JOBS_MAX } from '../../core/client/recipes/queue/admission.ts';
 import { WORKERS_MAX } from '../../core/client/recipes/queue/layout.ts';
 import { CONCURRENCY_MAX } from '../../core/client/recipes/queue/steps.ts';
@@ -16,6 +17,8 @@ const FIGURES = {
   'A transaction': limits.BATCH_WRITES_MAX,
   'Changes that a watch can miss': limits.KV_CHANGES_KEPT,
   'The name of a log or lock': limits.NAME_BYTES_MAX,
+  "The library's `read` without a `limit`": limits.READ_BYTES_MAX / 2 ** 20,
+  'Abandoned imports that a rerun can resume': ABANDONED_POSITIONS_MAX,
   'Logs in a cluster': limits.LOGS_MAX,
   'Locks that are held or awaited': limits.GRANTS_PER_SESSION_MAX,
   'A folder that follows a service': FOLDER_BYTES_MAX / 2 ** 20,

@@ -102,6 +102,48 @@ def test_a_rerun_skips_its_records_and_refuses_other_input(client: bramble.Clien
     assert (stored["count"], stored["checksum"]) == (1, zlib.crc32(b"\0\0\0\1a"))
 
 
+def abandon(client: bramble.Client, log: str, records: list[str], key: str, age: float) -> str:
+    """Leaves the position of an import that failed after these records, `age` seconds ago."""
+    with pytest.raises(bramble.Error):
+        client.append_all(log, [*records, ""], idempotency_key=key)
+    position = f"_bramble/imports/{log}@{zlib.crc32(key.encode())}"
+    assert (client.ttl(position) or 0) > 30 * 86_400
+    client.touch(position, 30 * 86_400 - age)
+    return position
+
+
+def test_an_unfinished_import_resumes_days_later_unless_its_first_record_differs(
+    client: bramble.Client, name: str
+) -> None:
+    client.create_log(name)
+    position = abandon(client, name, ["a", "b"], "resumed", 86_400)
+    assert json.loads(client.get(position) or "")["first"] == zlib.crc32(b"\0\0\0\1a")
+    with pytest.raises(bramble.Error, match="input differs"):
+        client.append_all(name, ["a", "x"], idempotency_key="resumed")
+    assert client.append_all(name, [], idempotency_key="resumed") == (0, 0, 0)
+    assert client.append_all(name, ["a", "b", "c"], idempotency_key="resumed") == (1, 2, 0)
+    assert (client.ttl(position) or 0) <= 660
+    abandon(client, name, ["d"], "replaced", 601)
+    assert client.append_all(name, ["e"], idempotency_key="replaced") == (1, 0, 0)
+    abandon(client, name, ["f"], "recent", 0)
+    with pytest.raises(bramble.Error, match="input differs"):
+        client.append_all(name, ["g"], idempotency_key="recent")
+    assert texts(client, name) == [*"abcdef"]
+
+
+def test_a_new_import_deletes_abandoned_positions_beyond_the_limit(
+    client: bramble.Client, url: str, name: str, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    monkeypatch.setattr("bramble._recipes._abandoned_positions._ABANDONED_POSITIONS_MAX", 2)
+    logs = [name, f"{name}.failing", f"{name}.failing"]
+    for log in logs:
+        client.create_log(log)
+    positions = [abandon(client, log, ["a"], f"run {number}", 86_400) for number, log in enumerate(logs)]
+    with bramble.Client(url) as other:
+        other.append_all(name, ["b"], idempotency_key="new")
+    assert [client.get(position) is not None for position in positions] == [True, False, True]
+
+
 def test_asyncio_takes_an_async_iterable_and_a_cancellation_releases_the_lock(url: str, name: str) -> None:
     async def main() -> None:
         client = bramble.AsyncClient(url)

@@ -26,6 +26,7 @@ import { explainFullTable } from '../recipes/steps.ts';
 import { afterDoubt } from '../request/indefinite-errors.ts';
 import { isRefusal } from '../request/outcome.ts';
 import type { Sessions } from '../session/sessions.ts';
+import { makeRoom } from './abandoned-positions.ts';
 import type { BulkClient, BulkContext } from './context.ts';
 import { ImportPosition, type PositionChange, RECORD_BYTES_MAX_WITH_POSITION } from './import-position.ts';
 import { isForgotten, NumberedWrites } from './numbered-writes.ts';
@@ -95,6 +96,8 @@ class BulkWriter {
   #sentCount = 0;
   /** The records at the head of the buffer whose outcome the servers have forgotten. */
   #forgottenCount = 0;
+  /** True once the whole input is in the log. The call then succeeds, whatever becomes of its position. */
+  #isComplete = false;
   /** True once the call has rejected. A late response must then not reach the caller. */
   #hasFailed = false;
 
@@ -121,6 +124,7 @@ class BulkWriter {
       await Promise.race([this.#writeAll(), gaveUp]);
       return this.#result;
     } catch (error) {
+      if (this.#isComplete) return this.#result;
       this.#hasFailed = true;
       const count = this.#doubtCount;
       if (count > 0) this.#options.onDoubt?.({ index: this.#index, count, isResent: false });
@@ -149,6 +153,8 @@ class BulkWriter {
       while (this.#position?.isUnsaved || (await this.#buffer.hasMore())) await this.#step();
       this.#context.signal.throwIfAborted();
       this.#position?.checkEndOfInput();
+      this.#isComplete = true;
+      await this.#position?.finish();
     } finally {
       this.#buffer.close();
       this.#position?.close();
@@ -158,6 +164,7 @@ class BulkWriter {
 
   async #step(): Promise<void> {
     const position = this.#position;
+    position?.startAfreshIfOther(this.#buffer.peek(1)[0]);
     if (position !== null && position.skipCount > 0) return this.#skip(position);
     const batch = await this.#send().catch((error: unknown) => this.#recover(error));
     if (batch === null) return;
@@ -252,7 +259,8 @@ class BulkWriter {
       this.#writes.startOver();
     } else if (this.#position !== null && isRefusal(error, 'revision-differs')) await this.#position.load();
     else if (this.#lock !== null && isRefusal(error, 'token-not-current')) await this.#lock.release();
-    else throw explainFullTable(error, this.#context.action);
+    else if (!isRefusal(error, 'too-many-keys') || !(await makeRoom(this.#context.client)))
+      throw explainFullTable(error, this.#context.action);
     return null;
   }
 }

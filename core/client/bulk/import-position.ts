@@ -5,17 +5,27 @@
  *
  * A record that leaves no room for the position in its transaction is announced first, with the number under which it
  * will be sent. A rerun sends it under the same number.
+ *
+ * Until the input has ended, the position has the checksum of the first record and a long TTL (abandoned-positions.ts).
  */
 
 import { utf8 } from '../../base/bytes.ts';
 import { CODES } from '../../base/codes.ts';
 import { crc32 } from '../../base/crc32.ts';
 import { RefusedError } from '../../base/errors.ts';
-import { CACHED_RESULT_TTL_MS, RECORD_BYTES_MAX } from '../../base/limits.ts';
+import { RECORD_BYTES_MAX } from '../../base/limits.ts';
 import type { Timer } from '../../base/ports.ts';
 import type { TransactionWrite } from '../../state-machine/commands.ts';
 import type { KvEntry } from '../../wire/client-messages.ts';
-import { hasShape, INTERNAL_PREFIX, parseValue, unexpectedValueError } from '../recipes/layout.ts';
+import { hasShape, parseValue, unexpectedValueError } from '../recipes/layout.ts';
+import {
+  FINISHED_TTL_MS,
+  IMPORTS_PREFIX,
+  isAbandoned,
+  RENEWAL_MS,
+  sweepPositions,
+  UNFINISHED_TTL_MS,
+} from './abandoned-positions.ts';
 import { type BulkContext, readLogEnd } from './context.ts';
 import type { WriteNumber } from './numbered-writes.ts';
 
@@ -23,14 +33,12 @@ export const POSITION_STEPS = 3;
 /** The steps have the key three times, and a value with an idempotency key in which each character may be escaped. */
 export const RECORD_BYTES_MAX_WITH_POSITION = RECORD_BYTES_MAX - 2_048;
 
-/** A run renews its key at this interval, so that the key outlives it by the ten minutes of any idempotency key. */
-const RENEWAL_MS = 30_000;
-const POSITION_TTL_MS = CACHED_RESULT_TTL_MS + 2 * RENEWAL_MS;
-
 interface Position {
   readonly count: number;
   /** The CRC-32 of the records, each preceded by its length in four bytes, big-endian. */
   readonly checksum: number;
+  /** The checksum of the first record alone. The position of a finished import is stored without it. */
+  readonly first?: number | undefined;
 }
 
 interface StoredPosition extends Position {
@@ -44,6 +52,8 @@ interface StoredPosition extends Position {
 
 const STORED_SHAPE = { key: 'string', log: 'string', count: 'number', checksum: 'number' } as const;
 const NEXT_SHAPE = { clientId: 'string', sequence: 'number', checksum: 'number' } as const;
+
+const ttlOf = ({ first }: Position): number => (first === undefined ? FINISHED_TTL_MS : UNFINISHED_TTL_MS);
 
 /** The steps that store a position. Pass it to `committed` with their results. */
 export interface PositionChange {
@@ -59,11 +69,14 @@ export class ImportPosition {
   #own: Position = { count: 0, checksum: 0 };
   #stored: StoredPosition;
   #revision = 0;
+  /** Whether the stored position is from a run that stopped early, over ten minutes ago. */
+  #isAbandoned = false;
   #renewal: Timer | null = null;
 
   static async open(context: BulkContext, idempotencyKey: string): Promise<ImportPosition> {
     const position = new ImportPosition(context, (await readLogEnd(context)).identity, idempotencyKey);
     await position.load();
+    if (!position.exists) await sweepPositions(context.client);
     position.#renew();
     return position;
   }
@@ -71,7 +84,7 @@ export class ImportPosition {
   private constructor(context: BulkContext, identity: string, idempotencyKey: string) {
     this.#context = context;
     this.#run = { key: idempotencyKey, log: identity };
-    this.#key = `${INTERNAL_PREFIX}imports/${context.log}@${crc32(utf8(idempotencyKey))}`;
+    this.#key = `${IMPORTS_PREFIX}${context.log}@${crc32(utf8(idempotencyKey))}`;
     this.#stored = { ...this.#run, ...this.#own };
   }
 
@@ -97,9 +110,14 @@ export class ImportPosition {
 
   async load(): Promise<void> {
     const { client, outlast } = this.#context;
-    const entry = await outlast(() => client.kv.get(this.#key));
-    // The key expires if this client is cut off for long. The next batch then stores it again.
-    const stored = (entry && (await this.#positionIn(entry))) ?? { ...this.#run, ...this.#own };
+    // Only a page has the TTL, and a key sorts before all others that begin with it.
+    const { entries } = await outlast(() => client.kv.page(this.#key, '', 1));
+    const entry = entries.find(({ key }) => key === this.#key);
+    const found = entry === undefined ? null : await this.#positionIn(entry);
+    this.#isAbandoned = entry !== undefined && found?.first !== undefined && isAbandoned(entry);
+    // The key may be gone if this client was cut off for long. The next batch then stores it again.
+    const isUsable = found !== null && (found.key === this.#run.key || !this.#isAbandoned);
+    const stored = isUsable ? found : { ...this.#run, ...this.#own };
     if (stored.key !== this.#run.key || stored.count < this.#own.count) throw this.#otherInputError();
     this.#stored = stored;
     this.#revision = entry?.revision ?? 0;
@@ -124,6 +142,13 @@ export class ImportPosition {
     throw new RefusedError(message, CODES.notFound, 'no-such-log');
   }
 
+  /** Input that differs from its first record on replaces an abandoned position. `next` is the input's next record. */
+  startAfreshIfOther(next: Uint8Array | undefined): void {
+    if (!this.#isAbandoned || this.#own.count > 0) return;
+    if (next === undefined || this.#after([next]).first !== this.#stored.first)
+      this.#stored = { ...this.#run, ...this.#own };
+  }
+
   /** Passes records that are in the log, and refuses them if another run has stored different ones. */
   pass(records: readonly Uint8Array[]): void {
     this.#own = this.#after(records);
@@ -135,7 +160,17 @@ export class ImportPosition {
   }
 
   checkEndOfInput(): void {
+    this.startAfreshIfOther(undefined);
     if (this.skipCount > 0 || this.announced !== null) throw this.#otherInputError();
+  }
+
+  /** Begins the ten minutes of a finished import. */
+  async finish(): Promise<void> {
+    const { client, outlast } = this.#context;
+    const { first, ...finished } = this.#stored;
+    if (first === undefined) return;
+    const options = { ifRevision: this.#revision, ttlMs: FINISHED_TTL_MS };
+    await outlast(() => client.kv.put(this.#key, JSON.stringify(finished), options));
   }
 
   advance(records: readonly Uint8Array[]): PositionChange {
@@ -143,13 +178,14 @@ export class ImportPosition {
   }
 
   announce(record: Uint8Array, number: WriteNumber): PositionChange {
-    const next = { ...number, checksum: this.#after([record]).checksum };
-    return this.#change({ ...this.#run, ...this.#own, next });
+    const { checksum, first } = this.#after([record]);
+    return this.#change({ ...this.#run, ...this.#own, first, next: { ...number, checksum } });
   }
 
   committed({ stored }: PositionChange, results: readonly number[]): void {
     this.#stored = stored;
-    this.#own = { count: stored.count, checksum: stored.checksum };
+    this.#own = { count: stored.count, checksum: stored.checksum, first: stored.first };
+    this.#isAbandoned = false;
     this.#revision = results[POSITION_STEPS - 1] as number;
   }
 
@@ -162,7 +198,7 @@ export class ImportPosition {
     const steps: TransactionWrite[] = [
       { type: 'kv-check', key, revision: this.#revision },
       { type: 'kv-put', key, value: JSON.stringify(stored) },
-      { type: 'kv-expire', key, ttlMs: POSITION_TTL_MS },
+      { type: 'kv-expire', key, ttlMs: ttlOf(stored) },
     ];
     return { steps, stored };
   }
@@ -170,12 +206,13 @@ export class ImportPosition {
   #after(records: readonly Uint8Array[]): Position {
     const length = new Uint8Array(4);
     const view = new DataView(length.buffer);
-    let { checksum } = this.#own;
+    let { checksum, first } = this.#own;
     for (const record of records) {
       view.setUint32(0, record.length);
       checksum = crc32(record, crc32(length, checksum));
+      first ??= checksum;
     }
-    return { count: this.#own.count + records.length, checksum };
+    return { count: this.#own.count + records.length, checksum, first };
   }
 
   #verify(): void {
@@ -185,8 +222,9 @@ export class ImportPosition {
 
   #renew(): void {
     const { kv, clock } = this.#context.client;
-    // If a renewal fails, the next one or the next batch makes up for it.
-    if (this.exists) kv.touch(this.#key, POSITION_TTL_MS).catch(() => {});
+    // If a renewal fails, the next one or the next batch makes up for it. A late one must not undo `finish`.
+    if (this.exists && !this.#isAbandoned)
+      kv.touch(this.#key, ttlOf(this.#stored), { ifRevision: this.#revision }).catch(() => {});
     this.#renewal = clock.after(RENEWAL_MS, () => this.#renew());
   }
 

@@ -19,8 +19,9 @@ export interface AppendAllOptions {
   /** The name and fencing token of a lock that another client or a lease holds. */
   readonly token?: Fence | undefined;
   /**
-   * Makes the call resumable. A call with the same key and log, up to ten minutes after this one has ended, skips the
-   * records that are already appended. It fails with `key-of-another-request` unless its input begins with those.
+   * Makes the call resumable. A call with the same key and log skips the records that are already appended, for ten
+   * minutes after this one has succeeded, or for 30 days after it has failed. It fails with `key-of-another-request`
+   * unless its input begins with those. After ten minutes, input with another first record starts afresh.
    */
   readonly idempotencyKey?: string | undefined;
   /** Ends the call, which rejects with the signal's reason. It first waits half a second for the batch in flight. */

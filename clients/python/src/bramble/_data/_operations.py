@@ -92,15 +92,27 @@ class Operations(KeyWrites):
             raise ValueError("a page cannot be stale" if stale else f"limit must be positive, not {limit}")
         found: list[Mapping[str, Any]] = []
         while len(found) < wanted:
-            query = {"prefix": prefix, "after": after or None, "limit": min(wanted - len(found), _PAGE_KEYS_MAX)}
-            page = await self._gateways.send(Request("GET", with_query("/v1/keys", query)), Response.json)
-            for one in page["keys"]:
+            summaries, after = await self._key_page(prefix, after, int(min(wanted - len(found), _PAGE_KEYS_MAX)))
+            for one in summaries:
                 is_whole = len(one["preview"].encode("utf-8")) == one["bytes"]
                 entry = Entry(one["preview"], one["revision"]) if is_whole else await self.entry(one["key"])
                 if entry.value is not None:
                     found.append({"key": one["key"], **entry._asdict()})
-            if (after := page["next"]) is None:
+            if after is None:
                 break
+        return found
+
+    async def _key_page(self, prefix: str, after: str | None, limit: int) -> tuple[list[Mapping[str, Any]], str | None]:
+        query = {"prefix": prefix, "after": after or None, "limit": limit}
+        page = await self._gateways.send(Request("GET", with_query("/v1/keys", query)), Response.json)
+        return page["keys"], page["next"]
+
+    async def _key_summaries(self, prefix: str) -> list[Mapping[str, Any]]:
+        """The keys with their revisions and TTLs, but not their whole values."""
+        found, after = await self._key_page(prefix, None, _PAGE_KEYS_MAX)
+        while after is not None:
+            summaries, after = await self._key_page(prefix, after, _PAGE_KEYS_MAX)
+            found += summaries
         return found
 
     # Logs

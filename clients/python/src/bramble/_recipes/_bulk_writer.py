@@ -21,11 +21,12 @@ from .._base._runtime import anyio_shield, now
 from .._data._transaction import Append, Put
 from .._data._writer import ID_ENDED
 from .._locks._lock import BaseLock
+from ._abandoned_positions import make_room, sweep_positions
 from ._bulk_buffer import RECORD_BYTES_MAX, RecordBuffer
 from ._bulk_lock import BulkLock
 from ._bulk_requests import BulkRequests
 from ._import_position import POSITION_STEPS, RECORD_BYTES_MAX_WITH_POSITION, ImportPosition
-from ._recipe_steps import RecipeSteps
+from ._recipe_steps import RecipeSteps, lacks_room
 
 # A transaction may be this long if its appends are consecutive.
 _BATCH_RECORDS_MAX = 1024
@@ -86,8 +87,9 @@ class BulkAppends(RecipeSteps):
         lock: a held lock, or the name of one that the call acquires and holds until its end. If the call loses that,
         it acquires it again, and raises LockLost only if another client has appended in between.
         lock_per_batch: hold the named lock only for each batch, so that writers can take turns.
-        idempotency_key: a call with the same key and log, up to ten minutes after this one has ended, skips the records
-        that are already appended. It raises an Error unless its input begins with those.
+        idempotency_key: a call with the same key and log skips the records that are already appended, for ten minutes
+        after this one has succeeded, or for 30 days after it has failed. It raises an Error unless its input begins
+        with those. After ten minutes, input with another first record starts afresh.
         stop: a threading.Event or asyncio.Event. Once it is set, the call raises Stopped.
         on_batch: called for each batch that is in the log, in order; by Client on another thread.
         on_doubt: called for records whose outcome stays unknown, also after Ctrl-C or a cancellation.
@@ -223,12 +225,15 @@ class _BulkWriter:
                     identity = (await requests.log_end()).identity
                     position = self._position = ImportPosition(requests, identity, idempotency_key)
                     await position.load()
+                    if position.revision == 0:
+                        await sweep_positions(requests.steps, requests.log)
                     self._runtime.spawn(position.renew(self._ended), f"bramble position {requests.log}")
                 while (position is not None and position.skip_count < 0) or await self._buffer.has_more():
                     await self._step()
                 check_stop(requests)
                 if position is not None and self._input_error is None:
                     position.check_end_of_input()
+                    await position.finish()
             finally:
                 self._buffer.close()
                 if isinstance(self._lock, BulkLock):
@@ -240,8 +245,10 @@ class _BulkWriter:
 
     async def _step(self) -> None:
         position = self._position
-        if position is not None and position.skip_count > 0:
-            return await self._skip(position)
+        if position is not None:
+            position.start_afresh_if_other(self._buffer.peek(1))
+            if position.skip_count > 0:
+                return await self._skip(position)
         try:
             batch = await self._send()
         except Error as error:
@@ -337,5 +344,5 @@ class _BulkWriter:
             await self._position.load()
         elif isinstance(self._lock, BulkLock) and error.reason == "token-not-current":
             await self._lock.release()
-        else:
+        elif not (lacks_room(error) and await make_room(self._requests.steps, self._requests.log)):
             raise error
