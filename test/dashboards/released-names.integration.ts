@@ -26,7 +26,7 @@ function alertFacts(file: URL): string[] {
 /** The labels that the released alerts' expressions give them besides `cluster`. A rule file does not state them. */
 const ALERTS_BY_LABELS = {
   '': 'NoLeader WritesStalled MajorityLost NoToleranceLeft LeaderFlapping BackupNotCopied',
-  node: 'NodeDown NodeUnreachable FollowerLagging FsyncSlow UdpDrops UnderVoltage TooHot ClockUnsynchronised StorageNearlyFull DiskReadOnly InternalErrors GatewayDown',
+  node: 'NodeDown NodeUnreachable FollowerLagging FsyncSlow UdpDrops UnderVoltage TooHot ClockUnsynchronised StorageNearlyFull DiskReadOnly InternalErrors GatewayDown NodeCrashing ClockWrong AgentDown AgentOutdated NodeExporterDown',
   'node,peer': 'LinkDown LinkSlow PacketLoss',
   'kind,node,peer': 'FaultOverdue',
   'address,node': 'VipConflict VipPinned VipLastResort',

@@ -14,7 +14,6 @@ import {
   startServer,
   temporaryFolder,
 } from '../../support/processes.ts';
-import { previousRelease } from '../../support/releases.ts';
 import { elect, exported, firstFolder, NOTES, queued, rowOf, shows } from './commands.ts';
 import { readCopies, readFiles, writeFiles } from './support.ts';
 
@@ -41,13 +40,12 @@ test.serial('nodes wait for the first files, and a move loses nothing', async (t
   t.regex(second.stderr, /Restored .* from the save of \S+ ago\.\n/);
   await shows(server, 'a', /"ok".*folder saved \S+ ago/);
 
-  const { entry } = await previousRelease();
-  server.start(['elect', 'a', '--', 'sleep', '600'], { entry });
+  server.start(['lock', 'a', '--', 'sleep', '600']);
   await queued(server, 'a');
   second.kill('SIGTERM');
   await shows(server, 'a', /not saved.*the holder runs without --folder/);
   t.is((await server.run(['folder', 'delete', 'a'])).code, 0);
-  t.like(await rowOf(server, 'a'), { state: 'ok', details: [] });
+  t.is(await rowOf(server, 'a'), undefined);
 });
 
 test.serial(

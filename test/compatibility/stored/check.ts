@@ -25,6 +25,8 @@ const run = (line: string, ...more: string[]): Promise<string> => node.run([...l
 const texts = async (client: Client, log: string, from = 0) =>
   (await collect(client.tail(log, { from }))).map(({ text }) => text);
 
+const timesOf = async (client: Client) => (await client.read('orders')).records.map(({ time }) => time);
+
 /** Starts a server on a directory, which must have all that the release had. */
 async function open(data: string) {
   const server = await node.startServer(data);
@@ -42,6 +44,7 @@ async function open(data: string) {
 
 await run(`restore ${BACKUP} --data /run/restored --node pi1 --listen ${ADDRESS}`);
 const restored = await open('/run/restored');
+const restoredTimes = await timesOf(restored.client);
 await restored.client.close();
 await stop(restored.server, 'SIGKILL');
 assert.deepEqual(jsonLines(await run(`kv export app/first --backup ${BACKUP}`)), [
@@ -92,6 +95,11 @@ async function expectUnit(unit: UnitId, settings: object): Promise<void> {
 const PARTS: Record<Part, () => Promise<unknown>> = {
   async retention() {
     assert.equal((await client.logs.list()).find(({ name }) => name === 'kept')?.keep?.bytes, 1_000_000);
+  },
+  async 'record times'() {
+    assert.deepEqual(await timesOf(client), restoredTimes);
+    const { records } = await client.read('orders', { since: restoredTimes[0] ?? assert.fail('no time') });
+    assert.equal(records.length, LOGS.orders.records.length);
   },
   async tokens() {
     const flags = has(version, 'init')

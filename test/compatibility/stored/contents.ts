@@ -24,6 +24,7 @@ const FIRST_RELEASES = {
   history: '0.15.0',
   stop: '0.14.0',
   rescue: '0.14.0',
+  'record times': '0.16.0',
 } as const;
 
 export type Part = keyof typeof FIRST_RELEASES;

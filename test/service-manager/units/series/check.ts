@@ -81,15 +81,12 @@ async function checkStep(id: UnitId, step: Step): Promise<void> {
   const result = await perform(current, id, step);
   const after = readFiles();
   assert.equal(result.code, dryRun.code, result.messages.join());
-  // The previous release's enable drops settings that it omits, so it is comparable only for a new unit.
-  if (step.type !== 'enable' || Object.keys(former).length === 0) {
-    resetFiles(before);
-    const { code, json, messages } = await perform(released, id, step);
-    assert.equal(result.code, code, [...result.messages, ...messages].join());
-    assert.partialDeepStrictEqual(result.json, json);
-    assert.deepEqual(after, readFiles());
-    resetFiles(after);
-  }
+  resetFiles(before);
+  const { code, json, messages } = await perform(released, id, step);
+  assert.equal(result.code, code, [...result.messages, ...messages].join());
+  assert.partialDeepStrictEqual(result.json, json);
+  assert.deepEqual(after, readFiles());
+  resetFiles(after);
   count(result.code === 0 ? step.type : 'refused');
   if (result.code !== 0) return assert.deepEqual(after, before);
 
