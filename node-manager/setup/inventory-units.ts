@@ -6,7 +6,7 @@ import { thisNode } from '../../host/installation/node-config.ts';
 import { notice } from '../../host/io/report.ts';
 import type { Context } from '../../host/parsing/command.ts';
 import type { NodeFacts } from '../../service-manager/status/facts.ts';
-import { type ServiceRow, serviceRows } from '../../service-manager/status/row.ts';
+import { type ServiceRow, serviceRows } from '../../service-manager/status/rows.ts';
 import { describeMissing, readServiceFacts } from '../../service-manager/status/summary.ts';
 import { type Description, type UnitId, unitName } from '../../service-manager/units/description.ts';
 import { INVENTORY_LISTS, type InventoryEntry, toEntry } from '../../service-manager/units/entry.ts';
