@@ -21,7 +21,7 @@ async function measure(t: ExecutionContext, ...flags: string[]): Promise<Results
   const args = [MAIN, '--small', '--seconds', '0.5', '--no-etcd', '--json', file, ...flags];
   const { code, stdout, stderr } = await startProgram(t, process.execPath, args).ended;
   t.is(code, 0, stderr);
-  t.regex(String(stdout), /^\| lock cycles, 1 client \| cycles\/s \| \d/m);
+  t.regex(String(stdout), /^\| linearizable read, 1 client \| reads\/s \| \d/m);
   const results = JSON.parse(readFileSync(file, 'utf8')) as Results;
   t.is(results.network, process.getuid?.() === 0 ? 'bridge' : 'loopback');
   return { ...results, stdout: String(stdout) };
@@ -29,8 +29,8 @@ async function measure(t: ExecutionContext, ...flags: string[]): Promise<Results
 
 test.serial('npm run bench -- --only: measures that row', async (t) => {
   t.deepEqual(
-    (await measure(t, '--only', 'lock-1')).rows.map(({ id }) => id),
-    ['lock-1'],
+    (await measure(t, '--only', 'read-1')).rows.map(({ id }) => id),
+    ['read-1'],
   );
 });
 
