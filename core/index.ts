@@ -133,11 +133,11 @@ export type { RaftNote, RaftNotes } from './wire/raft-trace.ts';
 export interface ConnectOptions {
   /**
    * The seed servers of one cluster, each as `host:port`, or as a host alone for port 7700. Put an IPv6 address in
-   * brackets: `[fd00::1]:7700`. The client discovers the other members by itself.
+   * brackets: `[fd00::1]:7700`. After its first second, the client discovers the other members and follows their changes.
    *
-   * If a name has several addresses, the client uses one that responds. It skips a name that cannot be resolved, and
-   * resolves the names again when the servers time out. If a server of a different cluster responds, the client loses
-   * its locks and sessions.
+   * If a name has several addresses, the client uses one that responds. A name that cannot be resolved counts as a server
+   * that is down, and the client resolves the names again when the servers time out. If a server of a different cluster
+   * responds, the client loses its locks and sessions.
    *
    * Without `servers`, the client reads BRAMBLE_SERVERS (127.0.0.1:7700 if unset), as the command line does. Unless the
    * options have a key or `insecure`, it then also reads BRAMBLE_KEY_FILE and BRAMBLE_INSECURE.
@@ -207,12 +207,11 @@ const DEFAULT_LOGGER: Logger = {
 };
 
 /**
- * Opens a socket and returns a client. Nothing is sent yet: the first request shows whether the servers respond. The
- * open client keeps the process running until it is closed.
+ * Opens a socket and returns a client. It does not wait for the servers: the first request shows whether they respond,
+ * and names those that cannot be resolved. The open client keeps the process running until it is closed.
  *
  * @throws UsageError if an option is invalid
  * @throws KeyFileError if the key file cannot be used
- * @throws UnreachableError if no server's name can be resolved
  */
 export async function connect(options: ConnectOptions = {}): Promise<Client> {
   checkOptions(options, 'Cannot connect');

@@ -324,6 +324,8 @@ export const STATUS_GRACE_MS = 1_000;
 export const CLOSE_TIMEOUT_MS = 2_000;
 /** A client fetches the member list after this time. Shorter-lived commands skip the request. */
 export const MEMBER_DISCOVERY_DELAY_MS = 1_000;
+/** It then fetches the list at this interval, in case it has missed the notice of a change. */
+export const MEMBER_LIST_EVERY_MS = 30_000;
 /** The approximate retry interval of a membership change that has to wait. */
 export const MEMBER_RETRY_MS = 500;
 // The fixed timing of the coursework API (core/rpc.ts).
@@ -384,6 +386,7 @@ assert(STALL_LIMIT_MS > ELECTION_TIMEOUT_CEILING_MS, 'a disk stall must be worse
 assert(DISK_STALLED_MS > ROUND_TRIP_MS_MAX + 2 * SYNC_MS_MAX, 'the slowest supported write must be no stall');
 assert(WRITES_STALLED_MS > DISK_STALLED_MS, 'a stalled disk must show before the failure that it explains');
 assert(3 * KEEP_ALIVE_MS <= SESSION_TIMEOUT_MS, 'a session must survive a lost keep-alive');
+assert(2 * MEMBER_LIST_EVERY_MS < CLIENT_DORMANT_AFTER_MS, 'notices must reach an idle client');
 assert(LONG_POLL_MS_DEFAULT < LONG_POLL_MS_MAX, 'a server must accept the long polls of its own client');
 assert(RESEND_MAX_MS > ROUND_TRIP_MS_MAX, 'the slowest link must be able to acknowledge a fragment in time');
 assert(4 * QUEUE_DELAY_MS < ELECTION_TIMEOUT_FLOOR_MS, 'bulk data must not cause an election');

@@ -88,7 +88,7 @@ export class RpcCalls {
       try {
         await engine.init();
       } catch (error) {
-        await transport.endpoint.close();
+        await engine.close();
         throw error;
       }
       this.#engine = engine;
@@ -194,8 +194,9 @@ class CourseworkEngine implements Engine {
     };
   }
 
-  init(): Promise<void> {
-    return this.#sessions.open({ action: 'Cannot connect' });
+  async init(): Promise<void> {
+    await this.#sessions.open({ action: 'Cannot connect' });
+    this.#channel.followMembers();
   }
 
   async #perform(errorContext: RequestContext, operation: Operation): Promise<number> {

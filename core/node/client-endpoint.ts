@@ -2,7 +2,7 @@
 
 import { UsageError } from '../base/errors.ts';
 import type { Logger } from '../base/ports.ts';
-import { parseAddress } from '../transport/address.ts';
+import { isNumeric, parseAddress } from '../transport/address.ts';
 import { createEndpoint } from '../transport/endpoint.ts';
 import type { Address, DatagramSocket, Endpoint } from '../transport/interface.ts';
 import { openUdpSocket } from '../transport/udp.ts';
@@ -27,14 +27,18 @@ export interface ClientEndpointOptions {
   readonly loseArriving?: () => boolean;
   /** Whether the path to or from a server is cut now. The lab imitates partitions with it. */
   readonly isCut?: (server: Address, direction: 'in' | 'out') => boolean;
-  /** The servers' IP addresses with ports. They decide whether the client opens an IPv4 socket, an IPv6 one or both. */
+  /**
+   * The servers' IP addresses with ports, or their names if none has resolved yet. They decide whether the client opens
+   * an IPv4 socket, an IPv6 one or both.
+   */
   readonly towards: readonly Address[];
 }
 
 export async function openClientEndpoint(options: ClientEndpointOptions): Promise<Endpoint> {
   const keys = await readKeys(options);
   if (keys !== null) await ensureCipher();
-  const socket = await openSocket(options);
+  const opened = await openSocket(options);
+  const socket = options.towards.every(isNumeric) ? opened : withoutNames(opened);
   const { logger, loseArriving } = options;
   const isCut = options.isCut ?? (loseArriving && ((_, direction) => direction === 'in' && loseArriving()));
   return createEndpoint({
@@ -50,12 +54,18 @@ export async function openClientEndpoint(options: ClientEndpointOptions): Promis
   });
 }
 
+/** Drops the datagrams to a host name, which Node would look up for each of them. */
+function withoutNames(socket: DatagramSocket): DatagramSocket {
+  return withLoss(socket, (server, direction) => direction === 'out' && !isNumeric(server));
+}
+
 function withLoss(
   socket: DatagramSocket,
   isCut: NonNullable<ClientEndpointOptions['isCut']>,
 ): DatagramSocket {
   return {
     address: socket.address,
+    ...(socket.loopbackBytesMax === undefined ? {} : { loopbackBytesMax: socket.loopbackBytesMax }),
     send: (datagram, to) => {
       if (!isCut(to, 'out')) socket.send(datagram, to);
     },
@@ -102,7 +112,7 @@ async function openSocket({ localAddress, towards }: ClientEndpointOptions): Pro
   if (localAddress !== undefined) {
     const bind = parseAddress(localAddress, 0);
     if (bind === null) throw new UsageError(`Cannot bind "${localAddress}": it is not host:port`);
-    if (!towards.some((address) => isIPv6(address) === bind.host.includes(':'))) {
+    if (towards.every(isNumeric) && !towards.some((address) => isIPv6(address) === bind.host.includes(':'))) {
       throw new UsageError(
         `Cannot connect from ${localAddress} to ${towards.join(', ')}: one is IPv4, the other IPv6`,
       );

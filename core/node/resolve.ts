@@ -49,9 +49,17 @@ async function resolveAll(parsed: HostPort, resolver: Resolver): Promise<HostPor
  */
 type Servers = (readonly Address[])[];
 
-/** The servers that a client was given, and the addresses that their names had last. */
+interface Seed {
+  readonly name: HostPort;
+  /** The addresses that the name had last. */
+  addresses: readonly Address[];
+  /** Why the latest lookup that has ended failed; null if it succeeded. */
+  problem: string | null;
+}
+
+/** The servers that a client was given. */
 export class ServerList {
-  readonly #servers: readonly { readonly name: HostPort; addresses: readonly Address[] }[];
+  readonly #servers: readonly Seed[];
   readonly #resolver: Resolver;
   #onLateResult: () => void = () => {};
 
@@ -61,35 +69,34 @@ export class ServerList {
       const name = parse(text);
       if (name.port === 0)
         throw new UsageError(`Cannot use address "${text}": no program can be reached at port 0`);
-      return { name, addresses: [] };
+      const problem = `Cannot resolve "${name.host}" yet: continuing with the other servers`;
+      return { name, addresses: [], problem };
     });
   }
 
   /**
    * Looks up all names. One that fails or is slow is skipped, and `warn` gets the reason, so a machine whose name
-   * disappears while it is down does not keep the client from the other servers. Rejects if all names fail.
+   * disappears while it is down does not keep the client from the other servers. If no name has ever resolved, the result
+   * has the names themselves, because a program may boot before the machines that it names.
    */
   async resolve(warn: (problem: string) => void = () => {}): Promise<Servers> {
     let isLate = false;
-    const problems = new Map<HostPort, string>();
     const lookups = this.#servers.map(async (server) => {
-      const { name } = server;
-      problems.set(name, `Cannot resolve "${name.host}" yet: continuing with the other servers`);
-      const found = await resolveAll(name, this.#resolver).catch((error: Error) => {
-        problems.set(name, error.message);
+      const found = await resolveAll(server.name, this.#resolver).catch((error: Error) => {
+        server.problem = error.message;
         throw error;
       });
-      problems.delete(name);
+      server.problem = null;
       server.addresses = found.map(formatAddress);
       if (isLate) this.#onLateResult();
     });
-    await Promise.any(lookups).catch(({ errors }: AggregateError) => Promise.reject(errors[0]));
+    await Promise.any(lookups).catch(() => {});
     await new Promise((resolve) => {
       const timer = setTimeout(resolve, LOOKUP_GRACE_MS);
       void Promise.allSettled(lookups).then(() => resolve(clearTimeout(timer)));
     });
     isLate = true;
-    for (const problem of problems.values()) warn(problem);
+    for (const problem of this.#problems()) warn(problem);
     return this.#current();
   }
 
@@ -99,14 +106,20 @@ export class ServerList {
       this.#onLateResult = () => listener(select(this.#current()));
       this.#onLateResult();
     };
-    return Object.assign(() => this.resolve().then(select), { subscribe });
+    return Object.assign(() => this.resolve().then(select), { subscribe, problems: () => this.#problems() });
+  }
+
+  #problems(): string[] {
+    return [...new Set(this.#servers.flatMap(({ problem }) => problem ?? []))];
   }
 
   #current(): Servers {
+    const hasAddress = this.#servers.some(({ addresses }) => addresses.length > 0);
     const seen = new Set<Address>();
     return this.#servers
-      .map(({ addresses }) => {
-        const unseen = [...new Set(addresses)].filter((address) => !seen.has(address));
+      .map(({ name, addresses }) => {
+        const all = new Set(hasAddress ? addresses : [formatAddress(name)]);
+        const unseen = [...all.difference(seen)];
         for (const address of unseen) seen.add(address);
         return unseen;
       })

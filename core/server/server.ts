@@ -17,7 +17,7 @@ import { Replica } from './replica/replica.ts';
 import type { ServerOptions } from './server-options.ts';
 import type { StatusSource } from './service/admin/diagnostics.ts';
 import { Service } from './service/service.ts';
-import { buildStatus } from './status.ts';
+import { buildBriefStatus, buildStatus } from './status.ts';
 import { Telemetry } from './telemetry.ts';
 
 export class Server implements EventLoop, StatusSource {
@@ -114,6 +114,11 @@ export class Server implements EventLoop, StatusSource {
         ...this.counters.entries().map(({ name, value }) => [name, value] as const),
       ],
     });
+  }
+
+  briefStatus(): ServerStatus {
+    const uptimeMs = this.#options.clock.now() - this.#startedAt;
+    return buildBriefStatus({ ...this.#options, replica: this.#replica, uptimeMs });
   }
 
   /** Transfers leadership, waits for pending writes, and closes the storage and the endpoint. */

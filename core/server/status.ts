@@ -7,9 +7,12 @@ import type { Replica } from './replica/replica.ts';
 import type { ServerOptions } from './server-options.ts';
 import { histogramMetrics, type MetricSample } from './telemetry.ts';
 
-export interface StatusInput extends ServerOptions {
+interface BriefStatusInput extends ServerOptions {
   readonly replica: Replica;
   readonly uptimeMs: number;
+}
+
+export interface StatusInput extends BriefStatusInput {
   /** Metrics from the server's other components. */
   readonly samples: readonly MetricSample[];
 }
@@ -89,7 +92,7 @@ function metrics(input: StatusInput): { name: string; value: number }[] {
 }
 
 /** A leader knows the progress of every member. A follower knows only its own, and which member is the leader. */
-function memberStatus(input: StatusInput, member: Member): MemberStatus {
+function memberStatus(input: BriefStatusInput, member: Member): MemberStatus {
   const { raft, appliedIndex } = input.replica;
   const { node: id, address, voter } = member;
   if (id === input.node) {
@@ -120,6 +123,11 @@ function memberStatus(input: StatusInput, member: Member): MemberStatus {
 }
 
 export function buildStatus(input: StatusInput): ServerStatus {
+  return { ...buildBriefStatus(input), health: health(input), metrics: metrics(input) };
+}
+
+/** A status without health and metrics, which fits one datagram. */
+export function buildBriefStatus(input: BriefStatusInput): ServerStatus {
   const { raft } = input.replica;
   const { configuration } = raft;
   const members = configuration.members.map((member) => memberStatus(input, member));
@@ -131,9 +139,9 @@ export function buildStatus(input: StatusInput): ServerStatus {
     leader: raft.leader,
     term: raft.term,
     members,
-    health: health(input),
+    health: '',
     insecure: input.insecure,
     uptimeMs: input.uptimeMs,
-    metrics: metrics(input),
+    metrics: [],
   };
 }

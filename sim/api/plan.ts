@@ -49,6 +49,8 @@ const SIZES = ['empty', 'datagram', 'fragments', 'limit'] as const;
 const CONCURRENT_APPENDS_FRACTION = 0.1;
 /** The fraction of seeds with the real limits that end with imports. The small limits have too few client ids. */
 const IMPORTS_FRACTION = 0.4;
+/** The fraction of seeds that end with a cluster that grows and shrinks. */
+const RESIZING_FRACTION = 0.08;
 
 export type Feature = keyof typeof FEATURES | 'concurrent-appends';
 export type Fault = (typeof FAULTS)[number];
@@ -82,6 +84,8 @@ export interface Plan {
   readonly restartsAfterTrims: boolean;
   /** Whether the run ends with the bulk writer, in a new cluster (`forImports`). */
   readonly hasImports?: boolean;
+  /** Whether the run ends with another cluster, which grows and shrinks under its clients (`forResizing`). */
+  readonly resizes?: boolean;
 }
 
 /** `isSmall` means that the limits are scaled down (small-limits.ts), so that a run can reach them cheaply. */
@@ -116,13 +120,22 @@ export function drawPlan(prng: Prng, isSmall: boolean): Plan {
     restartsAfterTrims: disks === 'ample' && prng.chance(0.03),
   };
   const drawn = prng.chance(CONCURRENT_APPENDS_FRACTION) ? withConcurrentAppends(plan) : plan;
-  return { ...drawn, hasImports: !isSmall && prng.chance(IMPORTS_FRACTION) };
+  const hasImports = !isSmall && prng.chance(IMPORTS_FRACTION);
+  return { ...drawn, hasImports, resizes: prng.chance(RESIZING_FRACTION) };
 }
 
 /** Keeps the servers and their versions. Imports make few calls, so they get more kinds of faults. */
 export function forImports(plan: Plan, prng: Prng): Plan {
   const faults = FAULTS.filter(() => prng.chance(0.3));
   return { ...plan, features: [], users: 2, callsPerUser: 4, pauseMs: 20, faults, disks: 'ample' };
+}
+
+/** Keeps the number of servers and the sizes. The users' operations open no new client, which would know too little. */
+export function forResizing(plan: Plan, prng: Prng): Plan {
+  const optional = (['logs', 'locks', 'watches'] as const).filter(() => prng.chance(0.5));
+  const features = ['members', 'transactions', ...optional] as const;
+  const latest = { version: CLUSTER_VERSION, upgrade: 'done' } as const;
+  return { ...plan, ...latest, features, timeoutMs: 10_000, faults: [], disks: 'ample' };
 }
 
 function withConcurrentAppends(plan: Plan): Plan {
@@ -140,6 +153,7 @@ export function forEarlierServers(plan: Plan): Plan {
     upgrade: 'done',
     restores: 0,
     restartsAfterTrims: false,
+    resizes: false,
   });
 }
 

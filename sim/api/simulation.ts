@@ -3,7 +3,8 @@
  *
  * A run draws a plan (plan.ts). Users execute its operations (operations/table.ts) under injected faults (faults.ts).
  * Afterwards the cluster must recover (liveness.ts), and the model (model.ts) must explain every response (history.ts).
- * Some runs then restore a backup, once or twice, and repeat this on the restored cluster.
+ * Some runs then restore a backup, once or twice, and repeat this on the restored cluster. Some end with a cluster that
+ * grows and shrinks (resizing.ts).
  */
 
 import { CLUSTER_VERSION } from '../../core/base/cluster-version.ts';
@@ -33,7 +34,8 @@ import { raiseVersion } from './operations/operator.ts';
 import { createLog, drawCreateLog, singleWrite } from './operations/requests.ts';
 import { weightedOperations } from './operations/table.ts';
 import { perform } from './operations/writes.ts';
-import { drawPlan, forEarlierServers, forImports, type Plan } from './plan.ts';
+import { drawPlan, forEarlierServers, forImports, forResizing, type Plan } from './plan.ts';
+import { resizeUnderClients } from './resizing.ts';
 import { User } from './user.ts';
 import { type IssuedValues, LOGS, Workload } from './workload.ts';
 
@@ -100,6 +102,7 @@ async function runIncarnations(runner: Runner, first: Plan, releases: readonly R
     if (problem !== null) throw new Error(problem);
   }
   if (first.hasImports) await runImports(runner, forImports(first, runner.prng), releases);
+  if (first.resizes) await runResizing(runner, forResizing(first, runner.prng));
   runner.results.verdict = 'linearizable';
 }
 
@@ -119,6 +122,20 @@ async function runImports(runner: Runner, plan: Plan, releases: readonly Release
   await checkImports(auditor, imports);
   addCounts(workload, faults.injected);
   workload.cluster.end();
+}
+
+async function runResizing(runner: Runner, plan: Plan): Promise<void> {
+  const issued: IssuedValues = { tokens: [], revision: 0, clientIds: [], cursors: [] };
+  const workload = new Workload(runner, plan, new Incarnation(runner, plan), issued);
+  const model = new Model();
+  model.createLog(FILE, FILES_LOCK, {});
+  await resizeUnderClients(await prepare(workload));
+  addCounts(workload, ['resizing']);
+  workload.cluster.end();
+  for (const check of [() => checkSteps(model, workload.steps), ...workload.checks]) {
+    const problem = check();
+    if (problem !== null) throw new Error(problem);
+  }
 }
 
 function addCounts({ runner, cluster, outcomes }: Workload, faults: Iterable<string>): void {

@@ -8,6 +8,7 @@ import { BrambleError, LockLostError, RefusedError, UsageError } from '../../cor
 import type { Prng } from '../../core/base/prng.ts';
 import { Client } from '../../core/client/client.ts';
 import type { LockHandle } from '../../core/client/lock/lock.ts';
+import type { Address } from '../../core/transport/interface.ts';
 import type { ClientRole } from '../../core/wire/keys.ts';
 import { DriftingClock } from '../world/clock.ts';
 import type { Life } from '../world/events.ts';
@@ -48,18 +49,20 @@ export class User {
   /** Called when a call starts, so that a fault can be injected while it is in flight. */
   onCall: (isFencedRetry: boolean) => void = () => {};
 
-  constructor(workload: Workload, name: string) {
+  /** With `seed`, the first client is given only that server. */
+  constructor(workload: Workload, name: string, seed?: Address) {
     this.workload = workload;
     this.prng = workload.runner.prng;
     this.life = workload.cluster.newLife(name);
     this.clock = new DriftingClock(workload.runner.events, this.life);
-    this.client = this.connect();
+    this.client = this.connect('client', seed);
   }
 
-  connect(role: ClientRole = 'client'): Client {
+  connect(role: ClientRole = 'client', seed?: Address): Client {
     const { cluster, plan, runner } = this.workload;
     const ports = cluster.ports(this.life, { role });
-    const client = new Client({ ...ports, timeoutMs: plan.timeoutMs, name: this.life.name });
+    const servers = seed === undefined ? ports.servers : [seed];
+    const client = new Client({ ...ports, servers, timeoutMs: plan.timeoutMs, name: this.life.name });
     runner.observer.onApi?.('client', client);
     return client;
   }

@@ -240,8 +240,8 @@ export const LEASES: readonly Mutation[] = [
   {
     title: 'a session is not kept alive',
     file: 'core/client/session/session.ts',
-    from: 'if (this.#ended) return;\n      this.#channel.discoverMembers();',
-    to: 'return;',
+    from: 'if (this.#ended) return;\n      this.#checkAfterPause(',
+    to: 'return;\n      this.#checkAfterPause(',
     within: 100,
     scenarios: ['long-run'],
   },

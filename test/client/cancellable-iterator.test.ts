@@ -2,13 +2,16 @@
 
 import { Readable } from 'node:stream';
 import test from 'ava';
-import { A, oneServer, pass, scene, settled, willing } from '../support/fake-servers.ts';
+import { A, type FakeServers, oneServer, pass, scene, settled, willing } from '../support/fake-servers.ts';
 
 const quiet = willing({
   'read-log': () => {},
   'kv-list': (_request, reply) => reply({ type: 'kv-entries', entries: [], revision: 1, more: false }),
   'kv-changes': () => {},
 });
+
+/** An open client also requests the members. */
+const readsOf = (servers: FakeServers): number => servers.sent.length - servers.of('status').length;
 
 test('cancellableIterator: return() ends a waiting tail or watch, and the client sends no more requests', async (t) => {
   const { clock, servers, client } = scene({ [A]: quiet });
@@ -18,9 +21,9 @@ test('cancellableIterator: return() ends a waiting tail or watch, and the client
     await settled(clock, Promise.resolve());
     t.deepEqual(await settled<unknown>(clock, waiting.return()), { done: true, value: undefined });
     t.deepEqual(await next, { done: true, value: undefined });
-    const requested = servers.sent.length;
+    const requested = readsOf(servers);
     clock.advance(60_000);
-    t.is(servers.sent.length, requested);
+    t.is(readsOf(servers), requested);
   }
 });
 
@@ -33,9 +36,9 @@ test('cancellableIterator: a stream over a waiting tail or watch closes when the
     stream.destroy(new Error('its reader has gone'));
     await pass(clock, 20);
     t.true(stream.closed);
-    const requested = servers.sent.length;
+    const requested = readsOf(servers);
     clock.advance(60_000);
-    t.is(servers.sent.length, requested);
+    t.is(readsOf(servers), requested);
   }
 });
 

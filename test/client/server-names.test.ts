@@ -1,7 +1,45 @@
 // Servers that the client knows by host name, and whose addresses change.
 
 import test from 'ava';
+import { UnreachableError } from '#core/base/errors.ts';
+import { ServerList } from '#core/node/resolve.ts';
 import { A, B, oneServer, pass, settled } from '../support/fake-servers.ts';
+
+/** A client of `pi1`, which is at A but does not resolve until `boot` is called. */
+async function atBoot(others: readonly string[] = []) {
+  let isUp = false;
+  const list = new ServerList(['pi1', ...others], async () =>
+    isUp ? [{ address: '10.0.0.1' }] : Promise.reject({ code: 'ENOTFOUND' }),
+  );
+  const scene = oneServer({}, { servers: await list.resolve(), lookUp: list.lookUp((all) => all) });
+  return { ...scene, boot: () => void (isUp = true) };
+}
+
+for (const others of [[], [B]])
+  test(`Client: a request that gives up names the server that does not resolve, beside ${others.length} others`, async (t) => {
+    const { clock, client } = await atBoot(others);
+    const calls = [client.kv.get('key'), client.kv.put('key', '1'), client.ping(), client.status()];
+    const expectation = { instanceOf: UnreachableError, message: /Cannot resolve "pi1" \(ENOTFOUND\)/ };
+    await settled(clock, Promise.all(calls.map((call) => t.throwsAsync(call, expectation))));
+  });
+
+test('Client: a request waits for a name that resolves late, which later errors do not mention', async (t) => {
+  const { clock, servers, client, boot } = await atBoot();
+  const calls = Promise.all([client.kv.put('key', '1'), client.ping()]);
+  await pass(clock, 4_000, 10);
+  boot();
+  await settled(clock, calls);
+  servers.handlers.clear();
+  const error = await t.throwsAsync(settled(clock, client.kv.get('key')), { instanceOf: UnreachableError });
+  t.notRegex(error.message, /resolve/);
+});
+
+test('Client: an idle client also looks up a name that did not resolve, and then requests the members', async (t) => {
+  const { clock, servers, boot } = await atBoot();
+  boot();
+  await pass(clock, 5_000, 10);
+  t.true(servers.of('status').some(({ to }) => to === A));
+});
 
 test('Client: looks the name up again to find a server that has moved', async (t) => {
   let now = A;

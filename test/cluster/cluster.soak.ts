@@ -2,7 +2,7 @@
 // removed.
 
 import test from 'ava';
-import type { ClusterStatus } from '#core/index.ts';
+import { type ClusterStatus, connect } from '#core/index.ts';
 import { Cluster, type Member, startWorkload } from '../support/cluster.ts';
 import { scale } from '../support/scale.ts';
 
@@ -45,6 +45,10 @@ test.serial(
     const cluster = await Cluster.start(t, 1);
     const client = await cluster.connect();
     const work = await startWorkload(cluster, 3);
+    const [idle, waiter] = [await cluster.connect(), await cluster.connect()];
+    const held = await client.lock('held throughout', { ttlMs: 10_000 });
+    const waiting = waiter.lock(held.name);
+    const watching = (await cluster.connect()).kv.watch('last').next();
     for (const id of ['n2', 'n3', 'n4', 'n5']) {
       const { address } = await cluster.join(id);
       await client.members.add(id, address);
@@ -61,10 +65,16 @@ test.serial(
         members.every(({ id }) => id !== member.id),
       );
     }
-    // A client that still knew only n1 would wait for its lock for ever once that server is dead.
-    await work.progressOfEach();
-    await work.progress(20);
     for (const member of gone) await cluster.kill(member);
+    await work.progress(20);
+    await idle.kv.put('last', 'change');
+    t.is((await watching).value?.value, 'change');
+    t.true(held.held);
+    await held.release();
+    t.true((await waiting).held);
+    const { address } = cluster.member('n1');
+    await using late = await connect({ servers: [address], insecure: true, timeoutMs: 2_000 });
+    await t.throwsAsync(late.lock('files'), { name: 'UnreachableError', message: new RegExp(address) });
     t.deepEqual(await work.stop(), [], 'no request failed');
     t.log(await cluster.verify(work.history, ['open', 'file_0']));
   },

@@ -36,8 +36,22 @@ test('ServerList: skips an unknown name as long as another server remains', asyn
   t.deepEqual(await resolveServers([unknown, '10.0.0.1:80', '10.0.0.1:80'], tell, find), [['10.0.0.1:80']]);
   t.is(told.length, 1);
   t.regex(told[0] as string, /^Cannot resolve "x+"/);
-  await t.throwsAsync(resolveServers([unknown], tell, find), { name: 'UnreachableError' });
   await t.throwsAsync(resolveServers(['10.0.0.1:80', 'a:b'], tell), { name: 'UsageError' });
+});
+
+test('ServerList: keeps the names until one resolves, and says which do not', async (t) => {
+  const known = new Map<string, HostAddress[]>();
+  const find = async (host: string) => known.get(host) ?? Promise.reject({ code: 'ENOTFOUND' });
+  const lookUp = new ServerList(['pi1', 'pi2:80'], find).lookUp((all) => all.flat());
+  const problem = (host: string) =>
+    `Cannot resolve "${host}" (ENOTFOUND): give an IP address or fix the name`;
+  t.deepEqual(await lookUp(), ['pi1:7700', 'pi2:80']);
+  t.deepEqual(lookUp.problems(), [problem('pi1'), problem('pi2')]);
+  known.set('pi2', [{ address: '10.0.0.2' }]);
+  t.deepEqual(await lookUp(), ['10.0.0.2:80']);
+  t.deepEqual(lookUp.problems(), [problem('pi1')]);
+  known.clear();
+  t.deepEqual(await lookUp(), ['10.0.0.2:80'], 'a name keeps its last address');
 });
 
 test('ServerList: a name stands for all its addresses, each once', async (t) => {

@@ -405,7 +405,7 @@ function requestBody(prng: Prng, type: RequestBody['type']): RequestBody {
 const wantsTimes = (prng: Prng): { times?: true } => (prng.chance(0.5) ? { times: true } : {});
 
 function hints(prng: Prng, body: RequestBody): Partial<ClientRequest> {
-  if (['read-log', 'log-list', 'backup-records'].includes(body.type)) return { answeredBelow: 1 };
+  if (['status', 'read-log', 'log-list', 'backup-records'].includes(body.type)) return { answeredBelow: 1 };
   if (body.type === 'open-session') return prng.pick([{ wantsTable: true }, { answeredBelow: 1 }]);
   if (body.type === 'lease' && body.action === 'end') return { unlessRenewedWithinMs: counter(prng) };
   if (body.type !== 'operation' || body.slot === undefined) return { answeredBelow: counter(prng) };

@@ -213,8 +213,6 @@ export interface Workload {
   readonly slowestMs: () => number;
   /** Waits until more than `count` further appends are acknowledged. */
   progress(count: number): Promise<void>;
-  /** Waits until each client has begun and completed a further append. */
-  progressOfEach(): Promise<void>;
   stop(): Promise<readonly string[]>;
 }
 
@@ -224,7 +222,6 @@ export async function startWorkload(cluster: Cluster, clients: number): Promise<
   const failures: string[] = [];
   let stopping = false;
   let slowest = 0;
-  const rounds: number[] = Array(clients).fill(0);
   const first = await cluster.connect();
   await first.logs.create('open');
   cluster.atEnd(() => {
@@ -240,7 +237,6 @@ export async function startWorkload(cluster: Cluster, clients: number): Promise<
           await history.holding(client, { name: 'files', ttlMs: 10_000 }, async (lock) => {
             await history.append(client, 'file_0', { lock });
           });
-        rounds[number] = (rounds[number] as number) + 1;
       } catch (error) {
         failures.push(String(error));
       }
@@ -258,10 +254,6 @@ export async function startWorkload(cluster: Cluster, clients: number): Promise<
     progress(count) {
       const target = history.acknowledged + count;
       return eventually(() => history.acknowledged > target, 'the workload makes progress');
-    },
-    async progressOfEach() {
-      for (const [number, count] of [...rounds].entries())
-        await eventually(() => (rounds[number] as number) > count + 1, `client ${number} makes progress`);
     },
     async stop() {
       stopping = true;

@@ -154,6 +154,15 @@ export const refused = (code: Code, reason: Reason, leader = ''): ResponseBody =
   leader,
 });
 
+/** The response to a client's request for the members, which names no other server. */
+const ONLY_MEMBER: ResponseBody = {
+  type: 'status',
+  status: {
+    ...{ node: 'n1', version: '', cluster: 'bramble', clusterId: '00', leader: 'n1', term: 1 },
+    ...{ members: [], health: '', insecure: true, uptimeMs: 1, metrics: [] },
+  },
+};
+
 /** By request type or operation type: a handler, or the response to every such request. */
 type Overrides = Partial<Record<string, Handler | ResponseBody>>;
 
@@ -187,9 +196,8 @@ export function willing(overrides: Overrides = {}): Handler {
         return reply(answer(body.operation.type === 'release' ? 0 : ++others));
       case 'read-log':
         return reply({ type: 'records', from: body.from, count: body.from, records: [] });
-      // Long-lived clients request the members, and tolerate a missing response.
       case 'status':
-        return;
+        return body.followsMembers ? reply(ONLY_MEMBER) : undefined;
       default:
         throw new Error(`the fake server has no handler for ${body.type}`);
     }

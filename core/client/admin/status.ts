@@ -4,13 +4,20 @@ import { lateUseError, UnreachableError } from '../../base/errors.ts';
 import { STATUS_GRACE_MS } from '../../base/limits.ts';
 import { type ClusterTraits, type OtherServer, relationOf } from '../../base/other-cluster.ts';
 import type { Timer } from '../../base/ports.ts';
+import { isNumeric } from '../../transport/address.ts';
 import type { Address } from '../../transport/interface.ts';
 import type { MemberStatus, RequestBody, ResponseBody, ServerStatus } from '../../wire/client-messages.ts';
 import { CHECK_OPTIONS } from '../options/schemas.ts';
 import type { StatusOptions } from '../options/types.ts';
 import type { Channel } from '../request/channel.ts';
 import type { Exchange, Outcome } from '../request/exchange.ts';
-import { connectivityHint, describeReason, type RequestContext, readFailure } from '../request/outcome.ts';
+import {
+  connectivityHint,
+  describeReason,
+  nameHint,
+  type RequestContext,
+  readFailure,
+} from '../request/outcome.ts';
 import { NO_LEADER_REASONS } from '../request/retry-policy.ts';
 
 /** The result of pinging one server. */
@@ -162,21 +169,24 @@ function explainFailures(
   const [[reason] = ['']] = reasons;
   if (reasons.size > 1) {
     const details = Array.from(reasons, ([why, addresses]) => `${addresses.join(', ')}: ${why}`);
-    return `none of the servers responded. ${details.join('. ')}`;
+    return `none of the servers responded. ${details.join('. ')}${nameHint(channel.tracker)}`;
   }
   const all = servers.flat();
-  const hint = reason === timeoutMessage(timeoutMs) ? connectivityHint(channel.endpoint, all) : '';
+  const hint =
+    reason === timeoutMessage(timeoutMs) ? connectivityHint(channel, all) : nameHint(channel.tracker);
   return `none of the servers (${all.join(', ')}) responded: ${reason}${hint}`;
 }
+
+const hasAddress = (servers: Query['servers']): boolean => servers.flat().some(isNumeric);
 
 /** Like `queryEach`, but throws UnreachableError if no server responded. */
 async function queryAll(channel: Channel, query: Query): Promise<readonly QueryResult[]> {
   const results = await queryEach(channel, query);
   if (results.every((answer) => answer.body === null)) {
     if (channel.closed) throw lateUseError(`${query.errorContext.action}: the client was closed`);
-    // A slow host name may have resolved meanwhile.
+    // A host name may have resolved meanwhile.
     const { seeds } = channel.tracker;
-    if (seeds.length > query.servers.length)
+    if (seeds.length > query.servers.length || (hasAddress(seeds) && !hasAddress(query.servers)))
       return queryAll(channel, {
         ...query,
         servers: seeds,
@@ -185,6 +195,24 @@ async function queryAll(channel: Channel, query: Query): Promise<readonly QueryR
     throw new UnreachableError(`${query.errorContext.action}: ${explainFailures(channel, query, results)}`);
   }
   return results;
+}
+
+/** Requests the status of the seed servers. If none of them responds soon, the discovered members stand in. */
+async function queryCluster(
+  channel: Channel,
+  errorContext: RequestContext,
+  timeoutMs: number,
+): Promise<readonly QueryResult[]> {
+  const { tracker } = channel;
+  const query = { errorContext, body: { type: 'status' }, servers: tracker.seeds, timeoutMs } as const;
+  const patienceMs = Math.round(STATUS_GRACE_MS + 2 * tracker.shortestRoundTripMs);
+  if (tracker.discovered.length === 0 || timeoutMs <= patienceMs) return queryAll(channel, query);
+  const servers = [...tracker.seeds, ...tracker.discovered.map((address) => [address])];
+  if (tracker.servers.every((address) => tracker.isUnresponsive(address)))
+    return queryAll(channel, { ...query, servers });
+  const results = await queryEach(channel, { ...query, timeoutMs: patienceMs });
+  if (results.some(({ body }) => body !== null)) return results;
+  return queryAll(channel, { ...query, servers, timeoutMs: timeoutMs - patienceMs });
 }
 
 export async function pingAll(channel: Channel, timeoutMs: number): Promise<Pinged[]> {
@@ -206,9 +234,8 @@ export async function statusOfAll(
 ): Promise<ClusterStatus> {
   CHECK_OPTIONS.status(options, 'Cannot get the status');
   const { everyMember = false } = options;
-  const servers = channel.tracker.seeds;
   const query = { errorContext: { action: 'Cannot get the status' }, body: { type: 'status' } } as const;
-  const views = (await queryAll(channel, { ...query, servers, timeoutMs })).map(toView);
+  const views = (await queryCluster(channel, query.errorContext, timeoutMs)).map(toView);
   const status = mergeStatus(views);
   if (!everyMember) return status;
   // A member may have responded at a different address than the one in the cluster's configuration.
@@ -229,8 +256,7 @@ export async function findLeader(
   errorContext: RequestContext,
   timeoutMs: number,
 ): Promise<{ readonly node: string; readonly address: Address } | null> {
-  const { seeds: servers } = channel.tracker;
-  const results = await queryAll(channel, { errorContext, body: { type: 'status' }, servers, timeoutMs });
+  const results = await queryCluster(channel, errorContext, timeoutMs);
   const { leader: node, members, servers: views } = mergeStatus(results.map(toView));
   const selfView = views.find(({ status }) => status !== null && status.node === node);
   const address = selfView?.address ?? members.find(({ id }) => id === node)?.address;

@@ -10,15 +10,14 @@ import { type Clock, type Entropy, type Logger, SILENT_LOGGER } from '../../base
 import { RESEND_CEILING_MS } from '../../base/timeouts.ts';
 import type { Address, Endpoint, Remote } from '../../transport/interface.ts';
 import { decodeResponse, responseHead } from '../../wire/client-codec.ts';
+import { NOTICE_REQUEST } from '../../wire/client-messages.ts';
 import { guardLogger } from '../callbacks.ts';
 import { Exchange, type ExchangeOptions } from './exchange.ts';
 import { LeaderSearch, PROBE_REQUEST, type SearchHost } from './leader-search.ts';
 import type { LeaderTracker } from './leader-tracker.ts';
+import { MemberDiscovery } from './member-discovery.ts';
 import { RequestWindow, type WindowHost } from './request-window.ts';
 import { NO_LEADER_REASONS } from './retry-policy.ts';
-
-/** The minimum interval between member list requests, and their timeout in addition to two round trips. */
-const MEMBER_LIST_INTERVAL_MS = 1_000;
 
 export interface ChannelOptions {
   readonly endpoint: Endpoint;
@@ -60,7 +59,7 @@ export class Channel implements SearchHost, WindowHost {
    */
   clusterEpoch = 1;
   gathering: Gathering | null = null;
-  /** When the client last received a response other than a refusal. */
+  /** When the client last received a response other than a refusal or a status, which any server sends. */
   lastSuccessAt = Number.NEGATIVE_INFINITY;
   /** Why the latest request for the leader found none; null if it found one. */
   lastRefusal: Reason | null = null;
@@ -74,8 +73,7 @@ export class Channel implements SearchHost, WindowHost {
   readonly #pending = new ChurnMap<number, Exchange>();
   #nextRequest = 1;
   #closed = false;
-  readonly #discoversMembers: boolean;
-  #membersRequestedAt = Number.NEGATIVE_INFINITY;
+  readonly #discovery: MemberDiscovery | null;
 
   constructor(options: ChannelOptions) {
     this.endpoint = options.endpoint;
@@ -83,8 +81,7 @@ export class Channel implements SearchHost, WindowHost {
     this.entropy = options.entropy;
     this.tracker = options.tracker;
     this.logger = guardLogger(options.logger ?? SILENT_LOGGER);
-    this.#discoversMembers = options.discoversMembers ?? false;
-    this.tracker.onUnknownServer = (address) => void this.#requestStatus(address);
+    this.#discovery = options.discoversMembers === true ? new MemberDiscovery(this) : null;
     this.endpoint.onMessage((from, message) => this.#onMessage(from, message));
     this.endpoint.onFlush?.(() => this.gathering?.flush());
     this.endpoint.onFirstFragment((from, id, start) => {
@@ -99,6 +96,7 @@ export class Channel implements SearchHost, WindowHost {
           'a different cluster now responds; the sessions and locks of the previous cluster have ended';
         this.logger.log('warn', message, { address });
         this.onOtherCluster(address);
+        this.followMembers();
         for (const exchange of [...this.#pending.values()]) exchange.onOtherCluster();
       }
       if (hasRestarted) this.tracker.budget.reset(address);
@@ -151,32 +149,15 @@ export class Channel implements SearchHost, WindowHost {
       if (exchange.session === session && exchange.isBlocking) exchange.withdraw();
   }
 
-  /** Fetches the member list, unless the client has done so before. */
-  discoverMembers(): void {
-    if (this.#membersRequestedAt < 0) void this.#requestStatus(this.tracker.current);
-  }
-
-  /** Learns the members from a server, unless the client has just requested a status. */
-  async #requestStatus(pinned: Address): Promise<void> {
-    if (!this.#discoversMembers || this.clock.now() - this.#membersRequestedAt < MEMBER_LIST_INTERVAL_MS)
-      return;
-    this.#membersRequestedAt = this.clock.now();
-    const result = await this.start({
-      body: { type: 'status' },
-      pinned,
-      timeoutMs:
-        MEMBER_LIST_INTERVAL_MS +
-        2 * (this.tracker.estimate(pinned).smoothedMs ?? this.tracker.timeoutMs(pinned)),
-    }).outcome;
-    if (result.type !== 'response' || result.body.type !== 'status') return;
-    const { node, members } = result.body.status;
-    // The client may reach this server through a relay. Keep that address, so that the client does not bypass the relay.
-    this.tracker.setMembers(members.map(({ id, address }) => (id === node ? pinned : address)));
+  /** Starts the periodic requests for the members. */
+  followMembers(): void {
+    this.#discovery?.start();
   }
 
   /** Withdraws all pending exchanges and closes the endpoint. */
   async close(): Promise<void> {
     this.#closed = true;
+    this.#discovery?.stop();
     for (const exchange of [...this.#pending.values()]) exchange.withdraw();
     this.search.stop();
     await this.endpoint.close();
@@ -189,11 +170,13 @@ export class Channel implements SearchHost, WindowHost {
       return;
     }
     const { body } = decoded.value;
+    if (body.type === 'status' && decoded.value.request === NOTICE_REQUEST)
+      return this.#discovery?.onNotice(address, body.status);
     if (body.type === 'refused' && NO_LEADER_REASONS.includes(body.reason)) this.tracker.onHint(body.leader);
     if (decoded.value.request === PROBE_REQUEST) return this.search.onResponse(decoded.value);
     const { type } = body;
     const now = this.clock.now();
-    if (type !== 'refused') this.lastSuccessAt = now;
+    if (type !== 'refused' && type !== 'status') this.lastSuccessAt = now;
     if (type === 'answer') this.lastResultAt = this.lastSuccessAt;
     const exchange = this.#pending.get(decoded.value.request);
     if (type !== 'refused' && exchange?.isForLeader === true) this.tracker.onLeaderResponse(address);
@@ -210,7 +193,8 @@ export class Channel implements SearchHost, WindowHost {
       this.#leaderBootId = boot;
       // A late response of the previous leader must not move the requests back to it.
       if (address === this.tracker.current) this.moveTo(address);
-      if (!isFirst) this.onLeaderChange();
+      if (isFirst) this.#discovery?.onClusterFound();
+      else this.onLeaderChange();
     }
   }
 }

@@ -7,7 +7,7 @@
  *
  * - The current address is a seed server, a discovered member or a leader hint.
  * - The seed servers change only when their names resolve to other addresses.
- * - A new member list replaces the previous one, so responses cannot make the state grow.
+ * - The client knows at most SERVERS_MAX addresses, so responses cannot make the state grow.
  */
 
 import { assert } from '../../base/assert.ts';
@@ -19,7 +19,10 @@ import { RetryAfterTimes } from './retry-after.ts';
 import { ResponseTime, RetryBudget } from './retry-budget.ts';
 import { RetryQueue } from './retry-queue.ts';
 
-/** One server: its address, or several addresses if it may listen on any of them. */
+/**
+ * One server: its address, or several addresses if it may listen on any of them. While no server has an address, their
+ * host names stand in. The socket drops whatever is sent there, so those servers appear to be down.
+ */
 export type ServerAddresses = Address | readonly Address[];
 
 export class LeaderTracker {
@@ -39,6 +42,8 @@ export class LeaderTracker {
   onUnknownServer: (address: Address) => void = () => {};
   /** Called when all servers have timed out. Their addresses may have changed. */
   onAllTimedOut: () => void = () => {};
+  /** Returns a sentence for each seed server whose name does not resolve. */
+  nameProblems: () => readonly string[] = () => [];
   readonly #estimates = new Map<Address, ResponseTime>();
   /** Each request needs the same estimate five times. */
   #latestEstimate: { readonly address: Address; readonly estimate: ResponseTime } | null = null;
@@ -106,6 +111,11 @@ export class LeaderTracker {
   /** The seed servers and the discovered members. */
   get candidates(): readonly Address[] {
     return this.#candidates;
+  }
+
+  /** The members that are not seed servers. */
+  get discovered(): readonly Address[] {
+    return this.#candidates.slice(this.#servers.length);
   }
 
   /** The shortest round-trip time to any server; 0 before the first response. */
@@ -289,9 +299,13 @@ export class LeaderTracker {
     this.leaderQueue.resumeAll();
   }
 
+  /** Like `setMembers`, but keeps the known members. */
+  addMembers(members: readonly Address[]): void {
+    this.setMembers([...members, ...this.#candidates]);
+  }
+
   #setCandidates(members: readonly Address[]): void {
-    const discovered = members.filter((address) => !this.#servers.includes(address));
-    this.#candidates = [...this.#servers, ...discovered].slice(0, SERVERS_MAX);
+    this.#candidates = [...new Set([...this.#servers, ...members])].slice(0, SERVERS_MAX);
     this.#index = Math.max(0, this.#candidates.indexOf(this.#current));
   }
 

@@ -14,8 +14,10 @@ import {
   UnreachableError,
 } from '../../base/errors.ts';
 import { KEYS_MAX, LOGS_MAX, RECORD_BYTES_MAX, RECORD_BYTES_MIN } from '../../base/limits.ts';
+import { isNumeric } from '../../transport/address.ts';
 import type { Address, Endpoint } from '../../transport/interface.ts';
 import type { ResponseBody } from '../../wire/client-messages.ts';
+import type { LeaderTracker } from './leader-tracker.ts';
 
 type ResultBody = Exclude<ResponseBody, { type: 'ack' | 'refused' }>;
 
@@ -177,7 +179,19 @@ export function needsNextVersion(error: unknown): boolean {
  * Advice for the caller about servers that do not respond. A network error, if known, is reported as the cause. Servers
  * ignore a client with a wrong key, so that an attacker learns nothing; the client sees only a timeout.
  */
-export function connectivityHint(endpoint: Endpoint, servers: readonly Address[]): string {
+export function connectivityHint(
+  { endpoint, tracker }: { readonly endpoint: Endpoint; readonly tracker: LeaderTracker },
+  servers = tracker.servers,
+): string {
+  const names = nameHint(tracker);
+  return servers.some(isNumeric) || names === '' ? names + addressHint(endpoint, servers) : names;
+}
+
+export function nameHint(tracker: LeaderTracker): string {
+  return ['', ...tracker.nameProblems()].join('. ');
+}
+
+function addressHint(endpoint: Endpoint, servers: readonly Address[]): string {
   const addresses = new Map<string, Address[]>();
   for (const address of servers) {
     const networkError = endpoint.diagnose(address);

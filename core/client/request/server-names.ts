@@ -7,10 +7,12 @@ import type { Clock } from '../../base/ports.ts';
 import type { LeaderTracker, ServerAddresses } from './leader-tracker.ts';
 
 export interface LookUp {
-  /** Resolves to the current IP addresses of the seed servers. Rejects if no name can be resolved. */
+  /** Resolves to the current addresses of the seed servers. */
   (): Promise<readonly ServerAddresses[]>;
   /** Reports the addresses again whenever a name resolves that the last call did not wait for. */
   readonly subscribe?: (listener: (servers: readonly ServerAddresses[]) => void) => void;
+  /** Returns a sentence for each name that does not resolve. */
+  readonly problems?: () => readonly string[];
 }
 
 /** The minimum interval between lookups. The DNS server itself may be down. */
@@ -19,6 +21,7 @@ const LOOKUP_INTERVAL_MS = 1_000;
 /** Resolves the names again whenever all servers have timed out, and updates the tracker. */
 export function refreshAddresses(tracker: LeaderTracker, clock: Clock, lookUp: LookUp): void {
   lookUp.subscribe?.((servers) => tracker.replace(servers));
+  if (lookUp.problems !== undefined) tracker.nameProblems = lookUp.problems;
   let dueAt = Number.NEGATIVE_INFINITY;
   tracker.onAllTimedOut = () => {
     if (clock.now() < dueAt) return;

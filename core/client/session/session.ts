@@ -11,7 +11,7 @@
 
 import { assert } from '../../base/assert.ts';
 import { CODES } from '../../base/codes.ts';
-import { KEEP_ALIVE_MS, MEMBER_DISCOVERY_DELAY_MS } from '../../base/limits.ts';
+import { KEEP_ALIVE_MS } from '../../base/limits.ts';
 import type { Timer } from '../../base/ports.ts';
 import { afterDelayOrWake } from '../../base/suspend-aware-timers.ts';
 import type { Operation, OperationResult } from '../../state-machine/commands.ts';
@@ -82,7 +82,7 @@ export class Session implements AppendSender {
     this.#options = options;
     this.#appends = new GatheredAppends(channel, this);
     this.#sentAt = channel.clock.now();
-    this.#scheduleKeepAlive(MEMBER_DISCOVERY_DELAY_MS);
+    this.#scheduleKeepAlive(KEEP_ALIVE_MS);
   }
 
   get ended(): boolean {
@@ -269,7 +269,6 @@ export class Session implements AppendSender {
     const sleptMs = clock.sleptMs?.() ?? 0;
     this.#keepAlive = afterDelayOrWake(clock, delayMs, () => {
       if (this.#ended) return;
-      this.#channel.discoverMembers();
       this.#checkAfterPause((clock.sleptMs?.() ?? 0) - sleptMs);
       const idleMs = clock.now() - this.#sentAt;
       if (idleMs >= KEEP_ALIVE_MS) {

@@ -230,10 +230,6 @@ export class Sessions {
     return available === null ? null : start(available);
   }
 
-  #hint(): string {
-    return connectivityHint(this.#channel.endpoint, this.#channel.tracker.servers);
-  }
-
   /** Calls `start` as soon as a session has capacity. If `request` names a session, only that one is used. */
   admit<T>(request: Admission, start: (session: Session) => T): Promise<T> {
     const { clock } = this.#channel;
@@ -265,7 +261,8 @@ export class Sessions {
           queued.timer = clock.after(remainingMs, timedOut);
           return;
         }
-        const hint = this.#session === null && this.#opener.exchange?.refusal === null ? this.#hint() : '';
+        const isUnanswered = this.#session === null && this.#opener.exchange?.refusal === null;
+        const hint = isUnanswered ? connectivityHint(this.#channel) : '';
         const message = `${request.errorContext.action}: not sent within ${timeoutMs} ms, ${this.#explainDelay(request.errorContext)}`;
         queued.fail(notExecuted((text) => new UnreachableError(text), message, hint));
       };

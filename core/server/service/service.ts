@@ -21,6 +21,7 @@ import { Administration } from './admin/administration.ts';
 import { Backups } from './admin/backups.ts';
 import { Diagnostics, type StatusSource } from './admin/diagnostics.ts';
 import { Faults } from './admin/faults.ts';
+import { MemberNotices } from './admin/member-notices.ts';
 import { Incidents } from './leases/incidents.ts';
 import { LeaseKeeper } from './leases/lease-keeper.ts';
 import { NamedLeases, UsedLeases } from './leases/named-leases.ts';
@@ -64,6 +65,7 @@ export class Service implements ReplicaListener {
   readonly #incidents: Incidents;
   readonly #time: ClusterTime;
   readonly #faults: Faults;
+  readonly #memberNotices: MemberNotices;
   readonly #requests: ClientService;
   readonly #responseSender: ResponseSender;
   readonly #notServing: NotServingResponder;
@@ -106,6 +108,7 @@ export class Service implements ReplicaListener {
     this.serving = serving;
     this.#notServing = new NotServingResponder({ serving, replica, sender, counters, clock: realClock });
     this.#incidents = new Incidents({ replica, names, clock });
+    this.#memberNotices = new MemberNotices({ statusSource: options.statusSource, sender, clock: realClock });
     this.#faults = new Faults({
       self,
       peers,
@@ -151,6 +154,7 @@ export class Service implements ReplicaListener {
       diagnostics: new Diagnostics({
         node,
         statusSource,
+        memberNotices: this.#memberNotices,
         trace,
         responder,
         incidents: this.#incidents,
@@ -237,7 +241,9 @@ export class Service implements ReplicaListener {
   }
 
   onStepped(): void {
-    this.serving.syncWithRaft(this.#options.replica.machine.index > 0);
+    const { machine, raft } = this.#options.replica;
+    this.serving.syncWithRaft(machine.index > 0);
+    this.#memberNotices.observe(raft.configuration);
   }
 
   onLeaving(): void {
@@ -253,5 +259,6 @@ export class Service implements ReplicaListener {
     this.#timekeeper.stopServing();
     this.#compactor.stopServing();
     this.#faults.stop();
+    this.#memberNotices.stop();
   }
 }

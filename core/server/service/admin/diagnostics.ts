@@ -8,10 +8,12 @@ import type { Incidents } from '../leases/incidents.ts';
 import type { Responder } from '../responses/responder.ts';
 import type { Caller } from '../responses/response-sender.ts';
 import type { FaultRequest, Faults } from './faults.ts';
+import type { MemberNotices } from './member-notices.ts';
 
 /** Implemented by `Server`. */
 export interface StatusSource {
   status(): ServerStatus;
+  briefStatus(): ServerStatus;
 }
 
 export type DiagnosticRequest = Extract<
@@ -22,6 +24,7 @@ export type DiagnosticRequest = Extract<
 export interface DiagnosticsOptions {
   readonly node: string;
   readonly statusSource: StatusSource;
+  readonly memberNotices: MemberNotices;
   readonly trace: TraceBuffer;
   readonly incidents: Incidents;
   readonly faults: Faults;
@@ -38,12 +41,15 @@ export class Diagnostics {
   }
 
   serve(caller: Caller, body: DiagnosticRequest): void {
-    const { node, statusSource, trace, incidents, responder, clock } = this.#options;
+    const { node, statusSource, memberNotices, trace, incidents, responder, clock } = this.#options;
     switch (body.type) {
       case 'ping':
         return responder.respond(caller, { type: 'pong', node });
       case 'status':
-        return responder.respond(caller, { type: 'status', status: statusSource.status() });
+        if (!body.followsMembers)
+          return responder.respond(caller, { type: 'status', status: statusSource.status() });
+        memberNotices.subscribe(caller.remote);
+        return responder.respond(caller, { type: 'status', status: statusSource.briefStatus() });
       case 'raft-notes':
         return responder.respond(caller, { type: body.type, page: trace.page(body.since, clock.now()) });
       case 'lock-incidents':
