@@ -50,6 +50,8 @@ export interface ServerFacts {
   readonly diskStalledMs?: number | undefined;
   /** Those that are more than half full. */
   readonly tables?: readonly TableFacts[] | undefined;
+  /** The members of another cluster that call this server as one of theirs. */
+  readonly otherCallers?: readonly OtherServer[] | undefined;
 }
 
 /** What only a node's agent knows, because it takes a memory or a look at the machine. */

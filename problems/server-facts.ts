@@ -3,7 +3,7 @@
  * sentence in `health`. A metric that a server does not report is no problem.
  */
 
-import type { ServerStatus } from '../core/index.ts';
+import type { OtherServer, ServerStatus } from '../core/index.ts';
 import { tableUsage } from '../host/io/tables.ts';
 import type { LinkFacts, ServerFacts, TableFacts } from './facts.ts';
 import { LIMITS } from './limits.ts';
@@ -22,6 +22,17 @@ function tablesOf(status: ServerStatus): TableFacts[] {
   const metrics = status.metrics.filter(({ name }) => name.startsWith('table_'));
   const usage = tableUsage({ servers: [{ address: '', status: { ...status, metrics }, problem: null }] });
   return usage.filter(({ used, limit }) => used > limit / 2);
+}
+
+/** The name of such a metric is `other_caller.RELATION.NODE.ADDRESS`. */
+function otherCallersOf({ metrics }: ServerStatus): OtherServer[] | undefined {
+  const callers = metrics
+    .filter(({ name }) => name.startsWith('other_caller.'))
+    .map(({ name }) => {
+      const [, relation, node, ...address] = name.split('.');
+      return { node, address: address.join('.'), relation } as OtherServer;
+    });
+  return callers.length === 0 ? undefined : callers;
 }
 
 export function serverFacts(status: ServerStatus, metric = metricsOf(status)): ServerFacts {
@@ -46,5 +57,6 @@ export function serverFacts(status: ServerStatus, metric = metricsOf(status)): S
     space: SPACES[metric('disk_space_state') ?? 0],
     diskStalledMs: Math.round(metric('disk_stalled_ms') ?? 0) || undefined,
     tables: tablesOf(status),
+    otherCallers: otherCallersOf(status),
   };
 }

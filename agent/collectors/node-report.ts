@@ -11,6 +11,7 @@ import { fault, list, number, readJson, text } from './read-json.ts';
 
 const member = { id: text, address: text, role: text, voter: z.boolean(), commitIndex: number };
 const [amount, flag] = [z.optional(number), z.optional(z.boolean())];
+const otherServers = z.optional(list(z.object({ node: text, address: text, relation: text })));
 const facts = z.object({
   agent: z.object({
     crashes: amount,
@@ -56,6 +57,7 @@ const facts = z.object({
       space: z.optional(text),
       diskStalledMs: amount,
       tables: z.optional(list(z.object({ table: text, used: number, limit: number, unit: text }))),
+      otherCallers: otherServers,
     } satisfies Record<keyof ServerFacts, unknown>),
   ),
 });
@@ -160,7 +162,7 @@ const report = z.object({
   notifies: z.optional(list(text)),
   hostName: z.optional(text),
   origin: z.optional(z.object({ clusterId: text, tokensIssued: number })),
-  otherServers: z.optional(list(z.object({ node: text, address: text, relation: text }))),
+  otherServers,
   backup: z.optional(
     z.object({
       isEnabled: z.boolean(),

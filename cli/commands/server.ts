@@ -10,7 +10,7 @@ export const SERVER: Command = {
   summary: 'Run a server',
   details: [
     'When ready, the server prints one line, {"event":"listening","node","address","pid"}, and writes bramble.pid in its data directory. SIGTERM and Ctrl-C shut it down gracefully.',
-    'Without --peers or --join, the server forms a single-server cluster. With an empty data directory, it first listens for 1.5 s, and exits with 78 if a member of an existing cluster calls its address, because a second cluster would grant the same locks.',
+    'Without --peers or --join, the server forms a single-server cluster. With an empty data directory, it first listens for 1.5 s, and exits with 78 if a member of an existing cluster calls its address, because a second cluster would grant the same locks. It also does if such a member calls during the new cluster’s first day, while the server is still alone.',
   ],
   positionals: [],
   flags: [...SERVER_FLAGS, JSON_FLAG],

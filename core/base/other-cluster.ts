@@ -21,6 +21,15 @@ export interface ClusterTraits {
   readonly members: readonly { readonly address: string }[];
 }
 
+interface Status extends Pick<ClusterTraits, 'members'> {
+  readonly metrics: readonly { readonly name: string; readonly value: number }[];
+}
+
+export const traitsOf = ({ members, metrics }: Status): ClusterTraits => ({
+  members,
+  tokensIssued: metrics.find(({ name }) => name === 'tokens_issued')?.value ?? 0,
+});
+
 /** What `other` is to `own`. A common address shows that the two are not simply separate clusters. */
 export function relationOf(other: ClusterTraits, own: ClusterTraits): OtherServer['relation'] {
   const isRelated = other.members.some(({ address }) => own.members.some((each) => each.address === address));

@@ -65,7 +65,7 @@ export interface ServerSettings
   readonly listensBeforeFounding?: boolean;
   /** The initial cluster version, if this server bootstraps the cluster. */
   readonly foundingVersion: number;
-  readonly transport: Pick<EndpointOptions, 'keys' | 'packetBytesMax' | 'isLocal' | 'bootsMax'>;
+  readonly transport: Pick<EndpointOptions, 'keys' | 'packetBytesMax' | 'isLocal' | 'bootsMax' | 'onHello'>;
 }
 
 /** Why there is no server. The storage and the socket are closed. */

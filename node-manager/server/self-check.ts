@@ -3,6 +3,7 @@
  * without depending on other servers.
  */
 
+import type { Client } from '../../core/index.ts';
 import { parseAddress } from '../../core/transport/address.ts';
 import type { ServerConfig } from './server-config.ts';
 
@@ -13,23 +14,25 @@ export async function checkServer(
   config: Pick<ServerConfig, 'keyFile' | 'insecure'>,
   address: string,
 ): Promise<string | null> {
-  const { connect } = await import('../../core/index.ts');
-  const security = config.keyFile === null ? { insecure: true } : { keyFile: config.keyFile };
   try {
-    const client = await connect({
-      servers: [connectableAddress(address)],
-      timeoutMs: TIMEOUT_MS,
-      ...security,
-    });
-    try {
-      await client.ping();
-      return null;
-    } finally {
-      await client.close();
-    }
+    await queryServer(config, connectableAddress(address), TIMEOUT_MS, (client) => client.ping());
+    return null;
   } catch (error) {
     return (error as Error).message;
   }
+}
+
+/** Calls `query` with a client of one server, which has this server's key. */
+export async function queryServer<T>(
+  { keyFile }: Pick<ServerConfig, 'keyFile'>,
+  address: string,
+  timeoutMs: number,
+  query: (client: Client) => Promise<T>,
+): Promise<T> {
+  const { connect } = await import('../../core/index.ts');
+  const security = keyFile === null ? { insecure: true } : { keyFile };
+  await using client = await connect({ servers: [address], timeoutMs, ...security });
+  return await query(client);
 }
 
 /** Maps a wildcard listen address to the loopback address. */

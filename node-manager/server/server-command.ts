@@ -25,7 +25,7 @@ import { realFileSystem } from '../../core/storage/fs/real-file-system.ts';
 import type { UdpSocket } from '../../core/transport/udp.ts';
 import { type KeyRing, serverKeyRing } from '../../core/wire/keys.ts';
 import type { Context } from '../../host/parsing/command.ts';
-import { badConfiguration, EXIT } from '../../host/process/exit.ts';
+import { badConfiguration, CommandError, EXIT } from '../../host/process/exit.ts';
 import { limitHeapGrowth } from '../../host/process/heap-growth.ts';
 import { processMetrics } from '../../host/process/own-process.ts';
 import { watchParentPipe } from '../../host/process/parent-pipe.ts';
@@ -39,6 +39,7 @@ import {
   SUPPORTED_VERSION_MAX,
 } from './data-directory.ts';
 import { watchAddress } from './lost-address.ts';
+import { mayBeEmptiedMember, OneFounder } from './one-founder.ts';
 import { peerAddresses, warnIfUnreachable } from './own-address.ts';
 import { watchDisk } from './read-only-disk.ts';
 import { checkServer } from './self-check.ts';
@@ -75,12 +76,21 @@ export async function runServer(config: ServerConfig, context: Context): Promise
   };
   const stored = storedConfiguration(storage.recovered);
   const isSingle = stored === null ? isSingleServer(config) : votersOf(stored).length === 1;
+  const oneFounder = new OneFounder(config, socket.address, logger);
+  const refusal = await oneFounder.checkStart(stored);
+  if (refusal !== null) {
+    await Promise.all([storage.close(), socket.close(), removePidFile()]);
+    throw refusal;
+  }
   // With peers, "listening" means only that this server can participate. A script that starts servers one at a time
   // must not wait for a quorum, which the first server cannot have. A new server has nothing to recover.
   if (!isSingle && stored === null) await announceListening();
   const { promise: failure, resolve: onFatal } = Promise.withResolvers<Error>();
   const disk = watchDisk(config.dataDir, logger);
-  const metrics = () => processAndSocketMetrics(network.socket, disk.isReadOnly, followsUncleanExit);
+  const metrics = () => [
+    ...processAndSocketMetrics(network.socket, disk.isReadOnly, followsUncleanExit),
+    ...oneFounder.metrics(),
+  ];
   const opened = await openServer(
     {
       ...NODE_PORTS,
@@ -92,7 +102,7 @@ export async function runServer(config: ServerConfig, context: Context): Promise
       onFatal,
       processMetrics: metrics,
     },
-    settingsOf(config, context, keys, quarantined.length > 0),
+    settingsOf(config, context, { keys, onHello: (from) => oneFounder.onHello(from) }, quarantined.length > 0),
   );
   if (opened.type !== 'opened') {
     await removePidFile();
@@ -101,6 +111,7 @@ export async function runServer(config: ServerConfig, context: Context): Promise
   }
   const { server } = opened;
   onStateLoaded();
+  oneFounder.watch(server);
   const serving = server.start().then(() => null);
   isServing = true;
   if (!isSingle && stored !== null) {
@@ -117,19 +128,20 @@ export async function runServer(config: ServerConfig, context: Context): Promise
   }
   const voterPollTimer =
     quarantined.length > 0 ? whenVoting(server, () => removeQuarantined(quarantined, logger)) : undefined;
-  const end = await Promise.race([failure, shutdownRequested]);
+  const end = await Promise.race([failure, shutdownRequested, oneFounder.refusal]);
   clearInterval(voterPollTimer);
   if (end instanceof ClusterVersionError) throw badConfiguration(end.message);
-  if (end instanceof Error) {
+  if (end instanceof Error && !(end instanceof CommandError)) {
     // The in-memory state is ahead of the disk, so this process must exit. The service manager restarts it from the
     // durable state.
     logger.log('error', `The disk failed: ${end.message}`, { do: 'check the disk and the file system' });
     return EXIT.no;
   }
-  logger.log('info', 'stopping', { because: end });
+  logger.log('info', 'stopping', { because: end instanceof CommandError ? 'another cluster calls' : end });
   manager.stopping();
   await server.stop();
   await removePidFile();
+  if (end instanceof CommandError) throw end;
   return EXIT.fine;
 }
 
@@ -154,7 +166,7 @@ function whenVoting(server: Server, callback: () => Promise<void>): NodeJS.Timeo
 function settingsOf(
   config: ServerConfig,
   context: Context,
-  keys: KeyRing | null,
+  transport: Pick<ServerSettings['transport'], 'keys' | 'onHello'>,
   hadData: boolean,
 ): ServerSettings {
   return {
@@ -166,12 +178,11 @@ function settingsOf(
     // A server with quarantined data is not really empty, so it may join a cluster but not bootstrap one.
     peers: hadData ? [] : (config.peers ?? []),
     join: hadData ? peerAddresses(config) : (config.join ?? []),
-    // No member can know a port that the system has just chosen.
-    listensBeforeFounding: !config.isNewCluster && !config.listen.endsWith(':0'),
+    listensBeforeFounding: mayBeEmptiedMember(config),
     foundingVersion: SUPPORTED_VERSION_MAX,
     versionMax: SUPPORTED_VERSION_MAX,
     transport: {
-      keys,
+      ...transport,
       isLocal: config.usesIpFragments ? isLocalAddress : undefined,
       packetBytesMax: currentPacketBytesMax(),
     },

@@ -88,7 +88,7 @@ export const SERVER_FLAGS: readonly Flag[] = [
   {
     name: 'new-cluster',
     type: 'switch',
-    help: 'with an empty data directory and no other servers listed, form a cluster at once, even if members of an existing one still call this address',
+    help: 'with no other servers listed, form a cluster at once and keep it running, even if members of an existing one still call this address',
   },
   {
     name: 'data',

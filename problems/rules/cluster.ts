@@ -37,7 +37,9 @@ function withoutLeader(facts: Facts, earlier: readonly Finding[]): Finding[] {
 }
 
 export const leadership: Rule = (facts, earlier) => {
-  const { leader, nodes, otherServers = [] } = facts;
+  const { leader, nodes } = facts;
+  const callers = nodes.flatMap((node) => serverOf(node)?.otherCallers ?? []);
+  const otherServers = [...callers, ...(facts.otherServers ?? [])];
   const terms = nodes.flatMap((node) =>
     serverOf(node)?.leader === node.id ? (serverOf(node)?.term ?? []) : [],
   );

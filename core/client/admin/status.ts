@@ -2,7 +2,7 @@
 
 import { lateUseError, UnreachableError } from '../../base/errors.ts';
 import { STATUS_GRACE_MS } from '../../base/limits.ts';
-import { type ClusterTraits, type OtherServer, relationOf } from '../../base/other-cluster.ts';
+import { type OtherServer, relationOf, traitsOf } from '../../base/other-cluster.ts';
 import type { Timer } from '../../base/ports.ts';
 import { isNumeric } from '../../transport/address.ts';
 import type { Address } from '../../transport/interface.ts';
@@ -271,11 +271,6 @@ function toView({ address, body, problem, roundTripMs }: QueryResult): ServerVie
   const slow = tookMs < SLOW_RESPONSE_MS ? {} : { slowResponseMs: tookMs };
   return { address, status: body?.type === 'status' ? body.status : null, problem, ...slow };
 }
-
-const traitsOf = ({ members, metrics }: ServerStatus): ClusterTraits => ({
-  members,
-  tokensIssued: metrics.find(({ name }) => name === 'tokens_issued')?.value ?? 0,
-});
 
 /**
  * If the servers belong to several clusters, keeps one. It prefers a cluster with a leader, then one that no restore has

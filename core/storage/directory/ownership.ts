@@ -27,7 +27,7 @@ const SUBDIRECTORIES: readonly string[] = [FILES_DIRECTORY, ...FILE_PATTERNS.map
  * creates at the root of a file system.
  */
 const LEFTOVERS =
-  /^(lock|locked|lock-[0-9]+|identity\.new|reserve|restoring|bramble\.pid|damaged-[0-9]+|doctor-[0-9]+\.tmp|lost\+found)$/;
+  /^(lock|locked|lock-[0-9]+|identity\.new|reserve|restoring|first-day(\.new)?|bramble\.pid|damaged-[0-9]+|doctor-[0-9]+\.tmp|lost\+found)$/;
 const LISTED_NAMES_MAX = 3;
 
 export class ForeignFilesError extends Error {

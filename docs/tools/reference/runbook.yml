@@ -211,7 +211,7 @@ BrambleBackupNotCopied: |-
   - **Do**: [Set up the copies](automatic-backups.md#copy-backups-to-another-machine) on one node. If you no longer want them, run `bramble auto-backup enable --no-copy` on any node.
 
 BrambleTwoClusters: |-
-  - **Means**: A member or former member runs a second cluster, usually because it was switched off during a [restore](backup-restore.md#restore). Clients may reach either cluster, so a lock can have two holders, and a periodic job can run twice. A client that lists servers of both tries the other cluster whenever its leader stalls briefly. It then loses its locks, and its writes in flight have an unknown outcome.
+  - **Means**: A member or former member runs a second cluster, usually because it was switched off during a [restore](backup-restore.md#restore), or while an [emptied first server](cluster.md#replace-a-disk) founded a new cluster. Clients may reach either cluster, so a lock can have two holders, and a periodic job can run twice. A client that lists servers of both tries the other cluster whenever its leader stalls briefly. It then loses its locks, and its writes in flight have an unknown outcome.
   - **Look at**: `bramble doctor` names the nodes, and says which cluster is the old one. That one may have writes that the backup lacks; `bramble backup FILE --servers ADDRESS` saves them while it has a leader.
   - **Do**: On each node of the old cluster, [set its data aside](backup-restore.md#after-bramble-init-and-join). Then run `bramble invite` on a node of the restored cluster, and `bramble join` on each old node. If the restore was the mistake, do it the other way round.
 
