@@ -55,6 +55,7 @@ export { Client } from './client/client.ts';
 export type { ListedLog, ReadResult } from './client/data/append-log.ts';
 export type { KeyValues } from './client/data/kv.ts';
 export type { KvHistory } from './client/data/kv-history.ts';
+export type { WatchedChange } from './client/data/kv-watch.ts';
 export type { KvPage, KvSnapshot, ScannedKey } from './client/data/listing.ts';
 export { LogRecord, type RecordJson } from './client/data/log-record.ts';
 export type { Lease, Leases } from './client/lock/leases.ts';

@@ -40,6 +40,7 @@ import { Dispatcher } from './routing/dispatch.ts';
 import type { Route } from './routing/route.ts';
 import { GatewayServer } from './server.ts';
 import { Feeds } from './state/feed.ts';
+import { KeyEventIds } from './state/key-event-ids.ts';
 import { LeaseAcquires } from './state/lease-acquires.ts';
 import { LeaseStreams } from './state/lease-streams.ts';
 import { Listings } from './state/listings.ts';
@@ -77,6 +78,7 @@ export async function runGateway(context: Context): Promise<number> {
     client,
     clock: nodeClock,
     feeds: new Feeds(),
+    keyEventIds: new KeyEventIds(client, nodeClock),
     listings: new Listings(),
     leaseAcquires: new LeaseAcquires(),
     leaseStreams,

@@ -1,6 +1,7 @@
 /** `bramble kv get | ttl | history | list | watch`. */
 
 import process from 'node:process';
+import { parseKeyCursor } from '../../core/client/data/kv-cursor.ts';
 import { isRefusal } from '../../core/client/request/outcome.ts';
 import type { KvChange } from '../../core/index.ts';
 import {
@@ -37,12 +38,13 @@ function shownValue({ output }: Context, value: string): string {
     : value;
 }
 
-function printEntry(context: Context, { key, value, revision }: KvChange, text?: string): Promise<void> {
-  return print(
-    context,
-    { key, value, revision },
-    text ?? (value === null ? key : `${key}\t${shownValue(context, value)}`),
-  );
+function entryLine(context: Context, { key, value }: KvChange): string {
+  return value === null ? key : `${key}\t${shownValue(context, value)}`;
+}
+
+function printEntry(context: Context, entry: KvChange, text = entryLine(context, entry)): Promise<void> {
+  const { key, value, revision } = entry;
+  return print(context, { key, value, revision }, text);
 }
 
 export const KV_GET: Command = {
@@ -151,9 +153,9 @@ export const KV_WATCH: Command = {
   summary: 'Watch the keys that begin with PREFIX: print each change, or run CMD for it',
   details: [
     'Runs until Ctrl-C. Each line has the key, a tab and the new value; a deletion has only the key. With --json, a deletion has the value null. If the cluster is unreachable at the start, bramble says so and waits for it, unless --timeout is set.',
-    'CMD runs once per change, sequentially. It receives the new value on stdin, and the change in BRAMBLE_KEY, BRAMBLE_VALUE and BRAMBLE_REVISION. BRAMBLE_VALUE is unset for a deletion. To run CMD for all keys, pass "" as PREFIX.',
+    'CMD runs once per change, sequentially. It receives the new value on stdin, and the change in BRAMBLE_KEY, BRAMBLE_VALUE, BRAMBLE_REVISION and BRAMBLE_CURSOR. BRAMBLE_VALUE is unset for a deletion. To run CMD for all keys, pass "" as PREFIX.',
     'If CMD fails, the watch reports the failure and continues. With --initial or --latest, it also retries that change until CMD succeeds or the key changes again: after 1 s, and then after twice as long each time, up to a minute. Changes of other keys run in between.',
-    '--since resumes after a revision, as printed by --json. If the servers no longer have all changes since then, the watch cannot report the deletions, and exits with 4 and the reason history-trimmed. Discard your copy, and start again with --initial.',
+    '--since resumes after the cursor of a change, as printed by --json. A cursor is a revision together with the id of its cluster; a revision alone does not reveal a recreated cluster. If the cluster is another one, or no longer has all changes since then, the watch cannot report the deletions, and exits with 4 and the reason history-trimmed. Discard your copy, and start again with --initial.',
     'When piped to head -1, the command exits at the second change, because it detects a closed pipe only when it writes.',
   ],
   positionals: [{ name: 'PREFIX', optional: true }],
@@ -168,21 +170,23 @@ export const KV_WATCH: Command = {
     },
     {
       name: 'since',
-      type: 'integer',
-      placeholder: 'REVISION',
-      help: 'start with the changes after this revision',
+      type: 'text',
+      mayBeNumber: true,
+      placeholder: 'CURSOR',
+      help: 'start with the changes after this cursor or revision',
     },
     ...CLIENT_FLAGS,
   ],
   exitNotes: ['With CMD: 127: not found; 126: cannot be run.'],
   examples: [
-    'bramble kv watch app/ --json',
-    'bramble kv watch app/ --since 17 --json',
+    'bramble kv watch app/ --json > changes.jsonl',
+    'bramble kv watch app/ --since "$(tail -n 1 changes.jsonl | jq -r .cursor)" --json',
     'bramble kv watch app/config --initial --latest -- sh -c "cat > app.conf && systemctl reload app"',
   ],
   async run(context) {
     const { settings, child } = context;
-    const since = settings.number('since') ?? undefined;
+    const since = settings.text('since') ?? undefined;
+    if (since !== undefined) parseKeyCursor(since, 'bramble kv watch');
     const initial = settings.switch('initial');
     const latest = settings.switch('latest');
     if (initial && since !== undefined) {
@@ -197,7 +201,7 @@ export const KV_WATCH: Command = {
         const changes = client.kv.watch(readKey(context), { initial, since, latest, onOutage });
         try {
           if (child !== null) await runForChanges(context, child, changes, { retries: initial || latest });
-          else for await (const change of changes) await printEntry(context, change);
+          else for await (const change of changes) await print(context, change, entryLine(context, change));
         } catch (error) {
           if (isRefusal(error, 'history-trimmed'))
             context.output.message('To start again, use --initial instead of --since.');

@@ -74,6 +74,10 @@ export class Destinations {
     this.#host = host;
   }
 
+  get clusterId(): string {
+    return this.#clusterId;
+  }
+
   send(outgoing: Outgoing, to: Address): boolean {
     const destination = this.#getOrCreate(to);
     if (destination === null) {

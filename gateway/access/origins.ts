@@ -5,7 +5,7 @@ import { problem } from '../http/problem.ts';
 import { quoteInput } from '../http/validation.ts';
 
 const EXPOSED_HEADERS =
-  'ETag, Location, Retry-After, Allow, WWW-Authenticate, Bramble-Revision, Bramble-After, Bramble-Untimed';
+  'ETag, Location, Retry-After, Allow, WWW-Authenticate, Bramble-Revision, Bramble-Cursor, Bramble-After, Bramble-Untimed';
 
 /** Returns an origin's host and port in the form of a `Host` header, or null if it is not an HTTP origin. */
 function hostOf(origin: string): string | null {

@@ -61,7 +61,8 @@ export const EntityTags = stringMatching(
   '* or entity tags in double quotes',
 );
 /** Values of `Last-Event-ID`. An empty value counts as absent. */
-export const KeyEventId = stringMatching(/^[0-9]{0,16}$/, 'a revision');
+export const KeyCursor = stringMatching(/^[0-9]{1,16}(@[0-9a-z]{1,64})?$/, 'a cursor or a revision');
+export const KeyEventId = stringMatching(/^([0-9]{1,16}(@[0-9a-z]{1,64})?)?$/, 'a cursor or a revision');
 export const RecordEventId = stringMatching(/^((-1|[0-9]{1,15})(@[A-Za-z0-9_.]*)?)?$/, 'the id of a record');
 export const Text = z.string('a string');
 export const Bytes = Text.meta({ format: 'binary' });
@@ -169,7 +170,8 @@ export const ProblemDetails = namedObject('Problem', {
 
 export const Entry = namedObject('Entry', { key: text, value: text, revision: int64 });
 export const KeyPage = namedObject('KeyPage', {
-  revision: int64.describe('The revision at which the page begins. Events `since` it miss no change.'),
+  revision: int64.describe('The revision at which the page begins.'),
+  cursor: text.describe('The position at which the page begins. Events `since` it miss no change.'),
   keys: listOf(
     namedObject('KeySummary', {
       key: text,

@@ -1,5 +1,6 @@
 /** The route that browses and searches keys a page at a time. Its cost does not depend on the number of keys. */
 
+import type { KvPage } from 'bramble';
 import type * as z from 'zod';
 import type { Reply } from '../http/messages.ts';
 import { decimal, KeyPage, PositiveInteger, Prefix, Switch, Text } from '../http/schemas.ts';
@@ -47,13 +48,17 @@ async function browse(call: Call): Promise<Reply> {
   const keys: Page['keys'][number][] = [];
   const folders: string[] = [];
   let cursor = call.get(AFTER) ?? '';
-  let revision: number | null = null;
-  const reply = (next: string | null): Reply =>
-    json(KeyPage, { revision: revision ?? 0, keys, folders, next });
+  let first: KvPage | undefined;
+  const reply = async (next: string | null): Promise<Reply> => {
+    const { keyEventIds } = call.parts;
+    await keyEventIds.update();
+    const start = first as KvPage;
+    return json(KeyPage, { revision: start.revision, cursor: keyEventIds.of(start), keys, folders, next });
+  };
   for (let reads = 0; reads < READS_MAX; reads++) {
     call.request.signal.throwIfAborted();
     const page = await call.client.kv.page(prefix, cursor, keysPerRead);
-    revision ??= page.revision;
+    first ??= page;
     for (const { value, ...entry } of page.entries) {
       const { key } = entry;
       const folder = hasFolders ? key.slice(0, key.indexOf('/', prefix.length) + 1) : '';

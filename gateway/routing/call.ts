@@ -16,6 +16,7 @@ import { badRequest, problem } from '../http/problem.ts';
 import { Fence } from '../http/schemas.ts';
 import { quoteInput, validate } from '../http/validation.ts';
 import type { Feeds } from '../state/feed.ts';
+import type { KeyEventIds } from '../state/key-event-ids.ts';
 import type { LeaseAcquires } from '../state/lease-acquires.ts';
 import type { LeaseStreams } from '../state/lease-streams.ts';
 import type { Listings } from '../state/listings.ts';
@@ -30,6 +31,7 @@ export interface Components {
   readonly client: Client;
   readonly clock: Clock;
   readonly feeds: Feeds;
+  readonly keyEventIds: KeyEventIds;
   readonly listings: Listings;
   readonly leaseAcquires: LeaseAcquires;
   readonly leaseStreams: LeaseStreams;

@@ -28,6 +28,8 @@ export interface Flag {
   readonly isFlagOnly?: boolean;
   /** If true, the value names a file with a key or a token. The secret itself is refused without being shown. */
   readonly isSecretFile?: boolean;
+  /** If true, a file may give a text as a number. */
+  readonly mayBeNumber?: boolean;
   /** If true, a list that is given several times has the items of all. Otherwise the last one counts. */
   readonly isRepeatable?: boolean;
   /** If true, a second value causes a warning, because the user may expect both to count. */

@@ -73,6 +73,7 @@ function parseJsonValue(flag: Flag, json: unknown): { readonly value: Value } | 
       return parseValue(flag, json);
     case 'text':
     case 'duration':
+      if (flag.mayBeNumber === true && typeof json === 'number') return parseValue(flag, String(json));
       return typeof json === 'string' ? parseValue(flag, json) : { problem: 'must be a string' };
     default:
       return unreachable(flag.type);

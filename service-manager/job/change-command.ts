@@ -2,7 +2,7 @@
 
 import { spawn } from 'node:child_process';
 import process from 'node:process';
-import type { KvChange } from '../../core/index.ts';
+import type { WatchedChange } from '../../core/index.ts';
 import { nodeClock } from '../../core/node/clock.ts';
 import type { Context } from '../../host/parsing/command.ts';
 import { compactDuration } from '../../host/parsing/durations.ts';
@@ -16,7 +16,7 @@ import { connectionVariables } from './job-environment.ts';
 export async function runForChanges(
   context: Context,
   argv: readonly string[],
-  changes: AsyncGenerator<KvChange>,
+  changes: AsyncGenerator<WatchedChange>,
   { retries }: { readonly retries: boolean },
 ): Promise<void> {
   await handleWithRetries(changes, nodeClock, async (change, retryMs) => {
@@ -31,7 +31,7 @@ export async function runForChanges(
 async function runForChange(
   context: Context,
   argv: readonly string[],
-  change: KvChange,
+  change: WatchedChange,
 ): Promise<string | null> {
   const [program, ...rest] = argv as [string, ...string[]];
   const { key, value } = change;
@@ -63,7 +63,7 @@ function cannotRun(program: string, { code, message }: NodeJS.ErrnoException): C
   return new CommandError(`Cannot run ${program}: ${message}`, exit);
 }
 
-function changeEnvironment(context: Context, { key, value, revision }: KvChange): NodeJS.ProcessEnv {
+function changeEnvironment(context: Context, { key, value, revision, cursor }: WatchedChange): NodeJS.ProcessEnv {
   const environment: NodeJS.ProcessEnv = { ...process.env };
   for (const [name, text] of Object.entries(connectionVariables(context))) {
     if (text === null) delete environment[name];
@@ -71,6 +71,7 @@ function changeEnvironment(context: Context, { key, value, revision }: KvChange)
   }
   environment.BRAMBLE_KEY = key;
   environment.BRAMBLE_REVISION = String(revision);
+  environment.BRAMBLE_CURSOR = cursor;
   // Environment variables cannot contain NUL. CMD still receives such a value on stdin.
   if (value === null || value.includes('\0')) delete environment.BRAMBLE_VALUE;
   else environment.BRAMBLE_VALUE = value;

@@ -8,17 +8,17 @@
 
 import { KEYS_MAX } from '../../core/base/limits.ts';
 import type { Clock } from '../../core/base/ports.ts';
-import type { KvChange } from '../../core/index.ts';
+import type { WatchedChange } from '../../core/index.ts';
 import { CommandError, EXIT } from '../../host/process/exit.ts';
 
 const RETRY_MS_FIRST = 1_000;
 const RETRY_MS_MAX = 60_000;
 
 /** Resolves to false if the change failed. Its next attempt is then due after `retryMs`. */
-export type ChangeHandler = (change: KvChange, retryMs: number) => Promise<boolean>;
+export type ChangeHandler = (change: WatchedChange, retryMs: number) => Promise<boolean>;
 
 interface Attempt {
-  readonly change: KvChange;
+  readonly change: WatchedChange;
   readonly retryMs: number;
 }
 
@@ -28,7 +28,7 @@ interface Retry extends Attempt {
 
 /** Runs until the watch ends or fails, or `handle` throws. */
 export async function handleWithRetries(
-  changes: AsyncIterator<KvChange>,
+  changes: AsyncIterator<WatchedChange>,
   clock: Clock,
   handle: ChangeHandler,
 ): Promise<void> {

@@ -324,6 +324,13 @@ test.serial('kv watch prints changes and deletions', async (t) => {
   const line = JSON.parse(await watch.line(/"value":null/)) as { key: string };
   t.is(line.key, 'watch/a');
   t.regex(watch.stdout, /"value":"2"/);
+  const { cursor } = JSON.parse(await watch.line(/"value":"2"/)) as { cursor: string };
+  const script = `echo "$BRAMBLE_KEY=\${BRAMBLE_VALUE-gone} $BRAMBLE_CURSOR"`;
+  const resumed = server().start(['kv', 'watch', 'watch/', '--since', cursor, '--', 'sh', '-c', script]);
+  t.regex(await resumed.line(/watch/), /^watch\/a=gone \d+@[0-9a-f]{32}$/);
+  const foreign = cursor.replace(/@.*/, `@${'0'.repeat(32)}`);
+  t.is((await server().run(['kv', 'watch', 'watch/', '--since', foreign])).code, 4);
+  t.is((await server().run(['kv', 'watch', 'watch/', '--since', 'yesterday'])).code, 2);
 });
 
 test.serial(

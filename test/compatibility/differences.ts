@@ -44,4 +44,9 @@ export const DIFFERENCES: readonly Difference[] = [
     reason: 'Python’s bulk writer no longer shortens its batches for cluster version 5.',
     edits: [['def test_a_shorter_batch_keeps', 'def skip_a_shorter_batch_keeps']],
   },
+  {
+    kind: 'corrected',
+    reason: 'From cluster version 7 on, the id of a key’s event also names the cluster.',
+    edits: [['/^id: (\\d+)$/gm', '/^id: (.+)$/gm']],
+  },
 ];

@@ -43,7 +43,7 @@ test('keys under a prefix: come as a list, or as events that resume after an id 
   const events = new Reading(await gateway().ask('/kv?prefix=tree/&as=events'));
   const text = await events.until(/tree\/b.*\n\n/s);
   t.regex(text, /event: reset\n.*tree\/a.*tree\/b/s);
-  const last = [...text.matchAll(/^id: (\d+)$/gm)].at(-1)?.[1] as string;
+  const last = [...text.matchAll(/^id: (.+)$/gm)].at(-1)?.[1] as string;
   await events.leave();
   await gateway().ask('/kv/tree/a', { method: 'DELETE' });
   await put('/kv/tree/c', '3');

@@ -39,6 +39,7 @@ export const C = '10.0.0.3:7700';
 export class FakeServers implements Endpoint {
   readonly boot = hex(new Uint8Array(16).fill(7));
   readonly address = '10.0.0.9:40000';
+  readonly clusterId = '';
   readonly counters: EndpointCounters = zeroCounters();
   readonly sent: Sent[] = [];
   readonly suspected: Address[] = [];

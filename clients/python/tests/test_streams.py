@@ -120,6 +120,19 @@ def test_a_watcher_resumes_from_a_revision(client: bramble.Client, name: str) ->
     assert next(client.watch(name, since=revision, known=[f"{name}/a"]))[:2] == (f"{name}/a", None)
 
 
+def test_a_watcher_resumes_from_a_cursor_only_in_its_cluster(client: bramble.Client, name: str) -> None:
+    revision = client.put(f"{name}/a", "v")
+    client.put(f"{name}/b", "v")
+    first = next(client.watch(name))
+    assert first == (f"{name}/a", "v", revision)
+    assert next(client.watch(name, since=first.cursor)).key == f"{name}/b"
+    foreign = f"{revision}@{'0' * 32}"
+    with pytest.raises(bramble.Error, match="may have missed deletions"):
+        next(client.watch(name, since=foreign))
+    changes = client.watch(name, since=foreign, known=[f"{name}/gone"])
+    assert [next(changes).key for _ in range(3)] == [f"{name}/gone", f"{name}/a", f"{name}/b"]
+
+
 def test_a_watch_reports_that_its_gateway_has_no_cluster(caplog: pytest.LogCaptureFixture) -> None:
     stop = threading.Event()
     with socket.socket(type=socket.SOCK_DGRAM) as silent, ThreadPoolExecutor() as pool:

@@ -6,7 +6,7 @@
  * caller's keys, and then it first calls `onGap`, or fails without that callback.
  *
  * Invariant: a caller that has received a change has received all changes up to its revision, so a new watch `since`
- * that revision misses nothing.
+ * that change's cursor misses nothing.
  */
 
 import { CODES } from '../../base/codes.ts';
@@ -19,6 +19,7 @@ import type { WatchOptions } from '../options/types.ts';
 import type { RequestContext } from '../request/outcome.ts';
 import type { Reader } from '../request/reader.ts';
 import type { Startup } from '../request/retry.ts';
+import { FORMER_CLUSTER, parseKeyCursor, withCursor } from './kv-cursor.ts';
 import { changesBetween, isHistoryTrimmed, type KvSnapshot, readSnapshot } from './listing.ts';
 
 /**
@@ -26,6 +27,12 @@ import { changesBetween, isHistoryTrimmed, type KvSnapshot, readSnapshot } from 
  * compact the oldest before the request arrives.
  */
 const RECENT_CHANGES_MAX = (KV_CHANGES_KEPT / 4) * 3;
+
+/** A change that `kv.watch` yields. */
+export interface WatchedChange extends KvChange {
+  /** The revision together with the cluster's id. Pass it as `since` to resume after this change. */
+  readonly cursor: string;
+}
 
 export class KeyWatch {
   readonly #reader: Reader;
@@ -38,6 +45,8 @@ export class KeyWatch {
   #knowsAllKeys: boolean;
   /** The caller has all changes up to this revision; -1 if its revisions belong to another cluster. */
   #since: number;
+  /** The cluster that the caller's cursor names, until a server has responded; '' without a cursor. */
+  #givenCluster: string;
   /** True from the call of `onGap` until the next listing, which must restore the copy that the caller has discarded. */
   #owesAllKeys = false;
   /** With `latest`: the entries that were yielded before the watch reached them. */
@@ -48,12 +57,14 @@ export class KeyWatch {
     this.#prefix = prefix;
     this.#errorContext = { action: `Cannot watch "${prefix}"` };
     this.#signal = options.signal;
-    this.#since = options.since ?? 0;
+    const position = parseKeyCursor(options.since === undefined ? 0 : options.since, this.#errorContext.action);
+    this.#since = position.revision;
+    this.#givenCluster = position.cluster;
     for (const key of options.keys ?? []) this.#keyRevisions.set(key, this.#since);
     this.#knowsAllKeys = options.since === undefined ? options.initial === true : options.keys !== undefined;
   }
 
-  async *changes(options: WatchOptions, startup: Startup): AsyncGenerator<KvChange, void, undefined> {
+  async *changes(options: WatchOptions, startup: Startup): AsyncGenerator<WatchedChange, void, undefined> {
     const { initial = false, onOutage, onGap } = options;
     let { clusterEpoch } = this.#reader;
     let canDetectDeletions = options.since === undefined || options.keys !== undefined;
@@ -65,8 +76,9 @@ export class KeyWatch {
       for (const { key, revision } of first.entries) this.#keyRevisions.set(key, revision);
       this.#since = first.revision;
       const goneKeys = givenKeys.filter((key) => !this.#keyRevisions.has(key));
-      yield* this.#untilAborted(goneKeys.map((key) => ({ key, value: null, revision: 0 })));
-      if (initial) yield* this.#untilAborted([...first.entries].sort((a, b) => a.revision - b.revision));
+      const deletions = goneKeys.map((key) => ({ key, value: null, revision: 0 }));
+      const entries = initial ? first.entries.toSorted((a, b) => a.revision - b.revision) : [];
+      yield* this.#untilAborted([...deletions, ...entries], clusterEpoch);
     }
     // The caller's revision may be ahead of this cluster's. A long poll would reveal that late, or never.
     let waitMs = options.since === undefined ? LONG_POLL_MS_DEFAULT : 0;
@@ -87,7 +99,7 @@ export class KeyWatch {
           mustRelist = false;
           isInOutage = false;
           this.#knowsAllKeys = true;
-          yield* this.#untilAborted(changes);
+          yield* this.#untilAborted(changes, clusterEpoch);
           // The caller may have been slow, and a different cluster may respond by now. Check that first.
           continue;
         }
@@ -96,22 +108,32 @@ export class KeyWatch {
         isInOutage = false;
         // These are the changes of a different cluster, so the gap comes first.
         if (clusterEpoch !== this.#reader.clusterEpoch) continue;
-        if (response.revision < this.#since) {
-          // Revisions only grow within a cluster, so the caller's belong to another one.
+        // Revisions only grow within a cluster, so a higher one also belongs to another.
+        if (this.#isFromOtherCluster() || response.revision < this.#since) {
           this.#resetRevisions();
           mustRelist = true;
           continue;
         }
-        yield* this.#untilAborted(response.changes.filter((change) => this.#recordChange(change)));
+        const news = response.changes.filter((change) => this.#recordChange(change));
+        yield* this.#untilAborted(news, clusterEpoch);
         this.#since = response.revision;
       } catch (error) {
-        if (isHistoryTrimmed(error)) mustRelist = true;
-        else if (error instanceof UnreachableError && onOutage !== undefined) {
+        if (isHistoryTrimmed(error)) {
+          if (this.#isFromOtherCluster()) this.#resetRevisions();
+          mustRelist = true;
+        } else if (error instanceof UnreachableError && onOutage !== undefined) {
           if (!isInOutage) await awaitNotification(onOutage(error), startup.clock);
           isInOutage = true;
         } else throw error;
       }
     }
+  }
+
+  /** Call this after a response. Only the first call can return true, because `clusterEpoch` shows later changes. */
+  #isFromOtherCluster(): boolean {
+    const given = this.#givenCluster;
+    this.#givenCluster = '';
+    return given !== '' && given !== this.#reader.clusterId;
   }
 
   #gapError(): RefusedError {
@@ -142,11 +164,18 @@ export class KeyWatch {
     return readSnapshot(this.#reader, this.#prefix, { signal: this.#signal });
   }
 
-  /** Yields the changes one by one, until the caller aborts the signal. */
-  *#untilAborted(changes: readonly KvChange[]): Generator<KvChange, void> {
+  /**
+   * Yields the changes one by one, until the caller aborts the signal. `clusterEpoch` is from before they were requested.
+   *
+   * After a deletion at revision 0, the caller may still have other keys that this cluster never had. So its cursor does
+   * not name this cluster.
+   */
+  *#untilAborted(changes: readonly KvChange[], clusterEpoch: number): Generator<WatchedChange, void> {
+    const cluster = clusterEpoch === this.#reader.clusterEpoch ? this.#reader.clusterId : FORMER_CLUSTER;
     for (const change of changes) {
       this.#signal.throwIfAborted();
-      yield change;
+      const { revision } = change;
+      yield withCursor(change, { revision, cluster: revision === 0 ? FORMER_CLUSTER : cluster });
     }
   }
 
@@ -154,6 +183,7 @@ export class KeyWatch {
   #resetRevisions(): void {
     for (const key of this.#keyRevisions.keys()) this.#keyRevisions.set(key, -1);
     this.#since = -1;
+    this.#givenCluster = '';
   }
 
   /** Remembers a change. Returns false for the deletion of a key that the caller does not know. */
@@ -220,9 +250,9 @@ export class KeyWatch {
    * for a key that keeps changing.
    */
   async *latest(
-    changes: AsyncIterable<KvChange>,
+    changes: AsyncIterable<WatchedChange>,
     readCurrent: (key: string) => Promise<KvEntry | null>,
-  ): AsyncGenerator<KvChange, void, undefined> {
+  ): AsyncGenerator<WatchedChange, void, undefined> {
     for await (const change of changes) {
       const { key } = change;
       const current = await readCurrent(key);
@@ -235,7 +265,8 @@ export class KeyWatch {
       }
       // The key was deleted and created again. The caller now has it, so its next deletion must be reported.
       if (!this.#keyRevisions.has(key) && change.value === null) this.#keyRevisions.set(key, -1);
-      if (current.revision !== yielded?.revision || current.value !== yielded.value) yield current;
+      if (current.revision !== yielded?.revision || current.value !== yielded.value)
+        yield withCursor(current, parseKeyCursor(change.cursor, this.#errorContext.action));
     }
   }
 }

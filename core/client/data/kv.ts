@@ -2,7 +2,6 @@
 
 import { UsageError } from '../../base/errors.ts';
 import { KEY_BYTES_MAX } from '../../base/limits.ts';
-import type { KvChange } from '../../state-machine/commands.ts';
 import type { KvEntry } from '../../wire/client-messages.ts';
 import { checkFunction, checkKey, checkNonNegativeInteger, checkSignal } from '../options/arguments.ts';
 import { CHECK_OPTIONS, CHECK_VERB_OPTIONS } from '../options/schemas.ts';
@@ -22,7 +21,7 @@ import type { Sessions } from '../session/sessions.ts';
 import { cancellableIterator } from './cancellable-iterator.ts';
 import { checkWriteOptions, performFenced } from './fence.ts';
 import { type KvHistory, readHistory } from './kv-history.ts';
-import { KeyWatch } from './kv-watch.ts';
+import { KeyWatch, type WatchedChange } from './kv-watch.ts';
 import {
   type KvPage,
   type KvSnapshot,
@@ -236,12 +235,12 @@ export class KeyValues {
   /**
    * Watches the keys that begin with `prefix`, starting at the first `next()`. A deletion has the value null.
    *
-   * To resume later without missing a change, pass the `revision` of the last change as `since`, with `keys` or `onGap`.
+   * To resume later without missing a change, pass the `cursor` of the last change as `since`, with `keys` or `onGap`.
    *
    * @throws RefusedError code 8 with reason history-trimmed if a watch with `since` may have missed deletions, and has
    * neither `keys` nor `onGap`
    */
-  watch(prefix = '', options: WatchOptions = {}): AsyncGenerator<KvChange, void, undefined> {
+  watch(prefix = '', options: WatchOptions = {}): AsyncGenerator<WatchedChange, void, undefined> {
     return cancellableIterator(options?.signal, (signal) => this.#watch(prefix, options, signal));
   }
 
@@ -249,15 +248,14 @@ export class KeyValues {
     prefix: string,
     options: WatchOptions,
     signal: AbortSignal,
-  ): AsyncGenerator<KvChange, void, undefined> {
+  ): AsyncGenerator<WatchedChange, void, undefined> {
     const action = `Cannot watch "${prefix}"`;
     checkPrefix(prefix, action);
     CHECK_OPTIONS.watch(options, action);
     checkSignal(options.signal, action);
     checkFunction(options.onOutage, 'onOutage', action);
     checkFunction(options.onGap, 'onGap', action);
-    const { since, keys, onOutage } = options;
-    if (since !== undefined) checkNonNegativeInteger(since, 'since', action);
+    const { keys, onOutage } = options;
     if (keys !== undefined && typeof keys?.[Symbol.iterator] !== 'function')
       throw new UsageError(`${action}: keys is not iterable`);
     const watch = new KeyWatch(this.#reader, prefix, { ...options, signal });

@@ -17,14 +17,17 @@ import { awaitNotification } from '../callbacks.ts';
 import type { SnapshotOptions } from '../options/types.ts';
 import { isRefusal, type RequestContext, refusal } from '../request/outcome.ts';
 import type { Reader } from '../request/reader.ts';
+import { withCursor } from './kv-cursor.ts';
 
 /** The maximum number of attempts at one listing. */
 const ATTEMPTS_MAX = 8;
 
 /** The entries under a prefix, as of one revision. */
 export interface KvSnapshot {
-  /** The store's revision. A watch `since` this revision misses no change. */
+  /** The store's revision. */
   readonly revision: number;
+  /** That revision together with the cluster's id. A watch `since` this cursor misses no change. */
+  readonly cursor: string;
   /** The entries, sorted by key. */
   readonly entries: readonly KvEntry[];
 }
@@ -33,6 +36,8 @@ export interface KvSnapshot {
 export interface KvPage {
   /** The store's revision when the page was read. */
   readonly revision: number;
+  /** That revision together with the cluster's id, as `since` for a watch. */
+  readonly cursor: string;
   /**
    * Sorted by key. `owner` is the grant that owns an ephemeral key. `ttlMs` is the
    * remaining TTL of a key that has one.
@@ -62,7 +67,8 @@ export async function readPage(
     lifetimes: true,
   } as const;
   const page = await reader.read(errorContext, body);
-  return { revision: page.revision, more: page.more, entries: pageEntries(page) };
+  const { revision, more } = page;
+  return withCursor({ revision, more, entries: pageEntries(page) }, { revision, cluster: reader.clusterId });
 }
 
 function pageEntries({ entries, owners = [], lifetimes = [] }: KeysResponse): KvPage['entries'] {
@@ -175,7 +181,8 @@ export function readSnapshot(reader: Reader, prefix: string, options: SnapshotOp
       }
     }
     // Only keys created during the listing are out of order, so the sort takes little more than one pass.
-    return { revision, entries: [...entries.values()].sort((a, b) => (a.key < b.key ? -1 : 1)) };
+    const sorted = [...entries.values()].sort((a, b) => (a.key < b.key ? -1 : 1));
+    return withCursor({ revision, entries: sorted }, { revision, cluster: reader.clusterId });
   });
 }
 

@@ -156,10 +156,11 @@ export interface WatchOptions {
    */
   readonly latest?: boolean | undefined;
   /**
-   * Starts after this revision. If the servers have compacted it, or a restored cluster responds, the watch cannot know
-   * which of the caller's keys were deleted. It then fails with `history-trimmed`, unless `keys` or `onGap` is set.
+   * Starts after the `cursor` of a change or a snapshot. If the servers have compacted it, or a recreated or restored
+   * cluster responds, the watch cannot know which of the caller's keys were deleted. It then fails with
+   * `history-trimmed`, unless `keys` or `onGap` is set. A revision also works, but does not reveal a recreated cluster.
    */
-  readonly since?: number | undefined;
+  readonly since?: number | string | undefined;
   /**
    * The keys that the caller has cached, such as a map's `keys()`. After compaction or a restore, the watch yields the
    * deletions of these keys and the latest change of each other key. Without `since`, it begins with the deletions of

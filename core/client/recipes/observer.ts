@@ -45,7 +45,7 @@ export class Observer {
   readonly #clock: Clock;
   readonly #prefix: string;
   readonly #timeoutMs: number;
-  #snapshot: (KvSnapshot & { readonly clusterEpoch: number }) | null = null;
+  #snapshot: (Omit<KvSnapshot, 'cursor'> & { readonly clusterEpoch: number }) | null = null;
 
   constructor(reader: Reader, clock: Clock, prefix: string, timeoutMs = TIMEOUT_MS) {
     this.#reader = reader;

@@ -1,5 +1,5 @@
 import test from 'ava';
-import type { KvChange } from '#core/index.ts';
+import type { WatchedChange } from '#core/index.ts';
 import { handleWithRetries } from '#service-manager/job/change-retries.ts';
 import { pass, settled } from '../../support/fake-servers.ts';
 import { ManualClock } from '../../support/manual-clock.ts';
@@ -9,8 +9,8 @@ function watch() {
   const clock = new ManualClock();
   const startedAt = clock.now();
   const runs: string[] = [];
-  let controller!: ReadableStreamDefaultController<KvChange>;
-  const changes = new ReadableStream<KvChange>({ start: (given) => void (controller = given) });
+  let controller!: ReadableStreamDefaultController<WatchedChange>;
+  const changes = new ReadableStream<WatchedChange>({ start: (given) => void (controller = given) });
   let isRepaired = false;
   const ended = handleWithRetries(changes.values(), clock, async ({ key, value }) => {
     runs.push(`${(clock.now() - startedAt) / 1_000} ${key}=${value}`);
@@ -21,7 +21,7 @@ function watch() {
     controller,
     runs,
     ended,
-    put: (key: string, value: string | null) => controller.enqueue({ key, value, revision: 1 }),
+    put: (key: string, value: string | null) => controller.enqueue({ key, value, revision: 1, cursor: '1' }),
     repair: () => void (isRepaired = true),
     wait: (seconds: number) => pass(clock, seconds * 1_000, 500),
   };

@@ -44,7 +44,7 @@ class AsyncClient(Recipes):
         self,
         prefix: str = "",
         *,
-        since: int | None = None,
+        since: str | int | None = None,
         known: Iterable[str] | None = None,
         latest: bool = False,
         stop: StopSignal | None = None,

@@ -115,16 +115,17 @@ class Client:
         self,
         prefix: str = "",
         *,
-        since: int | None = None,
+        since: str | int | None = None,
         known: Iterable[str] | None = None,
         latest: bool = False,
         stop: StopSignal | None = None,
     ) -> Generator[Change, None, None]:
         """Yields the keys that start with `prefix`, and then each change.
 
-        With `since`, it yields only the changes after that revision. Pass the keys that you have as `known`, to learn
-        of their deletion even after a compaction or a restore. Otherwise the watch then raises an Error with the
-        reason `history-trimmed`. A revision names no cluster, so do not resume with one from another cluster.
+        With `since`, it yields only the changes after that `cursor` of a change. Pass the keys that you have as
+        `known`, to learn of their deletion even after a compaction, or in a restored or recreated cluster. Otherwise
+        the watch then raises an Error with the reason `history-trimmed`. A revision also works as `since`, but does
+        not reveal a recreated cluster.
 
         latest: yield a changed key's current value, and skip those that were replaced while the caller was busy.
         Revisions of different keys may then be out of order, so do not resume with `since`.

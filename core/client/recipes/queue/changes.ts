@@ -41,7 +41,7 @@ export class QueueChanges {
     if (!this.#isWoken) {
       const keys = snapshot.entries.map(({ key }) => key);
       const { signal } = stopWatch;
-      void this.#wakeAfter(client.kv.watch(prefix, { since: snapshot.revision, keys, signal }), stopWatch);
+      void this.#wakeAfter(client.kv.watch(prefix, { since: snapshot.cursor, keys, signal }), stopWatch);
       if (cursor !== null && (cursor !== this.#logPoll?.cursor || this.#logPoll.stop.signal.aborted)) {
         this.#logPoll?.stop.abort();
         const stop = new AbortController();

@@ -14,6 +14,7 @@ export interface KeySummary {
 
 export interface KeyPage {
   readonly revision: number;
+  readonly cursor: string;
   readonly keys: readonly KeySummary[];
   readonly folders: readonly string[];
   readonly next: string | null;

@@ -18,9 +18,9 @@ interface Change {
   readonly revision: number;
 }
 
-/** The revision after which a watch resumes. Null means the current revision. */
+/** The event id after which a watch resumes. Null means the current revision. */
 interface Cursor {
-  revision: number | null;
+  id: string | null;
 }
 
 /**
@@ -28,18 +28,20 @@ interface Cursor {
  * cannot resume there, it clears the cursor and ends, because the gateway would send all keys.
  */
 async function* watch(prefix: string, cursor: Cursor, signal: AbortSignal): AsyncGenerator<Change | null> {
-  cursor.revision ??= (await readGateway<KeyPage>('keys', { prefix, limit: 1 }, signal)).revision;
-  const response = await gateway('kv', { prefix, since: cursor.revision, as: 'events' }, { signal });
+  cursor.id ??= (await readGateway<KeyPage>('keys', { prefix, limit: 1 }, signal)).cursor;
+  const response = await gateway('kv', { prefix, since: cursor.id, as: 'events' }, { signal });
   yield null;
+  let id = cursor.id;
   for await (const line of linesOf(response)) {
     if (signal.aborted) return;
     if (line === 'event: reset') {
-      cursor.revision = null;
+      cursor.id = null;
       return;
     }
+    if (line.startsWith('id: ')) id = line.slice('id: '.length);
     if (!line.startsWith('data: ')) continue;
     const change: Change = JSON.parse(line.slice('data: '.length));
-    cursor.revision = change.revision;
+    cursor.id = id;
     yield change;
   }
 }
@@ -47,7 +49,7 @@ async function* watch(prefix: string, cursor: Cursor, signal: AbortSignal): Asyn
 export function Changes({ prefix }: { readonly prefix: string }) {
   const [changes, setChanges] = useState<readonly Change[]>([]);
   const [isLive, setLive] = useState(false);
-  const cursor = useRef<Cursor>({ revision: null }).current;
+  const cursor = useRef<Cursor>({ id: null }).current;
   const isActive = useCell(isVisible);
   useEffect(() => {
     const stop = new AbortController();
@@ -64,7 +66,7 @@ export function Changes({ prefix }: { readonly prefix: string }) {
           // The key list reports the cause.
         }
         // The next watch skips changes, so those in the list would only seem to be the latest.
-        if (cursor.revision === null) latest = [];
+        if (cursor.id === null) latest = [];
         setLive(false);
       }
     })();

@@ -15,14 +15,6 @@ class Entry(NamedTuple):
     revision: int
 
 
-class Change(NamedTuple):
-    """A change of a key. `value` is None for a deletion. `revision` is None if the servers have compacted it."""
-
-    key: str
-    value: str | None
-    revision: int | None
-
-
 class _WithAttributes:
     """Gives a named tuple fields that are not items, so that the number of items to unpack stays the same."""
 
@@ -43,6 +35,28 @@ class _WithAttributes:
     def __repr__(self) -> str:
         fields = ", ".join(f"{name}={value!r}" for name, value in self._asdict().items())
         return f"{type(self).__name__}({fields})"
+
+
+class _ChangeFields(NamedTuple):
+    key: str
+    value: str | None
+    revision: int | None
+
+
+class Change(_WithAttributes, _ChangeFields):
+    """A change of a key. `value` is None for a deletion. `revision` is None if the servers have compacted it.
+
+    To resume after it, pass `cursor` to `watch` as `since`. From cluster version 7 on, it names the cluster as well as
+    the revision. It is None if `revision` is, and is not an item of the tuple.
+    """
+
+    _attributes = ("cursor",)
+    cursor: str | None = None
+
+    def __new__(cls, key: str, value: str | None, revision: int | None, cursor: str | None = None) -> Change:
+        change = super().__new__(cls, key, value, revision)
+        change.cursor = cursor
+        return change
 
 
 class _RecordFields(NamedTuple):

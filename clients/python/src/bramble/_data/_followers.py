@@ -62,7 +62,9 @@ class KeyWatcher:
     lists again at each keep-alive, until every key that the caller knows is either sent again or reported as deleted.
     """
 
-    def __init__(self, operations: Operations, prefix: str, since: int | None, known: Iterable[str] | None) -> None:
+    def __init__(
+        self, operations: Operations, prefix: str, since: str | int | None, known: Iterable[str] | None
+    ) -> None:
         if isinstance(known, str):
             raise TypeError("known must be a collection of keys, not one str")
         self._operations = operations
@@ -70,7 +72,7 @@ class KeyWatcher:
         # For each key that the caller knows, a fingerprint of its last change.
         self._known: dict[str, tuple[int | None, int] | None] = dict.fromkeys(() if known is None else known)
         self._knows_all = since is None
-        self._may_miss_deletions = bool(since) and known is None
+        self._may_miss_deletions = since not in (None, 0, "0") and known is None
         self._is_starting = True
         self._unconfirmed: set[str] = set()
         self._deletions: collections.deque[Change] = collections.deque()
@@ -85,7 +87,7 @@ class KeyWatcher:
             if event.name == "message" and event.data:
                 self._is_starting = False
                 data = json.loads(event.data)
-                change = Change(data["key"], data["value"], data["revision"])
+                change = Change(data["key"], data["value"], data["revision"], event.id)
                 if self._remember(change):
                     return change
             elif event.name == "reset":
@@ -106,7 +108,7 @@ class KeyWatcher:
         while True:
             change = await self.next()
             entry = await self.stream.through_outages(functools.partial(self._operations.entry, change.key))
-            current, returned = Change(change.key, *entry), self._ahead.pop(change.key, None)
+            current, returned = Change(change.key, *entry, change.cursor), self._ahead.pop(change.key, None)
             if current.value is None:
                 if change.value is None:
                     return change
@@ -119,8 +121,8 @@ class KeyWatcher:
 
     def _gap_error(self) -> Error:
         detail = (
-            f'Cannot watch "{self._prefix}": it may have missed deletions, because the servers no longer have the '
-            "changes after its revision; pass your keys as known=, or discard them and watch without since="
+            f'Cannot watch "{self._prefix}": it may have missed deletions, because the cluster is another one or no '
+            "longer has the changes after since=; pass your keys as known=, or discard them and watch without since="
         )
         return Error({**own_problem("history-trimmed", detail, 410), "code": 8})
 
