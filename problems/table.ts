@@ -148,7 +148,8 @@ const OF_CLUSTER = {
   },
   'second-cluster': {
     ...failure('second cluster', 'Second cluster runs', '{peer}'),
-    threshold: 'The server of a member or a former member belongs to another cluster, as after a restore, or a member of another cluster calls a server as one of its own.',
+    threshold:
+      'The server of a member or a former member belongs to another cluster, as after a restore, or a member of another cluster calls a server as one of its own.',
     sentence: '{peer} runs a second cluster',
     remedy: 'run sudo bramble doctor, which says which cluster is the old one',
     alert: pages('BrambleTwoClusters', 60, 'peer'),

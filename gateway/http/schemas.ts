@@ -61,8 +61,10 @@ export const EntityTags = stringMatching(
   '* or entity tags in double quotes',
 );
 /** Values of `Last-Event-ID`. An empty value counts as absent. */
-export const KeyCursor = stringMatching(/^[0-9]{1,16}(@[0-9a-z]{1,64})?$/, 'a cursor or a revision');
-export const KeyEventId = stringMatching(/^([0-9]{1,16}(@[0-9a-z]{1,64})?)?$/, 'a cursor or a revision');
+/** A revision is below 9 × 10¹⁵, and so a safe integer. */
+const KEY_CURSOR = '[0-8]?[0-9]{1,15}(@[0-9a-z]{1,64})?';
+export const KeyCursor = stringMatching(new RegExp(`^${KEY_CURSOR}$`), 'a cursor or a revision');
+export const KeyEventId = stringMatching(new RegExp(`^(${KEY_CURSOR})?$`), 'a cursor or a revision');
 export const RecordEventId = stringMatching(/^((-1|[0-9]{1,15})(@[A-Za-z0-9_.]*)?)?$/, 'the id of a record');
 export const Text = z.string('a string');
 export const Bytes = Text.meta({ format: 'binary' });

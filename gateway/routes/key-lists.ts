@@ -2,7 +2,6 @@
 
 import type { KvChange, WatchedChange } from 'bramble';
 import * as z from 'zod';
-import { parseKeyCursor, withCursor } from '../../core/client/data/kv-cursor.ts';
 import { jsonArray, jsonLine, mapAsync } from '../http/collections.ts';
 import type { Outcome } from '../http/messages.ts';
 import { badRequest } from '../http/problem.ts';
@@ -19,18 +18,16 @@ const SINCE = inQuery('since', KeyCursor, 'For events: begin after this cursor o
 /** A prefix that no real key has. Listing it is a cheap way to learn the current revision. */
 const UNUSED_PREFIX = '\uffff';
 const LAST_EVENT_ID = lastEventId(KeyEventId);
-const ACTION = 'Cannot watch the keys';
 
 async function list(call: Call): Promise<Outcome> {
   const prefix = call.get(PREFIX) ?? '';
   const form = call.form();
   const id = call.get(LAST_EVENT_ID);
   const since = id || call.get(SINCE);
-  // This refuses a revision that is too large before the stream opens.
-  const start = parseKeyCursor(since ?? 0, ACTION);
   if (form === EVENTS) return eventStream(call.parts.clock, (writer) => watch(call, prefix, since, writer));
   // A listing has all changes since revision 0.
-  if (start.revision > 0) throw badRequest(`${id ? LAST_EVENT_ID.name : SINCE.name} needs as=events`);
+  if (Number.parseInt(since ?? '0', 10) > 0)
+    throw badRequest(`${id ? LAST_EVENT_ID.name : SINCE.name} needs as=events`);
   const { signal } = call.request;
   const snapshot = await call.client.kv.snapshot(prefix, {
     stale: call.get(STALE),
@@ -92,9 +89,9 @@ async function sendAll({ client, parts }: Call, prefix: string, writer: StreamWr
       onProgress: (bytes) => parts.listings.account(finished.signal, bytes),
     });
     await parts.keyEventIds.update();
-    const { cluster } = parseKeyCursor(cursor, ACTION);
+    const cluster = cursor.slice(cursor.indexOf('@'));
     for (const entry of entries.toSorted((left, right) => left.revision - right.revision)) {
-      await writer.write(changeBytes(parts, withCursor(entry, { revision: entry.revision, cluster })));
+      await writer.write(changeBytes(parts, { ...entry, cursor: `${entry.revision}${cluster}` }));
     }
     return cursor;
   } finally {

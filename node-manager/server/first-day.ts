@@ -97,7 +97,9 @@ export class FirstDay {
 function read(path: string): Stored | null {
   try {
     const { foundedAtMs, caller } = JSON.parse(readFileSync(path, 'utf8'));
-    return Number.isFinite(foundedAtMs) ? { foundedAtMs, ...(typeof caller === 'string' && { caller }) } : null;
+    return Number.isFinite(foundedAtMs)
+      ? { foundedAtMs, ...(typeof caller === 'string' && { caller }) }
+      : null;
   } catch {
     return null;
   }

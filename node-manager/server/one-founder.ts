@@ -9,9 +9,11 @@ import type { OtherServer } from '../../core/base/other-cluster.ts';
 import type { Logger } from '../../core/base/ports.ts';
 import { nodeClock } from '../../core/node/clock.ts';
 import type { Configuration } from '../../core/raft/configuration.ts';
+import { storedConfiguration } from '../../core/server/replica/initial-state.ts';
 import type { Server } from '../../core/server/server.ts';
 import type { MetricSample } from '../../core/server/telemetry.ts';
-import type { Address } from '../../core/transport/interface.ts';
+import type { Storage } from '../../core/storage/interface.ts';
+import type { Address, DatagramSocket } from '../../core/transport/interface.ts';
 import type { ServerStatus } from '../../core/wire/client-messages.ts';
 import { SET_DATA_ASIDE } from '../../host/installation/advice.ts';
 import { badConfiguration, type CommandError } from '../../host/process/exit.ts';
@@ -37,18 +39,32 @@ export class OneFounder {
   readonly #firstDay: FirstDay;
   #callers: OtherCallers | null = null;
 
-  constructor(config: ServerConfig, listenAddress: Address, logger: Logger) {
+  /**
+   * Call this before the server opens. If the member that stopped the server still claims it, this closes the socket and
+   * the storage and throws, so that a service manager's restarts serve no client in between.
+   */
+  static async open(
+    config: ServerConfig,
+    socket: DatagramSocket,
+    storage: Storage,
+    logger: Logger,
+  ): Promise<OneFounder> {
+    const founder = new OneFounder(config, socket.address, logger);
+    const refusal = await founder.#checkStart(storedConfiguration(storage.recovered));
+    if (refusal === null) return founder;
+    await Promise.all([storage.close(), socket.close()]);
+    throw refusal;
+  }
+
+  private constructor(config: ServerConfig, listenAddress: Address, logger: Logger) {
     ({ promise: this.refusal, resolve: this.#refuse } = Promise.withResolvers<CommandError>());
     this.#config = config;
     this.#listenAddress = listenAddress;
     this.#firstDay = new FirstDay(config.dataDir, { clock: nodeClock, wallClock: Date.now, logger });
   }
 
-  /**
-   * Call this before the server opens. `stored` is null for an empty directory. Resolves to an error if the member that
-   * stopped the server still claims it, so that a service manager's restarts serve no client in between.
-   */
-  async checkStart(stored: Configuration | null): Promise<CommandError | null> {
+  /** `stored` is null for an empty directory. */
+  async #checkStart(stored: Configuration | null): Promise<CommandError | null> {
     const config = this.#config;
     if (!mayBeEmptiedMember(config) || (stored === null && !isSingleServer(config))) this.#firstDay.end();
     else if (stored === null) this.#firstDay.begin();
@@ -56,7 +72,10 @@ export class OneFounder {
     if (stored === null || caller === null) return null;
     const status = await this.#queryStatus(caller);
     const published = [config.advertise ?? [], stored.members.map(({ address }) => address)].flat();
-    if (status !== null && claims(status, stored.clusterId, [...published, ...socketAddresses(this.#listenAddress)]))
+    if (
+      status !== null &&
+      claims(status, stored.clusterId, [...published, ...socketAddresses(this.#listenAddress)])
+    )
       return this.#error({ node: status.node, address: caller });
     this.#firstDay.recordCaller(undefined);
     return null;
@@ -78,9 +97,7 @@ export class OneFounder {
     });
   }
 
-  onHello(address: Address): void {
-    this.#callers?.onHello(address);
-  }
+  readonly onHello = (address: Address): void => this.#callers?.onHello(address);
 
   metrics(): MetricSample[] {
     return this.#callers?.metrics() ?? [];

@@ -53,10 +53,16 @@ export class OtherCallers {
   onHello(address: Address): void {
     const now = this.#options.clock.now();
     this.#forgetSilent(now);
-    const caller = this.#callers.get(address) ?? { hellos: 0, calledAt: now, queriedAt: -Infinity, found: null };
+    const caller = this.#callers.get(address) ?? {
+      hellos: 0,
+      calledAt: now,
+      queriedAt: -Infinity,
+      found: null,
+    };
     // Without keys, clients fill the table. A member is back in it with its next hello.
     this.#callers.delete(address);
-    if (this.#callers.size >= PEERS_KNOWN_MAX) this.#callers.delete(this.#callers.keys().next().value as Address);
+    if (this.#callers.size >= PEERS_KNOWN_MAX)
+      this.#callers.delete(this.#callers.keys().next().value as Address);
     this.#callers.set(address, caller);
     caller.calledAt = now;
     if (++caller.hellos < PERSISTENT_HELLOS || now - caller.queriedAt < QUERY_EVERY_MS) return;

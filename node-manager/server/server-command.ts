@@ -27,7 +27,7 @@ import { type KeyRing, serverKeyRing } from '../../core/wire/keys.ts';
 import type { Context } from '../../host/parsing/command.ts';
 import { badConfiguration, CommandError, EXIT } from '../../host/process/exit.ts';
 import { limitHeapGrowth } from '../../host/process/heap-growth.ts';
-import { processMetrics } from '../../host/process/own-process.ts';
+import { processMetrics as ownProcessMetrics } from '../../host/process/own-process.ts';
 import { watchParentPipe } from '../../host/process/parent-pipe.ts';
 import { hasPidFile, writePidFile } from '../../host/process/pid-file.ts';
 import { serviceManager } from '../../host/process/systemd-notify.ts';
@@ -60,6 +60,7 @@ export async function runServer(config: ServerConfig, context: Context): Promise
   // Read this only at startup: listing a directory updates its access time, and an idle server must not write to disk.
   const quarantined = await quarantinedFolders(config);
   const socket = await listen(config, storage);
+  const oneFounder = await OneFounder.open(config, socket, storage, logger);
   watchAddress(config, logger);
   const network = new UdpNetwork(config, socket, storage, logger);
   warnIfUnreachable(config, socket.address, logger);
@@ -76,33 +77,16 @@ export async function runServer(config: ServerConfig, context: Context): Promise
   };
   const stored = storedConfiguration(storage.recovered);
   const isSingle = stored === null ? isSingleServer(config) : votersOf(stored).length === 1;
-  const oneFounder = new OneFounder(config, socket.address, logger);
-  const refusal = await oneFounder.checkStart(stored);
-  if (refusal !== null) {
-    await Promise.all([storage.close(), socket.close(), removePidFile()]);
-    throw refusal;
-  }
   // With peers, "listening" means only that this server can participate. A script that starts servers one at a time
   // must not wait for a quorum, which the first server cannot have. A new server has nothing to recover.
   if (!isSingle && stored === null) await announceListening();
   const { promise: failure, resolve: onFatal } = Promise.withResolvers<Error>();
   const disk = watchDisk(config.dataDir, logger);
-  const metrics = () => [
-    ...processAndSocketMetrics(network.socket, disk.isReadOnly, followsUncleanExit),
-    ...oneFounder.metrics(),
-  ];
+  const processMetrics = () =>
+    processAndSocketMetrics(network.socket, disk.isReadOnly, followsUncleanExit).concat(oneFounder.metrics());
   const opened = await openServer(
-    {
-      ...NODE_PORTS,
-      logger,
-      storage,
-      network,
-      faultyDisk,
-      shutdownRequested,
-      onFatal,
-      processMetrics: metrics,
-    },
-    settingsOf(config, context, { keys, onHello: (from) => oneFounder.onHello(from) }, quarantined.length > 0),
+    { ...NODE_PORTS, logger, storage, network, faultyDisk, shutdownRequested, onFatal, processMetrics },
+    settingsOf(config, context, { keys, onHello: oneFounder.onHello }, quarantined.length > 0),
   );
   if (opened.type !== 'opened') {
     await removePidFile();
@@ -130,19 +114,21 @@ export async function runServer(config: ServerConfig, context: Context): Promise
     quarantined.length > 0 ? whenVoting(server, () => removeQuarantined(quarantined, logger)) : undefined;
   const end = await Promise.race([failure, shutdownRequested, oneFounder.refusal]);
   clearInterval(voterPollTimer);
-  if (end instanceof ClusterVersionError) throw badConfiguration(end.message);
-  if (end instanceof Error && !(end instanceof CommandError)) {
-    // The in-memory state is ahead of the disk, so this process must exit. The service manager restarts it from the
-    // durable state.
-    logger.log('error', `The disk failed: ${end.message}`, { do: 'check the disk and the file system' });
-    return EXIT.no;
-  }
+  if (end instanceof Error && !(end instanceof CommandError)) return exitAfterFailure(end, logger);
   logger.log('info', 'stopping', { because: end instanceof CommandError ? 'another cluster calls' : end });
   manager.stopping();
   await server.stop();
   await removePidFile();
   if (end instanceof CommandError) throw end;
   return EXIT.fine;
+}
+
+function exitAfterFailure(error: Error, logger: Logger): number {
+  if (error instanceof ClusterVersionError) throw badConfiguration(error.message);
+  // The in-memory state is ahead of the disk, so this process must exit. The service manager restarts it from the
+  // durable state.
+  logger.log('error', `The disk failed: ${error.message}`, { do: 'check the disk and the file system' });
+  return EXIT.no;
 }
 
 function describeRefusal(config: ServerConfig, refusal: Exclude<NotOpened, { type: 'shut-down' }>): string {
@@ -222,7 +208,7 @@ function processAndSocketMetrics(
   followsUncleanExit: boolean,
 ): readonly (readonly [string, number])[] {
   return [
-    ...processMetrics(),
+    ...ownProcessMetrics(),
     ['disk_read_only', Number(isDiskReadOnly)],
     ['follows_unclean_exit', Number(followsUncleanExit)],
     ['memory_bytes', process.memoryUsage.rss()],

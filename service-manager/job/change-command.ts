@@ -63,7 +63,10 @@ function cannotRun(program: string, { code, message }: NodeJS.ErrnoException): C
   return new CommandError(`Cannot run ${program}: ${message}`, exit);
 }
 
-function changeEnvironment(context: Context, { key, value, revision, cursor }: WatchedChange): NodeJS.ProcessEnv {
+function changeEnvironment(
+  context: Context,
+  { key, value, revision, cursor }: WatchedChange,
+): NodeJS.ProcessEnv {
   const environment: NodeJS.ProcessEnv = { ...process.env };
   for (const [name, text] of Object.entries(connectionVariables(context))) {
     if (text === null) delete environment[name];

@@ -11,11 +11,14 @@ const ALONE = { size: 1 };
 
 /** A change of a cluster that no longer exists, and the listing after it. */
 const earlier = () =>
-  inCluster(async ({ a }) => {
-    await a.kv.put('guest', 'yes');
-    const { value: change } = await a.kv.watch('', { initial: true }).next();
-    return JSON.parse(JSON.stringify({ change, snapshot: await a.kv.snapshot(), page: await a.kv.page() }));
-  }, { ...ALONE, prng: new Prng(2) });
+  inCluster(
+    async ({ a }) => {
+      await a.kv.put('guest', 'yes');
+      const { value: change } = await a.kv.watch('', { initial: true }).next();
+      return JSON.parse(JSON.stringify({ change, snapshot: await a.kv.snapshot(), page: await a.kv.page() }));
+    },
+    { ...ALONE, prng: new Prng(2) },
+  );
 
 async function take(client: Client, count: number, options: WatchOptions) {
   const changes = [];
@@ -49,7 +52,8 @@ for (const isCompacted of [false, true])
     await inCluster(async ({ a }) => {
       for (const key of ['owner', 'child']) await a.kv.put(key, 'yes');
       const writes = Array.from({ length: 128 }, () => ({ put: 'child', value: 'yes' }));
-      for (let count = 0; isCompacted && count <= KV_CHANGES_KEPT; count += writes.length) await a.write(writes);
+      for (let count = 0; isCompacted && count <= KV_CHANGES_KEPT; count += writes.length)
+        await a.write(writes);
       const all = ['owner=yes', 'child=yes'];
       t.is(await reasonOf(take(a, 1, { since })), 'history-trimmed');
       t.deepEqual(await linesOf(a, 3, { since, keys: ['guest', 'owner'] }), ['guest=null', ...all]);
@@ -63,6 +67,9 @@ test('a watch that stops among the deletions of a gap gets the remaining ones wh
   await inCluster(async ({ a }) => {
     await a.kv.put('owner', 'yes');
     const [first] = await take(a, 1, { since, keys: ['guest', 'friend'] });
-    t.deepEqual(await linesOf(a, 2, { since: first?.cursor, keys: ['friend'] }), ['friend=null', 'owner=yes']);
+    t.deepEqual(await linesOf(a, 2, { since: first?.cursor, keys: ['friend'] }), [
+      'friend=null',
+      'owner=yes',
+    ]);
   }, ALONE);
 });

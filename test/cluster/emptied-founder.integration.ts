@@ -71,27 +71,33 @@ test.serial(
   },
 );
 
-test.serial('started before the other member, it stops when that calls, unless --new-cluster keeps it', async (t) => {
-  const { cluster, first } = await growAndEmptyFirst(t, 2);
-  const second = cluster.member('n2');
-  const environment = { ...cluster.environment, BRAMBLE_SERVERS: first.address };
-  await cluster.kill(second);
-  const founder = cluster.begin(first, []);
-  await founder.line(/"listening"/);
-  t.like(await bramble(t, ['kv', 'put', 'between', 'kept'], { environment }), { code: 0 });
-  await cluster.launch(second, []);
-  const stopped = await founder.ended;
-  t.is(stopped.code, 78);
-  t.regex(stopped.stderr, new RegExp(`n2 at ${second.address} calls .* --join ${second.address}`));
-  const again = await cluster.begin(first, []).ended;
-  t.deepEqual([again.code, again.stdout.toString()], [78, ''], 'a restart serves no client');
-  await cluster.launch(first, ['--new-cluster']);
-  await cluster.stop(first);
-  await cluster.launch(first, []);
-  const status = async () => (await bramble(t, ['status'], { environment })).stdout.toString();
-  await eventually(async () => /a different cluster runs on n2/.test(await status()), 'status lists the caller');
-  t.is((await bramble(t, ['kv', 'get', 'between'], { environment })).stdout.toString(), 'kept\n');
-});
+test.serial(
+  'started before the other member, it stops when that calls, unless --new-cluster keeps it',
+  async (t) => {
+    const { cluster, first } = await growAndEmptyFirst(t, 2);
+    const second = cluster.member('n2');
+    const environment = { ...cluster.environment, BRAMBLE_SERVERS: first.address };
+    await cluster.kill(second);
+    const founder = cluster.begin(first, []);
+    await founder.line(/"listening"/);
+    t.like(await bramble(t, ['kv', 'put', 'between', 'kept'], { environment }), { code: 0 });
+    await cluster.launch(second, []);
+    const stopped = await founder.ended;
+    t.is(stopped.code, 78);
+    t.regex(stopped.stderr, new RegExp(`n2 at ${second.address} calls .* --join ${second.address}`));
+    const again = await cluster.begin(first, []).ended;
+    t.deepEqual([again.code, again.stdout.toString()], [78, ''], 'a restart serves no client');
+    await cluster.launch(first, ['--new-cluster']);
+    await cluster.stop(first);
+    await cluster.launch(first, []);
+    const status = async () => (await bramble(t, ['status'], { environment })).stdout.toString();
+    await eventually(
+      async () => /a different cluster runs on n2/.test(await status()),
+      'status lists the caller',
+    );
+    t.is((await bramble(t, ['kv', 'get', 'between'], { environment })).stdout.toString(), 'kept\n');
+  },
+);
 
 test.serial('a server that waits to join and a client do not keep a new cluster from forming', async (t) => {
   const folder = temporaryFolder(t);

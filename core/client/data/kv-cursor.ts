@@ -41,7 +41,10 @@ function toJSON(this: { readonly cursor: string }): object {
  * Returns a copy with a cursor. As in a log's record, the cursor is not enumerable, so equal data compares as equal. It
  * is part of the JSON, because a program that stores a result needs it to resume.
  */
-export function withCursor<T extends object>(result: T, position: KeyPosition): T & { readonly cursor: string } {
+export function withCursor<T extends object>(
+  result: T,
+  position: KeyPosition,
+): T & { readonly cursor: string } {
   const properties = { cursor: { value: formatKeyCursor(position) }, toJSON: { value: toJSON } };
   return Object.defineProperties({ ...result }, properties) as T & { readonly cursor: string };
 }

@@ -57,7 +57,10 @@ export class KeyWatch {
     this.#prefix = prefix;
     this.#errorContext = { action: `Cannot watch "${prefix}"` };
     this.#signal = options.signal;
-    const position = parseKeyCursor(options.since === undefined ? 0 : options.since, this.#errorContext.action);
+    const position = parseKeyCursor(
+      options.since === undefined ? 0 : options.since,
+      this.#errorContext.action,
+    );
     this.#since = position.revision;
     this.#givenCluster = position.cluster;
     for (const key of options.keys ?? []) this.#keyRevisions.set(key, this.#since);

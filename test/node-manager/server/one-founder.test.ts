@@ -42,7 +42,8 @@ async function called(caller: ServerStatus | null, forMs = 2_000, listenAddress 
     await pass(clock, 100, 100);
   }
   const reported = () =>
-    serverFacts({ ...own, metrics: callers.metrics().map(([name, value]) => ({ name, value })) }).otherCallers;
+    serverFacts({ ...own, metrics: callers.metrics().map(([name, value]) => ({ name, value })) })
+      .otherCallers;
   return { clock, found, queries, reported };
 }
 

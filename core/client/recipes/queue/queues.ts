@@ -152,7 +152,7 @@ export class Queues {
     checkListOptions(given, 'Cannot list the queues');
     if (log !== undefined) checkLogName(log, `Cannot list the queues of "${log}"`);
     const prefix = log === undefined ? QUEUES_PREFIX : `${QUEUES_PREFIX}${log}@`;
-    const { entries, revision } = await this.#client.kv.snapshot(prefix);
+    const { entries, revision, cursor } = await this.#client.kv.snapshot(prefix);
     const groups = new Map<string, KvEntry[]>();
     for (const entry of entries) {
       const id = entry.key.slice(QUEUES_PREFIX.length).split('@', 2).join('@');
@@ -165,7 +165,7 @@ export class Queues {
       let view: QueueView;
       try {
         queue = queueOf(this.#client, logName, name, 'list');
-        view = viewOf(queue, { entries: own, revision });
+        view = viewOf(queue, { entries: own, revision, cursor });
       } catch {
         // Any client may write to any key, which must not hide the other queues.
         continue;

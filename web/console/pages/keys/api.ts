@@ -31,7 +31,7 @@ export async function readKeys(
   query: { readonly prefix: string; readonly contains: string; readonly after: string },
   signal: AbortSignal,
 ): Promise<KeyPage> {
-  let page: KeyPage = { revision: 0, keys: [], folders: [], next: query.after };
+  let page: KeyPage = { revision: 0, cursor: '0', keys: [], folders: [], next: query.after };
   for (
     let limit = PAGE_ROWS;
     page.next !== null && limit > 0;
