@@ -183,6 +183,8 @@ step(
 step('unbound serves the shared list too, and Avahi does not publish the address', async (t) => {
   const internet = `mkdir -p /etc/unbound/unbound.conf.d
     printf 'server:\\n local-zone: example.com static\\n' >/etc/unbound/unbound.conf.d/internet.conf\n`;
+  // Avahi did publish the address that the owner added by hand.
+  const since = `--since=@${Math.ceil(Date.now() / 1_000)}`;
   await bed.on(pi2, internet + block('dns-filter.md', 'install unbound'));
   await whileQualified(t, async () => {
     await bed.on(pi1, 'systemctl disable --now dns-list dnsmasq');
@@ -191,7 +193,7 @@ step('unbound serves the shared list too, and Avahi does not publish the address
     await prints(pi3, `host www.new.example ${vip}`, /NXDOMAIN/);
   });
   await prints(pi2, 'avahi-resolve -4 --name pi2.local', new RegExp(`\t${pi2.address}$`, 'm'));
-  t.false((await bed.on(pi2, journal('avahi-daemon'))).includes(`record for ${vip}`));
+  t.false((await bed.on(pi2, `${journal('avahi-daemon')} ${since}`)).includes(`record for ${vip}`));
 });
 
 step('a settings file that a script has written is the one that enable saves', async (t) => {
@@ -261,7 +263,7 @@ step('the unit runs a command beside its address, with its arguments intact', as
   }
   await bed.on(
     pi1,
-    String.raw`bramble vip enable ${vip} -- sh -c 'printf "<%s>" "$@"; echo; exit 2' - 'a  b' "it's" '\n"$HOME' '' 100% || true`,
+    String.raw`bramble vip enable ${vip} --check true -- sh -c 'printf "<%s>" "$@"; echo; exit 2' - 'a  b' "it's" '\n"$HOME' '' 100% || true`,
   );
   await prints(pi1, journal(unit), /(^<a {2}b><it's><\\n"\$HOME><><100%>$.*){2}/ms);
 });
