@@ -90,7 +90,9 @@ export async function visit(
   page.on('request', (request) => {
     const sent = request.url().split('#')[0] as string;
     const isOwn = sent.startsWith(`${origin}/`) || /^(blob|data):/.test(sent);
-    if (!isOwn || sent.includes(HOME_TOKEN) || /[0-9a-f]{32}/.test(sent)) errors.push(`a request to ${sent}`);
+    // A watch's cursor ends with the cluster's id, which looks like one of the lab's tokens.
+    const hasToken = sent.includes(HOME_TOKEN) || /(?<!since=\d+%40)[0-9a-f]{32}/.test(sent);
+    if (!isOwn || hasToken) errors.push(`a request to ${sent}`);
   });
   t.teardown(async () => {
     await page.close();
