@@ -295,10 +295,13 @@ test('monitoring: refuses the port of another program, and does not record it as
   // The host's record already has that mistake.
   const marks = temporaryFolder(t);
   writeFileSync(join(marks, 'grafana'), 'owner');
+  // The survey queries every part's port, and must not reach this machine's own services.
+  const { port } = server.address() as AddressInfo;
+  const parts = ['exporter', 'prometheus', 'alertmanager', 'alertmanager_cluster', 'grafana'];
   const vars = {
     monitoring_marks: marks,
     monitoring_parts: ['grafana'],
-    monitoring_grafana_port: (server.address() as AddressInfo).port,
+    ...Object.fromEntries(parts.map((part) => [`monitoring_${part}_port`, port])),
   };
   const include = (name: string) => ({
     'ansible.builtin.include_role': { name: 'monitoring', tasks_from: name },
