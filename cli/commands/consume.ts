@@ -164,7 +164,7 @@ export const CONSUME_SEEK: Command = {
   summary: 'Set a stopped consumer’s position to an offset, a time, start or end',
   details: [
     'POSITION is the next record to consume. The consumer is created if it does not exist.',
-    `A time, such as ${TIME_EXAMPLES}, stands for the first record with at least that time, or for the end. The consumer then receives every later record, whatever its time. Records from the future are passed over if an older one follows them, and records without a time with a warning.`,
+    `A time, such as ${TIME_EXAMPLES}, stands for the first record with at least that time, or for the end. The consumer then receives every later record, whatever its time. Records from the future are passed over if an older one follows them. If trimmed or untimed records may lie after the time, the command fails and names the time from which the log is complete; start begins with what the log has.`,
     FENCE_HELP,
   ],
   positionals: [{ name: 'LOG' }, { name: 'POSITION' }],

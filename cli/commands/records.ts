@@ -2,6 +2,7 @@
 
 import type { Client } from '../../core/client/client.ts';
 import { describeUntimed } from '../../core/client/data/period.ts';
+import { describeSkippedGap } from '../../core/client/recipes/gap-errors.ts';
 import type { LogRecord, PeriodOptions } from '../../core/index.ts';
 import { CLIENT_COMMAND, outageReporter, withClient } from '../../host/connection/client.ts';
 import { type Write, withGatheredWrites } from '../../host/io/gathered-writes.ts';
@@ -32,6 +33,13 @@ const LIMIT_FLAG: Flag = {
   help: 'print at most N records',
 };
 
+const SKIP_GAPS_FLAG: Flag = {
+  name: 'skip-gaps',
+  type: 'switch',
+  help: 'continue with a warning if requested records were trimmed, or have no time',
+  isFlagOnly: true,
+};
+
 const TIME_FLAGS: readonly Flag[] = [
   {
     name: 'since',
@@ -50,7 +58,9 @@ const TIME_FLAGS: readonly Flag[] = [
   { name: 'time', type: 'switch', help: 'print the time of its append before each record', isFlagOnly: true },
 ];
 
-const TIME_HELP = `A record has the time of its append, by the leader’s clock. --since and --until select the records with since ≤ time < until, in the order of their offsets, even if a clock was wrong. TIME is now, or is written like ${TIME_EXAMPLES}, in this machine’s time zone unless it ends in Z or an offset. Omitted digits are zero. Without a day, --since is the latest occurrence of its time, and --until the first one after that. If --since is absent or names its day, such an --until is today’s, or the next one with --follow. Records from before cluster version 6 have no time: --time prints - for them, and a read by time skips them, with a warning if they may be in its period.`;
+const TIME_HELP = `A record has the time of its append, by the leader’s clock. --since and --until select the records with since ≤ time < until, in the order of their offsets, even if a clock was wrong. TIME is now, or is written like ${TIME_EXAMPLES}, in this machine’s time zone unless it ends in Z or an offset. Omitted digits are zero. Without a day, --since is the latest occurrence of its time, and --until the first one after that. If --since is absent or names its day, such an --until is today’s, or the next one with --follow. Records from before cluster version 6 have no time, and --time prints - for them.`;
+const GAP_HELP =
+  'A read fails if records from --from on were trimmed, or if trimmed or untimed records may lie after --since. It then names the time from which the log is complete. A read with only --until starts at the oldest record, and warns if it skips untimed ones.';
 const RECORD_HELP =
   'Prints each record verbatim, adding a newline if it lacks one. With --raw, the records are concatenated unchanged. With --json, each line is {"log","offset","data","time"} with the time in UTC, plus "encoding":"base64" if the data is not UTF-8.';
 
@@ -58,9 +68,18 @@ export const READ: Command = {
   ...CLIENT_COMMAND,
   words: ['read'],
   summary: 'Print the records of a log in order',
-  details: [RECORD_HELP, TIME_HELP],
+  details: [RECORD_HELP, TIME_HELP, GAP_HELP],
   positionals: [{ name: 'LOG' }],
-  flags: [FROM_FLAG, LAST_FLAG, LIMIT_FLAG, ...TIME_FLAGS, STALE_FLAG, RAW_FLAG, ...CLIENT_FLAGS],
+  flags: [
+    FROM_FLAG,
+    LAST_FLAG,
+    LIMIT_FLAG,
+    ...TIME_FLAGS,
+    SKIP_GAPS_FLAG,
+    STALE_FLAG,
+    RAW_FLAG,
+    ...CLIENT_FLAGS,
+  ],
   examples: [
     'bramble read file_7 --from 10 --limit 5',
     'bramble read file_7 --last 5',
@@ -75,9 +94,10 @@ export const READ: Command = {
     const period = readPeriod(context);
     const start = readStart(context, period);
     const format = recordFormat(context);
+    const onGap = gapReporter(context);
     const printRecords = async (client: Client, write: Write): Promise<void> => {
       // The first read fixes the end of the log, so records appended later are not printed.
-      const first = await client.read(log, { ...start, ...period, limit: Math.min(1, limit), stale });
+      const first = await client.read(log, { ...start, ...period, limit: Math.min(1, limit), stale, onGap });
       if (first.untimed !== undefined) context.output.message(describeUntimed(log, first.untimed));
       for (const record of first.records) await write(format(record));
       const wanted = Math.min(limit, start.last ?? limit) - first.records.length;
@@ -88,6 +108,7 @@ export const READ: Command = {
         ...period,
         limit: remaining,
         stale,
+        onGap,
       })) {
         if (record.offset >= first.count) return;
         await write(format(record));
@@ -98,6 +119,10 @@ export const READ: Command = {
     );
   },
 };
+
+function gapReporter({ settings, output }: Context): ((error: Error) => void) | undefined {
+  return settings.switch('skip-gaps') ? (error) => output.message(describeSkippedGap(error)) : undefined;
+}
 
 function readPeriod({ settings, command }: Context, follow = false): PeriodOptions {
   const nowMs = Date.now();
@@ -143,6 +168,7 @@ export const TAIL: Command = {
   details: [
     RECORD_HELP,
     TIME_HELP,
+    GAP_HELP,
     '--last 0 --follow prints only new records. With --until, --follow ends once that time has passed.',
     'When piped to head -1, the command exits at the second record, because it detects a closed pipe only when it writes.',
   ],
@@ -152,6 +178,7 @@ export const TAIL: Command = {
     LAST_FLAG,
     { name: 'follow', short: 'f', type: 'switch', help: 'wait for new records, until Ctrl-C' },
     ...TIME_FLAGS,
+    SKIP_GAPS_FLAG,
     RAW_FLAG,
     ...CLIENT_FLAGS,
   ],
@@ -173,7 +200,8 @@ export const TAIL: Command = {
         withGatheredWrites(context.output, async (write) => {
           // An outage does not end the command; Ctrl-C does.
           const onOutage = outageReporter(context);
-          for await (const record of client.tail(log, { ...start, ...period, follow, onOutage }))
+          const onGap = gapReporter(context);
+          for await (const record of client.tail(log, { ...start, ...period, follow, onOutage, onGap }))
             await write(format(record));
         }),
       follow ? { endless: true, startWait: {} } : {},

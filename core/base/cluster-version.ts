@@ -18,7 +18,8 @@
  *   6   fenced trims, deletions and retention changes of logs; a change of one retention limit; writes that keep a
  *       key's TTL and owner; a step that appends many records; the time of each record, in entries, snapshots, record
  *       indexes and backups
- *   7   the id of a key's event in HTTP names the cluster
+ *   7   the id of a key's event in HTTP names the cluster; a bound on the times of each log's trimmed and untimed
+ *       records
  *
  * The limits that the state machine reads are also part of a version (test/state-machine/format-limits.test.ts).
  *
@@ -35,9 +36,12 @@ export const CLUSTER_VERSION_MIN = 6;
 /** From this version on, the id of a key's event in HTTP names the cluster. */
 export const KEY_CURSORS_VERSION = 7;
 
+/** From this version on, the state has a bound on the times of each log's trimmed and untimed records. */
+export const TIME_BOUNDS_VERSION = 7;
+
 /** The user-visible features of each version above CLUSTER_VERSION_MIN. */
 export const VERSION_FEATURES: Readonly<Record<number, readonly string[]>> = {
-  7: ['cursors of key watches over HTTP'],
+  7: ['cursors of key watches over HTTP', 'reads by time that begin right after the last trimmed record'],
 };
 
 /** The cluster's data has a version that this release does not support. */

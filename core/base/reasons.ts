@@ -149,8 +149,8 @@ export const REASON_TABLE: Readonly<Record<Reason, ReasonRow>> = {
   ),
   'bad-ttl': row('The TTL of a lock, key or fault is out of range.', FIX_ARGUMENT_ADVICE),
   'trimmed-away': row(
-    'A trim or the log’s retention has deleted the requested records.',
-    'Read from the oldest record. Raise the retention if readers fall behind.',
+    'A trim or the log’s retention has deleted the requested records, or records that may be in the period have no time.',
+    'Read from the oldest record, or since the time that the error names. `--skip-gaps`, `onGap`, `on_gap` and `?skip-gaps` continue by themselves. Raise the retention if readers fall behind.',
   ),
   'history-trimmed': row(
     'The servers have compacted the changes since the requested revision.',

@@ -275,6 +275,17 @@ export type Command =
   | { readonly type: 'compact' }
   /** Enforces retention: removes the records below `before` from the log with this id. */
   | { readonly type: 'trim'; readonly log: number; readonly before: number }
+  /**
+   * Stores the latest time of the trimmed and untimed records of the log with this id, if it begins at `start` and has
+   * no bound yet. It also advances the cluster time. Needs cluster version 7.
+   */
+  | {
+      readonly type: 'bound-times';
+      readonly log: number;
+      readonly start: number;
+      readonly latestMs: number;
+      readonly timeMs: number;
+    }
   /** Removes unresponsive waiters that block other clients from their queues. */
   | { readonly type: 'skip-waiters'; readonly unresponsive: readonly UnresponsiveWaiter[] };
 

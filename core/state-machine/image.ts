@@ -76,6 +76,13 @@ export interface RecordTimesImage {
   readonly spans: readonly TimeSpan[];
 }
 
+/** A log's trimmed and untimed records have times up to `latestMs`, and had arrived by the cluster time `timeMs`. */
+export interface TimeBoundImage {
+  readonly log: string;
+  readonly latestMs: number;
+  readonly timeMs: number;
+}
+
 /** The cached result for an idempotency key, and the time of its log entry. */
 export interface CachedResultImage {
   readonly key: string;
@@ -130,6 +137,8 @@ export interface MachineImage {
   readonly keyExpiries: readonly KeyExpiryImage[];
   /** The logs that have records with a time, sorted by name. */
   readonly recordTimes: readonly RecordTimesImage[];
+  /** Sorted by log name. */
+  readonly timeBounds: readonly TimeBoundImage[];
 }
 
 /** An image whose largest tables are read from the machine on demand. It is valid until the machine changes. */

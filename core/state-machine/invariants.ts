@@ -241,7 +241,7 @@ function* checkLogs(image: MachineImage): Steps {
   yield* checkRecordTimes(image);
 }
 
-function* checkRecordTimes({ recordTimes, logs }: MachineImage): Steps {
+function* checkRecordTimes({ recordTimes, timeBounds, logs }: MachineImage): Steps {
   const counts = new Map(logs.map(({ name, count }) => [name, count]));
   let previous = '';
   yield* each(recordTimes, ({ log, spans }) => {
@@ -251,6 +251,11 @@ function* checkRecordTimes({ recordTimes, logs }: MachineImage): Steps {
       const end = spans[at + 1]?.from ?? counts.get(log) ?? 0;
       assert(from < end && minMs <= maxMs, () => `log ${log} has an empty span of times at ${from}`);
     }
+    previous = log;
+  });
+  previous = '';
+  yield* each(timeBounds, ({ log }) => {
+    assert(log > previous && counts.has(log), () => `the time bound of log ${log} is out of place`);
     previous = log;
   });
 }

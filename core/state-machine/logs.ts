@@ -14,7 +14,7 @@ import { crc32c } from '../base/crc32c.ts';
 import { COUNTER_MAX, LOGS_MAX } from '../base/limits.ts';
 import type { LogInfo, OperationResult, Retention } from './commands.ts';
 import { done, type EffectsDraft, refused } from './effects.ts';
-import type { RetentionImage } from './image.ts';
+import type { RetentionImage, TimeBoundImage } from './image.ts';
 import { RecordTimes } from './record-times.ts';
 import { RetentionTable } from './retention.ts';
 import { SortedNames } from './sorted-names.ts';
@@ -30,6 +30,8 @@ export class Logs {
   /** The cluster time (total time with a leader), as of the last entry that carried it. */
   timeMs = 0;
   readonly times = new RecordTimes();
+  /** By log name. A trim removes its log's bound, and the leader writes the next (server/service/retention/time-gaps.ts). */
+  readonly timeBounds = new Map<string, TimeBoundImage>();
   /** The leader's wall clock in the entry that is being applied. It is not part of the state. */
   wallMs: number | undefined;
 
@@ -71,6 +73,7 @@ export class Logs {
     this.#names.remove(name);
     this.retention.delete(name);
     this.times.delete(name);
+    this.timeBounds.delete(name);
     draft.files.push({ type: 'delete', id: log.id, name });
     draft.changedLogs.push(name);
     return done();
@@ -102,10 +105,19 @@ export class Logs {
     if (before > log.start) {
       log.start = before;
       this.times.trim(name, before);
+      this.timeBounds.delete(name);
       draft.files.push({ type: 'trim', id: log.id, before });
       draft.changedLogs.push(name);
     }
     return done();
+  }
+
+  /** Returns false if the log was deleted or trimmed further, or if the trim that this bound belongs to was refused. */
+  boundTimes(id: number, start: number, latestMs: number): boolean {
+    const log = this.#byId.get(id);
+    if (log?.start !== start || this.timeBounds.has(log.name)) return false;
+    this.timeBounds.set(log.name, { log: log.name, latestMs, timeMs: this.timeMs });
+    return true;
   }
 
   /** Appends a record. The caller has checked the fence. */

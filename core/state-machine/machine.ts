@@ -38,7 +38,14 @@ import type {
 } from './commands.ts';
 import { done, type EffectsDraft, emptyEffects, refused } from './effects.ts';
 import { IdempotencyTable } from './idempotency-table.ts';
-import { type LockImage, type MachineImage, type MachineView, type SessionImage, WEIGHTS } from './image.ts';
+import {
+  type LockImage,
+  type MachineImage,
+  type MachineView,
+  type SessionImage,
+  type TimeBoundImage,
+  WEIGHTS,
+} from './image.ts';
 import { checkImageInSteps } from './invariants.ts';
 import { KeyExpiries } from './key-expiries.ts';
 import { Kv } from './kv.ts';
@@ -125,6 +132,7 @@ export class Machine {
     machine.#logs.load(image.nextLog, image.logs, image.keeps);
     machine.#logs.timeMs = timeMs;
     machine.#logs.times.load(image.recordTimes);
+    for (const bound of image.timeBounds) machine.#logs.timeBounds.set(bound.log, bound);
     yield* eachBatch(image.entries, (entries) => machine.#kv.load({ ...keys, entries }), WEIGHTS.value);
     yield* eachBatch(image.ephemeralKeys, (ephemeralKeys) => machine.#kv.load({ ...keys, ephemeralKeys }));
     machine.#kv.load({ ...keys, changes: image.changes });
@@ -161,6 +169,7 @@ export class Machine {
       clientIds: this.#clientIds.image(),
       keyExpiries: this.#expiries.image(),
       recordTimes: this.#logs.times.image(),
+      timeBounds: [...this.#logs.timeBounds.values()].sort((a, b) => (a.log < b.log ? -1 : 1)),
     };
   }
 
@@ -205,6 +214,10 @@ export class Machine {
       case 'trim':
         this.#logs.enforceRetention(command.log, command.before, draft);
         draft.executed = draft.files.length > 0;
+        break;
+      case 'bound-times':
+        this.#advanceTime(command.timeMs);
+        draft.executed = this.#logs.boundTimes(command.log, command.start, command.latestMs);
         break;
       case 'skip-waiters':
         this.#locks.skipUnresponsive(groupByLock(command.unresponsive), draft);
@@ -333,13 +346,17 @@ export class Machine {
   }
 
   /** Read access to the logs' retention. */
-  get keeps(): Pick<RetentionTable, 'has' | 'nextAgedAtMs' | 'get' | 'names' | 'agedBefore'> {
+  get keeps(): Pick<RetentionTable, 'has' | 'nextAgedAtMs' | 'get' | 'names' | 'agedBefore' | 'arrivedByMs'> {
     return this.#logs.retention;
   }
 
   /** Read access to the index of the records' times. */
-  get recordTimes(): Pick<RecordTimes, 'spans' | 'lastMs'> {
+  get recordTimes(): Pick<RecordTimes, 'spans' | 'firstOffset' | 'lastMs'> {
     return this.#logs.times;
+  }
+
+  timeBound(log: string): TimeBoundImage | undefined {
+    return this.#logs.timeBounds.get(log);
   }
 
   /** Read access to the keys and values. */

@@ -26,6 +26,11 @@ export class RecordTimes {
     return this.#byLog.get(log)?.map((span) => ({ ...span })) ?? [];
   }
 
+  /** The offset at which the first span begins. That record may be trimmed. */
+  firstOffset(log: string): number | undefined {
+    return this.#byLog.get(log)?.[0]?.from;
+  }
+
   /** The time of the last record that was appended, if it has one. */
   lastMs(log: string): number | undefined {
     return this.#byLog.get(log)?.at(-1)?.maxMs;

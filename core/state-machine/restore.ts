@@ -53,6 +53,7 @@ export function restoredImage(image: MachineImage, floor: number): MachineImage 
     changes: [],
     keeps: image.keeps,
     recordTimes: image.recordTimes,
+    timeBounds: image.timeBounds,
     ephemeralKeys: [],
     timeMs: image.timeMs,
     cachedResults: image.cachedResults,

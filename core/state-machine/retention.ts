@@ -96,6 +96,13 @@ export class RetentionTable {
     return [...current.marks, current.newest].findLast((mark) => mark.timeMs <= cutoffMs)?.before ?? 0;
   }
 
+  /** A cluster time at which all records below `before` existed, if a mark shows one. */
+  arrivedByMs(log: string, before: number): number | undefined {
+    const current = this.#byLog.get(log);
+    if (current?.keep.ageMs === undefined) return undefined;
+    return [...current.marks, current.newest].find((mark) => mark.before >= before)?.timeMs;
+  }
+
   /** When `agedBefore` will exceed the offset `start`; Infinity if no record from there on has an age limit. */
   nextAgedAtMs(log: string, start: number): number {
     const current = this.#byLog.get(log);

@@ -67,6 +67,7 @@ const COMMAND = union<Command>('command', {
   trim: [10, { log: VARINT, before: VARINT }],
   'expire-keys': [11, { timeMs: VARINT }],
   compact: [12, {}],
+  'bound-times': [14, { log: VARINT, start: VARINT, latestMs: VARINT, timeMs: VARINT }],
 });
 
 /** These precede the tag of a request that has the field, in this order. Each is followed by its varint. */

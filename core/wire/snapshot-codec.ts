@@ -18,6 +18,7 @@
  *   section 4: log retention     := log text, keep, newest mark, marks (each mark: before varint, timeMs varint)
  *   section 5: client ids, section 6: key expiries, as in CLIENT_ID and KEY_EXPIRY below
  *   section 7: the index of the records' times, as in RECORD_TIMES below; only from cluster version 6
+ *   section 8: time bounds       := log text, latestMs, timeMs (varints); only from cluster version 7
  *
  * A state that needs nothing from version 2 is written as version 1, since equal states must have equal bytes in
  * every release.
@@ -69,6 +70,7 @@ import type {
   RecordTimesImage,
   RetentionImage,
   SessionImage,
+  TimeBoundImage,
   TimeSpan,
 } from '../state-machine/image.ts';
 import { BOOL, type Codec, list, nullable, struct, text, VARINT } from './codec.ts';
@@ -85,6 +87,7 @@ const SECTIONS = {
   clientIds: 5,
   keyExpiries: 6,
   recordTimes: 7,
+  timeBounds: 8,
 } as const;
 const CACHED_RESULTS_MAX = Math.ceil(IDEMPOTENCY_TABLE_BYTES_MAX / CACHED_RESULT_BYTES);
 const NONCE_BYTES = 16;
@@ -143,6 +146,7 @@ const RECORD_TIMES = struct<RecordTimesImage>({
     struct<TimeSpan>({ from: VARINT, minMs: VARINT, maxMs: VARINT, isSorted: BOOL }),
   ),
 });
+const TIME_BOUND = struct<TimeBoundImage>({ log: text(NAME_BYTES_MAX), latestMs: VARINT, timeMs: VARINT });
 
 export function encodeMachine(image: MachineImage): Uint8Array {
   const source = atOnce(atOnce(captureMachine(image)));
@@ -172,6 +176,7 @@ export function* captureMachine(image: MachineView): Steps<Steps<ByteSource>> {
   const hasSections =
     image.timeMs > 0 ||
     image.recordTimes.length > 0 ||
+    image.timeBounds.length > 0 ||
     [image.cachedResults, image.ephemeralKeys, image.keeps, slots, image.clientIds, image.keyExpiries].some(
       (items) => items.length > 0,
     );
@@ -193,6 +198,7 @@ export function* captureMachine(image: MachineView): Steps<Steps<ByteSource>> {
     yield* out.list(image.keyExpiries, KEY_EXPIRY.write);
   }
   section(SECTIONS.recordTimes, image.recordTimes, RECORD_TIMES.write);
+  section(SECTIONS.timeBounds, image.timeBounds, TIME_BOUND.write);
   out.writer.u8(SECTIONS.end);
   return out.finish(Uint8Array.of(VERSIONS.withSections));
 }
@@ -267,7 +273,14 @@ function* addSlots(locks: LockImage[], limits: readonly SemaphoreLimit[]): Steps
 interface Sections
   extends Pick<
     MachineImage,
-    'timeMs' | 'cachedResults' | 'ephemeralKeys' | 'keeps' | 'clientIds' | 'keyExpiries' | 'recordTimes'
+    | 'timeMs'
+    | 'cachedResults'
+    | 'ephemeralKeys'
+    | 'keeps'
+    | 'clientIds'
+    | 'keyExpiries'
+    | 'recordTimes'
+    | 'timeBounds'
   > {
   readonly slots: readonly SemaphoreLimit[];
 }
@@ -282,6 +295,7 @@ function* readSections(input: StreamReader, hasSections: boolean): Steps<Section
     clientIds: [],
     keyExpiries: [],
     recordTimes: [],
+    timeBounds: [],
   };
   let previousTag: number = SECTIONS.end;
   while (hasSections) {
@@ -310,6 +324,9 @@ function* readSections(input: StreamReader, hasSections: boolean): Steps<Section
         break;
       case SECTIONS.recordTimes:
         sections.recordTimes = yield* input.list(LOGS_MAX, RECORD_TIMES.read);
+        break;
+      case SECTIONS.timeBounds:
+        sections.timeBounds = yield* input.list(LOGS_MAX, TIME_BOUND.read);
         break;
       default:
         input.fail(`unknown section ${tag}`);

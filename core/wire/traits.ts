@@ -170,6 +170,7 @@ export const COMMAND_TRAITS: Table<Command, 'version' | 'grows'> = {
   'skip-waiters': { version: 6, grows: false },
   trim: { version: 6, grows: false },
   'expire-keys': { version: 6, grows: false },
+  'bound-times': { version: 7, grows: false },
   compact: { version: 6, grows: false },
 };
 

@@ -23,7 +23,16 @@ const LAST = inQuery(
   decimal(NonNegativeInteger),
   'Begin this many records before the end; 0: only new ones.',
 );
-const SINCE = inQuery('since', Instant, 'Only the records with at least this time.');
+const SINCE = inQuery(
+  'since',
+  Instant,
+  'Only the records with at least this time. If trimmed or untimed records may be in the period, the status is 410, and `detail` names the time from which the log is complete.',
+);
+const SKIP_GAPS = inQuery(
+  'skip-gaps',
+  Switch,
+  'Begin with the oldest record instead of failing with 410. A gap during the read still ends it.',
+);
 const UNTIL = inQuery(
   'until',
   Instant,
@@ -99,7 +108,8 @@ async function startOf(call: Call): Promise<ReadStart> {
   const last = resumed === undefined ? call.get(LAST) : undefined;
   const from = resumed?.from ?? call.get(FROM);
   const limit = Math.min(1, call.get(LIMIT) ?? 1);
-  const options = { from, last, limit, stale, ...periodOf(call) };
+  const onGap = call.get(SKIP_GAPS) ? () => {} : undefined;
+  const options = { from, last, limit, stale, onGap, ...periodOf(call) };
   const { records, cursor, next, count, untimed } = await call.client.read(log, options);
   // The client has seen a record that this log does not have. Waiting for that offset would skip the records before it.
   if (resumed !== undefined && resumed.offset > count && !stale) {
@@ -242,7 +252,7 @@ export const LOG_READ_ROUTES: readonly Route[] = [
     details:
       'Starts at the oldest retained record by default. The id of an event is the record’s offset, `@` and the identity of the log. An offset alone also works as `Last-Event-ID`, which overrides `from` and `last`.',
     right: 'read',
-    parameters: [LOG, FROM, LAST, SINCE, UNTIL, LIMIT, FOLLOW, LAST_EVENT_ID, STALE],
+    parameters: [LOG, FROM, LAST, SINCE, UNTIL, SKIP_GAPS, LIMIT, FOLLOW, LAST_EVENT_ID, STALE],
     forms: [TEXT, BYTES, LINES, EVENTS, ARRAY],
     responses: {
       200: {
@@ -251,7 +261,7 @@ export const LOG_READ_ROUTES: readonly Route[] = [
           'Bramble-After':
             'The `Last-Event-ID` with which events begin at the same record. Not sent with events.',
           'Bramble-Untimed':
-            'The number of records that a read by time has skipped although they may be in its period, because they have no time. Absent if there are none. Events begin with the event `untimed` instead, whose data is `{"count":N}`.',
+            'The number of records that a read with only `until` has skipped although they may be in its period, because they have no time. Absent if there are none. Events begin with the event `untimed` instead, whose data is `{"count":N}`.',
         },
       },
     },

@@ -21,6 +21,8 @@ export class Incarnation extends SimulatedCluster {
   readonly clock: DriftingClock;
   /** The terms that had a leader. */
   readonly terms = new Set<number>();
+  /** Only then can a check tell which trimmed records a read by time must report. */
+  readonly hasRightClocks: boolean;
   readonly #observer: Observer;
   readonly #lives: Life[] = [];
   #version: number;
@@ -44,8 +46,9 @@ export class Incarnation extends SimulatedCluster {
     this.#observer = runner.observer;
     this.#version = plan.version;
     this.clock = new DriftingClock(this.events, this.newLife('simulation'));
+    this.hasRightClocks = runner.seed % 2 === 0;
     for (const [at, server] of this.servers.entries())
-      makeClockWrong(server, new Prng(runner.seed + at).fork());
+      if (!this.hasRightClocks) makeClockWrong(server, new Prng(runner.seed + at).fork());
     if (plan.upgrade !== 'done') for (const server of this.servers) server.versionMax = plan.version;
   }
 

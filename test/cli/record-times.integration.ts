@@ -46,3 +46,25 @@ test('read and tail select and print records by time, and log list shows the fir
     },
   ]);
 });
+
+test('read, tail and consume fail if their period may have trimmed records, unless they skip gaps', async (t) => {
+  const server = await startServer(t);
+  const client = await connectTo(t, server);
+  await client.logs.create('a');
+  await client.appendAll('a', ['one\n', 'two\n']);
+  await client.logs.trim('a', 1);
+  const check = async (command: string, child: readonly string[] = []): Promise<void> => {
+    const run = (...flags: string[]) => server.run([...command.split(' '), 'yesterday', ...flags, ...child]);
+    const refused = await run();
+    t.deepEqual([refused.code, `${refused.stdout}`], [4, '']);
+    t.regex(refused.stderr, /complete only since \d{4}-/);
+    const skipping = await run('--skip-gaps');
+    t.deepEqual([skipping.code, `${skipping.stdout}`], [0, 'two\n']);
+    t.regex(skipping.stderr, /were trimmed.*continuing/);
+  };
+  await Promise.all([
+    check('read a --since'),
+    check('tail a --since'),
+    check('consume a --name c --no-follow --from', ['--', 'cat']),
+  ]);
+});

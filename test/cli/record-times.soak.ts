@@ -71,7 +71,8 @@ test('records get times from cluster version 6 on, which commands, HTTP and back
     [two, '+05:30', 'two\n', ''],
   );
   for (const command of ['read', 'tail']) {
-    const { stdout, stderr } = await server.run([command, 'a', '--since', 'yesterday']);
+    t.regex((await server.run([command, 'a', '--since', 'yesterday'])).stderr, /have no time/);
+    const { stdout, stderr } = await server.run([command, 'a', '--until', 'now']);
     t.is(stdout.toString(), 'one\ntwo\nthree\n');
     t.regex(stderr, /^Skipped 1 older record of "a"/);
   }
@@ -92,7 +93,7 @@ test('records get times from cluster version 6 on, which commands, HTTP and back
     jsonLines<Line>(await response.text()).map(({ time }) => time),
     [one, two],
   );
-  const events = new Reading(await gateway.ask(`/logs/a?as=events&since=${one}&until=${two}`));
+  const events = new Reading(await gateway.ask(`/logs/a?as=events&until=${two}`));
   t.regex(await events.until(/event: end/), /event: untimed\n.*\n\nid: 1@.*\n.*"one".*\n\nevent: end/);
   t.is((await gateway.ask('/logs/a?since=yesterday')).status, 400);
 

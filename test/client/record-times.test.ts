@@ -51,7 +51,7 @@ test('a read by time returns exactly its period in the order of the offsets, wha
     const { cursor } = await a.read('a', { ...period, limit: 2 });
     t.deepEqual(await offsets(a, { ...period, from: cursor }), [5]);
     await a.logs.trim('a', 3);
-    t.deepEqual(await offsets(a, period), [3, 5]);
+    t.deepEqual(await offsets(a, { ...period, from: 3 }), [3, 5]);
     t.like(await a.logs.list({ name: 'a', times: true }), [
       { start: 3, firstTime: new Date(EPOCH_MS + 300), lastTime: new Date(EPOCH_MS + 400) },
     ]);
@@ -74,7 +74,8 @@ test('records get a time from version 6 on, and a read by time reports the older
       (await a.read('a')).records.map(({ time }) => time?.getTime()),
       [undefined, undefined, EPOCH_MS + 100, EPOCH_MS + 200],
     );
-    t.like(await a.read('a', { since: EPOCH_MS }), { untimed: 2, records: [{ offset: 2 }, { offset: 3 }] });
+    t.like(await a.read('a', { until: EPOCH_MS + 150 }), { untimed: 2, records: [{ offset: 2 }] });
+    await t.throwsAsync(a.read('a', { since: 0 }), { message: /have no time/ });
     t.false('untimed' in (await a.read('a', { since: EPOCH_MS + 150 })));
     const counts: number[] = [];
     await collect(a.tail('a', { until: EPOCH_MS, onUntimed: (count) => void counts.push(count) }));
@@ -110,7 +111,7 @@ test('a server that catches up from a snapshot and restarts has the same times',
       const { client } = cluster.connect({ servers: [away.address] });
       const read = async (from: Client, options: ReadOptions) =>
         (await from.read('a', options)).records.map(({ offset, time }) => [offset, time]);
-      for (const period of [{}, { since: EPOCH_MS + 10, until: EPOCH_MS + 30 }])
+      for (const period of [{}, { since: EPOCH_MS + 10, until: EPOCH_MS + 30, from: 2 }])
         t.deepEqual(await read(client, { ...period, stale: true }), await read(a, period));
     },
     { ...AT_VERSION_5, snapshotAfterEntries: 10 },

@@ -71,7 +71,7 @@ test('the reference has every call of a client', async (t) => {
   // The object behind client.logs also implements client.append, client.read and client.tail.
   const isAlias = (call: string): boolean => call.startsWith('logs.') && call.slice(5) in client;
   // It also serves the consumers, with methods that the type of client.logs omits.
-  const internal = ['logs.batches', 'logs.warnOfUntimed'];
+  const internal = ['logs.batches'];
   const text = page('library');
   assertAll(
     t,

@@ -83,6 +83,10 @@ export class RandomCommands {
     }
     if (rng.chance(0.01)) return { type: 'skip-waiters', unresponsive: this.#unresponsive(machine) };
     if (rng.chance(0.01)) return { type: 'trim', log: rng.between(1, 9), before: rng.between(0, 20) };
+    if (rng.chance(0.01)) {
+      const [log, start, latestMs] = [rng.between(1, 9), rng.between(0, 3), rng.between(0, 1_000)];
+      return { type: 'bound-times', log, start, latestMs, timeMs: this.#timeMs };
+    }
     if (rng.chance(0.01)) return this.#timeOnly();
     if (rng.chance(0.01)) return { type: 'expire-keys', timeMs: (this.#timeMs += rng.between(0, 60_000)) };
     return this.#request(machine, this.#session(sessions));

@@ -145,6 +145,14 @@ function commandFields(prng: Prng, type: Command['type']): EveryField<Command> {
       return { type, log: counter(prng), before: counter(prng) };
     case 'expire-keys':
       return { type, timeMs: counter(prng) };
+    case 'bound-times':
+      return {
+        type,
+        log: counter(prng),
+        start: counter(prng),
+        latestMs: counter(prng),
+        timeMs: counter(prng),
+      };
     case 'compact':
       return { type };
   }
@@ -365,6 +373,7 @@ function requestBody(prng: Prng, type: RequestBody['type']): RequestBody {
           identity: text(prng),
           ...(prng.chance(0.5) && { sinceMs: counter(prng) }),
           ...(prng.chance(0.5) && { untilMs: counter(prng) }),
+          ...(prng.chance(0.3) && { checksGap: true }),
         }),
       };
     case 'kv-get':

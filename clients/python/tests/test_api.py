@@ -2,11 +2,13 @@
 
 from __future__ import annotations
 
+import contextlib
 import inspect
 import multiprocessing
 import pickle
 import subprocess
 import time
+from collections.abc import Callable
 from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 
@@ -191,6 +193,42 @@ def test_keys_come_in_pages_with_whole_values(client: bramble.Client, name: str)
     assert (len(first), {**first, **rest}) == (1050, client.entries(name))
     assert list(client.keys(name, limit=4).values()) == values[:4]
     assert client.keys(name, after=list(rest)[-1]) == {}
+
+
+def test_a_period_with_trimmed_records_fails_unless_on_gap_accepts_that(client: bramble.Client, name: str) -> None:
+    client.create_log(name)
+    for text in "ab":
+        client.append(name, text)
+        time.sleep(0.002)
+    first, second = client.read(name)
+    assert first.time
+    since = first.time
+    client.trim_log(name, 1)
+    seen: list[object] = []
+
+    def consume(on_gap: Callable[[bramble.Error], object] | None = None) -> None:
+        client.consume(name, "c", lambda record, _: seen.append(record), start=since, follow=False, on_gap=on_gap)
+
+    calls: list[Callable[[], object]] = [
+        lambda: client.read(name, since=since),
+        lambda: next(client.follow(name, since=since)),
+        lambda: client.seek_consumer(name, "c", since),
+        consume,
+    ]
+    for call in calls:
+        with pytest.raises(bramble.Error, match="complete only since"):
+            call()
+    assert client.read(name, since=second.time) == [second]
+    gaps: list[bramble.Error] = []
+    assert client.read(name, since=since, on_gap=gaps.append) == [second]
+    for follower in (
+        client.follow(name, since=since, on_gap=gaps.append),
+        client.follow(name, start=0, on_gap=gaps.append),
+    ):
+        with contextlib.closing(follower):
+            assert next(follower) == second
+    consume(gaps.append)
+    assert (seen, [gap.reason for gap in gaps]) == ([second], ["trimmed-away"] * 4)
 
 
 def test_records_have_times_by_which_reads_followers_and_consumers_select(client: bramble.Client, name: str) -> None:

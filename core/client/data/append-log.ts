@@ -6,7 +6,7 @@ import { COUNTER_MAX, LOGS_MAX, LONG_POLL_MS_DEFAULT, READ_BYTES_MAX } from '../
 import { UNTIMED_CODE } from '../../base/ports.ts';
 import type { LogInfo, Retention } from '../../state-machine/commands.ts';
 import type { RequestBody } from '../../wire/client-messages.ts';
-import { awaitNotification } from '../callbacks.ts';
+import { awaitGapCallback, awaitNotification } from '../callbacks.ts';
 import {
   checkFunction,
   checkLockName,
@@ -49,8 +49,8 @@ export interface ReadResult {
   /** The log's next offset at the time of the last read. */
   readonly count: number;
   /**
-   * Present if a read by time has skipped this many records that may be in its period. They have no time, because they
-   * are from before cluster version 6.
+   * Present if a read with only `until` has skipped this many records that may be in its period. They have no time,
+   * because they are from before cluster version 6.
    */
   readonly untimed?: number;
 }
@@ -132,14 +132,24 @@ export class AppendLogs {
 
   async #pages(
     log: string,
-    { from, last }: Pick<ReadOptions, 'from' | 'last'>,
+    { from, last, onGap, onUntimed }: TailOptions,
     period: Period | null,
     options: { readonly stale: boolean; readonly signal?: AbortSignal },
   ): Promise<LogPages> {
-    if (last === undefined) return new LogPages(this.#reader, log, from, period);
     const action = `Cannot read "${log}"`;
+    checkFunction(onGap, 'onGap', action);
+    const selection = {
+      period,
+      onGap:
+        onGap &&
+        ((error: RefusedError) =>
+          awaitGapCallback(onGap(error), action, options.signal ?? new AbortController().signal)),
+      countsUntimed: onUntimed !== undefined,
+      wallClock: this.wallClock,
+    };
+    if (last === undefined) return new LogPages(this.#reader, log, from, selection);
     checkNonNegativeInteger(last, 'last', action);
-    if (from === undefined) return LogPages.fromLast(this.#reader, log, last, options);
+    if (from === undefined) return LogPages.fromLast(this.#reader, log, last, selection, options);
     throw new UsageError(`${action}: from and last cannot be combined`);
   }
 
@@ -235,12 +245,9 @@ export class AppendLogs {
   async #reportUntimed(log: string, pages: LogPages, { onUntimed }: TailOptions): Promise<void> {
     const count = pages.untimed;
     pages.untimed = 0;
-    if (onUntimed === undefined) this.warnOfUntimed(log, count);
+    if (onUntimed === undefined)
+      this.#startup.logger.log('warn', describeUntimed(log, count), { code: UNTIMED_CODE });
     else await awaitNotification(onUntimed(count), this.#reader.clock);
-  }
-
-  warnOfUntimed(log: string, count: number): void {
-    this.#startup.logger.log('warn', describeUntimed(log, count), { code: UNTIMED_CODE });
   }
 
   // --- log management ------------------------------------------------------------------------------------------------

@@ -1,6 +1,6 @@
 /** The options of the client's API calls. schemas.ts validates their names at run time. */
 
-import type { UnreachableError } from '../../base/errors.ts';
+import type { RefusedError, UnreachableError } from '../../base/errors.ts';
 import type { Fence, LockMode } from '../../state-machine/commands.ts';
 import type { LockHandle } from '../lock/lock-handle.ts';
 
@@ -195,7 +195,10 @@ export type From = number | string;
  * `last`.
  */
 export interface PeriodOptions {
-  /** The earliest time. */
+  /**
+   * The earliest time. If trimmed or untimed records may be in the period, the read fails with `trimmed-away`, and
+   * names the time from which the log is complete; see `onGap`.
+   */
   readonly since?: Date | number | undefined;
   /** The first time that is excluded. With `follow`, the iteration ends once this machine's clock has passed it. */
   readonly until?: Date | number | undefined;
@@ -214,6 +217,8 @@ export interface ReadOptions extends PeriodOptions {
   readonly limit?: number | undefined;
   /** If true, any server may respond from its local state, which may be out of date. */
   readonly stale?: boolean | undefined;
+  /** Awaited with the error if the read would fail with `trimmed-away`. It then continues with the oldest record. */
+  readonly onGap?: ((error: RefusedError) => void) | undefined;
 }
 
 /** The options of `client.tail`. */
@@ -232,9 +237,11 @@ export interface TailOptions extends PeriodOptions {
   readonly signal?: AbortSignal | undefined;
   /** If true, the iteration waits for new records at the end of the log. By default it ends there. */
   readonly follow?: boolean | undefined;
+  /** As for `client.read`. A follower that falls behind the log's retention may meet several gaps. */
+  readonly onGap?: ((error: RefusedError) => void) | undefined;
   /**
    * Called before the first record, if a read by time skips `count` records that have no time and may be in its period.
-   * Without this callback, the client emits a warning.
+   * Without this callback, they are a gap if the read has `since`, and otherwise the client emits a warning.
    */
   readonly onUntimed?: ((count: number) => void) | undefined;
   /**

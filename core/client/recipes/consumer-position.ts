@@ -4,6 +4,7 @@ import { crc32c } from '../../base/crc32c.ts';
 import type { KvEntry } from '../../wire/client-messages.ts';
 import type { AppendLogs } from '../data/append-log.ts';
 import { cursorAt, type LogRecord } from '../data/log-record.ts';
+import type { ReadOptions } from '../options/types.ts';
 import {
   extendHistory,
   type History,
@@ -83,12 +84,15 @@ export async function positionAt(client: Primitives, log: string, where: 'start'
  * A leader whose clock was in the future must not send every later consumer back to its records. So records that are in
  * the future by this machine's clock are passed over if the next record that is not has a time before `since`.
  */
-export async function positionAtTime(logs: AppendLogs, log: string, since: Date): Promise<Position> {
+export async function positionAtTime(
+  logs: AppendLogs,
+  log: string,
+  { since, onGap }: Pick<ReadOptions, 'onGap'> & { readonly since: Date },
+): Promise<Position> {
   const until = new Date(Math.max(logs.wallClock(), since.getTime()) + 1);
   for (let from: string | undefined; ;) {
-    const { cursor, untimed } = await logs.read(log, { from, since, limit: 0 });
-    if (untimed !== undefined) logs.warnOfUntimed(log, untimed);
-    const [next] = (await logs.read(log, { from: cursor, until, limit: 1 })).records;
+    const { cursor } = await logs.read(log, { from, since, limit: 0, onGap });
+    const [next] = (await logs.read(log, { from: cursor, until, limit: 1, onGap })).records;
     if (next === undefined || (next.time as Date) >= since) return { cursor, checksum: null, history: [] };
     from = next.cursor;
   }

@@ -58,8 +58,9 @@ export interface ConsumeOptions<Batch = undefined>
   /** Limits the handler's time for one record or batch, as `JobOptions.timeLimitMs` does. The position then stays. */
   readonly timeLimitMs?: number | undefined;
   /**
-   * Called if unconsumed records were trimmed, or the log was recreated or is not the one of an imported position. The consumer awaits it, and then
-   * continues with the oldest record. If it fails, the position stays. Without this callback, the call rejects with the error.
+   * Called if unconsumed records were trimmed, also ones after the time `from`, or if the log was recreated or is not
+   * the one of an imported position. The consumer awaits it, and then continues with the oldest record. If it fails,
+   * the position stays. Without this callback, the call rejects with the error.
    */
   readonly onGap?: ((error: RefusedError) => void) | undefined;
   /** Called once per outage or lost lock. The consumer then queues for its lock again. */
@@ -156,8 +157,10 @@ export class ConsumerRun {
     this.#revision = entry?.revision ?? 0;
     if (entry === null) {
       const { from = 'start' } = options;
+      const onGap =
+        options.onGap && ((error: RefusedError) => awaitGapCallback(options.onGap?.(error), action, signal));
       const first = await (from instanceof Date
-        ? positionAtTime(logs, log, from)
+        ? positionAtTime(logs, log, { since: from, onGap })
         : positionAt(client, log, from));
       return this.#store(await withHistory(client, log, first));
     }

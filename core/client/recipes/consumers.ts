@@ -225,10 +225,10 @@ export class Consumers {
    * Sets the offset of the next record to consume, creating the consumer if necessary.
    *
    * A Date stands for the first record with at least that time, or for the log's end. The consumer then receives every
-   * later record, whatever its time. Records from the future are passed over if an older one follows them, and records
-   * without a time with a warning.
+   * later record, whatever its time. Records from the future are passed over if an older one follows them.
    *
-   * @throws RefusedError with reason lock-is-held if an instance is running, or bad-range if the log has no such offset
+   * @throws RefusedError with reason lock-is-held if an instance is running, bad-range if the log has no such offset,
+   *   or trimmed-away if trimmed or untimed records may lie after that time
    */
   async seek(log: string, name: string, to: number | 'start' | 'end' | Date): Promise<void> {
     const action = `Cannot seek consumer "${name}" of "${log}" to ${formatValue(to)}`;
@@ -238,7 +238,7 @@ export class Consumers {
     else if (to !== 'start' && to !== 'end') checkNonNegativeInteger(to, 'the offset', action);
     const client = this.#client;
     const target = await (to instanceof Date
-      ? positionAtTime(this.#logs, log, to)
+      ? positionAtTime(this.#logs, log, { since: to })
       : this.#positionOf(log, to, action));
     const position = await withHistory(client, log, target);
     await withTryLock(client, consumerLock, action, (lock) => {

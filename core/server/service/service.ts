@@ -36,6 +36,7 @@ import { Responder } from './responses/responder.ts';
 import { ResponseSender } from './responses/response-sender.ts';
 import { ClusterTime } from './retention/cluster-time.ts';
 import { Compactor } from './retention/compactor.ts';
+import { TimeGaps } from './retention/time-gaps.ts';
 import { Timekeeper } from './retention/timekeeper.ts';
 import { Trimmer } from './retention/trimmer.ts';
 import { Serving } from './serving.ts';
@@ -69,6 +70,7 @@ export class Service implements ReplicaListener {
   readonly #requests: ClientService;
   readonly #responseSender: ResponseSender;
   readonly #notServing: NotServingResponder;
+  readonly #gaps: TimeGaps;
   readonly #trimmer: Trimmer;
   readonly #timekeeper: Timekeeper;
   readonly #compactor: Compactor;
@@ -117,6 +119,13 @@ export class Service implements ReplicaListener {
       injectors: server.faultInjectors ?? null,
       configuration: () => raft.configuration,
     });
+    const gaps = (this.#gaps = new TimeGaps({
+      replica,
+      proposer,
+      storage,
+      time,
+      wallClock: server.wallClock,
+    }));
     this.reads = new Reads({
       replica,
       storage,
@@ -129,15 +138,16 @@ export class Service implements ReplicaListener {
       names,
       clock,
       time,
+      gaps,
       counters,
       logger,
     });
-    this.#trimmer = new Trimmer({ replica, proposer, storage, clock, time });
+    this.#trimmer = new Trimmer({ replica, proposer, storage, clock, time, gaps });
     this.#timekeeper = new Timekeeper({ replica, proposer, clock, time });
     this.#compactor = new Compactor({ replica, proposer, clock, diskAdmission });
     this.#requests = this.#createRouter(memory, proposer);
     const tasks = [this.#trimmer, this.#timekeeper, this.#compactor, replica.membership, replica.snapshots];
-    serving.register([deferredReleases, this.reads, this.#requests, ...tasks, replica.activity]);
+    serving.register([deferredReleases, gaps, this.reads, this.#requests, ...tasks, replica.activity]);
   }
 
   #createRouter(memory: SessionMemory, proposer: ServiceProposer): ClientService {
@@ -188,7 +198,16 @@ export class Service implements ReplicaListener {
       backups: new Backups({ replica, clock, storage, snapshots }),
       reads,
     };
-    return new ClientService({ handlers, serving, responder, sessions, deferredReleases, guard, counters });
+    return new ClientService({
+      handlers,
+      serving,
+      responder,
+      sessions,
+      deferredReleases,
+      gaps: this.#gaps,
+      guard,
+      counters,
+    });
   }
 
   receive(remote: Remote, message: Uint8Array): void {
@@ -205,6 +224,7 @@ export class Service implements ReplicaListener {
     const { machine } = this.#options.replica;
     this.#names.retain((session) => machine.hasSession(session));
     this.serving.begin(index);
+    this.#gaps.startServing();
     this.#trimmer.startServing();
     this.#compactor.startServing();
     this.#timekeeper.checkpoint();
@@ -228,6 +248,7 @@ export class Service implements ReplicaListener {
       this.#names.applied(effects);
       this.#requests.applied(index, command, effects);
       this.leaseKeeper.applied(effects);
+      this.#gaps.applied(effects);
       this.#trimmer.applied(effects);
       this.deferredReleases.applied(index, command);
       this.#timekeeper.schedule();
@@ -255,6 +276,7 @@ export class Service implements ReplicaListener {
     this.leaseKeeper.stopServing();
     this.deferredReleases.stopServing();
     this.reads.stopServing();
+    this.#gaps.stopServing();
     this.#trimmer.stopServing();
     this.#timekeeper.stopServing();
     this.#compactor.stopServing();

@@ -20,6 +20,7 @@ import {
 } from './operator.ts';
 import { get, list, listLogs, page, read, readByTime, snapshot, tail, watch } from './reads.ts';
 import * as requests from './requests.ts';
+import { readTrimmedPeriod } from './trimmed-periods.ts';
 import * as writes from './writes.ts';
 
 type Operation = (user: User) => Promise<unknown>;
@@ -56,6 +57,7 @@ const OPERATIONS: readonly (readonly [Feature, number, Operation])[] = [
   ['logs', 3, read],
   ['logs', 1, tail],
   ['logs', 1, readByTime],
+  ['logs', 2, readTrimmedPeriod],
   ['logs', 1, listLogs],
   ['retention', 1, writeOperation((user) => requests.keepLog(user.prng.pick(LOGS), requests.drawKeep(user)))],
   ['idempotency', 3, writes.retry],

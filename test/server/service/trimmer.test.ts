@@ -24,6 +24,7 @@ function trimming() {
   const trimmer = new Trimmer({
     clock,
     time,
+    gaps: { boundFor: async () => null, missingBounds: async () => [] },
     storage: {
       recordsBefore: async (_, offset) => {
         reads.push(offset);

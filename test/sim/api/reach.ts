@@ -43,7 +43,7 @@ const OPTIONS: Readonly<Record<string, readonly string[]>> = {
 const UNCOVERED_PARTS = ['clock', 'elections', 'services', 'consumers', 'queues', 'jobs'];
 
 /** The object behind `client.logs` has these methods for the consumers. Its type omits them, so they are not calls. */
-const INTERNAL_METHODS = ['client.logs.batches', 'client.logs.warnOfUntimed'];
+const INTERNAL_METHODS = ['client.logs.batches'];
 
 const CLIENT = new URL('../../../core/client/', import.meta.url);
 const SOURCE = readdirSync(CLIENT, { recursive: true, encoding: 'utf8' })

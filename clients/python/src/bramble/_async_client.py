@@ -62,10 +62,11 @@ class AsyncClient(Recipes):
         start: int | None = None,
         since: datetime | None = None,
         until: datetime | None = None,
+        on_gap: Callable[[Error], object] | None = None,
         stop: StopSignal | None = None,
     ) -> AsyncStream[Record]:
         """Like `Client.follow`, for `async for`."""
-        follower = LogFollower(self, log, after, last, start, period_of(since, until))
+        follower = LogFollower(self, log, after, last, start, period_of(since, until), on_gap)
         return AsyncStream(follower.next, follower.stream.close, stop)
 
     def lock(

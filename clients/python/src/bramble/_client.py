@@ -146,6 +146,7 @@ class Client:
         start: int | None = None,
         since: datetime | None = None,
         until: datetime | None = None,
+        on_gap: Callable[[Error], object] | None = None,
         stop: StopSignal | None = None,
     ) -> Generator[Record, None, None]:
         """Yields the records of a log, and then each new one.
@@ -153,9 +154,9 @@ class Client:
         It begins after the record whose `id` or offset is `after`. Without that, it begins `last` records before the
         end, at the offset `start`, or with the oldest record. `stop` is as for `watch`.
 
-        `since` and `until` are as for `read`. The iteration ends once the gateway's clock has passed `until`.
+        `since`, `until` and `on_gap` are as for `read`. The iteration ends once the gateway's clock has passed `until`.
         """
-        follower = LogFollower(self._operations, log, after, last, start, period_of(since, until))
+        follower = LogFollower(self._operations, log, after, last, start, period_of(since, until), on_gap)
         try:
             yield from _iterate(follower.next, stop)
         finally:

@@ -18,6 +18,7 @@ import type { RequestGuard } from '../responses/request-guard.ts';
 import type { Responder } from '../responses/responder.ts';
 import type { Caller } from '../responses/response-sender.ts';
 import { type ServingSource, servesRequest } from '../responses/serving-state.ts';
+import type { TimeGaps } from '../retention/time-gaps.ts';
 import type { SessionActivity } from '../sessions/session-activity.ts';
 import type { Operations } from '../writes/operations.ts';
 import type { SessionOpens } from '../writes/session-opens.ts';
@@ -42,6 +43,7 @@ export interface ClientServiceOptions {
   readonly responder: Responder;
   readonly sessions: SessionActivity;
   readonly deferredReleases: DeferredReleases;
+  readonly gaps: Pick<TimeGaps, 'delayTrim'>;
   readonly guard: RequestGuard;
   readonly counters: Counters;
 }
@@ -114,6 +116,7 @@ export class ClientService {
         sessions.introduce(session, body.names);
         return responder.respond(caller, { type: 'kept-alive' });
       case 'operation':
+        if (this.#delaysTrim(caller, request, body)) return;
         return handlers.operations.receive(caller, request, body, () => {
           // Free the message's buffer early, unless the message is a slice of a buffer that other messages share.
           if (message.length >= DISCARD_BYTES_MIN && message.length === message.buffer.byteLength)
@@ -140,6 +143,21 @@ export class ClientService {
       default:
         return this.#read(caller, session, body);
     }
+  }
+
+  /** Returns true for a trim that is handled once the times of its records are looked up. */
+  #delaysTrim(
+    caller: Caller,
+    request: ClientRequest,
+    body: Extract<RequestBody, { type: 'operation' }>,
+  ): boolean {
+    let { operation } = body;
+    while ('operation' in operation) operation = operation.operation;
+    if (operation.type !== 'trim-log') return false;
+    const { gaps, guard, handlers } = this.#options;
+    return gaps.delayTrim(operation, () =>
+      guard.run(caller, () => handlers.operations.receive(caller, request, body, () => {})),
+    );
   }
 
   #backup(caller: Caller, body: Extract<RequestBody, { type: 'backup' | 'backup-records' }>): void {

@@ -20,6 +20,7 @@ import type { Storage } from '../../../storage/interface.ts';
 import type { PauseAwareTime } from '../../pause-aware-clock.ts';
 import type { Proposer, ReplicatedState } from '../../replica/interface.ts';
 import type { ClusterTime } from './cluster-time.ts';
+import type { TimeGaps } from './time-gaps.ts';
 
 /** One check visits at most this many logs. The next follows after RECHECK_MS, as does a new leader's first. */
 const LOGS_PER_CHECK_MAX = 1_024;
@@ -37,6 +38,7 @@ export interface TrimmerOptions {
   readonly storage: Pick<Storage, 'recordsBefore'>;
   readonly clock: PauseAwareTime;
   readonly time: ClusterTime;
+  readonly gaps: Pick<TimeGaps, 'boundFor' | 'missingBounds'>;
 }
 
 function isSameRetention(a: Retention, b: Retention): boolean {
@@ -110,13 +112,16 @@ export class Trimmer {
 
   /** Resolves to true if more logs may be due. */
   async #check(epoch: number): Promise<boolean> {
-    const { replica, time } = this.#options;
+    const { replica, time, gaps } = this.#options;
     for (const [name, index] of this.#retentionChanges) {
       if (index > replica.appliedIndex) continue;
       this.#retentionChanges.delete(name);
       this.#checks.add(name, 0);
     }
     if (replica.appliedIndex < this.#proposedIndex) return this.#checks.nextAt <= time.now();
+    const missingBounds = await gaps.missingBounds();
+    if (epoch !== this.#epoch) return false;
+    for (const bound of missingBounds) this.#propose(bound);
     let isTimeDue = false;
     const names = this.#checks.takeDue(time.now(), LOGS_PER_CHECK_MAX);
     for (const name of names) {
@@ -124,12 +129,14 @@ export class Trimmer {
       if (log === null || log.start === log.count) continue;
       const keep = replica.machine.keeps.get(name);
       const sizeTrimOffset = await this.#sizeTrimOffset(log, keep);
+      const before = Math.max(replica.machine.keeps.agedBefore(name, time.now()), sizeTrimOffset);
+      const bound = before > log.start ? await gaps.boundFor(log, before) : null;
       if (epoch !== this.#epoch) return false;
       // While the files were read, a client may have changed the limits.
       if (this.#retentionChanges.has(name) || !isSameRetention(keep, replica.machine.keeps.get(name)))
         continue;
-      const before = Math.max(replica.machine.keeps.agedBefore(name, time.now()), sizeTrimOffset);
       if (before > log.start) this.#propose({ type: 'trim', log: log.id, before });
+      if (bound !== null) this.#propose(bound);
       // The proposal may have been refused.
       this.#checks.add(
         name,

@@ -6,7 +6,7 @@ import collections
 import contextlib
 import functools
 import json
-from collections.abc import Iterable, Mapping
+from collections.abc import Callable, Iterable, Mapping
 
 from .._base._arguments import path_of, with_query
 from .._base._errors import Error, Stopped, Unavailable, own_problem
@@ -27,6 +27,7 @@ class LogFollower:
         last: int | None,
         start: int | None,
         period: Mapping[str, str | None] | None = None,
+        on_gap: Callable[[Error], object] | None = None,
     ) -> None:
         if last is not None and start is not None:
             raise ValueError("give last or start, not both")
@@ -34,8 +35,11 @@ class LogFollower:
             raise ValueError("last cannot be combined with since or until")
         self._operations = operations
         self._log = log
+        self._start = start
+        self._period = period or {}
+        self._on_gap = on_gap
         self._last = last if after is None else None
-        path = with_query(path_of("logs", log), period or {})
+        path = with_query(path_of("logs", log), self._period)
         self.stream = EventStream(operations._gateways, path, None if after is None else str(after))
         self.stream.first_target = with_query(path, {"from": start, "last": last})
 
@@ -46,13 +50,26 @@ class LogFollower:
             self.stream.last_id = await self.stream.through_outages(read_start)
             self._last = None
         while True:
-            event = await self.stream.next()
+            try:
+                event = await self.stream.next()
+            except Error as error:
+                await self._operations._pass_gap(error, self._on_gap)
+                await self._skip_gap()
+                continue
             if event.name == "message" and event.data:
                 return record_from(json.loads(event.data), event.id)
             if event.name == "untimed":
                 warn_of_untimed(self._log, json.loads(event.data)["count"])
             elif event.name == "end":
                 raise Stopped(own_problem("wait-cancelled", "The period has ended"))
+
+    async def _skip_gap(self) -> None:
+        self.stream.close()
+        after = self.stream.last_id
+        start = self._start if after is None else int(after.partition("@")[0]) + 1
+        query = {"as": "jsonl", "from": start, "limit": 0, "skip-gaps": True, **self._period}
+        read_start = functools.partial(self._operations._read_page, self._log, query)
+        self.stream.last_id, _ = await self.stream.through_outages(read_start)
 
 
 class KeyWatcher:

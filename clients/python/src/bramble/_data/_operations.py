@@ -6,12 +6,13 @@ import io
 import json
 import math
 import operator
-from collections.abc import Mapping
+from collections.abc import Callable, Mapping
 from datetime import datetime
 from typing import Any
 
 from .._base._arguments import body_of, duration_of, has_dot_segment, instant_of, path_of, with_query
-from .._base._errors import NotFound, own_problem
+from .._base._callbacks import complete_call
+from .._base._errors import Error, NotFound, own_problem
 from .._base._results import (
     Entry,
     Fence,
@@ -23,6 +24,7 @@ from .._base._results import (
     record_from,
     seconds_of,
 )
+from .._base._runtime import AsyncioRuntime
 from .._http._gateways import Request, Response, logger
 from .._locks._lock import BaseLock
 from ._transaction import KeyWrites
@@ -170,19 +172,23 @@ class Operations(KeyWrites):
         since: datetime | None = None,
         until: datetime | None = None,
         stale: bool = False,
+        on_gap: Callable[[Error], object] | None = None,
     ) -> list[Record]:
         """Up to `limit` records: from the oldest, from the offset `start`, or from `last` records before the end.
 
         The list holds them all, so pass `limit` for a large log, or use `follow`, which holds only a few.
 
         since, until: only the records with since ≤ time < until, in the order of their offsets. A datetime without a
-        time zone is in local time. They cannot be combined with `last`. A warning reports
-        skipped records that have no time and may be in the period.
+        time zone is in local time. They cannot be combined with `last`. If trimmed or untimed records may lie after
+        `since`, the read raises `trimmed-away`, and names the time from which the log is complete.
+        on_gap: called with that error, or with that of a trimmed `start`. The read then begins with the oldest record.
         """
         query = {"as": "jsonl", "from": start, "limit": limit, "last": last, "stale": stale}
-        return (await self._read_page(log, {**query, **period_of(since, until)}))[1]
+        return (await self._read_page(log, {**query, **period_of(since, until)}, on_gap))[1]
 
-    async def _read_page(self, log: str, query: Mapping[str, object]) -> tuple[str, list[Record]]:
+    async def _read_page(
+        self, log: str, query: Mapping[str, object], on_gap: Callable[[Error], object] | None = None
+    ) -> tuple[str, list[Record]]:
         """The id after which the records follow, and the records."""
 
         def parse(response: Response) -> tuple[str, list[Record]]:
@@ -190,7 +196,17 @@ class Operations(KeyWrites):
                 warn_of_untimed(log, int(response.headers["bramble-untimed"]))
             return response.headers["bramble-after"], _records_of(response)
 
-        return await self._gateways.send(Request("GET", with_query(path_of("logs", log), query)), parse)
+        try:
+            return await self._gateways.send(Request("GET", with_query(path_of("logs", log), query)), parse)
+        except Error as error:
+            await self._pass_gap(error, on_gap)
+        return await self._read_page(log, {**query, "skip-gaps": True})
+
+    async def _pass_gap(self, error: Error, on_gap: Callable[[Error], object] | None) -> None:
+        """Raises the error, unless it is about a gap that the caller accepts."""
+        if on_gap is None or error.reason != "trimmed-away":
+            raise error
+        await complete_call(isinstance(self._gateways.runtime, AsyncioRuntime), on_gap, on_gap(error))
 
     async def _id_before(self, log: str, last: int | None = None) -> str:
         """The id after which the oldest record follows, or the one that is `last` records before the end."""

@@ -4,10 +4,11 @@ from __future__ import annotations
 
 import functools
 import re
-from collections.abc import Sequence
+from collections.abc import Callable, Sequence
 from datetime import UTC, datetime, timedelta
 from typing import NamedTuple
 
+from .._base._errors import Error
 from .._base._results import Record
 from .._data._operations import Operations, period_of
 from ._consumer_history import Marks, extend_history, matches_history, parse_history, read_history
@@ -65,14 +66,18 @@ def checksum_of(data: bytes) -> int:
     return crc ^ 0xFFFFFFFF
 
 
-async def position_at(operations: Operations, log: str, where: str | datetime) -> Position:
+async def position_at(
+    operations: Operations, log: str, where: str | datetime, on_gap: Callable[[Error], object] | None = None
+) -> Position:
     """The position of the oldest retained record ("start"), of the next record to be appended ("end"), or at a time."""
     if isinstance(where, datetime):
-        return await _position_at_time(operations, log, where.astimezone(UTC))
+        return await _position_at_time(operations, log, where.astimezone(UTC), on_gap)
     return _position_after(await operations._id_before(log, 0 if where == "end" else None))
 
 
-async def _position_at_time(operations: Operations, log: str, since: datetime) -> Position:
+async def _position_at_time(
+    operations: Operations, log: str, since: datetime, on_gap: Callable[[Error], object] | None
+) -> Position:
     """The first record with at least this time, or the end.
 
     A leader whose clock was in the future must not send every later consumer back to its records. So records that are
@@ -82,10 +87,10 @@ async def _position_at_time(operations: Operations, log: str, since: datetime) -
     start = None
     while True:
         after, _ = await operations._read_page(
-            log, {"as": "jsonl", "from": start, "limit": 0, **period_of(since, None)}
+            log, {"as": "jsonl", "from": start, "limit": 0, **period_of(since, None)}, on_gap
         )
         position = _position_after(after)
-        following = await operations.read(log, position.offset, 1, until=until)
+        following = await operations.read(log, position.offset, 1, until=until, on_gap=on_gap)
         if not following or (following[0].time or since) >= since:
             return position
         start = following[0].offset + 1

@@ -141,7 +141,7 @@ class ConsumerRun:
         steps, options = self._steps, self._options
         text, self._revision = await steps.entry(self._key)
         if text is None:
-            first = await position_at(steps, options.log, options.start)
+            first = await position_at(steps, options.log, options.start, options.on_gap)
             return await self.store(await with_history(steps, options.log, first))
         if (stored := parse_position(text)) is None:
             raise foreign_value_error(self._key, self._action)

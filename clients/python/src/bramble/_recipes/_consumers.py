@@ -113,8 +113,8 @@ class Consumers(RecipeSteps):
         """Sets a consumer's next offset, creating it if necessary. Fails with `lock-is-held` while an instance runs.
 
         A datetime stands for the first record with at least that time, or for the log's end. The consumer then receives
-        every later record, whatever its time. Records from the future are passed over if an older one follows them, and
-        records without a time with a warning.
+        every later record, whatever its time. Records from the future are passed over if an older one follows them. If
+        trimmed or untimed records may lie after that time, the call raises `trimmed-away`.
         """
         own_lock, key = _consumer_names(log, name)
         action = f'Cannot seek consumer "{name}" of "{log}" to {to!r}'
