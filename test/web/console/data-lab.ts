@@ -91,7 +91,7 @@ export async function visit(
     const sent = request.url().split('#')[0] as string;
     const isOwn = sent.startsWith(`${origin}/`) || /^(blob|data):/.test(sent);
     // A watch's cursor ends with the cluster's id, which looks like one of the lab's tokens.
-    const hasToken = sent.includes(HOME_TOKEN) || /(?<!since=\d+%40)[0-9a-f]{32}/.test(sent);
+    const hasToken = sent.includes(HOME_TOKEN) || /[0-9a-f]{32}/.test(sent.replace(/since=\d+%40\w{32}/, ''));
     if (!isOwn || hasToken) errors.push(`a request to ${sent}`);
   });
   t.teardown(async () => {
