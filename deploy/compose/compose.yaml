@@ -112,7 +112,7 @@ services:
     ports: ["127.0.0.1:${PROMETHEUS_PORT:-9090}:9090"]
 
   grafana:
-    image: grafana/grafana:12.1.0
+    image: grafana/grafana:13.2.3
     restart: unless-stopped
     environment:
       BRAMBLE_DASHBOARDS: /etc/grafana/dashboards

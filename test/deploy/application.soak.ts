@@ -1,6 +1,7 @@
 // The packed npm package in an application: its checkers, a bundler, TypeScript and three test runners.
 
-import { symlinkSync } from 'node:fs';
+import { spawnSync } from 'node:child_process';
+import { cpSync, mkdirSync, readdirSync, symlinkSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import process from 'node:process';
 import test from 'ava';
@@ -137,4 +138,24 @@ test('node:test: a client works under fake timers, and a forgotten server keeps 
     await startServer();`,
   );
   await t.notThrowsAsync(run(process.execPath, 'timers.mjs'));
+});
+
+test('core/pack.ts: refuses an import that resolves only in the checkout, and leaves nothing half built', (t) => {
+  const folder = temporaryFolder(t);
+  const core = join(folder, 'core');
+  mkdirSync(join(core, 'testing'), { recursive: true });
+  writeFileSync(join(core, 'testing', 'index.ts'), 'export {};\n');
+  for (const name of ['tsconfig.json', 'LICENSE']) cpSync(join(ROOT, name), join(folder, name));
+  for (const name of ['package.json', 'pack.ts', 'pack-rewrites.ts', 'tsconfig.pack.json'])
+    cpSync(join(ROOT, 'core', name), join(core, name));
+  symlinkSync(join(ROOT, 'node_modules'), join(folder, 'node_modules'));
+  writeFileSync(join(core, 'index.ts'), '// The entry.\nexport const one = 1;\n');
+  writeFileSync(join(core, 'rpc.ts'), `// The other entry.\nexport type { One } from '#core/index.ts';\n`);
+  const { status, stderr } = spawnSync(process.execPath, ['pack.ts'], { cwd: core, encoding: 'utf8' });
+  t.is(status, 1);
+  t.regex(stderr, /rpc\.ts/);
+  t.deepEqual(
+    readdirSync(core).filter((name) => name.startsWith('lib')),
+    [],
+  );
 });

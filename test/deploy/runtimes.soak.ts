@@ -11,7 +11,7 @@ const BUN = `@oven/bun-linux-${process.arch === 'arm64' ? 'aarch64' : 'x64'}`;
 const DENO = `@deno/linux-${process.arch}-glibc`;
 
 test('Bun and Deno use an encrypted cluster, and lose a lock on a test server', async (t) => {
-  const modules = join(await npmTools([`${BUN}@1.5.0`, `${DENO}@2.9.10`]), 'node_modules');
+  const modules = join(await npmTools([`${BUN}@1.5.0`, `${DENO}@2.9.11`]), 'node_modules');
   const { write, run } = await installedApplication(t);
   const server = await startServer(t, { secure: true });
   write('main.mjs', ENCRYPTED_PROGRAM);

@@ -22,8 +22,13 @@ export async function succeeds(
   return stdout.toString();
 }
 
-export async function pytest(t: ExecutionContext, args: readonly string[], environment = {}): Promise<void> {
-  const command = [join(tools, 'pytest'), '-q', '--tb=short', '-p', 'no:cacheprovider', ...args];
+export async function pytest(
+  t: ExecutionContext,
+  args: readonly string[],
+  environment = {},
+  folder = tools,
+): Promise<void> {
+  const command = [join(folder, 'pytest'), '-q', '--tb=short', '-p', 'no:cacheprovider', ...args];
   const output = await succeeds(t, command, {
     environment: { BRAMBLE_TEST_NODE: process.execPath, ...environment },
   });

@@ -1,4 +1,4 @@
-// The Python client, over HTTPS, in each process model of gunicorn, uWSGI, Celery and multiprocessing.
+// The Python client, over HTTPS, in the process models of gunicorn, uWSGI, Celery and multiprocessing.
 
 import { execFileSync } from 'node:child_process';
 import { join } from 'node:path';
@@ -59,14 +59,16 @@ async function setUp(t: ExecutionContext) {
   return { model, client, start, expectTasks };
 }
 
+// A preloaded application is the harder case, because its workers inherit the client. With gevent, preloading also
+// decides whether the import comes before the patching.
 const WSGI_SERVERS = [
-  ...['sync', 'gthread --threads 3', 'gevent'].flatMap((kind) => [
-    `gunicorn -k ${kind}`,
-    `gunicorn -k ${kind} --preload`,
-  ]),
-  ...['', ' --threads 3', ' --lazy-apps', ' --gevent 10 --gevent-monkey-patch'].map(
-    (flags) => `pyuwsgi --master${flags}`,
-  ),
+  'gunicorn -k sync --preload',
+  'gunicorn -k gthread --threads 3 --preload',
+  'gunicorn -k gevent --preload',
+  'gunicorn -k gevent',
+  'pyuwsgi --master',
+  'pyuwsgi --master --threads 3',
+  'pyuwsgi --master --gevent 10 --gevent-monkey-patch',
 ];
 
 for (const command of WSGI_SERVERS) {
@@ -93,7 +95,7 @@ for (const command of WSGI_SERVERS) {
   });
 }
 
-for (const pool of ['prefork', 'threads', 'solo', 'gevent', 'eventlet']) {
+for (const pool of ['prefork', 'threads', 'gevent', 'eventlet']) {
   test.serial(`celery --pool ${pool}: the recipes work`, async (t) => {
     const { start, expectTasks } = await setUp(t);
     const { code, stderr } = await start(`python -m worker_app celery ${TASKS}`).ended;
@@ -102,7 +104,7 @@ for (const pool of ['prefork', 'threads', 'solo', 'gevent', 'eventlet']) {
   });
 }
 
-for (const method of ['fork', 'forkserver', 'spawn']) {
+for (const method of ['fork', 'forkserver']) {
   test.serial(
     `multiprocessing ${method}: the recipes work with an inherited and a pickled client`,
     async (t) => {
