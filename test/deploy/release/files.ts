@@ -43,6 +43,8 @@ async function buildRelease(t: Teardown): Promise<string> {
   await run(t, ['git', 'apply', '--index', '--allow-empty'], { folder: clone, input: changes });
   writeFileSync(join(clone, 'ansible', 'private-notes.txt'), 'not for the collection');
   await run(t, ['npm', 'ci', '--prefer-offline'], { folder: clone });
+  // The checkout's command needs no Node on the PATH, provided that npm has linked the pinned one.
+  await run(t, [join(clone, 'node_modules/.bin/bramble'), 'version'], { environment: { PATH: folder } });
   const environment = { BRAMBLE_IMAGE_REPOSITORY: 'images.example/Owner/bramble' };
   await run(t, ['npm', 'run', 'release'], { folder: clone, environment });
   cpSync(join(clone, 'dist', `bramble-${version}`), folder, { recursive: true });
