@@ -1,15 +1,15 @@
 /** Reads an invitation from a file, from stdin or at a hidden prompt. Other users could read an argument. */
 
 import { createReadStream, existsSync } from 'node:fs';
-import { constants } from 'node:os';
 import { ReadStream } from 'node:tty';
+import { convertProcessSignalToExitCode } from 'node:util';
 import { decodeText } from '../../core/base/text.ts';
 import { readInput } from '../../host/io/input.ts';
 import { notice } from '../../host/io/report.ts';
 import type { Context } from '../../host/parsing/command.ts';
 import { fromFolder } from '../../host/parsing/paths.ts';
 import { refuseMisplacedSecret } from '../../host/parsing/read-settings.ts';
-import { CommandError, EXIT, wrongUsage } from '../../host/process/exit.ts';
+import { CommandError, wrongUsage } from '../../host/process/exit.ts';
 import {
   decodeInvitation,
   hasWholeInvitation,
@@ -58,7 +58,7 @@ function prompt({ output }: Context, terminal: ReadStream): Promise<string> {
       clearTimeout(timer);
       text += input;
       if (input.includes('\x03'))
-        reject(new CommandError('bramble join: interrupted', EXIT.signalBase + constants.signals.SIGINT));
+        reject(new CommandError('bramble join: interrupted', convertProcessSignalToExitCode('SIGINT')));
       else if (input.includes('\x04') || text.length > INVITATION_BYTES_MAX) resolve(text);
       else if (/[\r\n]$/.test(input))
         timer = setTimeout(resolve, hasWholeInvitation(text) ? 0 : PASTE_PAUSE_MS, text);
