@@ -3,9 +3,6 @@
 //
 // The tests of the binaries, the npm package and the containers are in release/, and share this one build.
 
-import './release/binaries.ts';
-import './release/npm.ts';
-import './release/containers.ts';
 import { createHash } from 'node:crypto';
 import { readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
@@ -13,7 +10,9 @@ import test from 'ava';
 import { serveFiles } from '../support/file-server.ts';
 import { Bed } from '../support/nodes/bed.ts';
 import { Deployment } from '../support/nodes/deployment.ts';
-import { temporaryFolder } from '../support/processes.ts';
+import { shared, temporaryFolder } from '../support/processes.ts';
+import { testBinaries } from './release/binaries.ts';
+import { testContainers } from './release/containers.ts';
 import {
   CHART,
   COLLECTION,
@@ -22,6 +21,7 @@ import {
   file,
   IMAGE,
   NPM_PACKAGE,
+  openRelease,
   QEMU,
   release,
   run,
@@ -30,6 +30,7 @@ import {
   version,
   WHEEL,
 } from './release/files.ts';
+import { testNpmPackage } from './release/npm.ts';
 
 const BILL = `bramble-${version}.cdx.json`;
 const ARTIFACTS = [
@@ -37,6 +38,8 @@ const ARTIFACTS = [
   ...['amd64', 'arm64'].map(debianPackage),
   ...[NPM_PACKAGE, WHEEL, COLLECTION, IMAGE, CHART, COMPOSE],
 ];
+
+shared(test, openRelease);
 
 test.serial('release: has every file, each with its checksum and in the bill of materials', async (t) => {
   const { folder } = release();
@@ -103,3 +106,7 @@ test.serial(
     t.is(await bed.on(node, `${client} lock door -- echo held`), 'held\n');
   },
 );
+
+testBinaries();
+testNpmPackage();
+testContainers();

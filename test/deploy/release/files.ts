@@ -3,16 +3,10 @@
 import { execFileSync } from 'node:child_process';
 import { chmodSync, cpSync, rmSync, writeFileSync } from 'node:fs';
 import { join, resolve } from 'node:path';
-import test, { type ExecutionContext } from 'ava';
+import type { ExecutionContext } from 'ava';
 import { identityOfCheckout } from '../../../deploy/build/identity.ts';
 import { ROOT } from '../../../deploy/build/places.ts';
-import {
-  type RunOptions,
-  shared,
-  startProgram,
-  type Teardown,
-  temporaryFolder,
-} from '../../support/processes.ts';
+import { type RunOptions, startProgram, type Teardown, temporaryFolder } from '../../support/processes.ts';
 
 export const { version } = identityOfCheckout();
 export const QEMU = ['qemu-aarch64-static', '-L', '/usr/aarch64-linux-gnu'];
@@ -66,20 +60,28 @@ export async function serve(t: Teardown, command: readonly string[], options: Ru
   return { running, address };
 }
 
-const clientOf = (address: string): Record<string, string> => ({
-  BRAMBLE_INSECURE: '1',
-  BRAMBLE_SERVERS: address,
-  BRAMBLE_TIMEOUT: '60s',
-});
+interface Release {
+  readonly folder: string;
+  /** The installed binary for x64. */
+  readonly program: string;
+  /** The address of a server that the binary runs, and the environment of its clients. */
+  readonly address: string;
+  readonly environment: Record<string, string>;
+}
 
-/** `program` is the release's binary for x64, and `environment` points a client at a server that it runs. */
-export const release = shared(test, async (scope) => {
+let opened: Release;
+
+/** Builds the release and starts its server, before the first test. */
+export async function openRelease(scope: Teardown): Promise<void> {
   const { BRAMBLE_TEST_RELEASE: given } = process.env;
   const folder = given === undefined ? await buildRelease(scope) : resolve(given);
   const program = install(scope, join(folder, 'bramble-linux-x64'));
   const { address } = await serve(scope, [program, 'server', '--insecure', '--data', temporaryFolder(scope)]);
-  return { folder, program, address, environment: clientOf(address) };
-});
+  const environment = { BRAMBLE_INSECURE: '1', BRAMBLE_SERVERS: address, BRAMBLE_TIMEOUT: '60s' };
+  opened = { folder, program, address, environment };
+}
+
+export const release = (): Release => opened;
 
 export const file = (name: string): string => join(release().folder, name);
 

@@ -40,64 +40,66 @@ async function commandAndLibraryWork(t: ExecutionContext, folder: string): Promi
   t.is(output, `${process.version} true function true\n`);
 }
 
-test.serial(
-  'npm: the command and the library of the package take a lock, and its types need only the language',
-  async (t) => {
-    const folder = await installedPackage(t);
-    await commandAndLibraryWork(t, folder);
-    const files = ['typed.mts', 'typed.cts'];
-    for (const name of files) writeFileSync(join(folder, name), TYPED);
-    const compilerOptions = { module: 'nodenext', target: 'es2022', strict: true, noEmit: true, types: [] };
-    writeFileSync(join(folder, 'tsconfig.json'), JSON.stringify({ compilerOptions, files }));
-    await run(t, [process.execPath, join(ROOT, 'node_modules/typescript/bin/tsc'), '-p', '.'], { folder });
-  },
-);
+export function testNpmPackage(): void {
+  test.serial(
+    'npm: the command and the library of the package take a lock, and its types need only the language',
+    async (t) => {
+      const folder = await installedPackage(t);
+      await commandAndLibraryWork(t, folder);
+      const files = ['typed.mts', 'typed.cts'];
+      for (const name of files) writeFileSync(join(folder, name), TYPED);
+      const compilerOptions = { module: 'nodenext', target: 'es2022', strict: true, noEmit: true, types: [] };
+      writeFileSync(join(folder, 'tsconfig.json'), JSON.stringify({ compilerOptions, files }));
+      await run(t, [process.execPath, join(ROOT, 'node_modules/typescript/bin/tsc'), '-p', '.'], { folder });
+    },
+  );
 
-test.serial('npm: a checkout can be installed from its folder and from its git address', async (t) => {
-  // npm builds the package inside the checkout, where another test may build it too.
-  await acquireMutex(t, 'npm-package');
-  for (const source of [ROOT, `git+file://${ROOT}`])
-    await commandAndLibraryWork(t, await installed(t, '--prefer-offline', source));
-});
+  test.serial('npm: a checkout can be installed from its folder and from its git address', async (t) => {
+    // npm builds the package inside the checkout, where another test may build it too.
+    await acquireMutex(t, 'npm-package');
+    for (const source of [ROOT, `git+file://${ROOT}`])
+      await commandAndLibraryWork(t, await installed(t, '--prefer-offline', source));
+  });
 
-// Other tests pass without libsodium, since node:crypto takes over.
-test.serial('npm: every chunk of the program loads, and libsodium starts', async (t) => {
-  const folder = join(await installedPackage(t), 'node_modules/bramble/bin/program');
-  const chunks = readdirSync(folder).filter((name) => /-.*\.js$/.test(name));
-  const entry = `(function (require) {
+  // Other tests pass without libsodium, since node:crypto takes over.
+  test.serial('npm: every chunk of the program loads, and libsodium starts', async (t) => {
+    const folder = join(await installedPackage(t), 'node_modules/bramble/bin/program');
+    const chunks = readdirSync(folder).filter((name) => /-.*\.js$/.test(name));
+    const entry = `(function (require) {
     const chunks = ${JSON.stringify(chunks)}.map((name) => require('./' + name));
     const sodium = chunks[${chunks.findIndex((name) => name.startsWith('libsodium'))}];
     sodium.default({ getRandomValue: () => 4 }).then((module) => console.log(module._sodium_init()));
   })`;
-  t.regex(readFileSync(join(folder, 'stdin.js'), 'latin1'), /^\(function\(require/);
-  writeFileSync(join(folder, 'stdin.js'), entry);
-  const environment = { NODE_DISABLE_COMPILE_CACHE: '1' };
-  t.is(await run(t, [process.execPath, 'main.js'], { folder, environment }), '0\n');
-});
+    t.regex(readFileSync(join(folder, 'stdin.js'), 'latin1'), /^\(function\(require/);
+    writeFileSync(join(folder, 'stdin.js'), entry);
+    const environment = { NODE_DISABLE_COMPILE_CACHE: '1' };
+    t.is(await run(t, [process.execPath, 'main.js'], { folder, environment }), '0\n');
+  });
 
-test.serial(
-  'npm: the oldest declared Node runs the server, the commands, the gateway and the library',
-  async (t) => {
-    const name = `node-linux-${process.arch}`;
-    const node = join(await npmTools([`${name}@${OLDEST_NODE}`]), 'node_modules', name, 'bin/node');
-    const folder = await installedPackage(t);
-    const command = [node, 'node_modules/bramble/bin/bramble.cjs'];
-    const { address } = await serve(t, [...command, 'server', '--insecure', '--data', 'data'], { folder });
-    const options = { folder, environment: { ...release().environment, BRAMBLE_SERVERS: address } };
-    const bramble = (...args: string[]) => run(t, [...command, ...args], options);
-    t.is(await bramble('lock', 'outer', '--', node, 'use.mjs'), `v${OLDEST_NODE} true function true\n`);
+  test.serial(
+    'npm: the oldest declared Node runs the server, the commands, the gateway and the library',
+    async (t) => {
+      const name = `node-linux-${process.arch}`;
+      const node = join(await npmTools([`${name}@${OLDEST_NODE}`]), 'node_modules', name, 'bin/node');
+      const folder = await installedPackage(t);
+      const command = [node, 'node_modules/bramble/bin/bramble.cjs'];
+      const { address } = await serve(t, [...command, 'server', '--insecure', '--data', 'data'], { folder });
+      const options = { folder, environment: { ...release().environment, BRAMBLE_SERVERS: address } };
+      const bramble = (...args: string[]) => run(t, [...command, ...args], options);
+      t.is(await bramble('lock', 'outer', '--', node, 'use.mjs'), `v${OLDEST_NODE} true function true\n`);
 
-    mkdirSync(join(folder, 'notes'));
-    writeFileSync(join(folder, 'notes', 'a'), 'text');
-    await bramble('folder', 'init', 'notes', 'notes');
-    await bramble('elect', 'notes', '--folder', 'notes', '--', 'true');
-    await bramble('folder', 'export', 'notes', 'copy');
-    t.is(readFileSync(join(folder, 'copy', 'a'), 'utf8'), 'text');
+      mkdirSync(join(folder, 'notes'));
+      writeFileSync(join(folder, 'notes', 'a'), 'text');
+      await bramble('folder', 'init', 'notes', 'notes');
+      await bramble('elect', 'notes', '--folder', 'notes', '--', 'true');
+      await bramble('folder', 'export', 'notes', 'copy');
+      t.is(readFileSync(join(folder, 'copy', 'a'), 'utf8'), 'text');
 
-    const gateway = await serve(t, [...command, 'gateway'], options);
-    const response = await fetch(`${gateway.address}/v1/locks/by-http`, { method: 'POST' });
-    t.is(response.status, 200);
-    await response.body?.cancel();
-    await run(t, [...command, 'chaos', '--duration', '2s', '--seed', '1'], { folder });
-  },
-);
+      const gateway = await serve(t, [...command, 'gateway'], options);
+      const response = await fetch(`${gateway.address}/v1/locks/by-http`, { method: 'POST' });
+      t.is(response.status, 200);
+      await response.body?.cancel();
+      await run(t, [...command, 'chaos', '--duration', '2s', '--seed', '1'], { folder });
+    },
+  );
+}
