@@ -15,9 +15,10 @@ LOCK_NAME_CHARACTERS_MAX = 64
 class Request:
     """A generated request, with its parameters and the fields of its body under their names."""
 
-    def __init__(self, case: Any) -> None:
+    def __init__(self, case: Any, sent: bytes | str | None) -> None:
         self.operation: str = case.operation.definition.raw["operationId"]
         self.body = case.body
+        self.is_utf8 = not isinstance(sent, bytes) or sent.decode(errors="ignore").encode() == sent
         self.fields: dict[str, Any] = case.body if isinstance(case.body, dict) else {}
         self.values: dict[str, Any] = {**case.path_parameters, **case.query, **case.headers}
 
@@ -51,7 +52,7 @@ RULES: dict[str, list[Callable[[Request], bool]]] = {
     "bad-size": [lambda r: len(r.writes()) > 128],
     "bad-slots": [lambda r: r.is_on("shared") and r.has("slots")],
     "bad-ttl": [lambda r: r.has("ttl")],
-    "bad-value": [lambda r: r.operation == "putKey" and isinstance(r.body, bytes)],
+    "bad-value": [lambda r: r.operation == "putKey" and not r.is_utf8],
     "lease-of-another-lock": [lambda r: r.has("lease")],
     "lease-of-another-mode": [lambda r: r.has("lease")],
     "malformed": [
@@ -94,6 +95,6 @@ def before_call(context, case, kwargs):
 @schemathesis.check
 def valid_request_is_accepted(context, response, case):
     if case.meta.generation.mode.is_positive and response.status_code == 400:
-        problem, request = response.json(), Request(case)
+        problem, request = response.json(), Request(case, response.request.body)
         is_excused = any(may_break(request) for may_break in RULES.get(problem["reason"], []))
         assert is_excused, f"Refused a valid request with {problem['reason']}: {problem['detail']}"
