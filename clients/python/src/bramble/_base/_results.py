@@ -155,8 +155,7 @@ def log_info_from(json: Mapping[str, Any]) -> LogInfo:
 
 
 def _time_from(text: str | None) -> datetime | None:
-    # Python accepts the "Z" only from 3.11.
-    return None if text is None else datetime.fromisoformat(text.replace("Z", "+00:00"))
+    return None if text is None else datetime.fromisoformat(text)
 
 
 def lock_info_from(json: Mapping[str, Any]) -> LockInfo:
