@@ -3,7 +3,7 @@
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import test, { type ExecutionContext } from 'ava';
-import { sharedServer, temporaryFolder } from '../support/processes.ts';
+import { connectTo, sharedServer, temporaryFolder } from '../support/processes.ts';
 
 const server = sharedServer(test);
 
@@ -24,6 +24,9 @@ test.serial('Ctrl-C names the last confirmed line, and a rerun with its key appe
     signal: 'SIGINT',
     stderr: 'Stopped early. The last confirmed line is 4, at offset 1.\n',
   });
+  // A signal is not the end of the input, so the position outlives the ten minutes.
+  const [position] = (await (await connectTo(t, server())).kv.page('_bramble/imports/stopped@')).entries;
+  t.true(position!.ttlMs! > 86_400_000);
   const other = await server().run(command.split(' '), { input: 'a\nx\nc\n' });
   t.is(other.code, 4);
   t.regex(other.stderr, /No line is confirmed.*input differs/s);

@@ -188,6 +188,27 @@ client.put("home/new", "")`;
   );
 });
 
+test.serial(
+  'an abandoned import makes room for the next one of its token, and a recent one does not',
+  async (t) => {
+    const { gateway } = await withLimits(t, '--keys 1');
+    const program = `client = bramble.Client(${JSON.stringify(gateway.url)}, token="${SECRETS.sensor}")
+client.create_log("home-import")
+def run(records, key):
+    try: print(client.append_all("home-import", records, idempotency_key=key).appended)
+    except bramble.Error as error: print(error.reason)
+run(["a", ""], "first")
+run(["b"], "second")
+[position] = client.keys("_bramble/imports/home-import@")
+client.touch(position, 86400)
+run(["b"], "second")`;
+    const { stdout, stderr } = await startPython(t, await pythonFolder(t, gateway), program, {
+      urls: [gateway.url],
+    }).ended;
+    t.is(stdout.toString(), 'bad-size\nover-limit\n1\n', stderr);
+  },
+);
+
 test.serial('a changed limits file takes effect, and an invalid one does not', async (t) => {
   const { file, limitsFile, command, gateway, sensor } = await withLimits(t, '--keys 0');
   t.is(statSync(limitsFile).mode & 0o777, 0o644);
