@@ -111,10 +111,12 @@ test('records get times from cluster version 6 on, which commands, HTTP and back
     const { code, stderr } = await bramble(t, ['restore', file, '--data', restored]);
     t.deepEqual([code, /did not copy the times/.test(stderr)], [0, file === timeless], stderr);
     const again = await startServer(t, { dataDir: restored });
-    const { records } = await (await connectTo(t, again)).read('a', { since: new Date(two!) });
+    const gaps: Error[] = [];
+    const options = { since: new Date(two!), onGap: (error: Error) => void gaps.push(error) };
+    const { records } = await (await connectTo(t, again)).read('a', options);
     t.deepEqual(
-      records.map(({ time }) => time?.toJSON()),
-      file === timeless ? [] : [two, three],
+      [records.map(({ time }) => time?.toJSON()), gaps.length],
+      file === timeless ? [[], 1] : [[two, three], 0],
     );
     await stop(again);
   }
