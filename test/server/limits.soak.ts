@@ -124,7 +124,7 @@ class Bench {
 }
 
 for (const name of ['values', 'keys', 'sessions', 'grants', 'logs', 'idempotency keys'] as const) {
-  const declare = name === 'values' ? test.serial : measurement;
+  const declare: typeof measurement = name === 'values' ? test.serial : measurement;
   declare(`${name}: memory during backups and while a follower installs a snapshot`, async (t) => {
     t.timeout(900_000);
     const bench = await Bench.start(t, name);
