@@ -72,7 +72,11 @@ test('encodeRequest: each hint has the value that released servers expect', (t) 
   const hint = (hints: Partial<ClientRequest>) => encodeRequest({ ...plain, ...hints }).at(-2);
   t.deepEqual([{}, { answeredBelow }, { wantsTable: true }, { willRetry: true }].map(hint), [1, 8, 0, 0]);
   t.deepEqual([{ onlyInTerm: 3 }, { unlessRenewedWithinMs: 90 }].map(hint), [4, 90]);
-  t.is(hint({ body: { type: 'status', followsMembers: true } }), 0);
+  const follows = (['brief', 'full'] as const).map((followsMembers) => ({ followsMembers }));
+  t.deepEqual(
+    follows.map((fields) => hint({ body: { type: 'status', ...fields } })),
+    [0, 2],
+  );
 });
 
 test('decodeRequest: a malformed body still yields the header, so that the server can respond', (t) => {

@@ -36,6 +36,11 @@ export class MemberDiscovery {
   #failures = 0;
   /** The target of an idle client's next request. Such a client has no other requests that would find a live server. */
   #source: Address = '';
+  /**
+   * The first response is a full status of several datagrams. With it the transport measures the path, which saves a
+   * distant client two round trips on its first large response.
+   */
+  #wanted: 'brief' | 'full' = 'full';
   #isStopped = false;
 
   constructor(host: DiscoveryHost) {
@@ -81,7 +86,7 @@ export class MemberDiscovery {
     this.#timer?.cancel();
     this.#requestedAt = clock.now();
     const timeoutMs = TIMEOUT_MS + 2 * (tracker.estimate(pinned).smoothedMs ?? tracker.timeoutMs(pinned));
-    const body = { type: 'status', followsMembers: true } as const;
+    const body = { type: 'status', followsMembers: this.#wanted } as const;
     const outcome = await this.#host.start({ body, pinned, timeoutMs }).outcome;
     if (this.#isStopped) return;
     if (outcome.type !== 'response' || outcome.body.type !== 'status') return this.#onFailure(pinned);
@@ -91,6 +96,7 @@ export class MemberDiscovery {
     else tracker.addMembers(addressesIn(status, pinned));
     this.#source = hasLeader ? pinned : this.#serverAfter(pinned);
     this.#failures = 0;
+    this.#wanted = 'brief';
     this.#schedule(MEMBER_LIST_EVERY_MS);
   }
 

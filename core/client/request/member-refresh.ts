@@ -2,8 +2,7 @@
  * Decides when the client requests the member list from a server that has no leader.
  *
  * Such a server may have been removed, in which case the client needs the new members. But usually an election is in
- * progress. The response is a full status of several datagrams, and many clients requesting it would delay the election
- * on slow servers.
+ * progress, and the requests of many clients would delay it on slow servers.
  */
 
 /** Most elections end within this time, in milliseconds. */

@@ -45,11 +45,11 @@ export class Diagnostics {
     switch (body.type) {
       case 'ping':
         return responder.respond(caller, { type: 'pong', node });
-      case 'status':
-        if (!body.followsMembers)
-          return responder.respond(caller, { type: 'status', status: statusSource.status() });
-        memberNotices.subscribe(caller.remote);
-        return responder.respond(caller, { type: 'status', status: statusSource.briefStatus() });
+      case 'status': {
+        if (body.followsMembers !== undefined) memberNotices.subscribe(caller.remote);
+        const status = body.followsMembers === 'brief' ? statusSource.briefStatus() : statusSource.status();
+        return responder.respond(caller, { type: 'status', status });
+      }
       case 'raft-notes':
         return responder.respond(caller, { type: body.type, page: trace.page(body.since, clock.now()) });
       case 'lock-incidents':
