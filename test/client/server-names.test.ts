@@ -6,12 +6,12 @@ import { ServerList } from '#core/node/resolve.ts';
 import { A, B, oneServer, pass, settled } from '../support/fake-servers.ts';
 
 /** A client of `pi1`, which is at A but does not resolve until `boot` is called. */
-async function atBoot(others: readonly string[] = []) {
+async function atBoot(others: readonly string[] = [], timeoutMs?: number) {
   let isUp = false;
   const list = new ServerList(['pi1', ...others], async () =>
     isUp ? [{ address: '10.0.0.1' }] : Promise.reject({ code: 'ENOTFOUND' }),
   );
-  const scene = oneServer({}, { servers: await list.resolve(), lookUp: list.lookUp((all) => all) });
+  const scene = oneServer({}, { servers: await list.resolve(), lookUp: list.lookUp((all) => all), timeoutMs });
   return { ...scene, boot: () => void (isUp = true) };
 }
 
@@ -32,6 +32,14 @@ test('Client: a request waits for a name that resolves late, which later errors 
   servers.handlers.clear();
   const error = await t.throwsAsync(settled(clock, client.kv.get('key')), { instanceOf: UnreachableError });
   t.notRegex(error.message, /resolve/);
+});
+
+test('Client: after a long outage, even a request with a short timeout finds a name that resolves again', async (t) => {
+  const { clock, client, boot } = await atBoot([], 1_500);
+  for (let count = 0; count < 14; count++) await t.throwsAsync(settled(clock, client.kv.put('key', '1')));
+  await pass(clock, 2_000, 100);
+  boot();
+  await t.notThrowsAsync(settled(clock, client.kv.put('key', '1')));
 });
 
 test('Client: an idle client also looks up a name that did not resolve, and then requests the members', async (t) => {
