@@ -108,6 +108,13 @@ const API_MUTATIONS: readonly Mutation[] = [
     to: 'async () => this.#attempt(steps, fence, this.#isIndefinite ? await this.reserve() : number)',
     within: 5_000,
   },
+  {
+    title: 'a server does not notify its clients of a new member',
+    file: 'core/server/service/service.ts',
+    from: 'this.#memberNotices.observe(raft.configuration);',
+    to: '',
+    within: 500,
+  },
 ];
 
 export const API: readonly Mutation[] = API_MUTATIONS.map((mutation) => ({ ...mutation, isApi: true }));

@@ -11,7 +11,10 @@ async function atBoot(others: readonly string[] = [], timeoutMs?: number) {
   const list = new ServerList(['pi1', ...others], async () =>
     isUp ? [{ address: '10.0.0.1' }] : Promise.reject({ code: 'ENOTFOUND' }),
   );
-  const scene = oneServer({}, { servers: await list.resolve(), lookUp: list.lookUp((all) => all), timeoutMs });
+  const scene = oneServer(
+    {},
+    { servers: await list.resolve(), lookUp: list.lookUp((all) => all), timeoutMs },
+  );
   return { ...scene, boot: () => void (isUp = true) };
 }
 
